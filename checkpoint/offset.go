@@ -37,6 +37,8 @@ type Meta struct {
 	// Partitions is how many the topic had when this one was first read; 0 if that
 	// is not known. Those that were added later are read from their beginning.
 	Partitions int32 `json:"-"`
+	// Frontiers records how far each store that closes by time has closed.
+	Frontiers []Frontier `json:"-"`
 }
 
 // A StoreProgress is how far the closings of a store had come.
@@ -73,11 +75,14 @@ func (m Meta) Encode() (string, error) {
 		b[len(b)-1] = 1
 	}
 	b = binary.AppendUvarint(append(b, m.Topic[:]...), uint64(m.Partitions))
-	b = binary.AppendUvarint(b, uint64(len(m.Stores)))
+	b = binary.AppendUvarint(b, uint64(len(m.Stores)+min(len(m.Frontiers), 1)))
 	for _, s := range m.Stores {
 		b = appendString(b, s.Store)
 		b = binary.AppendVarint(b, s.Closed)
 		b = appendString(b, s.After)
+	}
+	if len(m.Frontiers) > 0 {
+		b = m.appendFrontiers(b)
 	}
 	text := base64.RawStdEncoding.EncodeToString(b)
 	if len(text) > MaxMeta {
@@ -112,7 +117,11 @@ func DecodeMeta(text string) (Meta, error) {
 		m.Partitions = int32(d.uvarint())
 	}
 	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
-		m.Stores = append(m.Stores, StoreProgress{d.string(), d.varint(), d.string()})
+		if s := (StoreProgress{d.string(), d.varint(), d.string()}); s.Store != frontiersEntry {
+			m.Stores = append(m.Stores, s)
+		} else if d.err == nil {
+			m.Frontiers, d.err = decodeFrontiers(s.After, m.Fired)
+		}
 	}
 	if d.err == nil && len(d.b) > 0 {
 		d.err = errors.New("bytes are left over")

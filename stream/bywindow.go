@@ -79,6 +79,7 @@ func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsO
 	whole, longer := t.cut.grace(0), t.cut.grace(o.keep)
 	n := stateful[K, V](top, "keep-rows", o.name, from.node.Store.Kind, whole.String(), from.node, nil)
 	n.Row, n.Codec, n.Window, n.Layout = reflect.TypeFor[V](), codecOf[K, V](top), longer.String(), longer.layout()
+	n.Grace = longer.graceMs()
 	if o.keep < time.Millisecond || o.keep%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("rows are kept for %v: it must be a positive number of whole milliseconds", o.keep))
 	}
@@ -122,6 +123,13 @@ func (c cut) grace(d time.Duration) cut {
 	}
 	w := c.fixed.Grace(ms(c.fixed.GraceMs()))
 	return cut{fixed: &w}
+}
+
+func (c cut) graceMs() int64 {
+	if c.session != nil {
+		return c.session.GraceMs()
+	}
+	return c.fixed.GraceMs()
 }
 
 // String describes the windows.

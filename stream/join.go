@@ -111,6 +111,7 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 	changed, lost := left.KeyChanged || right.KeyChanged, left.WindowLost || right.WindowLost
 	n.KeyChanged, n.WindowLost, n.Windowed = false, false, false
 	n.Hold = w.HoldMs(kind)
+	n.Grace = w.GraceMs()
 	n.Store = &state.Descriptor{Name: name, Kind: state.JoinKind, Window: w.Grace(0).String()}
 	n.Check = func(n *graph.Node) error {
 		var errs []error

@@ -115,6 +115,7 @@ func joinedAsOf[K, V, V2, O any](
 		return err
 	}
 	n.WindowLost, n.Windowed, n.Hold = false, false, grace.Milliseconds()
+	n.Grace = grace.Milliseconds()
 	attach(s.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
 		of, err := table.build(t)
 		if err != nil {

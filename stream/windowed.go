@@ -80,7 +80,7 @@ func statefulIn[K, A any, W windows[W]](
 	top *Topology, w W, op, name, kind string, parent *graph.Node, opts []state.Option,
 ) *graph.Node {
 	n := stateful[K, A](top, op, name, kind, w.Grace(0).String(), parent, opts)
-	n.Window = w.String()
+	n.Window, n.Grace = w.String(), w.GraceMs()
 	if err := w.Validate(); err != nil {
 		top.graph.Fail(n, err)
 	}

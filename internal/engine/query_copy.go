@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/assign"
 	"github.com/weirstream/weir/internal/client"
 	"github.com/weirstream/weir/internal/flow"
@@ -84,22 +85,15 @@ func (e *Engine) footing(ctx context.Context, n *graph.Node, t assign.Task, stal
 	if err != nil {
 		return f, err
 	}
-	at, fired := watermark.None, watermark.None
-	f.closed.Closed = watermark.None
+	at := watermark.None
+	var offsets []checkpoint.Offset
 	for _, partitions := range committed {
 		for _, o := range partitions {
-			at, fired = max(at, o.Meta.Task), max(fired, o.Meta.Fired)
-			for _, s := range o.Meta.Stores {
-				if s.Store == n.Name {
-					f.closed = state.Progress{Closed: s.Closed, After: s.After}
-				}
-			}
+			at, offsets = max(at, o.Meta.Task), append(offsets, o)
 		}
 	}
-	hold := e.shown.Load().plan.Subs[t.Sub].Holds[n.ID]
-	if f.watermark = flow.Behind(at, hold); f.closed.After == "" {
-		f.closed.Closed = max(f.closed.Closed, flow.Behind(fired, hold))
-	}
+	sub := e.shown.Load().plan.Subs[t.Sub]
+	f.watermark, f.closed = flow.Behind(at, sub.Holds[n.ID]), task.CommittedProgress(offsets, sub, n)
 	topic := e.shown.Load().plan.ChangelogTopic(n)
 	ends, err := e.admin.ListCommittedOffsets(ctx, topic)
 	end, ok := ends.Lookup(topic, t.Partition)

@@ -70,6 +70,7 @@ type Node struct {
 	Own         *Placing         // the user's partitioner, in place of that; nil if there is none
 	Store       *state.Descriptor
 	Hold        int64 // how much further behind its input the watermark of its output is, ms
+	Grace       int64 // of a store that closes by time: its grace period, ms
 	Horizon     int64 // of duplicates: how long after its own time a record can still be judged, ms; 0 if the operator judges none
 	WindowBytes int   // of a store: how many bytes at the end of its keys say their window
 	HoldsBack   bool  // what comes in may leave later, at the latest at the commit

@@ -62,9 +62,10 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 		return nil, nil
 	}
 	at := t.resting()
+	frontiers := t.frontiers(at)
 	offsets := make([]checkpoint.Offset, 0, len(t.inputs))
 	for i, in := range t.inputs {
-		m := checkpoint.Meta{Partition: in.Watermark(), Task: at, Fired: min(t.fired, at), Idle: in.Idle()}
+		m := checkpoint.Meta{Partition: in.Watermark(), Task: at, Fired: min(t.fired, at), Idle: in.Idle(), Frontiers: frontiers}
 		m.Topic, m.Partitions = t.cfg.Committed[i].Meta.Topic, t.cfg.Committed[i].Meta.Partitions
 		if t.firing {
 			for _, o := range t.ops {

@@ -180,8 +180,8 @@ func (t *Task) fire() error {
 	}
 	t.firing = true
 	for _, o := range t.ops {
-		at := flow.Behind(w, o.hold)
-		if !dueAt(o.Deadline(), at) && o.Resume() == math.MinInt64 {
+		at, due := o.closingAt(w)
+		if !due {
 			continue
 		}
 		for _, up := range o.first {
@@ -193,6 +193,7 @@ func (t *Task) fire() error {
 		if more, err := t.outcome(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
 			return err
 		}
+		o.resumed.Closed, o.resumed.target = max(o.resumed.Closed, o.resumed.target), math.MinInt64
 	}
 	t.firing = false
 	t.findDeadline()

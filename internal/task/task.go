@@ -84,6 +84,8 @@ type Task struct {
 	merge *watermark.Merge
 	fired int64 // everything due at this watermark has been closed
 
+	tracked []*op // operators whose frontiers are committed
+
 	ctx       flow.Context
 	interval  int64 // number of the commit under way
 	deadline  int64 // the watermark at which something is due
@@ -107,6 +109,8 @@ type op struct {
 	hold  int64
 	first []*op      // whose updates must have been sent on before this one closes anything
 	log   *changelog // nil if it has no store
+
+	resumed frontier // where the store stood when the task opened
 
 	holder flow.Holder // the operator, if it holds records back
 	below  []*op       // what is downstream of one, up to the next
@@ -161,16 +165,18 @@ func New(cfg Config) (*Task, error) {
 	t.flow.OnLowerWall(func(at int64) { t.wall = min(t.wall, at) })
 	t.findDeadline()
 	t.committed = t.mark()
+	t.trackFrontiers()
+	t.advanced()
 	return t, nil
 }
 
 // resume takes up offsets and watermarks where the last commit left them.
 func (t *Task) resume() error {
-	at, fired := watermark.None, watermark.None
+	at, fired := watermark.None, committedFired(t.cfg.Committed, t.sub)
 	for i, in := range t.inputs {
 		o := t.cfg.Committed[i]
 		in.next, in.fetched, in.end, in.epoch = o.Offset, o.Offset, o.Offset, o.Epoch
-		at, fired = max(at, o.Meta.Task), max(fired, o.Meta.Fired)
+		at = max(at, o.Meta.Task)
 		t.firing = t.firing || len(o.Meta.Stores) > 0 // it goes on before a record comes in
 	}
 	t.merge = watermark.NewMerge(len(t.inputs), at)
@@ -218,20 +224,9 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 		return nil, nil, state.Progress{}, err
 	}
 	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out}
-	t.ops = append(t.ops, &op{node: n, hold: t.sub.Holds[node], log: log})
-	return part, log, t.progressOf(n), nil
-}
-
-// progressOf is how far a store's closings had come at the last commit.
-func (t *Task) progressOf(n *graph.Node) state.Progress {
-	for _, o := range t.cfg.Committed {
-		for _, s := range o.Meta.Stores {
-			if s.Store == n.Name {
-				return state.Progress{Closed: s.Closed, After: s.After}
-			}
-		}
-	}
-	return state.Progress{Closed: flow.Behind(t.fired, t.sub.Holds[n.ID])}
+	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.fired, t.sub.Holds[node]))
+	t.ops = append(t.ops, &op{node: n, hold: t.sub.Holds[node], log: log, resumed: resumed})
+	return part, log, resumed.Progress, nil
 }
 
 // linkOps puts the operators in the order in which records pass.
@@ -244,7 +239,7 @@ func (t *Task) linkOps() {
 	for _, s := range t.flow.Stateful() {
 		o := byNode[s.Node()]
 		if o == nil { // it has no store
-			o = &op{node: t.cfg.Plan.Nodes[s.Node()], hold: t.sub.Holds[s.Node()]}
+			o = &op{node: t.cfg.Plan.Nodes[s.Node()], hold: t.sub.Holds[s.Node()], resumed: frontier{target: watermark.None}}
 			byNode[s.Node()] = o
 		}
 		o.Stateful = s

@@ -1,0 +1,46 @@
+package checkpoint
+
+import (
+	"encoding/binary"
+	"fmt"
+)
+
+// A Frontier records how far a state store has closed, as the watermark that would have had the same effect with no grace
+// period. Unlike the task's watermark, it keeps its meaning when the grace period or the operators upstream change.
+// Used by the engine; applications do not need it.
+type Frontier struct {
+	Store  uint64 // FNV-1a hash of the store's name, so that long names cannot overflow the metadata
+	Closed int64  // everything up to here has been emitted
+	Target int64  // where an interrupted closing ends; equal to Closed if there is none
+}
+
+// MaxFrontiers is the number of frontiers that always fit into MaxMeta between two closings.
+const MaxFrontiers = 150
+
+// Frontiers are encoded as an extra entry of Meta.Stores, under a name that no store can have. Readers of format 1 reject
+// trailing bytes and unknown versions, but skip unknown stores.
+const frontiersEntry = "/f"
+
+// appendFrontiers appends that entry. Differences may wrap around; decoding wraps them back.
+func (m Meta) appendFrontiers(b []byte) []byte {
+	var list []byte
+	for _, f := range m.Frontiers {
+		list = binary.BigEndian.AppendUint64(list, f.Store)
+		list = binary.AppendVarint(list, f.Closed-m.Fired)
+		list = binary.AppendVarint(list, f.Target-f.Closed)
+	}
+	b = binary.AppendVarint(appendString(b, frontiersEntry), 0)
+	return appendString(b, string(list))
+}
+
+func decodeFrontiers(list string, fired int64) ([]Frontier, error) {
+	var frontiers []Frontier
+	for d := (reader{b: []byte(list)}); len(d.b) > 0; {
+		store, closed, pending := d.take(8), fired+d.varint(), d.varint()
+		if d.err != nil {
+			return nil, fmt.Errorf("list of store frontiers: %w", d.err)
+		}
+		frontiers = append(frontiers, Frontier{Store: binary.BigEndian.Uint64(store), Closed: closed, Target: closed + pending})
+	}
+	return frontiers, nil
+}
