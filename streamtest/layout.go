@@ -25,12 +25,12 @@ func newLayout(p *graph.Plan, o *options) *layout {
 	for _, sub := range p.Subs {
 		for _, n := range slices.Concat(sub.Stores, sub.Databases) {
 			name := p.ChangelogTopic(n)
-			l.inner[name] = &flow.Topic{Name: name, Partitions: l.tasks(sub)}
+			l.inner[name] = &flow.Topic{Name: name, Partitions: l.tasks(sub), MaxBytes: o.maxBytes}
 		}
 		for _, n := range sub.Sources {
 			if n.Kind == graph.RepartitionSource {
 				name := p.RepartitionTopic(n)
-				l.inner[name] = &flow.Topic{Name: name, Partitions: l.lay.Partitions(n)}
+				l.inner[name] = &flow.Topic{Name: name, Partitions: l.lay.Partitions(n), MaxBytes: o.maxBytes}
 			}
 		}
 	}

@@ -77,8 +77,9 @@ func Clock(at time.Time) Option { return func(o *options) { o.clock = at } }
 // first used.
 func Missing(topic string) Option { return func(o *options) { o.missing[topic] = true } }
 
-// MaxMessageBytes is what each topic takes of one record, as
-// max.message.bytes. There is no limit unless said.
+// MaxMessageBytes sets max.message.bytes for every topic that the app writes,
+// including changelog and repartition topics. As in production, a state row that
+// exceeds it stops the app. By default there is no limit; Kafka's default is 1048588.
 func MaxMessageBytes(n int) Option { return func(o *options) { o.maxBytes = int32(n) } }
 
 // Seed chooses what the driver leaves to chance: when rows reach the state

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -38,6 +39,11 @@ func (p *producer) Send(t *flow.Topic, partition int32, key, value []byte, ms in
 		p.failed = fmt.Errorf("topic %s has no partition %d", t.Name, partition)
 		return
 	}
+	if size := batchSize(key, value, headers); t.MaxBytes > 0 && size > int(t.MaxBytes) {
+		p.failed = fmt.Errorf("%s, partition %d, key %s: a record of %d bytes exceeds max.message.bytes (%d): %w",
+			t.Name, partition, flow.Text(key), size, t.MaxBytes, kerr.MessageTooLarge)
+		return
+	}
 	if p.txn == nil {
 		p.txn = &transaction{wrote: map[place]*partitionLog{}}
 	}
@@ -49,6 +55,17 @@ func (p *producer) Send(t *flow.Topic, partition int32, key, value []byte, ms in
 	p.acked[at] = p.broker.append(log, &kgo.Record{
 		Topic: t.Name, Partition: partition, Key: clone(key), Value: clone(value), Timestamp: time.UnixMilli(ms), Headers: headers,
 	}, p.txn)
+}
+
+// batchSize is the size of an uncompressed batch of one record, to within a few
+// bytes. flow.RecordSize adds a safety margin, which a broker does not.
+func batchSize(key, value []byte, headers []kgo.RecordHeader) int {
+	const batchOverhead, recordOverhead, headerOverhead = 61, 9, 2
+	size := batchOverhead + recordOverhead + len(key) + len(value)
+	for _, h := range headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	return size
 }
 
 // SendCarried implements flow.Output.
