@@ -37,11 +37,11 @@ func (k Kind) String() string { return [...]string{"inner", "left", "outer"}[k] 
 
 // HoldMs returns how far the output of a join of kind k is behind its input, in ms: the grace, and the longest wait of a
 // side whose records may leave alone, at their own time. A result of records no further behind their watermarks than the
-// grace is then never late downstream.
+// grace is then never late downstream. The wait of the side given to [Window.KeepTime] counts too.
 func (w Window) HoldMs(k Kind) int64 {
 	reach := int64(0)
 	for s := Left; s <= Right; s++ {
-		if k.Keeps(s) {
+		if k.Keeps(s) || w.keepsTime && s == w.timeSide {
 			reach = max(reach, w.ReachMs(s))
 		}
 	}
@@ -52,6 +52,18 @@ func (w Window) HoldMs(k Kind) int64 {
 // higher of theirs, held back by hold.
 func Pair(a, b Row, hold int64) (time, carried int64) {
 	return max(a.Time, b.Time), heldBack(max(a.Carried, b.Carried), hold)
+}
+
+// PairTime returns the event time of the pair of two records from different sides: that of the side given to
+// [Window.KeepTime], or else the later one.
+func (w Window) PairTime(a, b Row) int64 {
+	switch {
+	case !w.keepsTime:
+		return max(a.Time, b.Time)
+	case a.Side == w.timeSide:
+		return a.Time
+	}
+	return b.Time
 }
 
 // Alone returns the watermark that a record carries which leaves alone: the last at which it still waited, held back by

@@ -25,6 +25,8 @@ func (s Side) Other() Side { return 1 - s }
 type Window struct {
 	before, after, grace int64 // ms
 	cut                  bool  // a duration was not a whole number of milliseconds
+	keepsTime            bool  // pairs have the event time of timeSide
+	timeSide             Side
 }
 
 // Within matches records at most d apart, in either order. d is a number of whole milliseconds, not negative.
@@ -41,6 +43,13 @@ func Between(before, after time.Duration) Window {
 // said.
 func (w Window) Grace(d time.Duration) Window {
 	w.grace, w.cut = d.Milliseconds(), w.cut || fraction(d)
+	return w
+}
+
+// KeepTime gives each pair the event time of its record from side s, instead of the later of the two times. The join then
+// holds its output watermark back for as long as a record of that side waits, so that pairs are not late downstream.
+func (w Window) KeepTime(s Side) Window {
+	w.keepsTime, w.timeSide = true, s
 	return w
 }
 
@@ -100,6 +109,9 @@ func (w Window) Validate() error {
 	if w.grace < 0 {
 		errs = append(errs, fmt.Errorf("join: grace %v is negative", ms(w.grace)))
 	}
+	if w.timeSide > Right {
+		errs = append(errs, fmt.Errorf("join: KeepTime of side %d: use join.Left or join.Right", w.timeSide))
+	}
 	if w.cut {
 		errs = append(errs, errors.New("join: before, after or grace is not a whole number of milliseconds"))
 	}
@@ -110,6 +122,12 @@ func (w Window) Validate() error {
 // form is stable: it is recorded beside the state that was built with it.
 func (w Window) String() string {
 	text := fmt.Sprintf("join before %v after %v", ms(w.before), ms(w.after))
+	switch {
+	case w.keepsTime && w.timeSide == Left:
+		text += " keep left time"
+	case w.keepsTime:
+		text += " keep right time"
+	}
 	if w.grace != 0 {
 		text += fmt.Sprintf(" grace %v", ms(w.grace))
 	}

@@ -17,6 +17,7 @@ type Joiner[L, R, O any] struct {
 	Pair  func(L, R) O
 	Left  func(L) O
 	Right func(R) O
+	Where func(L, R) bool // interval joins only: an extra condition for a match; nil if there is none
 }
 
 // A JoinSpec is what a join of two streams is made of.
@@ -187,23 +188,38 @@ func (op *Join[K, L, R, O]) meet(c *flow.Context, k K, others []*state.Row[waiti
 		if op.window.Late(other) || !op.window.Meet(me, other) {
 			continue
 		}
+		left, right := w, &r.Value
+		if c.Headers = headers; me.Side == join.Right {
+			left, right, c.Headers = right, left, r.Headers
+		}
+		_, c.Carried = join.Pair(me, other, op.held)
+		c.Time, c.Window = op.window.PairTime(me, other), window.Span{}
+		evaluated := true
+		if op.joiner.Where != nil {
+			var matches bool
+			if matches, evaluated = op.where(c, left, right); evaluated && !matches {
+				continue
+			}
+		}
 		met = true
 		if op.kind.Keeps(other.Side) && !r.Value.met {
 			r.Value.met = true
 			op.store.Touch(r)
 		}
-		left, right := w, &r.Value
-		if c.Headers = headers; me.Side == join.Right {
-			left, right, c.Headers = right, left, r.Headers
+		if !evaluated { // the records may match, so neither is reported as unmatched
+			continue
 		}
-		c.Time, c.Carried = join.Pair(me, other, op.held)
-		c.Window = window.Span{}
 		if o, ok := op.pair(c, left, right); ok {
 			op.next(c, k, o)
 		}
 	}
 	c.Time, c.Carried, c.Headers, c.Window = ms, carried, headers, span
 	return met
+}
+
+// where evaluates the predicate under the error policy.
+func (op *Join[K, L, R, O]) where(c *flow.Context, left, right *waiting[L, R]) (matches, ok bool) {
+	return call(c, op.Policy, op.Spec.Node, func(l L) bool { return op.joiner.Where(l, op.rightOf(right)) }, left.left)
 }
 
 // pair runs the user's function under the policy. Where failures stop the task,

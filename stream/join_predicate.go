@@ -1,0 +1,35 @@
+package stream
+
+import (
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/join"
+)
+
+// LeftJoinWhere is LeftJoin with an extra join condition, like SQL's ON clause: two records match only if where returns
+// true. A record of s whose candidates all fail the condition is emitted with nil, which a Filter after LeftJoin cannot do.
+//
+// where must not modify its arguments. If it panics and the error policy continues, the pair is dropped and neither
+// record is emitted as unmatched.
+func (s Stream[K, V]) LeftJoinWhere[V2, R any](
+	name string, other Stream[K, V2], w join.Window, where func(V, V2) bool, f func(V, *V2) R,
+) Stream[K, R] {
+	joiner := leftJoiner(f)
+	joiner.Where = where
+	out := joined(s.h, other.h, name, join.LeftOuter, w, f, joiner)
+	given(s.h.top, out.h.at.node, where)
+	return out
+}
+
+// OuterJoinWhere is OuterJoin with an extra join condition; see LeftJoinWhere.
+func (s Stream[K, V]) OuterJoinWhere[V2, R any](
+	name string, other Stream[K, V2], w join.Window, where func(V, V2) bool, f func(*V, *V2) R,
+) Stream[K, R] {
+	out := joined(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
+		Pair:  func(l V, r V2) R { return f(&l, &r) },
+		Left:  func(l V) R { return f(&l, nil) },
+		Right: func(r V2) R { return f(nil, &r) },
+		Where: where,
+	})
+	given(s.h.top, out.h.at.node, where)
+	return out
+}
