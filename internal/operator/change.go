@@ -20,6 +20,14 @@ type Entry[V any] struct {
 	Present bool
 }
 
+// notBefore returns the later of ms and the row's time, or ms if there is no row.
+func (e *Entry[V]) notBefore(ms int64) int64 {
+	if e.Present {
+		return max(e.Time, ms)
+	}
+	return ms
+}
+
 // A Change is what became of one row of a table. Operators on tables hand it on
 // at once, so that what is made of tables does not depend on when commits are.
 // Its time, headers and watermark are the context's.
@@ -131,7 +139,7 @@ func shares(t reflect.Type) bool {
 // the row now has.
 func report[K, V any](c *flow.Context, changes flow.Push[K, Change[V]], k K, key []byte, ch Change[V]) {
 	ms, raw, deleted := c.Time, c.RawKey, c.Deleted
-	c.RawKey, c.Deleted = key, false
+	c.Time, c.RawKey, c.Deleted = ch.New.notBefore(ms), key, false
 	changes(c, k, ch)
 	c.Time, c.RawKey, c.Deleted = ms, raw, deleted
 }

@@ -68,7 +68,7 @@ func (op *foreignLeft[K, V, K2, O]) push(c *flow.Context, k K, ch Change[V]) {
 	ms, headers := c.Time, c.Headers
 	report := Report[O]{From: c.Task.Partition, Number: n, Kind: reportGone}
 	if is.present {
-		c.Time, c.Headers = ch.New.Time, ch.New.Headers
+		c.Time, c.Headers = ch.New.notBefore(ms), ch.New.Headers
 		report.Kind = reportMoved
 	}
 	if is.present && !is.refers {

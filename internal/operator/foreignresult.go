@@ -108,6 +108,8 @@ func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 		return
 	}
 	r, err := op.store.Get(key)
+	ms := c.Time
+	c.Time = updateTime(r, ms)
 	switch {
 	case err != nil:
 		c.Fail(err)
@@ -120,6 +122,16 @@ func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 	default:
 		op.put(c, k, m.answered())
 	}
+	c.Time = ms
+}
+
+// updateTime is the timestamp of an update at ms to the result r, which may be nil. It never precedes the previous update,
+// although the left row may now refer to an older right row.
+func updateTime[O any](r *state.Row[Answered[O]], ms int64) int64 {
+	if r == nil {
+		return ms
+	}
+	return max(r.Time, ms)
 }
 
 // PushAnswer takes what a row makes with the one that it refers to.
@@ -142,7 +154,10 @@ func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
 	if err != nil {
 		c.Fail(err)
 	} else if m.Number >= last {
+		ms := c.Time
+		c.Time = updateTime(r, ms)
 		op.put(c, k, m.answered())
+		c.Time = ms
 	}
 }
 

@@ -106,20 +106,17 @@ func (op *ForeignRight[K, V, K2, V2, O]) answer(c *flow.Context, s subscriber[V]
 		return
 	}
 	before := *c
-	c.Time, c.Headers, c.RawKey = s.time, s.headers, nil
+	c.Time, c.Headers, c.RawKey = row.notBefore(max(s.time, c.Time)), s.headers, nil
 	r := Report[O]{From: s.From, Number: s.Number, Kind: reportNone}
 	left, ok := KeyedEntry[K, V]{k, Entry[V]{s.Left, s.time, s.headers, true}}, false
 	switch {
 	case row.Present:
-		c.Time = max(s.time, row.Time)
 		r.Value, ok = call(c, op.Policy, op.Spec.Node, func(l KeyedEntry[K, V]) O { return op.Joiner.Pair(l, row.Value) }, left)
 	case op.Joiner.Left != nil:
 		r.Value, ok = call(c, op.Policy, op.Spec.Node, op.Joiner.Left, left)
 	}
 	if ok {
 		r.Kind = reportResult
-	} else {
-		c.Time = max(s.time, before.Time)
 	}
 	if c.Err == nil {
 		op.Answer(c, k, r)

@@ -112,7 +112,10 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	if g.Rows > 0 {
 		after.New = entryOf(r)
 	}
+	ms := c.Time
+	c.Time = r.Time // also for a tombstone, which has no entry to take it from
 	report(c, op.Changes, k, key, after)
+	c.Time = ms
 }
 
 // fold takes the old row out before it puts the new one in.

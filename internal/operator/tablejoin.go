@@ -37,7 +37,7 @@ func (j *TableJoin[K, L, R, O]) PushLeft(c *flow.Context, k K, ch Change[L]) {
 		return
 	}
 	if right := j.Right(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.of(c, ch.Old, right, true), j.of(c, ch.New, right, false)})
+		j.push(c, k, Change[O]{j.of(c, ch.Old, right, true), j.of(c, ch.New, right, false)}, !ch.New.Present)
 	}
 }
 
@@ -48,13 +48,21 @@ func (j *TableJoin[K, L, R, O]) PushRight(c *flow.Context, k K, ch Change[R]) {
 		return
 	}
 	if left := j.Left(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.of(c, left, ch.Old, true), j.of(c, left, ch.New, false)})
+		j.push(c, k, Change[O]{j.of(c, left, ch.Old, true), j.of(c, left, ch.New, false)}, !ch.New.Present)
 	}
 }
 
-func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O]) {
+// push emits a change of the result. The timestamp of the change goes in the context and not in the entry: an entry must
+// equal what View computes later, when the time of a deleted input row is no longer known.
+func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O], deleted bool) {
 	if ch.Old.Present || ch.New.Present {
+		ms := c.Time
+		c.Time = ch.New.notBefore(ms)
+		if deleted { // the result that is retracted may be newer than the tombstone
+			c.Time = ch.Old.notBefore(c.Time)
+		}
 		j.Next(c, k, ch)
+		c.Time = ms
 	}
 }
 

@@ -74,10 +74,7 @@ func (op *updates[K, V]) Flush(c *flow.Context, _, watermark int64) error {
 			continue
 		}
 		r := &state.Row[V]{Value: u.now.Value, Headers: u.now.Headers}
-		ms := u.time
-		if u.now.Present {
-			ms = u.now.Time
-		}
+		ms := u.now.notBefore(u.time)
 		if err := op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.now.Present); err != nil {
 			return err
 		}
