@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -40,9 +39,8 @@ type Keeper struct {
 	cfg    Config
 	life   context.Context // of the followers
 	end    context.CancelFunc
-	failed chan error
-
-	leaving atomic.Bool // the workers have left their group
+	failed context.Context // canceled with the first failure of a follower
+	fail   context.CancelCauseFunc
 
 	running   sync.WaitGroup
 	mu        sync.Mutex
@@ -59,8 +57,8 @@ type place struct {
 
 // New returns a keeper that follows nothing yet. Close must be called.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, failed: make(chan error, 1), given: map[string][]task.ID{}, followers: map[place]*follower{},
-		health: map[int]*health{}}
+	k := &Keeper{cfg: cfg, given: map[string][]task.ID{}, followers: map[place]*follower{}, health: map[int]*health{}}
+	k.failed, k.fail = context.WithCancelCause(context.Background())
 	k.life, k.end = context.WithCancel(context.Background())
 	for _, s := range cfg.Plan.Subs {
 		for _, n := range s.Databases {
@@ -127,22 +125,28 @@ func (k *Keeper) begin(at place) {
 		defer k.running.Done()
 		defer f.end()
 		if err := f.run(ctx); err != nil {
-			select {
-			case k.failed <- err:
-			default: // one is enough to end the app
-			}
+			k.fail(err) // before f.end, so that Drain sees why the follower is gone
 		}
 	}()
 }
 
 // all returns the followers, in no order.
-func (k *Keeper) all() (list []*follower) {
+func (k *Keeper) all() []*follower {
+	list, _ := k.snapshot()
+	return list
+}
+
+// snapshot returns the followers and the number of tasks that the instance owns at the same moment.
+func (k *Keeper) snapshot() (list []*follower, tasks int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, f := range k.followers {
 		list = append(list, f)
 	}
-	return list
+	for _, given := range k.given {
+		tasks += len(given)
+	}
+	return list, tasks
 }
 
 // of returns the followers of a task's logs.
@@ -179,13 +183,16 @@ func (k *Keeper) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case err := <-k.failed:
-			return err
+		case <-k.failed.Done():
+			return k.Err()
 		case <-t.C:
 			k.look(ctx)
 		}
 	}
 }
+
+// Err returns the first failure of a follower, or nil. After Close the result is final.
+func (k *Keeper) Err() error { return context.Cause(k.failed) }
 
 // Close stops following.
 func (k *Keeper) Close() {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-
-	"github.com/weirstream/weir/internal/sleep"
 )
 
 const (
@@ -68,40 +66,4 @@ func topics(followers []*follower) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// Finish is Settle for when the instance's workers have left their group: what others have claimed by then is theirs.
-func (k *Keeper) Finish(ctx context.Context) error {
-	k.leaving.Store(true)
-	return k.Settle(ctx)
-}
-
-// Settle waits until the databases hold all that was committed before, as far as it is this instance that follows it.
-func (k *Keeper) Settle(ctx context.Context) error {
-	followers := k.all()
-	if len(followers) == 0 {
-		return nil
-	}
-	var ends kadm.ListedOffsets
-	for {
-		var err error
-		if ends, err = k.cfg.Admin.ListEndOffsets(ctx, topics(followers)...); err == nil {
-			err = ends.Error()
-		}
-		if err == nil {
-			break
-		}
-		if sleep.For(ctx, leastWait) != nil {
-			return err
-		}
-	}
-	for _, f := range followers {
-		end, _ := ends.Lookup(f.topic, f.partition)
-		for f.next.Load() < end.Offset && !f.gone.Load() && !(f.fenced.Load() && k.leaving.Load()) {
-			if err := sleep.For(ctx, 5*time.Millisecond); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

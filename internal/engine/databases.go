@@ -83,10 +83,11 @@ func (e *Engine) fetchedByLog() int32 {
 const leastFetch = 64 << 10
 
 // closeDatabases lets databases have what the workers have committed in the end, for a while. err is what has ended those.
-func (e *Engine) closeDatabases(err error) {
+// It returns err, or the failure of a database if the workers stopped without one of their own.
+func (e *Engine) closeDatabases(err error) error {
 	k := e.databases.Load()
 	if k == nil {
-		return
+		return err
 	}
 	if !isCrash(err) {
 		ctx, cancel := context.WithTimeout(context.Background(), databasesPatience)
@@ -96,12 +97,24 @@ func (e *Engine) closeDatabases(err error) {
 		}
 	}
 	k.Close()
+	if k.Err() != nil && (err == nil || errors.Is(err, errEnded) || errors.Is(err, context.Canceled)) {
+		return k.Err()
+	}
+	return err
 }
 
-// ended is what ends the workers of a bounded run: databases then hold all that it has done.
-func (e *Engine) ended(ctx context.Context) error {
-	if k := e.databases.Load(); k != nil && k.Settle(ctx) != nil {
-		return nil // the run was stopped
+// ended waits until the databases have the rows of a bounded run's finished tasks. It returns errEnded or the failure of a
+// database. It returns nil if the run was stopped or its tasks changed meanwhile.
+func (e *Engine) ended(ctx context.Context, tasks int) error {
+	k := e.databases.Load()
+	if k == nil {
+		return errEnded
+	}
+	if k.Drain(ctx, tasks) != nil {
+		return k.Err()
+	}
+	if mine, done := e.progress(); !done || mine != tasks {
+		return nil
 	}
 	return errEnded
 }

@@ -233,8 +233,7 @@ func (e *Engine) runWorkers(asked context.Context, bounded bool, end func(string
 	}
 	e.phase.Store("")
 	e.cfg.Log.Info("running", "app", e.cfg.Plan.App, "instance", e.cfg.Instance, "workers", e.cfg.Workers, "tasks_of_app", e.layout.Total())
-	err := g.Wait()
-	e.closeDatabases(err)
+	err := e.closeDatabases(g.Wait())
 	if asked.Err() != nil && errors.Is(err, context.Canceled) {
 		return asked.Err()
 	}
@@ -325,16 +324,16 @@ func (e *Engine) awaitEnd(ctx context.Context) error {
 			if g := e.generation(); !done || g != generation || since.IsZero() {
 				since, generation = now, g
 			}
-			if done && mine == e.layout.Total() {
-				return e.ended(ctx)
-			}
+			finished := done && mine == e.layout.Total()
 			// With other instances in the group some tasks are theirs. Those of one that has died come to others when its session is
 			// over: what is left for this one must stay so for longer than that.
-			if now.Sub(since) > e.cfg.SessionTimeout+3*time.Second {
-				if e.isStable(ctx) {
-					return e.ended(ctx)
+			if !finished && now.Sub(since) > e.cfg.SessionTimeout+3*time.Second {
+				finished, since = e.isStable(ctx), now
+			}
+			if finished {
+				if err := e.ended(ctx, mine); err != nil {
+					return err
 				}
-				since = now
 			}
 		}
 	}
