@@ -10,17 +10,16 @@ CHAOS_CASES ?= 20000
 MUTANTS ?= 200
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-# Packages whose goroutines share memory, and tests that run whole applications: they run under the race detector. It makes tests
-# several times as long and finds nothing in what one goroutine does alone, so of other packages it gets only a few.
-SHARING := ./stream ./internal/assign ./internal/client ./internal/copies ./internal/engine ./internal/global ./internal/metrics \
-	./internal/query/... ./internal/topics ./internal/worker ./internal/test/faults
-SHARED := -run 'SameTime|Lease|Damaged|Database|Disk|Directory|Failure|Global' ./state ./internal/operator
+# The compiler and the analyzers are faster when they rarely collect garbage.
+GO := $(AS_PACKAGED) GOGC=400 GOMEMLIMIT=3GiB go
+MODULES = $(sort $(dir $(shell find . -name go.mod -not -path '*/testdata/*' -not -path './.*')))
+RUNNER := .build/runner
 
 # What a real Kafka broker needs and this machine lacks; kafkatest.Missing says the same to the tests.
 kafka_lacks = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_lacks),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_lacks) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test check mutate chaos pauses bench nexmark peers-diff
+.PHONY: help demo test test-integration $(RUNNER) check mutate chaos pauses bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -36,32 +35,26 @@ demo: ## run the demonstration: an embedded broker, sample data and a topology (
 	  n=$$((n + 1)); [ $$((n % 50)) -gt 0 ] || echo "  $$n of up to $$((all)) packages"; done >&2
 	@$(AS_PACKAGED) go run ./cmd/streamrun dev $(ARGS)
 
-test: ## run all tests, those of what shares memory under the race detector; those against a real Kafka need Java and Maven
-	$(kafka_notice)
-	@# make check vets them, and looks at other platforms.
-	$(AS_PACKAGED) go test -vet=off -skip '^TestOtherPlatforms$$' -timeout 20m $$(go list ./... | grep -vxF "$$(go list $(SHARING))")
-	@# The race detector changes how much is allocated.
-	$(AS_PACKAGED) go test -vet=off -timeout 20m -run Alloc ./stream
-	go test -race -vet=off -timeout 20m $(SHARING)
-	go test -race -vet=off -timeout 20m $(SHARED)
-	cd postgres && $(AS_PACKAGED) go test -vet=off -timeout 20m ./...
-	cd registry && $(AS_PACKAGED) go test -vet=off -timeout 20m ./...
+$(RUNNER):
+	$(GO) build -o $@ ./internal/test/runner
+
+# go env GOROOT puts the selected toolchain first, as go test does for the programs that tests build.
+RUN_TESTS = PATH="$$(go env GOROOT)/bin:$$PATH" $(AS_PACKAGED) $(RUNNER)
+
+test: $(RUNNER) ## run the quick tests of all modules; needs only Go (ARGS="state stream" selects directories)
+	@$(RUN_TESTS) $(ARGS)
+
+test-integration: $(RUNNER) ## run the tests that need Kafka, PostgreSQL or the race detector, and the slow ones (ARGS as for test)
+	@# Test brokers are too short-lived to benefit from the JVM's optimizing compiler.
+	@KAFKA_JVM_OPTS="-XX:TieredStopAtLevel=1 $$KAFKA_JVM_OPTS" KAFKA_START_TIMEOUT=180 $(RUN_TESTS) -integration $(ARGS)
 	$(kafka_notice)
 
-check: ## format, vet, staticcheck, alert rules, manifests, and the project's own rules of style and layering
+check: ## format, vet, staticcheck, and the project's own rules of style and layering
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (run go fmt ./...):"; echo "$$unformatted"; exit 1; fi
-	$(AS_PACKAGED) go vet ./...
-	$(AS_PACKAGED) go run $(STATICCHECK) ./...
-	$(AS_PACKAGED) go test -count=1 ./internal/test/tidy
-	@# Prometheus' own code reads the alert rules and the dashboard's queries: a module of its own, with what that depends on.
-	cd internal/metrics/promcheck && $(AS_PACKAGED) go vet . && $(AS_PACKAGED) go test -count=1 .
-	@# So do Kubernetes' own types the manifest of docs/production.md.
-	cd internal/test/kubernetes && $(AS_PACKAGED) go vet . && $(AS_PACKAGED) go test -count=1 .
-	@# Package postgres is a module, so that who writes to no database compiles no driver.
-	cd postgres && $(AS_PACKAGED) go vet ./... && $(AS_PACKAGED) go run $(STATICCHECK) ./...
-	@# So is package registry, for the formats of schemas.
-	cd registry && $(AS_PACKAGED) go vet ./... && $(AS_PACKAGED) go run $(STATICCHECK) ./...
+	for module in $(MODULES); do (cd $$module && $(GO) vet ./...) || exit; done
+	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
+	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
 
 mutate: ## make MUTANTS (200) small mistakes in windows, watermarks, joins and operators, and see which the tests find
 	@go run ./internal/test/mutate -n $(MUTANTS) $(ARGS)

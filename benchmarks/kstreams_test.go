@@ -10,9 +10,7 @@ import (
 )
 
 func TestKafkaStreamsSideCompiles(t *testing.T) {
-	if why := java.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, java.Missing())
 	_, err := buildKStreams(t.Context())
 	require.NoError(t, err)
 }

@@ -26,6 +26,8 @@ func (b *backlog) Schedule(pebble.CompactionGrantHandle) bool {
 }
 
 // Nothing is compacted before the database is open, whoever asks, nor once it is closed.
+//
+//weir:race
 func TestCompactionsWaitForTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := newScheduler(), &backlog{}

@@ -29,6 +29,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+//weir:race
 func TestOneProcessPerDirectory(t *testing.T) {
 	dir := t.TempDir()
 	db, err := Open(Options{Dir: dir, MemoryLimit: 4 << 20})
@@ -51,6 +52,7 @@ func TestOneProcessPerDirectory(t *testing.T) {
 	require.NoError(t, db.Close())
 }
 
+//weir:race
 func TestDirectoryThatCannotBe(t *testing.T) {
 	file := t.TempDir() + "/file"
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
@@ -59,6 +61,7 @@ func TestDirectoryThatCannotBe(t *testing.T) {
 	require.NotContains(t, err.Error(), "another process")
 }
 
+//weir:race
 func TestLeases(t *testing.T) {
 	db := tempDB(t)
 	desc := Descriptor{Name: "counts", Kind: "key-value"}
@@ -115,6 +118,8 @@ func TestPositionsThatAreNone(t *testing.T) {
 
 // Tasks use their partitions at the same time, hand them on, and nobody sees
 // anybody else's rows.
+//
+//weir:race
 func TestPartitionsAtTheSameTime(t *testing.T) {
 	db := tempDB(t)
 	var tasks sync.WaitGroup

@@ -97,6 +97,7 @@ func rows(t *testing.T, db *DB, store string, partition int32) (n int, pos int64
 	return n, at.Offset, perr
 }
 
+//weir:race
 func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
 	dir, said := t.TempDir(), &sayer{}
 	db, err := Open(said.options(dir))
@@ -146,6 +147,7 @@ func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
 	require.NoError(t, db.Close())
 }
 
+//weir:race
 func TestDatabaseThatCannotBeOpened(t *testing.T) {
 	one := func(t *testing.T, dir, pattern string) string {
 		files, err := filepath.Glob(filepath.Join(dir, "pebble", pattern))
@@ -190,6 +192,8 @@ func TestDatabaseThatCannotBeOpened(t *testing.T) {
 }
 
 // A later version's database, and one that Weir has not made, are nobody's to delete.
+//
+//weir:race
 func TestDatabasesOfOthersStay(t *testing.T) {
 	for _, name := range []string{"CURRENT", "marker.format-version.000099.999"} {
 		dir, said := t.TempDir(), &sayer{}
@@ -211,6 +215,8 @@ func TestDatabasesOfOthersStay(t *testing.T) {
 
 // The disk is full while a batch waits for memtables to be flushed: it does not wait for ever, nothing is damaged, and with
 // room the database goes on.
+//
+//weir:race
 func TestDiskFull(t *testing.T) {
 	disk, full, said := vfs.NewMem(), make(chan struct{}), &sayer{}
 	o := said.options("state")
@@ -267,6 +273,7 @@ func TestDiskFull(t *testing.T) {
 	require.NoError(t, db.Close())
 }
 
+//weir:race
 func TestDirectoryIsDeleted(t *testing.T) {
 	dir, said := t.TempDir(), &sayer{}
 	db, err := Open(said.options(dir))
@@ -282,6 +289,8 @@ func TestDirectoryIsDeleted(t *testing.T) {
 }
 
 // A disk that answers late is spoken of; one that does not answer fails, and nobody waits for it.
+//
+//weir:race
 func TestDiskThatHangs(t *testing.T) {
 	said := &sayer{}
 	o := said.options("state")
@@ -314,6 +323,8 @@ func TestDiskThatHangs(t *testing.T) {
 }
 
 // After a failure nobody waits for what Pebble was asked to do. If that begins when the database is closed, Pebble panics.
+//
+//weir:race
 func TestCallThatBeginsAfterFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // which ends when all goroutines have
 		h := newHealth("d", "d", vfs.NewMem(), slog.New(slog.DiscardHandler))

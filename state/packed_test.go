@@ -119,6 +119,8 @@ func TestSpillOfDeadProcess(t *testing.T) {
 }
 
 // TestNothingIsSpilledAfterFailure holds the promise that the disk stays as a failure has left it.
+//
+//weir:race
 func TestNothingIsSpilledAfterFailure(t *testing.T) {
 	db := openDB(t, vfs.NewMem())
 	s, err := OpenKeyValue(lease(t, db, "key-value"), discardLog{}, serde.String)
@@ -143,6 +145,8 @@ func (d *roomy) GetDiskUsage(string) (vfs.DiskUsage, error) {
 }
 
 // TestSpillTakesWhatTheDiskHas lets files become twice as large where that leaves the disk enough room.
+//
+//weir:race
 func TestSpillTakesWhatTheDiskHas(t *testing.T) {
 	disk := &roomy{FS: vfs.NewMem(), left: 4000}
 	db := openDB(t, disk)

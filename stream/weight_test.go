@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // TestAllocatedCode builds a program of some record types, each through ten
@@ -23,6 +25,7 @@ import (
 // The aim was 50 types in 10 s of CPU time; it takes 45, most of that for the stores
 // of windows. It took 240 before methods had OnDemand.
 func TestAllocatedCode(t *testing.T) {
+	tier.Integration(t, "compiles three programs")
 	const program = "testdata/weight/main.go" // there only for the compiler
 	build := func(types int) (cpu time.Duration, size int64) {
 		dir := t.TempDir()

@@ -31,8 +31,12 @@ func counts(window string) map[string]inventory.Topic {
 // Of instances that start at the same time with topologies that do not go together,
 // one kind wins, whole, and all of the other are told so.
 func TestOneTopologyWins(t *testing.T) {
-	for name, addrs := range map[string][]string{"fake": kafkatest.Fake(t).ListenAddrs(), "kafka": kafkatest.Shared(t).Addrs()} {
+	for name, broker := range map[string]func(*testing.T) []string{
+		"fake":  func(t *testing.T) []string { return kafkatest.Fake(t).ListenAddrs() },
+		"kafka": func(t *testing.T) []string { return kafkatest.Shared(t).Addrs() },
+	} {
 		t.Run(name, func(t *testing.T) {
+			addrs := broker(t)
 			log := logOf(t, addrs)
 			windows := []string{"1h", "20m"}
 			refused := make([][]error, len(windows))

@@ -162,6 +162,8 @@ func TestRecordsWithoutKeyOrValue(t *testing.T) {
 }
 
 // A failure downstream ends a flush or a closing.
+//
+//weir:race
 func TestFailuresDownstream(t *testing.T) {
 	fails := func(c *flow.Context, _ string, _ int64) { c.Fail(errors.New("no")) }
 	for name, k := range kinds {
@@ -194,6 +196,8 @@ func TestFailuresDownstream(t *testing.T) {
 
 // A session has two updates: the window that it was told as goes, and then it
 // comes as it is.
+//
+//weir:race
 func TestFailureBetweenUpdates(t *testing.T) {
 	r := newRig(t)
 	spec := sums("session")

@@ -84,6 +84,7 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 	return part
 }
 
+//weir:race
 func TestBrokenDisks(t *testing.T) {
 	for name, k := range kinds {
 		r := openBy(t, func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {

@@ -18,6 +18,8 @@ import (
 
 // Tasks look into a global table while it is written. Nobody who has seen a row new may see it old again, whether rows
 // are kept in memory or not.
+//
+//weir:race
 func TestGlobalTableNeverGoesBack(t *testing.T) {
 	const keys, rounds, readers = 20, 60, 3
 	for name, bytes := range map[string]int64{"no cache": 0, "a cache that is too small": 64 * 400, "a large cache": 1 << 20} {

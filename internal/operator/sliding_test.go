@@ -94,6 +94,8 @@ func TestQueuedSums(t *testing.T) {
 }
 
 // A failing function leaves nothing behind, and takes no window with it.
+//
+//weir:race
 func TestSlidingFailures(t *testing.T) {
 	for name, build := range map[string]builder{
 		"merged": sliding10,

@@ -87,6 +87,7 @@ func TestContextIsPutBack(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestFailures(t *testing.T) {
 	for name, build := range operators {
 		t.Run(name, func(t *testing.T) {
@@ -140,6 +141,8 @@ func TestFanOutOfNothing(t *testing.T) {
 }
 
 // Nothing more is done for a record once the task has failed.
+//
+//weir:race
 func TestNothingAfterAFailure(t *testing.T) {
 	r := newRig(t)
 	calls := 0

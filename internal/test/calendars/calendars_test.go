@@ -72,9 +72,7 @@ func lengths(t *testing.T, fields []string) (all []int64) {
 
 // The file is what java.time says today.
 func TestStartsAreThoseOfJavaTime(t *testing.T) {
-	if why := java.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, java.Missing())
 	out, err := exec.CommandContext(t.Context(), java.Tool("java"), "Starts.java").Output()
 	require.NoError(t, err)
 	require.Equal(t, starts, string(out), "java Starts.java >starts.txt writes the file anew")

@@ -26,9 +26,7 @@ func TestMain(m *testing.M) {
 // A short run: a few kills, into open transactions, a restore and a rebalance, on a small input. The other jobs take
 // longer: make chaos runs all, and their own packages play them without a broker.
 func TestChaos(t *testing.T) {
-	if why := kafkatest.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, kafkatest.Missing())
 	seed := uint64(time.Now().UnixNano() % 1_000_000)
 	t.Logf("seed %d", seed)
 	a, err := newApp("views")

@@ -37,9 +37,7 @@ var (
 // Both count the same clicks. Weir joins its counts with the topic that Kafka Streams has written, and with the changelog of its
 // store; Kafka Streams joins its own with the topic that Weir has written. What was on another partition would not meet.
 func TestWindowsGoBothWays(t *testing.T) {
-	if why := java.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, java.Missing())
 	program, err := java.Build(t.Context(), os.DirFS("kstreams"))
 	require.NoError(t, err)
 	addrs := kafkatest.Start(t).Addrs()

@@ -3,6 +3,7 @@ package kafkatest
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -50,9 +51,7 @@ func From(dirs ...string) Option {
 // Tests that neither hurt nor configure their broker are cheaper with [Shared].
 func Start(t testing.TB, opts ...Option) *Broker {
 	t.Helper()
-	if why := Missing(); why != "" {
-		Skip(t, "%s", why)
-	}
+	Require(t, Missing())
 	b, err := Launch(opts...)
 	if err != nil {
 		t.Fatal(err)
@@ -72,17 +71,27 @@ var shared struct {
 	err    error
 }
 
-// Shared returns the broker that all tests of this process share, and starts it for the first of them. Tests must use
-// topic, group and transaction names of their own, and must not stop, kill or pause it. It dies with the process.
+// sharedEnv holds the address and the directory of a broker that a parent process owns.
+const sharedEnv = "WEIR_TEST_KAFKA"
+
+// Env returns the environment entry that makes [Shared] return this broker in a child process.
+func (b *Broker) Env() string { return sharedEnv + "=" + b.addr + " " + b.home }
+
+// Shared returns the broker that all packages share in make test-integration. In a plain go test it starts one that dies with
+// the process. Tests must use topic, group and transaction names that are unique in the repository, and must not stop, kill,
+// pause or close the broker.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
-	if why := Missing(); why != "" {
-		Skip(t, "%s", why)
-	}
+	Require(t, Missing())
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.broker == nil && shared.err == nil {
-		shared.broker, shared.err = Launch()
+		if addr, home, ok := strings.Cut(os.Getenv(sharedEnv), " "); ok {
+			s := &site{home: home}
+			shared.broker = &Broker{site: s, node: s.kafka(), addr: addr}
+		} else {
+			shared.broker, shared.err = Launch()
+		}
 	}
 	if shared.err != nil {
 		t.Fatal(shared.err)

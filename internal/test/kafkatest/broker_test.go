@@ -82,9 +82,7 @@ func TestBrokerDiesWithItsProcess(t *testing.T) {
 		fmt.Printf("\n%s %s\n", b.Addr(), b.home)
 		select {} // the parent kills us
 	}
-	if why := Missing(); why != "" {
-		Skip(t, "%s", why)
-	}
+	Require(t, Missing())
 	child := exec.Command(os.Args[0], "-test.run=^TestBrokerDiesWithItsProcess$", "-test.timeout=2m")
 	child.Env = append(os.Environ(), "KAFKATEST_CHILD=1")
 	child.Stderr = os.Stderr

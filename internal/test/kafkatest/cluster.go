@@ -28,9 +28,7 @@ type Cluster struct {
 // says otherwise: one node is enough for tests that do not hurt it.
 func StartCluster(t testing.TB, nodes int, opts ...Option) *Cluster {
 	t.Helper()
-	if why := Missing(); why != "" {
-		Skip(t, "%s", why)
-	}
+	Require(t, Missing())
 	c, err := LaunchCluster(nodes, opts...)
 	if err != nil {
 		t.Fatal(err)

@@ -14,10 +14,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// Skip skips the test for the given reason, or fails it when CI=true: there, what was not tested has not passed. It is
-// the only way by which the project's tests skip themselves.
+// Skip skips the test for the given reason, or fails it when CI=true: there, what was not tested has not passed.
 func Skip(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := fmt.Sprintf(format, args...)
@@ -26,6 +27,16 @@ func Skip(t testing.TB, format string, args ...any) {
 		return
 	}
 	t.Skip(reason)
+}
+
+// Require marks an integration test that needs programs other than Go. If missing is not empty, it describes the programs that
+// are not installed, and the test ends with [Skip].
+func Require(t testing.TB, missing string) {
+	t.Helper()
+	tier.Integration(t, "needs programs other than Go")
+	if missing != "" {
+		Skip(t, "%s", missing)
+	}
 }
 
 // Missing says which of the programs that a real broker needs are not installed; it is empty when there is nothing to

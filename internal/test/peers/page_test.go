@@ -25,9 +25,7 @@ var classes = []string{
 var row = regexp.MustCompile("(?m)^\\| `([a-zA-Z]+)` \\|")
 
 func TestPageHasEveryMethod(t *testing.T) {
-	if why := java.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, java.Missing())
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	program, err := buildKafka(t.Context())

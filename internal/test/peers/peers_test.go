@@ -16,9 +16,7 @@ import (
 
 // Some inputs of each topology; make peers-diff plays more.
 func TestTopologies(t *testing.T) {
-	if why := java.Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
+	kafkatest.Require(t, java.Missing())
 	k, err := startKafka(t.Context())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, k.close()) }()

@@ -5,9 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // built is the directory of what tests have built.
@@ -18,6 +21,9 @@ var built string
 func Main(m *testing.M) {
 	os.Setenv("CGO_ENABLED", "0")
 	os.Setenv("GOFLAGS", "-trimpath")
+	if built = os.Getenv(tier.BinariesEnv); built != "" {
+		os.Exit(m.Run())
+	}
 	var err error
 	if built, err = os.MkdirTemp("", "streamrun-test-"); err != nil {
 		panic(err)
@@ -29,10 +35,11 @@ func Main(m *testing.M) {
 
 const module = "github.com/weirstream/weir"
 
-// Build builds streamrun, once for all tests of a package, and returns its path.
+// Build builds streamrun, once for all tests, and returns its path.
 var Build = sync.OnceValues(func() (string, error) {
-	name := filepath.Join(built, "streamrun")
-	return name, Command("go", "build", "-ldflags=-w", "-o", name, module+"/cmd/streamrun")
+	return buildOnce("streamrun", func(path string) error {
+		return Command("go", "build", "-ldflags=-w", "-o", path, module+"/cmd/streamrun")
+	})
 })
 
 // Words builds a package of the word count, once for all tests, and returns its
@@ -42,9 +49,27 @@ var Words = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	file := filepath.Join(built, "words.job")
-	return file, Command(streamrun, "build", module+"/examples/wordcount", "-o", file)
+	return buildOnce("words.job", func(path string) error {
+		return Command(streamrun, "build", module+"/examples/wordcount", "-o", path)
+	})
 })
+
+// buildOnce builds a file unless the tests of another package have built it during this run.
+func buildOnce(name string, build func(path string) error) (string, error) {
+	path := filepath.Join(built, name)
+	lock, err := os.Create(path + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	return path, build(path)
+}
 
 // Root returns the directory of the module that the tests are of.
 func Root(t *testing.T) string {

@@ -6,11 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // Packages of jobs are built for other platforms too. Types are checked with all that they depend on: compiling that anew finds
 // nothing more, and takes minutes.
 func TestOtherPlatforms(t *testing.T) {
+	tier.Integration(t, "type-checks all dependencies")
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.LoadAllSyntax,
 		Env:  append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=0"),

@@ -84,6 +84,9 @@ func paths(t *testing.T, root string) []string {
 	}
 	var all []string
 	require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == ".build" {
+			return filepath.SkipDir
+		}
 		if err == nil && entry.Type().IsRegular() {
 			relative, _ := filepath.Rel(root, path)
 			all = append(all, filepath.ToSlash(relative))

@@ -44,7 +44,7 @@ func program(name string) (string, error) {
 // postgresql.conf: "max_connections=10". Tests that do not hurt their server are cheaper with [Shared].
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	skip(t)
+	kafkatest.Require(t, Missing())
 	s, err := Launch(settings...)
 	if err != nil {
 		t.Fatal(err)
@@ -58,13 +58,6 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
-func skip(t testing.TB) {
-	t.Helper()
-	if why := Missing(); why != "" {
-		kafkatest.Skip(t, "%s", why)
-	}
-}
-
 var shared struct {
 	sync.Mutex
 	server *Server
@@ -74,7 +67,7 @@ var shared struct {
 // Shared returns the server that all tests of this process share, and starts it for the first of them. It dies with the process.
 func Shared(t testing.TB) *Server {
 	t.Helper()
-	skip(t)
+	kafkatest.Require(t, Missing())
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.server == nil && shared.err == nil {

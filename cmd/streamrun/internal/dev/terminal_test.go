@@ -10,11 +10,13 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // TestDevAtATerminal has a terminal, on which somebody looks at the live view and
 // presses Ctrl-C.
 func TestDevAtATerminal(t *testing.T) {
+	tier.Integration(t, "needs script from util-linux")
 	if _, err := exec.LookPath("script"); err != nil {
 		kafkatest.Skip(t, "script, of util-linux, makes the terminal: %v", err)
 	}
