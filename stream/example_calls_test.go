@@ -18,6 +18,7 @@ import (
 type exampleT struct{ testing.TB }
 
 func (exampleT) Helper()                           {}
+func (exampleT) Log(...any)                        {}
 func (exampleT) Name() string                      { return "Example" }
 func (exampleT) Cleanup(func())                    {}
 func (exampleT) Context() context.Context          { return context.Background() }

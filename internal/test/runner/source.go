@@ -89,7 +89,7 @@ func (s *source) addFile(p *pkg, name string) error {
 	}
 	plain, race := builds(name, false), builds(name, true)
 	if !plain && !race {
-		return fmt.Errorf("%s runs in no tier: replace its build constraint with tier.Integration", name)
+		return fmt.Errorf("%s runs in no tier: a build constraint or a file name suffix such as _windows excludes it", name)
 	}
 	p.testBytes += int(file.End())
 	docs := map[*ast.CommentGroup]bool{}
