@@ -17,7 +17,8 @@ import (
 // State is written and read back at moments that the engine chooses, so a value must come back whole, or results would depend
 // on those moments. Default therefore refuses types that MessagePack would lose a part of, with an error that names each part:
 // unexported fields and fields with the tag "-", interfaces, functions, channels, embedded pointers, pointers to pointers, and
-// the like. A type whose own methods encode it (see [MsgPack]) is taken at its word. Times come back as the same instant in UTC.
+// the like. A type whose own methods encode it (see [MsgPack]) is taken at its word. Times come back as the same instant in UTC;
+// for values, the engine adds [Lossless], which keeps their location.
 func Default[T any]() (Serde[T], error) {
 	t := reflect.TypeFor[T]()
 	for _, s := range [...]any{String, Bytes, Bool, Int32, Int64, Float64, UUID} {

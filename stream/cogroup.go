@@ -59,7 +59,7 @@ func (c Cogrouped[K, A]) With[V any](g Grouped[K, V], add func(A, V) A) Cogroupe
 			})
 		},
 		keep: func(input int) (serde.Serde[operator.Share[A]], error) {
-			value, err := serdeOf[V](g.from.top)
+			value, err := valueSerdeOf[V](g.from.top)
 			return operator.SharesOf(input, add, value), err
 		},
 	})

@@ -40,7 +40,7 @@ func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts .
 // for which add fails is known by then, add is called for it once when it comes, with
 // a zero() of its own.
 func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
-	t := inGrowingValues(w, name, aggregateOf(zero, add, nil), func() (serde.Serde[V], error) { return serdeOf[V](w.h.top) }, opts)
+	t := inGrowingValues(w, name, aggregateOf(zero, add, nil), lazyValueSerde[V](w.h.top), opts)
 	given(w.h.top, t.out.node, zero, add)
 	return t
 }
@@ -66,7 +66,7 @@ func inGrowingValues[K, V, A any](
 	w Cumulative[K, V], name string, fold operator.Fold[V, A], value func() (serde.Serde[V], error), opts []state.Option,
 ) WindowedTable[K, A] {
 	describe := func(value serde.Serde[V]) string {
-		total, _ := serdeOf[A](w.h.top) // there is one: that was checked first
+		total, _ := valueSerdeOf[A](w.h.top) // there is one: that was checked first
 		return operator.DescribeUnfolded(operator.List(value), total)
 	}
 	return inPartsOfValues(w.parts, name, fold, value, operator.GrowingValues[K, V, A], describe, opts)

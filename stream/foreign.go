@@ -142,12 +142,12 @@ func placeAs(n, table *graph.Node) {
 }
 
 func (j *foreignJoin[K, V, K2, V2, O]) subscriptionSerde() (serde.Serde[operator.Subscription[V]], error) {
-	value, err := serdeOf[V](j.top)
+	value, err := valueSerdeOf[V](j.top)
 	return operator.SubscriptionSerde[V]{Value: value}, err
 }
 
 func (j *foreignJoin[K, V, K2, V2, O]) reportSerde() (serde.Serde[operator.Report[O]], error) {
-	value, err := serdeOf[O](j.top)
+	value, err := valueSerdeOf[O](j.top)
 	return operator.ReportSerde[O]{Value: value}, err
 }
 
@@ -187,7 +187,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 		if right.node.KeyChanged {
 			err = errors.Join(err, errKeyChanged)
 		}
-		if value, verr := serdeOf[V](j.top); verr == nil {
+		if value, verr := valueSerdeOf[V](j.top); verr == nil {
 			n.Store.Value = ""
 			operator.DescribeSubscribers(n.Store, value)
 		}
@@ -200,7 +200,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 		}
 		key, kerr := serdeOf[K2](j.top)
 		left, lerr := serdeOf[K](j.top)
-		value, verr := serdeOf[V](j.top)
+		value, verr := valueSerdeOf[V](j.top)
 		if err := errors.Join(kerr, lerr, verr); err != nil {
 			return nil, err
 		}
@@ -227,7 +227,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(told, answered *outlet[K, op
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		err := check(n)
-		if value, verr := serdeOf[O](j.top); verr == nil {
+		if value, verr := valueSerdeOf[O](j.top); verr == nil {
 			n.Store.Value = serde.Describe(operator.AnsweredSerde[O]{Value: value})
 		}
 		return err

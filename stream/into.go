@@ -37,7 +37,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 	n.KeepLog, n.WindowLost = o.keep, false
 	n.Check = func(n *graph.Node) error {
 		key, kerr := serdeOf[K](top)
-		value, verr := serdeOf[V](top)
+		value, verr := valueSerdeOf[V](top)
 		err := errors.Join(kerr, verr)
 		if db == nil {
 			err = errors.Join(err, errors.New("the database is nil"))
@@ -58,7 +58,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			return nil, fmt.Errorf("into %s: %w", name, err)
 		}
 		key, _ := serdeOf[K](top)
-		value, _ := serdeOf[V](top)
+		value, _ := valueSerdeOf[V](top)
 		into := &operator.Into[K, V]{Sink: operator.Sink[K, V]{Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Topic: topic}}
 		return into.Push, nil
 	})

@@ -67,8 +67,8 @@ func joined[K, L, R, O any](
 	out := &outlet[K, O]{node: n}
 	spec := func(t *flow.Task) (operator.JoinSpec[K, L, R, O], error) {
 		key, kerr := serdeOf[K](top)
-		l, lerr := serdeOf[L](top)
-		r, rerr := serdeOf[R](top)
+		l, lerr := valueSerdeOf[L](top)
+		r, rerr := valueSerdeOf[R](top)
 		next, err := out.build(t)
 		return operator.JoinSpec[K, L, R, O]{
 			Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Left: l, Right: r, Window: w, Kind: kind, Joiner: f,
@@ -131,8 +131,8 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 // describeJoin completes the description of a join's store.
 func describeJoin[K, L, R any](top *Topology, n *graph.Node) error {
 	key, kerr := serdeOf[K](top)
-	l, lerr := serdeOf[L](top)
-	r, rerr := serdeOf[R](top)
+	l, lerr := valueSerdeOf[L](top)
+	r, rerr := valueSerdeOf[R](top)
 	if kerr == nil {
 		kerr = serde.CheckKey(key)
 	}

@@ -33,17 +33,17 @@ type declaredTimer struct {
 
 // Value declares a value per key.
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
-	v := state.NewValue(name, serdeFor[T](op, name), opts...)
+	v := state.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, v, opts)
-	op.shows(name, v, codec{parse: keyless, key: unkeyed, value: decodes(chosen[T](op.top))})
+	op.shows(name, v, codec{parse: keyless, key: unkeyed, value: decodes(lazyValueSerde[T](op.top))})
 	return v
 }
 
 // List declares a list per key.
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
-	l := state.NewList(name, serdeFor[T](op, name), opts...)
+	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
-	op.shows(name, l, codec{parse: keyless, key: numbered, value: decodes(chosen[T](op.top))})
+	op.shows(name, l, codec{parse: keyless, key: numbered, value: decodes(lazyValueSerde[T](op.top))})
 	return l
 }
 
@@ -53,7 +53,7 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := state.NewMap(name, key, serdeFor[MV](op, name), opts...)
+	m := state.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
 	op.shows(name, m, codecOf[MK, MV](op.top))
 	return m
@@ -81,7 +81,7 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := state.NewTaskMap(name, key, serdeFor[MV](op, name), opts...)
+	m := state.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
 	op.shows(name, m, codecOf[MK, MV](op.top))
 	return m
@@ -90,13 +90,13 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 // Series declares values by time per key, each of which is kept until the watermark is
 // past its time by keep.
 func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series[T] {
-	s := state.NewSeries(name, serdeFor[T](op, name), keep)
+	s := state.NewSeries(name, serde.Lossless(serdeFor[T](op, name)), keep)
 	if keep < time.Millisecond {
 		op.fail(name, fmt.Errorf("its values are to be kept for %v: that must be at least a millisecond", keep))
 		keep = time.Millisecond
 	}
 	op.declare(name, s, []state.Option{state.TTL(keep)})
-	op.shows(name, s, codecFrom(always[time.Time](serde.Time), chosen[T](op.top)))
+	op.shows(name, s, codecFrom(always[time.Time](serde.Time), lazyValueSerde[T](op.top)))
 	return s
 }
 

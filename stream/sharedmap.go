@@ -48,7 +48,7 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 // entries declares the map anew.
 func (s SharedMap[K, V]) entries() (*state.Map[K, V], error) {
 	key, kerr := serdeOf[K](s.top)
-	value, verr := serdeOf[V](s.top)
+	value, verr := valueSerdeOf[V](s.top)
 	if kerr == nil {
 		kerr = serde.CheckKey(key)
 	}

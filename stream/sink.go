@@ -87,7 +87,7 @@ func (s Stream[K, V]) Repartition[_ OnDemand](name string, opts ...TopicOption) 
 }
 
 func repartition[K, V any](s handle[K, V], name string, opts []TopicOption) handle[K, V] {
-	return repartitionAs(s, name, opts, func() (serde.Serde[V], error) { return serdeOf[V](s.top) })
+	return repartitionAs(s, name, opts, lazyValueSerde[V](s.top))
 }
 
 // repartitionAs is repartition with the serde of values that is asked for.

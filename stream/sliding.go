@@ -42,7 +42,7 @@ func (s Sliding[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...s
 // for which add fails is known by then, add is called for it once when it comes,
 // with a zero() of its own.
 func (s Sliding[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
-	t := inSlidingValues(s, name, aggregateOf(zero, add, nil), func() (serde.Serde[V], error) { return serdeOf[V](s.h.top) }, opts)
+	t := inSlidingValues(s, name, aggregateOf(zero, add, nil), lazyValueSerde[V](s.h.top), opts)
 	given(s.h.top, t.out.node, zero, add)
 	return t
 }

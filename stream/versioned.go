@@ -41,7 +41,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 		if err := check(n); err != nil {
 			return err
 		}
-		value, err := serdeOf[V](top)
+		value, err := valueSerdeOf[V](top)
 		n.Store.Value = operator.DescribeHistory(value)
 		return err
 	}
@@ -126,7 +126,7 @@ func joinedAsOf[K, V, V2, O any](
 			return nil, err
 		}
 		key, kerr := serdeOf[K](top)
-		value, verr := serdeOf[V](top)
+		value, verr := valueSerdeOf[V](top)
 		if err := errors.Join(kerr, verr); err != nil {
 			return nil, err
 		}

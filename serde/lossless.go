@@ -1,0 +1,234 @@
+package serde
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"reflect"
+	"sync"
+)
+
+// Lossless returns the serde that state stores and internal topics use for the values of s. The engine applies it; an application
+// needs it only to read such a topic itself.
+//
+// For [MsgPack], [JSON] and an [Upcast] of either, it annotates the encoding with what those formats drop, at any nesting:
+//
+//   - the location of a time.Time, but not its monotonic clock reading
+//   - the precision, rounding mode and accuracy of a big.Float
+//   - an empty slice or map, or -0, in an omitempty field, and a pointer to nil
+//   - the dynamic type in an interface, if that is a predeclared type, time.Time, time.Duration, json.Number, a pointer to a
+//     math/big number, or a slice or string-keyed map of those
+//
+// It also sorts map entries, so that equal values have equal bytes. A type that encodes itself is not inspected, and any other
+// serde is returned unchanged.
+//
+// The result reads everything that s wrote and has the same description. s ignores the annotation of a struct, which is an extra
+// field, and rejects other annotated values. The result cannot encode keys: a key must not depend on a time zone.
+func Lossless[T any](s Serde[T]) Serde[T] {
+	a := newAnnotator(s, reflect.TypeFor[T]())
+	if a == nil {
+		return s
+	}
+	return &losslessSerde[T]{annotator: a, base: s, slots: sync.Pool{New: func() any { return new(losslessSlot[T]) }}}
+}
+
+type losslessSerde[T any] struct {
+	*annotator
+	base  Serde[T]
+	slots sync.Pool // of *losslessSlot[T]
+}
+
+// A losslessSlot makes a value addressable without an allocation per call.
+type losslessSlot[T any] struct {
+	value            T
+	annotation, body []byte
+	sorter           mapSorter
+}
+
+func (s *losslessSerde[T]) Append(dst []byte, v T) (out []byte, err error) {
+	slot := s.slots.Get().(*losslessSlot[T])
+	defer s.release(slot)
+	slot.value = v
+	if slot.annotation, err = s.plan.annotate(slot.annotation[:0], reflect.ValueOf(&slot.value).Elem(), 0); err != nil {
+		return dst, fmt.Errorf("serde: cannot encode %v: %w", s.plan.typ, err)
+	}
+	if out, err = s.base.Append(dst, v); err != nil {
+		return dst, err
+	}
+	if s.unsorted != nil {
+		if err := slot.sorter.sort(out[len(dst):], s.unsorted); err != nil {
+			return dst, fmt.Errorf("serde: MessagePack of %v: %w", s.plan.typ, err)
+		}
+	}
+	if len(slot.annotation) == 0 {
+		return out, nil
+	}
+	slot.body = append(slot.body[:0], out[len(dst):]...)
+	return s.join(out[:len(dst)], slot.annotation, slot.body), nil
+}
+
+func (s *losslessSerde[T]) Decode(src []byte) (v T, err error) {
+	if !s.isAnnotated(src) {
+		return s.base.Decode(src)
+	}
+	slot := s.slots.Get().(*losslessSlot[T])
+	defer s.release(slot)
+	defer recovered(&err, "annotated value", s.plan.typ, len(src))
+	var annotation []byte
+	if annotation, slot.body, err = s.split(slot.body[:0], src); err != nil {
+		return v, decodeError("annotated value", s.plan.typ, len(src), err)
+	}
+	if slot.value, err = s.base.Decode(slot.body); err != nil {
+		return v, err
+	}
+	r := restorer{upcast: s.isLatest != nil && s.isLatest(slot.body) != nil}
+	if err := r.restore(s.plan, reflect.ValueOf(&slot.value).Elem(), annotation); err != nil {
+		return v, decodeError("annotated value", s.plan.typ, len(src), err)
+	}
+	return slot.value, nil
+}
+
+func (s *losslessSerde[T]) release(slot *losslessSlot[T]) {
+	var zero T
+	slot.value = zero
+	s.slots.Put(slot)
+}
+
+func (s *losslessSerde[T]) Describe() string { return Describe(s.base) }
+
+func (s *msgpackSerde[T]) msgpackFormat() *msgpackFormat { return s.format }
+func (s *jsonSerde[T]) isJSON()                          {}
+
+// An annotator is the part of a lossless serde that need not be compiled for each type. It frames annotations in one of two ways:
+//
+//	a struct with named fields   a first field named "\x00": binary in MessagePack, base64 in JSON
+//	any other value              0xc1 | uvarint length | annotation | value
+type annotator struct {
+	plan     *plan
+	inField  bool               // the annotation is a struct field
+	unsorted *target            // nil if maps are already written in a fixed order
+	isLatest func([]byte) error // nil without Upcast
+}
+
+const (
+	annotationPrefix       = 0xc1 // starts no value in MessagePack or JSON
+	msgpackAnnotationField = "\xa1\x00"
+	jsonAnnotationField    = `{"\u0000":"`
+)
+
+// newAnnotator returns nil if s needs no annotations or cannot carry them.
+func newAnnotator(s any, t reflect.Type) *annotator {
+	a := &annotator{}
+	if u, ok := s.(interface {
+		isLatest([]byte) error
+		inner() any
+	}); ok {
+		a.isLatest, s = u.isLatest, u.inner()
+	}
+	root := t
+	if t.Kind() == reflect.Pointer {
+		root = t.Elem()
+	}
+	switch s := s.(type) {
+	case interface{ msgpackFormat() *msgpackFormat }:
+		f := s.msgpackFormat()
+		if f.invalid != nil {
+			return nil
+		}
+		if f.unordered != "" {
+			a.unsorted = f.numbers
+		}
+		a.plan, a.inField = planOf(t, msgpackTags), root.Kind() == reflect.Struct && shape(t, f.array) == "map"
+	case interface{ isJSON() }:
+		a.plan, a.inField = planOf(t, jsonTags), root.Kind() == reflect.Struct && !encodesItself(root, jsonTags)
+	default:
+		return nil
+	}
+	// A value with a prefix must stay readable after its type has lost its last annotated field.
+	if a.inField && !a.plan.lossy && a.unsorted == nil && a.isLatest == nil || isFlat(t) {
+		return nil
+	}
+	return a
+}
+
+func (a *annotator) checkKey() error {
+	return fmt.Errorf("serde: Lossless cannot encode keys of type %v, because equal keys could have different bytes; "+
+		"use the serde that it wraps", a.plan.typ)
+}
+
+func (a *annotator) join(dst, annotation, body []byte) []byte {
+	switch {
+	case !a.inField:
+		return append(appendSized(append(dst, annotationPrefix), annotation), body...)
+	case a.plan.tags == jsonTags:
+		dst = append(base64.StdEncoding.AppendEncode(append(dst, jsonAnnotationField...), annotation), '"')
+		if string(body) != "{}" {
+			dst = append(dst, ',')
+		}
+		return append(dst, body[1:]...)
+	}
+	n, fields, _ := cutHeader(body, kindMap)
+	dst = append(appendMapHeader(dst, n+1), msgpackAnnotationField...)
+	if len(annotation) <= 0xff {
+		dst = append(dst, 0xc4, byte(len(annotation)))
+	} else {
+		dst = binary.BigEndian.AppendUint32(append(dst, 0xc6), uint32(len(annotation)))
+	}
+	return append(append(dst, annotation...), fields...)
+}
+
+func (a *annotator) isAnnotated(src []byte) bool {
+	switch {
+	case len(src) > 0 && src[0] == annotationPrefix:
+		return true
+	case !a.inField:
+		return false
+	case a.plan.tags == jsonTags:
+		return bytes.HasPrefix(src, []byte(jsonAnnotationField))
+	}
+	n, fields, _ := cutHeader(src, kindMap)
+	return n > 0 && bytes.HasPrefix(fields, []byte(msgpackAnnotationField))
+}
+
+// split reverses join and appends the body to dst. src must be annotated.
+func (a *annotator) split(dst, src []byte) (annotation, body []byte, err error) {
+	switch {
+	case src[0] == annotationPrefix:
+		annotation, body, err = cutSized(src[1:])
+		return annotation, append(dst, body...), err
+	case a.plan.tags == jsonTags:
+		text, fields, _ := bytes.Cut(src[len(jsonAnnotationField):], []byte(`"`))
+		annotation, err = base64.StdEncoding.AppendDecode(nil, text)
+		return annotation, append(append(dst, '{'), bytes.TrimPrefix(fields, []byte(","))...), err
+	}
+	n, fields, _ := cutHeader(src, kindMap)
+	size, rest, ok := cutHeader(fields[len(msgpackAnnotationField):], kindString)
+	if !ok || size > len(rest) {
+		return nil, dst, errCorruptAnnotation
+	}
+	return rest[:size], append(appendMapHeader(dst, n-1), rest[size:]...), nil
+}
+
+// cutHeader returns the length in a MessagePack header of the given kind, and the bytes after the header.
+func cutHeader(src []byte, want kind) (n int, rest []byte, ok bool) {
+	if len(src) == 0 {
+		return 0, nil, false
+	}
+	c := codes[src[0]]
+	if c.kind != want || len(src) < int(c.size) {
+		return 0, nil, false
+	}
+	s := scanner{src: src}
+	return s.length(0, c), src[c.size:], true
+}
+
+func appendMapHeader(dst []byte, n int) []byte {
+	switch {
+	case n < 16:
+		return append(dst, 0x80|byte(n))
+	case n <= 0xffff:
+		return binary.BigEndian.AppendUint16(append(dst, 0xde), uint16(n))
+	}
+	return binary.BigEndian.AppendUint32(append(dst, 0xdf), uint32(n))
+}

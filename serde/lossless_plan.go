@@ -1,0 +1,145 @@
+package serde
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	jsonv2 "encoding/json/v2"
+	"math/big"
+	"reflect"
+	"slices"
+	"sync"
+)
+
+// The struct tags that name fields in each format.
+const (
+	msgpackTags = "msgpack"
+	jsonTags    = "json"
+)
+
+var bigFloatType = reflect.TypeFor[big.Float]()
+
+// A plan says where the values of a type can need annotations, so that only those parts are visited.
+type plan struct {
+	typ    reflect.Type
+	tags   string
+	lossy  bool // some value of the type needs an annotation
+	elem   *plan
+	fields []planField
+}
+
+// A planField has the name of the field in the encoding, so annotations survive the same schema changes as values.
+type planField struct {
+	name, alias string
+	index       []int
+	omitted     bool // an empty value is left out, although it can differ from the zero value
+	plan        *plan
+}
+
+type planKey struct {
+	typ  reflect.Type
+	tags string
+}
+
+var plans sync.Map // planKey to *plan; bounded by the types of the program
+
+func planOf(t reflect.Type, tags string) *plan {
+	if p, ok := plans.Load(planKey{t, tags}); ok {
+		return p.(*plan)
+	}
+	b := planner{tags, map[reflect.Type]*plan{}}
+	root := b.build(t)
+	needed := func(f planField) bool { return f.omitted || f.plan.lossy }
+	for changed := true; changed; { // recursive types need a fixed point
+		changed = false
+		for _, p := range b.built {
+			if !p.lossy && (p.elem != nil && p.elem.lossy || slices.ContainsFunc(p.fields, needed)) {
+				p.lossy, changed = true, true
+			}
+		}
+	}
+	for _, p := range b.built {
+		p.fields = slices.DeleteFunc(p.fields, func(f planField) bool { return !needed(f) })
+	}
+	plans.Store(planKey{t, tags}, root)
+	return root
+}
+
+type planner struct {
+	tags  string
+	built map[reflect.Type]*plan
+}
+
+func (b planner) build(t reflect.Type) *plan {
+	if p := b.built[t]; p != nil {
+		return p
+	}
+	p := &plan{typ: t, tags: b.tags}
+	b.built[t] = p
+	switch k := t.Kind(); {
+	case t == timeType || t == bigFloatType || k == reflect.Interface:
+		p.lossy = true
+	case k == reflect.Pointer:
+		p.elem, p.lossy = b.build(t.Elem()), isNilable(t.Elem().Kind())
+	case k == reflect.Struct && t.NumField() == 1 && t.Field(0).Anonymous: // struct{ time.Time } inherits lossy methods
+		b.addFields(p, t, nil)
+	case encodesItself(t, b.tags):
+	case k == reflect.Struct:
+		b.addFields(p, t, nil)
+	case k == reflect.Slice || k == reflect.Array || k == reflect.Map:
+		p.elem = b.build(t.Elem())
+	}
+	return p
+}
+
+// addFields adds the fields of t, which is the type of p or is embedded in it at index.
+func (b planner) addFields(p *plan, t reflect.Type, index []int) {
+	var embedded []reflect.StructField
+	omitAll := false
+	for f := range t.Fields() {
+		tag := parseTag(f.Tag.Get(b.tags))
+		switch k := f.Type.Kind(); {
+		case f.Name == "_msgpack":
+			omitAll = tag.has("omitempty")
+		case tag.name == "-":
+		case f.Anonymous && k == reflect.Struct && !encodesItself(f.Type, b.tags):
+			embedded = append(embedded, f)
+		case f.IsExported():
+			field := planField{
+				name: cmp.Or(tag.name, f.Name), alias: tag.value("alias"), index: slices.Concat(index, f.Index), plan: b.build(f.Type),
+			}
+			for p.field([]byte(field.name)) != nil { // shadowed by an outer field
+				field.name = t.Name() + "." + field.name
+			}
+			field.omitted = (omitAll || tag.has("omitempty") || tag.has("omitzero")) &&
+				(k == reflect.Slice || k == reflect.Map || k == reflect.Float32 || k == reflect.Float64)
+			p.fields = append(p.fields, field)
+		}
+	}
+	for _, f := range embedded {
+		b.addFields(p, f.Type, slices.Concat(index, f.Index))
+	}
+}
+
+func (p *plan) field(name []byte) *planField {
+	for i := range p.fields {
+		if f := &p.fields[i]; f.name == string(name) || f.alias != "" && f.alias == string(name) {
+			return f
+		}
+	}
+	return nil
+}
+
+func encodesItself(t reflect.Type, tags string) bool {
+	if tags == msgpackTags {
+		return codecOf(t).own()
+	}
+	return slices.ContainsFunc([]reflect.Type{
+		reflect.TypeFor[json.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),
+		reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextAppender](),
+	}, reflect.PointerTo(t).Implements)
+}
+
+func isNilable(k reflect.Kind) bool {
+	return k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface
+}
