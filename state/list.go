@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -14,12 +15,13 @@ import (
 type List[T any] struct {
 	piece
 	serde serde.Serde[T]
+	copy  *deepcopy.Func[T] // a pointer keeps the struct comparable
 }
 
 // NewList declares a List called name. Processors use Operator.List, which also
 // finds the serde.
 func NewList[T any](name string, s serde.Serde[T], opts ...Option) *List[T] {
-	return &List[T]{newPiece(name, "list", serde.Describe(s), opts), s}
+	return &List[T]{newPiece(name, "list", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
 }
 
 // Append adds t at the end.
@@ -29,13 +31,13 @@ func (l *List[T]) Append(t T) {
 		next = r.Value.(*content[uint64]).value
 	}
 	l.put("", &content[uint64]{next + 1, counter{}, l.ttl})
-	l.put(elementKey(next), &content[T]{t, l.serde, l.ttl})
+	l.put(elementKey(next), &content[T]{l.copy.Of(t), l.serde, l.ttl})
 }
 
 // All yields the elements in order, as they are when it is called.
 func (l *List[T]) All() iter.Seq[T] {
 	return func(yield func(T) bool) {
-		l.each(l, whole, false, func(rest string, c cell) bool { return rest == "" || yield(c.(*content[T]).value) })
+		l.each(l, whole, false, func(rest string, c cell) bool { return rest == "" || yield(l.copy.Of(c.(*content[T]).value)) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -14,12 +15,13 @@ type Map[K, V any] struct {
 	piece
 	key   serde.Serde[K]
 	value serde.Serde[V]
+	copy  *deepcopy.Func[V] // a pointer keeps the struct comparable
 }
 
 // NewMap declares a Map called name. Processors use Operator.Map, which also
 // finds the serdes.
 func NewMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts ...Option) *Map[K, V] {
-	return &Map[K, V]{newPiece(name, "map", serde.Describe(k)+":"+serde.Describe(v), opts), k, v}
+	return &Map[K, V]{newPiece(name, "map", serde.Describe(k)+":"+serde.Describe(v), opts), k, v, new(deepcopy.ForStored[V](v))}
 }
 
 // NewTaskMap declares a Map that all keys of a task share. Processors use
@@ -37,7 +39,7 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 		return v, false
 	}
 	if r := m.get(rest); r != nil {
-		return valueOf[V](r), true
+		return m.copy.Of(valueOf[V](r)), true
 	}
 	return v, false
 }
@@ -45,7 +47,7 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 // Put stores v under k.
 func (m *Map[K, V]) Put(k K, v V) {
 	if rest, ok := m.rest(k); ok {
-		m.put(rest, &content[V]{v, m.value, m.ttl})
+		m.put(rest, &content[V]{m.copy.Of(v), m.value, m.ttl})
 	}
 }
 
@@ -70,7 +72,7 @@ func (m *Map[K, V]) show(yield func(K, V) bool) func(rest string, c cell) bool {
 			m.store.fail(fmt.Errorf("state %s: cannot decode the key %q of its own map: %w", m.name, rest, err))
 			return false
 		}
-		return yield(k, c.(*content[V]).value)
+		return yield(k, m.copy.Of(c.(*content[V]).value))
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *Series[V]) Put(at time.Time, v V) bool {
 		return false
 	}
 	s.change(rest, func(r *Row[cell], _ bool) {
-		r.Value, r.Time = &content[V]{v, s.value, s.ttl}, at.UnixMilli()
+		r.Value, r.Time = &content[V]{s.copy.Of(v), s.value, s.ttl}, at.UnixMilli()
 	})
 	return true
 }

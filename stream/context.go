@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
@@ -18,8 +19,10 @@ type Context[V any] struct {
 	context.Context
 	call  *operator.Call[V]
 	key   any
-	sides map[string]any // what takes what is sent to a tag: func(*flow.Context, any key, U)
+	sides map[string]any // what takes what is sent to a tag: a *sideOutput[U]
 	where *graph.Node
+
+	copyValue deepcopy.Func[V]
 
 	naming *flow.Naming // once it was asked for
 }
@@ -48,9 +51,9 @@ func (c *Context[V]) at(key any) {
 	}
 }
 
-// Emit sends v downstream under the present key, with the present event time:
+// Emit sends a copy of v downstream under the present key, with the present event time:
 // the record's, or the time that the timer rings for.
-func (c *Context[V]) Emit(v V) { c.call.Send(v, false) }
+func (c *Context[V]) Emit(v V) { c.call.Send(c.copyValue.Of(v), false) }
 
 // Delete sends a tombstone for the present key downstream.
 func (c *Context[V]) Delete() {
@@ -58,19 +61,19 @@ func (c *Context[V]) Delete() {
 	c.call.Send(zero, true)
 }
 
-// EmitTo sends v to the side output of that tag, if there is one.
+// EmitTo sends a copy of v to the side output of that tag, if there is one.
 func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	send, ok := c.sides[t.name]
 	if !ok {
 		return
 	}
-	typed, ok := send.(func(*flow.Context, any, U))
+	typed, ok := send.(*sideOutput[U])
 	if !ok {
 		c.call.Refuse(fmt.Errorf("tag %s is read as another type than %T", t.name, v))
 		return
 	}
-	key := c.key
-	c.call.SendAside(func(fc *flow.Context) { typed(fc, key, v) })
+	key, own := c.key, typed.copyValue.Of(v)
+	c.call.SendAside(func(fc *flow.Context) { typed.push(fc, key, own) })
 }
 
 // Headers are the headers that Emit, EmitTo and Delete send: those of the record,

@@ -1,10 +1,14 @@
 package stream
 
 import (
+	"fmt"
 	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
 
@@ -12,7 +16,6 @@ import (
 type early[K, V, A any] struct {
 	add     func(a A, v V, ms int64, existed bool) A
 	merge   func(before, since A) A // nil unless what has come since the last result is kept apart
-	copy    func(A) (A, error)      // of a result, since the key goes on; nil if that is not needed
 	records int
 	period  time.Duration
 	afresh  bool
@@ -20,6 +23,11 @@ type early[K, V, A any] struct {
 	total, since *state.Value[A] // the same one, unless since is kept apart
 	course       *state.Value[course]
 	tick, end    *Timer
+
+	keys   serde.Serde[K]
+	values serde.Serde[A]
+	guard  *operator.Guard[V, A] // of since
+	opened bool
 }
 
 // A course is where a key is between its results.
@@ -41,13 +49,48 @@ func (p *early[K, V, A]) Process(ctx *Context[A], r Record[K, V]) error {
 		ctx.call.Context.Drop(int32(ctx.where.ID), flow.NullValue)
 		return nil
 	}
-	since, some := p.since.Get()
-	at, _ := p.course.Get()
-	known := some
-	if !some && p.merge != nil {
-		_, known = p.total.Get()
+	p.open(ctx)
+	var none A
+	stored := state.Borrow(p.since)
+	some := stored != nil
+	if !some {
+		stored = &none
 	}
-	since = p.add(since, r.Value, r.Time.UnixMilli(), some)
+	known := some || p.merge != nil && state.Borrow(p.total) != nil
+	if p.guard == nil {
+		return p.added(ctx, r, p.add(*stored, r.Value, r.Time.UnixMilli(), some), known)
+	}
+	key, err := p.keys.Append(nil, r.Key)
+	if err != nil {
+		return fmt.Errorf("cannot encode the key: %w", err)
+	}
+	c, row := ctx.call.Context, string(key)
+	since, failed := p.guard.Add(c, row, stored, p.add, r.Value, some), true
+	defer func() {
+		if failed { // in merge
+			p.guard.Undo(c, row, stored)
+		}
+	}()
+	err = p.added(ctx, r, since, known)
+	failed = err != nil
+	return err
+}
+
+// open creates the guard at the first call, when the error policy is known.
+func (p *early[K, V, A]) open(ctx *Context[A]) {
+	if p.opened {
+		return
+	}
+	p.opened = true
+	if deepcopy.ForStored[A](p.values) != nil { // the processor itself copies the input for retries
+		p.guard = operator.NewGuard[V](ctx.where.Policy, p.values, false)
+		ctx.call.OnFlush = p.guard.Reset
+	}
+}
+
+// added stores the aggregate that includes r, and emits it if a result is due.
+func (p *early[K, V, A]) added(ctx *Context[A], r Record[K, V], since A, known bool) error {
+	at, _ := borrow(p.course)
 	if ms := r.Time.UnixMilli(); !known || ms >= at.Last {
 		at.Last, at.Headers = ms, r.Headers
 	}
@@ -64,8 +107,8 @@ func (p *early[K, V, A]) Process(ctx *Context[A], r Record[K, V]) error {
 		p.tick.Set(p.next(ctx, r.Time))
 		at.Ticks = true
 	}
-	p.since.Set(since)
-	p.course.Set(at)
+	state.Adopt(p.since, since)
+	state.Adopt(p.course, at)
 	return nil
 }
 
@@ -80,10 +123,10 @@ func (p *early[K, V, A]) next(ctx *Context[A], from time.Time) time.Time {
 
 // emit sends a result: what has come since the last one, with what came before where
 // that is kept apart.
-func (p *early[K, V, A]) emit(ctx *Context[A], total A, at course) (err error) {
+func (p *early[K, V, A]) emit(ctx *Context[A], total A, at course) error {
 	if p.merge != nil {
-		if before, some := p.total.Get(); some {
-			total = p.merge(before, total)
+		if before, some := borrow(p.total); some {
+			total = p.merge(p.guard.Writable(before), p.guard.Writable(total))
 		}
 		p.since.Clear()
 	}
@@ -95,29 +138,23 @@ func (p *early[K, V, A]) emit(ctx *Context[A], total A, at course) (err error) {
 		p.end.Cancel()
 		return nil
 	}
-	result := total
-	if p.copy != nil {
-		if result, err = p.copy(total); err != nil {
-			return err
-		}
-	}
-	ctx.Emit(result)
+	ctx.Emit(total)
 	at.Changed = false
-	p.total.Set(total)
-	p.course.Set(at)
+	state.Adopt(p.total, total)
+	state.Adopt(p.course, at)
 	return nil
 }
 
 // ring is called when a period is over.
 func (p *early[K, V, A]) ring(ctx *Context[A], _ K, _ time.Time) error {
-	at, _ := p.course.Get()
+	at, _ := borrow(p.course)
 	at.Ticks = false
 	return p.timed(ctx, at)
 }
 
 // finish is called at the end of a bounded run.
 func (p *early[K, V, A]) finish(ctx *Context[A], _ K, _ time.Time) error {
-	at, _ := p.course.Get()
+	at, _ := borrow(p.course)
 	at.Ends = false
 	return p.timed(ctx, at)
 }
@@ -125,13 +162,14 @@ func (p *early[K, V, A]) finish(ctx *Context[A], _ K, _ time.Time) error {
 // timed sends a result if there is news. At the end of a bounded run no time has
 // come for it: it has that of the latest record, as an update of a table has.
 func (p *early[K, V, A]) timed(ctx *Context[A], at course) error {
-	since, some := p.since.Get()
+	p.open(ctx)
+	since, some := borrow(p.since)
 	if !some && p.merge == nil { // the key was forgotten
 		p.course.Clear()
 		return nil
 	}
 	if !at.Changed {
-		p.course.Set(at)
+		state.Adopt(p.course, at)
 		return nil
 	}
 	if ctx.call.Watermark == math.MaxInt64 {

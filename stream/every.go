@@ -53,9 +53,9 @@ type interval struct {
 
 // Process implements Processor.
 func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
-	if i, ok := l.open.Get(); ok && r.Time.UnixMilli() < i.End {
-		l.open.Set(interval{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
-		l.value.Set(r.Value)
+	if i, ok := borrow(l.open); ok && r.Time.UnixMilli() < i.End {
+		state.Adopt(l.open, interval{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
+		state.Adopt(l.value, r.Value)
 		return nil
 	}
 	// Else the interval is over: what has waited in it is not the last any more.
@@ -76,17 +76,17 @@ func (l *limiter[K, V]) emit(ctx *Context[V], v V, deleted bool, from time.Time)
 		ctx.Emit(v)
 	}
 	end := from.Add(l.every)
-	l.open.Set(interval{End: end.UnixMilli()})
+	state.Adopt(l.open, interval{End: end.UnixMilli()})
 	l.end.Set(end)
 }
 
 // ring lets out what has waited.
 func (l *limiter[K, V]) ring(ctx *Context[V], _ K, at time.Time) error {
-	waiting, _ := l.open.Get()
+	waiting, _ := borrow(l.open)
 	if l.open.Clear(); !waiting.Waits {
 		return nil
 	}
-	v, _ := l.value.Get()
+	v, _ := borrow(l.value)
 	l.value.Clear()
 	ctx.SetHeaders(waiting.Headers)
 	l.emit(ctx, v, waiting.Deleted, at)

@@ -87,8 +87,8 @@ func (f Forever[K, V]) Aggregate[A any](name string, zero func() A, add func(A, 
 // AggregateMerged is Aggregate for aggregates that can be merged. What has come since
 // a key's last result is then kept apart, and merge joins it to what came before when
 // the next result is due: a large aggregate is written as often as it has results, and
-// not at each commit that finds it changed. merge may change its first argument, the
-// earlier part, and return it, and must leave the second one alone. With state.TTL,
+// not at each commit that finds it changed. merge may change and return either
+// argument; the first is the earlier part. With state.TTL,
 // the part that does not change would be forgotten: use Aggregate.
 func (f Forever[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
@@ -127,9 +127,8 @@ func triggeredMerged[K, V, A any](f Forever[K, V], name string, fold operator.Fo
 		if p.merge != nil {
 			p.since = op.Value[A]("since", opts...)
 		}
-		if value, err := serdeOf[A](top); err == nil && !p.afresh { // Value has said what is wrong with it
-			p.copy = operator.Copier(value)
-		}
+		p.keys, _ = serdeOf[K](top) // Build reports missing serdes
+		p.values, _ = valueSerdeOf[A](top)
 		p.tick, p.end = op.Timer("tick", p.ring), op.Timer("end", p.finish)
 		return &p
 	})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
@@ -83,14 +84,17 @@ func countOf[V any]() operator.Fold[V, int64] {
 		Add:   func(n int64, _ V, _ int64, _ bool) int64 { return n + 1 },
 		Merge: func(a, b int64) int64 { return a + b },
 		Zero:  func() int64 { return 0 },
+
+		IgnoresValue: true,
 	}
 }
 
 func reduceOf[V any](f func(V, V) V) operator.Fold[V, V] {
+	first := deepcopy.For[V]() // upstream may return one constant for all records
 	return operator.Fold[V, V]{
 		Add: func(a, v V, _ int64, existed bool) V {
 			if !existed {
-				return v
+				return first.Of(v)
 			}
 			return f(a, v)
 		},
@@ -99,6 +103,7 @@ func reduceOf[V any](f func(V, V) V) operator.Fold[V, V] {
 }
 
 func aggregateOf[V, A any](zero func() A, add func(A, V) A, merge func(A, A) A) operator.Fold[V, A] {
+	zero = unshared(zero)
 	fold := operator.Fold[V, A]{
 		Add: func(a A, v V, _ int64, existed bool) A {
 			if !existed {
@@ -136,7 +141,7 @@ func stateful[K, A any](top *Topology, op, name, kind, describe string, parent *
 	n.Store = &state.Descriptor{Name: name, Kind: kind, Window: describe, TTL: settings.TTL.Milliseconds()}
 	n.Check = func(n *graph.Node) error {
 		key, kerr := serdeOf[K](top)
-		value, verr := serdeOf[A](top)
+		value, verr := valueSerdeOf[A](top)
 		if kerr == nil {
 			kerr = serde.CheckKey(key)
 		}
@@ -152,7 +157,7 @@ func stateful[K, A any](top *Topology, op, name, kind, describe string, parent *
 // spec is what the operator of a node with a store is made of.
 func spec[K, V, A any](top *Topology, t *flow.Task, n *graph.Node, fold operator.Fold[V, A]) (operator.Spec[K, V, A], error) {
 	key, kerr := serdeOf[K](top)
-	value, verr := serdeOf[A](top)
+	value, verr := valueSerdeOf[A](top)
 	return operator.Spec[K, V, A]{
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Value: value, Fold: fold, Hold: t.Holds[n.ID],
 	}, errors.Join(kerr, verr)

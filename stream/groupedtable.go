@@ -57,7 +57,7 @@ func regrouped[K, V, K2 any](
 	})
 	h := handle[K2, operator.Change[V]]{top: top, at: out}
 	return GroupedTable[K2, V]{open: t.out.open, from: repartitionAs(h, name, opts, func() (serde.Serde[operator.Change[V]], error) {
-		value, err := serdeOf[V](top)
+		value, err := valueSerdeOf[V](top)
 		return operator.ChangeSerde[V]{Value: value}, err
 	})}
 }
@@ -88,7 +88,7 @@ func (g GroupedTable[K, V]) Reduce[_ OnDemand](name string, add, remove func(V, 
 func (g GroupedTable[K, V]) Aggregate[A any](
 	name string, zero func() A, add, remove func(A, V) A, opts ...state.Option,
 ) Table[K, A] {
-	t := aggregatedTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Zero: zero, Add: add, Remove: remove}, opts)
+	t := aggregatedTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Zero: unshared(zero), Add: add, Remove: remove}, opts)
 	given(g.from.top, t.out.node, zero, add, remove)
 	return t
 }
@@ -104,7 +104,7 @@ func aggregatedTable[K, V, A any](
 	n.Unused = "nothing reads the table: follow it with Updates, and To"
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
-		value, err := serdeOf[A](top)
+		value, err := valueSerdeOf[A](top)
 		err = errors.Join(check(n), err)
 		if ttl := n.Store.TTL; ttl > 0 && g.open != nil && g.open() > ttl {
 			err = errors.Join(err, errGroupOpen(ttl, g.open()))

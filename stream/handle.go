@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
@@ -25,6 +26,9 @@ type handle[K, V any] struct {
 type outlet[K, V any] struct {
 	node *graph.Node
 	next []func(*flow.Task) (flow.Push[K, V], error)
+
+	consumers map[int]*graph.Node     // by index in next
+	borrowed  func() deepcopy.Func[V] // returns the copier of values that the producer still uses; nil if it hands them over
 }
 
 // build makes the operators downstream for a task.
@@ -37,6 +41,7 @@ func (o *outlet[K, V]) build(t *flow.Task) (flow.Push[K, V], error) {
 		}
 		pushes = append(pushes, p)
 	}
+	isolate(o, pushes)
 	return operator.FanOut(pushes), nil
 }
 
@@ -60,6 +65,10 @@ func attach[K, V any](o *outlet[K, V], n *graph.Node, build func(t *flow.Task) (
 func attachInput[K, V, Op any](
 	o *outlet[K, V], n *graph.Node, build func(t *flow.Task) (Op, error), push func(Op) flow.Push[K, V],
 ) {
+	if o.consumers == nil {
+		o.consumers = map[int]*graph.Node{}
+	}
+	o.consumers[len(o.next)] = n
 	o.next = append(o.next, func(t *flow.Task) (flow.Push[K, V], error) {
 		op, err := flow.Memo(t, n.ID, func() (Op, error) { return build(t) })
 		if err != nil {

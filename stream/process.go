@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
@@ -141,7 +142,11 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 		return nil, err
 	}
 	call := &operator.Call[V2]{}
-	ctx := &Context[V2]{Context: t.Life, call: call, sides: sides, where: n}
+	ctx := &Context[V2]{Context: t.Life, call: call, sides: sides, where: n, copyValue: deepcopy.For[V2]()}
+	var retry deepcopy.Func[V]
+	if n.Policy.Retry > 0 {
+		retry = operator.ArgumentCopier[V]()
+	}
 	rings := map[*state.Timer]func(*Context[V2], K, time.Time) error{}
 	for _, timer := range op.timers {
 		if ring, ok := timer.ring.(func(*TaskContext[K, V2], time.Time) error); ok {
@@ -156,7 +161,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 		Call: call, Next: next, Keyed: op.keyed, Scheduled: op.schedules,
 		Process: func(c *flow.Context, k K, v V) error {
 			ctx.at(k)
-			return p.Process(ctx, recordOf(c, k, v))
+			return p.Process(ctx, recordOf(c, k, retry.Of(v)))
 		},
 		Ring: func(_ *flow.Context, timer *state.Timer, k K, at int64) error {
 			ctx.at(k)

@@ -43,10 +43,10 @@ type TaskContext[K, V any] struct {
 	next flow.Push[K, V]
 }
 
-// Emit sends v downstream under a key, with the time that the schedule rings for. The
+// Emit sends a copy of v downstream under a key, with the time that the schedule rings for. The
 // key may belong to another partition: Build asks for a Repartition in front of what
 // keeps state by it.
-func (c *TaskContext[K, V]) Emit(key K, v V) { c.send(key, v, false) }
+func (c *TaskContext[K, V]) Emit(key K, v V) { c.send(key, c.of.copyValue.Of(v), false) }
 
 // Delete sends a tombstone for a key downstream.
 func (c *TaskContext[K, V]) Delete(key K) {

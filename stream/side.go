@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 )
@@ -52,10 +53,16 @@ type side[K, U any] struct{ outlet *outlet[K, U] }
 
 func (s *side[K, U]) build(t *flow.Task) (any, error) {
 	push, err := s.outlet.build(t)
-	return func(c *flow.Context, key any, u U) {
+	return &sideOutput[U]{deepcopy.For[U](), func(c *flow.Context, key any, u U) {
 		k, _ := key.(K)
 		push(c, k, u)
-	}, err
+	}}, err
+}
+
+// A sideOutput receives the values of one tag in one task.
+type sideOutput[U any] struct {
+	copyValue deepcopy.Func[U]
+	push      func(c *flow.Context, key any, u U)
 }
 
 // build makes what is downstream of all side outputs.

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/operator"
@@ -10,8 +11,8 @@ import (
 // A Table is the latest value of every key, changing over time. What is made of
 // a table by Filter, Map and joins is a table too. It has no store of its own, but
 // is computed from rows when it is looked into and when they change: the functions
-// given to those operators must give the same result for the same row, and must
-// not change what they are given.
+// given to those operators must give the same result for the same row. They get
+// their own copy of its value.
 type Table[K, V any] struct {
 	h   handle[K, V]
 	out *tableOutlets[K, V]
@@ -69,7 +70,7 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 	if *at == nil {
 		n := top.graph.Add(graph.Output, op, "", o.node)
 		n.Windowed, n.WindowLost, n.FromUpdates, n.Hold = windowed, windowed, fromUpdates, hold
-		*at = &outlet[K, V]{node: n}
+		*at = &outlet[K, V]{node: n, borrowed: func() deepcopy.Func[V] { return rowCopier[V](top, o.node) }}
 	}
 	return Stream[K, V]{handle[K, V]{top: top, at: *at}}
 }
@@ -143,7 +144,7 @@ func (t Table[K, V]) updates() Stream[K, V] {
 			return nil, err
 		}
 		key, err := serdeOf[K](top)
-		value, _ := serdeOf[V](top) // what cannot be encoded has always changed
+		value, _ := valueSerdeOf[V](top) // what cannot be encoded has always changed
 		return operator.Updates(task, operator.UpdatesSpec[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Next: next,
 		}), err

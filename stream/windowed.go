@@ -52,8 +52,7 @@ func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A,
 // multiple of their advance. merge joins what was folded from two stretches of a
 // window, the earlier one first, so that records of different stretches are not
 // seen in the order in which they came; merging with zero() must change nothing.
-// It may change its first argument and return it, and must leave the second one
-// alone.
+// It may change and return either argument.
 func (w Windowed[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
@@ -163,7 +162,7 @@ func windowedTable[K, V, A any](
 func lateStream[K, V any](h handle[K, V], late *lateOutlet[K, V]) Stream[K, V] {
 	if late.out == nil {
 		n := h.top.graph.Add(graph.Output, "late", "", h.at.node)
-		late.out = &outlet[K, V]{node: n}
+		late.out = &outlet[K, V]{node: n, borrowed: operator.ArgumentCopier[V]} // a count does not own its input
 		n.Check = func(n *graph.Node) error {
 			if late.node == nil {
 				return errNothingLate

@@ -21,9 +21,7 @@ func Aggregate[K, V, A any](t *flow.Task, s Spec[K, V, A]) (flow.Push[K, V], err
 	}
 	op := &aggregate[K, V, A]{base[K, V, A]{Spec: s}, newExpiring(store, s.Node)}
 	op.provide(t)
-	if s.Changes != nil {
-		op.copy = copier(s.Value)
-	}
+	op.protect()
 	t.Register(op)
 	return op.push, nil
 }
@@ -55,11 +53,11 @@ func (op *aggregate[K, V, A]) leave(c *flow.Context, r *state.Row[A], old Entry[
 }
 
 // before is what a row is before it changes, for those who hear of changes.
-func (op *aggregate[K, V, A]) before(c *flow.Context, r *state.Row[A], existed bool) (old Entry[A]) {
+func (op *aggregate[K, V, A]) before(r *state.Row[A], existed bool) (old Entry[A]) {
 	if !existed || op.Changes == nil {
 		return old
 	}
-	return copyOf(c, r, op.copy)
+	return entryOf(r)
 }
 
 // live reports whether a row is still there for the record at hand.
@@ -77,13 +75,16 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	live, was, old := op.live(c, r, existed), r.Value, op.before(c, r, existed)
+	live, was, old := op.live(c, r, existed), r.Value, op.before(r, existed)
 	if !live {
 		var zero A
 		r.Value = zero
 	}
 	if !op.add(c, r, v, live) {
-		if r.Value = was; !existed {
+		if !live {
+			r.Value = was
+		}
+		if !existed {
 			op.store.Undo(r)
 		}
 		return
@@ -97,6 +98,7 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 
 // Flush implements flow.Stateful.
 func (op *aggregate[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
 }
 

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -31,6 +32,7 @@ type asOf[K, V, V2, O any] struct {
 	store   *state.Buffer[V]
 	s       AsOfSpec[K, V, V2, O]
 	wait    state.Wait
+	copyRow deepcopy.Func[V2]
 	nearest int64 // the earliest deadline that the task knows of
 }
 
@@ -45,11 +47,12 @@ func AsOf[K, V, V2, O any](t *flow.Task, s AsOfSpec[K, V, V2, O]) (flow.Push[K, 
 	if err != nil {
 		return nil, err
 	}
+	s.Pair = onCopies(s.Pair, deepcopy.ForStored[V](s.Value), nil)
 	op := &asOf[K, V, V2, O]{
 		base: base[K, V, V]{Spec: Spec[K, V, V]{
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: s.Value, Hold: s.Hold,
 		}},
-		closing: closing{store}, store: store, s: s, wait: wait, nearest: store.Deadline(),
+		closing: closing{store}, store: store, s: s, wait: wait, nearest: store.Deadline(), copyRow: deepcopy.For[V2](),
 	}
 	t.Register(op)
 	return op.push, nil
@@ -92,7 +95,7 @@ func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (
 				if v == nil {
 					return op.s.Pair(value, nil)
 				}
-				found := v.Value // a function that keeps or changes it does not reach the table
+				found := op.copyRow.Of(v.Value) // a function that keeps or changes it does not reach the table
 				return op.s.Pair(value, &found)
 			}, value)
 			if ok {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -37,6 +38,7 @@ type async[K, V, U any] struct {
 	user    MapAsync[K, V, U]
 	exec    flow.Executor
 	task    *flow.Task
+	retry   deepcopy.Func[V]
 	inTurn  bool                         // a record must have its result before the next
 	queue   []*pending[K, V, U]          // in the order of the records
 	records int                          // in the queue; the others are watermarks
@@ -69,7 +71,7 @@ type pending[K, V, U any] struct {
 func (m MapAsync[K, V, U]) Open(t *flow.Task) flow.Push[K, V] {
 	op := &async[K, V, U]{
 		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, inTurn: t.InTurn[int(m.Node)],
-		last: map[string]*pending[K, V, U]{},
+		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy),
 	}
 	t.Register(op)
 	return op.push
@@ -176,7 +178,7 @@ func (op *async[K, V, U]) attempt(w *pending[K, V, U]) (u U, err error) {
 			err = flow.Recovered(p)
 		}
 	}()
-	return op.user.Call(&w.context, w.key, w.value)
+	return op.user.Call(&w.context, w.key, op.retry.Of(w.value))
 }
 
 // settleDone hands on the results that are there, up to the first that is not.

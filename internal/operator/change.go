@@ -1,14 +1,11 @@
 package operator
 
 import (
-	"bytes"
 	"fmt"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
 
@@ -30,7 +27,7 @@ func (e *Entry[V]) notBefore(ms int64) int64 {
 
 // A Change is what became of one row of a table. Operators on tables hand it on
 // at once, so that what is made of tables does not depend on when commits are.
-// Its time, headers and watermark are the context's.
+// Its time, headers and watermark are the context's. Its values are immutable.
 type Change[V any] struct{ Old, New Entry[V] }
 
 // A View looks a row of a table up. key is k as state encodes it. Errors end the
@@ -51,19 +48,6 @@ const (
 // entryOf is a row as an entry.
 func entryOf[V any](r *state.Row[V]) Entry[V] {
 	return Entry[V]{Value: r.Value, Time: r.Time, Headers: r.Headers, Present: true}
-}
-
-// copyOf is a row as an entry that stays as it is when the row's value changes in
-// place. copy is nil where it does not.
-func copyOf[V any](c *flow.Context, r *state.Row[V], copy func(V) (V, error)) Entry[V] {
-	e := entryOf(r)
-	if copy != nil {
-		var err error
-		if e.Value, err = copy(r.Value); err != nil {
-			c.Fail(err)
-		}
-	}
-	return e
 }
 
 // Provided is a view that the operator of a node provides in the task. It is
@@ -97,42 +81,6 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight
 			return entryOf(r)
 		}
 	}
-}
-
-// Copier is copier for operators that are made elsewhere.
-func Copier[V any](s serde.Serde[V]) func(V) (V, error) { return copier(s) }
-
-// copier returns what copies a value that later changes in place: nil where
-// values of the type cannot be changed through a copy.
-func copier[V any](s serde.Serde[V]) func(V) (V, error) {
-	if !shares(reflect.TypeFor[V]()) {
-		return nil
-	}
-	var buf []byte
-	return func(v V) (c V, err error) {
-		if buf, err = s.Append(buf[:0], v); err == nil {
-			c, err = s.Decode(bytes.Clone(buf))
-		}
-		return c, err
-	}
-}
-
-// shares reports whether a value and its copy have memory in common that can
-// change.
-func shares(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer:
-		return true
-	case reflect.Array:
-		return shares(t.Elem())
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if shares(t.Field(i).Type) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // report hands a change on as it has just happened to a row: at the time that

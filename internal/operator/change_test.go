@@ -2,7 +2,6 @@ package operator
 
 import (
 	"errors"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -12,20 +11,6 @@ import (
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
-
-func TestShares(t *testing.T) {
-	for _, v := range []any{
-		[]byte{}, map[string]int{}, new(int), struct{ Inner struct{ List []int } }{}, [2][]int{}, [1]any{}, func() {}, make(chan int),
-	} {
-		require.True(t, shares(reflect.TypeOf(v)), "%T", v)
-	}
-	for _, v := range []any{1, "text", 1.5, true, [3]int{}, struct {
-		A string
-		B [2]struct{ C int }
-	}{}} {
-		require.False(t, shares(reflect.TypeOf(v)), "%T", v)
-	}
-}
 
 // An aggregate that changes in place is still what it was in the change that
 // others hear of.

@@ -1,6 +1,9 @@
 package operator
 
-import "github.com/weirstream/weir/internal/flow"
+import (
+	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/flow"
+)
 
 // A Share is what one record of several streams adds to the aggregate that they
 // have in common. Unless it is to be kept, it is the record's for as long as that is at
@@ -10,13 +13,15 @@ type Share[A any] interface {
 	AddTo(a A) A
 	// from is the number of the record's stream.
 	from() int
+	cogroupValue
 }
 
 // share is a Share of a record of one input.
 type share[V, A any] struct {
-	input int
-	add   func(A, V) A
-	value V
+	input     int
+	add       func(A, V) A
+	value     V
+	copyValue deepcopy.Func[V]
 }
 
 // AddTo implements Share.
@@ -27,10 +32,11 @@ func (s *share[V, A]) from() int { return s.input }
 // Contribute makes a Share of each record of an input: the same one each time, since a
 // record is folded before the next one comes, unless shares are to be kept.
 func Contribute[K, V, A any](input int, add func(A, V) A, kept bool, next flow.Push[K, Share[A]]) flow.Push[K, V] {
+	copyValue := deepcopy.For[V]()
 	if kept {
-		return func(c *flow.Context, k K, v V) { next(c, k, &share[V, A]{input, add, v}) }
+		return func(c *flow.Context, k K, v V) { next(c, k, &share[V, A]{input, add, v, copyValue}) }
 	}
-	s := &share[V, A]{input: input, add: add}
+	s := &share[V, A]{input: input, add: add, copyValue: copyValue}
 	return func(c *flow.Context, k K, v V) {
 		s.value = v
 		next(c, k, s)

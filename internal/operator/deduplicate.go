@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -61,8 +62,9 @@ func (SeenSerde) Describe() string { return "times" }
 // deduplicate is the operator for one task.
 type deduplicate[K, V, ID any] struct {
 	aggregate[K, V, Seen]
-	user Deduplicate[K, V, ID]
-	row  []byte // scratch
+	user  Deduplicate[K, V, ID]
+	retry deepcopy.Func[V]
+	row   []byte // scratch
 }
 
 // Open makes the operator for a task.
@@ -73,6 +75,7 @@ func (d Deduplicate[K, V, ID]) Open(t *flow.Task) (flow.Push[K, V], error) {
 	}
 	op := &deduplicate[K, V, ID]{
 		aggregate: aggregate[K, V, Seen]{base[K, V, Seen]{Spec: d.Spec}, newExpiring(store, d.Node)}, user: d,
+		retry: retryCopier[V](d.Policy),
 	}
 	t.Register(op)
 	return op.push, nil
@@ -83,7 +86,7 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	id, ok := call(c, op.Policy, op.Spec.Node, op.user.ID, v)
+	id, ok := callOwned(c, op.Policy, op.Spec.Node, op.user.ID, &v, op.retry)
 	if !ok {
 		return
 	}

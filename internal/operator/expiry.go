@@ -18,7 +18,6 @@ type expiring[A any] struct {
 	nearest int64 // the earliest deadline that the task knows of
 	ended   bool  // a bounded run has: its end is no time at which anything expires
 
-	copy func(A) (A, error) // copies a value that later changes in place; nil if that is not needed
 	// expired is told of rows that have been deleted, and what they were; nil if
 	// nobody is.
 	expired func(c *flow.Context, r *state.Row[A], old Entry[A]) error

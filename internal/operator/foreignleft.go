@@ -42,6 +42,10 @@ func (l ForeignLeft[K, V, K2, O]) Open(t *flow.Task) (flow.Push[K, Change[V]], e
 	if err != nil {
 		return nil, err
 	}
+	if copyRow, refers := rowCopier[K, V](), l.Refers; copyRow != nil {
+		l.Refers = func(row KeyedEntry[K, V]) (K2, bool) { return refers(copyRow.Of(row)) }
+		l.Alone = onCopy(l.Alone, copyRow)
+	}
 	op := &foreignLeft[K, V, K2, O]{base: base[K, V, int64]{Spec: l.Spec}, numbers: last, user: l}
 	t.Register(last)
 	return op.push, nil

@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -43,6 +44,7 @@ func (op *ForeignRight[K, V, K2, V2, O]) Open(t *flow.Task) (*ForeignRight[K, V,
 	if err != nil {
 		return nil, err
 	}
+	op.Joiner = joinerOnCopies(op.Joiner, rowCopier[K, V](), deepcopy.For[V2]())
 	op.subscribers = subscribersOf(op.Value)
 	if op.pieces, err = state.OpenPieces(part, log, []state.Declared{op.subscribers}); err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ var gates = map[string]gate{
 	"session": {reads(func(c *chain) (bytesPush, error) {
 		return Session(c.task, counting(), window.Gap(10*time.Second))
 	}), 2},
-	"table join":         {lookups, 2},
+	"table join":         {lookups, 3}, // one is the joiner's copy of the row
 	"stream join":        {joins, 4.5},
 	"repartition source": {repartitioned, 2},
 	"flush":              {flushes, 2.5},

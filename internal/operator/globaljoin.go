@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 )
 
@@ -20,6 +21,8 @@ type GlobalJoinSpec[K, V, K2, V2, R any] struct {
 // GlobalJoin makes the operator that looks a key computed from each value up in a global table, as the table is then.
 // Tombstones are dropped and counted; records without a key of their own are not, since nobody asks for it.
 func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Push[K, V] {
+	retry := retryCopier[V](s.Policy)
+	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
 	var key []byte // scratch
 	refers := func(v V) (r reference[K2]) {
 		r.key, r.refers = s.Refers(v)
@@ -30,7 +33,7 @@ func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Pus
 			c.Drop(s.Node, flow.NullValue)
 			return
 		}
-		to, ok := call(c, s.Policy, s.Node, refers, v)
+		to, ok := callOwned(c, s.Policy, s.Node, refers, &v, retry)
 		if !ok {
 			return
 		}

@@ -48,6 +48,8 @@ func (s GroupSerde[A]) Describe() string { return "group of " + serde.Describe(s
 type groupedTable[K, V, A any] struct {
 	kept[K, Group[A], A]
 	regrouping Regrouping[V, A]
+	apply      AddFunc[Change[V], Group[A]] // fold, for the guard
+	groups     *Guard[Change[V], Group[A]]
 }
 
 // GroupedTable makes the operator for one task. Value of the spec is the serde of
@@ -57,9 +59,8 @@ func GroupedTable[K, V, A any](t *flow.Task, s Spec[K, Change[V], A], r Regroupi
 	if err := op.open(t, s, GroupSerde[A]{s.Value}, ofGroup[A], comesTo); err != nil {
 		return nil, err
 	}
-	if s.Changes != nil {
-		op.copy = copier(op.Value)
-	}
+	op.apply = func(g Group[A], ch Change[V], _ int64, _ bool) Group[A] { return op.fold(g, ch) }
+	op.groups = NewGuard[Change[V]](s.Policy, op.Value, s.Changes != nil)
 	t.Register(op)
 	return op.push, nil
 }
@@ -89,11 +90,19 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 		c.Fail(err)
 		return
 	}
-	old, was, live := op.before(c, r, existed), r.Value, op.live(c, r, existed)
+	old, was, live := op.before(r, existed), r.Value, op.live(c, r, existed)
 	if !live {
 		r.Value = Group[A]{} // whose time is over, it begins anew
 	}
-	g, ok := call(c, op.Policy, op.Spec.Node, func(g Group[A]) Group[A] { return op.fold(g, ch) }, r.Value)
+	g, ok := call(c, op.Policy, op.Spec.Node, func(g Group[A]) Group[A] {
+		if op.groups == nil {
+			return op.fold(g, ch)
+		}
+		return op.groups.Add(c, r.Key(), &r.Value, op.apply, ch, live)
+	}, r.Value)
+	if live {
+		was = r.Value // the guard restores it after a failure
+	}
 	switch r.Value = g; {
 	case !ok || g.Rows <= 0 && !existed:
 		if r.Value = was; !existed {
@@ -116,6 +125,12 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	c.Time = r.Time // also for a tombstone, which has no entry to take it from
 	report(c, op.Changes, k, key, after)
 	c.Time = ms
+}
+
+// Flush implements flow.Stateful.
+func (op *groupedTable[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.groups.Reset()
+	return op.kept.Flush(c, commit, watermark)
 }
 
 // fold takes the old row out before it puts the new one in.

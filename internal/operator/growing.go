@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -21,7 +22,11 @@ type growing[K, V, P, A any] struct {
 	window window.Growing
 	steps  window.Fixed
 	parts  steps[V, P, A]
-	copy   func(A) (A, error) // copies a result, which goes on to grow; nil if that is not needed
+
+	copy               deepcopy.Func[A] // of a result, which continues to grow
+	copyStep           deepcopy.Func[P]
+	guard              *Guard[V, P]
+	addFirst, addLater AddFunc[V, P] // parts.add for the first open step and for the others
 
 	changed map[whole]int64 // the first step of each in which anything changed, if anybody listens to updates
 	order   []whole         // in which they did
@@ -49,7 +54,7 @@ type steps[V, P, A any] struct {
 
 // Growing makes the operator for one task, of an aggregate that can be merged.
 func Growing[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Growing) (flow.Push[K, V], error) {
-	merge := measured(t, s.Node, s.Fold.Merge)
+	merge := mergeStored(t, s)
 	return openGrowing(t, s, w, steps[V, A, A]{
 		value: s.Value,
 		add:   func(a A, v V, ms int64, existed, _ bool) A { return s.Fold.Add(a, v, ms, existed) },
@@ -74,7 +79,12 @@ func openGrowing[K, V, P, A any](t *flow.Task, s Spec[K, V, A], w window.Growing
 	}
 	op := &growing[K, V, P, A]{
 		base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w, steps: w.Steps(), parts: p,
-		copy: copier(s.Value), changed: map[whole]int64{},
+		copy: deepcopy.ForStored[A](s.Value), copyStep: deepcopy.ForStored[P](p.value), changed: map[whole]int64{},
+		addFirst: func(a P, v V, ms int64, existed bool) P { return p.add(a, v, ms, existed, true) },
+		addLater: func(a P, v V, ms int64, existed bool) P { return p.add(a, v, ms, existed, false) },
+	}
+	if op.copy != nil || !s.Fold.IgnoresValue && retryCopier[V](s.Policy) != nil {
+		op.guard = NewGuard[V](s.Policy, p.value, false)
 	}
 	op.nearest = store.Deadline()
 	t.Register(op)
@@ -103,7 +113,15 @@ func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	first := step == op.firstOpen(begin, here)
-	p, ok := call(c, op.Policy, op.Spec.Node, func(v V) P { return op.parts.add(r.Value, v, c.Time, existed, first) }, v)
+	p, ok := call(c, op.Policy, op.Spec.Node, func(v V) P {
+		switch {
+		case op.guard == nil:
+			return op.parts.add(r.Value, v, c.Time, existed, first)
+		case first:
+			return op.guard.Add(c, r.Key(), &r.Value, op.addFirst, v, existed)
+		}
+		return op.guard.Add(c, r.Key(), &r.Value, op.addLater, v, existed)
+	}, v)
 	if !ok {
 		if !existed {
 			op.store.Forget(r)
@@ -152,7 +170,7 @@ func (op *growing[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[P]) error {
 		c.Operator = op.Spec.Node
 		begin, key := op.window.Start(r.Start), op.store.Key(r)
-		op.out = state.Row[A]{Value: op.parts.sum(r.Value), Time: r.Time, Headers: r.Headers}
+		op.grow(r, false)
 		next := op.steps.Next(r.Start)
 		if op.window.Start(next) == begin {
 			if err := op.goOn(next, key); err != nil {
@@ -176,27 +194,18 @@ func (op *growing[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 
 // goOn lets what a window came to go on into the next step.
 func (op *growing[K, V, P, A]) goOn(next int64, key string) error {
-	before, err := op.copied(op.out.Value)
-	if err != nil {
-		return err
-	}
+	before := op.copy.Of(op.out.Value)
 	r, existed, err := op.store.Upsert(next, []byte(key))
 	if err != nil {
 		return err
 	}
 	r.Value = op.parts.carry(before, r.Value, existed)
+	op.guard.Forget(r.Key())
 	if !existed || op.out.Time > r.Time {
 		r.Time, r.Headers = op.out.Time, op.out.Headers
 	}
 	op.store.Touch(r)
 	return nil
-}
-
-func (op *growing[K, V, P, A]) copied(a A) (A, error) {
-	if op.copy == nil {
-		return a, nil
-	}
-	return op.copy(a)
 }
 
 // update tells of the window that ends with a step.
@@ -208,6 +217,7 @@ func (op *growing[K, V, P, A]) update(c *flow.Context, key string, step, waterma
 
 // Flush implements flow.Stateful.
 func (op *growing[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
 	for _, w := range op.order {
 		from := op.changed[w]
 		err := op.eachOf(w, func(step int64) error {
@@ -239,14 +249,8 @@ func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
 			return err
 		}
 		if r != nil {
-			if err := op.grow(r, some); err != nil {
-				return err
-			}
+			op.grow(r, some)
 			some = true
-		} else if some { // who was given the last one may keep it
-			if op.out.Value, err = op.copied(op.out.Value); err != nil {
-				return err
-			}
 		}
 		if some {
 			if err := f(step); err != nil {
@@ -259,34 +263,19 @@ func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
 
 // grow adds a row to op.out, which holds what came before it if there was any. It
 // changes neither the row nor what was emitted.
-func (op *growing[K, V, P, A]) grow(r *state.Row[P], some bool) error {
+func (op *growing[K, V, P, A]) grow(r *state.Row[P], some bool) {
 	if !some {
-		p, err := op.copiedStep(r.Value)
-		if err == nil {
-			op.out = state.Row[A]{Value: op.parts.sum(p), Time: r.Time, Headers: r.Headers}
+		p := r.Value
+		if op.copy != nil {
+			p = op.copyStep.Of(p) // sum may change it
 		}
-		return err
+		op.out = state.Row[A]{Value: op.parts.sum(p), Time: r.Time, Headers: r.Headers}
+		return
 	}
-	before, err := op.copied(op.out.Value)
-	if err != nil {
-		return err
-	}
+	before := op.copy.Of(op.out.Value)
 	if op.out.Value = op.parts.sum(op.parts.carry(before, r.Value, true)); r.Time > op.out.Time {
 		op.out.Time, op.out.Headers = r.Time, r.Headers
 	}
-	return nil
-}
-
-// copiedStep copies what is kept of a step, so that sum may change it.
-func (op *growing[K, V, P, A]) copiedStep(p P) (P, error) {
-	if op.copy == nil {
-		return p, nil
-	}
-	b, err := op.parts.value.Append(nil, p)
-	if err != nil {
-		return p, err
-	}
-	return op.parts.value.Decode(b)
 }
 
 // Resume implements flow.Stateful.

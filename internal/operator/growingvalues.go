@@ -22,6 +22,7 @@ type unfolded[V, A any] struct {
 // times of values: those that wait have none.
 func GrowingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Growing) (flow.Push[K, V], error) {
 	var none A
+	s.Fold.Add = addingCopies(s.Fold.Add)
 	folded := func(p unfolded[V, A]) unfolded[V, A] {
 		if t.Watch != nil {
 			defer t.Watch.Time(s.Node)()

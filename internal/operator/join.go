@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
@@ -82,6 +83,7 @@ func newJoin[K, L, R, O any](
 	if err != nil {
 		return nil, err
 	}
+	s.Joiner = joinerOnCopies(s.Joiner, deepcopy.ForStored[L](s.Left), deepcopy.ForStored[R](s.Right))
 	op := &Join[K, L, R, O]{
 		base: base[K, L, waiting[L, R]]{Spec: Spec[K, L, waiting[L, R]]{
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: value, Hold: s.Hold,

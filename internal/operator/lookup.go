@@ -1,6 +1,9 @@
 package operator
 
-import "github.com/weirstream/weir/internal/flow"
+import (
+	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/flow"
+)
 
 // A LookupSpec is what a join of a stream with a table is made of.
 type LookupSpec[K, V, V2, R any] struct {
@@ -14,6 +17,8 @@ type LookupSpec[K, V, V2, R any] struct {
 // Lookup makes the operator that looks the key of each record up in a table, as
 // the table is then. Records without a key or a value are dropped and counted.
 func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
+	retry := retryCopier[V](s.Policy)
+	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
 	op := &base[K, V, R]{Spec: s.Spec}
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted {

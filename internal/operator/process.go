@@ -32,6 +32,7 @@ type Call[V any] struct {
 	Context   *flow.Context
 	Watermark int64
 	Headers   []kgo.RecordHeader // of what is sent
+	OnFlush   func()             // for built-in processors; may be nil
 	sent      []sending[V]
 	refused   error
 }
@@ -313,6 +314,9 @@ func (op *processor[K, V, V2]) rung(c *flow.Context, by state.Clock, a state.Ala
 
 // Flush implements flow.Stateful.
 func (op *processor[K, V, V2]) Flush(_ *flow.Context, commit, _ int64) error {
+	if call := op.user.Call; call != nil && call.OnFlush != nil {
+		call.OnFlush()
+	}
 	return op.Pieces.Flush(commit, nil)
 }
 

@@ -1,14 +1,18 @@
 package operator
 
-import "github.com/weirstream/weir/state"
+import (
+	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/state"
+)
 
 // queued sums up rows that come at one end and leave at the other, as windows do
 // that slide, in a time that does not grow with the window. What has come is summed
 // up in back. When a row is to leave that went in there, all rows so far are summed
 // up from the last to the first in front, where each sum is without those before it.
 type queued[A any] struct {
-	merge func(a, b A) A // may change and return its first argument if there is a zero
-	zero  func() A       // nil if there is none: merge must then leave both alone
+	merge func(a, b A) A // may change and return its first argument
+	zero  func() A       // nil if there is none
+	copy  deepcopy.Func[A]
 	weigh func(g *state.Times[A], n int)
 }
 
@@ -26,7 +30,7 @@ const few = 8
 // own returns a sum that may be changed.
 func (s queued[A]) own(a A) A {
 	if s.zero == nil {
-		return a
+		return s.copy.Of(a)
 	}
 	return s.merge(s.zero(), a)
 }

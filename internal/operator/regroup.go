@@ -15,6 +15,7 @@ import (
 func Regroup[K, V, K2 any](
 	node int32, p *flow.Policy, keys serde.Serde[K2], group func(KeyedEntry[K, V]) K2, next flow.Push[K2, Change[V]],
 ) flow.Push[K, Change[V]] {
+	group = onCopy(group, rowCopier[K, V]())
 	var buf [2][]byte
 	same := func(c *flow.Context, a, b K2) bool {
 		var errs [2]error

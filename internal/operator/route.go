@@ -6,8 +6,9 @@ import "github.com/weirstream/weir/internal/flow"
 func Route[K, V, T any](
 	node int32, p *flow.Policy, to func(*flow.Context, K, V) T, way func(T) (flow.Push[K, V], error),
 ) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
-		t, ok := call(c, p, node, func(v V) T { return to(c, k, v) }, v)
+		t, ok := callOwned(c, p, node, func(v V) T { return to(c, k, v) }, &v, retry)
 		if !ok {
 			return
 		}

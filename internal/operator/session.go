@@ -30,6 +30,7 @@ func Session[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Session) (flow
 	op := &session[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w}
 	op.nearest = store.Deadline()
 	t.Provide(op.Node(), sessionView(store, w, op.now))
+	op.protect()
 	t.Register(op)
 	return op.push, nil
 }
@@ -98,15 +99,20 @@ func (op *session[K, V, A]) fold(
 	c *flow.Context, of *state.Sessions[A], touched []*state.Row[A], first, last int64, v V,
 ) *state.Row[A] {
 	merged, ok := call(c, op.Policy, op.Spec.Node, func(v V) A {
-		if len(touched) == 0 {
-			var zero A
-			return op.Fold.Add(zero, v, c.Time, false)
+		if len(touched) == 1 {
+			return op.guard.Add(c, touched[0].Key(), &touched[0].Value, op.Fold.Add, v, true)
 		}
-		a := touched[0].Value
-		for _, r := range touched[1:] {
-			a = op.Fold.Merge(a, r.Value)
+		var a A
+		if len(touched) > 0 {
+			a = op.guard.Writable(touched[0].Value)
+			for _, r := range touched[1:] {
+				a = op.Fold.Merge(a, op.guard.Writable(r.Value))
+			}
 		}
-		return op.Fold.Add(a, v, c.Time, true)
+		if op.guard != nil {
+			v = op.guard.copyInput.Of(v)
+		}
+		return op.Fold.Add(a, v, c.Time, len(touched) > 0)
 	}, v)
 	if !ok {
 		return nil
@@ -182,8 +188,9 @@ func (op *session[K, V, A]) grown(of *state.Sessions[A], touched []*state.Row[A]
 		}
 	}
 	if r == nil {
-		return op.store.Insert(of, first, last), newest
+		r = op.store.Insert(of, first, last)
 	}
+	op.guard.Forget(r.Key())
 	r.Last = last
 	return r, newest
 }
@@ -207,6 +214,7 @@ func (op *session[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (b
 
 // Flush implements flow.Stateful.
 func (op *session[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
 }
 

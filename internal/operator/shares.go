@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -48,13 +49,14 @@ func (s sharesSerde[A]) Describe() string {
 
 // SharesOf encodes the shares of one stream as its values.
 func SharesOf[V, A any](input int, add func(A, V) A, value serde.Serde[V]) serde.Serde[Share[A]] {
-	return shareSerde[V, A]{input, add, value}
+	return shareSerde[V, A]{input, add, value, deepcopy.For[V]()}
 }
 
 type shareSerde[V, A any] struct {
-	input int
-	add   func(A, V) A
-	value serde.Serde[V]
+	input     int
+	add       func(A, V) A
+	value     serde.Serde[V]
+	copyValue deepcopy.Func[V]
 }
 
 var errNoShare = errors.New("a value is of another stream than it says")
@@ -74,7 +76,7 @@ func (s shareSerde[V, A]) Decode(src []byte) (Share[A], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &share[V, A]{s.input, s.add, v}, nil
+	return &share[V, A]{s.input, s.add, v, s.copyValue}, nil
 }
 
 // Describe names the encoding of the values.

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -23,14 +24,20 @@ func Sliced[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.Pu
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenSlices(part, log, s.Value, w, s.Fold.Zero, measured(t, s.Node, s.Fold.Merge), progress)
+	store, err := state.OpenSlices(part, log, s.Value, w, s.Fold.Zero, mergeStored(t, s), progress)
 	if err != nil {
 		return nil, err
 	}
 	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
 	op.nearest = store.Deadline()
+	op.protect()
 	t.Register(op)
 	return op.push, nil
+}
+
+// mergeStored is Merge for a second argument that stays in the store.
+func mergeStored[K, V, A any](t *flow.Task, s Spec[K, V, A]) func(a, b A) A {
+	return measured(t, s.Node, onCopies(s.Fold.Merge, nil, deepcopy.ForStored[A](s.Value)))
 }
 
 // measured is a function that the store calls by itself.
@@ -92,6 +99,7 @@ func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bo
 
 // Flush implements flow.Stateful.
 func (op *sliced[K, V, A]) Flush(_ *flow.Context, commit, _ int64) error {
+	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error {
 		r.Headers = op.own(r.Headers)
 		return nil

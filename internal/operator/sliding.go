@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -16,6 +17,7 @@ type sliding[K, V, P, A any] struct {
 	store  *state.Sliding[P]
 	window window.Slide
 	parts  parts[V, P, A]
+	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
 
 	changed []*state.Times[P] // keys whose updates are still to be told, if anybody listens
 	dirty   []int64           // scratch: times of rows
@@ -35,7 +37,10 @@ type parts[V, P, A any] struct {
 // Sliding makes the operator for one task, of an aggregate that can be merged.
 func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.Push[K, V], error) {
 	op := &sliding[K, V, A, A]{}
-	sums := queued[A]{merge: measured(t, s.Node, s.Fold.Merge), zero: s.Fold.Zero}
+	sums := queued[A]{merge: mergeStored(t, s), zero: s.Fold.Zero, copy: deepcopy.ForStored[A](s.Value)}
+	if !s.Fold.IgnoresValue {
+		op.guard = NewGuard[V](s.Policy, s.Value, false)
+	}
 	sums.weigh = func(g *state.Times[A], n int) { op.store.Weigh(g, n) }
 	return op.open(t, s, w, parts[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.of})
 }
@@ -44,6 +49,7 @@ func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.P
 // themselves are kept, and each window folds all that it holds.
 func SlidingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Slide) (flow.Push[K, V], error) {
 	var none A
+	s.Fold.Add = addingCopies(s.Fold.Add)
 	sum := func(_ *state.Times[[]V], rows []*state.Row[[]V]) A {
 		if t.Watch != nil {
 			defer t.Watch.Time(s.Node)()
@@ -113,6 +119,7 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 	existed := r != nil
 	if !existed {
 		r = op.store.Insert(g, c.Time, from)
+		op.guard.Forget(r.Key())
 	}
 	r.Value = p
 	if len(r.Headers)+len(c.Headers) > 0 {
@@ -144,7 +151,12 @@ func (op *sliding[K, V, P, A]) added(c *flow.Context, r *state.Row[P], v V) (p P
 		return op.parts.add(p, v, c.Time, existed), true
 	}
 	before := p
-	return call(c, op.Policy, op.Spec.Node, func(v V) P { return op.parts.add(before, v, c.Time, existed) }, v)
+	return call(c, op.Policy, op.Spec.Node, func(v V) P {
+		if existed {
+			return op.guard.Add(c, r.Key(), &r.Value, op.parts.add, v, true)
+		}
+		return op.guard.Add(c, "", &before, op.parts.add, v, false)
+	}, v)
 }
 
 // in returns the rows in the window of a key that ends at last, and whether they
@@ -214,6 +226,7 @@ func (op *sliding[K, V, P, A]) update(c *flow.Context, g *state.Times[P], r *sta
 
 // Flush implements flow.Stateful.
 func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
 	for _, g := range op.changed {
 		if err := op.updates(c, g, watermark); err != nil {
 			return err

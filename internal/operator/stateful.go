@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -21,6 +22,8 @@ type Fold[V, A any] struct {
 	// Zero is an empty aggregate, which Merge leaves the other with; nil if there
 	// is none, and windows cannot be kept by slices.
 	Zero func() A
+	// IgnoresValue is set for counts, which need no copies of values.
+	IgnoresValue bool
 }
 
 // A Spec is what the operators with a store have in common.
@@ -43,7 +46,8 @@ type Spec[K, V, A any] struct {
 type base[K, V, A any] struct {
 	Spec[K, V, A]
 	sharing
-	key []byte // scratch
+	key   []byte       // scratch
+	guard *Guard[V, A] // of aggregations; nil if they need none
 }
 
 // Node implements flow.Stateful.
@@ -77,9 +81,21 @@ func (b *base[K, V, A]) keyed(c *flow.Context, k K) ([]byte, bool) {
 	return flow.Bytes(b.key), true
 }
 
+// protect sets up the guard of an aggregation.
+func (b *base[K, V, A]) protect() {
+	if !b.Fold.IgnoresValue {
+		b.guard = NewGuard[V](b.Policy, b.Value, b.Changes != nil)
+	}
+}
+
 // add folds a value into a row, unless the user's function fails.
 func (b *base[K, V, A]) add(c *flow.Context, r *state.Row[A], v V, existed bool) bool {
-	a, ok := call(c, b.Policy, b.Spec.Node, func(v V) A { return b.Fold.Add(r.Value, v, c.Time, existed) }, v)
+	a, ok := call(c, b.Policy, b.Spec.Node, func(v V) A {
+		if b.guard == nil {
+			return b.Fold.Add(r.Value, v, c.Time, existed)
+		}
+		return b.guard.Add(c, r.Key(), &r.Value, b.Fold.Add, v, existed)
+	}, v)
 	if ok {
 		r.Value = a
 	}
@@ -137,7 +153,7 @@ func (b *base[K, V, A]) each(
 			bad = fmt.Errorf("cannot decode the key %q of its own store: %w", key, err)
 			return false
 		}
-		return f(k, span(r), r.Value)
+		return f(k, span(r), deepcopy.For[any]().Of(r.Value))
 	})
 	return errors.Join(err, bad)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 )
 
@@ -36,11 +37,12 @@ func timed[V, U any](w *flow.Stopwatch, node int32, f func(V) U, v V) U {
 
 // Map replaces each value by what f makes of it. Tombstones pass it by.
 func Map[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) U, next flow.Push[K, U]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		var u U
 		if !c.Deleted {
 			var ok bool
-			if u, ok = call(c, p, node, func(v V) U { return f(c, k, v) }, v); !ok {
+			if u, ok = callOwned(c, p, node, func(v V) U { return f(c, k, v) }, &v, retry); !ok {
 				return
 			}
 		}
@@ -50,11 +52,12 @@ func Map[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) U,
 
 // MapValue is Map for a function of the value alone.
 func MapValue[K, V, U any](node int32, p *flow.Policy, f func(V) U, next flow.Push[K, U]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		var u U
 		if !c.Deleted {
 			var ok bool
-			if u, ok = call(c, p, node, f, v); !ok {
+			if u, ok = callOwned(c, p, node, f, &v, retry); !ok {
 				return
 			}
 		}
@@ -64,12 +67,13 @@ func MapValue[K, V, U any](node int32, p *flow.Policy, f func(V) U, next flow.Pu
 
 // TryMap is Map for a function that can fail.
 func TryMap[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) (U, error), next flow.Push[K, U]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		var u U
 		if !c.Deleted {
 			c.Operator = node
 			if !c.Try(p, node, func() (err error) {
-				u, err = f(c, k, v)
+				u, err = f(c, k, retry.Of(v))
 				return err
 			}) {
 				return
@@ -84,9 +88,10 @@ func TryMap[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V)
 func Filter[K, V any](
 	node int32, p *flow.Policy, tombstones bool, keep func(*flow.Context, K, V) bool, next flow.Push[K, V],
 ) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if !c.Deleted || tombstones {
-			if keep, ok := call(c, p, node, func(v V) bool { return keep(c, k, v) }, v); !ok || !keep {
+			if keep, ok := callOwned(c, p, node, func(v V) bool { return keep(c, k, v) }, &v, retry); !ok || !keep {
 				return
 			}
 		}
@@ -96,9 +101,10 @@ func Filter[K, V any](
 
 // FilterValue is Filter for a function of the value alone.
 func FilterValue[K, V any](node int32, p *flow.Policy, keep func(V) bool, next flow.Push[K, V]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if !c.Deleted {
-			if keep, ok := call(c, p, node, keep, v); !ok || !keep {
+			if keep, ok := callOwned(c, p, node, keep, &v, retry); !ok || !keep {
 				return
 			}
 		}
@@ -109,13 +115,14 @@ func FilterValue[K, V any](node int32, p *flow.Policy, keep func(V) bool, next f
 // Split sends what satisfies take one way and the rest another; tombstones go
 // both ways.
 func Split[K, V any](node int32, p *flow.Policy, take func(V) bool, taken, rest flow.Push[K, V]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted {
 			taken(c, k, v)
 			rest(c, k, v)
 			return
 		}
-		switch yes, ok := call(c, p, node, take, v); {
+		switch yes, ok := callOwned(c, p, node, take, &v, retry); {
 		case ok && yes:
 			taken(c, k, v)
 		case ok:
@@ -131,6 +138,8 @@ func Split[K, V any](node int32, p *flow.Policy, take func(V) bool, taken, rest 
 func FlatMap[K, V, U any](
 	node int32, p *flow.Policy, tombstones bool, f func(*flow.Context, K, V) iter.Seq[U], next flow.Push[K, U],
 ) flow.Push[K, V] {
+	retry := retryCopier[V](p)
+	copyResult := deepcopy.For[U]()
 	var values []U
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted && !tombstones {
@@ -141,11 +150,11 @@ func FlatMap[K, V, U any](
 		collect := func(v V) bool {
 			values = values[:0]
 			for u := range f(c, k, v) {
-				values = append(values, u)
+				values = append(values, copyResult.Of(u)) // results may share memory, and iterators may reuse it
 			}
 			return true
 		}
-		if _, ok := call(c, p, node, collect, v); !ok {
+		if _, ok := callOwned(c, p, node, collect, &v, retry); !ok {
 			return
 		}
 		deleted, part := c.Deleted, c.Part
@@ -175,12 +184,13 @@ func OfType[K, V, U any](next flow.Push[K, U]) flow.Push[K, V] {
 func SelectKey[K, V, K2 any](
 	node int32, p *flow.Policy, tombstones bool, f func(*flow.Context, K, V) K2, next flow.Push[K2, V],
 ) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted && !tombstones {
 			c.Drop(node, flow.NullValue)
 			return
 		}
-		k2, ok := call(c, p, node, func(v V) K2 { return f(c, k, v) }, v)
+		k2, ok := callOwned(c, p, node, func(v V) K2 { return f(c, k, v) }, &v, retry)
 		if !ok {
 			return
 		}
@@ -193,12 +203,13 @@ func SelectKey[K, V, K2 any](
 
 // DeleteWhen turns the values that satisfy gone into tombstones.
 func DeleteWhen[K, V any](node int32, p *flow.Policy, gone func(V) bool, next flow.Push[K, V]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted {
 			next(c, k, v)
 			return
 		}
-		yes, ok := call(c, p, node, gone, v)
+		yes, ok := callOwned(c, p, node, gone, &v, retry)
 		if !ok {
 			return
 		}
@@ -215,8 +226,9 @@ func DeleteWhen[K, V any](node int32, p *flow.Policy, gone func(V) bool, next fl
 func SetHeaders[K, V any](
 	node int32, p *flow.Policy, f func(*flow.Context, K, V) []kgo.RecordHeader, next flow.Push[K, V],
 ) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
-		h, ok := call(c, p, node, func(v V) []kgo.RecordHeader { return f(c, k, v) }, v)
+		h, ok := callOwned(c, p, node, func(v V) []kgo.RecordHeader { return f(c, k, v) }, &v, retry)
 		if !ok {
 			return
 		}
@@ -229,8 +241,9 @@ func SetHeaders[K, V any](
 
 // Peek calls f with every record passing by.
 func Peek[K, V any](node int32, p *flow.Policy, f func(*flow.Context, K, V), next flow.Push[K, V]) flow.Push[K, V] {
+	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
-		if _, ok := call(c, p, node, func(v V) bool { f(c, k, v); return true }, v); ok {
+		if _, ok := callOwned(c, p, node, func(v V) bool { f(c, k, v); return true }, &v, retry); ok {
 			next(c, k, v)
 		}
 	}

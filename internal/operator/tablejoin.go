@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/serde"
 )
@@ -21,6 +22,7 @@ type TableJoin[K, L, R, O any] struct {
 
 // Open readies the operator for a task.
 func (j *TableJoin[K, L, R, O]) Open() *TableJoin[K, L, R, O] {
+	j.Joiner = joinerOnCopies(j.Joiner, deepcopy.For[L](), deepcopy.For[R]())
 	j.base.Spec = Spec[K, struct{}, O]{Node: j.Node, Policy: j.Policy, Key: j.Key}
 	return j
 }

@@ -11,6 +11,7 @@ type KeyedEntry[K, V any] struct {
 
 // FilterView is the part of a table whose rows satisfy keep.
 func FilterView[K, V any](node int32, p *flow.Policy, keep func(KeyedEntry[K, V]) bool, of View[K, V]) View[K, V] {
+	keep = onCopy(keep, rowCopier[K, V]())
 	return func(c *flow.Context, k K, key []byte) Entry[V] {
 		e := of(c, k, key)
 		return filtered(e, func() (bool, bool) { return quietly(c, p, node, keep, KeyedEntry[K, V]{k, e}) })
@@ -22,6 +23,7 @@ func FilterView[K, V any](node int32, p *flow.Policy, keep func(KeyedEntry[K, V]
 func FilterChanges[K, V any](
 	node int32, p *flow.Policy, keep func(KeyedEntry[K, V]) bool, next flow.Push[K, Change[V]],
 ) flow.Push[K, Change[V]] {
+	keep = onCopy(keep, rowCopier[K, V]())
 	return func(c *flow.Context, k K, ch Change[V]) {
 		ch.Old = filtered(ch.Old, func() (bool, bool) { return quietly(c, p, node, keep, KeyedEntry[K, V]{k, ch.Old}) })
 		ch.New = filtered(ch.New, func() (bool, bool) { return call(c, p, node, keep, KeyedEntry[K, V]{k, ch.New}) })
@@ -42,6 +44,7 @@ func filtered[V any](e Entry[V], keep func() (bool, bool)) Entry[V] {
 
 // MapView is a table with each value replaced by what f makes of it.
 func MapView[K, V, U any](node int32, p *flow.Policy, f func(KeyedEntry[K, V]) U, of View[K, V]) View[K, U] {
+	f = onCopy(f, rowCopier[K, V]())
 	return func(c *flow.Context, k K, key []byte) Entry[U] {
 		e := of(c, k, key)
 		return mapped(e, func() (U, bool) { return quietly(c, p, node, f, KeyedEntry[K, V]{k, e}) })
@@ -52,6 +55,7 @@ func MapView[K, V, U any](node int32, p *flow.Policy, f func(KeyedEntry[K, V]) U
 func MapChanges[K, V, U any](
 	node int32, p *flow.Policy, f func(KeyedEntry[K, V]) U, next flow.Push[K, Change[U]],
 ) flow.Push[K, Change[V]] {
+	f = onCopy(f, rowCopier[K, V]())
 	return func(c *flow.Context, k K, ch Change[V]) {
 		was := mapped(ch.Old, func() (U, bool) { return quietly(c, p, node, f, KeyedEntry[K, V]{k, ch.Old}) })
 		is := mapped(ch.New, func() (U, bool) { return call(c, p, node, f, KeyedEntry[K, V]{k, ch.New}) })

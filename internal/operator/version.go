@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/state"
 )
@@ -16,7 +17,8 @@ type LatestVersion[K, V any] struct {
 // latestVersion is the operator for one task.
 type latestVersion[K, V any] struct {
 	aggregate[K, V, int64]
-	user LatestVersion[K, V]
+	user  LatestVersion[K, V]
+	retry deepcopy.Func[V]
 }
 
 // Open makes the operator for a task.
@@ -25,7 +27,9 @@ func (v LatestVersion[K, V]) Open(t *flow.Task) (flow.Push[K, V], error) {
 	if err != nil {
 		return nil, err
 	}
-	op := &latestVersion[K, V]{aggregate[K, V, int64]{base[K, V, int64]{Spec: v.Spec}, newExpiring(store, v.Node)}, v}
+	op := &latestVersion[K, V]{
+		aggregate[K, V, int64]{base[K, V, int64]{Spec: v.Spec}, newExpiring(store, v.Node)}, v, retryCopier[V](v.Policy),
+	}
 	t.Register(op)
 	return op.push, nil
 }
@@ -35,7 +39,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	version, ok := call(c, op.Policy, op.Spec.Node, op.user.Version, v)
+	version, ok := callOwned(c, op.Policy, op.Spec.Node, op.user.Version, &v, op.retry)
 	if !ok {
 		return
 	}

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -14,7 +15,15 @@ type windowed[K, V, A any] struct {
 	fixed   window.Fixed
 	nearest int64 // the earliest deadline that the task knows of
 
-	copy func(A) (A, error) // copies a value that later changes in place; nil if that is not needed
+	copyValue deepcopy.Func[V]  // for records in several windows
+	staged    []stagedWindow[A] // scratch
+}
+
+// A stagedWindow is a result that is stored only if the record succeeds in all of its windows.
+type stagedWindow[A any] struct {
+	row     *state.Row[A]
+	value   A
+	existed bool
 }
 
 // Windowed makes the operator for one task.
@@ -30,8 +39,8 @@ func Windowed[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.
 	op := &windowed[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
 	op.nearest = store.Deadline()
 	t.Provide(op.Node(), fixedView(store, w, op.now))
-	if s.Changes != nil {
-		op.copy = copier(s.Value)
+	if op.protect(); !s.Fold.IgnoresValue {
+		op.copyValue = ArgumentCopier[V]()
 	}
 	t.Register(op)
 	return op.push, nil
@@ -49,9 +58,21 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 			continue
 		}
 		took = true
-		if !op.fold(c, start, k, key, v) {
+		own := v
+		if op.copyValue != nil && op.fixed.Next(start) <= c.Time {
+			own = op.copyValue.Of(v)
+		}
+		if !op.fold(c, start, k, key, own) {
+			op.rollBack(c)
 			return
 		}
+	}
+	if len(op.staged) > 0 {
+		for _, w := range op.staged {
+			op.apply(c, k, key, w.row, w.value, w.existed)
+		}
+		clear(op.staged)
+		op.staged = op.staged[:0]
 	}
 	if !took && op.Late != nil {
 		op.Late(c, k, v)
@@ -65,26 +86,55 @@ func (op *windowed[K, V, A]) fold(c *flow.Context, start int64, k K, key []byte,
 		c.Fail(err)
 		return false
 	}
-	var old Entry[A]
-	if existed && op.Changes != nil {
-		old = copyOf(c, r, op.copy)
-	}
-	if !op.add(c, r, v, existed) {
+	a, ok := call(c, op.Policy, op.Spec.Node, func(v V) A {
+		if op.guard == nil {
+			return op.Fold.Add(r.Value, v, c.Time, existed)
+		}
+		return op.guard.Add(c, r.Key(), &r.Value, op.Fold.Add, v, existed)
+	}, v)
+	switch {
+	case !ok:
 		if !existed {
 			op.store.Forget(r)
 		}
-		return false
+	case survivesFailure(op.Policy) && !op.Fold.IgnoresValue:
+		op.staged = append(op.staged, stagedWindow[A]{r, a, existed})
+	default:
+		op.apply(c, k, key, r, a, existed)
 	}
+	return ok && c.Err == nil
+}
+
+// rollBack removes a failed record from the windows in which it had succeeded.
+func (op *windowed[K, V, A]) rollBack(c *flow.Context) {
+	for _, w := range op.staged {
+		if w.existed {
+			op.guard.Undo(c, w.row.Key(), &w.row.Value)
+		} else {
+			op.store.Forget(w.row)
+		}
+	}
+	clear(op.staged)
+	op.staged = op.staged[:0]
+}
+
+// apply stores the new aggregate of a window and reports the change.
+func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *state.Row[A], a A, existed bool) {
+	var old Entry[A]
+	if existed && op.Changes != nil {
+		old = entryOf(r)
+	}
+	start := r.Start
+	r.Value = a
 	op.latest(r, c, existed)
 	op.store.Touch(r)
 	if d := op.fixed.ClosesAt(start); d < op.nearest {
 		op.nearest = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
-	if op.Changes != nil {
+	if op.Changes != nil && c.Err == nil {
 		op.tell(c, k, key, window.Millis(start, op.fixed.EndOf(start)), r.Time, Change[A]{old, entryOf(r)})
 	}
-	return c.Err == nil
 }
 
 // Fire implements flow.Stateful: it closes windows. Where only updates are wanted
@@ -112,6 +162,7 @@ func (op *windowed[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (
 
 // Flush implements flow.Stateful.
 func (op *windowed[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
 }
 

@@ -1,0 +1,2 @@
+// Package ownership tests, through the public API, that functions may change their arguments in place.
+package ownership

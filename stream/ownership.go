@@ -1,0 +1,66 @@
+package stream
+
+import (
+	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/state"
+)
+
+// isolate gives each consumer of an outlet a value that it owns. The last one takes the original, unless that is borrowed.
+func isolate[K, V any](o *outlet[K, V], consumers []flow.Push[K, V]) {
+	if operator.IsChange[V]() && o.node.Kind != graph.RepartitionSource {
+		return // changes are immutable, except those decoded for table aggregates
+	}
+	var copyValue deepcopy.Func[V]
+	if o.borrowed != nil {
+		copyValue = o.borrowed()
+	} else if len(consumers) > 1 {
+		copyValue, consumers = operator.ArgumentCopier[V](), consumers[:len(consumers)-1]
+	}
+	for i, push := range consumers {
+		if copyValue != nil && !readsOnly(o.consumers[i]) {
+			consumers[i] = operator.Copying(copyValue, push)
+		}
+	}
+}
+
+// readsOnly reports whether an operator neither retains values nor passes them to a user function.
+func readsOnly(n *graph.Node) bool {
+	if n == nil {
+		return false
+	}
+	switch n.Op {
+	case "sink", "repartition":
+		return n.Own == nil
+	case "into", "count", "count-table":
+		return true
+	}
+	return false
+}
+
+// rowCopier copies the values that the table of a node emits.
+func rowCopier[V any](top *Topology, table *graph.Node) deepcopy.Func[V] {
+	if value, err := valueSerdeOf[V](top); err == nil && table.Store != nil {
+		return deepcopy.ForStored[V](value)
+	}
+	return deepcopy.For[V]()
+}
+
+// borrow is Value.Get without the copy, for built-in processors.
+func borrow[T any](v *state.Value[T]) (t T, ok bool) {
+	if p := state.Borrow(v); p != nil {
+		return *p, true
+	}
+	return t, false
+}
+
+// unshared copies the results of zero, which may all refer to one template.
+func unshared[A any](zero func() A) func() A {
+	copyValue := deepcopy.For[A]()
+	if zero == nil || copyValue == nil {
+		return zero
+	}
+	return func() A { return copyValue.Of(zero()) }
+}
