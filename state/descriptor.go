@@ -88,12 +88,15 @@ func (d Descriptor) needsHints(recorded Descriptor) bool {
 	for name, p := range d.Pieces {
 		was, ok := recorded.Pieces[name]
 		isTimer := strings.HasSuffix(p.Kind, "timer") || strings.HasSuffix(p.Kind, "schedule")
-		if ok && (p.TTL > 0 && was.TTL == 0 || (p.TTL > 0 || isTimer) && was.Gone) {
+		if ok && (expiresSooner(p.TTL, was.TTL) || (p.TTL > 0 || isTimer) && was.Gone) {
 			return true
 		}
 	}
-	return d.TTL > 0 && recorded.TTL == 0
+	return expiresSooner(d.TTL, recorded.TTL)
 }
+
+// expiresSooner reports whether the time index written for the recorded TTL would find rows too late, or never.
+func expiresSooner(ttl, recorded int64) bool { return ttl > 0 && (recorded == 0 || ttl < recorded) }
 
 type storeMeta struct {
 	ID         uint16
