@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Processing is the kind of a Pieces store.
@@ -79,6 +81,9 @@ type Pieces struct {
 	*KeyValue[cell]
 	declared map[string]Declared
 	groups   map[string]*sorted[cell] // cached rows of lists and maps, by what their keys begin with
+
+	callHeaders *[]kgo.RecordHeader // see UseHeaders
+	deferred    int                 // timers that the end of a bounded run has left for a later one
 
 	// Of the present call.
 	active    bool

@@ -3,7 +3,10 @@ package state
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A Timer is one durable alarm per key. It is a piece of state as others are:
@@ -85,6 +88,9 @@ func (t *Timer) set(a *alarm) {
 		return
 	}
 	a.ended = s != nil && s.ending
+	if s != nil && s.callHeaders != nil && len(*s.callHeaders) > 0 && !t.task {
+		a.headers = encodeTimerHeaders(*s.callHeaders)
+	}
 	t.put("", a)
 }
 
@@ -96,15 +102,18 @@ type alarm struct {
 	at     int64 // ms
 	period int64 // ms; 0 for once
 	ended  bool  // it was set by a timer that rang at the end of time
+
+	headers string // see encodeTimerHeaders
 }
 
 func (a *alarm) encode(dst []byte) ([]byte, error) {
 	dst = binary.AppendVarint(dst, a.at)
 	dst = binary.AppendUvarint(dst, uint64(a.period))
+	ended := byte(0)
 	if a.ended {
-		return append(dst, 1), nil
+		ended = 1
 	}
-	return append(dst, 0), nil
+	return append(append(dst, ended), a.headers...), nil
 }
 
 func (a *alarm) shown() any { return time.UnixMilli(a.at).UTC() }
@@ -115,6 +124,7 @@ func (t *Timer) decode(_ string, raw []byte) (cell, error) {
 	d := decoder{b: raw}
 	a := &alarm{timer: t, at: d.varint(), period: int64(d.uvarint())}
 	a.ended = d.byte() == 1
+	a.headers = string(d.b)
 	return a, d.err
 }
 
@@ -125,6 +135,8 @@ type Alarm struct {
 	At    int64  // ms: what it rings for
 	Set   int64  // ms: the event time at which it was set
 	row   *Row[cell]
+
+	Headers []kgo.RecordHeader // the correlation IDs and trace context of the call that set it
 }
 
 // Ring returns the next timer that is due by a clock at that time or before, and
@@ -150,10 +162,11 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 		set := timer.Value.(*alarm)
 		if s.ending && set.ended {
 			s.Dismiss(timer)
+			s.deferred++
 			continue
 		}
 		if last := set.last(now, s.ending); last > at { // others come before that
-			timer.Value = &alarm{timer: set.timer, at: last, period: set.period}
+			timer.Value = &alarm{timer: set.timer, at: last, period: set.period, headers: set.headers}
 			s.Touch(timer)
 			continue
 		}
@@ -161,7 +174,11 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 		if set.timer.task {
 			key = nil
 		}
-		return Alarm{set.timer, key, at, timer.Time, timer}, true, forgotten, nil
+		headers, err := decodeTimerHeaders(set.headers)
+		if err != nil {
+			return Alarm{}, false, forgotten, s.part.fail(fmt.Sprintf("decode the headers of timer %q", timer.key), err)
+		}
+		return Alarm{set.timer, key, at, timer.Time, timer, headers}, true, forgotten, nil
 	}
 	return Alarm{}, false, forgotten, nil
 }
@@ -194,7 +211,7 @@ func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
 	if set.period == 0 {
 		s.Remove(a.row)
 	} else {
-		a.row.Value = &alarm{timer: set.timer, at: a.At + set.period, period: set.period, ended: s.ending}
+		a.row.Value = &alarm{timer: set.timer, at: a.At + set.period, period: set.period, ended: s.ending, headers: set.headers}
 		s.Touch(a.row)
 	}
 	s.Begin(a.Key, ms, now, revocable)
@@ -203,6 +220,16 @@ func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
 
 // Ending tells that time is at its end, as when a bounded run is over.
 func (s *Pieces) Ending() { s.ending = true }
+
+// PendingTimers returns what is left at the end of a bounded run: when the first wall-clock timer is due (MaxInt64 if
+// none is set), and the number of event-time timers. Used by the engine; applications do not need it.
+func (s *Pieces) PendingTimers() (nextWall int64, deferred int, err error) {
+	first, at, err := s.Due(WallTime, math.MaxInt64)
+	if first == nil {
+		at = math.MaxInt64
+	}
+	return at, s.deferred, err
+}
 
 // NextEvent is the watermark at which Ring has something to do; MaxInt64 for
 // never.

@@ -192,7 +192,9 @@ func (a *App) Run(ctx context.Context) error {
 
 // RunUntilEnd processes what the sources hold now, closes every window, commits
 // and returns. Records that arrive meanwhile are left for a later run; they
-// cannot go into windows that this run has closed.
+// cannot go into windows that this run has closed. That includes what the app
+// writes to its own sources, so a cycle of topics advances by one hop per run.
+// Wall-clock timers that are not due yet stay pending. Both are logged.
 func (a *App) RunUntilEnd(ctx context.Context) error {
 	return a.run(ctx, true)
 }

@@ -19,7 +19,8 @@ func (d *Driver) Advance(at time.Time) {
 }
 
 // Sleep moves the engine's clock by p without a record: sources fall idle, and
-// time runs on where the strategy says so. It commits.
+// time runs on where the strategy says so. It commits. While the app is stopped
+// (see Fails), only the clock moves: that is downtime.
 func (d *Driver) Sleep(p time.Duration) {
 	d.t.Helper()
 	end := d.now + p.Milliseconds()
@@ -32,6 +33,7 @@ func (d *Driver) Sleep(p time.Duration) {
 		}
 		d.commit()
 	}
+	d.now = max(d.now, end)
 	d.crashIfDue()
 }
 
@@ -55,12 +57,15 @@ func (d *Driver) tick(i int64, p time.Duration) int64 {
 
 // Finish ends the input, as App.RunUntilEnd does at the end of all topics:
 // everything that is still open closes. Records sent afterwards are read after a
-// Crash only.
+// Crash only. Wall-clock timers that are not due yet stay pending.
 func (d *Driver) Finish() {
 	d.t.Helper()
 	d.bounded = true
 	d.urge()
 	d.commit()
+	for _, t := range d.tasks() {
+		t.LogPendingTimers()
+	}
 }
 
 // urge tells tasks what no record says: where their input ends, if it has, and

@@ -35,10 +35,14 @@ func (w *worker) take(id task.ID) error {
 	if err != nil {
 		return err
 	}
+	var ends []int64
+	for _, o := range offsets {
+		ends = append(ends, d.broker.log(o.Topic, o.Partition).end())
+	}
 	t, err := task.New(task.Config{
 		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.pause, Upstream: d.layout.upstream,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
-		Partitions: partitions, Committed: offsets, CloseStep: d.opts.closeStep,
+		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep,
 		Life: w.life, Async: d.executor, Globals: d.shared(), Log: d.log,
 	})
 	w.tasks = append(w.tasks, t)

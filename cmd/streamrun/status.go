@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -156,7 +157,8 @@ func statusCommand() *cobra.Command {
 		Use:   "status APP|JOB",
 		Short: "Say whether an app is well; the exit code is 0 if it is",
 		Long: `status sums an app up: instances, tasks, lag and the lowest watermark. The exit code is 0 if it runs and
-every task has an owner, and 1 otherwise.
+every task has an owner, and 1 otherwise. It also warns of source partitions whose watermark is more than a day
+ahead of the clock; that does not change the exit code.
 
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
@@ -178,6 +180,7 @@ every task has an owner, and 1 otherwise.
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (the lowest of all tasks, as committed)\n", cli.EventTime(app.Watermark()))
+		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {
 		case len(app.Members) == 0:
 			return errors.New("no instance runs: start one with streamrun run")
@@ -188,6 +191,17 @@ every task has an owner, and 1 otherwise.
 		}
 		return nil
 	})
+}
+
+func printFutureInputs(w io.Writer, inputs []inspect.Input) {
+	for _, in := range inputs {
+		fmt.Fprintf(w, "warning    %s, partition %d: watermark %s is more than a day ahead of the clock\n",
+			in.Topic, in.Partition, cli.EventTime(in.Meta.Partition))
+	}
+	if len(inputs) > 0 {
+		fmt.Fprintln(w, "           New records may be dropped as late. The instance's log names the record that caused this.")
+		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source, then reset the application.")
+	}
 }
 
 func inParens(names []string) string {

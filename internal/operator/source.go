@@ -90,7 +90,7 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 		return ms, false
 	}
 	if s.Time == nil || c.Deleted {
-		if why, err := s.timestamps.allow(c, rec, ms, s.Strategy.MaxAheadMs() > 0); err != nil {
+		if why, err := s.timestamps.allow(c, rec, ms); err != nil {
 			c.Reject(s.Policy, s.Node, why, err, 1)
 			return ms, false
 		}

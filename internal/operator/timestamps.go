@@ -18,7 +18,7 @@ const (
 	noTimestamp = -1              // how Kafka says that there is none
 	year2000    = 946_684_800_000 // nothing that Kafka holds was written before
 	lastTime    = 253_402_300_799_999
-	dayAhead    = 86_400_000
+	dayAhead    = flow.FarAhead
 )
 
 // timestamps looks at the timestamps of one partition of a source whose event time
@@ -29,9 +29,9 @@ type timestamps struct {
 }
 
 // allow returns an error for a timestamp that is no time. Of others that cannot be
-// right it tells: old data may have such. limited says that MaxAhead refuses those
-// ahead of the clock.
-func (t *timestamps) allow(c *flow.Context, rec *kgo.Record, ms int64, limited bool) (flow.Reason, error) {
+// right it tells: old data may have such. The task reports those that are ahead
+// of the clock.
+func (t *timestamps) allow(c *flow.Context, rec *kgo.Record, ms int64) (flow.Reason, error) {
 	if year2000 <= ms && ms <= t.possible {
 		return 0, nil
 	}
@@ -51,7 +51,7 @@ func (t *timestamps) allow(c *flow.Context, rec *kgo.Record, ms int64, limited b
 	case t.told:
 		return 0, nil
 	}
-	if now := c.Task.Now(); err != nil || ms < year2000 || ms > now+dayAhead && !limited {
+	if now := c.Task.Now(); err != nil || ms < year2000 {
 		t.tell(c, rec, ms, now)
 	} else {
 		t.possible = now + dayAhead

@@ -23,8 +23,9 @@ type Controls struct {
 
 // said is what a topic was told last.
 type said struct {
-	at    int64 // on the engine's clock, ms
-	tasks []watermark.Progress
+	at     int64 // on the engine's clock, ms
+	tasks  []watermark.Progress
+	behind []byte // see writersCatchingUp
 }
 
 // The times of control records, in ms of the engine's clock.
@@ -44,8 +45,8 @@ func NewControls(p *graph.Plan, upstream func(topic string) int32, every int64) 
 // or an idleness has changed, or the last control record is old.
 func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
 	due := false
-	c.each(tasks, func(topic string, writers []*Task, ps []watermark.Progress) {
-		due = due || c.due(topic, ps, nowMs)
+	c.each(tasks, func(topic string, writers []*Task, ps []watermark.Progress, behind []byte) {
+		due = due || c.due(topic, ps, behind, nowMs)
 	})
 	return due
 }
@@ -57,8 +58,8 @@ func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
 // the worker, in any order.
 func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 	var failed error
-	c.each(tasks, func(name string, writers []*Task, ps []watermark.Progress) {
-		if failed != nil || !c.due(name, ps, nowMs) {
+	c.each(tasks, func(name string, writers []*Task, ps []watermark.Progress, behind []byte) {
+		if failed != nil || !c.due(name, ps, behind, nowMs) {
 			return
 		}
 		topic, err := out.Topic(name)
@@ -68,19 +69,19 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 		}
 		value := watermark.AppendControl(nil, ps)
 		for p := range topic.Partitions {
-			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: ControlHeader}})
+			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: ControlHeader, Value: behind}})
 		}
 		for _, t := range writers {
 			t.Told()
 		}
-		c.said[name] = &said{nowMs, ps}
+		c.said[name] = &said{nowMs, ps, behind}
 	})
 	return failed
 }
 
 // each calls f with every repartition topic that tasks write, which of them do,
 // and what each of those says.
-func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress)) {
+func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
 	for _, sub := range c.plan.Subs {
 		if len(sub.Repartitions) == 0 {
 			continue
@@ -101,18 +102,18 @@ func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps 
 			for _, t := range writers {
 				ps = append(ps, t.Progress(n.ID, c.upstream(topic)))
 			}
-			f(topic, writers, ps)
+			f(topic, writers, ps, writersCatchingUp(writers, n.ID))
 		}
 	}
 }
 
 // due reports whether ps is to be said to the topic now.
-func (c *Controls) due(topic string, ps []watermark.Progress, nowMs int64) bool {
+func (c *Controls) due(topic string, ps []watermark.Progress, behind []byte, nowMs int64) bool {
 	last := c.said[topic]
 	if last == nil || nowMs < last.at || nowMs-last.at >= ControlAtLeast {
 		return true
 	}
-	changed := false
+	changed := !slices.Equal(last.behind, behind)
 	for _, p := range ps {
 		i := slices.IndexFunc(last.tasks, func(q watermark.Progress) bool { return q.Task == p.Task })
 		if i < 0 {

@@ -42,6 +42,9 @@ type Input struct {
 	got     bool  // records since idleness was last looked at
 	done    bool  // a bounded run has read it to its end
 
+	backlog backlog
+	future  futureCheck
+
 	Held bool // it is not to be fetched for now: see Crowded
 
 	read   int64     // records since the last commit, for metrics
@@ -158,6 +161,9 @@ func isControl(r *kgo.Record) bool {
 // hear takes a control record into account.
 func (in *Input) hear(r *kgo.Record, tasks int32) error {
 	ps, err := watermark.ParseControl(r.Value)
+	if err == nil {
+		err = in.backlog.observe(r, ps)
+	}
 	if err == nil {
 		for _, p := range ps {
 			if in.varies && p.Tasks > tasks { // topics that a pattern matched had more partitions, and are gone

@@ -138,6 +138,9 @@ func (t *Task) process(i int) {
 		}
 		if moves && in.own != nil {
 			in.own.Observe(ms)
+			if ms > in.future.checked {
+				t.checkFuture(in, r.Offset, ms)
+			}
 		}
 		if in.strategy.IdleMs() > 0 && in.idle.Idle() {
 			in.idle.Observe(t.cfg.Now(), in.next, true, false)
@@ -166,7 +169,7 @@ func (t *Task) advanced() {
 
 // due reports whether something is to be closed.
 func (t *Task) due() bool {
-	return t.firing || t.deadline <= t.merge.Watermark() && t.deadline != math.MaxInt64 || t.wall <= t.clock
+	return t.firing || t.deadline <= t.merge.Watermark() && t.deadline != math.MaxInt64 || t.wall <= t.clock && t.wallDue()
 }
 
 // fire closes what is due, upstream first, so that what a closing emits can
@@ -198,7 +201,7 @@ func (t *Task) fire() error {
 	t.firing = false
 	t.findDeadline()
 	t.advanced()
-	if t.wall <= t.clock {
+	if t.wallDue() {
 		return t.fireWall()
 	}
 	return nil
@@ -210,13 +213,17 @@ func (t *Task) closeStep() int { return cmp.Or(t.cfg.CloseStep, CloseStep) }
 // fireWall rings the timers that are due by the clock. What was rung is gone from
 // the state: if there are more, they are due still.
 func (t *Task) fireWall() error {
+	if err := t.endCatchUp(); err != nil {
+		return err
+	}
+	now := t.wallClock()
 	for _, o := range t.ops {
 		clocked, ok := o.Stateful.(flow.Clocked)
-		if !ok || clocked.WallDeadline() > t.clock {
+		if !ok || clocked.WallDeadline() > now {
 			continue
 		}
 		t.acted = true
-		if more, err := t.outcome(clocked.FireWall(&t.ctx, t.clock, t.closeStep())); more || err != nil {
+		if more, err := t.outcome(clocked.FireWall(&t.ctx, now, t.closeStep())); more || err != nil {
 			return err
 		}
 	}

@@ -36,6 +36,9 @@ type Config struct {
 	// Committed is what the last commit says of each input, in the order of
 	// Inputs.
 	Committed []checkpoint.Offset
+	// Ends are the end offsets of the inputs when the task opened, in the same order. Restored wall-clock timers wait
+	// until the task has reached them; they do not wait if Ends is nil.
+	Ends []int64
 	// Pause makes Step return after the record at hand.
 	Pause *atomic.Bool
 	// CloseStep replaces the constant of that name, unless it is 0.
@@ -99,6 +102,7 @@ type Task struct {
 	idleSince int64 // on the engine's clock: since when all inputs are idle; None if they are not
 	idleAt    int64 // the watermark then
 
+	catchUp catchUp
 	trouble *trouble // nil unless a serde fails for now
 }
 
@@ -165,6 +169,8 @@ func New(cfg Config) (*Task, error) {
 	t.flow.OnLowerWall(func(at int64) { t.wall = min(t.wall, at) })
 	t.findDeadline()
 	t.committed = t.mark()
+	t.beginCatchUp()
+	t.warnOfFutureWatermarks()
 	t.trackFrontiers()
 	t.advanced()
 	return t, nil

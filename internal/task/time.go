@@ -10,6 +10,7 @@ import (
 // is called; the answer goes to Answer.
 func (t *Task) Tick(nowMs int64, paused bool, ask func(topic string, partition int32)) {
 	t.clock = nowMs
+	t.warnOfWaitingTimers()
 	for i, in := range t.inputs {
 		if in.Internal || in.strategy.IdleMs() == 0 || in.done {
 			continue

@@ -262,7 +262,7 @@ func (w *Worker) start(ctx context.Context, o opened) error {
 		ID:    id, Plan: w.cfg.Plan, Out: w.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
 		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: w.upstream,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
-		Partitions: w.cfg.Layout.Partitions, Committed: o.offsets, Life: h.life, Log: w.cfg.Log,
+		Partitions: w.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: h.life, Log: w.cfg.Log,
 		Async: func() flow.Executor { return newExecutor(h.life) }, Trace: w.cfg.Trace, Globals: w.cfg.Globals,
 	})
 	if err != nil {

@@ -115,7 +115,11 @@ func (w *Worker) report() {
 	for id, h := range w.tasks {
 		// What changes a task after its end are control records. They come as often
 		// as others commit: who waited for quiet might wait for ever.
-		if h.done = h.done || h.ended() && !h.task.Changed(); h.done {
+		if !h.done && h.ended() && !h.task.Changed() {
+			h.done = true
+			h.task.LogPendingTimers()
+		}
+		if h.done {
 			s.Done++
 		}
 		if h.task == nil && !s.Stuck {

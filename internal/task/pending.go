@@ -1,0 +1,32 @@
+package task
+
+import "math"
+
+// A timerStore is an operator with timers; see state.Pieces.PendingTimers.
+type timerStore interface {
+	PendingTimers() (nextWall int64, deferred int, err error)
+}
+
+// LogPendingTimers logs the timers that a bounded run leaves for a later run.
+func (t *Task) LogPendingTimers() {
+	for _, o := range t.ops {
+		store, ok := o.Stateful.(timerStore)
+		if !ok {
+			continue
+		}
+		log := t.flow.Log.With("task", t.ID, "operator", o.node.Name)
+		next, deferred, err := store.PendingTimers()
+		if err != nil {
+			log.Warn("cannot read which timers the bounded run leaves pending", "error", err)
+			continue
+		}
+		if next != math.MaxInt64 {
+			log.Warn("the bounded run leaves wall-clock timers or schedules pending; a later run fires them when they are due",
+				"next_due", formatTime(next))
+		}
+		if deferred > 0 {
+			log.Info("the bounded run leaves event-time timers pending that were set by its last timers; a later run fires them when "+
+				"its watermark reaches them", "timers", deferred)
+		}
+	}
+}

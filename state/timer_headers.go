@@ -1,0 +1,46 @@
+package state
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A timer stores the tracing headers of the call that set it. They follow the timer's other fields, where format 1 ignores
+// them; as row headers, format 1 would mistake them for the deadline.
+
+// maxTimerHeaders leaves room for all correlation IDs of an aggregate, and its trace context. The last ones are kept.
+const maxTimerHeaders = 18
+
+// UseHeaders sets where timers find the headers of the current call. Used by the engine; applications do not need it.
+func (s *Pieces) UseHeaders(current *[]kgo.RecordHeader) { s.callHeaders = current }
+
+// encodeTimerHeaders encodes the tracing headers among all as a row's headers are encoded; empty if there are none.
+func encodeTimerHeaders(all []kgo.RecordHeader) string {
+	kept := make([]int, 0, maxTimerHeaders)
+	for i, h := range all {
+		if h.Key == "correlation-id" || h.Key == "traceparent" || h.Key == "tracestate" {
+			kept = append(kept, i)
+		}
+	}
+	if len(kept) == 0 {
+		return ""
+	}
+	kept = kept[max(0, len(kept)-maxTimerHeaders):]
+	b := binary.AppendUvarint(make([]byte, 0, 192), uint64(len(kept)))
+	for _, i := range kept {
+		h := all[i]
+		b = append(binary.AppendUvarint(b, uint64(len(h.Key))), h.Key...)
+		b = append(binary.AppendVarint(b, int64(headerLen(h.Value))), h.Value...)
+	}
+	return string(b)
+}
+
+func decodeTimerHeaders(encoded string) ([]kgo.RecordHeader, error) {
+	if encoded == "" {
+		return nil, nil
+	}
+	d := decoder{b: []byte(encoded)}
+	headers := d.headers()
+	return headers, d.err
+}
