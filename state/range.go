@@ -11,8 +11,10 @@ import (
 // A MapRange is a stretch of a Map, from its first key to its last unless its methods
 // have narrowed it. Each returns a narrower copy.
 //
-// Strings, byte slices, booleans, UUIDs, integers and times (serde.Time) are in their
-// own order. Keys that are encoded in another way, as structs and floats, have no
+// Numbers, strings, byte slices, booleans, UUIDs, times and types with a Compare or Cmp
+// method are in their natural order. If the serde does not preserve that order (see
+// serde.OrderOf) and is not serde.Float64, the whole map is read once for every 16,384
+// entries yielded. Other keys, such as plain structs, have no
 // order that a range could go by: with From, After, Before, Through or Prefix the task
 // stops and says so. All and Backward yield them in the order of their bytes.
 type MapRange[K, V any] struct {
@@ -20,26 +22,44 @@ type MapRange[K, V any] struct {
 	lo, hi   string // ordered keys; it is [lo, hi)
 	bounded  bool   // hi is one; else it goes to the end
 	backward bool
+	decoded  bool // keys are compared after decoding, with bounds instead of lo and hi
+	bounds   *keyBound
 	err      error
 }
 
 // Range returns all of the map.
-func (m *Map[K, V]) Range() MapRange[K, V] { return MapRange[K, V]{m: m} }
+func (m *Map[K, V]) Range() MapRange[K, V] { return MapRange[K, V]{m: m, decoded: m.needsDecoding()} }
 
 // From leaves out what is before k.
-func (r MapRange[K, V]) From(k K) MapRange[K, V] { return r.from(r.ordered(k)) }
+func (r MapRange[K, V]) From(k K) MapRange[K, V] {
+	if r.decoded {
+		return r.withBound(boundFrom, k)
+	}
+	return r.from(r.ordered(k))
+}
 
 // After leaves out k and what is before it, as for the next page of a list.
 func (r MapRange[K, V]) After(k K) MapRange[K, V] {
+	if r.decoded {
+		return r.withBound(boundAfter, k)
+	}
 	at, err := r.ordered(k)
 	return r.from(at+"\x00", err)
 }
 
 // Before leaves out k and what is after it.
-func (r MapRange[K, V]) Before(k K) MapRange[K, V] { return r.to(r.ordered(k)) }
+func (r MapRange[K, V]) Before(k K) MapRange[K, V] {
+	if r.decoded {
+		return r.withBound(boundBefore, k)
+	}
+	return r.to(r.ordered(k))
+}
 
 // Through leaves out what is after k.
 func (r MapRange[K, V]) Through(k K) MapRange[K, V] {
+	if r.decoded {
+		return r.withBound(boundThrough, k)
+	}
 	at, err := r.ordered(k)
 	return r.to(at+"\x00", err)
 }
@@ -47,6 +67,9 @@ func (r MapRange[K, V]) Through(k K) MapRange[K, V] {
 // Prefix leaves out keys that do not begin with k, whose bytes are in their own order:
 // strings and byte slices.
 func (r MapRange[K, V]) Prefix(k K) MapRange[K, V] {
+	if r.decoded {
+		return r.withBound(boundPrefix, k)
+	}
 	at, err := r.ordered(k)
 	if err == nil && serde.OrderOf(r.m.key) == serde.Signed {
 		err = fmt.Errorf("keys encoded as %s have no prefixes", serde.Describe(r.m.key))
@@ -69,6 +92,10 @@ func (r MapRange[K, V]) All() iter.Seq2[K, V] {
 		m.rowKey("") // panics outside of a call
 		if r.err != nil {
 			m.store.fail(&Error{m.store.part.name, m.store.part.number, "look for a range of map " + m.name, r.err})
+			return
+		}
+		if r.decoded {
+			r.eachDecoded(m.show(yield))
 			return
 		}
 		m.each(m, r.stretches(), r.backward, m.show(yield))

@@ -155,8 +155,9 @@ func TestRangesOfStrings(t *testing.T) {
 }
 
 func TestPrefixes(t *testing.T) {
-	m, numbers, floats := NewMap("m", serde.Bytes, serde.Int64), NewMap("n", serde.Int32, serde.Int64), NewMap("f", serde.Float64, serde.Int64)
-	pieces := []Declared{m, numbers, floats}
+	m, numbers := NewMap("m", serde.Bytes, serde.Int64), NewMap("n", serde.Int32, serde.Int64)
+	pairs := NewMap("f", serde.JSON[[2]int](), serde.Int64)
+	pieces := []Declared{m, numbers, pairs}
 	p, err := tempDB(t).Lease(processor(pieces...), 0)
 	require.NoError(t, err)
 	s, err := OpenPieces(p, discardLog{}, pieces)
@@ -178,10 +179,10 @@ func TestPrefixes(t *testing.T) {
 	require.Equal(t, []int64{6, 7}, of("\xff"))
 	require.Empty(t, of("c"))
 
-	floats.Put(1, 1)
-	require.Len(t, maps.Collect(floats.Range().Backward().All()), 1)
-	require.Empty(t, maps.Collect(floats.Range().From(0).All()))
-	require.ErrorContains(t, s.End(), "store p, partition 0: cannot look for a range of map f: keys encoded as float64 are not in an order")
+	pairs.Put([2]int{1, 2}, 1)
+	require.Len(t, maps.Collect(pairs.Range().Backward().All()), 1)
+	require.Empty(t, maps.Collect(pairs.Range().From([2]int{}).All()))
+	require.ErrorContains(t, s.End(), "store p, partition 0: cannot look for a range of map f: keys encoded as json are not in an order")
 	s.err = nil
 	s.Begin([]byte("k"), 0, 0, false)
 	require.Empty(t, maps.Collect(numbers.Range().Prefix(0).All()))
