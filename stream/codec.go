@@ -3,16 +3,17 @@ package stream
 import (
 	"encoding"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/query/jsonview"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -21,7 +22,7 @@ import (
 type codec struct {
 	parse      func(text string) ([]byte, error)
 	key, value func([]byte) (any, error)
-	order      func() serde.Order // of encoded keys
+	order      func() query.KeyOrder
 }
 
 func codecOf[K, V any](top *Topology) query.Codec { return codecFrom(chosen[K](top), chosen[V](top)) }
@@ -53,22 +54,26 @@ func (c codec) Key(b []byte) (any, error) { return readable(c.key(b)) }
 // Value implements query.Codec.
 func (c codec) Value(b []byte) (any, error) { return readable(c.value(b)) }
 
-// Order is that of encoded keys, for serde.OrderOf.
-func (c codec) Order() serde.Order {
-	if c.order == nil { // there are no keys
-		return serde.Unordered
+// KeyOrder implements query.Codec.
+func (c codec) KeyOrder() query.KeyOrder {
+	if c.order == nil { // there are no keys, or they are list positions
+		return query.KeyOrder{}
 	}
 	return c.order()
 }
 
-func orders[T any](of func() (serde.Serde[T], error)) func() serde.Order {
-	return func() serde.Order {
+func orders[T any](of func() (serde.Serde[T], error)) func() query.KeyOrder {
+	return func() query.KeyOrder {
 		s, err := of()
 		if err != nil {
-			return serde.Unordered
+			return query.KeyOrder{}
 		}
-		return serde.OrderOf(s)
+		return keyOrderOf(s)
 	}
+}
+
+func keyOrderOf[K any](s serde.Serde[K]) query.KeyOrder {
+	return query.NewKeyOrder(reflect.TypeFor[K](), s, func(b []byte) (any, error) { return s.Decode(b) })
 }
 
 func decodes[T any](of func() (serde.Serde[T], error)) func([]byte) (any, error) {
@@ -95,10 +100,18 @@ func parses[T any](of func() (serde.Serde[T], error)) func(string) ([]byte, erro
 	}
 }
 
-// What a processor keeps as a value or a list has no keys that could be asked for.
-func keyless(string) ([]byte, error) { return nil, errors.New("only the entries of maps have keys") }
+// What a processor keeps as a value has no keys that could be asked for.
+func keyless(string) ([]byte, error) {
+	return nil, errors.New("only the entries of maps and lists have keys")
+}
 
 func unkeyed([]byte) (any, error) { return nil, nil }
+
+// parsePosition is the inverse of numbered.
+func parsePosition(text string) ([]byte, error) {
+	n, err := strconv.ParseUint(text, 10, 64)
+	return binary.BigEndian.AppendUint64(nil, n), err
+}
 
 // numbered shows the place of an element in its list.
 func numbered(b []byte) (any, error) {
@@ -122,7 +135,13 @@ func parse(text string, into any) error {
 		v.SetString(text)
 		return nil
 	}
-	if err := json.Unmarshal([]byte(text), into); err != nil {
+	if m, ok := reflect.TypeAssert[proto.Message](v); ok {
+		if m = m.ProtoReflect().New().Interface(); protojson.Unmarshal([]byte(text), m) == nil {
+			v.Set(reflect.ValueOf(m))
+			return nil
+		}
+	}
+	if err := jsonview.UnmarshalText(text, into); err != nil {
 		return fmt.Errorf("%q is no %v in JSON: %w", text, v.Type(), err)
 	}
 	return nil
@@ -136,10 +155,12 @@ func readable(v any, err error) (any, error) {
 			return string(t), err
 		}
 	case proto.Message:
-		if err == nil {
-			b, err := protojson.Marshal(t)
-			return json.RawMessage(b), err
-		}
+		return protoJSON{t}, err
 	}
 	return v, err
 }
+
+// protoJSON renders a message in the JSON mapping of protocol buffers.
+type protoJSON struct{ message proto.Message }
+
+func (p protoJSON) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.message) }

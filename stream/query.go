@@ -105,7 +105,8 @@ func namesOf(nodes []*graph.Node) (names string) {
 	return names
 }
 
-// Get returns the value of a key, and whether it has one.
+// Get returns the value of a key, and whether it has one. If other producers partition the input of the store, Get searches all
+// partitions before it reports a key as absent. Errors that match ErrStoreUnavailable can be retried.
 func (s Store[K, V]) Get(ctx context.Context, key K) (V, bool, error) {
 	r, ok, err := s.GetRecord(ctx, key)
 	return r.Value, ok, err
@@ -125,8 +126,9 @@ func (s Store[K, V]) GetRecord(ctx context.Context, key K) (r Record[K, V], ok b
 	return r, err == nil, err
 }
 
-// Range yields the rows whose keys are in [from, to), a partition after the other, and in each in the order of the keys'
-// bytes. That is the order of strings, integers and times, of which negative ones come first, from all partitions. Rows are
+// Range yields the rows whose keys are in [from, to). The rows of one partition come in key order; there is no order between
+// partitions. Numbers, strings, times and types with a Compare or Cmp method have their natural order with any serde, though one
+// that does not preserve it (see serde.OrderOf) may cost a scan of the store. Other keys are ordered by their bytes. Rows are
 // read a page at a time, and each page is the state at a commit of its own. An error ends it.
 func (s Store[K, V]) Range(ctx context.Context, from, to K) iter.Seq2[Record[K, V], error] {
 	return s.stretches(ctx, query.Request{Kind: query.Range}, s.between(from, to))
@@ -186,17 +188,7 @@ func bound(t time.Time, open int64) int64 {
 
 // rows asks for page after page.
 func (s Store[K, V]) rows(ctx context.Context, r query.Request) iter.Seq2[Record[K, V], error] {
-	return func(yield func(Record[K, V], error) bool) {
-		for from, err := range s.pages(ctx, r) {
-			var rec Record[K, V]
-			if err == nil {
-				rec, err = s.record(from)
-			}
-			if !yield(rec, err) || err != nil {
-				return
-			}
-		}
-	}
+	return s.stretches(ctx, r, storedOrder)
 }
 
 func (s Store[K, V]) record(from query.Row) (r Record[K, V], err error) {

@@ -106,7 +106,7 @@ func entriesOf[K, MK, MV any](
 	ctx context.Context, s Store[MK, MV], of serde.Serde[K], key K, part stretch,
 ) iter.Seq2[Record[MK, MV], error] {
 	if s.wrong != nil {
-		return s.fails(s.wrong)
+		return s.fails(s.invalid())
 	}
 	k, err := of.Append([]byte{}, key)
 	if err != nil {
@@ -117,7 +117,7 @@ func entriesOf[K, MK, MV any](
 
 // Get returns the value of a key, and whether it has one.
 func (v KeptValue[K, V]) Get(ctx context.Context, key K) (value V, ok bool, err error) {
-	return first(entriesOf(ctx, v.all, v.of, key, stretch{}))
+	return first(entriesOf(ctx, v.all, v.of, key, storedOrder))
 }
 
 func first[K, V any](rows iter.Seq2[Record[K, V], error]) (value V, ok bool, err error) {
@@ -130,7 +130,7 @@ func first[K, V any](rows iter.Seq2[Record[K, V], error]) (value V, ok bool, err
 // All yields the elements that a key has, in their order. See Store.Range for what else holds.
 func (l KeptList[K, V]) All(ctx context.Context, key K) iter.Seq2[V, error] {
 	return func(yield func(V, error) bool) {
-		for r, err := range entriesOf(ctx, l.all, l.of, key, stretch{}) {
+		for r, err := range entriesOf(ctx, l.all, l.of, key, storedOrder) {
 			if !yield(r.Value, err) {
 				return
 			}
@@ -143,15 +143,14 @@ func (m KeptMap[K, MK, MV]) Get(ctx context.Context, key K, entry MK) (value MV,
 	return first(entriesOf(ctx, m.all, m.of, key, m.all.only(entry)))
 }
 
-// Range yields entries of a key's map whose own keys are in [from, to), in the order of strings, integers and times; others have
-// that of their bytes. See Store.Range for what else holds.
+// Range yields entries of a key's map whose own keys are in [from, to), in key order. See Store.Range for what else holds.
 func (m KeptMap[K, MK, MV]) Range(ctx context.Context, key K, from, to MK) iter.Seq2[Record[MK, MV], error] {
 	return entriesOf(ctx, m.all, m.of, key, m.all.between(from, to))
 }
 
 // All is Range over the whole map.
 func (m KeptMap[K, MK, MV]) All(ctx context.Context, key K) iter.Seq2[Record[MK, MV], error] {
-	return entriesOf(ctx, m.all, m.of, key, stretch{})
+	return entriesOf(ctx, m.all, m.of, key, m.all.unbounded())
 }
 
 // Stale is Store.Stale.

@@ -33,15 +33,14 @@ func (m TaskMap[K, V]) Fetch(ctx context.Context, key K) iter.Seq2[Record[K, V],
 	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.only(key))
 }
 
-// Range yields the entries whose keys are in [from, to), a task after the other, and in each in the order of the keys' bytes.
-// Negative numbers and times come first, from all tasks. See Store.Range for what else holds.
+// Range yields the entries whose keys are in [from, to), those of each task in key order. See Store.Range for what else holds.
 func (m TaskMap[K, V]) Range(ctx context.Context, from, to K) iter.Seq2[Record[K, V], error] {
 	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.between(from, to))
 }
 
 // All is Range over all entries.
 func (m TaskMap[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] {
-	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, stretch{})
+	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.unbounded())
 }
 
 // Stale is Store.Stale.

@@ -7,14 +7,16 @@ import (
 	"iter"
 
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/serde"
 )
 
 // A stretch is a part of a store or a map, or why there is none.
 type stretch struct {
-	query.Stretch
-	err error
+	keys query.KeyRange
+	err  error
 }
+
+// storedOrder is all rows or entries, in the order of their bytes.
+var storedOrder = stretch{keys: query.ByteRange(nil, nil)}
 
 // only is the entry of one key.
 func (s Store[K, V]) only(key K) stretch {
@@ -22,7 +24,7 @@ func (s Store[K, V]) only(key K) stretch {
 		return stretch{}
 	}
 	k, err := s.key.Append([]byte{}, key)
-	return stretch{query.Stretch{From: k, To: append(k[:len(k):len(k)], 0)}, err}
+	return stretch{query.ByteRange(k, append(k[:len(k):len(k)], 0)), err}
 }
 
 // between are the rows or entries from one key on, and before another.
@@ -30,30 +32,41 @@ func (s Store[K, V]) between(from, to K) stretch {
 	if s.wrong != nil {
 		return stretch{}
 	}
+	order := keyOrderOf(s.key)
+	if order.NeedsDecoding() { // the serde need not be able to encode the bounds: JSON has no infinity
+		return stretch{keys: order.Between(from, to)}
+	}
 	lo, err := s.key.Append([]byte{}, from)
 	hi, herr := s.key.Append([]byte{}, to)
-	return stretch{query.Stretch{From: lo, To: hi}, errors.Join(err, herr)}
+	keys, rerr := order.BetweenEncoded(lo, hi)
+	return stretch{keys, errors.Join(err, herr, rerr)}
 }
 
-// stretches asks for part of a store or a map, negative numbers first: their bytes come after those of others.
+// unbounded is all entries, in the order that between has.
+func (s Store[K, V]) unbounded() stretch {
+	if s.wrong != nil {
+		return stretch{}
+	}
+	keys, err := keyOrderOf(s.key).BetweenEncoded(nil, nil)
+	return stretch{keys, err}
+}
+
+// stretches asks for part of a store or a map, page after page.
 func (s Store[K, V]) stretches(ctx context.Context, r query.Request, part stretch) iter.Seq2[Record[K, V], error] {
 	switch {
 	case s.wrong != nil:
-		return s.fails(s.wrong)
+		return s.fails(s.invalid())
 	case part.err != nil:
 		return s.fails(s.failed(fmt.Errorf("cannot encode the keys: %w", part.err)))
 	}
-	parts := []query.Stretch{part.Stretch}
-	if serde.OrderOf(s.key) == serde.Signed {
-		parts = part.BySign()
-	}
 	return func(yield func(Record[K, V], error) bool) {
-		for _, p := range parts {
-			r.From, r.To = p.From, p.To
-			for row, err := range s.rows(ctx, r) {
-				if !yield(row, err) || err != nil {
-					return
-				}
+		for from, err := range s.pages(ctx, r, part.keys) {
+			var rec Record[K, V]
+			if err == nil {
+				rec, err = s.record(from)
+			}
+			if !yield(rec, err) || err != nil {
+				return
 			}
 		}
 	}

@@ -25,17 +25,18 @@ const pageRows = 1000
 
 func (q question) ask(ctx context.Context, r query.Request) (query.Answer, error) {
 	if q.wrong != nil {
-		return query.Answer{}, q.wrong
+		return query.Answer{}, q.invalid()
 	}
 	r.Store, r.Piece, r.Stale, r.After = q.store, q.piece, q.stale, q.after
 	return q.router.Ask(ctx, r)
 }
 
 // pages yields the rows of all pages.
-func (q question) pages(ctx context.Context, r query.Request) iter.Seq2[query.Row, error] {
+func (q question) pages(ctx context.Context, r query.Request, keys query.KeyRange) iter.Seq2[query.Row, error] {
+	ask := func(r query.Request) (query.Answer, error) { return q.ask(ctx, r) }
 	return func(yield func(query.Row, error) bool) {
-		for r.Limit = pageRows; ; {
-			a, err := q.ask(ctx, r)
+		for r.Store, r.Limit = q.store, pageRows; ; {
+			a, err := keys.Page(r, query.MaxSortedRows, ask)
 			if err != nil {
 				yield(query.Row{}, err)
 				return
@@ -60,5 +61,7 @@ func (q question) since(records []Origin) question {
 	}
 	return q
 }
+
+func (q question) invalid() error { return query.Classify(q.wrong, ErrInvalidQuery) }
 
 func (q question) failed(err error) error { return fmt.Errorf("store %s: %w", q.store, err) }

@@ -23,6 +23,9 @@ const (
 	lastAnswersIn = time.Second
 )
 
+// maxURLBytes bounds the request line and headers. Keys and cursors are part of the URL.
+const maxURLBytes = 1 << 20
+
 // answers are how an instance answers questions about the app's state.
 type answers struct {
 	router  *route.Router
@@ -33,7 +36,7 @@ type answers struct {
 func newAnswers(e *Engine) *answers {
 	a, app := &answers{}, e.cfg.Plan.App
 	a.router = route.New(route.Config{
-		App: app, Stores: e, Own: e, Generation: e.knownGeneration,
+		App: app, Stores: e, Own: e, Generation: e.knownGeneration, Instance: func() string { return e.cfg.Instance },
 		Group: func(ctx context.Context) (*route.Group, error) {
 			described, err := inspect.Group(ctx, e.admin, app)
 			if err == nil {
@@ -79,7 +82,7 @@ func (e *Engine) answer() (stop func(), err error) {
 	}
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
-		IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10, ErrorLog: slog.NewLogLogger(e.cfg.Log.Handler(), slog.LevelDebug),
+		IdleTimeout: time.Minute, MaxHeaderBytes: maxURLBytes, ErrorLog: slog.NewLogLogger(e.cfg.Log.Handler(), slog.LevelDebug),
 	}
 	e.cfg.Log.Info("answering questions about state", "at", listener.Addr(), "others_ask_at", e.answers.address)
 	go func() {

@@ -20,7 +20,7 @@ var (
 // Stores implements query.Stores.
 func (e *Engine) Stores() ([]query.Store, error) {
 	if phase, _ := e.phase.Load().(string); phase == stopped {
-		return nil, errStopped
+		return nil, query.ErrStopped
 	}
 	if stores := e.stores.Load(); stores != nil {
 		return *stores, nil

@@ -83,7 +83,7 @@ func (e *Engine) passed(ctx context.Context, leg graph.Leg, need marks) error {
 		err = ends.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read the ends of repartition topics: %w", err)
+		return query.Classify(fmt.Errorf("cannot read the ends of repartition topics: %w", err), query.ErrNotReady)
 	}
 	for topic, partitions := range ends {
 		for p, end := range partitions {

@@ -37,8 +37,8 @@ func (e *Engine) answerCopy(ctx context.Context, s query.Store, t assign.Task, r
 	}
 	n := e.nodeOf(s)
 	f, err := e.footing(ctx, n, t, r.Stale)
-	if err != nil {
-		return query.Answer{}, err
+	if err != nil { // the active task may still answer
+		return query.Answer{}, query.Classify(err, query.ErrNotReady)
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		if part := k.Copy(t, s.Name, f.end, f.asked); part != nil {

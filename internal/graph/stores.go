@@ -17,6 +17,7 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 			s.Kinds, s.Refuses = n.asked()
 			place, cut := sub.placeOf(n)
 			s.Place = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-cut)], s.Partitions) }
+			s.PlaceIsHint = !sub.placesOwnKeys()
 			if n.Store.Kind == state.Versions {
 				s.Keeps = n.Store.TTL
 			}
@@ -30,6 +31,16 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 		})
 	}
 	return stores
+}
+
+// placesOwnKeys reports whether the app itself has partitioned all input of the sub-topology, with one partitioner.
+func (s *Sub) placesOwnKeys() bool {
+	for _, n := range s.Sources {
+		if n.Kind != RepartitionSource || n.Partitioner != s.Sources[0].Partitioner || n.placedBy() != s.Sources[0].placedBy() {
+			return false
+		}
+	}
+	return true
 }
 
 // asked says what a store can be asked, or why nothing.

@@ -26,25 +26,27 @@ const (
 	TaskEntries             // the same of a piece that all keys of a task share, of all tasks
 )
 
-// A Request is one question to one store.
+// A Request is one question to one store. It is sent between instances of different releases: the tags must not change.
 type Request struct {
-	Store      string
-	Kind       Kind
-	Key        []byte
-	Piece      string        // of a processor's state
-	From, To   []byte        // nil: open
-	Start, End int64         // ms
-	Limit      int           // rows; 0 for as many as the holder gives at a time, which it never exceeds
-	Page       []byte        // Answer.Next of the answer that this one is to go on from; nil to begin
-	Stale      time.Duration // 0: only the task that owns the partition answers; more: a copy that is no older may, too
-	After      []Offset      // records that must have been processed, and what came of them committed
+	Store string        `msgpack:"Store"`
+	Kind  Kind          `msgpack:"Kind"`
+	Key   []byte        `msgpack:"Key"`
+	Piece string        `msgpack:"Piece"` // of a processor's state
+	From  []byte        `msgpack:"From"`  // nil: open
+	To    []byte        `msgpack:"To"`    // nil: open
+	Start int64         `msgpack:"Start"` // ms
+	End   int64         `msgpack:"End"`   // ms
+	Limit int           `msgpack:"Limit"` // rows; 0 for as many as the holder gives at a time, which it never exceeds
+	Page  []byte        `msgpack:"Page"`  // Answer.Next of the answer that this one is to go on from; nil to begin
+	Stale time.Duration `msgpack:"Stale"` // 0: only the task that owns the partition answers; more: a copy that is no older may, too
+	After []Offset      `msgpack:"After"` // records that must have been processed, and what came of them committed
 }
 
 // An Offset names a record of a topic.
 type Offset struct {
-	Topic     string
-	Partition int32
-	Offset    int64
+	Topic     string `msgpack:"Topic"`
+	Partition int32  `msgpack:"Partition"`
+	Offset    int64  `msgpack:"Offset"`
 }
 
 // A Row is one row of a store.
@@ -79,17 +81,18 @@ type Router interface {
 
 // A Store is what every instance knows of a store, whoever holds it.
 type Store struct {
-	Name       string
-	Kinds      []Kind // that can be asked of it
-	Refuses    string // why nothing can be asked of it; empty if something can
-	Sub        int    // the sub-topology: task Sub, p holds partition p
-	Partitions int32
-	Everywhere bool                            // every instance has all of it, and no task: Sub means nothing
-	Keeps      int64                           // of a versioned table: for how long versions are kept, ms; 0 for all other stores
-	Place      func(key []byte) (int32, error) // the partition of a key
-	Codec      Codec
-	Pieces     map[string]Piece        // of a processor's state, by name; nil for all other stores
-	Shown      func(row []byte) []byte // for holders: the value in what is stored, nil if there is none; nil: all of it
+	Name        string
+	Kinds       []Kind // that can be asked of it
+	Refuses     string // why nothing can be asked of it; empty if something can
+	Sub         int    // the sub-topology: task Sub, p holds partition p
+	Partitions  int32
+	Everywhere  bool                            // every instance has all of it, and no task: Sub means nothing
+	Keeps       int64                           // of a versioned table: for how long versions are kept, ms; 0 for all other stores
+	Place       func(key []byte) (int32, error) // the partition of a key
+	PlaceIsHint bool                            // producers outside the app chose the partitions, so a key may be on any
+	Codec       Codec
+	Pieces      map[string]Piece        // of a processor's state, by name; nil for all other stores
+	Shown       func(row []byte) []byte // for holders: the value in what is stored, nil if there is none; nil: all of it
 }
 
 // A Piece is one of those that a processor's state has.
@@ -107,12 +110,14 @@ type Stores interface {
 	Store(name string) (Store, error)
 }
 
-// A Codec shows the rows of a store to those who do not have its types. What it returns can be encoded as JSON.
+// A Codec shows the rows of a store to those who do not have its types. Package jsonview renders what it returns.
 type Codec interface {
 	// ParseKey reads a key as people write it: text as it is, numbers in decimal, all else as JSON.
 	ParseKey(text string) ([]byte, error)
 	// Key decodes Row.Key.
 	Key(key []byte) (any, error)
+	// KeyOrder returns the order that ranges follow.
+	KeyOrder() KeyOrder
 	// Value decodes Row.Value.
 	Value(value []byte) (any, error)
 }

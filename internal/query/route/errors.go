@@ -9,7 +9,7 @@ import (
 )
 
 // errSilent says that an instance was not told to answer questions.
-var errSilent = errors.New("answers no questions: set Config.Queries (-queries, WEIR_QUERIES) of all instances")
+var errSilent = query.ErrNoEndpoint
 
 // A MovingError says that nobody answered for a partition, for as long as was waited. It wraps query.ErrNotReady: to ask again is
 // worth it.
@@ -48,12 +48,12 @@ func resultOf(err error) Result {
 	switch {
 	case err == nil:
 		return Answered
+	case errors.Is(err, ErrBusy):
+		return Busy
 	case errors.Is(err, query.ErrNotReady):
 		return Moving
 	case errors.Is(err, query.ErrUnknownStore), errors.Is(err, query.ErrRefused):
 		return Refused
-	case errors.Is(err, ErrBusy):
-		return Busy
 	}
 	return Failed
 }

@@ -22,8 +22,9 @@ type Member struct {
 
 // A Group is who runs what, as the brokers said at a moment. It does not change.
 type Group struct {
-	asked      time.Time // before the brokers were
-	generation int32     // that this instance knew of then
+	asked       time.Time // before the brokers were
+	generation  int32     // that this instance knew of then
+	rebalancing bool      // the members and tasks are those of an earlier generation
 
 	members []Member
 	owners  map[assign.Task]Member
@@ -131,7 +132,7 @@ func (l *lookout) run(current *look, before *Group) {
 	}
 	asked, generation := time.Now(), l.generation()
 	said, err := l.ask(ctx)
-	g := Group{asked: asked, generation: generation}
+	g := Group{asked: asked, generation: generation, rebalancing: said == nil}
 	if said == nil {
 		said = before // most tasks stay where they are
 	}

@@ -18,22 +18,22 @@ const Path = "/instances/v1/answer"
 // contentType is that of messages between instances.
 const contentType = "application/vnd.weir.query"
 
-// A question is asked of one partition.
+// A question is asked of one partition. Instances of other releases read the tags of all messages, so they must not change.
 type question struct {
-	App       string // who is asked: addresses are given to others when an instance has gone
-	Instance  string
-	Partition int32
-	Request   query.Request
+	App       string        `msgpack:"App"` // who is asked: addresses are given to others when an instance has gone
+	Instance  string        `msgpack:"Instance"`
+	Partition int32         `msgpack:"Partition"`
+	Request   query.Request `msgpack:"Request"`
 }
 
 // A reply is an answer, or why there is none.
 type reply struct {
-	Rows      []row
-	Next      []byte
-	AsOf      int64 // µs since the epoch
-	Watermark int64
-	Problem   problem
-	Text      string // of the problem
+	Rows      []row   `msgpack:"Rows"`
+	Next      []byte  `msgpack:"Next"`
+	AsOf      int64   `msgpack:"AsOf"` // µs since the epoch
+	Watermark int64   `msgpack:"Watermark"`
+	Problem   problem `msgpack:"Problem"`
+	Text      string  `msgpack:"Text"` // of the problem
 }
 
 type row struct {
@@ -115,7 +115,11 @@ func (r reply) answer() (query.Answer, error) {
 
 // decode reads a message of another instance.
 func decode(b []byte, into any) error {
-	if err := msgpack.Unmarshal(b, into); err != nil {
+	err := checkLimits(b)
+	if err == nil {
+		err = msgpack.Unmarshal(b, into)
+	}
+	if err != nil {
 		return fmt.Errorf("what came is no message of another instance: %w", err)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/assign"
@@ -18,6 +19,8 @@ type Config struct {
 	App    string
 	Stores query.Stores
 	Own    query.Holder // what this instance has
+	// Instance returns the ID of this instance. It is called only after Stores has returned a store.
+	Instance func() string
 	// Group asks the brokers for the app's consumer group: see GroupOf.
 	Group func(context.Context) (*Group, error)
 	// Generation is the newest of the group that this instance knows of.
@@ -63,15 +66,21 @@ func (r *Router) Ask(ctx context.Context, q query.Request) (a query.Answer, err 
 		return query.Answer{}, err
 	}
 	for {
-		a, err = query.Sweep(ctx, s, q, func(ctx context.Context, partition int32, q query.Request) (query.Answer, error) {
+		a, err = query.SweepParallel(ctx, s, q, func(ctx context.Context, partition int32, q query.Request) (query.Answer, error) {
 			return r.askOne(ctx, s, partition, q)
-		})
+		}, searchParallelism)
+		if errors.Is(err, ErrBusy) {
+			err = query.Classify(err, query.ErrNotReady)
+		}
 		if err != nil || len(a.Rows) > 0 || len(a.Next) == 0 {
 			return a, err
 		}
 		q.Page = a.Next
 	}
 }
+
+// searchParallelism is how many partitions are searched for a key at a time. The first query to a partition waits for its next commit.
+const searchParallelism = 16
 
 // How long is waited before those are asked again who did not have a partition.
 const (
@@ -136,7 +145,15 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 	if !isOwned && !opens {
 		why = errNoOwner
 	}
-	if isOwned {
+	switch {
+	case !isOwned:
+	case owner.Instance == r.cfg.Instance(): // the brokers know an assignment before the worker does, and keep it over a restart
+		if !opens {
+			why = fmt.Errorf("%w: this instance has not started the task yet", query.ErrNotReady)
+		}
+	case owner.Address == "" && !r.isCurrent(group):
+		why = fmt.Errorf("%w: the group is rebalancing, and instance %s had the task before", query.ErrNotReady, owner.Instance)
+	default:
 		if a, err = r.askMember(ctx, owner, partition, q); err == nil || !passes(err) && !errors.Is(err, errSilent) {
 			return a, err
 		}
@@ -154,6 +171,12 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 		}
 	}
 	return query.Answer{}, why // of the owner: it says more
+}
+
+// isCurrent reports whether a group is stable and includes this instance. Otherwise it may list owners that are gone.
+func (r *Router) isCurrent(g *Group) bool {
+	isSelf := func(m Member) bool { return m.Instance == r.cfg.Instance() }
+	return !g.rebalancing && g.generation == r.cfg.Generation() && slices.ContainsFunc(g.members, isSelf)
 }
 
 func (r *Router) askMember(ctx context.Context, m Member, partition int32, q query.Request) (query.Answer, error) {

@@ -51,7 +51,7 @@ func newApp(t testing.TB, instances int) *app {
 		i.server = httptest.NewServer(Handler("shop", fmt.Sprint("i", n), i, 8))
 		t.Cleanup(i.server.Close)
 		i.router = New(Config{App: "shop", Stores: a, Own: i, Group: a.group, Generation: func() int32 { return 1 }, Patience: time.Minute,
-			Counted: func(r Result, _ time.Duration) { i.ends[r]++ }})
+			Instance: func() string { return fmt.Sprint("i", n) }, Counted: func(r Result, _ time.Duration) { i.ends[r]++ }})
 		i.router.lookout.every = time.Millisecond
 		i.router.peers.client.Transport.(*http.Transport).ResponseHeaderTimeout = patient
 		t.Cleanup(i.router.Close)
@@ -79,6 +79,9 @@ func (a *app) show() {
 	g := &Group{owners: map[assign.Task]Member{}, copies: map[assign.Task][]Member{}}
 	member := func(n int) Member {
 		return Member{fmt.Sprint("i", n), a.instances[n].server.Listener.Addr().String()}
+	}
+	for n := range a.instances {
+		g.members = append(g.members, member(n))
 	}
 	for p := range int32(partitions) {
 		if n, ok := a.owners[p]; ok && n >= 0 {

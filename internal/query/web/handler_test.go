@@ -63,10 +63,13 @@ func (plain) ParseKey(text string) ([]byte, error) {
 	return []byte(text), nil
 }
 func (plain) Key(key []byte) (any, error) { return string(key), nil }
+func (plain) KeyOrder() query.KeyOrder    { return query.KeyOrder{} }
 func (plain) Value(value []byte) (any, error) {
 	switch string(value) {
 	case "NaN":
 		return math.NaN(), nil
+	case "unrenderable":
+		return json.RawMessage("{"), nil
 	case "broken":
 		return nil, errors.New("it is cut off")
 	}
@@ -186,14 +189,21 @@ func TestMistakes(t *testing.T) {
 		require.True(t, strings.HasPrefix(fmt.Sprint(status, " ", got["code"], " ", got["error"]), c.want), "%v", got)
 	}
 	a.err = nil
-	for value, want := range map[string]string{
-		"NaN": "a row cannot be shown as JSON", "broken": "store counts: the value of key k cannot be decoded: it is cut off",
-	} {
-		a.answer.Rows = []query.Row{{Key: []byte("k"), Value: []byte(value)}}
-		status, got := ask(t, base+"/stores/counts/row?key=k")
-		require.Equal(t, http.StatusInternalServerError, status)
-		require.Contains(t, got["error"], want)
-	}
+	a.answer.Rows = []query.Row{{Key: []byte("k"), Value: []byte("broken")}}
+	status, got := ask(t, base+"/stores/counts/row?key=k")
+	require.Equal(t, http.StatusInternalServerError, status)
+	require.Contains(t, got["error"], "store counts: the value of key k cannot be decoded: it is cut off")
+}
+
+// A value that cannot be rendered fails its own row only.
+func TestUnrenderableValueKeepsPage(t *testing.T) {
+	a := &app{answer: query.Answer{Rows: []query.Row{{Value: []byte("NaN")}, {Value: []byte("unrenderable")}}}}
+	status, got := ask(t, serve(t, a)+"/stores/counts/rows")
+	require.Equal(t, http.StatusOK, status)
+	rows := got["rows"].([]any)
+	require.Equal(t, "NaN", rows[0].(map[string]any)["value"])
+	require.Nil(t, rows[1].(map[string]any)["value"])
+	require.Contains(t, rows[1].(map[string]any)["error"], "cannot be rendered as JSON")
 }
 
 // A page whose name leads to this machine gets nothing.

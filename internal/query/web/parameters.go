@@ -126,7 +126,7 @@ func (p *parameters) key(s query.Store, name string) []byte {
 	if !p.Has(name) || p.err != nil {
 		return nil
 	}
-	key, err := s.Codec.ParseKey(p.Get(name))
+	key, err := parseKey(s.Codec, p.Get(name))
 	if err != nil {
 		p.err = bad("%s is %q, which is no key of store %s: %v", name, p.Get(name), s.Name, err)
 	}

@@ -1,15 +1,16 @@
 package dev
 
 import (
-	"encoding/json"
 	"strconv"
 	"strings"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/query/jsonview"
 	"github.com/weirstream/weir/serde"
 )
+
+// untyped checks declared lengths and nesting before it decodes.
+var untyped = serde.MsgPack[any]()
 
 // shown is an encoded key or value as people read it.
 func shown(encoding string, b []byte) string {
@@ -21,9 +22,8 @@ func shown(encoding string, b []byte) string {
 			return strconv.FormatInt(n, 10)
 		}
 	case strings.HasPrefix(encoding, "msgpack"):
-		var v any
-		if msgpack.Unmarshal(b, &v) == nil {
-			if text, err := json.Marshal(v); err == nil {
+		if v, err := untyped.Decode(b); err == nil {
+			if text, err := jsonview.Marshal(v); err == nil {
 				return string(text)
 			}
 		}

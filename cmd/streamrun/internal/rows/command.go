@@ -58,7 +58,7 @@ through the brokers. With --at one is asked directly, as through kubectl port-fo
 	f := cmd.Flags()
 	f.StringVar(&w.at, "at", "", "ask the instance at `host:port`")
 	f.StringVar(&w.key, "key", "", "the `key`, where it begins with a hyphen")
-	f.StringVar(&w.from, "from", "", "rows whose keys are not before this `key`, in the order of bytes")
+	f.StringVar(&w.from, "from", "", "rows whose keys are not before this `key`")
 	f.StringVar(&w.to, "to", "", "rows whose keys are before this `key`")
 	f.StringVar(&w.start, "start", "", "windows that begin at this `time` or later, as 2026-01-31T08:00:00Z")
 	f.StringVar(&w.end, "end", "", "windows that begin before this `time`")

@@ -63,6 +63,9 @@ const (
 	again = time.Second
 )
 
+// maxResponseBytes bounds one page of JSON.
+const maxResponseBytes = 256 << 20
+
 // Instances are those that can be asked: any of them, for all.
 type instances struct {
 	addresses []string
@@ -116,7 +119,7 @@ func (i *instances) get(ctx context.Context, address string, into any) (said ref
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusOK {
-		if err := json.NewDecoder(resp.Body).Decode(into); err != nil {
+		if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, maxResponseBytes)).Decode(into); err != nil {
 			return said, fmt.Errorf("%s does not answer as an instance does: %w", req.URL.Host, err)
 		}
 		return said, nil

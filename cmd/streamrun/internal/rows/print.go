@@ -17,11 +17,20 @@ import (
 
 // A row is one as instances show it. Keys and values are JSON of any kind.
 type row struct {
-	Key   json.RawMessage `json:"key,omitempty"`
-	Start string          `json:"start,omitempty"`
-	End   string          `json:"end,omitempty"`
-	Value json.RawMessage `json:"value"`
-	Time  string          `json:"time,omitempty"`
+	Key        json.RawMessage `json:"key,omitempty"`
+	KeyDisplay json.RawMessage `json:"key_display,omitempty"`
+	Start      string          `json:"start,omitempty"`
+	End        string          `json:"end,omitempty"`
+	Value      json.RawMessage `json:"value"`
+	Error      string          `json:"error,omitempty"`
+	Time       string          `json:"time,omitempty"`
+}
+
+func (r row) printedValue() string {
+	if r.Error != "" {
+		return "error: " + cli.Printable([]byte(r.Error))
+	}
+	return shown(r.Value)
 }
 
 type store struct {
@@ -116,7 +125,8 @@ func (w *wish) printStores(out io.Writer, all []store) error {
 // parameters are what questions of all kinds say.
 func (w *wish) parameters() url.Values {
 	p := url.Values{}
-	for name, text := range map[string]string{"from": w.from, "to": w.to, "start": w.start, "end": w.end, "stale": w.stale.String()} {
+	from, to := keyParameter(w.from), keyParameter(w.to)
+	for name, text := range map[string]string{"from": from, "to": to, "start": w.start, "end": w.end, "stale": w.stale.String()} {
 		if w.given(name) {
 			p.Set(name, text)
 		}
@@ -125,7 +135,7 @@ func (w *wish) parameters() url.Values {
 		p.Set("at", w.asOf)
 	}
 	if w.hasKey {
-		p.Set("key", w.key)
+		p.Set("key", keyParameter(w.key))
 	}
 	return p
 }
@@ -143,6 +153,8 @@ func (w *wish) printValue(ctx context.Context, out io.Writer, i *instances, path
 		return fmt.Errorf("key %q of store %s had no value at %s", w.key, w.store, w.asOf)
 	case !got.Found:
 		return fmt.Errorf("store %s has no key %q", w.store, w.key)
+	case got.Error != "":
+		return fmt.Errorf("key %q of store %s: %s", w.key, w.store, got.Error)
 	case w.isJSON:
 		return encode(out, got.row)
 	}
@@ -186,12 +198,12 @@ func (w *wish) printRows(ctx context.Context, out io.Writer, i *instances, path 
 					return err
 				}
 			case len(r.Key) == 0: // what a processor keeps as one value
-				_, err := fmt.Fprintln(out, shown(r.Value))
+				_, err := fmt.Fprintln(out, r.printedValue())
 				return err
 			case windows:
-				t.Row(shown(r.Key), r.Start, r.End, shown(r.Value))
+				t.Row(printedKey(r.Key), r.Start, r.End, r.printedValue())
 			default:
-				t.Row(shown(r.Key), shown(r.Value))
+				t.Row(printedKey(r.Key), r.printedValue())
 			}
 		}
 		left -= len(page.Rows)

@@ -58,6 +58,7 @@ type plain struct{}
 
 func (plain) ParseKey(text string) ([]byte, error) { return []byte(text), nil }
 func (plain) Key(key []byte) (any, error)          { return string(key), nil }
+func (plain) KeyOrder() query.KeyOrder             { return query.KeyOrder{} }
 func (plain) Value(value []byte) (any, error)      { return string(value), nil }
 
 // single is the codec of what is kept as one value.
@@ -86,7 +87,7 @@ func TestGet(t *testing.T) {
 			"names    1            a key, or rows\n",
 		"shop carts ann --kept items --from pen": "VALUE\nitems of ann from pen   10\n",
 		"shop carts ann --kept owner":            "10\n",
-		"shop carts --kept all":                  "\nall of  from ",
+		"shop carts --kept all":                  "\nweir:text:all+of++from+ ",
 		"shop carts nobody --kept items":         `store carts keeps nothing as items for key "nobody"`,
 		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task: ask for its entries without a key",
 		"shop carts --kept items":                "items of store carts is kept for each key: say which",
