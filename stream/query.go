@@ -73,7 +73,7 @@ func (t WindowedTable[K, V]) Queried[_ OnDemand]() WindowedTable[K, V] {
 
 func asks[K, V any](a *App, top *Topology, n *graph.Node) Store[K, V] {
 	key, kerr := serdeOf[K](top)
-	value, verr := serdeOf[V](top)
+	value, verr := valueSerdeOf[V](top)
 	s := Store[K, V]{question{router: a.router, store: n.Name, wrong: errors.Join(kerr, verr)}, key, value}
 	if err := a.lacks(n); err != nil {
 		s.wrong = err

@@ -64,7 +64,7 @@ func (a *App) KeptSeries[K, V any](processor, name string) KeptMap[K, time.Time,
 func keptBy[K, MK, MV any](a *App, processor, name string) (Store[MK, MV], serde.Serde[K]) {
 	of, err := serdeOf[K](a.top)
 	key, kerr := serdeOf[MK](a.top)
-	value, verr := serdeOf[MV](a.top)
+	value, verr := valueSerdeOf[MV](a.top)
 	q := question{router: a.router, store: processor, piece: name, wrong: errors.Join(err, kerr, verr)}
 	return Store[MK, MV]{q, key, value}, of
 }

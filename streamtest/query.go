@@ -41,7 +41,7 @@ func (h holder) Store(name string) (query.Store, error) {
 	return query.Store{}, fmt.Errorf("%w as %q", query.ErrUnknownStore, name)
 }
 
-var errDown = errors.New("the app is down")
+var errDown = query.Classify(errors.New("the app is down"), query.ErrStopped)
 
 // Answer implements query.Holder. All records that were sent are processed, and so those of Request.After are.
 func (h holder) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
