@@ -43,7 +43,7 @@ var (
 
 // Cogroup lets the stream share an aggregate with others, which With adds: one
 // function for each stream says what its records add to an A. add may change its
-// argument and return it, except for sessions.
+// argument and return it.
 func (g Grouped[K, V]) Cogroup[A any](add func(A, V) A) Cogrouped[K, A] {
 	return Cogrouped[K, A]{top: g.from.top}.With(g, add)
 }

@@ -44,8 +44,7 @@ type CogroupedSessions[K, A any] struct {
 
 // Aggregate folds the values of every session into an A that starts as zero();
 // merge joins two sessions that a record has bridged, the earlier one first.
-// Neither merge nor the functions of the streams may change their arguments: a
-// session that a failed function touched must be as it was.
+// All functions may change their arguments.
 func (c CogroupedSessions[K, A]) Aggregate[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -47,8 +47,7 @@ func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(
 
 // AggregateMerged is Aggregate for aggregates that can be merged. merge joins what
 // was folded from two stretches of a window, the earlier one first; merging with
-// zero() must change nothing. It may change its first argument and return it, and
-// must leave the second one alone.
+// zero() must change nothing. It may change and return either argument.
 func (w Cumulative[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -19,7 +19,7 @@ type ForeignKey[V, K2 any] interface {
 // JoinForeign pairs each row with the row of other that its foreign key fk points
 // at. The result has t's keys; it has a row where the row that is referred to is
 // there. Its time is the later of theirs, its headers are t's row's. fk and f must
-// give the same result for the same row, and must not change what they are given.
+// give the same result for the same row.
 //
 // The tables need not be partitioned alike: rows of t are sent through the topic
 // called name-right to the tasks of other, and from there through name-answers to
@@ -40,7 +40,7 @@ func (t Table[K, V]) JoinForeign[K2, V2, R any, F ForeignKey[V, K2]](name string
 }
 
 // LeftJoinForeign is JoinForeign that keeps rows which refer to none, or to one
-// that is not there, with nil. f must not change what it is given a pointer to.
+// that is not there, with nil.
 func (t Table[K, V]) LeftJoinForeign[K2, V2, R any, F ForeignKey[V, K2]](
 	name string, other Table[K2, V2], fk F, f func(V, *V2) R,
 ) Table[K, R] {

@@ -28,8 +28,7 @@ func (s Stream[K, V]) Join[V2, R any](name string, other Stream[K, V2], w join.W
 }
 
 // LeftJoin is Join that also emits a record of s that met none, with nil, at its
-// own time: once, when the watermark has passed its time + after + grace. f must
-// not change what it is given a pointer to.
+// own time: once, when the watermark has passed its time + after + grace.
 func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, *V2) R) Stream[K, R] {
 	return joined(s.h, other.h, name, join.LeftOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },

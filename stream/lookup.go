@@ -22,8 +22,7 @@ func (s Stream[K, V]) JoinTable[V2, R any](t Table[K, V2], f func(V, V2) R) Stre
 	return lookup(s.h, t, "join-table", f, f, nil)
 }
 
-// LeftJoinTable is JoinTable that keeps records without a match, with nil. f must
-// not change what it is given a pointer to.
+// LeftJoinTable is JoinTable that keeps records without a match, with nil.
 func (s Stream[K, V]) LeftJoinTable[V2, R any](t Table[K, V2], f func(V, *V2) R) Stream[K, R] {
 	return lookup(s.h, t, "left-join-table", f,
 		func(v V, row V2) R { return f(v, &row) }, func(v V) R { return f(v, nil) })

@@ -26,6 +26,15 @@ func isolate[K, V any](o *outlet[K, V], consumers []flow.Push[K, V]) {
 	}
 }
 
+// detachKeys copies new keys that may point into a value which a consumer may change.
+func detachKeys[K, V any](o *outlet[K, V], next flow.Push[K, V]) flow.Push[K, V] {
+	copyKey := deepcopy.For[K]()
+	if copyKey == nil || deepcopy.For[V]() == nil || len(o.next) == 1 && readsOnly(o.consumers[0]) {
+		return next
+	}
+	return func(c *flow.Context, k K, v V) { next(c, copyKey.Of(k), v) }
+}
+
 // readsOnly reports whether an operator neither retains values nor passes them to a user function.
 func readsOnly(n *graph.Node) bool {
 	if n == nil {

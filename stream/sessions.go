@@ -33,8 +33,7 @@ func (s Sessions[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...
 
 // Aggregate folds the values of every session into an A that starts as zero();
 // merge joins two sessions that a record has bridged, the earlier one first.
-// Neither add nor merge may change its arguments: a session that a failed
-// function touched must be as it was.
+// add and merge may change their arguments.
 func (s Sessions[K, V]) Aggregate[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -27,7 +27,7 @@ func (s Sliding[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Wind
 
 // Reduce combines the values of every key and window, in the order of time. f must
 // be associative: the values of a stretch of time are combined first, and then
-// stretches. It must not change its arguments.
+// stretches. It may change its arguments.
 func (s Sliding[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
 	t := inParts(s.parts, "reduce", name, reduceOf(f), operator.Sliding[K, V, V], opts)
 	given(s.h.top, t.out.node, f)
@@ -50,8 +50,7 @@ func (s Sliding[K, V]) Aggregate[A any](name string, zero func() A, add func(A, 
 // AggregateMerged is Aggregate for aggregates that can be merged: each record is
 // then folded once, and a window costs some calls of merge, however many records it
 // holds. merge joins what was folded from two stretches of time, the earlier one
-// first; merging with zero() must change nothing. It may change its first argument
-// and return it, and must leave the second one alone.
+// first; merging with zero() must change nothing. It may change and return either argument.
 func (s Sliding[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -111,8 +111,9 @@ func (s Stream[K, V]) SelectKeyRecord[K2 any](key func(Record[K, V]) K2) Stream[
 }
 
 func selectKey[K, V, K2 any](s handle[K, V], user any, tombstones bool, f func(*flow.Context, K, V) K2) handle[K2, V] {
-	h := derive(s, "select-key", user, func(n int32, p *flow.Policy, next flow.Push[K2, V]) flow.Push[K, V] {
-		return operator.SelectKey(n, p, tombstones, f, next)
+	var h handle[K2, V]
+	h = derive(s, "select-key", user, func(n int32, p *flow.Policy, next flow.Push[K2, V]) flow.Push[K, V] {
+		return operator.SelectKey(n, p, tombstones, f, detachKeys(h.at, next))
 	})
 	h.at.node.KeyChanged = true
 	h.at.node.InnerKey = h.at.node.InnerKey && isWindowed[K2]()

@@ -21,8 +21,7 @@ func (t Table[K, V]) Join[V2, R any](other Table[K, V2], f func(V, V2) R) Table[
 	return joinTables(t, other, "join-tables", f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
-// LeftJoin is Join that keeps rows without a match, with nil. f must not change
-// what it is given a pointer to.
+// LeftJoin is Join that keeps rows without a match, with nil.
 func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) Table[K, R] {
 	return joinTables(t, other, "left-join-tables", f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },

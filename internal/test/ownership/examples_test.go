@@ -96,3 +96,26 @@ func TestFailureInOneWindowRollsBackTheOthers(t *testing.T) {
 	d.Finish()
 	require.Equal(t, []string{"20s", "30s", "40s"}, d.Values(output))
 }
+
+func TestKeyDoesNotChangeWithItsValue(t *testing.T) {
+	in, out := stream.NewTopic("in", serde.Bytes, serde.Bytes), stream.NewTopic("out", serde.Bytes, serde.Bytes)
+	top := stream.New("keys")
+	top.Stream(in).SelectKey(func(v []byte) []byte { return v[:1] }).Map(func(v []byte) []byte { clear(v); return v }).To(out)
+	d := streamtest.New(t, top)
+	d.Send(in, []byte("k"), []byte("ab"), at(0))
+	require.Equal(t, "a", string(d.Received(out)[0].Key))
+}
+
+func TestBytesPassThroughWithoutCopies(t *testing.T) {
+	topic := func(name string) stream.Topic[[]byte, []byte] { return stream.NewTopic(name, serde.Bytes, serde.Bytes) }
+	var seen []*byte
+	observe := func(v []byte) []byte { seen = append(seen, &v[0]); return v }
+	top := stream.New("bytes")
+	s := top.Stream(topic("in")).OnError(stream.Skip()).Map(observe)
+	s.To(topic("a"))
+	s.Map(observe).To(topic("b"))
+	d := streamtest.New(t, top)
+	d.Send(topic("in"), []byte("k"), []byte("v"), at(0))
+	require.Len(t, d.Values(topic("b")), 1)
+	require.Same(t, seen[0], seen[1])
+}
