@@ -60,6 +60,21 @@ groups:
         annotations:
           summary: "dead letters have been open in {{ $labels.topic }} for more than a day"
           description: "Redrive or purge them before the topic's retention deletes them."
+      - alert: WeirLateRecords
+        # The counter appears with the first drop, which increase() alone would miss.
+        expr: >-
+          sum by (app, operator) (increase(weir_records_dropped_total{reason="late"}[15m]) > 0
+          or (weir_records_dropped_total{reason="late"} unless weir_records_dropped_total{reason="late"} offset 15m)) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} late records"
+          description: "Raise the grace period or the watermark's bound. streamrun status shows whether a watermark is in the future."
+      - alert: WeirWatermarkInFuture
+        expr: min by (app, task, topic) (weir_input_watermark_delay_seconds) < -86400
+        labels: {severity: page}
+        annotations:
+          summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
+          description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead and reset the app."
       - alert: WeirRecordsDropped
         expr: sum by (app, operator, reason) (increase(weir_records_dropped_total{reason!="late"}[15m])) > 0
         labels: {severity: warn}

@@ -68,7 +68,8 @@ func (op *Operator) Timer[K, V any](name string, ring func(ctx *Context[V], key 
 }
 
 // WallTimer is Timer by the engine's clock. What it emits has the event time that
-// the watermark is at.
+// the watermark is at, unless it calls Context.SetTime. After a restart, overdue timers
+// wait until the task has processed the input that arrived while it was not running.
 func (op *Operator) WallTimer[K, V any](name string, ring func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.WallTime, ring)
 }
@@ -158,8 +159,9 @@ type Timer struct{ t *state.Timer }
 
 // Set sets the alarm, or moves it. It rings once: at a time that has passed
 // already, before the next record. A timer that is called may set itself, to a
-// later time than it rang for. At the end of a bounded run all timers ring that
-// are set; what they set rings when a later run gets there.
+// later time than it rang for. At the end of a bounded run all event-time timers
+// fire; timers that they set, and wall-clock timers that are not due yet, are left
+// for a later run. The timer keeps the call's correlation ID and trace context.
 func (t *Timer) Set(at time.Time) { t.t.Set(at.UnixMilli()) }
 
 // Every sets the alarm to the next multiple of period, counted from the epoch,

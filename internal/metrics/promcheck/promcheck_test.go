@@ -129,6 +129,17 @@ var scenes = map[string]scene{
 		good:   `weir_dead_letter_oldest_seconds{app="a", topic="d"} 0x30`,
 		labels: `{app="a", topic="d"}`,
 	},
+	"WeirLateRecords": {
+		bad: `weir_records_dropped_total{app="a", operator="hourly", reason="late"} 0+9x30`,
+		good: `weir_records_dropped_total{app="a", operator="hourly", reason="late"} 9x30
+			weir_records_dropped_total{app="a", operator="hourly", reason="failed"} 0+9x30`,
+		labels: `{app="a", operator="hourly"}`,
+	},
+	"WeirWatermarkInFuture": {
+		bad:    `weir_input_watermark_delay_seconds{app="a", task="0_0", topic="t"} -315360000x30`,
+		good:   `weir_input_watermark_delay_seconds{app="a", task="0_0", topic="t"} -60x30`,
+		labels: `{app="a", task="0_0", topic="t"}`,
+	},
 	"WeirRecordsDropped": {
 		bad:    `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
 		good:   `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30`,
