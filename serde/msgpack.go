@@ -30,7 +30,8 @@ func AsArray() MsgPackOption { return func(f *msgpackFormat) { f.array = true } 
 // an application registers with RegisterExtDecoder must read its body with ReadFull.
 //
 // MsgPack takes any T, and what cannot be encoded is an error of each call; [Default] refuses such types, and those that would
-// lose something, at once. Values of a type that contains itself may be nested 10,000 deep.
+// lose something, at once. Values of a type that contains itself may be nested 10,000 deep. Decode rejects input that would take
+// more memory than 256 MiB plus 64 times its size.
 func MsgPack[T any](opts ...MsgPackOption) Serde[T] {
 	if s := ownMsgpack[T](); s != nil {
 		return s
@@ -60,6 +61,7 @@ type msgpackFormat struct {
 	times     map[reflect.Type]bool // types in which a time.Time may be, or nil
 	numbers   *target               // where numbers go
 	beyond    class                 // of numbers that may not fit there
+	unchecked int                   // inputs up to this size cannot exceed the memory limit
 }
 
 // examine sets what depends on the type.
@@ -74,6 +76,7 @@ func (f *msgpackFormat) examine(t reflect.Type) {
 	if f.invalid == nil {
 		ts := targets{made: map[reflect.Type]*target{}}
 		f.numbers, f.beyond = ts.of(t), ts.beyond
+		f.unchecked = ts.uncheckedBytes()
 	}
 }
 
@@ -182,6 +185,11 @@ func (c *msgpackCoder) decode(src []byte) (err error) {
 	}
 	if c.scan.seen&c.format.beyond != 0 {
 		if err := c.fit.check(src, c.format.numbers); err != nil {
+			return decodeError("MessagePack", c.format.typ, len(src), err)
+		}
+	}
+	if len(src) > c.format.unchecked {
+		if err := c.fit.checkMemory(src, c.format.numbers); err != nil {
 			return decodeError("MessagePack", c.format.typ, len(src), err)
 		}
 	}

@@ -23,7 +23,7 @@ func ownMsgpack[T any]() Serde[T] {
 	if !hasOwnMsgpack(t) {
 		return nil
 	}
-	s := &ownMsgpackSerde[T]{typ: t}
+	s := &ownMsgpackSerde[T]{typ: t, scan: writesContainer(t)}
 	if t.Kind() == reflect.Pointer {
 		s.elem = t.Elem()
 	}
@@ -50,6 +50,7 @@ type ownMsgpackSerde[T any] struct {
 	typ   reflect.Type
 	elem  reflect.Type // what T points to, or nil
 	slots sync.Pool    // of *T, zero
+	scan  bool         // input is validated before UnmarshalMsg sees it
 }
 
 // msgpackNil is how a nil pointer is written.
@@ -96,6 +97,12 @@ func (s *ownMsgpackSerde[T]) Decode(src []byte) (v T, err error) {
 }
 
 func (s *ownMsgpackSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
+	if s.scan {
+		check := scanner{src: src, ignoreExts: true}
+		if err := check.values(1, 0); err != nil {
+			return decodeError("MessagePack", s.typ, len(src), err)
+		}
+	}
 	rest, err := u.UnmarshalMsg(src)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes trail it", len(rest))

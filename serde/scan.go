@@ -22,6 +22,8 @@ type scanner struct {
 	off  int
 	exts []extent // the bodies of extension values met, in order
 	seen class    // of integers met
+
+	ignoreExts bool // exts is not needed, which saves an allocation
 }
 
 var errEmpty = errors.New("there is nothing to read")
@@ -90,7 +92,7 @@ func (s *scanner) body(start int, c code) error {
 	if n > len(s.src)-s.off {
 		return s.short(start, s.off-start+n)
 	}
-	if c.kind == kindExt {
+	if c.kind == kindExt && !s.ignoreExts {
 		s.exts = append(s.exts, extent{s.off, s.off + n})
 	}
 	s.off += n

@@ -1,0 +1,37 @@
+package serde_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/serde"
+)
+
+func TestMsgPackBoundsDecodedSize(t *testing.T) {
+	type page struct{ Data [8 << 10]byte }
+	s := serde.MsgPack[map[string][]page]()
+	_, err := s.Decode(append([]byte("\x81\xa1k\xdc\xff\xff"), bytes.Repeat([]byte{0xc0}, 0xffff)...))
+	require.ErrorContains(t, err, "511 MiB of memory")
+
+	got, err := s.Decode(mustAppend(t, s, map[string][]page{"k": make([]page, 10)}))
+	require.NoError(t, err)
+	require.Len(t, got["k"], 10)
+}
+
+// trustingList accepts any input, like generated code that allocates before it reads.
+type trustingList struct{}
+
+func (trustingList) MarshalMsg(b []byte) ([]byte, error)  { return append(b, 0x90), nil }
+func (*trustingList) UnmarshalMsg([]byte) ([]byte, error) { return nil, nil }
+
+func TestGeneratedDecoderGetsCheckedInput(t *testing.T) {
+	s := serde.MsgPack[trustingList]()
+	_, err := s.Decode([]byte("\xdd\x0f\xff\xff\xff"))
+	require.ErrorContains(t, err, "only 0 bytes follow")
+	_, err = s.Decode(append(bytes.Repeat([]byte{0x91}, 20_000), 0))
+	require.ErrorContains(t, err, "nested deeper")
+	_, err = s.Decode([]byte{0x90})
+	require.NoError(t, err)
+}
