@@ -23,12 +23,17 @@ type step[V, A any] interface {
 	take(a *A, v V, ms int64)
 	takeOut(a *A, v V)
 	put(a *A)
+	// update does both moves for a table row, and reports whether the terms must be stored.
+	update(a *A, t terms[A], ch *rowChange[V]) bool
 }
 
 // A call is what is needed while a value is folded.
 type call[V, A any] struct {
 	a    A
 	step step[V, A]
+
+	change rowChange[V] // of Update
+	extra  []A
 }
 
 // A Definition is what an aggregate of one's own is made of. X is what a value adds.
@@ -54,12 +59,14 @@ var (
 )
 
 // New returns the aggregate that d defines.
-func New[V, X, A any](d Definition[V, X, A]) Aggregate[V, A] {
+func New[V, X, A any](d Definition[V, X, A]) Aggregate[V, A] { return newWithUpdater(nil, d) }
+
+func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggregate[V, A] {
 	if d.Take == nil || d.Put == nil || d.Merge == nil {
 		return Aggregate[V, A]{err: errIncomplete}
 	}
 	return made(Aggregate[V, A]{
-		open:  func() step[V, A] { return &defined[V, X, A]{of: d} },
+		open:  func() step[V, A] { return &defined[V, X, A]{of: d, updater: u} },
 		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil,
 	})
 }
@@ -74,8 +81,9 @@ func made[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
 
 // defined is the step of a Definition.
 type defined[V, X, A any] struct {
-	of Definition[V, X, A]
-	x  X
+	of      Definition[V, X, A]
+	x       X
+	updater updater[V, A]
 }
 
 func (s *defined[V, X, A]) take(a *A, v V, ms int64) { s.x = s.of.Take(a, v, ms) }

@@ -20,7 +20,7 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 		return failed[V, S](err)
 	}
 	g := Aggregate[V, S]{
-		open:  func() step[V, S] { return &within[V, S, A]{field, a.open()} },
+		open:  func() step[V, S] { return &within[V, S, A]{field: field, of: a.open()} },
 		merge: func(into *S, other S) { a.merge(field(into), *field(&other)) },
 		places: func(s *S) []any {
 			if a.places == nil {
@@ -43,6 +43,7 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 type within[V, S, A any] struct {
 	field func(*S) *A
 	of    step[V, A]
+	outer terms[S]
 }
 
 func (w *within[V, S, A]) take(s *S, v V, ms int64) { w.of.take(w.field(s), v, ms) }

@@ -24,12 +24,13 @@ func Count[V any]() Aggregate[V, int64] {
 // Floating-point numbers are added as they come, and rounded each time: another order
 // may differ in the last digits. The order is that of the records; for windows that
 // overlap, those of each stretch are added first. What leaves a group of a table is
-// subtracted, which may leave a rest.
+// subtracted, which may leave a rest. NaN and infinities affect a group only while
+// their rows are in it.
 func Sum[V any, N Number](f func(V) N) Aggregate[V, N] {
 	if f == nil {
 		return failed[V, N](errNil)
 	}
-	return New(Definition[V, N, N]{
+	return newWithUpdater(sumUpdater(f), Definition[V, N, N]{
 		Take:    func(sum *N, v V, _ int64) N { return plus(*sum, f(v)) },
 		TakeOut: func(sum *N, v V) N { return minus(*sum, f(v)) },
 		Put:     func(sum *N, n N) { *sum = n },
@@ -75,7 +76,7 @@ func Average[V any, N Number](f func(V) N) Aggregate[V, Mean] {
 	if f == nil {
 		return failed[V, Mean](errNil)
 	}
-	return New(Definition[V, Mean, Mean]{
+	return newWithUpdater(meanUpdater(f), Definition[V, Mean, Mean]{
 		Take:    func(_ *Mean, v V, _ int64) Mean { return Mean{float64(f(v)), 1} },
 		TakeOut: func(_ *Mean, v V) Mean { return Mean{-float64(f(v)), -1} },
 		Put:     (*Mean).add,

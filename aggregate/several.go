@@ -22,6 +22,7 @@ func Collect[V, T any](n int, f func(V) T) Aggregate[V, List[T]] {
 	return New(Definition[V, T, List[T]]{
 		Take: func(_ *List[T], v V, _ int64) T { return f(v) },
 		Put: func(l *List[T], t T) {
+			truncate(&l.Values, &l.Dropped, n)
 			if len(l.Values) < n {
 				l.Values = append(l.Values, t)
 			} else {
@@ -29,11 +30,19 @@ func Collect[V, T any](n int, f func(V) T) Aggregate[V, List[T]] {
 			}
 		},
 		Merge: func(l *List[T], other List[T]) {
+			truncate(&l.Values, &l.Dropped, n)
 			take := min(len(other.Values), n-len(l.Values))
 			l.Values = append(slices.Clip(l.Values), other.Values[:take]...)
 			l.Dropped += other.Dropped + int64(len(other.Values)-take)
 		},
 	})
+}
+
+// truncate applies the limit to values that were stored under a higher one.
+func truncate[T any](values *[]T, dropped *int64, n int) {
+	if excess := len(*values) - n; excess > 0 {
+		*values, *dropped = (*values)[:n:n], *dropped+int64(excess)
+	}
 }
 
 func bounded(n int, isNil bool) error {
@@ -65,6 +74,7 @@ func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate
 		return failed[V, Ranking[T, N]](err)
 	}
 	put := func(r *Ranking[T, N], p Place[T, N]) {
+		truncate(&r.Places, &r.Dropped, n)
 		i, _ := slices.BinarySearchFunc(r.Places, p.Score, func(other Place[T, N], score N) int {
 			if cmp.Compare(other.Score, score) >= 0 {
 				return -1
@@ -86,6 +96,7 @@ func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate
 		Take: func(_ *Ranking[T, N], v V, _ int64) Place[T, N] { return Place[T, N]{f(v), score(v)} },
 		Put:  put,
 		Merge: func(r *Ranking[T, N], other Ranking[T, N]) {
+			truncate(&r.Places, &r.Dropped, n)
 			for _, p := range other.Places {
 				put(r, p)
 			}

@@ -38,6 +38,9 @@ func (s *Set) UnmarshalBinary(data []byte) error {
 	if s.s = nil; len(data) == 0 {
 		return nil
 	}
+	if len(data) < 2 || len(data) > maxEncodedBytes || data[1] != setPrecision {
+		return fmt.Errorf("cannot decode a set of distinct values: %d bytes are not a sketch of precision %d", len(data), setPrecision)
+	}
 	sketch := hyperloglog.New()
 	if err := sketch.UnmarshalBinary(data); err != nil {
 		return fmt.Errorf("cannot decode a set of distinct values: %w", err)

@@ -75,7 +75,7 @@ func (q *Quantiles) UnmarshalBinary(data []byte) (err error) {
 	if n <= 0 {
 		return errDecode
 	}
-	s, err := ddsketch.DecodeDDSketch(data[n:], stored, nil)
+	s, err := decodeQuantiles(data[n:])
 	if err != nil {
 		return fmt.Errorf("cannot decode quantiles: %w", err)
 	}
