@@ -8,6 +8,7 @@ CHAOS_SECONDS ?= 300
 CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
 MUTANTS ?= 200
+FUZZ_TIME ?= 10s
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # The compiler and the analyzers are faster when they rarely collect garbage.
@@ -19,7 +20,7 @@ RUNNER := .build/runner
 kafka_lacks = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_lacks),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_lacks) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-integration $(RUNNER) check mutate chaos pauses bench nexmark peers-diff
+.PHONY: help demo test test-integration $(RUNNER) check fuzz mutate chaos pauses bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -55,6 +56,12 @@ check: ## format, vet, staticcheck, and the project's own rules of style and lay
 	for module in $(MODULES); do (cd $$module && $(GO) vet ./...) || exit; done
 	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
+
+fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" selects directories); make test runs only the seeds
+	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' $(or $(ARGS),*) | sed 's/:func / /' | while read -r file target; do \
+	  echo "$$file: $$target"; \
+	  $(AS_PACKAGED) go -C "$$(dirname $$file)" test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) \
+	    -fuzzminimizetime 100x . || exit; done
 
 mutate: ## make MUTANTS (200) small mistakes in windows, watermarks, joins and operators, and see which the tests find
 	@go run ./internal/test/mutate -n $(MUTANTS) $(ARGS)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/internal/keyorder"
 	"github.com/weirstream/weir/serde"
 )
@@ -39,7 +40,7 @@ func (m *Map[K, V]) needsDecoding() bool {
 }
 
 func (r MapRange[K, V]) withBound(kind boundKind, k K) MapRange[K, V] {
-	key := keyorder.Key{Decoded: k}
+	key := keyorder.Key{Decoded: deepcopy.For[K]().Of(k)} // the loop may change the caller's key in place
 	// The bytes only break ties. A bound that cannot be encoded, such as infinity in JSON, ties with no stored key.
 	if b, err := r.m.key.Append(nil, k); err == nil {
 		key.Encoded = string(b)

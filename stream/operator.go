@@ -43,7 +43,7 @@ func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
 	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
-	op.shows(name, l, codec{parse: keyless, key: numbered, value: decodes(lazyValueSerde[T](op.top))})
+	op.shows(name, l, codec{parse: parsePosition, key: numbered, value: decodes(lazyValueSerde[T](op.top))})
 	return l
 }
 
