@@ -292,8 +292,8 @@ var mistakes = []struct {
 	}, "topic orders is read as other types at build_test.go:"},
 	{"options twice", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
-		top.Stream(orders, stream.OnError(stream.Skip())).To(totals) // options twice
-	}, "topic orders has its options from build_test.go:"},
+		top.Stream(orders, stream.From(time.Unix(1, 0))).To(totals) // options twice
+	}, "topic orders is declared with a different start time (From) at build_test.go:"},
 	{"two serdes", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.Use(serde.Int64)

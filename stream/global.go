@@ -32,8 +32,8 @@ type GlobalTable[K, V any] struct {
 // after a restart.
 //
 // The only option is OnError, for records that cannot be decoded: Fail or Skip.
-// A topic has one global table, however often it is asked for; only the first call
-// may have options.
+// A topic has one global table, however often it is asked for; Build rejects a
+// later call with other serdes or options.
 func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) GlobalTable[K, V] {
 	if old, ok := top.globals[t.Name]; ok {
 		g, same := old.outlet.(GlobalTable[K, V])
@@ -41,15 +41,14 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 		case !same:
 			top.graph.Errorf("topic %s is a global table of other types, by %s", t.Name, old.node.Where)
 			g = GlobalTable[K, V]{top: top, n: old.node}
-		case len(opts) > 0:
-			top.graph.Errorf("global table %s has its options from %s: only the first call may have any", t.Name, old.node.Where)
+		default:
+			first := top.firsts[old.node]
+			top.checkSameTable("global table", t.Name, first, declare(t, first.settings, opts))
 		}
 		return g
 	}
-	var o sourceSettings
-	for _, opt := range opts {
-		opt(&o)
-	}
+	d := declare(t, sourceSettings{}, opts)
+	o := d.settings
 	n := top.graph.Add(graph.Global, "global-table", t.Name)
 	n.Topic, n.Partitioner, n.Policy = t.Name, t.Partitioner.flow(), o.policy
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
@@ -63,6 +62,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 		})
 	}
 	g := GlobalTable[K, V]{top: top, n: n, key: t.Key, value: t.Value}
+	d.node, top.firsts[n] = n, d
 	top.globals[t.Name] = source{g, n, serde.WindowBytes(t.Key)}
 	return g
 }

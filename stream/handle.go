@@ -74,7 +74,7 @@ func attachInput[K, V, Op any](
 		if err != nil {
 			return nil, err
 		}
-		return push(op), nil
+		return gated(o, n, push(op)), nil
 	})
 }
 

@@ -79,17 +79,18 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 // Stream.Newest); tombstones delete.
 // Records without a key are dropped and counted. The rows are kept in a store that
 // is called as the topic is. A topic has one table, however often it is asked for;
-// only the first call may have options.
+// Build rejects a later call with other serdes, Timestamps or options.
 func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[K, V] {
 	old, ok := top.tables[t.Name].(*tableOutlets[K, V])
 	if !ok {
 		table := toTable(top.Stream(t, opts...).h, "table", t.Name, nil)
 		top.tables[t.Name] = table.out
+		d := declare(t, top.streams[t.Name][0].settings, opts)
+		d.node, top.firsts[table.out.node] = table.out.node, d
 		return table
 	}
-	if len(opts) > 0 {
-		top.graph.Errorf("table %s has its options from %s: only the first call may have any", t.Name, old.node.Where)
-	}
+	first := top.firsts[old.node]
+	top.checkSameTable("table", t.Name, first, declare(t, first.settings, opts))
 	return Table[K, V]{h: handle[K, V]{top: top}, out: old}
 }
 

@@ -23,6 +23,9 @@ type Topology struct {
 	globals map[string]source    // by topic
 	sides   map[*graph.Node]any  // by the outlet of a processor: *sideOutlets[K]
 
+	streams map[string][]*declaration    // by topic: its distinct declarations
+	firsts  map[*graph.Node]*declaration // by table or global table: the declaration that created it
+
 	windowKeys map[reflect.Type]func() (any, error) // serdes of the keys of ByWindow, where Use chose none
 }
 
@@ -37,27 +40,26 @@ type source struct {
 func New(name string) *Topology {
 	return &Topology{graph: graph.New(name), serdes: map[reflect.Type]any{}, sources: map[string]source{},
 		tables: map[string]any{}, globals: map[string]source{}, sides: map[*graph.Node]any{},
+		streams: map[string][]*declaration{}, firsts: map[*graph.Node]*declaration{},
 		windowKeys: map[reflect.Type]func() (any, error){}}
 }
 
-// Stream reads t as a stream of facts. A topic has one stream, however often it
-// is asked for; only the first call may have options.
+// Stream reads t as a stream of facts.
+//
+// A topic may be declared several times, and is still consumed once. Each declaration
+// uses its own serdes, Timestamps and options; options that it omits are those of the
+// first. All must agree on key and value types, partitioner, From and idleness. They
+// share one watermark per partition, which follows the slowest of them.
 func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Stream[K, V] {
 	if old, ok := top.sources[t.Name]; ok {
-		out, same := old.outlet.(*outlet[K, V])
-		switch {
-		case !same:
+		if _, same := old.outlet.(*outlet[K, V]); !same {
 			top.graph.Errorf("topic %s is read as other types at %s", t.Name, old.node.Where)
-			out = &outlet[K, V]{node: old.node}
-		case len(opts) > 0:
-			top.graph.Errorf("topic %s has its options from %s: only the first call may have any", t.Name, old.node.Where)
+			return Stream[K, V]{handle[K, V]{top: top, at: &outlet[K, V]{node: old.node}}}
 		}
-		return Stream[K, V]{handle[K, V]{top: top, at: out}}
+		return Stream[K, V]{handle[K, V]{top: top, at: redeclare(top, t, opts)}}
 	}
-	var o sourceSettings
-	for _, opt := range opts {
-		opt(&o)
-	}
+	d := declare(t, sourceSettings{}, opts)
+	o := d.settings
 	n := top.graph.Add(graph.Source, "source", t.Name)
 	n.Topic, n.Partitioner, n.Own, n.Policy = t.Name, t.Partitioner.flow(), t.own, o.policy
 	n.InnerKey = n.Partitioner.IsInner()
@@ -66,6 +68,8 @@ func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Strea
 	n.Prepare = preparation(t, false)
 	out := &outlet[K, V]{node: n}
 	n.Reader = readerOf(top, n, t, o, out)
+	d.node, d.outlet, d.open = n, out, n.Reader.Open
+	top.streams[t.Name] = []*declaration{d}
 	top.sources[t.Name] = source{out, n, serde.WindowBytes(t.Key)}
 	return Stream[K, V]{handle[K, V]{top: top, at: out}}
 }

@@ -59,7 +59,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 		if err != nil {
 			return nil, err
 		}
-		return op.Push, nil
+		return gated(s.h.at, n, op.Push), nil
 	})
 	n.Use() // a table is of use by itself: its store can be read
 	return VersionedTable[K, V]{h: handle[K, V]{top: top, at: &outlet[K, V]{node: n}}, retention: retention, build: build}

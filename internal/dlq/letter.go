@@ -73,6 +73,8 @@ type Letter struct {
 	Origin *Origin
 	// First is where the record stood first, if it was redriven before; else it is empty.
 	First string
+	// Route is the value of flow.HeaderRoute; it is empty if the letter has none.
+	Route string
 
 	Key, Value []byte
 	Headers    []kgo.RecordHeader // of the record itself
@@ -141,6 +143,8 @@ func parse(r *kgo.Record) *Letter {
 			from.Time = time.UnixMilli(number(h)).UTC()
 		case flow.HeaderOrigin:
 			l.First = string(h.Value)
+		case flow.HeaderRoute:
+			l.Route = string(h.Value)
 		case editedHeader:
 			l.Edited = time.UnixMilli(number(h)).UTC()
 		default:

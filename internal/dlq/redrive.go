@@ -40,7 +40,12 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 			l.Origin.Partition, to.Name, to.Partitions)}
 	}
 	first := cmp.Or(l.First, flow.PlaceOf(l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, l.Origin.Time.UnixMilli()))
-	headers := append(slices.Clone(l.Headers),
+	headers := slices.Clone(l.Headers)
+	if l.App != "" {
+		route := cmp.Or(l.Route, flow.FailureSite{App: l.App, Operator: l.Operator}.Encode())
+		headers = append(headers, kgo.RecordHeader{Key: flow.HeaderRoute, Value: []byte(route)})
+	}
+	headers = append(headers,
 		kgo.RecordHeader{Key: flow.HeaderAttempts, Value: []byte(strconv.Itoa(l.Attempts))},
 		kgo.RecordHeader{Key: flow.HeaderFirstSeen, Value: []byte(strconv.FormatInt(l.FirstSeen.UnixMilli(), 10))},
 		kgo.RecordHeader{Key: flow.HeaderRedriven, Value: []byte(fmt.Sprintf("%s %v", t.Name, l.ID))},

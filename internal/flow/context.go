@@ -38,6 +38,8 @@ type Context struct {
 	Maker int32  // the node with the store that the result came from, where Source is nil; 0 for a timer
 	Row   string // its key in that store
 
+	Via uint64 // the inputs that it took at merges which it can reach in several ways: see FailureSite
+
 	// Err is the failure that ends the task. Operators that loop look at it.
 	Err error
 

@@ -93,6 +93,9 @@ func (c *Context) letterHeaders(own []kgo.RecordHeader, node int32, why Reason, 
 		add(HeaderTopic, r.Topic)
 		add(HeaderPartition, strconv.Itoa(int(r.Partition)))
 		add(HeaderOffset, strconv.FormatInt(r.Offset, 10))
+		if c.Task.Router != nil {
+			add(HeaderRoute, c.failureSite(node).Encode())
+		}
 	}
 	add(HeaderTime, strconv.FormatInt(at, 10))
 	if !c.Window.IsZero() {

@@ -77,10 +77,10 @@ func partitionOf(topic string, partition int32) string {
 	return fmt.Sprintf("%s %d:", topic, partition)
 }
 
-// Own are a record's headers without the one that says where it stood first: what is made of the record is another one.
+// Own are a record's headers without its first position and its redrive route: what is made of the record is another one.
 func Own(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	if n := len(headers) - 1; n >= 0 && headers[n].Key == HeaderOrigin {
-		return headers[:n:n]
+		return withoutRoute(headers[:n:n])
 	}
 	return headers
 }

@@ -33,6 +33,12 @@ type Task struct {
 	// Letters is the dead letters since the last commit, by topic.
 	Letters map[string]int64
 
+	// EarlyFired replaces Context.Fired, by node, in all but the last stage of a task. It is nil if there is only one.
+	EarlyFired []*int64
+
+	Router Router // for dead letters and redriven records; nil outside of a topology
+	routes routeCache
+
 	Globals map[int]Global // by node: the tables that all tasks of the instance share
 
 	// Life ends when the task must stop what it is doing.

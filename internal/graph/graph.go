@@ -27,6 +27,8 @@ type Graph struct {
 	errs      []error
 	names     map[string]*Node
 	byDefault *flow.Policy // of the last Build
+
+	redeclared int // nodes added by Redeclare
 }
 
 // New returns an empty graph.
@@ -78,10 +80,13 @@ type Node struct {
 	LooksUp     bool  // it looks into tables above it
 	LooksInto   *Node // of its parents, the table that it only looks into: no record comes from there
 	Aside       bool  // of a source, known once the graph was built: nobody waits for its event time
+	Feedback    bool  // of a repartition source, known once the graph was built: its sub-topology feeds the one that writes the topic
+	Loops       bool  // of a feedback source: its own records have passed its sub-topology before
 	FromUpdates bool  // an output that emits at commits what has changed
 	KeyUnread   bool  // of a source, known once the graph was built: nobody looks at keys
 	ValueUnread bool  // nor at values
 	Reader      *Reader
+	Redeclared  *Reader                                           // of a further declaration of its parent's topic
 	Pattern     *Pattern                                          // of a source that reads all topics that match; nil once it was expanded
 	Matched     bool                                              // of a source: a pattern found its topic
 	Database    *flow.Database                                    // that follows its log
@@ -131,7 +136,7 @@ func (g *Graph) Add(kind Kind, op, name string, parents ...*Node) *Node {
 	}
 	g.Nodes = append(g.Nodes, n)
 	if name == "" {
-		n.Name = fmt.Sprintf("%s-%d", op, n.ID)
+		n.Name = fmt.Sprintf("%s-%d", op, n.ID-g.redeclared)
 		return n
 	}
 	n.Named = true

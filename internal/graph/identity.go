@@ -24,6 +24,9 @@ func (p *Plan) NamingOf(n *Node) *flow.Naming {
 			naming.IDs[from] = root.Reader.ID
 		}
 		for _, other := range p.Nodes[:n.ID] {
+			if other.Redeclared != nil && other.Parents[0] == root && above[other] > 0 {
+				naming.IDs[from] = other.Redeclared.ID
+			}
 			if !n.Named && other.Op == n.Op && other.above()[root] > 0 {
 				naming.Numbers[from]++
 			}

@@ -40,8 +40,8 @@ func (s *Sub) placeOf(n *Node) (place func(key []byte, partitions int32) (int32,
 			if n.InnerKey {
 				cut = n.WindowBytes
 			}
-			return source.Reader.Place, cut
+			return n.readerOf(source).Place, cut
 		}
 	}
-	return s.Sources[0].Reader.Place, 0
+	return n.readerOf(s.Sources[0]).Place, 0
 }

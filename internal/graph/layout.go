@@ -38,6 +38,9 @@ func (l *Layout) Partitions(source *Node) int32 {
 	if n := l.fixed(source); n > 0 || source.Kind == Source {
 		return n
 	}
+	if source.Feedback {
+		return l.feedbackPartitions(l.plan.SubOf(source))
+	}
 	written := l.Tasks(l.plan.Writer(source))
 	s := l.plan.reader(source.Twin)
 	if !s.Meets() || written == 0 {
@@ -47,7 +50,7 @@ func (l *Layout) Partitions(source *Node) int32 {
 	for _, other := range s.Sources {
 		if n := l.fixed(other); n > 0 || other.Kind == Source {
 			others = max(others, n)
-		} else {
+		} else if !other.Feedback {
 			written = max(written, l.Tasks(l.plan.Writer(other)))
 		}
 	}

@@ -39,6 +39,10 @@ type Sub struct {
 	FlushFirst   map[int][]int // by source and node with a store: nodes that must have sent on what they hold before it does anything
 	InTurn       map[int]bool  // nodes that must not hold records back: see keepOrder
 
+	LastStage   int            // 0 unless it reads a feedback topic: see assignStages
+	Stages      map[int]int    // by node
+	TopicStages map[string]int // by input topic
+
 	below map[int][]*Node // children
 }
 
@@ -90,7 +94,7 @@ func (g *Graph) Build(app string, byDefault *flow.Policy) (*Plan, error) {
 			note(s.Stores[0], p.placedAlike(s))
 		}
 		for _, n := range s.Repartitions {
-			if p.reaches(p.reader(n), s) {
+			if p.feedsItself(n) {
 				note(n, errors.New("what is read from its topic meets what is written to it, as by Merge, so that event time would wait "+
 					"for itself: write to a topic of your own instead, and read that; or, of tables that meet what is made of them, let one go "+
 					"through a topic of its own: Updates, Repartition, ToTable"))
@@ -274,6 +278,7 @@ func (p *Plan) cut() {
 		}
 	}
 	p.setAside()
+	p.assignStages()
 }
 
 // inherit lets a node know what holds back the watermark above it, and what is

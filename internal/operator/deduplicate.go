@@ -91,7 +91,7 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	if c.Time <= flow.Behind(op.now(c), op.user.Within) {
-		c.Drop(op.Spec.Node, flow.Late)
+		op.drop(c, k, v, flow.Late)
 		return
 	}
 	op.row = append(binary.AppendUvarint(op.row[:0], uint64(len(key))), key...)
@@ -106,11 +106,20 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	if existed && op.seen(r, c.Time) {
-		c.Drop(op.Spec.Node, flow.Duplicate)
+		op.drop(c, k, v, flow.Duplicate)
 		return
 	}
 	op.note(c, r, existed)
 	op.user.Next(c, k, v)
+}
+
+// drop discards a record, unless it passed before, failed downstream and is now redriven.
+func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, why flow.Reason) {
+	if c.Readmits(op.Spec.Node) {
+		op.user.Next(c, k, v)
+		return
+	}
+	c.Drop(op.Spec.Node, why)
 }
 
 // seen reports whether the id has passed at a time that is near enough.

@@ -79,7 +79,7 @@ func (p Processor[K, V, V2]) Stateless() flow.Push[K, V] {
 	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, user: p}
 	return func(c *flow.Context, k K, v V) {
 		p.Shared.begin(c.Time, op.now(c), op.revocable())
-		ok := op.run(c, flow.Behind(c.Fired, p.Hold), func() error { return p.Process(c, k, v) })
+		ok := op.run(c, flow.Behind(c.FiredAt(p.Node), p.Hold), func() error { return p.Process(c, k, v) })
 		if p.Shared.end(c) && ok {
 			op.deliver(c, k)
 		}

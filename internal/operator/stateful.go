@@ -161,7 +161,9 @@ func (b *base[K, V, A]) each(
 // fired is the watermark, in terms of the operator's input, up to which
 // everything that was due has been closed. Only after idleness is it ahead of
 // what records carry.
-func (b *base[K, V, A]) fired(c *flow.Context) int64 { return flow.Behind(c.Fired, b.Hold) }
+func (b *base[K, V, A]) fired(c *flow.Context) int64 {
+	return flow.Behind(c.FiredAt(b.Spec.Node), b.Hold)
+}
 
 // now is the watermark by which it is judged whether a row has expired for the
 // record at hand.

@@ -49,7 +49,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	existed = op.live(c, r, existed)
-	if existed && version <= r.Value {
+	if existed && (version < r.Value || version == r.Value && !c.Readmits(op.Spec.Node)) {
 		op.user.Stale(c, k, v)
 		return
 	}

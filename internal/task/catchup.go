@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/watermark"
 )
@@ -97,7 +96,7 @@ func (t *Task) endCatchUp() error {
 			continue
 		}
 		for _, up := range o.first {
-			if _, err := t.outcome(false, up.Flush(&t.ctx, t.interval, flow.Behind(t.Watermark(), up.hold))); err != nil {
+			if _, err := t.outcome(false, up.Flush(&t.ctx, t.interval, up.watermark())); err != nil {
 				return err
 			}
 		}

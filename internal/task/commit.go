@@ -22,6 +22,9 @@ type mark struct {
 
 func (t *Task) mark() mark {
 	m := mark{watermark: t.merge.Watermark(), fired: t.fired}
+	for _, s := range t.early {
+		m.inputs = (m.inputs*31+s.merge.Watermark())*31 + s.fired
+	}
 	for _, in := range t.inputs {
 		m.positions += in.next
 		m.inputs = m.inputs*31 + in.Watermark()
@@ -39,9 +42,8 @@ func (t *Task) Changed() bool { return t.firing || t.told || t.acted || t.mark()
 // downstream is flushed after it.
 func (t *Task) Flush(commit int64) (err error) {
 	defer t.caught(&err)
-	w := t.merge.Watermark()
 	for _, o := range t.ops {
-		if err := o.Flush(&t.ctx, commit, flow.Behind(w, o.hold)); err != nil {
+		if err := o.Flush(&t.ctx, commit, o.watermark()); err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
 		}
 		if t.ctx.Err != nil {
@@ -61,11 +63,12 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 	if !t.Changed() {
 		return nil, nil
 	}
-	at := t.resting()
-	frontiers := t.frontiers(at)
+	frontiers := t.frontiers()
 	offsets := make([]checkpoint.Offset, 0, len(t.inputs))
 	for i, in := range t.inputs {
-		m := checkpoint.Meta{Partition: in.Watermark(), Task: at, Fired: min(t.fired, at), Idle: in.Idle(), Frontiers: frontiers}
+		s := t.stages[in.stage]
+		rest := t.resting(s)
+		m := checkpoint.Meta{Partition: in.Watermark(), Task: rest, Fired: min(s.fired, rest), Idle: in.Idle(), Frontiers: frontiers}
 		m.Topic, m.Partitions = t.cfg.Committed[i].Meta.Topic, t.cfg.Committed[i].Meta.Partitions
 		if t.firing {
 			for _, o := range t.ops {
@@ -103,21 +106,24 @@ func (t *Task) MayCommit() bool {
 	return true
 }
 
-// resting is the task's watermark as it is committed. At the end of a bounded
+// resting is a stage's watermark as it is committed. At the end of a bounded
 // run time stands where the last window closed, so that a run that follows can
 // open new ones; or where the window is closed that is being closed.
-func (t *Task) resting() int64 {
-	w := t.merge.Watermark()
+func (t *Task) resting(s *stage) int64 {
+	w := s.merge.Watermark()
 	if w != watermark.Infinite {
 		return w
 	}
 	w = watermark.None
 	for _, in := range t.inputs {
-		if in.own != nil {
+		if in.own != nil && in.stage == s.number {
 			w = max(w, in.own.Watermark())
 		}
 	}
 	for _, o := range t.ops {
+		if o.stage != s {
+			continue
+		}
 		if c := o.Progress().Closed; c != watermark.None {
 			w = max(w, ahead(c, o.hold))
 		}
@@ -131,7 +137,8 @@ func (t *Task) resting() int64 {
 // Committed implements checkpoint.Participant.
 func (t *Task) Committed(commit, wall int64) {
 	t.committed, t.told, t.acted = t.mark(), false, false
-	at, positions := t.resting(), t.positions()
+	t.noteCommitted()
+	positions := t.positions()
 	for _, o := range t.ops {
 		if o.log == nil {
 			continue
@@ -139,7 +146,7 @@ func (t *Task) Committed(commit, wall int64) {
 		if m, ok := t.cfg.Out.(Marker); ok {
 			o.log.part.Reach(m.Mark(o.log.topic, t.ID.Partition))
 		}
-		o.log.part.Passed(flow.Behind(at, o.hold), positions)
+		o.log.part.Passed(flow.Behind(t.resting(o.stage), o.hold), positions)
 		o.Committed(commit, state.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
 	}
 }
@@ -248,8 +255,8 @@ func (t *Task) TakeLetters() map[string]int64 {
 // shortens, and the first offset that is still needed after the last commit. At
 // the end of a bounded run that is what a run that follows needs.
 func (t *Task) NeededFrom(f func(topic string, from int64)) {
-	fired := min(t.committed.fired, t.resting())
 	for _, o := range t.ops {
+		fired := min(o.stage.firedAtCommit, t.resting(o.stage))
 		if from, ok := o.NeededFrom(flow.Behind(fired, o.hold)); ok {
 			f(o.log.topic.Name, from)
 		}

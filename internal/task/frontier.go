@@ -91,15 +91,11 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 	return frontier{state.Progress{Closed: fired}, watermark.None}
 }
 
-// committedFired returns the task watermark up to which every store has closed what is due. After a grace period was
-// shortened, that is less than was committed: otherwise the finals that are now overdue would be late downstream.
-func committedFired(committed []checkpoint.Offset, sub *graph.Sub) int64 {
-	fired := watermark.None
-	for _, o := range committed {
-		fired = max(fired, o.Meta.Fired)
-	}
+// committedFired returns the watermark up to which every store of a stage has closed what is due. After a grace period was
+// shortened, that is less than the committed fired: otherwise the finals that are now overdue would be late downstream.
+func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fired int64) int64 {
 	for _, n := range sub.Stores {
-		if f, ok := committedFrontier(committed, n); ok {
+		if f, ok := committedFrontier(committed, n); ok && sub.Stages[n.ID] == stage {
 			fired = min(fired, shift(f.Closed, sub.Holds[n.ID]))
 		}
 	}
@@ -108,7 +104,13 @@ func committedFired(committed []checkpoint.Offset, sub *graph.Sub) int64 {
 
 // CommittedProgress returns how far a store had closed according to the committed offsets of its task.
 func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) state.Progress {
-	return resumeFrontier(committed, n, flow.Behind(committedFired(committed, sub), sub.Holds[n.ID])).Progress
+	stage, fired := sub.Stages[n.ID], watermark.None
+	for _, o := range committed {
+		if sub.TopicStages[o.Topic] == stage {
+			fired = max(fired, o.Meta.Fired)
+		}
+	}
+	return resumeFrontier(committed, n, flow.Behind(committedFired(committed, sub, stage, fired), sub.Holds[n.ID])).Progress
 }
 
 // trackFrontiers selects the stores whose frontiers are committed. If one is missing, the task commits even without input:
@@ -122,7 +124,7 @@ func (t *Task) trackFrontiers() {
 			untracked = append(untracked, o.node.Name)
 		default:
 			t.tracked = append(t.tracked, o)
-			if _, ok := committedFrontier(t.cfg.Committed, o.node); ok || t.Watermark() == watermark.None {
+			if _, ok := committedFrontier(t.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
 				continue
 			}
 			t.acted = true
@@ -141,11 +143,12 @@ func (t *Task) trackFrontiers() {
 	}
 }
 
-// frontiers returns what to commit along with the task watermark at.
-func (t *Task) frontiers(at int64) []checkpoint.Frontier {
+// frontiers returns what to commit along with the watermarks.
+func (t *Task) frontiers() []checkpoint.Frontier {
 	var list []checkpoint.Frontier
 	for _, o := range t.tracked {
-		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(t.fired, at), o.hold))
+		at := t.resting(o.stage)
+		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, at), o.hold))
 		target := closed
 		if t.firing {
 			target = max(closed, o.resumed.target, flow.Behind(at, o.hold))

@@ -53,7 +53,7 @@ func (t *Task) settle(in *Input) error {
 // that it could lead to, or that it must come before.
 func (t *Task) settleDue(watermark int64) error {
 	for _, o := range t.ops {
-		if !dueAt(o.Deadline(), flow.Behind(watermark, o.hold)) {
+		if !dueAt(o.Deadline(), o.watermark()) {
 			continue
 		}
 		for _, up := range o.first {

@@ -19,6 +19,8 @@ type Input struct {
 	varies    bool // how many tasks write it
 
 	node     int
+	stage    int
+	loops    bool  // see graph.Node.Loops
 	first    []*op // which must have sent on what they hold back before a record comes in
 	source   flow.Source
 	strategy watermark.Strategy
@@ -126,6 +128,10 @@ func (in *Input) time() int64 {
 	if r := in.peek(); !in.timed {
 		if in.timed, in.ms = true, r.Timestamp.UnixMilli(); !r.Attrs.IsControl() {
 			in.ms = in.source.TimeOf(r)
+		}
+		// These have wall-clock timestamps, which would stall the later stages until all old input is processed.
+		if in.loops && (r.Attrs.IsControl() || isControl(r)) {
+			in.ms = watermark.None
 		}
 	}
 	return in.ms

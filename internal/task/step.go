@@ -117,7 +117,7 @@ func (t *Task) process(i int) {
 			t.ctx.Fail(err)
 			return
 		}
-		t.merge.SetIdle(i, in.up.Idle())
+		t.setIdle(i, in.up.Idle())
 	default:
 		if err := t.settle(in); err != nil {
 			t.ctx.Fail(err)
@@ -144,11 +144,11 @@ func (t *Task) process(i int) {
 		}
 		if in.strategy.IdleMs() > 0 && in.idle.Idle() {
 			in.idle.Observe(t.cfg.Now(), in.next, true, false)
-			t.merge.SetIdle(i, false)
+			t.setIdle(i, false)
 		}
 	}
 	if !in.done {
-		t.merge.Set(i, in.Watermark())
+		t.setWatermark(i, in.Watermark())
 	}
 	t.ended(i, in)
 	t.advanced()
@@ -161,6 +161,9 @@ func (t *Task) process(i int) {
 // advanced notes that the watermark may have moved: where nothing is due, all
 // that was due has been closed.
 func (t *Task) advanced() {
+	if len(t.early) > 0 && !t.advanceEarlyStages() {
+		return
+	}
 	if w := t.merge.Watermark(); !t.firing && (w < t.deadline || t.deadline == math.MaxInt64) {
 		t.wait(w)
 		t.fired, t.ctx.Fired = w, w
@@ -169,7 +172,7 @@ func (t *Task) advanced() {
 
 // due reports whether something is to be closed.
 func (t *Task) due() bool {
-	return t.firing || t.deadline <= t.merge.Watermark() && t.deadline != math.MaxInt64 || t.wall <= t.clock && t.wallDue()
+	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wall <= t.clock && t.wallDue()
 }
 
 // fire closes what is due, upstream first, so that what a closing emits can
@@ -183,12 +186,12 @@ func (t *Task) fire() error {
 	}
 	t.firing = true
 	for _, o := range t.ops {
-		at, due := o.closingAt(w)
+		at, due := o.closingAt(o.stage.merge.Watermark())
 		if !due {
 			continue
 		}
 		for _, up := range o.first {
-			if err := up.Flush(&t.ctx, t.interval, flow.Behind(w, up.hold)); err != nil {
+			if err := up.Flush(&t.ctx, t.interval, up.watermark()); err != nil {
 				return fmt.Errorf("task %v: %w", t.ID, err)
 			}
 		}
@@ -243,9 +246,10 @@ func dueAt(deadline, watermark int64) bool { return deadline <= watermark && dea
 
 // findDeadline looks for the watermark at which something is due next.
 func (t *Task) findDeadline() {
-	t.deadline, t.wall = math.MaxInt64, math.MaxInt64
+	t.clearDeadlines()
+	t.wall = math.MaxInt64
 	for _, o := range t.ops {
-		t.deadline = min(t.deadline, ahead(o.Deadline(), o.hold))
+		o.stage.deadline = min(o.stage.deadline, ahead(o.Deadline(), o.hold))
 		if clocked, ok := o.Stateful.(flow.Clocked); ok {
 			t.wall = min(t.wall, clocked.WallDeadline())
 		}

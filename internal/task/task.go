@@ -84,14 +84,14 @@ type Task struct {
 	holds  []*op // of those, the ones that hold records back
 
 	// What a commit records.
-	merge *watermark.Merge
-	fired int64 // everything due at this watermark has been closed
+	stage           // the last, and usually the only one
+	early  []*stage // the others
+	stages []*stage // all
 
 	tracked []*op // operators whose frontiers are committed
 
 	ctx       flow.Context
 	interval  int64 // number of the commit under way
-	deadline  int64 // the watermark at which something is due
 	firing    bool  // a closing was interrupted
 	clock     int64 // the engine's clock, as it was last looked at
 	wall      int64 // the time of the clock at which something is due
@@ -110,6 +110,7 @@ type Task struct {
 type op struct {
 	flow.Stateful
 	node  *graph.Node
+	stage *stage
 	hold  int64
 	first []*op      // whose updates must have been sent on before this one closes anything
 	log   *changelog // nil if it has no store
@@ -127,6 +128,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := newInput(n, topic, id.Partition)
 			in.varies = in.Internal && p.Varies(p.Writer(n))
+			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
 			list = append(list, in)
 		}
 	}
@@ -144,7 +146,7 @@ func New(cfg Config) (*Task, error) {
 	t.flow = flow.NewTask(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
 	t.flow.Trace = cfg.Trace
 	t.flow.App, t.flow.Now, t.flow.Sleep, t.flow.Holds = cfg.Plan.App, cfg.Now, cfg.Sleep, t.sub.Holds
-	t.flow.InTurn = t.sub.InTurn
+	t.flow.InTurn, t.flow.Router = t.sub.InTurn, cfg.Plan
 	t.flow.Naming = func(node int) *flow.Naming { return cfg.Plan.NamingOf(cfg.Plan.Nodes[node]) }
 	if cfg.Life != nil {
 		t.flow.Life = cfg.Life
@@ -164,7 +166,7 @@ func New(cfg Config) (*Task, error) {
 		return t, err
 	}
 	t.linkOps()
-	t.flow.OnLower(func(node int, d int64) { t.deadline = min(t.deadline, ahead(d, t.sub.Holds[node])) })
+	t.flow.OnLower(t.lowerDeadline)
 	t.clock = cfg.Now()
 	t.flow.OnLowerWall(func(at int64) { t.wall = min(t.wall, at) })
 	t.findDeadline()
@@ -178,24 +180,21 @@ func New(cfg Config) (*Task, error) {
 
 // resume takes up offsets and watermarks where the last commit left them.
 func (t *Task) resume() error {
-	at, fired := watermark.None, committedFired(t.cfg.Committed, t.sub)
 	for i, in := range t.inputs {
 		o := t.cfg.Committed[i]
 		in.next, in.fetched, in.end, in.epoch = o.Offset, o.Offset, o.Offset, o.Epoch
-		at = max(at, o.Meta.Task)
 		t.firing = t.firing || len(o.Meta.Stores) > 0 // it goes on before a record comes in
 	}
-	t.merge = watermark.NewMerge(len(t.inputs), at)
-	t.fired = fired
-	t.ctx.Fired = fired
+	t.openStages()
+	t.ctx.Fired = t.fired
 	for i, in := range t.inputs {
 		in.idle = watermark.NewIdleness(in.strategy, t.cfg.Now())
 		if !in.Internal {
 			in.own = watermark.NewPartition(in.strategy, t.cfg.Committed[i].Meta.Partition)
 		} else {
-			in.up = watermark.NewUpstreams(int(t.cfg.Upstream(in.Topic)), at)
+			in.up = watermark.NewUpstreams(int(t.cfg.Upstream(in.Topic)), t.stages[in.stage].merge.Watermark())
 		}
-		t.merge.Set(i, in.Watermark())
+		t.setWatermark(i, in.Watermark())
 	}
 	return nil
 }
@@ -224,13 +223,13 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 		return nil, nil, state.Progress{}, err
 	}
 	t.leases = append(t.leases, part)
-	part.Passed(flow.Behind(t.merge.Watermark(), t.sub.Holds[n.ID]), t.positions())
+	part.Passed(flow.Behind(t.stageOf(node).merge.Watermark(), t.sub.Holds[n.ID]), t.positions())
 	topic, err := t.cfg.Out.Topic(t.cfg.Plan.ChangelogTopic(n))
 	if err != nil {
 		return nil, nil, state.Progress{}, err
 	}
 	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out}
-	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.fired, t.sub.Holds[node]))
+	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Holds[node]))
 	t.ops = append(t.ops, &op{node: n, hold: t.sub.Holds[node], log: log, resumed: resumed})
 	return part, log, resumed.Progress, nil
 }
@@ -248,7 +247,7 @@ func (t *Task) linkOps() {
 			o = &op{node: t.cfg.Plan.Nodes[s.Node()], hold: t.sub.Holds[s.Node()], resumed: frontier{target: watermark.None}}
 			byNode[s.Node()] = o
 		}
-		o.Stateful = s
+		o.Stateful, o.stage = s, t.stageOf(s.Node())
 		t.ops = append(t.ops, o)
 	}
 	for _, o := range t.ops {

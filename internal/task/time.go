@@ -19,7 +19,7 @@ func (t *Task) Tick(nowMs int64, paused bool, ask func(topic string, partition i
 			ask(in.Topic, in.Partition)
 		}
 		in.got = false
-		t.merge.SetIdle(i, in.idle.Idle())
+		t.setIdle(i, in.idle.Idle())
 	}
 	t.runOn(nowMs)
 	t.advanced()
@@ -35,7 +35,7 @@ func (t *Task) Answer(topic string, sentAtMs, end int64) {
 	in.idle.Answer(sentAtMs, end, in.next)
 	for i := range t.inputs {
 		if t.inputs[i] == in {
-			t.merge.SetIdle(i, in.idle.Idle())
+			t.setIdle(i, in.idle.Idle())
 		}
 	}
 	t.advanced()
@@ -57,23 +57,25 @@ func (t *Task) Silent() (list []*Input) {
 func (t *Task) runOn(nowMs int64) {
 	advances := true
 	for _, in := range t.inputs {
-		advances = advances && (t.aside(in) || !in.Internal && in.strategy.Advances() && in.Idle())
+		advances = advances && (t.aside(in) || in.stage > 0 || !in.Internal && in.strategy.Advances() && in.Idle())
 	}
 	switch {
 	case !advances:
 		t.idleSince = watermark.None
 	case t.idleSince == watermark.None:
-		t.idleSince, t.idleAt = nowMs, t.merge.Watermark()
+		t.idleSince, t.idleAt = nowMs, t.stages[0].merge.Watermark()
 	case t.idleAt != watermark.None && t.idleAt != watermark.Infinite:
-		t.merge.Advance(t.idleAt + nowMs - t.idleSince)
+		t.stages[0].merge.Advance(t.idleAt + nowMs - t.idleSince)
 	}
 }
 
 // Idle reports whether all inputs are idle, and time does not run on. It cannot
 // where there was no record yet to say what time it is.
-func (t *Task) Idle() bool {
+func (t *Task) Idle() bool { return t.idle(&t.stage) }
+
+func (t *Task) idle(s *stage) bool {
 	for _, in := range t.inputs {
-		if !in.Idle() && !t.aside(in) {
+		if !in.Idle() && !t.aside(in) && in.stage <= s.number {
 			return false
 		}
 	}
@@ -99,13 +101,13 @@ func (t *Task) Bound(end func(topic string, partition int32) int64) {
 func (t *Task) Advance(ms int64) {
 	internal := false
 	for i, in := range t.inputs {
-		if internal = internal || in.Internal; !in.Internal && ms > in.own.Watermark() {
+		if internal = internal || in.Internal && in.stage == 0; !in.Internal && ms > in.own.Watermark() {
 			in.own.Restore(ms)
-			t.merge.Set(i, ms)
+			t.setWatermark(i, ms)
 		}
 	}
-	if !internal && t.merge.Idle() {
-		t.merge.Advance(ms)
+	if first := t.stages[0].merge; !internal && first.Idle() {
+		first.Advance(ms)
 	}
 	t.advanced()
 }
@@ -114,7 +116,7 @@ func (t *Task) Advance(ms int64) {
 func (t *Task) ended(i int, in *Input) {
 	if in.last >= 0 && in.next >= in.last && !in.done {
 		in.done = true
-		t.merge.Set(i, watermark.Infinite)
+		t.setWatermark(i, watermark.Infinite)
 	}
 }
 
@@ -124,7 +126,8 @@ func (t *Task) Done() bool { return t.merge.Watermark() == watermark.Infinite &&
 // Progress returns what a control record says of the task at a repartition
 // topic that it writes.
 func (t *Task) Progress(node int, tasks int32) watermark.Progress {
+	s := t.stageOf(node)
 	return watermark.Progress{
-		Task: t.ID.Partition, Tasks: tasks, Watermark: flow.Behind(t.fired, t.sub.Holds[node]), Idle: t.Idle(),
+		Task: t.ID.Partition, Tasks: tasks, Watermark: flow.Behind(s.fired, t.sub.Holds[node]), Idle: t.idle(s),
 	}
 }

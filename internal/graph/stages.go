@@ -1,0 +1,125 @@
+package graph
+
+import (
+	"slices"
+	"strings"
+)
+
+// A stream that joins a table, is repartitioned and joins the table again returns to the sub-topology that holds the table.
+// With one watermark per task, event time would wait for itself. Such a sub-topology is therefore divided into stages: a
+// node's stage grows with each feedback topic upstream of it, and a stage's watermark ignores the inputs of later stages.
+// All other sub-topologies have only stage 0.
+
+// assignStages finds the feedback topics and the stage of every node.
+func (p *Plan) assignStages() {
+	for _, n := range p.Nodes {
+		n.Feedback = n.Kind == RepartitionSource && p.reaches(p.SubOf(n), p.Writer(n))
+		n.Loops = n.Feedback && slices.ContainsFunc(p.Upstream(n.Twin), func(up *Node) bool { return p.SubOf(up) == p.SubOf(n) })
+	}
+	depths := map[*Node]int{}
+	for _, s := range p.Subs {
+		var levels []int
+		for _, source := range s.Sources {
+			levels = append(levels, feedbackDepth(source, depths))
+		}
+		slices.Sort(levels)
+		levels = slices.Compact(levels)
+		if s.LastStage = max(len(levels)-1, 0); s.LastStage == 0 {
+			continue
+		}
+		s.Stages, s.TopicStages = map[int]int{}, map[string]int{}
+		nodes := filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s })
+		for _, n := range nodes {
+			stage, _ := slices.BinarySearch(levels, feedbackDepth(n, depths))
+			for _, member := range append([]*Node{n}, n.Shares...) {
+				s.Stages[member.ID] = max(s.Stages[member.ID], stage)
+			}
+		}
+		for _, source := range s.Sources {
+			s.TopicStages[p.TopicOf(source)] = s.Stages[source.ID]
+		}
+		for _, n := range nodes {
+			s.adjustToStages(n)
+		}
+	}
+}
+
+// feedbackDepth returns the greatest number of feedback topics on a path to n.
+func feedbackDepth(n *Node, known map[*Node]int) int {
+	depth, ok := known[n]
+	if ok {
+		return depth
+	}
+	if n.Feedback {
+		depth = feedbackDepth(n.Twin, known) + 1
+	}
+	for _, parent := range n.Parents {
+		depth = max(depth, feedbackDepth(parent, known))
+	}
+	known[n] = depth
+	return depth
+}
+
+// adjustToStages handles the operators that cannot simply follow the watermark of an early stage.
+func (s *Sub) adjustToStages(n *Node) {
+	receivers := closure([]*Node{n}, func(from *Node) []*Node {
+		return filter(s.below[from.ID], func(to *Node) bool { return to.LooksInto != from && !from.isVersioned() })
+	})
+	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.goesByTime() })
+	switch {
+	case n.isTable() && n.Store.Window == "" && !feedsTime:
+		// Rows and versions must not expire while a later stage may still look them up.
+		s.Stages[n.ID] = s.LastStage
+	case n.HoldsBack && s.Stages[n.ID] < s.LastStage && feedsTime:
+		// Only the watermark of the last stage can queue up behind pending calls.
+		s.InTurn[n.ID] = true
+	}
+}
+
+// feedsItself reports whether the records of a repartition topic return to the operators that write it. Operators that only
+// join the same table do not count as connected.
+func (p *Plan) feedsItself(sink *Node) bool {
+	if !sink.Twin.Feedback {
+		return false
+	}
+	next := map[*Node][]*Node{}
+	for _, n := range p.Nodes {
+		parents := n.recordParents()
+		if strings.HasSuffix(n.Op, "join-foreign-subscribers") {
+			parents = parents[:1] // the second is the right table
+		}
+		for _, parent := range slices.Concat(parents, n.Shares) {
+			next[n], next[parent] = append(next[n], parent), append(next[parent], n)
+		}
+		if n.Kind == RepartitionSink {
+			next[n] = append(next[n], n.Twin)
+		}
+	}
+	return slices.Contains(closure([]*Node{sink.Twin}, func(n *Node) []*Node { return next[n] }), sink)
+}
+
+// feedbackPartitions returns the number of partitions of the feedback topics that s reads: that of its other inputs or, if it
+// has none, of the nearest sub-topology upstream that has.
+func (l *Layout) feedbackPartitions(s *Sub) (n int32) {
+	for range l.plan.Subs {
+		others := filter(s.Sources, func(source *Node) bool { return !source.Feedback || l.fixed(source) > 0 })
+		for _, source := range others {
+			n = max(n, l.Partitions(source))
+		}
+		if len(others) > 0 {
+			break
+		}
+		first := slices.IndexFunc(s.Sources, func(source *Node) bool { return s.Stages[source.ID] == 0 })
+		s = l.plan.Writer(s.Sources[first])
+	}
+	return n
+}
+
+// unroll repeats legs once per feedback topic, since a record may pass them that much more often.
+func unroll(legs []Leg) []Leg {
+	rounds := 1
+	for _, leg := range legs {
+		rounds += len(filter(leg.Sub.Sources, func(n *Node) bool { return n.Feedback }))
+	}
+	return slices.Repeat(legs, rounds)
+}
