@@ -119,24 +119,30 @@ type wanted struct {
 	configs    map[string]string
 	policy     string // cleanup.policy
 	grows      bool   // with the tasks that write it: no key has its place in it
+
+	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
 }
 
 func (k *Keeper) internal(l *Layout) (list []wanted) {
+	add := func(n *graph.Node, w wanted) {
+		w.sourceBytes = k.sourceMaxBytes(n)
+		list = append(list, w)
+	}
 	for i, s := range k.Plan.Subs {
 		for _, n := range s.Stores {
 			policy := "compact"
 			if n.Store.Kind != "key-value" && n.Store.Kind != state.Processing && n.Store.Kind != state.Versions {
 				policy = "compact,delete"
 			}
-			list = append(list, want(k.Plan.ChangelogTopic(n), l.Tasks[i], policy))
+			add(n, want(k.Plan.ChangelogTopic(n), l.Tasks[i], policy))
 		}
 		for _, n := range s.Databases {
 			w := want(k.Plan.ChangelogTopic(n), l.Tasks[i], "delete")
 			w.grows = true
-			list = append(list, w)
+			add(n, w)
 		}
 		for _, n := range s.Repartitions {
-			list = append(list, want(k.Plan.RepartitionTopic(n), l.Counts[k.Plan.RepartitionTopic(n)], "delete"))
+			add(n, want(k.Plan.RepartitionTopic(n), l.Counts[k.Plan.RepartitionTopic(n)], "delete"))
 		}
 	}
 	return list
@@ -166,15 +172,7 @@ func want(name string, partitions int32, policy string) wanted {
 // until the brokers know of all.
 func (k *Keeper) create(ctx context.Context, missing ...wanted) error {
 	for _, w := range missing {
-		configs := map[string]*string{}
-		for key, v := range w.configs {
-			configs[key] = kadm.StringPtr(v)
-		}
-		resp, err := k.Admin.CreateTopic(ctx, w.partitions, k.Replication, configs, w.name)
-		if err == nil {
-			err = resp.Err
-		}
-		switch {
+		switch err := k.createTopic(ctx, w); {
 		case errors.Is(err, kerr.TopicAlreadyExists): // by another instance, just now
 		case err != nil:
 			return fmt.Errorf("cannot create internal topic %s: %w", w.name, err)
