@@ -92,5 +92,5 @@ func (p *Plan) Way(to *Sub) (legs []Leg) {
 		legs = append(legs, leg)
 	}
 	visit(to)
-	return legs
+	return unroll(legs)
 }
