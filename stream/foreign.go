@@ -27,8 +27,8 @@ type ForeignKey[V, K2 any] interface {
 // elsewhere or have gone. The result is kept in the store called name; name-sent,
 // name-subscribers and name-seen are stores as well. A row that is changed to refer
 // to another stays in the result as it was until the other has answered, and then
-// changes once. Of other, t and the result, none may be joined with another
-// directly, nor be one table: let one go through a topic of its own first (Updates,
+// changes once. other may be t itself. The result may not be joined by
+// primary key with t: let one go through a topic of its own first (Updates,
 // Repartition, ToTable).
 //
 // A change of other changes all rows that refer to it, in one step: a row that is
