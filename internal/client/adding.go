@@ -78,7 +78,6 @@ func (o *output) add() {
 		t.Topic = name
 		for p, tr := range trs {
 			if tr.streak >= steady {
-				tr.added = true
 				t.Partitions = append(t.Partitions, int32(p))
 			}
 		}

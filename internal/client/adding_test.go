@@ -44,20 +44,15 @@ func TestPartitionsAreAddedBeforehand(t *testing.T) {
 	commit := func(dropped ...int32) {
 		require.NoError(t, c.Flush(t.Context()))
 		require.NoError(t, c.End(t.Context()))
-		kafkatest.Eventually(t, time.Minute, func() error {
-			ends, err := admin.ListEndOffsets(t.Context(), "out")
-			if err != nil {
-				return err
+		for p, records := range kafkatest.ReadAll(t, addrs, "out", kgo.ReadUncommitted()) {
+			want := int64(-1)
+			if len(records) > 0 {
+				want = records[len(records)-1].Offset + 1
 			}
-			for p := range int32(6) {
-				end, _ := ends.Lookup("out", p)
-				known := max(c.Outputs().End(out, p), 0)
-				if known > end.Offset || known < end.Offset && !slices.Contains(dropped, p) {
-					return fmt.Errorf("partition %d ends at %d, not at %d", p, end.Offset, known)
-				}
+			if known := c.Outputs().End(out, int32(p)); known > want || !slices.Contains(dropped, int32(p)) {
+				require.Equal(t, want, known, "the offset after the last record of partition %d", p)
 			}
-			return nil
-		})
+		}
 	}
 	for range steady {
 		write(0, 1, 2, 3)

@@ -26,7 +26,8 @@ func (c *Client) Ask(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = kerr.ErrorForCode(resp.ErrorCode); errors.Is(err, kerr.RebalanceInProgress) {
+	if err = kerr.ErrorForCode(resp.ErrorCode); err == nil || errors.Is(err, kerr.RebalanceInProgress) {
+		c.beat.lapsed.Store(false)
 		return nil
 	}
 	return err

@@ -48,6 +48,9 @@ type Client struct {
 	beat *heartbeats
 
 	parts *assignment
+
+	offsetCommits unanswered
+	commitInDoubt bool // see ErrUnansweredCommit
 }
 
 // decoded is about how many times its bytes a fetched record takes in memory.
@@ -55,7 +58,7 @@ const decoded = 4
 
 // New connects. Joining the group begins at once.
 func New(cfg Config) (*Client, error) {
-	c := &Client{cfg: cfg, beat: &heartbeats{}, parts: newAssignment()}
+	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment(), offsetCommits: unanswered{key: kmsg.OffsetCommit}}
 	c.out.init(c)
 	var life context.Context
 	life, c.end = context.WithCancel(context.Background())
@@ -81,7 +84,7 @@ func New(cfg Config) (*Client, error) {
 		kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsLost(c.lost),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { c.parts.remove(parts) }),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { cfg.Blocked() }),
-		kgo.WithHooks(c.beat), Pools(cfg.BufferBytes/2),
+		kgo.WithHooks(c.beat, &c.offsetCommits), Pools(cfg.BufferBytes/2),
 	)
 	if cfg.Transactional {
 		opts = append(opts, kgo.TransactionalID(transactions.ID(cfg.Group, cfg.Instance)), kgo.TransactionTimeout(cfg.TransactionTimeout))
@@ -193,15 +196,25 @@ func (c *Client) Close() {
 	c.kgo.AllowRebalance()
 }
 
+// Transactional reports whether the client writes in transactions.
+func (c *Client) Transactional() bool { return c.cfg.Transactional }
+
 // Kgo is the client beneath, for administration.
 func (c *Client) Kgo() *kgo.Client { return c.kgo }
 
 // heartbeats notes when the group's coordinator last answered a heartbeat, and
 // how many bytes it was sent to join.
-type heartbeats struct{ last, joined, synced atomic.Int64 }
+type heartbeats struct {
+	last, joined, synced atomic.Int64
+	coordinator          atomic.Int32 // node ID
+
+	// The hook cannot see error codes, so a response after a long gap may be the news that the member was removed.
+	maxGap time.Duration
+	lapsed atomic.Bool // there was such a gap, and Ask has not confirmed the membership since
+}
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
-func (h *heartbeats) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+func (h *heartbeats) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
 	switch kmsg.Key(key) {
 	case kmsg.JoinGroup:
 		h.joined.Store(int64(e2e.BytesWritten))
@@ -211,6 +224,10 @@ func (h *heartbeats) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broker
 	switch kmsg.Key(key) {
 	case kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup:
 		if e2e.Err() == nil {
+			if last := h.last.Load(); last != 0 && time.Since(time.Unix(0, last)) >= h.maxGap {
+				h.lapsed.Store(true)
+			}
+			h.coordinator.Store(broker.NodeID)
 			h.last.Store(time.Now().Add(-e2e.DurationE2E()).UnixNano())
 		}
 	}
@@ -225,7 +242,7 @@ func (c *Client) IsMember() bool {
 // Fresh reports whether the group has heard of this member within half the
 // session timeout.
 func (c *Client) Fresh() bool {
-	return time.Since(time.Unix(0, c.beat.last.Load())) < c.cfg.SessionTimeout/2
+	return time.Since(time.Unix(0, c.beat.last.Load())) < c.beat.maxGap && !c.beat.lapsed.Load()
 }
 
 var _ interface {

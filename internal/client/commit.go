@@ -73,6 +73,9 @@ func (f Fence) CommitNow(ctx context.Context, offsets []checkpoint.Offset) error
 
 // allowed returns as whom the grants' offsets may be committed.
 func (f Fence) allowed() (member string, generation int32, err error) {
+	if err := f.Usable(); err != nil {
+		return "", 0, err
+	}
 	member, generation = f.kgo.GroupMetadata()
 	owned := f.cfg.Balancer.Owned()
 	if owned.Err != nil {
@@ -143,6 +146,8 @@ func (c *Client) plainCommit(ctx context.Context, offsets []checkpoint.Offset, m
 		t.Partitions = append(t.Partitions, p)
 	}
 	resp, err := req.RequestWith(ctx, c.kgo)
+	// A request that was canceled may not have been counted yet.
+	c.commitInDoubt = err != nil || c.offsetCommits.count.Load() > 0
 	if err != nil {
 		return err
 	}

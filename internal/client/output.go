@@ -50,11 +50,10 @@ type output struct {
 
 // A tracker notes how far a partition that the worker writes has come.
 type tracker struct {
-	end     atomic.Int64 // written by acknowledgements, one after the other, and by commits, when there are none
+	end     atomic.Int64 // written by acknowledgements, one after the other; -1 if there was none
 	last    state.Mark   // the last record that was acknowledged; written before end, read after it
 	sent    int64        // records of this interval
 	streak  int          // commits in a row that wrote it, up to steady
-	added   bool         // to the open transaction, beforehand
 	promise func(*kgo.Record, error)
 }
 
@@ -102,6 +101,14 @@ func (o *Outputs) Mark(t *flow.Topic, partition int32) state.Mark {
 		return state.Mark{}
 	}
 	return tr.last
+}
+
+// ForgetPosition discards what was acknowledged for a partition. A task that opens goes by its restored position:
+// the log may have been truncated since this client last wrote it.
+func (c *Client) ForgetPosition(topic string, partition int32) {
+	if trs := c.out.tracked[topic]; int(partition) < len(trs) {
+		trs[partition].end.Store(-1)
+	}
 }
 
 func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
@@ -198,15 +205,11 @@ func (c *Client) TakeCommitted() map[string]int64 {
 	return c.out.taken
 }
 
-// committed counts the records of the interval as final. The marker that ends
-// a transaction takes an offset behind them, with nothing to read in it: a
-// position short of it would say that something is missing, for ever.
+// committed counts the records of the interval as final. Positions do not advance over the transaction's markers:
+// a producer never learns their offsets, and another producer's record may be where one is expected.
 func (o *output) committed() {
 	for topic, trs := range o.tracked {
 		for _, tr := range trs {
-			if o.c.cfg.Transactional && (tr.sent > 0 || tr.added) {
-				tr.end.Add(1)
-			}
 			if tr.sent == 0 {
 				tr.streak = 0
 				continue
@@ -257,7 +260,7 @@ func (o *output) done() {
 	o.open, o.size, o.sent = false, 0, 0
 	for _, trs := range o.tracked {
 		for _, tr := range trs {
-			tr.sent, tr.added = 0, false
+			tr.sent = 0
 		}
 	}
 	o.adding.forget()

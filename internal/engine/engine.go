@@ -262,7 +262,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 	name := workerName(c.Instance, i)
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.db, Catalog: e.catalog(), Admin: e.admin, Asker: e.client, Opening: e.dir.opening, Balance: balance,
-		Restorer: e.restorer(&e.restoring),
+		Restorer: e.restorer(&e.restoring), Watch: e.watch,
 		Client: client.Config{
 			Common: e.common(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog(),
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,

@@ -136,10 +136,11 @@ func (e *Engine) othersMatch(ctx context.Context) bool {
 // match, and while the group still reads others than this instance: the rest of it will notice too.
 func (e *Engine) again(ctx, round context.Context, err error) (more bool, _ error) {
 	var other *assign.TopologyError
+	var grown *topics.GrowthError
 	switch {
 	case !e.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errEnded):
 		return false, err
-	case errors.Is(context.Cause(round), errOthers):
+	case errors.Is(context.Cause(round), errOthers), errors.As(err, &grown) && grown.Matched:
 		e.differing = time.Time{}
 	case errors.As(err, &other):
 		if e.differing.IsZero() {

@@ -105,6 +105,7 @@ type header struct {
 	first, last int64
 	producer    int64
 	epoch       int16
+	control     bool // it holds a transaction marker
 }
 
 func (h header) covers(offset int64) bool { return h.first <= offset && offset <= h.last }
@@ -112,6 +113,7 @@ func (h header) covers(offset int64) bool { return h.first <= offset && offset <
 // readHeader reads the header of the first batch. Where there is none, it covers nothing.
 func readHeader(b []byte) header {
 	const size, lastDelta, producer = 61, 23, 43 // as the format of batches, version 2, has them
+	const attributes, controlBit = 21, 0x20
 	if len(b) < size {
 		return header{first: 0, last: -1}
 	}
@@ -119,6 +121,7 @@ func readHeader(b []byte) header {
 	return header{
 		first: first, last: first + int64(binary.BigEndian.Uint32(b[lastDelta:])),
 		producer: int64(binary.BigEndian.Uint64(b[producer:])), epoch: int16(binary.BigEndian.Uint16(b[producer+8:])),
+		control: binary.BigEndian.Uint16(b[attributes:])&controlBit != 0,
 	}
 }
 

@@ -99,6 +99,9 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 		if err := r.dropLost(ctx, s, start.Offset, end.Offset); err != nil {
 			return err
 		}
+		if err := r.alignPosition(ctx, s, start.Offset, end.Offset); err != nil {
+			return err
+		}
 		j, err := r.prepare(s, start.Offset, end.Offset)
 		if err != nil {
 			return err

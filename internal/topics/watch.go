@@ -87,8 +87,8 @@ func (w *Watch) changed(found kadm.TopicDetails) error {
 			errs = append(errs, fmt.Errorf("topic %s was deleted and made again while the app ran (its id was %v and is %v): %s",
 				t.Topic, w.ids[t.Topic], t.ID, w.replaced(t.Topic)))
 		case ours && int32(len(t.Partitions)) != was:
-			errs = append(errs, fmt.Errorf("topic %s had %d partitions when the app started, and has %d now: %s",
-				t.Topic, was, len(t.Partitions), w.resized(found)))
+			count := func(topic string) int32 { return int32(len(found[topic].Partitions)) }
+			errs = append(errs, &GrowthError{topic: t.Topic, from: was, to: count(t.Topic), remedy: w.resized(count)})
 		}
 	}
 	return errors.Join(errs...)
@@ -103,10 +103,10 @@ func (w *Watch) replaced(topic string) string {
 }
 
 // resized says what to do about topics that have other partitions.
-func (w *Watch) resized(found kadm.TopicDetails) string {
-	l, err := Lay(w.keeper.Plan, func(topic string) int32 { return int32(len(found[topic].Partitions)) })
+func (w *Watch) resized(count func(topic string) int32) string {
+	l, err := Lay(w.keeper.Plan, count)
 	unfit := func(t wanted) bool {
-		has := int32(len(found[t.name].Partitions))
+		has := count(t.name)
 		return t.partitions != has && !(t.grows && t.partitions > has)
 	}
 	if err == nil && !slices.ContainsFunc(w.keeper.internal(l), unfit) {

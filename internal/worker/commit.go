@@ -102,10 +102,10 @@ func (w *Worker) commit(ctx context.Context) error {
 			}
 		}
 	}
-	log := &ledger{Fence: client.Fence{Client: w.client, Grants: grants}, timeout: w.cfg.Client.TransactionTimeout}
+	log := w.newLedger(ctx, grants)
 	w.awaits.Store(forGroup)
 	if err := log.Mine(ctx); err != nil {
-		return &checkpoint.NotCommittedError{Err: err}
+		return fatalIfGrown(&checkpoint.NotCommittedError{Err: err})
 	}
 	w.awaits.Store(forFunctions)
 	w.emitting() // closings have their own pace
@@ -129,7 +129,7 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.slow(rows, took, true)
 	}
 	if err != nil {
-		return err
+		return fatalIfGrown(err)
 	}
 	w.interval++
 	w.fences = 0
@@ -152,6 +152,12 @@ func (w *Worker) commit(ctx context.Context) error {
 	}
 	w.client.Hold(w.pace.holds)
 	return nil
+}
+
+func (w *Worker) newLedger(ctx context.Context, grants []assign.Grant) *ledger {
+	return &ledger{
+		Fence: client.Fence{Client: w.client, Grants: grants}, timeout: w.cfg.Client.TransactionTimeout, sourcesUnchanged: w.checkGrowth(ctx),
+	}
 }
 
 // commitOrReset ends the interval, or drops it and opens the tasks anew.

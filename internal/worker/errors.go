@@ -21,7 +21,7 @@ func passes(err error) bool {
 		return true
 	case errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.RebalanceInProgress):
 		return true
-	case flow.Passes(err):
+	case flow.Passes(err), errors.Is(err, client.ErrUnansweredCommit):
 		return true
 	case errors.Is(err, restore.ErrCut), errors.Is(err, restore.ErrLost):
 		return true

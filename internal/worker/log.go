@@ -18,6 +18,8 @@ type ledger struct {
 	client.Fence
 	timeout time.Duration
 	flushed time.Time // when the tasks had been
+
+	sourcesUnchanged func() error // see checkGrowth
 }
 
 const (
@@ -30,7 +32,10 @@ func (l *ledger) Flush(ctx context.Context) error {
 	l.flushed = time.Now()
 	ctx, cancel := l.bounded(ctx)
 	defer cancel()
-	return l.Fence.Flush(ctx)
+	if err := l.Fence.Flush(ctx); err != nil {
+		return err
+	}
+	return l.sourcesUnchanged()
 }
 
 // CommitOffsets implements checkpoint.Log. A group that rebalances may not take
@@ -51,6 +56,11 @@ func (l *ledger) End(ctx context.Context) error {
 
 // Mine returns nil if the interval's rows may go to their changelogs.
 func (l *ledger) Mine(ctx context.Context) error {
+	if !l.Transactional() { // flushed results could not be aborted
+		if err := l.sourcesUnchanged(); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	return l.settled(ctx, l.Stale)

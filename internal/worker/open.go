@@ -257,6 +257,9 @@ func (w *Worker) start(ctx context.Context, o opened) error {
 		o.release()
 		return w.failedToOpen(ctx, id, h, o.err)
 	}
+	for _, n := range w.cfg.Plan.Subs[id.Sub].Stores {
+		w.client.ForgetPosition(w.cfg.Plan.ChangelogTopic(n), id.Partition)
+	}
 	t, err := task.New(task.Config{
 		Pause: &w.pace.pause,
 		ID:    id, Plan: w.cfg.Plan, Out: w.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },

@@ -36,6 +36,7 @@ import (
 type Config struct {
 	Plan     *graph.Plan
 	Layout   *topics.Layout
+	Watch    *topics.Watch
 	DB       *state.DB // nil if the topology has no state
 	Catalog  *client.Catalog
 	Admin    *kadm.Client
@@ -390,6 +391,9 @@ func (w *Worker) loop(ctx context.Context) error {
 		}
 		if err := w.receive(ctx); err != nil {
 			return w.before(err)
+		}
+		if err := w.client.Usable(); err != nil {
+			return &errRebuild{err}
 		}
 		if err := w.poll(ctx); err != nil {
 			return err
