@@ -33,6 +33,7 @@ type Actor struct {
 	Done int // letters that were acted on, committed
 
 	producer *kgo.Client
+	guard    *clients.TxnGuard
 	batch    []*kgo.Record
 	closed   map[int32][]int64
 	bytes    int
@@ -46,7 +47,8 @@ type Actor struct {
 // client, which must place records by hand. End must be called.
 func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, error) {
 	catalog := clients.NewCatalog(kadm.NewClient(client))
-	producer, err := kgo.NewClient(append(slices.Clone(client.Opts()),
+	guard := clients.NewTxnGuard()
+	producer, err := kgo.NewClient(append(slices.Clone(client.Opts()), kgo.WithHooks(guard),
 		kgo.TransactionalID(transactionalID(topic)), kgo.ProducerBatchMaxBytesFn(catalog.MaxBytes))...)
 	if err != nil {
 		return nil, err
@@ -54,6 +56,10 @@ func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, 
 	if _, _, err = producer.ProducerID(ctx); err != nil {
 		producer.Close()
 		return nil, fmt.Errorf("cannot begin to act on topic %s: %w", topic, err)
+	}
+	if err := awaitStable(ctx, kadm.NewClient(client), topic); err != nil {
+		producer.Close()
+		return nil, err
 	}
 	t, err := openWith(ctx, client, catalog, topic)
 	if err == nil {
@@ -63,7 +69,7 @@ func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, 
 		producer.Close()
 		return nil, err
 	}
-	return &Actor{Topic: t, producer: producer, closed: map[int32][]int64{}, why: why}, nil
+	return &Actor{Topic: t, producer: producer, guard: guard, closed: map[int32][]int64{}, why: why}, nil
 }
 
 // End gives up what was not committed.
@@ -97,8 +103,8 @@ func (a *Actor) Commit(ctx context.Context) error {
 			{Key: markHeader, Value: []byte(a.why)}, {Key: offsetsHeader, Value: []byte(rangesOf(offsets))},
 		}})
 	}
-	if err := a.producer.BeginTransaction(); err != nil {
-		return err
+	if err := a.guard.Begin(ctx, a.producer); err != nil {
+		return fmt.Errorf("topic %s: cannot begin a transaction; run the command again for the remaining dead letters: %w", a.Name, err)
 	}
 	err := a.producer.ProduceSync(ctx, a.batch...).FirstErr()
 	end := kgo.TryCommit

@@ -55,7 +55,8 @@ type relay struct {
 	timeout     time.Duration
 	replication int16
 	numbers     numbers
-	topics      *client.Catalog // says how large a topic's records may be
+	topics      *client.Catalog  // says how large a topic's records may be
+	guard       *client.TxnGuard // of the session's producer
 }
 
 func newRelay(cfg stream.Config, from Source) *relay {
@@ -82,10 +83,10 @@ func (r *relay) session(ctx context.Context) error {
 	}
 	defer asker.Close()
 	admin := kadm.NewClient(asker)
-	r.topics = client.NewCatalog(admin)
+	r.topics, r.guard = client.NewCatalog(admin), client.NewTxnGuard()
 	producer, err := kgo.NewClient(append(slices.Clone(r.options), kgo.TransactionalID(r.name+"-relay"), kgo.TransactionTimeout(r.timeout),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytesFn(r.topics.MaxBytes))...)
+		kgo.ProducerBatchMaxBytesFn(r.topics.MaxBytes), kgo.WithHooks(r.guard))...)
 	if err != nil {
 		return err
 	}
@@ -127,7 +128,7 @@ func (r *relay) publish(ctx context.Context, producer *kgo.Client, b batch) erro
 	if err := r.meet(inTime, b); err != nil {
 		return err
 	}
-	if err := producer.BeginTransaction(); err != nil {
+	if err := r.guard.Begin(inTime, producer); err != nil {
 		return err
 	}
 	if err := r.produce(inTime, producer, b); err != nil {
