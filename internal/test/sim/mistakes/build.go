@@ -41,8 +41,8 @@ func sources(root string, all []mistake) (map[string]string, error) {
 	return changed, nil
 }
 
-// build builds the simulator with an engine that can make all mistakes.
-func build(ctx context.Context, root, scratch string, all []mistake) (string, error) {
+// build builds the tests of a package with an engine that can make all mistakes.
+func build(ctx context.Context, root, scratch, pkg string, all []mistake) (string, error) {
 	changed, err := sources(root, all)
 	if err != nil {
 		return "", err
@@ -66,7 +66,7 @@ func build(ctx context.Context, root, scratch string, all []mistake) (string, er
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
 		return "", err
 	}
-	c := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay="+overlay, "-o="+binary, "./internal/test/sim")
+	c := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-overlay="+overlay, "-o="+binary, pkg)
 	c.Dir = root
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%v: %w\n%s", c.Args, err, out)

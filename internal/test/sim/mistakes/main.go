@@ -2,8 +2,10 @@
 // a time, and says after how many seeds each was found.
 //
 //	go run ./internal/test/sim/mistakes [-seeds N] [-only NAME,...] [-at-once N]
+//	go run ./internal/test/sim/mistakes -matrix [-only NAME,...]
 //
-// The mistakes are in mistakes.txt. No file of the module is touched. It ends with status 1 if one was not found.
+// The mistakes are in mistakes.txt, and those for the fault matrix in matrix.txt. No file of the module is touched.
+// It ends with status 1 if one was not found.
 package main
 
 import (
@@ -27,10 +29,17 @@ func main() {
 	seeds := flag.Int("seeds", 2000, "how many seeds are played until a mistake counts as not found")
 	only := flag.String("only", "", "names of mistakes, comma-separated; all unless set")
 	atOnce := flag.Int("at-once", runtime.NumCPU(), "how many are looked for at a time")
+	matrix := flag.Bool("matrix", false, "test the fault matrix, with the mistakes of matrix.txt, instead of the simulator")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
-	found, err := run(ctx, *seeds, *only, *atOnce)
+	var found bool
+	var err error
+	if *matrix {
+		found, err = runMatrix(ctx, *only)
+	} else {
+		found, err = run(ctx, *seeds, *only, *atOnce)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mistakes:", err)
 	}
@@ -50,7 +59,7 @@ func run(ctx context.Context, seeds int, only string, atOnce int) (bool, error) 
 		return false, err
 	}
 	defer os.RemoveAll(scratch)
-	binary, err := build(ctx, ".", scratch, all)
+	binary, err := build(ctx, ".", scratch, "./internal/test/sim", all)
 	if err != nil {
 		return false, err
 	}

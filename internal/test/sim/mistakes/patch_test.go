@@ -9,7 +9,7 @@ import (
 
 // Every mistake can still be made.
 func TestMistakesFitTheSources(t *testing.T) {
-	all, err := parse(text)
+	all, err := parse(text + matrixText)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(all), 10)
 	changed, err := sources("../../../..", all)
