@@ -73,6 +73,9 @@ func (f *jsonFormat[T]) reader(w written) (decoder[T], error) {
 	return func(src []byte) (v T, err error) {
 		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(src))
 		if err == nil {
+			err = checkJSONLimits(value, 0)
+		}
+		if err == nil {
 			err = schema.Validate(value)
 		}
 		if err != nil {

@@ -128,7 +128,7 @@ func (f *protobufFormat[T]) reader(w written) (decoder[T], error) {
 	}
 	return func(src []byte) (v T, err error) {
 		var header sr.ConfluentHeader
-		at, rest, err := header.DecodeIndex(src, 0)
+		at, rest, err := header.DecodeIndex(src, maxMessageIndexes)
 		switch {
 		case err != nil:
 			return v, fmt.Errorf("it does not say which message of its schema it is: %w", err)

@@ -170,7 +170,7 @@ func (b *Balancer) check(d shareData) error {
 	if d.verdict != accepted || d.fingerprint != b.layout.fingerprint {
 		return &TopologyError{Own: b.layout.fingerprint, Group: d.fingerprint, Refused: d.verdict != accepted}
 	}
-	for _, t := range slices.Concat(d.tasks, d.release) {
+	for _, t := range slices.Concat(d.tasks, d.release, d.copies, d.awaited) {
 		if !b.layout.has(t) {
 			return fmt.Errorf("assign: the group's leader assigned task %v, which the topology does not have", t)
 		}

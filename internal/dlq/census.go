@@ -112,6 +112,6 @@ func (t *tally) read(r *kgo.Record) {
 func (t *tally) close(s span) {
 	t.open = slices.DeleteFunc(t.open, func(w waiting) bool { return s.from <= w.offset && w.offset <= s.to })
 	if t.more > 0 {
-		t.more -= max(s.to-max(s.from, t.known+1)+1, 0)
+		t.more -= min(max(s.to-max(s.from, t.known+1)+1, 0), t.more) // a corrupt mark may declare any range
 	}
 }

@@ -1,0 +1,15 @@
+package dev
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/internal/test/fuzztest"
+)
+
+func FuzzDisplayedRecord(f *testing.F) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if shown("msgpack-map", data) == "" {
+			t.Error("nothing is displayed")
+		}
+	}, []byte("\x81\xa1a\x92\x01\xa1b"), []byte("\xdd\xff\xff\xff\xff"))
+}

@@ -1,0 +1,24 @@
+package inventory
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/fuzztest"
+)
+
+func FuzzInventory(f *testing.F) {
+	want := map[string]Topic{"t": {Role: Changelog, Store: "s", Pieces: map[string]Piece{"p": {Kind: "map"}}}}
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		inv, err := decode("inventory", data)
+		if err != nil {
+			return
+		}
+		inv, _ = inv.Fit(want, map[string]string{"t": "id"})
+		inv, _, _ = inv.Run(want, nil, func(string) bool { return false }, time.Unix(0, 0))
+		require.Equal(t, []string{"t"}, inv.Names())
+	}, []byte(`{"layout":1,"topics":null}`), []byte(`{"layout":1,"read":3,"inputs":["in"],"topics":{"t":{"id":"id","format":1,`+
+		`"role":"changelog","pieces":{"p":{"kind":"map"}},"unused":"2026-01-01T00:00:00Z"}}}`))
+}

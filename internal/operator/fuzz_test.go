@@ -1,0 +1,65 @@
+package operator
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/fuzztest"
+	"github.com/weirstream/weir/serde"
+)
+
+// fuzzEnvelope checks that whatever s accepts can be written and read again. The seed must be valid.
+func fuzzEnvelope[T any](f *testing.F, s serde.Serde[T], seed string) {
+	_, err := s.Decode([]byte(seed))
+	require.NoError(f, err)
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		_, _ = ValueIn(data), ResultIn(data) // queries cut values out of envelopes without decoding them
+		v, err := s.Decode(data)
+		if err != nil {
+			return
+		}
+		encoded, err := s.Append(nil, v)
+		require.NoError(t, err)
+		again, err := s.Decode(encoded)
+		require.NoError(t, err)
+		require.Equal(t, v, again)
+	}, []byte(seed))
+}
+
+func FuzzForeignKeySubscription(f *testing.F) {
+	fuzzEnvelope(f, SubscriptionSerde[string]{Value: serde.String}, "\x00\x02\x04\x01kv")
+}
+
+func FuzzForeignKeyResponse(f *testing.F) {
+	fuzzEnvelope(f, ReportSerde[string]{Value: serde.String}, string([]byte{byte(reportResult), 2, 4, 'v'}))
+}
+
+func FuzzForeignKeySubscriberRow(f *testing.F) {
+	fuzzEnvelope(f, subscriberSerde[string]{of: SubscriptionSerde[string]{Value: serde.String}}, "\x02\x01\x01h\x01x\x00\x02\x04\x01kv")
+}
+
+func FuzzForeignKeyResultRow(f *testing.F) {
+	fuzzEnvelope(f, AnsweredSerde[string]{Value: serde.String}, "\x02\x01v")
+}
+
+func FuzzJoinBufferRow(f *testing.F) {
+	fuzzEnvelope(f, waitingSerde[string, string]{left: serde.String, right: serde.String}, "\x01\x02v")
+}
+
+func FuzzTableChange(f *testing.F) {
+	fuzzEnvelope(f, ChangeSerde[string]{Value: serde.String}, "\x03\x01ab")
+}
+
+func FuzzGroupRow(f *testing.F) { fuzzEnvelope(f, GroupSerde[string]{Value: serde.String}, "\x02v") }
+
+func FuzzDeduplicationRow(f *testing.F) { fuzzEnvelope(f, SeenSerde{}, "\x02\x04") }
+
+func FuzzCumulativeRow(f *testing.F) {
+	fuzzEnvelope(f, unfoldedSerde[string, string]{values: listSerde[string]{of: serde.String}, total: serde.String}, "\x01\x01t\x01a\x01b")
+}
+
+func FuzzCogroupValue(f *testing.F) {
+	streams := []serde.Serde[Share[string]]{shareSerde[string, string]{value: serde.String}}
+	fuzzEnvelope(f, sharesSerde[string]{streams: streams}, "\x00v")
+}
