@@ -70,6 +70,7 @@ chaos: ## kill, pause, cut off and rescale three running applications and the br
 	@go run ./internal/test/chaos -job views,smoke,relational -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state ./streamtest ./internal/test/faults ./examples/...
+	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/matrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 -run 'Into|Relay' . ./outbox
 	WEIR_TESTS=thorough go test -timeout 30m -count=1 -run '^TestKilledWhileItCalls$$' ./internal/test/brokers
 	WEIR_TESTS=thorough go test -timeout 30m -count=1 -v -run '^TestAskedAllTheTime$$' ./internal/test/asked
