@@ -21,16 +21,22 @@ import (
 // one opens whole, with the directory and without it: the results are those of a run
 // that has seen all of the input. From then on it is known what the topics hold.
 func TestEarlierVersions(t *testing.T) {
+	t.Run("numbers", func(t *testing.T) { testUpgrade(t, "numbers", 20) })
+	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
+}
+
+func testUpgrade(t *testing.T, name string, internalTopics int) {
+	j := job.Jobs[name]
 	fresh := kafkatest.Fake(t).ListenAddrs()
-	for _, topic := range job.Topics {
+	for _, topic := range j.Topics {
 		kafkatest.CreateTopic(t, fresh, topic, job.Partitions, nil)
 	}
-	produce(t, fresh, job.Input(0, job.All))
-	_, err := run(t, fresh, job.Topology(), t.TempDir())
+	produce(t, fresh, j.Input(0, job.All))
+	_, err := run(t, fresh, j.Topology(), t.TempDir())
 	require.NoError(t, err)
 	want := results(t, fresh)
 
-	files, err := filepath.Glob("testdata/*.tar.gz")
+	files, err := filepath.Glob("testdata/*-" + name + ".tar.gz")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {
@@ -40,12 +46,12 @@ func TestEarlierVersions(t *testing.T) {
 				said, err := exec.Command("tar", "-xzf", file, "-C", dir).CombinedOutput()
 				require.NoError(t, err, string(said))
 				addrs := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker"))).ListenAddrs()
-				produce(t, addrs, job.Input(job.Half, job.All))
+				produce(t, addrs, j.Input(job.Half, job.All))
 				state := filepath.Join(dir, "state")
 				if has == "without" {
 					state = t.TempDir()
 				}
-				log, err := run(t, addrs, job.Topology(), state)
+				log, err := run(t, addrs, j.Topology(), state)
 				require.NoError(t, err)
 				require.NotContains(t, log, "level=WARN msg=\"local state", "the state directory is of no use")
 				got := results(t, addrs)
@@ -54,7 +60,7 @@ func TestEarlierVersions(t *testing.T) {
 				}
 				require.Len(t, got, len(want))
 				inv := inventoryOf(t, addrs, job.App)
-				require.Len(t, inv.Topics, 20)
+				require.Len(t, inv.Topics, internalTopics)
 				require.Equal(t, "tumbling 20s", inv.Topics["formats-tumbling-changelog"].Window)
 			})
 		}
@@ -69,7 +75,8 @@ func results(t *testing.T, addrs []string) map[string][]string {
 	for _, partition := range kafkatest.ReadAll(t, addrs, "results", kgo.ReadCommitted()) {
 		for _, r := range partition {
 			store, _, _ := strings.Cut(string(r.Key), "/")
-			if !slices.Contains([]string{"join", "as-of", "once", "process"}, store) {
+			isFinal := strings.Count(string(r.Key), "/") == 2 // a duplicate window result must be detected
+			if !isFinal && !slices.Contains([]string{"join", "as-of", "once", "process", "global", "newest", "forever"}, store) {
 				all[string(r.Key)] = nil
 			}
 			if r.Value != nil {

@@ -1,11 +1,13 @@
 // Program fill makes what a version of Weir stores: the log of an embedded broker
 // and a state directory, with half of the input of package job processed. It was run
-// once with each version whose data is kept in ../testdata, as with 877448d:
+// once with each version whose data is kept in ../testdata, as with 535911c:
 //
-//	git worktree add /tmp/old 877448d
+//	git worktree add /tmp/old 535911c
 //	mkdir -p /tmp/old/internal/test && cp -r internal/test/changes /tmp/old/internal/test/
-//	(cd /tmp/old && go run ./internal/test/changes/fill /tmp/data)
-//	tar -C /tmp/data -czf internal/test/changes/testdata/877448d.tar.gz broker state
+//	(cd /tmp/old && go run ./internal/test/changes/fill payments /tmp/data)
+//	tar -C /tmp/data -czf internal/test/changes/testdata/535911c-payments.tar.gz broker state
+//
+// For 877448d, delete job/payments.go from the copy and use the job "numbers".
 package main
 
 import (
@@ -26,15 +28,15 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		log.Fatal("usage: fill DIRECTORY")
+	if len(os.Args) != 3 || job.Jobs[os.Args[1]].Topology == nil {
+		log.Fatal("usage: fill numbers|payments DIRECTORY")
 	}
-	if err := fill(os.Args[1]); err != nil {
+	if err := fill(job.Jobs[os.Args[1]], os.Args[2]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func fill(dir string) error {
+func fill(j job.Job, dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.DataDir(filepath.Join(dir, "broker")))
@@ -49,14 +51,14 @@ func fill(dir string) error {
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	forever := "-1"
-	made, err := admin.CreateTopics(ctx, job.Partitions, 1, map[string]*string{"retention.ms": &forever}, job.Topics...)
+	made, err := admin.CreateTopics(ctx, job.Partitions, 1, map[string]*string{"retention.ms": &forever}, j.Topics...)
 	if err := errors.Join(err, made.Error()); err != nil {
 		return err
 	}
-	if err := client.ProduceSync(ctx, job.Input(0, job.Half)...).FirstErr(); err != nil {
+	if err := client.ProduceSync(ctx, j.Input(0, job.Half)...).FirstErr(); err != nil {
 		return err
 	}
-	app, err := job.Topology().Build(stream.Config{
+	app, err := j.Topology().Build(stream.Config{
 		Brokers: cluster.ListenAddrs(), StateDir: filepath.Join(dir, "state"), Workers: 1, CheckpointAge: time.Second,
 	})
 	if err != nil {
@@ -66,7 +68,7 @@ func fill(dir string) error {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- app.Run(running) }()
-	if err := processed(ctx, admin); err != nil {
+	if err := processed(ctx, admin, j.Topics[0]); err != nil {
 		return err
 	}
 	stop()
@@ -75,7 +77,7 @@ func fill(dir string) error {
 
 // processed waits until all of the input is committed, and rows had the time to be
 // written.
-func processed(ctx context.Context, admin *kadm.Client) error {
+func processed(ctx context.Context, admin *kadm.Client, topic string) error {
 	tick := time.NewTicker(3 * time.Second)
 	defer tick.Stop()
 	for more := 2; ; {
@@ -90,7 +92,7 @@ func processed(ctx context.Context, admin *kadm.Client) error {
 		}
 		sum := int64(0)
 		offsets.Each(func(o kadm.OffsetResponse) {
-			if o.Topic == job.Topics[0] {
+			if o.Topic == topic {
 				sum += o.At
 			}
 		})

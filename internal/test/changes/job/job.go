@@ -32,8 +32,15 @@ var (
 	results = stream.NewTopic("results", serde.String, serde.String)
 )
 
-// Topics are those that it reads and writes.
-var Topics = []string{"numbers", "rows", "results"}
+// A Job is a topology with its input.
+type Job struct {
+	Topology func() *stream.Topology
+	Input    func(from, to int) []*kgo.Record
+	Topics   []string // sources and sinks; the main source comes first
+}
+
+// Jobs are all jobs by name. A job that needs a later release than 877448d registers itself from its own file.
+var Jobs = map[string]Job{"numbers": {Topology, Input, []string{numbers.Name, rows.Name, results.Name}}}
 
 // A spread is kept in MessagePack.
 type spread struct{ Least, Greatest int64 }
@@ -77,10 +84,10 @@ func out[V any](store string, s stream.Stream[string, V]) {
 		Map(func(v V) string { return fmt.Sprint(v) }).To(results)
 }
 
-func windows(store string, t stream.WindowedTable[string, int64]) {
-	t.Final().SelectKeyRecord(func(r stream.Record[string, int64]) string {
+func windows[V any](store string, t stream.WindowedTable[string, V]) {
+	t.Final().SelectKeyRecord(func(r stream.Record[string, V]) string {
 		return fmt.Sprintf("%s/%s/%d", store, r.Key, r.Window.StartMs())
-	}).Map(func(n int64) string { return strconv.FormatInt(n, 10) }).To(results)
+	}).Map(func(v V) string { return fmt.Sprint(v) }).To(results)
 }
 
 // A process keeps what a processor can.
