@@ -12,12 +12,14 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/relational"
 	"github.com/weirstream/weir/internal/test/chaos/smoke"
 	"github.com/weirstream/weir/internal/test/chaos/views"
+	"github.com/weirstream/weir/internal/test/chaos/wallets"
 	"github.com/weirstream/weir/internal/test/verify"
 )
 
 // jobs are all that can be put under fire, by name.
 var jobs = map[string]job.Job{
 	views.Job.Name: views.Job, smoke.Job.Name: smoke.Job, smoke.Slow.Name: smoke.Slow, relational.Job.Name: relational.Job,
+	wallets.Job.Name: wallets.Job,
 }
 
 // workers is how many an instance has.

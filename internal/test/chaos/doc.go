@@ -10,7 +10,7 @@
 //
 // Each job is a package with its topology, its input and its oracle: views (a table, windows and sessions), smoke (a dozen
 // operators with answers in closed form, asynchronous calls, timers), slow (the same with a function that takes 1 to 50 ms a
-// record) and relational (joins of tables that two ways must agree on).
+// record), relational (joins of tables that two ways must agree on) and wallets (map aggregates on sparse input).
 //
 // Standard output is JSON lines: one for each fault, the last one of a job its summary; several jobs end with a total. The
 // exit status is 0 only if nothing was wrong and the faults bit: enough kills fell into an open transaction, into a restore
