@@ -99,7 +99,7 @@ func checkGlobal[K, V any](t Topic[K, V], o sourceSettings, n *graph.Node) error
 // have the record's key, time, headers and window. Tombstones are dropped and
 // counted, as in all joins. A change of g emits nothing.
 //
-// key and f must not change what they are given: rows are shared by all tasks.
+// f gets its own copy of the row.
 func (s Stream[K, V]) JoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](g GlobalTable[K2, V2], key F, f func(V, V2) R) Stream[K, R] {
 	return Stream[K, R]{joinGlobal(s.h, asIs, g, "join-global", any(key), f, operator.Joiner[V, V2, R]{Pair: f})}
 }

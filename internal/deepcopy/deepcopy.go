@@ -11,6 +11,8 @@ import (
 	"reflect"
 	"sync"
 	"unsafe"
+
+	"github.com/weirstream/weir/serde"
 )
 
 // A Func copies values of type T. It is nil if assignment already makes an independent copy. It only reads its argument
@@ -59,15 +61,9 @@ func For[T any]() Func[T] {
 	}
 }
 
-// A Codec is a serde.
-type Codec[T any] interface {
-	Append(dst []byte, v T) ([]byte, error)
-	Decode(src []byte) (T, error)
-}
-
 // ForStored is For for values in a state store. If T has parts that reflection cannot copy, such as closures, the
 // store's serde makes the copy: it has to rebuild those parts after an eviction anyway.
-func ForStored[T any](codec Codec[T]) Func[T] {
+func ForStored[T any](codec serde.Serde[T]) Func[T] {
 	structural := For[T]()
 	if codec == nil || !rootOf(reflect.TypeFor[T]()).opaque {
 		return structural
