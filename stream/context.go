@@ -52,7 +52,7 @@ func (c *Context[V]) at(key any) {
 }
 
 // Emit sends a copy of v downstream under the present key, with the present event time:
-// the record's, or the time that the timer rings for.
+// the record's, or the time that the timer rings for. See also SetTime.
 func (c *Context[V]) Emit(v V) { c.call.Send(c.copyValue.Of(v), false) }
 
 // Delete sends a tombstone for the present key downstream.
@@ -77,11 +77,23 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 }
 
 // Headers are the headers that Emit, EmitTo and Delete send: those of the record,
-// unless others were set; a timer has none.
+// unless others were set; a timer has the correlation-id, traceparent and tracestate
+// that Headers returned when it was last set.
 func (c *Context[V]) Headers() Headers { return c.call.Headers }
 
 // SetHeaders replaces the headers of what this call sends from now on.
 func (c *Context[V]) SetHeaders(h Headers) { c.call.Headers = h }
+
+// SetTime sets the event time, in whole milliseconds, of what this call sends from now on. It affects neither state, timers
+// nor the watermark: output that is older than the watermark may be late downstream. A wall-clock timer uses
+// SetTime(ctx.Now()) to stamp its output with the clock. The zero time, or one outside the years 1 to 9999, fails the call.
+func (c *Context[V]) SetTime(t time.Time) {
+	if year := t.UTC().Year(); t.IsZero() || year < 1 || year > 9999 {
+		c.call.Refuse(fmt.Errorf("SetTime(%v): an event time must be non-zero and within the years 1 to 9999", t))
+		return
+	}
+	c.call.Time = t.UnixMilli()
+}
 
 // Watermark is the present event-time progress: no record older than it is
 // expected. It is the zero time before anything is known, and at the end of a

@@ -174,7 +174,7 @@ func (p *early[K, V, A]) timed(ctx *Context[A], at course) error {
 	}
 	if ctx.call.Watermark == math.MaxInt64 {
 		c := ctx.call.Context
-		c.Time, c.Carried = at.Last, min(c.Carried, at.Last)
+		ctx.call.Time, c.Carried = at.Last, min(c.Carried, at.Last)
 	}
 	ctx.SetHeaders(at.Headers)
 	return p.emit(ctx, since, at)

@@ -66,6 +66,9 @@ func (c *TaskContext[K, V]) send(key K, v V, deleted bool) {
 // SetHeaders sets the headers of what is sent from now on; there are none before.
 func (c *TaskContext[K, V]) SetHeaders(h Headers) { c.of.SetHeaders(h) }
 
+// SetTime sets the event time of what is sent from now on; see Context.SetTime.
+func (c *TaskContext[K, V]) SetTime(t time.Time) { c.of.SetTime(t) }
+
 // Watermark is the present event-time progress; see Context.Watermark.
 func (c *TaskContext[K, V]) Watermark() time.Time { return c.of.Watermark() }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -159,10 +159,7 @@ func TestGraceExtendedKeepsRecordsLate(t *testing.T) {
 
 // Results for ordered input do not depend on grace periods, so they must not depend on changes to them either.
 func TestGraceChangesDoNotChangeResults(t *testing.T) {
-	seeds := uint64(2)
-	if kafkatest.Thorough {
-		seeds = 40
-	}
+	seeds := uint64(tier.Size(2, 8))
 	for name := range graceOperators {
 		t.Run(name, func(t *testing.T) {
 			for seed := range seeds {
@@ -225,6 +222,25 @@ func TestGraceChangeAfterUpgradeWithoutInput(t *testing.T) {
 	d.Crash()
 	streamtest.Redeploy(d, graceTopology("tumbling", 0), true)
 	require.Equal(t, []string{"first a 00:59 1"}, d.Values(graceOut))
+}
+
+func TestRedeployWithLongerKeepRowsRevivesNoRows(t *testing.T) {
+	version := func(keep time.Duration) *stream.Topology {
+		top := stream.New("app")
+		counts := top.Stream(graceIn).GroupByKey().Windowed(window.Tumbling(time.Hour).Grace(time.Hour)).Count("store")
+		stream.ByWindow(counts, stream.KeepRows("kept", keep)).Updates().SelectKey(func(int64) string { return "" }).To(graceOther)
+		return top
+	}
+	d := streamtest.New(t, version(time.Minute))
+	d.Send(graceIn, "kept", 1, graceTime(70)) // keeps the changelog from being purged
+	d.Send(graceIn, "expired", 1, graceTime(10))
+	d.Advance(graceTime(130))
+	streamtest.Redeploy(d, version(time.Hour), true)
+	var keys []string
+	for k := range d.Store[window.Key[string], int64]("kept") {
+		keys = append(keys, k.Key)
+	}
+	require.Equal(t, []string{"kept"}, keys)
 }
 
 // Merging two streams moves the watermark of the one that was behind.

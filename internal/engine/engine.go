@@ -146,6 +146,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	if err == nil {
 		if bounded {
 			e.settled(ctx) // it may have been too short for settle
+			e.logUnprocessed(ctx, ends)
 		}
 		e.farewell()
 	}

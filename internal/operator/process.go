@@ -33,6 +33,7 @@ type Call[V any] struct {
 	Watermark int64
 	Headers   []kgo.RecordHeader // of what is sent
 	OnFlush   func()             // for built-in processors; may be nil
+	Time      int64              // event time of what is sent, ms
 	sent      []sending[V]
 	refused   error
 }
@@ -41,18 +42,19 @@ type Call[V any] struct {
 type sending[V any] struct {
 	value   V
 	deleted bool
+	time    int64
 	headers []kgo.RecordHeader
 	side    func(*flow.Context) // nil: it goes the main way
 }
 
 // Send sends a value, or a tombstone.
 func (c *Call[V]) Send(v V, deleted bool) {
-	c.sent = append(c.sent, sending[V]{value: v, deleted: deleted, headers: c.Headers})
+	c.sent = append(c.sent, sending[V]{value: v, deleted: deleted, time: c.Time, headers: c.Headers})
 }
 
 // SendAside sends what send hands on.
 func (c *Call[V]) SendAside(send func(*flow.Context)) {
-	c.sent = append(c.sent, sending[V]{headers: c.Headers, side: send})
+	c.sent = append(c.sent, sending[V]{time: c.Time, headers: c.Headers, side: send})
 }
 
 // Refuse lets the call fail.
@@ -70,6 +72,7 @@ type processor[K, V, V2 any] struct {
 	user    Processor[K, V, V2]
 	nearest int64 // the earliest watermark that the task knows of
 	wall    int64 // the earliest time of the clock that the task knows of
+	resumed int64 // the committed watermark of its input: ahead of the current one after a grace period upstream was extended
 	ended   bool  // a bounded run has, and all timers have rung
 	armed   bool  // its schedules are set
 }
@@ -96,7 +99,7 @@ func (p Processor[K, V, V2]) Open(t *flow.Task, declared []state.Declared) (flow
 }
 
 func (p Processor[K, V, V2]) open(t *flow.Task, declared []state.Declared) (*processor[K, V, V2], error) {
-	part, log, _, err := t.Store(int(p.Node), p.Descriptor)
+	part, log, progress, err := t.Store(int(p.Node), p.Descriptor)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +107,8 @@ func (p Processor[K, V, V2]) open(t *flow.Task, declared []state.Declared) (*pro
 	if err != nil {
 		return nil, err
 	}
-	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, Pieces: pieces, user: p}
+	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, Pieces: pieces, user: p, resumed: progress.Closed}
+	pieces.UseHeaders(&p.Call.Headers)
 	op.nearest, op.wall = pieces.NextEvent(), pieces.NextWall()
 	t.Register(op)
 	return op, nil
@@ -178,7 +182,7 @@ func (op *processor[K, V, V2]) run(c *flow.Context, watermark int64, f func() er
 				op.revoke()
 			}
 		}()
-		call.Headers = c.Headers
+		call.Headers, call.Time = c.Headers, c.Time
 		err = f()
 		if done = true; err == nil {
 			err = op.refusal()
@@ -209,9 +213,9 @@ func (op *processor[K, V, V2]) revoke() {
 
 // deliver hands on what a call has sent.
 func (op *processor[K, V, V2]) deliver(c *flow.Context, k K) {
-	headers, deleted, part := c.Headers, c.Deleted, c.Part
+	headers, deleted, part, ms := c.Headers, c.Deleted, c.Part, c.Time
 	for i, s := range op.user.Call.sent {
-		c.Headers, c.Deleted, c.Part = s.headers, s.deleted, flow.PartOf(part, i)
+		c.Headers, c.Deleted, c.Part, c.Time = s.headers, s.deleted, flow.PartOf(part, i), s.time
 		if s.side != nil {
 			s.side(c)
 		} else {
@@ -221,7 +225,7 @@ func (op *processor[K, V, V2]) deliver(c *flow.Context, k K) {
 			break
 		}
 	}
-	c.Headers, c.Deleted, c.Part = headers, deleted, part
+	c.Headers, c.Deleted, c.Part, c.Time = headers, deleted, part, ms
 	clear(op.user.Call.sent)
 	op.user.Call.sent = op.user.Call.sent[:0]
 }
@@ -300,9 +304,9 @@ func (op *processor[K, V, V2]) rung(c *flow.Context, by state.Clock, a state.Ala
 	c.Time, c.Carried = a.At, max(a.At-1, fired)
 	if by == state.WallTime {
 		watermark, expired = fired, fired
-		c.Time, c.Carried = max(a.Set, fired), fired
+		c.Time, c.Carried = max(a.Set, fired, op.resumed), fired
 	}
-	c.Window, c.Headers, c.Deleted, c.NullKey, c.RawKey, c.Source = window.Span{}, nil, false, a.Key == nil, a.Key, nil
+	c.Window, c.Headers, c.Deleted, c.NullKey, c.RawKey, c.Source = window.Span{}, a.Headers, false, a.Key == nil, a.Key, nil
 	op.Clock(c.Task.Now())
 	op.Take(a, c.Time, expired, op.revocable())
 	op.user.Shared.begin(c.Time, expired, op.revocable())
