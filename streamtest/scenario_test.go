@@ -263,7 +263,7 @@ func shownHeaders(h stream.Header) (string, bool) {
 	switch h.Key {
 	case "weir.dlq.stack":
 		return "...", true
-	case "weir.dlq.first-seen", "weir.dlq.app":
+	case "weir.dlq.first-seen", "weir.dlq.app", "weir.dlq.route":
 		return "", false
 	}
 	return string(h.Value), true

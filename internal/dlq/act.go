@@ -153,6 +153,7 @@ func (l *Letter) Edit(dlq string, key, value []byte, now time.Time) *kgo.Record 
 		add(flow.HeaderOffset, strconv.FormatInt(o.Offset, 10))
 		add(flow.HeaderTime, strconv.FormatInt(o.Time.UnixMilli(), 10))
 	}
+	add(flow.HeaderRoute, l.Route)
 	add(flow.HeaderOrigin, l.First)
 	add(editedHeader, strconv.FormatInt(now.UnixMilli(), 10))
 	return &kgo.Record{Topic: dlq, Partition: l.ID.Partition, Key: key, Value: value, Headers: headers, Timestamp: now}

@@ -35,7 +35,9 @@ func (s FailureSite) Encode() string {
 
 // A Router translates between the nodes of a topology and failure sites, for records read from topic.
 type Router interface {
+	// FailureSite describes a node, without Part and Via.
 	FailureSite(topic string, node int) FailureSite
+	// RouteTo returns a new route to the site. It is never nil.
 	RouteTo(topic string, site FailureSite) *Route
 }
 
