@@ -38,7 +38,7 @@ var gates = map[string]gate{
 		return Session(c.task, counting(), window.Gap(10*time.Second))
 	}), 2},
 	"table join":         {lookups, 3}, // one is the joiner's copy of the row
-	"stream join":        {joins, 4.5},
+	"stream join":        {joins, 5.5}, // the joiner copies both values of a match
 	"repartition source": {repartitioned, 2},
 	"flush":              {flushes, 2.5},
 	"msgpack":            {packed, 3},
