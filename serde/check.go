@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"sync"
 
 	"github.com/weirstream/weir/window"
 )
@@ -42,13 +43,20 @@ type visit struct {
 
 var spanType = reflect.TypeFor[window.Span]()
 
+// checked caches the read-only results of check, because every task looks up its serdes when it opens.
+var checked sync.Map // reflect.Type to *checker
+
 // check walks t.
 func check(t reflect.Type) *checker {
+	if c, ok := checked.Load(t); ok {
+		return c.(*checker)
+	}
 	c := &checker{parts: map[reflect.Type]bool{}, visited: map[visit]bool{}, open: map[reflect.Type]int{}}
 	c.walk(t, place{path: t.String(), addressable: true})
 	if holders := holdersOfTime(t); holders[t] {
 		c.times = holders
 	}
+	checked.Store(t, c)
 	return c
 }
 

@@ -20,11 +20,11 @@ func TestMsgPackBoundsDecodedSize(t *testing.T) {
 	require.Len(t, got["k"], 10)
 }
 
-// trustingList accepts any input, like generated code that allocates before it reads.
+// trustingList checks nothing, and panics unless the list is empty.
 type trustingList struct{}
 
-func (trustingList) MarshalMsg(b []byte) ([]byte, error)  { return append(b, 0x90), nil }
-func (*trustingList) UnmarshalMsg([]byte) ([]byte, error) { return nil, nil }
+func (trustingList) MarshalMsg(b []byte) ([]byte, error)    { return append(b, 0x90), nil }
+func (*trustingList) UnmarshalMsg(b []byte) ([]byte, error) { return [][]byte{nil}[b[0]-0x90], nil }
 
 func TestGeneratedDecoderGetsCheckedInput(t *testing.T) {
 	s := serde.MsgPack[trustingList]()
@@ -32,6 +32,10 @@ func TestGeneratedDecoderGetsCheckedInput(t *testing.T) {
 	require.ErrorContains(t, err, "only 0 bytes follow")
 	_, err = s.Decode(append(bytes.Repeat([]byte{0x91}, 20_000), 0))
 	require.ErrorContains(t, err, "nested deeper")
+	_, err = s.Decode([]byte{0x91, 0})
+	require.ErrorContains(t, err, "panic: runtime error: index out of range")
+	_, err = serde.MsgPack[*trustingList]().Decode([]byte{0x91, 0})
+	require.ErrorContains(t, err, "panic")
 	_, err = s.Decode([]byte{0x90})
 	require.NoError(t, err)
 }
