@@ -94,6 +94,7 @@ func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w win
 		wrote:    s.writeHint,
 		edge:     func() string { return sortable(s.closedTo) },
 		passed:   s.trim,
+		split:    s.splitRow,
 	}
 	return s, s.dropClosed()
 }
@@ -101,7 +102,8 @@ func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w win
 // timeAt is where the time begins in a row's key, its length if there is none.
 func timeAt(rowKey string) int {
 	size, n := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
-	if rest := len(rowKey) - n; n <= 0 || size > uint64(rest) || uint64(rest)-size != 8 && uint64(rest)-size != 16 {
+	rest := uint64(len(rowKey) - n)
+	if n <= 0 || size > rest || rest-size != 8 && rest-size != 16 && rest-size != continuedKeyBytes {
 		return len(rowKey)
 	}
 	return n + int(size)
@@ -157,7 +159,7 @@ func (s *Sliding[V]) read(key string) (*Times[V], error) {
 // reports whether the key says it.
 func (s *Sliding[V]) placed(r *Row[V]) bool {
 	n := timeAt(r.key)
-	if r.Last = r.Start; len(r.key) == n+16 {
+	if r.Last = r.Start; len(r.key) >= n+16 {
 		r.Last = fromSortable(r.key[n+8:])
 	}
 	return n < len(r.key)

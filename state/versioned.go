@@ -19,6 +19,8 @@ type Version[V any] struct {
 	Time    int64 // ms
 	Carried int64 // the watermark that the record carried which brought it
 	Deleted bool  // the key had no value from then on
+
+	link chunkLink // only in the first version of a row
 }
 
 // known is the least watermark by which a version is a fact: it was not late.
@@ -26,7 +28,8 @@ func (v *Version[V]) known() int64 { return max(v.Time, v.Carried) }
 
 // A Versioned is a store of the recent history of every key: one row holds all
 // versions of its key, in the order of their times, then of arrival. A change
-// writes the whole row, so that history is cheap where it is short.
+// writes the whole row, so that history is cheap where it is short. A long history is
+// split into chunks, of which only those that change are written.
 type Versioned[V any] struct {
 	*KeyValue[[]Version[V]]
 	retention int64
@@ -40,8 +43,9 @@ func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*V
 	}
 	p.view.shows(RowsByVersion(), func() Progress { return Progress{} })
 	s := &Versioned[V]{kv, p.desc.TTL}
+	kv.hooks.split = s.splitRow
 	return s, kv.schedule(func(r *Row[[]Version[V]]) (Deadline, bool) {
-		return Deadline{Expiry, later(r.Time, s.retention)}, len(r.Value) > 0 && r.Value[len(r.Value)-1].Deleted
+		return Deadline{Expiry, later(r.Time, s.retention)}, expires(r.Value)
 	})
 }
 
@@ -56,7 +60,18 @@ func (s *Versioned[V]) Put(key []byte, v Version[V], horizon int64) (*Row[[]Vers
 	if err != nil {
 		return nil, err
 	}
-	h := r.Value
+	if linkOf(r.Value).older == 0 {
+		r.Value = since(inserted(r.Value, v), horizon)
+	} else if err := s.putChunked(r, v, horizon); err != nil {
+		return nil, err
+	}
+	r.Time = r.Value[len(r.Value)-1].known()
+	return r, nil
+}
+
+// inserted adds v to a history, in place.
+func inserted[V any](h []Version[V], v Version[V]) []Version[V] {
+	v.link = chunkLink{}
 	i := len(h)
 	for i > 0 && h[i-1].Time > v.Time {
 		i--
@@ -68,9 +83,7 @@ func (s *Versioned[V]) Put(key []byte, v Version[V], horizon int64) (*Row[[]Vers
 		copy(h[i+1:], h[i:])
 		h[i] = v
 	}
-	r.Value = since(h, horizon)
-	r.Time = r.Value[len(r.Value)-1].known()
-	return r, nil
+	return h
 }
 
 // since drops versions that others have taken the place of for all who ask for
@@ -93,22 +106,25 @@ func (s *Versioned[V]) AsOf(key []byte, ms, watermark int64) (*Version[V], error
 	if err != nil || r == nil {
 		return nil, err
 	}
-	for i := len(r.Value) - 1; i >= 0; i-- {
-		v := &r.Value[i]
-		if v.Time > ms || v.Carried > watermark {
-			continue
+	var found *Version[V]
+	err = s.walk(r, func(r *Row[[]Version[V]]) bool {
+		for i := len(r.Value) - 1; i >= 0; i-- {
+			if v := &r.Value[i]; v.Time <= ms && v.Carried <= watermark {
+				found = v
+				return false
+			}
 		}
-		if v.Deleted {
-			return nil, nil
-		}
-		return v, nil
+		return true
+	})
+	if found == nil || found.Deleted {
+		return nil, err
 	}
-	return nil, nil
+	return found, nil
 }
 
 // historySerde is how a history is kept:
 //
-//	flags | uvarint versions | for each: flags | varint time | varint carried - time | [uvarint length | value]
+//	flags | [uvarint chunk ID] | uvarint versions | for each: flags | varint time | varint carried - time | [uvarint length | value]
 //
 // The flags at the head are those of the newest version, for Descriptor.deadline.
 type historySerde[V any] struct{ value serde.Serde[V] }
@@ -124,7 +140,7 @@ func deletion(deleted bool) byte {
 
 // Append implements serde.Serde.
 func (s historySerde[V]) Append(dst []byte, h []Version[V]) ([]byte, error) {
-	out := append(dst, deletion(len(h) > 0 && h[len(h)-1].Deleted))
+	out := linkOf(h).append(dst, deletion(expires(h)))
 	out = binary.AppendUvarint(out, uint64(len(h)))
 	var value []byte
 	for _, v := range h {
@@ -145,8 +161,9 @@ func (s historySerde[V]) Append(dst []byte, h []Version[V]) ([]byte, error) {
 // Decode implements serde.Serde.
 func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 	d := decoder{b: src}
-	head, n := d.byte(), d.uvarint()
-	if d.err == nil && (head&^isDeletion != 0 || n > uint64(len(d.b)/3)) {
+	link, head := d.chunkLink()
+	n := d.uvarint()
+	if d.err == nil && (head&^isDeletion != 0 || n == 0 && link != (chunkLink{}) || n > uint64(len(d.b)/3)) {
 		return nil, fmt.Errorf("history with flags %#x, of %d versions in %d bytes", head, n, len(d.b))
 	}
 	h = make([]Version[V], 0, n)
@@ -164,6 +181,9 @@ func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 			return nil, err
 		}
 		h = append(h, v)
+	}
+	if len(h) > 0 {
+		h[0].link = link
 	}
 	return h, d.err
 }

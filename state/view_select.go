@@ -94,6 +94,9 @@ func (l *look) page(s *Selection) (Page, error) {
 			if err := l.moment.layout.fill(&r, l.row); err != nil {
 				return p, l.view.part.fail("read a row", err)
 			}
+			if err := l.joinChunks(&r); err != nil {
+				return p, l.view.part.fail("read a history", err)
+			}
 			p.Rows, last = append(p.Rows, r), l.key
 			size += len(r.Key) + len(r.Value)
 			ok, err = l.next()

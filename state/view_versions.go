@@ -7,7 +7,7 @@ import (
 )
 
 // RowsByVersion is the Layout of a Versioned store. What Selected.Value holds, History takes apart.
-func RowsByVersion() Layout { return plainRows{} }
+func RowsByVersion() Layout { return versionRows{} }
 
 // A Past is a value that a key had from a time on, until another one came or it was deleted.
 type Past struct {

@@ -70,6 +70,7 @@ func (s *Window[V]) init(p *Partition, log Changelog, value serde.Serde[V], w wi
 		start:    fromSortable[string],
 		deadline: func(r *Row[V]) int64 { return w.ClosesAt(s.lastOf(r.Start)) },
 		drop:     s.writeDrops,
+		split:    s.splitRow,
 	}
 	if !sliced {
 		p.view.shows(RowsByWindow(w), s.Progress)

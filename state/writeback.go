@@ -58,6 +58,8 @@ type hooks[V any] struct {
 	passed   func(b *batch, edge string) error // everything up to a commit with that edge is in Pebble
 	encoded  func(int64, *Row[V], []byte) bool // at a barrier: a row was encoded; reports whether it has left the cache
 	flushed  func()                            // a barrier is over
+
+	split func(commit int64, r *Row[V]) (changed bool, err error) // moves parts of a large row into other rows
 }
 
 // An end is where a commit left the changelog, and the closings.
@@ -148,6 +150,12 @@ func (w *Writeback[V]) flush(commit int64, r *Row[V], value []byte) error {
 	if value == nil && !r.Deleted {
 		var err error
 		if value, err = w.encode(r); err != nil {
+			return err
+		}
+	}
+	if len(value) > maxRowBytes && w.hooks.split != nil {
+		var err error
+		if value, err = w.shrink(commit, r, value); err != nil {
 			return err
 		}
 	}

@@ -50,6 +50,9 @@ type steps[V, P, A any] struct {
 	carry func(before A, p P, existed bool) P
 	// sum is what a step comes to, if all that came before it is in p. It may change p.
 	sum func(p P) A
+	// load completes a step whose values were moved into chunks; nil if steps buffer no values.
+	load      func(*state.Window[P], *state.Row[P]) (P, error)
+	hasChunks func(P) bool
 }
 
 // Growing makes the operator for one task, of an aggregate that can be merged.
@@ -93,7 +96,7 @@ func openGrowing[K, V, P, A any](t *flow.Task, s Spec[K, V, A], w window.Growing
 
 func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	key, ok := op.valued(c, k)
-	if !ok {
+	if !ok || op.parts.load != nil && rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
 	here := max(op.fired(c), op.store.Progress().Closed)
@@ -113,6 +116,13 @@ func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	first := step == op.firstOpen(begin, here)
+	if first && op.parts.hasChunks != nil && op.parts.hasChunks(r.Value) {
+		op.guard.Forget(r.Key())
+		if r.Value, err = op.loaded(r); err != nil {
+			c.Fail(err)
+			return
+		}
+	}
 	p, ok := call(c, op.Policy, op.Spec.Node, func(v V) P {
 		switch {
 		case op.guard == nil:
@@ -170,7 +180,12 @@ func (op *growing[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[P]) error {
 		c.Operator = op.Spec.Node
 		begin, key := op.window.Start(r.Start), op.store.Key(r)
-		op.grow(r, false)
+		if op.isChunk(key) {
+			return nil
+		}
+		if err := op.grow(r, false); err != nil {
+			return err
+		}
 		next := op.steps.Next(r.Start)
 		if op.window.Start(next) == begin {
 			if err := op.goOn(next, key); err != nil {
@@ -197,6 +212,9 @@ func (op *growing[K, V, P, A]) goOn(next int64, key string) error {
 	before := op.copy.Of(op.out.Value)
 	r, existed, err := op.store.Upsert(next, []byte(key))
 	if err != nil {
+		return err
+	}
+	if r.Value, err = op.loaded(r); err != nil {
 		return err
 	}
 	r.Value = op.parts.carry(before, r.Value, existed)
@@ -249,7 +267,9 @@ func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
 			return err
 		}
 		if r != nil {
-			op.grow(r, some)
+			if err := op.grow(r, some); err != nil {
+				return err
+			}
 			some = true
 		}
 		if some {
@@ -263,19 +283,23 @@ func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
 
 // grow adds a row to op.out, which holds what came before it if there was any. It
 // changes neither the row nor what was emitted.
-func (op *growing[K, V, P, A]) grow(r *state.Row[P], some bool) {
+func (op *growing[K, V, P, A]) grow(r *state.Row[P], some bool) error {
+	p, err := op.loaded(r)
+	if err != nil {
+		return err
+	}
 	if !some {
-		p := r.Value
 		if op.copy != nil {
 			p = op.copyStep.Of(p) // sum may change it
 		}
 		op.out = state.Row[A]{Value: op.parts.sum(p), Time: r.Time, Headers: r.Headers}
-		return
+		return nil
 	}
 	before := op.copy.Of(op.out.Value)
-	if op.out.Value = op.parts.sum(op.parts.carry(before, r.Value, true)); r.Time > op.out.Time {
+	if op.out.Value = op.parts.sum(op.parts.carry(before, p, true)); r.Time > op.out.Time {
 		op.out.Time, op.out.Headers = r.Time, r.Headers
 	}
+	return nil
 }
 
 // Resume implements flow.Stateful.
@@ -289,7 +313,7 @@ func (op *growing[K, V, P, A]) Each(f func(key any, w window.Span, value any) bo
 	all := func(f func(key string, r *state.Row[A]) bool) error {
 		seen, keys := map[whole]bool{}, []whole(nil)
 		err := op.store.All(func(key string, r *state.Row[P]) bool {
-			if w := (whole{op.window.Start(r.Start), key}); !seen[w] {
+			if w := (whole{op.window.Start(r.Start), key}); !seen[w] && !op.isChunk(key) {
 				seen[w] = true
 				keys = append(keys, w)
 			}

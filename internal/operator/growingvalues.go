@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -16,6 +17,9 @@ type unfolded[V, A any] struct {
 	total  A
 	some   bool // there is a total
 	values []V
+
+	chunks  uint32 // the number of chunks with values that precede these
+	isChunk bool
 }
 
 // GrowingValues is Growing for an aggregate that cannot be merged, nor asks for the
@@ -34,7 +38,9 @@ func GrowingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde
 		return p
 	}
 	return openGrowing(t, s, w, steps[V, unfolded[V, A], A]{
-		value: unfoldedSerde[V, A]{List(value), s.Value},
+		value:     unfoldedSerde[V, A]{listSerde[V]{value}, s.Value},
+		load:      loadChunks[V, A],
+		hasChunks: func(p unfolded[V, A]) bool { return p.chunks > 0 },
 		add: func(p unfolded[V, A], v V, _ int64, _, first bool) unfolded[V, A] {
 			if first {
 				p = folded(p)
@@ -56,13 +62,20 @@ func GrowingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde
 // unfoldedSerde encodes what is kept of a step where an aggregate cannot be merged:
 //
 //	0 | values, or 1 | uvarint(len(total)) | total | values
+//
+// stepWithChunks or stepChunk may precede that.
 type unfoldedSerde[V, A any] struct {
-	values serde.Serde[[]V]
+	values listSerde[V]
 	total  serde.Serde[A]
 }
 
 // Append implements serde.Serde.
 func (s unfoldedSerde[V, A]) Append(dst []byte, p unfolded[V, A]) ([]byte, error) {
+	if p.isChunk {
+		dst = append(dst, stepChunk)
+	} else if p.chunks > 0 {
+		dst = binary.BigEndian.AppendUint32(append(dst, stepWithChunks), p.chunks)
+	}
 	if !p.some {
 		return s.values.Append(append(dst, 0), p.values)
 	}
@@ -75,6 +88,11 @@ func (s unfoldedSerde[V, A]) Append(dst []byte, p unfolded[V, A]) ([]byte, error
 
 // Decode implements serde.Serde.
 func (s unfoldedSerde[V, A]) Decode(src []byte) (p unfolded[V, A], err error) {
+	if len(src) > 0 && src[0] == stepChunk {
+		p.isChunk, src = true, src[1:]
+	} else if len(src) > 4 && src[0] == stepWithChunks {
+		p.chunks, src = binary.BigEndian.Uint32(src[1:]), src[5:]
+	}
 	if len(src) == 0 || src[0] > 1 {
 		return p, errors.New("a step of cumulative windows does not begin with 0 or 1")
 	}

@@ -49,7 +49,7 @@ func NewVersioned[K, V any](t *flow.Task, s Spec[K, V, V]) (*Versioned[K, V], er
 // and counted.
 func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
 	key, ok := op.keyed(c, k)
-	if !ok {
+	if !ok || rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
 	v := state.Version[V]{Value: value, Time: c.Time, Carried: c.Carried, Deleted: c.Deleted}

@@ -65,7 +65,7 @@ func mayImport(from, to string) bool {
 		return true
 	case isTestOnly:
 		return top(from) == "benchmarks"
-	case top(from) == top(to), from == "state" && (to == "internal/deepcopy" || to == "internal/keyorder"):
+	case top(from) == top(to), from == "state" && ((to == "internal/deepcopy" || to == "internal/subkey") || to == "internal/keyorder"):
 		return true
 	}
 	return slices.Contains(layers[top(from)], top(to))

@@ -1,0 +1,249 @@
+package state
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/internal/subkey"
+	"github.com/weirstream/weir/serde"
+)
+
+// A long history is a linked list of rows. The key's own row has the newest versions, and the first version of each row has the
+// ID of the chunk with the next older ones. Chunks are deleted only when they are obsolete, so a missing one ends the list: without
+// transactions, its tombstone can survive a crash that the removal of its link does not.
+type chunkLink struct {
+	older   uint32 // 0 if there are no older versions
+	isChunk bool   // the row is stored under a subkey
+}
+
+// The flags of an encoded history, besides isDeletion.
+const (
+	hasOlderChunk  = 2 // uvarint ID follows the flags
+	isHistoryChunk = 4
+)
+
+func linkOf[V any](h []Version[V]) chunkLink {
+	if len(h) == 0 {
+		return chunkLink{}
+	}
+	return h[0].link
+}
+
+// expires reports whether the row of a history has a deadline. A chunk has none: it is deleted with its key.
+func expires[V any](h []Version[V]) bool {
+	return len(h) > 0 && h[len(h)-1].Deleted && !h[0].link.isChunk
+}
+
+func (l chunkLink) append(dst []byte, flags byte) []byte {
+	if l.isChunk {
+		flags |= isHistoryChunk
+	}
+	if l.older == 0 {
+		return append(dst, flags)
+	}
+	return binary.AppendUvarint(append(dst, flags|hasOlderChunk), uint64(l.older))
+}
+
+// chunkLink reads the link of a history, and returns it with the remaining flags.
+func (d *decoder) chunkLink() (l chunkLink, flags byte) {
+	if flags = d.byte(); flags&hasOlderChunk != 0 {
+		l.older = uint32(d.uvarint())
+	}
+	l.isChunk = flags&isHistoryChunk != 0
+	return l, flags &^ (hasOlderChunk | isHistoryChunk)
+}
+
+var errChunkCycle = errors.New("the chunks of a history form a cycle: the changelog is corrupt")
+
+// A cycleCheck detects a cycle in a list of IDs by Brent's algorithm.
+type cycleCheck struct{ steps, saved uint32 }
+
+func (c *cycleCheck) repeats(id uint32) bool {
+	if id == c.saved {
+		return true
+	}
+	if c.steps++; c.steps&(c.steps-1) == 0 {
+		c.saved = id
+	}
+	return false
+}
+
+// walk calls f with r and its older chunks, newest first, until f returns false.
+func (s *Versioned[V]) walk(r *Row[[]Version[V]], f func(*Row[[]Version[V]]) bool) (err error) {
+	var cycle cycleCheck
+	for r != nil {
+		older := linkOf(r.Value).older
+		if !f(r) || older == 0 {
+			return nil
+		}
+		if cycle.repeats(older) {
+			return s.part.fail("read a history", errChunkCycle)
+		}
+		r, err = s.Get(subkey.New(subkey.Parent(r.key), "", older))
+	}
+	return err
+}
+
+// putChunked is Put for a history that has chunks.
+func (s *Versioned[V]) putChunked(head *Row[[]Version[V]], v Version[V], horizon int64) error {
+	var target *Row[[]Version[V]]
+	err := s.walk(head, func(r *Row[[]Version[V]]) bool {
+		target = r
+		return r.Value[0].Time > v.Time
+	})
+	if err != nil {
+		return err
+	}
+	link := target.Value[0].link
+	target.Value[0].link = chunkLink{}
+	target.Value = inserted(target.Value, v)
+	target.Value[0].link = link
+	s.Touch(target)
+	return s.trim(head, horizon)
+}
+
+// trim drops the chunks before the newest version that is known at the horizon. It leaves the chunk of that version as it is,
+// which saves rewriting it at every commit.
+func (s *Versioned[V]) trim(head *Row[[]Version[V]], horizon int64) error {
+	obsolete := false
+	return s.walk(head, func(r *Row[[]Version[V]]) bool {
+		if obsolete {
+			s.Remove(r)
+			return true
+		}
+		obsolete = r.Value[0].Time <= horizon && slices.ContainsFunc(r.Value, func(v Version[V]) bool { return v.known() <= horizon })
+		if obsolete && r.Value[0].link.older != 0 {
+			r.Value[0].link.older = 0
+			s.Touch(r)
+		}
+		return true
+	})
+}
+
+// Due is KeyValue.Due. It drops the older versions of the deleted key that it returns, so that removing the row leaves nothing.
+func (s *Versioned[V]) Due(c Clock, time int64) (*Row[[]Version[V]], int64, error) {
+	r, at, err := s.KeyValue.Due(c, time)
+	if r != nil && err == nil {
+		err = s.trim(r, r.Time)
+	}
+	return r, at, err
+}
+
+// All is KeyValue.All. The row of a long history has only its newest versions.
+func (s *Versioned[V]) All(f func(key string, r *Row[[]Version[V]]) bool) error {
+	return s.KeyValue.All(func(key string, r *Row[[]Version[V]]) bool { return linkOf(r.Value).isChunk || f(key, r) })
+}
+
+// splitRow moves all but the newest versions of a row into new chunks.
+func (s *Versioned[V]) splitRow(commit int64, r *Row[[]Version[V]]) (bool, error) {
+	chunks, err := s.cut(r.Value)
+	if err != nil || len(chunks) < 2 {
+		return false, err
+	}
+	key, link := subkey.Parent(r.key), r.Value[0].link
+	id, err := s.highestChunkID(key)
+	if err != nil {
+		return false, err
+	}
+	for _, versions := range chunks[:len(chunks)-1] {
+		id++
+		chunk, _, err := s.Upsert(subkey.New(key, "", id))
+		if err != nil {
+			return false, err
+		}
+		versions[0].link, link.older = chunkLink{link.older, true}, id
+		chunk.Value, chunk.Time = versions, r.Time
+		if err := s.flush(commit, chunk, nil); err != nil {
+			return false, err
+		}
+	}
+	r.Value = chunks[len(chunks)-1]
+	r.Value[0].link = link
+	return true, nil
+}
+
+func (s *Versioned[V]) highestChunkID(key string) (id uint32, err error) {
+	head, err := s.Get([]byte(key))
+	if err != nil {
+		return 0, err
+	}
+	err = s.walk(head, func(r *Row[[]Version[V]]) bool {
+		id = max(id, linkOf(r.Value).older)
+		return true
+	})
+	return id, err
+}
+
+// cut copies a history into chunks of at most chunkBytes, or of one version.
+func (s *Versioned[V]) cut(h []Version[V]) (chunks [][]Version[V], err error) {
+	var encoded []byte
+	from, size := 0, 0
+	for i := range h {
+		if encoded, err = s.serde.Append(encoded[:0], h[i:i+1]); err != nil {
+			return nil, err
+		}
+		if size += len(encoded); size > chunkBytes && i > from {
+			chunks, from, size = append(chunks, slices.Clone(h[from:i])), i, len(encoded)
+		}
+	}
+	return append(chunks, slices.Clone(h[from:])), nil
+}
+
+// versionRows are plainRows without the chunks.
+type versionRows struct{ plainRows }
+
+func (versionRows) hides(Progress, int64) func(string, []byte) bool {
+	return func(key string, _ []byte) bool { return subkey.Is(key) }
+}
+
+// joinChunks completes the history of the current row from the same snapshot. It does nothing in other kinds of store.
+func (l *look) joinChunks(r *Selected) error {
+	if _, ok := l.moment.layout.(versionRows); !ok || len(r.Value) == 0 || r.Value[0]&hasOlderChunk == 0 {
+		return nil
+	}
+	histories := historySerde[[]byte]{serde.Bytes}
+	var chunks [][]Version[[]byte]
+	var cycle cycleCheck
+	for chunk := *r; ; {
+		h, err := histories.Decode(chunk.Value)
+		if err != nil {
+			return err
+		}
+		older := linkOf(h).older
+		if chunks = append(chunks, h); older == 0 {
+			break
+		}
+		if cycle.repeats(older) {
+			return errChunkCycle
+		}
+		row, err := l.lookUp(string(subkey.New(l.key, "", older)))
+		if err != nil {
+			return err
+		}
+		if row == nil {
+			break
+		}
+		if err := l.moment.layout.fill(&chunk, row); err != nil {
+			return err
+		}
+	}
+	l.onDisk = l.disk.SeekGE(l.view.part.key(rowKind, l.key))
+	slices.Reverse(chunks)
+	all := slices.Concat(chunks...)
+	all[0].link = chunkLink{}
+	var err error
+	r.Value, err = histories.Append(nil, all)
+	return err
+}
+
+// lookUp returns a row of the snapshot, or nil. It moves the Pebble iterator.
+func (l *look) lookUp(key string) ([]byte, error) {
+	if _, row, found := l.moment.rows.Get(key); found {
+		return row, nil
+	}
+	if !l.disk.SeekGE(l.view.part.key(rowKind, key)) || string(l.disk.Key()[l.prefix:]) != key {
+		return nil, l.disk.Error()
+	}
+	return l.disk.ValueAndErr()
+}
