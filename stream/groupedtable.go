@@ -124,6 +124,10 @@ func aggregatedTable[K, V, A any](
 		if s.Updates, s.Changes, err = out.build(t); err != nil {
 			return nil, err
 		}
+		r := r // tasks are opened concurrently
+		if r.Rows, err = valueSerdeOf[V](top); err != nil {
+			return nil, err
+		}
 		return operator.GroupedTable(t, s, r)
 	})
 	return Table[K, A]{h: handle[K, A]{top: top}, out: out}

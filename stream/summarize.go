@@ -61,11 +61,7 @@ func (f Forever[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 // Summarize folds the rows of every group by a ready aggregate that can take values
 // out again, or by several such.
 func (g GroupedTable[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
-	t := aggregatedTable(g, "aggregate-table", name, operator.Regrouping[V, A]{
-		Zero:   empty[A],
-		Add:    func(sum A, v V) A { return a.Add(sum, v, 0) }, // what has an inverse knows no time
-		Remove: a.Remove,
-	}, opts)
+	t := aggregatedTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Update: a.Update}, opts)
 	usable(g.from.top, t.out.node, a)
 	if a.Err() == nil && !a.Inverse() {
 		g.from.top.graph.Fail(t.out.node, errNoInverse)
