@@ -26,7 +26,7 @@ type VersionedTable[K, V any] struct {
 // record older than the watermark that it carries less retention is dropped and
 // counted as late.
 //
-// A change writes all of a key's history to the changelog: keep retention short
+// A change reads all of a key's history and rewrites the affected chunks: keep retention short
 // against how often a row changes.
 func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.Duration) VersionedTable[K, V] {
 	top := s.h.top
