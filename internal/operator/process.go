@@ -108,7 +108,9 @@ func (p Processor[K, V, V2]) open(t *flow.Task, declared []state.Declared) (*pro
 		return nil, err
 	}
 	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, Pieces: pieces, user: p, resumed: progress.Closed}
-	pieces.UseHeaders(&p.Call.Headers)
+	if p.Call != nil { // the store of a shared map has no calls of its own
+		pieces.UseHeaders(&p.Call.Headers)
+	}
 	op.nearest, op.wall = pieces.NextEvent(), pieces.NextWall()
 	t.Register(op)
 	return op, nil
