@@ -18,18 +18,21 @@ func TestSourceGrowthEmbedded(t *testing.T) {
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		for _, kind := range []faultnet.Kind{noFault, faultnet.Rejected, faultnet.Lost} {
 			t.Run(fmt.Sprint(guarantee, "-", kind), func(t *testing.T) {
-				simulate(t, func(brokers cluster) error { return runGrowth(brokers, guarantee, kind) })
+				simulate(t, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, guarantee: guarantee}, kind) })
 			})
 		}
 	}
+	t.Run("pattern", func(t *testing.T) {
+		simulate(t, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, byPattern: true}, noFault) })
+	})
 }
 
 const noFault faultnet.Kind = "no-fault"
 
 // runGrowth grows the source from 3 to 4 partitions, with a fault on the job's Metadata requests. The job must stop
-// without publishing the count of a key that has moved away from its state.
-func runGrowth(brokers cluster, guarantee stream.Guarantee, kind faultnet.Kind) error {
-	r := &run{cluster: brokers, name: "growth", partitions: 3, guarantee: guarantee}
+// without publishing the count of a key that has moved away from its state. With a pattern, it only stops reading the topic.
+func runGrowth(r *run, kind faultnet.Kind) error {
+	r.name, r.partitions = "growth", 3
 	r.key, r.fault = kmsg.Metadata, &faultnet.Fault{Kind: kind, Code: kerr.LeaderNotAvailable, Duration: outage}
 	produceAll := func(partitions int) {
 		partitioner := kgo.StickyKeyPartitioner(nil).ForTopic(r.topic("in"))
@@ -45,7 +48,7 @@ func runGrowth(brokers cluster, guarantee stream.Guarantee, kind faultnet.Kind) 
 		i := r.start("first")
 		produceAll(3)
 		r.drain()
-		i.mayExit.Store(true)
+		i.mayExit.Store(!r.byPattern)
 		r.armed.Store(kind != noFault)
 		grown, err := r.admin.UpdatePartitions(r.ctx, 4, r.topic("in"))
 		r.must(err)
@@ -55,7 +58,9 @@ func runGrowth(brokers cluster, guarantee stream.Guarantee, kind faultnet.Kind) 
 			return err == nil && len(topics[r.topic("in")].Partitions) == 4
 		})
 		produceAll(4)
-		r.await("the job to stop", i.exited.Load)
+		r.await("the job to stop", func() bool {
+			return i.exited.Load() || strings.Contains(fmt.Sprint(i.app.Ready()), "for a topic that matches")
+		})
 		counts := r.read(r.topic("out"))
 		for key := range r.inputs {
 			if !slices.Equal(counts[key], []string{"1"}) && !slices.Equal(counts[key], []string{"1", "2"}) {
@@ -63,7 +68,7 @@ func runGrowth(brokers cluster, guarantee stream.Guarantee, kind faultnet.Kind) 
 			}
 		}
 		want := "topic growth-in had 3 partitions when the app started, and has 4 now: equal keys would no longer meet their state"
-		if !strings.HasPrefix(fmt.Sprint(i.err), want) {
+		if !r.byPattern && !strings.HasPrefix(fmt.Sprint(i.err), want) {
 			r.must(fmt.Errorf("the job stopped with %v, want %q", i.err, want))
 		}
 		if kind != noFault && r.fault.Fired() == 0 {

@@ -32,7 +32,13 @@ func (r *run) topology() *stream.Topology {
 		return stream.NewTopic(r.topic(suffix), serde.String, serde.String)
 	}
 	top := stream.New(r.name)
-	in := top.Stream(topic("in")).Filter(func(v string) bool { return v != filteredValue })
+	var in stream.Stream[string, string]
+	if r.byPattern {
+		in = top.StreamPattern(stream.NewTopicPattern(r.topic("in"), serde.String, serde.String))
+	} else {
+		in = top.Stream(topic("in"))
+	}
+	in = in.Filter(func(v string) bool { return v != filteredValue })
 	in.GroupByKey().Count("counts").Updates().Map(func(n int64) string { return strconv.FormatInt(n, 10) }).To(topic("out"))
 	if r.repartitions() {
 		in = in.Repartition("shuffle")

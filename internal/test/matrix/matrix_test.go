@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/embedded"
 	"github.com/weirstream/weir/internal/sleep"
 	"github.com/weirstream/weir/internal/test/kafkatest"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // essential are the cells that every run includes.
@@ -40,8 +40,9 @@ func runsAll() bool {
 func TestMatrixEmbedded(t *testing.T) {
 	cells := allCells()
 	perRow := len(cells) / len(rows)
+	columns := tier.Size(1, perRow)
 	for i, c := range cells {
-		onDiagonal := i%perRow == i/perRow%perRow // one cell of each row, rotating through the columns
+		onDiagonal := (i-i/perRow)%perRow < columns // each row begins at another column
 		if runsAll() || onDiagonal || slices.Contains(essential, c.String()) {
 			t.Run(c.String(), func(t *testing.T) {
 				simulate(t, func(brokers cluster) error { return runCell(brokers, c) })
@@ -54,7 +55,7 @@ func TestMatrixKafka(t *testing.T) {
 	addrs := kafkatest.StartCluster(t, 3).Addrs()
 	runOnKafka(t, addrs)
 	t.Run("source-growth", func(t *testing.T) {
-		if err := runGrowth(cluster{addrs: addrs}, stream.ExactlyOnce, noFault); err != nil {
+		if err := runGrowth(&run{cluster: cluster{addrs: addrs}}, noFault); err != nil {
 			t.Errorf("\nwrong: %v", err)
 		}
 	})

@@ -35,6 +35,7 @@ type run struct {
 	name       string // of the application, and the prefix of its topics
 	partitions int32
 	guarantee  stream.Guarantee
+	byPattern  bool // the source is a topic pattern
 
 	fault            *faultnet.Fault
 	coordinatorMoved *faultnet.Fault // makes a client look its coordinator up again

@@ -93,7 +93,7 @@ func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 	if !seen.started {
 		return nil
 	}
-	if !isListed(key) {
+	if !isListed(key) && !r.byPattern { // a pattern source repeats the startup requests when its topics change
 		r.fail(fmt.Errorf("instance %s sent %s, which the matrix does not list: add a row for it", i.name, key.Name()))
 	}
 	if r.key == kmsg.FindCoordinator && key == kmsg.Heartbeat && r.armed.Load() {

@@ -16,7 +16,7 @@ var matrixText string
 
 var failedCell = regexp.MustCompile(`(?m)^ +--- FAIL: (\S+)`)
 
-// runMatrix runs the fault matrix on embedded brokers with each mistake of matrix.txt, and reports whether it found all.
+// runMatrix runs the quick tier of the fault matrix with each mistake of matrix.txt, and reports whether it found all.
 func runMatrix(ctx context.Context, only string) (bool, error) {
 	all, err := parse(matrixText)
 	if err != nil {
@@ -33,7 +33,7 @@ func runMatrix(ctx context.Context, only string) (bool, error) {
 	}
 	test := func(mistake string) ([]byte, error) {
 		c := exec.CommandContext(ctx, binary, "-test.run=Embedded$", "-test.failfast")
-		c.Env = append(os.Environ(), chosen+"="+mistake)
+		c.Env = append(os.Environ(), "WEIR_TESTS=quick", chosen+"="+mistake)
 		return c.CombinedOutput()
 	}
 	if out, err := test(""); err != nil {
