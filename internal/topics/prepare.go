@@ -63,6 +63,9 @@ func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
 	if err := k.takeStock(ctx, layout); err != nil {
 		return nil, err
 	}
+	if err := k.checkReplacedInputs(ctx, layout); err != nil {
+		return nil, err
+	}
 	if err := k.create(ctx, missing...); err != nil {
 		return nil, err
 	}

@@ -200,3 +200,20 @@ func TestBoundedRunLogsUnprocessedCycle(t *testing.T) {
 	require.Regexp(t, "WARN.*leaves input unprocessed.* topic=out offsets=", c.logged())
 	require.NotContains(t, c.logged(), "topic=in offsets=")
 }
+
+func TestRejectedRenameConsumesNoInput(t *testing.T) {
+	c := newCluster(t)
+	run := func(repartition string) error {
+		top := stream.New("app")
+		top.Stream(in).Repartition(repartition).ToTable("latest").Updates().To(out)
+		return c.build(top).RunUntilEnd(t.Context())
+	}
+	c.send("a", "x", 10)
+	require.NoError(t, run("before"))
+	c.send("a", "y", 70)
+	logged := len(c.logged())
+	require.ErrorContains(t, run("after"), "was not read before")
+	require.NotContains(t, c.logged()[logged:], "msg=running", "no worker may start")
+	require.NoError(t, run("before"))
+	require.Equal(t, []string{"x", "y"}, c.output())
+}
