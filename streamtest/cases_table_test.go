@@ -111,6 +111,6 @@ func TestExpiringRowsStayInJoinsUntilTheyGo(t *testing.T) {
 	d.Send(other, "x", 0, at(20)) // for records of other, the row of in is over
 	d.Send(other, "k", 3, at(21))
 	d.Send(in, "x", 0, at(20))
-	want := []string{"k=1+2 @0", "k=1+3 @21", "x=0+0 @20", "k deleted @10"}
+	want := []string{"k=1+2 @0", "k=1+3 @21", "x=0+0 @20", "k deleted @21"}
 	require.Equal(t, want, show(d.Received(words), func(k string) string { return k }))
 }

@@ -52,6 +52,7 @@ func (c *Context) deadLetter(topic string, node int32, why Reason, err error, at
 	}
 	now := c.Task.Now()
 	letter := c.letterHeaders(headers, node, why, err, attempts, now)
+	letter = c.fitRoute(t, key, value, letter)
 	if refused := t.Refuses(key, value, letter, now, now); refused != nil {
 		c.Fail(&RecordError{Operator: c.Task.Names[node], Where: c.Where(), Err: fmt.Errorf(
 			"its dead letter %s (it became one because of: %w)", refused.Text, err)})

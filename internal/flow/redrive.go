@@ -146,6 +146,18 @@ func (c *Context) failureSite(node int32) FailureSite {
 	return site
 }
 
+// fitRoute omits the route from a dead letter that is too large with it: an imprecise redrive is better than a stopped job.
+func (c *Context) fitRoute(t *Topic, key, value []byte, headers []kgo.RecordHeader) []kgo.RecordHeader {
+	if t.MaxBytes <= 0 || RecordSize(key, value, headers) <= int(t.MaxBytes) {
+		return headers
+	}
+	if headers = withoutRoute(headers); RecordSize(key, value, headers) <= int(t.MaxBytes) {
+		c.Task.Log.Warn("dead letter has no room for its route header, so a redrive will go by the operator name; "+
+			"raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
+	}
+	return headers
+}
+
 // withoutRoute returns headers without HeaderRoute, which applies only to the task that reads the redriven record.
 func withoutRoute(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	return slices.Clip(slices.DeleteFunc(slices.Clone(headers), isRoute))
