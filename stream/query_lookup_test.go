@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/aggregate/sketch"
 	"github.com/weirstream/weir/internal/test/kafkatest"
@@ -58,6 +59,15 @@ func TestQueriesWithCRC32Producer(t *testing.T) {
 	require.Contains(t, queryOverHTTP(t, app, "/stores/in/row?key=absent"), `"found":false`)
 }
 
+// A syncGroupHook is called when the brokers know an assignment and the worker does not yet.
+type syncGroupHook func()
+
+func (h syncGroupHook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.SyncGroup.Int16() {
+		h()
+	}
+}
+
 func TestGetRightAfterRun(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
@@ -70,6 +80,9 @@ func TestGetRightAfterRun(t *testing.T) {
 	for range 2 {
 		top := stream.New("app")
 		table := top.Table(stream.NewTopic("in", serde.String, serde.String)).Queried()
+		assigned, signal := context.WithCancel(ctx)
+		held, release := context.WithCancel(ctx)
+		cfg.Client = []kgo.Opt{kgo.WithHooks(syncGroupHook(func() { signal(); <-held.Done() }))}
 		app, err := top.Build(cfg)
 		require.NoError(t, err)
 		store := app.Store(table).After(stream.Origin{Topic: "in"})
@@ -77,6 +90,12 @@ func TestGetRightAfterRun(t *testing.T) {
 		require.ErrorIs(t, err, stream.ErrStoreUnavailable)
 
 		_, stop := running(t, app)
+		<-assigned.Done()
+		brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		_, _, err = store.Get(brief, "k")
+		cancel()
+		release()
+		require.ErrorIs(t, err, stream.ErrStoreUnavailable)
 		got, _, err := store.Get(ctx, "k")
 		require.NoError(t, err)
 		require.Equal(t, "v", got)
