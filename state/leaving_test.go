@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -58,6 +59,7 @@ func (f heldFile) Write(b []byte) (int, error) {
 
 // TestCloseWaitsForNoCompaction closes a database that has begun to compact large tables. Nothing is lost.
 func TestCloseWaitsForNoCompaction(t *testing.T) {
+	tier.Integration(t, "writes large sstables")
 	fs := &heldFS{FS: vfs.NewMem(), began: make(chan struct{}), held: make(chan struct{})}
 	open := func() (*DB, *KeyValue[int64]) {
 		db, err := Open(Options{Dir: "state", FS: fs, MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -59,6 +60,7 @@ func TestPackedAgainstMap(t *testing.T) {
 
 // TestPackedRows counts many keys in little memory, so that rows go back and forth between the cache, pages, the file and Pebble.
 func TestPackedRows(t *testing.T) {
+	tier.Integration(t, "takes about ten CPU-seconds")
 	for name, c := range map[string]struct {
 		keys   int
 		onDisk int64 // bytes that the file may take

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -40,7 +41,7 @@ func playCases(t *testing.T, n int, make func(seed uint64) randomCase) {
 	case kafkatest.Race || testing.Short():
 		n = max(n/50, 1)
 	case !kafkatest.Thorough:
-		n = max(n/8, 1)
+		n = max(tier.Size(n/40, n/8), 1)
 	}
 	var next, failed atomic.Uint64
 	var wg sync.WaitGroup

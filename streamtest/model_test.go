@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -22,7 +23,7 @@ var (
 // fixed windows and sessions, with crashes, rare commits and several workers. A
 // case that fails is cut down to what it needs to fail.
 func TestModel(t *testing.T) {
-	n := 2_000
+	n := tier.Size(400, 2_000)
 	switch {
 	case kafkatest.Race || testing.Short():
 		n = 200

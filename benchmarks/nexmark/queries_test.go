@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/benchmarks/nexmark"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -56,6 +57,7 @@ var outputs = map[string]func(*testing.T, *streamtest.Driver) [][2][]byte{
 
 // TestQueries compares every query with what it should answer, over three partitions, two workers and some crashes.
 func TestQueries(t *testing.T) {
+	tier.Integration(t, "runs every query with crashes")
 	base := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 	events := nexmark.Events{N: 3000, Base: base.UnixMilli(), Rate: 30}
 	for _, q := range nexmark.Queries {

@@ -19,13 +19,18 @@ import (
 	"github.com/weirstream/weir/internal/program"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
-func TestDescribeTranscript(t *testing.T) { streamruntest.Transcript(t, "describe.txt", nil) }
+func TestDescribeTranscript(t *testing.T) {
+	tier.Integration(t, "links several programs")
+	streamruntest.Transcript(t, "describe.txt", nil)
+}
 
 // TestBuildTranscript has a package for another machine, of which only the name
-// is right: to compile everything for one takes minutes ("make check" does).
+// is right: to compile everything for one takes minutes.
 func TestBuildTranscript(t *testing.T) {
+	tier.Integration(t, "links several programs")
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	m, err := program.Read(job)
@@ -43,12 +48,13 @@ func crashing(t *testing.T) string {
 	dir, err := filepath.Abs("testdata/crashing")
 	require.NoError(t, err)
 	out := filepath.Join(t.TempDir(), "crashing")
-	said, err := exec.Command("go", "build", "-o", out, dir).CombinedOutput()
+	said, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, dir).CombinedOutput()
 	require.NoError(t, err, string(said))
 	return out
 }
 
 func TestRunTranscript(t *testing.T) {
+	tier.Integration(t, "links several programs")
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "counts", 1, nil)

@@ -15,6 +15,7 @@ import (
 // TestAppTranscript shows what is told about an app, on a broker of its own:
 // other tests have transactions too.
 func TestAppTranscript(t *testing.T) {
+	t.Parallel()
 	addrs := kafkatest.Start(t).Addrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "counts", 1, nil)

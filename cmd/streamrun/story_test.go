@@ -55,7 +55,7 @@ func packShop(t *testing.T, dir, out string) {
 	streamrun, err := streamruntest.Build()
 	require.NoError(t, err)
 	cmd := exec.Command(streamrun, "build", ".", "-o", out)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOFLAGS=-mod=mod -trimpath")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOGC=400")
 	said, err := cmd.CombinedOutput()
 	require.NoError(t, err, string(said))
 }
@@ -66,6 +66,7 @@ func packShop(t *testing.T, dir, out string) {
 // those of a computation over all clicks at once: none is lost, none counted
 // twice, and as many are dead letters as there should be.
 func TestPackageStory(t *testing.T) {
+	t.Parallel()
 	addrs := kafkatest.Start(t).Addrs()
 	clickTopics(t, addrs, 3)
 	work := t.TempDir()

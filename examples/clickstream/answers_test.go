@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/examples/clickstream"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/streamtest"
 )
 
 // TestAnswers compares the job with the computation that the tests of packaged
 // jobs trust.
 func TestAnswers(t *testing.T) {
+	tier.Integration(t, "restarts the job hundreds of times")
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		events := clickstream.Generate(7, 400, 3)
 		want := clickstream.Answer(events)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/examples/flights"
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -18,6 +19,7 @@ import (
 
 // TestWholeYear compares the job over the whole year to the known answers.
 func TestWholeYear(t *testing.T) {
+	tier.Integration(t, "processes a year of flights")
 	wholeYear(t, func(t *testing.T) []string { return kafkatest.Fake(t).ListenAddrs() }, func(flights.Answer) bool { return true })
 }
 

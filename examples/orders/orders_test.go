@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/examples/orders"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -67,6 +68,7 @@ func TestOrders(t *testing.T) {
 // Nor does it matter in which order the topics are read, and whether producers send
 // again. Only a receipt's name is that of its time: customers come first.
 func TestOrdersInAnyOrder(t *testing.T) {
+	tier.Integration(t, "runs the job in many input orders")
 	streamtest.Shuffle(t, orders.Topology, func(in *streamtest.Input) {
 		in.Send(orders.Customers, ann.ID, ann, at(0))
 		in.Send(orders.Customers, bob.ID, bob, at(0))

@@ -84,7 +84,7 @@ func Document(w io.Writer) error {
 
 What an app tells Prometheus: ` + "`Config.Metrics`" + ` is where, and ` + "`-http`" + ` of a job serves it under /metrics. All metrics have
 the labels ` + "`app` and `instance_id`" + `. Rules for alerts are in [alerts.yaml](alerts.yaml), and a dashboard for Grafana in
-[dashboard.json](dashboard.json): "make check" reads both with Prometheus' own code, and lets each alert fire. What a scrape costs is
+[dashboard.json](dashboard.json): "make test" reads both with Prometheus' own code, and lets each alert fire. What a scrape costs is
 in [performance.md](performance.md). This page is made from internal/metrics/names.go.
 
 | metric | type | labels | |

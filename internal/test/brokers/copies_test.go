@@ -15,6 +15,7 @@ import (
 // A task comes to a new instance when its state is there, and goes on at once where its standby is when its instance has gone:
 // nothing is restored by a task that waits.
 func TestTasksFollowTheirState(t *testing.T) {
+	t.Parallel()
 	b := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, b.Addrs(), "copied-in", 2, nil)
 	kafkatest.CreateTopic(t, b.Addrs(), "copied-out", 1, nil)

@@ -16,6 +16,7 @@ import (
 // Records behind another program's open transaction are not read. The log names it, with its partition and its age; and
 // at the start it names a source whose timestamps are the brokers'.
 func TestSourceHeldByAnotherProgram(t *testing.T) {
+	t.Parallel()
 	b := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, b.Addrs(), "held-in", 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
 	kafkatest.CreateTopic(t, b.Addrs(), "held-out", 1, nil)

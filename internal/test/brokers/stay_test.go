@@ -15,6 +15,7 @@ import (
 // A restart moves nothing: the group keeps an instance's tasks for it, longer than this test may take. When it leaves, others
 // have them at once.
 func TestRestartMovesNothing(t *testing.T) {
+	t.Parallel()
 	b := kafkatest.Shared(t)
 	top := copying("restarted")
 	kafkatest.CreateTopic(t, b.Addrs(), "restarted-in", 2, nil)

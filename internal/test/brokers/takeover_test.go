@@ -18,6 +18,7 @@ import (
 // An instance dies for good in the middle of a transaction that could stay open for ten minutes. Whoever takes over ends it,
 // once the group knows that the owner has gone: the owner's offsets, changelog and repartition topic could not be read before.
 func TestDeadInstanceLeavesTransactionOpen(t *testing.T) {
+	t.Parallel()
 	b := kafkatest.Shared(t)
 	grouping := stream.New("dead-grouping")
 	grouping.Stream(text("dead-grouping-in")).GroupBy("by-value", func(v string) string { return v }).Count("counts").

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // The tiny module: lib is tested by itself and by user.
@@ -50,7 +52,9 @@ func See[T any](n T) {
 `,
 	"lib/lib_test.go": `package lib
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestLess(t *testing.T) {
 	switch len(t.Name()) {
@@ -115,6 +119,7 @@ func run(t *testing.T, c config) (map[string]string, summary) {
 }
 
 func TestTinyModule(t *testing.T) {
+	tier.Integration(t, "compiles every mutant")
 	c := writeTiny(t, "", "")
 	said, s := run(t, c)
 	require.Equal(t, map[string]string{

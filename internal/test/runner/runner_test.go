@@ -88,6 +88,19 @@ func TestRunFailsUnlessEveryTestPasses(t *testing.T) {
 	require.NotContains(t, err.Error(), "passes/a")
 }
 
+func TestRaceDirectiveDetectsRace(t *testing.T) {
+	tier.Integration(t, "needs the race detector")
+	repository(t, map[string]string{"a/a_test.go": `package a; import "testing"
+		//weir:race
+		func TestA(t *testing.T) {
+			n, done := 0, make(chan bool)
+			go func() { n++; close(done) }()
+			n++
+			<-done
+		}`})
+	require.ErrorContains(t, (&runner{integration: true}).run(t.Context(), nil), "a (race): exit status")
+}
+
 func TestIntegrationSkipFailsOnlyInCI(t *testing.T) {
 	r, j, skipped := runner{integration: true}, &job{tests: []string{"TestA"}}, results{"TestA": "SKIP"}
 	t.Setenv("CI", "")

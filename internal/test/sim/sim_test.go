@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 var (
@@ -32,7 +34,7 @@ const player = "WEIR_SIM_PLAYER"
 func TestSeeds(t *testing.T) {
 	next, n := max(*seed, 1), *seeds
 	if n == 0 && *seed == 0 {
-		n = 200
+		n = tier.Size(30, 200)
 	}
 	end := next + uint64(max(n, 1))
 	if os.Getenv(player) != "" {
