@@ -3,14 +3,17 @@ package faults
 import (
 	"flag"
 	"os"
+	"strconv"
 	"testing"
+
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 // TestMain lets more tests run at once than there are processors: they wait for
-// brokers most of the time.
+// brokers most of the time. Under the race detector they need more CPU, so fewer run at once.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if err := flag.Set("test.parallel", "6"); err != nil {
+	if err := flag.Set("test.parallel", strconv.Itoa(tier.Size(12, 6))); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())

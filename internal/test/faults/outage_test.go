@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -20,6 +21,7 @@ import (
 // Brokers that cannot be reached for longer than every timeout are waited for,
 // whenever it happens, and nothing is lost or done twice. (C91)
 func TestOutage(t *testing.T) {
+	tier.Integration(t, "waits through many retries")
 	t.Parallel()
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		for _, when := range []string{"idle", "busy", "opening"} {
@@ -106,6 +108,7 @@ func TestStartDuringOutage(t *testing.T) {
 // Brokers that go away again while an app that they have answered makes ready are
 // waited for as well.
 func TestOutageWhileStarting(t *testing.T) {
+	tier.Integration(t, "waits through many retries")
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.DescribeConfigs, kmsg.CreateTopics} {
 		t.Run(key.Name(), func(t *testing.T) {
@@ -133,6 +136,7 @@ func TestOutageWhileStarting(t *testing.T) {
 // Connections that die every few hundred milliseconds slow an app down, but do
 // not stop it.
 func TestFlakyNetwork(t *testing.T) {
+	tier.Integration(t, "waits through many retries")
 	t.Parallel()
 	for n := range 3 {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -85,6 +86,7 @@ func isQuestion(r kmsg.Request) bool {
 // Whatever a broker refuses with an error that passes, the app goes on, and the
 // answer is the oracle's. (C62 is one of these)
 func TestRefusals(t *testing.T) {
+	tier.Integration(t, "waits through many retries")
 	t.Parallel()
 	for _, r := range refusals {
 		for _, code := range r.codes {
