@@ -10,6 +10,9 @@ import (
 	"github.com/weirstream/weir/internal/inventory"
 )
 
+// settleTimeout bounds an update of the inventory, and with it the delay of a shutdown.
+const settleTimeout = 10 * time.Second
+
 // Settle notes in the inventory what shows only when the topology runs: which inputs
 // have offsets, and which internal topics no operator uses any more. It tells the user
 // of those, once. Until it returns true it is to be called again.
@@ -27,11 +30,18 @@ func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
 	}
 	want := inventory.Of(k.Plan, l.Tasks)
 	exists := func(topic string) bool { return !errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition) }
+	// Only the instance that writes a change warns of it, so a shutdown must not interrupt between the write and the warning.
+	caller := ctx
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), settleTimeout)
+	defer cancel()
+	detach := context.AfterFunc(caller, cancel)
+	defer detach()
 	var left, back []string
 	holds, wrote, err := k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 		next, l, b := has.Run(want, inputs, exists, time.Now())
 		if len(l)+len(b) > 0 { // else it reads what it has written
 			left, back = l, b
+			detach()
 		}
 		return next, nil
 	})
