@@ -135,6 +135,9 @@ func (w *Worker) open(ctx context.Context, g assign.Grant) opened {
 		return o
 	}
 	id := task.ID(g.Task)
+	if o.err = w.checkDownstream(ctx, id); o.err != nil {
+		return o
+	}
 	if w.cfg.Copies != nil {
 		w.cfg.Copies.Yield(g.Task)
 	}
