@@ -136,3 +136,13 @@ func FuzzVersionHistory(f *testing.F) {
 		}
 	}, seed)
 }
+
+func FuzzTimerHeaders(f *testing.F) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if headers, err := decodeTimerHeaders(string(data)); err == nil {
+			kept, err := decodeTimerHeaders(encodeTimerHeaders(headers))
+			require.NoError(t, err)
+			require.Subset(t, headers, kept)
+		}
+	}, []byte("\x02\x0btraceparent\x02v\x01k\x01"))
+}

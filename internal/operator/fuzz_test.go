@@ -23,7 +23,9 @@ func fuzzEnvelope[T any](f *testing.F, s serde.Serde[T], seed string) {
 		require.NoError(t, err)
 		again, err := s.Decode(encoded)
 		require.NoError(t, err)
-		require.Equal(t, v, again)
+		reencoded, err := s.Append(nil, again)
+		require.NoError(t, err)
+		require.Equal(t, encoded, reencoded)
 	}, []byte(seed))
 }
 
@@ -52,6 +54,10 @@ func FuzzTableChange(f *testing.F) {
 }
 
 func FuzzGroupRow(f *testing.F) { fuzzEnvelope(f, GroupSerde[string]{Value: serde.String}, "\x02v") }
+
+func FuzzExtendedGroupRow(f *testing.F) {
+	fuzzEnvelope(f, GroupSerde[string]{Value: serde.String}, extendedGroup+"\x02\x02\x01xv")
+}
 
 func FuzzDeduplicationRow(f *testing.F) { fuzzEnvelope(f, SeenSerde{}, "\x02\x04") }
 
