@@ -58,7 +58,8 @@ const decoded = 4
 
 // New connects. Joining the group begins at once.
 func New(cfg Config) (*Client, error) {
-	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment(), offsetCommits: unanswered{key: kmsg.OffsetCommit}}
+	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment()}
+	c.offsetCommits.key = kmsg.OffsetCommit
 	c.out.init(c)
 	var life context.Context
 	life, c.end = context.WithCancel(context.Background())
