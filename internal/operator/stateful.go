@@ -88,14 +88,24 @@ func (b *base[K, V, A]) protect() {
 	}
 }
 
+// unguarded reports whether Fold.Add can be called directly: nothing is copied, recovered or timed.
+func (b *base[K, V, A]) unguarded(c *flow.Context) bool {
+	return b.guard == nil && !survivesFailure(b.Policy) && c.Task.Watch == nil
+}
+
+// tryAdd calls Fold.Add under the error policy, and leaves it to the caller to store the result.
+func (b *base[K, V, A]) tryAdd(c *flow.Context, r *state.Row[A], v V, existed bool) (A, bool) {
+	return call(c, b.Policy, b.Spec.Node, func(v V) A { return b.guard.Add(c, r.Key(), &r.Value, b.Fold.Add, v, existed) }, v)
+}
+
 // add folds a value into a row, unless the user's function fails.
 func (b *base[K, V, A]) add(c *flow.Context, r *state.Row[A], v V, existed bool) bool {
-	a, ok := call(c, b.Policy, b.Spec.Node, func(v V) A {
-		if b.guard == nil {
-			return b.Fold.Add(r.Value, v, c.Time, existed)
-		}
-		return b.guard.Add(c, r.Key(), &r.Value, b.Fold.Add, v, existed)
-	}, v)
+	if b.unguarded(c) {
+		c.Operator = b.Spec.Node
+		r.Value = b.Fold.Add(r.Value, v, c.Time, existed)
+		return true
+	}
+	a, ok := b.tryAdd(c, r, v, existed)
 	if ok {
 		r.Value = a
 	}

@@ -52,14 +52,16 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	took, fired := false, op.fired(c)
-	for start := op.fixed.First(c.Time); start <= c.Time; start = op.fixed.Next(start) {
+	for next := op.fixed.First(c.Time); next <= c.Time; {
+		start := next
+		next = op.fixed.Next(start)
 		if op.fixed.Late(start, c.Carried) || op.store.Closed(start) || op.fixed.Late(start, fired) {
 			c.Drop(op.Spec.Node, flow.Late)
 			continue
 		}
 		took = true
 		own := v
-		if op.copyValue != nil && op.fixed.Next(start) <= c.Time {
+		if op.copyValue != nil && next <= c.Time {
 			own = op.copyValue.Of(v)
 		}
 		if !op.fold(c, start, k, key, own) {
@@ -86,12 +88,12 @@ func (op *windowed[K, V, A]) fold(c *flow.Context, start int64, k K, key []byte,
 		c.Fail(err)
 		return false
 	}
-	a, ok := call(c, op.Policy, op.Spec.Node, func(v V) A {
-		if op.guard == nil {
-			return op.Fold.Add(r.Value, v, c.Time, existed)
-		}
-		return op.guard.Add(c, r.Key(), &r.Value, op.Fold.Add, v, existed)
-	}, v)
+	if op.unguarded(c) {
+		c.Operator = op.Spec.Node
+		op.apply(c, k, key, r, op.Fold.Add(r.Value, v, c.Time, existed), existed)
+		return c.Err == nil
+	}
+	a, ok := op.tryAdd(c, r, v, existed)
 	switch {
 	case !ok:
 		if !existed {
