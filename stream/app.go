@@ -17,13 +17,14 @@ import (
 	"github.com/weirstream/weir/internal/graph"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/query/route"
+	"github.com/weirstream/weir/internal/seam"
 	"github.com/weirstream/weir/internal/version"
 )
 
 // An App is a runnable topology. It runs once. Ready may be called from any
 // goroutine.
 type App struct {
-	engine *engine.Engine
+	engine seam.Runtime
 	router query.Router // of questions about state
 	log    *slog.Logger
 	name   string

@@ -17,9 +17,9 @@ func init() {
 		}
 		return top.graph.Build(app, &flow.Policy{})
 	}
-	seam.AppOf = func(topology any, plan *graph.Plan, router query.Router) any {
+	seam.AppOf = func(topology any, plan *graph.Plan, router query.Router, runtime seam.Runtime) any {
 		top := topology.(*Topology)
-		a := &App{log: slog.Default(), name: top.graph.Name, top: top, plan: plan, router: router}
+		a := &App{log: slog.Default(), name: top.graph.Name, top: top, plan: plan, router: router, engine: runtime}
 		a.ran.Store(true)
 		return a
 	}

@@ -52,6 +52,10 @@
 // its own. The calls of MapAsync run one by one, on the goroutine of the test, in an
 // order that Seed chooses: as if they had ended in that order.
 //
+// After a [stream.Temporary] error the driver aborts the transaction, moves the clock
+// and processes the records again, as production does. It gives up after 100
+// attempts without progress.
+//
 // # Global tables
 //
 // Send to the topic of a global table changes the table, before anything else is processed. A Crash keeps it right;

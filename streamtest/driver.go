@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -45,8 +46,12 @@ type Driver struct {
 	stopped  error // why the app has stopped
 	expected bool  // an error is
 
-	bounded   bool   // the input has ended
-	advancing *int64 // where Advance moves event time to, while it does
+	bounded   bool     // the input has ended
+	advancing *int64   // where Advance moves event time to, while it does
+	deferred  []string // the topics that Advance has not reached yet
+
+	retries int        // consecutive attempts that ended in a transient error
+	serving sync.Mutex // serializes HTTP queries, each of which commits
 }
 
 // New builds top and starts it. It fails the test on every mistake in top, and
@@ -61,6 +66,9 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	}
 	for _, o := range opts {
 		o(&d.opts)
+	}
+	if err := d.opts.validate(); err != nil {
+		t.Fatalf("streamtest: %v", err)
 	}
 	if d.opts.sight != nil {
 		d.opts.sight.drivers = append(d.opts.sight.drivers, d)
@@ -79,7 +87,7 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 		d.plan = d.plan.Expand(nil)
 	}
 	d.layout = newLayout(d.plan, &d.opts)
-	if err := d.layout.copartitioned(); err != nil {
+	if err := errors.Join(d.layout.copartitioned(), d.layout.sourcesExist()); err != nil {
 		t.Fatalf("streamtest: the app does not start: %v", err)
 	}
 	d.broker = newBroker(d.layout.topic)
@@ -161,11 +169,16 @@ func (d *Driver) settle(commit bool) {
 				d.crash(d.opts.wipe)
 				break // the workers are others now
 			} else if err != nil {
-				d.fail(err)
-				return
+				if err = d.retry(err); err != nil {
+					d.fail(err)
+					return
+				}
+				busy = true
+				break
 			}
 		}
 	}
+	d.retries = 0
 	if d.stopped == nil && d.plan.HasDatabases() {
 		if err := d.hold(d.crashes() && d.rng.IntN(2) == 0); err != nil {
 			d.fail(err)
@@ -190,6 +203,7 @@ func (d *Driver) stop(why error) {
 func (d *Driver) fail(err error) {
 	d.t.Helper()
 	d.stop(err)
+	d.retries = 0
 	if !d.expected {
 		d.t.Fatalf("streamtest: the app has stopped: %v", err)
 	}
@@ -197,6 +211,7 @@ func (d *Driver) fail(err error) {
 
 // Fails calls f, in which the app must stop with an error, and returns it. What
 // is sent to an app that has stopped waits until a Crash has started it again.
+// Within f, a [stream.Temporary] error also stops the app instead of being retried.
 func (d *Driver) Fails(f func()) error {
 	d.t.Helper()
 	d.expected = true
@@ -216,7 +231,12 @@ func (d *Driver) pause(ms int64) error {
 }
 
 // stepLimit is how many records a task processes in one go.
-func (d *Driver) stepLimit() int { return 1 + d.rng.IntN(8) }
+func (d *Driver) stepLimit() int {
+	if d.retries > 0 {
+		return 1
+	}
+	return 1 + d.rng.IntN(8)
+}
 
 // A Drop is an operator and a reason for which it dropped records.
 type Drop struct {

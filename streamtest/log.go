@@ -2,6 +2,7 @@ package streamtest
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -147,4 +148,23 @@ func clone(b []byte) []byte {
 		return nil
 	}
 	return append([]byte{}, b...)
+}
+
+func cloneHeaders(headers []kgo.RecordHeader) []kgo.RecordHeader {
+	headers = slices.Clone(headers)
+	for i := range headers {
+		headers[i].Value = clone(headers[i].Value)
+	}
+	return headers
+}
+
+// cloneRecords replaces each record with a copy. As with a real fetch, a consumer
+// that modifies a record must not change what is replayed after a crash.
+func cloneRecords(records []*kgo.Record) []*kgo.Record {
+	for i, r := range records {
+		c := *r
+		c.Key, c.Value, c.Headers = clone(r.Key), clone(r.Value), cloneHeaders(r.Headers)
+		records[i] = &c
+	}
+	return records
 }

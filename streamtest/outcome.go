@@ -62,7 +62,7 @@ func (o outcome) equal(other outcome) bool {
 	return o.failure == other.failure && slices.EqualFunc(o.results, other.results, func(a, b []any) bool {
 		b = slices.Clone(b)
 		for _, e := range a {
-			i := slices.IndexFunc(b, func(f any) bool { return reflect.DeepEqual(e, f) })
+			i := slices.IndexFunc(b, func(f any) bool { return Equal(e, f) })
 			if i < 0 {
 				return false
 			}

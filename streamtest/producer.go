@@ -53,7 +53,8 @@ func (p *producer) Send(t *flow.Topic, partition int32, key, value []byte, ms in
 		log.open[p.txn] = log.end()
 	}
 	p.acked[at] = p.broker.append(log, &kgo.Record{
-		Topic: t.Name, Partition: partition, Key: clone(key), Value: clone(value), Timestamp: time.UnixMilli(ms), Headers: headers,
+		Topic: t.Name, Partition: partition, Key: clone(key), Value: clone(value), Timestamp: time.UnixMilli(ms),
+		Headers: cloneHeaders(headers),
 	}, p.txn)
 }
 

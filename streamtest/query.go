@@ -12,8 +12,9 @@ import (
 
 // App returns an app that answers questions about state (see stream.App.Store), as one that runs does. It commits first, as
 // does whatever looks at results. It cannot be run, and is used by the goroutine of the test.
+// Its HTTP handlers may be served by an httptest.Server, as long as requests do not overlap with steps of the test.
 func (d *Driver) App() *stream.App {
-	return seam.AppOf(d.top, d.plan, holder{d}).(*stream.App)
+	return seam.AppOf(d.top, d.plan, holder{d}, appRuntime{d}).(*stream.App)
 }
 
 // A holder answers for all partitions.

@@ -56,7 +56,7 @@ func (d *Driver) ReceivedBytes(topic string) []stream.Record[[]byte, []byte] {
 // received is a record without its key and value.
 func received[K, V any](r *kgo.Record) stream.Record[K, V] {
 	return stream.Record[K, V]{
-		Deleted: r.Value == nil, Time: r.Timestamp.UTC(), Headers: r.Headers,
+		Deleted: r.Value == nil, Time: r.Timestamp.UTC(), Headers: cloneHeaders(r.Headers),
 		Origin: stream.Origin{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset},
 	}
 }

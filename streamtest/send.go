@@ -45,7 +45,7 @@ func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r strea
 	if r.Origin == (stream.Origin{}) {
 		partition = partitionOf(t, r, key, o.topic(t.Name).Partitions)
 	}
-	return &kgo.Record{Topic: t.Name, Partition: partition, Key: key, Value: value, Timestamp: r.Time, Headers: r.Headers}
+	return &kgo.Record{Topic: t.Name, Partition: partition, Key: key, Value: value, Timestamp: r.Time, Headers: cloneHeaders(r.Headers)}
 }
 
 // partitionOf is the partition on which the topic's writers put a record.

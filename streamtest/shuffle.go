@@ -31,6 +31,7 @@ const seedVariable = "STREAMTEST_SEED"
 //
 // Input that leads to no results fails: there is nothing to compare.
 //
+// Results are compared with [Equal].
 // Lists are compared without their order, which partitions do not share; records
 // without their Origin; and []any stands for several results. Of a
 // table whose updates are written, compare what is left in the end, with

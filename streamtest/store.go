@@ -4,12 +4,13 @@ import (
 	"iter"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/deepcopy"
 	"github.com/weirstream/weir/window"
 )
 
 // Store yields the rows of the store called name, as the next record would find
 // them: task by task, in the order of windows and encoded keys. Of a windowed
-// store, K is a window.Key of the key.
+// store, K is a window.Key of the key. The rows are copies.
 func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 	d.t.Helper()
 	for _, n := range d.plan.Nodes {
@@ -17,11 +18,12 @@ func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 			d.t.Fatalf("streamtest: store %s holds %v, not %v", name, n.Row, want)
 		}
 	}
+	copyKey, copyValue := deepcopy.For[K](), deepcopy.For[V]()
 	return func(give func(K, V) bool) {
 		d.t.Helper()
 		yield := func(k K, v V) bool {
 			d.opts.sight.see()
-			return give(k, v)
+			return give(copyKey.Of(k), copyValue.Of(v))
 		}
 		found, more := d.rowsOfGlobal(name, func(key, value any) bool {
 			return yield(valueOf[K](d, name, key), valueOf[V](d, name, value))

@@ -8,12 +8,18 @@ import (
 
 // Advance moves event time to at, as records on all partitions of all sources
 // would: windows close. It never moves time back. It commits.
+//
+// Records that were sent before are processed first. A topic that the app both
+// writes and reads advances after the sources upstream of it.
 func (d *Driver) Advance(at time.Time) {
 	d.t.Helper()
 	ms := at.UnixMilli()
+	d.drain()
 	d.advancing = &ms
-	d.urge()
-	d.commit()
+	for _, d.deferred = range advanceRounds(d.plan) {
+		d.urge()
+		d.drain()
+	}
 	d.advancing = nil
 	d.crashIfDue()
 }
@@ -23,6 +29,7 @@ func (d *Driver) Advance(at time.Time) {
 // (see Fails), only the clock moves: that is downtime.
 func (d *Driver) Sleep(p time.Duration) {
 	d.t.Helper()
+	d.commit() // records in open transactions must arrive before timeouts fire
 	end := d.now + p.Milliseconds()
 	for i := int64(0); d.now < end && d.stopped == nil; i++ {
 		d.now = min(end, d.now+d.tick(i, p))
@@ -60,6 +67,7 @@ func (d *Driver) tick(i int64, p time.Duration) int64 {
 // Crash only. Wall-clock timers that are not due yet stay pending.
 func (d *Driver) Finish() {
 	d.t.Helper()
+	d.drain()
 	d.bounded = true
 	d.urge()
 	d.commit()
@@ -76,7 +84,7 @@ func (d *Driver) urge() {
 			t.Bound(func(topic string, partition int32) int64 { return d.broker.log(topic, partition).end() })
 		}
 		if d.advancing != nil {
-			t.Advance(*d.advancing)
+			t.Advance(*d.advancing, d.deferred...)
 		}
 	}
 }

@@ -15,11 +15,14 @@ import (
 //		...
 //	})
 //
+// Some variants evict all rows after each commit, so state passes through its serde.
+// Use [Equal] for results that contain NaN, times, big numbers or sketches.
+//
 // Updates of tables are the exception: there is one for each row and commit. A test
 // that sees no result, row or drop has compared nothing, and fails.
 func Variants(t *testing.T, test func(t *testing.T, vary Option)) {
 	t.Helper()
-	for _, v := range variants {
+	for _, v := range append(slices.Clip(variants), mixedCache) {
 		t.Run(v.name, func(t *testing.T) {
 			var s sight
 			t.Cleanup(func() { s.check(t) })
@@ -57,10 +60,16 @@ func (s *sight) check(t testing.TB) {
 	}
 }
 
-var variants = []struct {
+type variant struct {
 	name string
 	opts []Option
-}{
+}
+
+// mixedCache updates rows in memory that were read back from disk. It is not in
+// variants, whose length determines the case that a seed of Shuffle stands for.
+var mixedCache = variant{"evict and commit rarely", []Option{Cache(0), CommitEvery(2)}}
+
+var variants = []variant{
 	{"plain", nil},
 	{"crash after every step", []Option{CrashEvery(1)}},
 	{"crash and lose the disk", []Option{CrashEvery(1), wipe}},

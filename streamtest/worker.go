@@ -72,7 +72,7 @@ func (w *worker) work() (bool, error) {
 		for _, in := range t.InputList() {
 			log := w.d.broker.log(in.Topic, in.Partition)
 			if from := in.Position() + int64(in.Queued()); from < log.end() {
-				t.Add(in.Topic, log.read(in.Position()), log.end())
+				t.Add(in.Topic, cloneRecords(log.read(in.Position())), log.end())
 			}
 		}
 		for more := true; more; {
@@ -82,13 +82,16 @@ func (w *worker) work() (bool, error) {
 				return busy, err
 			}
 			busy = busy || more || t.Queued() != before
-			if !w.d.opts.between || !t.MayCommit() {
+			if !w.d.opts.between && w.d.retries == 0 || !t.MayCommit() {
 				continue
 			}
 			if _, err := w.commit(); err != nil {
 				return busy, err
 			}
-			if t.Firing() && w.d.rng.IntN(4) == 0 {
+			if t.Queued() < before {
+				w.d.retries = min(w.d.retries, 1) // the limit applies to attempts without progress
+			}
+			if w.d.opts.between && t.Firing() && w.d.rng.IntN(4) == 0 {
 				return true, errCrash
 			}
 		}

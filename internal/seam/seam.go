@@ -3,6 +3,8 @@
 package seam
 
 import (
+	"context"
+	"net/http"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -23,7 +25,16 @@ var PlacingOf func(topic any) *graph.Placing
 
 // AppOf returns a *stream.App that cannot be run, and answers questions about the state of a *stream.Topology by asking
 // a router.
-var AppOf func(topology any, plan *graph.Plan, router query.Router) any
+var AppOf func(topology any, plan *graph.Plan, router query.Router, runtime Runtime) any
+
+// Runtime is the part of the engine that a stream.App uses. Package streamtest has a second implementation.
+type Runtime interface {
+	Run(ctx context.Context, toEnd bool) error
+	Leave()
+	Ready() error
+	Healthy() error
+	Answers() http.Handler
+}
 
 // Override replaces what an app takes from its surroundings. cfg is a
 // *stream.Config.

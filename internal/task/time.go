@@ -1,6 +1,8 @@
 package task
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/internal/flow"
 	"github.com/weirstream/weir/watermark"
 )
@@ -97,10 +99,15 @@ func (t *Task) Bound(end func(topic string, partition int32) int64) {
 }
 
 // Advance moves the watermarks of the source partitions on to ms, as records
-// can. It is how a test moves event time without a record.
-func (t *Task) Advance(ms int64) {
+// can. It is how a test moves event time without a record. Topics in except keep
+// their watermarks.
+func (t *Task) Advance(ms int64, except ...string) {
 	internal := false
 	for i, in := range t.inputs {
+		if slices.Contains(except, in.Topic) {
+			internal = true // like a repartition topic, it keeps an idle task from advancing
+			continue
+		}
 		if internal = internal || in.Internal && in.stage == 0; !in.Internal && ms > in.own.Watermark() {
 			in.own.Restore(ms)
 			t.setWatermark(i, ms)

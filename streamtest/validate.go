@@ -1,0 +1,32 @@
+package streamtest
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/flow"
+)
+
+// validate rejects options that no cluster can have.
+func (o *options) validate() error {
+	if o.workers < 1 {
+		return fmt.Errorf("option Workers(%d): at least one worker is required", o.workers)
+	}
+	fewest := o.partitions
+	for _, n := range o.partitionOf {
+		fewest = min(fewest, n)
+	}
+	if fewest < 1 {
+		return fmt.Errorf("option Partitions(%d): a topic needs at least one partition", fewest)
+	}
+	return nil
+}
+
+// sourcesExist rejects a source topic that is Missing.
+func (l *layout) sourcesExist() error {
+	for topic := range l.opts.missing {
+		if l.source(topic) != nil {
+			return flow.NoTopic(topic)
+		}
+	}
+	return nil
+}
