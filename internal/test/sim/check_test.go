@@ -66,6 +66,9 @@ func (w *world) audit(ctx context.Context, r *verify.Reader) error {
 	}
 	// Rows of joins leave without a tombstone when their wait is over, which depends on their side.
 	a.Stores = slices.DeleteFunc(a.Stores, func(s verify.Store) bool { return s.Kind == state.JoinKind })
+	if w.job.unaudited != nil {
+		a.Stores = slices.DeleteFunc(a.Stores, w.job.unaudited)
+	}
 	var errs []error
 	for _, left := range w.left {
 		db, err := state.Open(state.Options{Dir: "state", FS: left.disk, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})

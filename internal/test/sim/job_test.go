@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/test/verify"
 	"github.com/weirstream/weir/internal/test/verify/oracle"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -16,17 +17,18 @@ import (
 
 // A job is a topology with its input, and what must come of that.
 type job struct {
-	top     func() *stream.Topology
-	sources map[string]int32 // partitions
-	sinks   map[string]int32
-	input   []*kgo.Record                             // in the order in which they are written
-	closes  map[string]func(int64) int64              // by store, when rows of windows are closed
-	check   func(got map[string]oracle.History) error // of the sinks
+	top       func() *stream.Topology
+	sources   map[string]int32 // partitions
+	sinks     map[string]int32
+	input     []*kgo.Record                             // in the order in which they are written
+	closes    map[string]func(int64) int64              // by store, when rows of windows are closed
+	check     func(got map[string]oracle.History) error // of the sinks
+	unaudited func(verify.Store) bool                   // stores that cannot be compared with their changelogs; optional
 }
 
 // jobs make a job of a kind whose sources hold about n records.
 var jobs = map[string]func(rng *rand.Rand, n int) job{
-	"chains": chainsJob, "pairs": pairsJob, "tables": tablesJob, "alarms": alarmsJob, "keyed": keyedJob,
+	"chains": chainsJob, "pairs": pairsJob, "tables": tablesJob, "alarms": alarmsJob, "keyed": keyedJob, "catalog": catalogJob,
 }
 
 // epoch is the event time at which inputs begin, ms: that of the clock.
