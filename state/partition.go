@@ -96,11 +96,17 @@ func (p *Partition) scan(kind byte, lo, hi string, f func(k, v []byte) (bool, er
 }
 
 // walk is scan in either direction.
-func (p *Partition) walk(kind byte, lo, hi string, backward bool, f func(k, v []byte) (bool, error)) error {
+func (p *Partition) walk(kind byte, lo, hi string, backward bool, f func(k, v []byte) (bool, error)) (err error) {
 	it, err := iterate(p, kind, lo, hi)
 	if err != nil {
 		return p.broken("read rows", err)
 	}
+	// f may run user code that panics, and Pebble cannot close while an iterator is open.
+	defer func() {
+		if closeErr := it.Close(); closeErr != nil {
+			err = errors.Join(err, p.broken("read rows", closeErr))
+		}
+	}()
 	begin, next := it.First, it.Next
 	if backward {
 		begin, next = it.Last, it.Prev
@@ -108,15 +114,12 @@ func (p *Partition) walk(kind byte, lo, hi string, backward bool, f func(k, v []
 	for ok := begin(); ok; ok = next() {
 		v, err := it.ValueAndErr()
 		if err != nil {
-			return errors.Join(p.broken("read rows", err), it.Close())
+			return p.broken("read rows", err)
 		}
 		more, err := f(it.Key()[len(p.prefix)+1:], v)
 		if err != nil || !more {
-			return errors.Join(err, it.Close())
+			return err
 		}
-	}
-	if err := it.Close(); err != nil {
-		return p.broken("read rows", err)
 	}
 	return nil
 }
