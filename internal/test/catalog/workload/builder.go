@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,7 +30,6 @@ type builder struct {
 	keys     catalog.Keys[key]
 	keyNames map[string]string // by fmt.Sprint of the key
 	ids      map[string]int    // by formatted value
-	failed   *sync.Map         // the Flaky calls that have failed already
 
 	top    *stream.Topology
 	source stream.Stream[key, int]
@@ -74,7 +72,7 @@ func New(keys catalog.Keys[any], typ catalog.Type[catalog.Value], cfg Config) *J
 var valueSerde = must(serde.Default[value]())
 
 func build(b builder) *stream.Topology {
-	b.top, b.failed = stream.New("job"), new(sync.Map)
+	b.top = stream.New("job")
 	b.top.Use(b.keys.Serde)
 	b.top.Use(valueSerde)
 	policy := stream.Fail()

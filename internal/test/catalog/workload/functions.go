@@ -29,7 +29,7 @@ func (b *builder) fault(function string, v value) error {
 	if !failing(id) {
 		return nil
 	}
-	if _, again := b.failed.LoadOrStore([3]any{b.name, function, id}, true); again && b.cfg.Fault == Flaky {
+	if _, again := b.job.failed.LoadOrStore([3]any{b.name, function, id}, true); again && b.cfg.Fault == Flaky {
 		return nil
 	}
 	return errInjected

@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -62,7 +63,14 @@ type Job struct {
 
 	expected map[string]expectation // by scenario
 	poisoned []string               // values of the records that become dead letters
+
+	// failed holds the Flaky calls that have failed already. It outlives restarts, because
+	// the engine may add an accepted record again, outside the error policy.
+	failed sync.Map
 }
+
+// ResetFaults prepares the job for another run from the start of its input.
+func (j *Job) ResetFaults() { j.failed.Clear() }
 
 // Scenarios returns the names of the job's scenarios in sorted order.
 func (j *Job) Scenarios() []string { return slices.Sorted(maps.Keys(j.expected)) }

@@ -41,6 +41,7 @@ func run(t *testing.T, job *workload.Job, commitPerRecord bool, opts ...streamte
 	if len(job.Scenarios()) == 0 {
 		t.Skip("-workload.only matches no scenario of this job")
 	}
+	job.ResetFaults()
 	d := streamtest.New(t, job.Topology(), opts...)
 	for _, r := range slices.Concat(job.Global, job.Input) {
 		d.SendBytes(r.Topic, int(r.Partition), r.Key, r.Value, r.Timestamp)
