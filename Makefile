@@ -70,13 +70,13 @@ chaos: ## kill, pause, cut off and rescale three running applications and the br
 	@go run ./internal/test/chaos -job views,smoke,relational -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state ./streamtest ./internal/test/faults ./examples/...
-	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/matrix
+	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 -run 'Into|Relay' . ./outbox
 	WEIR_TESTS=thorough go test -timeout 30m -count=1 -run '^TestKilledWhileItCalls$$' ./internal/test/brokers
-	WEIR_TESTS=thorough go test -timeout 30m -count=1 -v -run '^TestAskedAllTheTime$$' ./internal/test/asked
+	WEIR_TESTS=thorough go test -timeout 30m -count=1 -v -run '^TestAskedAllTheTime$$' ./internal/test/queries
 
 pauses: ## measure for how long tasks make no progress when instances are stopped, killed or added (ARGS="-state 1g" for large ones)
-	@go run ./internal/test/pauses $(ARGS)
+	@go run ./internal/test/downtime $(ARGS)
 
 bench: ## run the benchmarks, which takes an hour, those of databases last; standard output is JSON lines only
 	@go run ./benchmarks
@@ -88,4 +88,4 @@ nexmark: ## run the queries of Nexmark beside Kafka Streams, and check their ans
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)
 
 peers-diff: ## play random inputs to Kafka Streams and to Weir, and show what differs and is not declared (ARGS="-n 200 -t 'table*'")
-	@$(AS_PACKAGED) go run ./internal/test/peers $(ARGS)
+	@$(AS_PACKAGED) go run ./internal/test/differential $(ARGS)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/benchmarks/nexmark"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -125,7 +125,7 @@ func runWeir(w childArgs) error {
 	if err != nil {
 		return err
 	}
-	seam.Main.Client = client
+	hooks.Main.Client = client
 	os.Args = os.Args[:1]
 	stream.Main(func() *stream.Topology { return topology(w) })
 	return nil

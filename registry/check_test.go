@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/registry"
 	"github.com/weirstream/weir/stream"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )

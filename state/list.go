@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 

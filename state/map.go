@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/keyorder"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/keyorder"
 	"github.com/weirstream/weir/serde"
 )
 

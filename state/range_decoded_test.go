@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/keyorder"
+	"github.com/weirstream/weir/internal/data/keyorder"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/subkey"
+	"github.com/weirstream/weir/internal/data/subkey"
 )
 
 // Rows that collect records are split into chunks at a flush, when their size is known without extra work. Chunks reach the

@@ -3,7 +3,7 @@ package state
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
 )
 

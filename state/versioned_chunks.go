@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/internal/subkey"
+	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -12,19 +12,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/container"
-	"github.com/weirstream/weir/internal/engine"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/query/route"
-	"github.com/weirstream/weir/internal/seam"
-	"github.com/weirstream/weir/internal/version"
+	"github.com/weirstream/weir/internal/runtime/engine"
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/runtime/queryservice/route"
+	"github.com/weirstream/weir/internal/sys/cgroup"
+	"github.com/weirstream/weir/internal/sys/version"
 )
 
 // An App is a runnable topology. It runs once. Ready may be called from any
 // goroutine.
 type App struct {
-	engine seam.Runtime
+	engine hooks.Runtime
 	router query.Router // of questions about state
 	log    *slog.Logger
 	name   string
@@ -104,8 +104,8 @@ func (c *Config) queries() (*route.Address, error) {
 }
 
 const (
-	minMemory     = container.Least // of MemoryLimit, in bytes
-	defaultMemory = 512 << 20       // where none is set
+	minMemory     = cgroup.Least // of MemoryLimit, in bytes
+	defaultMemory = 512 << 20    // where none is set
 )
 
 // reserved are the client options that Weir sets itself.

@@ -25,7 +25,9 @@ type codec struct {
 	order      func() query.KeyOrder
 }
 
-func codecOf[K, V any](top *Topology) query.Codec { return codecFrom(chosen[K](top), lazyValueSerde[V](top)) }
+func codecOf[K, V any](top *Topology) query.Codec {
+	return codecFrom(chosen[K](top), lazyValueSerde[V](top))
+}
 
 // codecWith is the codec of rows that are encoded as a topic is.
 func codecWith[K, V any](key serde.Serde[K], value serde.Serde[V]) query.Codec {

@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 // A Config says where and how a topology runs. Fields may be added.
@@ -47,7 +47,7 @@ type Config struct {
 	// QueriesAddress is the host, or host:port, at which other instances reach Queries, as a pod's IP; the same unless set.
 	QueriesAddress string
 
-	replaced seam.Replacements // by tests
+	replaced hooks.Replacements // by tests
 }
 
 // A Guarantee is what happens to a record's effects when something fails.

@@ -7,10 +7,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 // A Context is what a Processor may do while it handles one record or timer. As

@@ -3,7 +3,7 @@ package stream
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // ErrFenced is what a [Database] says to a claim that another has followed.

@@ -8,8 +8,8 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/settings"
 )
 
 // describeJob writes what streamrun wants to know of the job.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )

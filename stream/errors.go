@@ -3,7 +3,7 @@ package stream
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -1,6 +1,6 @@
 package stream
 
-import "github.com/weirstream/weir/internal/operator"
+import "github.com/weirstream/weir/internal/dataflow/operator"
 
 // JoinForeignRecord is JoinForeign with sight of t's row: its key, time and headers.
 func (t Table[K, V]) JoinForeignRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](

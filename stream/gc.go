@@ -8,12 +8,12 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/weirstream/weir/internal/container"
-	"github.com/weirstream/weir/internal/engine"
+	"github.com/weirstream/weir/internal/runtime/engine"
+	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
 // contained is the memory limit of the process's container; tests replace it.
-var contained = container.Memory
+var contained = cgroup.Memory
 
 // memoryFor returns the MemoryLimit of an app that was given none: the default, or
 // what its container leaves it. An app that has its process for itself gets all of
@@ -24,7 +24,7 @@ func memoryFor(alone bool) int64 {
 	if limit == 0 || debug.SetMemoryLimit(-1) != math.MaxInt64 {
 		return defaultMemory
 	}
-	share := container.ForApp(limit, 1)
+	share := cgroup.ForApp(limit, 1)
 	if alone {
 		return share
 	}
@@ -34,7 +34,7 @@ func memoryFor(alone bool) int64 {
 // tellOfMemory says what follows from the container's limit, if MemoryLimit does.
 func tellOfMemory(log *slog.Logger, memoryLimit int64) {
 	limit, file := contained()
-	if limit == 0 || memoryLimit != container.ForApp(limit, 1) {
+	if limit == 0 || memoryLimit != cgroup.ForApp(limit, 1) {
 		return
 	}
 	mib := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/engine"
+	"github.com/weirstream/weir/internal/runtime/engine"
 )
 
 func TestLimitMemory(t *testing.T) {

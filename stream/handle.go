@@ -4,10 +4,10 @@ import (
 	"errors"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 var errNilFunction = errors.New("the function is nil")

@@ -3,7 +3,7 @@ package stream
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // IdempotencyKey names what a function calls another service for: the record that it was called with, at its operator, of its

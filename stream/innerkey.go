@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )

@@ -1,7 +1,7 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/join"
 )
 

@@ -3,9 +3,9 @@ package stream
 import (
 	"errors"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 // JoinTable looks each record's key up in t, as t is when the record is processed;

@@ -18,9 +18,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.opentelemetry.io/otel"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/seam"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/settings"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 // Main is the main function of a job: it builds the topology, runs it until
@@ -117,7 +117,7 @@ func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Conf
 	}
 	registry := &lastWords{Registry: prometheus.NewRegistry(), file: os.Getenv(describe.LastMetrics)}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	cfg.Logger, cfg.Metrics, cfg.replaced = log, registry, seam.Main
+	cfg.Logger, cfg.Metrics, cfg.replaced = log, registry, hooks.Main
 	if _, given := v["memory-limit"]; !given {
 		cfg.MemoryLimit = memoryFor(true)
 	}

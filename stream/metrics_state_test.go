@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -126,7 +126,7 @@ func TestMetricsOfTimeAndStateAreTrue(t *testing.T) {
 	run := func() (*prometheus.Registry, func()) {
 		reg := prometheus.NewRegistry()
 		cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Metrics: reg, CheckpointAge: time.Hour}
-		seam.Override(&cfg, seam.Replacements{LettersEvery: 50 * time.Millisecond})
+		hooks.Override(&cfg, hooks.Replacements{LettersEvery: 50 * time.Millisecond})
 		app, err := top.Build(cfg)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"

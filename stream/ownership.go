@@ -1,10 +1,10 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 // PartitionBy places the records of a repartition topic by a function of their keys.
@@ -44,7 +44,7 @@ func (t Topic[K, V]) PartitionByRecord(f func(r Record[K, V], partitions int) in
 func (t Topic[K, V]) placing() *graph.Placing { return t.own }
 
 func init() {
-	seam.PlacingOf = func(topic any) *graph.Placing { return topic.(interface{ placing() *graph.Placing }).placing() }
+	hooks.PlacingOf = func(topic any) *graph.Placing { return topic.(interface{ placing() *graph.Placing }).placing() }
 }
 
 // checkPlacing finds mistakes in a partitioner for records of these types.

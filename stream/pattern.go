@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/serde"
 )
 

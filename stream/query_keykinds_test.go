@@ -22,7 +22,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/query/web"
+	"github.com/weirstream/weir/internal/runtime/queryservice/web"
 	"github.com/weirstream/weir/internal/test/fuzztest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"

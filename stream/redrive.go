@@ -3,9 +3,9 @@ package stream
 import (
 	"slices"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 // gated returns the input of node n, restricted to the redriven records that are routed there. An edge in a simple chain

@@ -3,9 +3,9 @@ package stream
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 // Filter keeps the rows whose value satisfies keep; a row that no longer does

@@ -3,25 +3,25 @@ package stream
 import (
 	"log/slog"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 func init() {
-	seam.PlanOf = func(topology any, app string) (*graph.Plan, error) {
+	hooks.PlanOf = func(topology any, app string) (*graph.Plan, error) {
 		top := topology.(*Topology)
 		if app == "" {
 			app = top.graph.Name
 		}
 		return top.graph.Build(app, &flow.Policy{})
 	}
-	seam.AppOf = func(topology any, plan *graph.Plan, router query.Router, runtime seam.Runtime) any {
+	hooks.AppOf = func(topology any, plan *graph.Plan, router query.Router, runtime hooks.Runtime) any {
 		top := topology.(*Topology)
 		a := &App{log: slog.Default(), name: top.graph.Name, top: top, plan: plan, router: router, engine: runtime}
 		a.ran.Store(true)
 		return a
 	}
-	seam.Override = func(cfg any, r seam.Replacements) { cfg.(*Config).replaced = r }
+	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).replaced = r }
 }

@@ -3,8 +3,8 @@ package stream
 import (
 	"errors"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/settings"
 )
 
 // FromEnv returns the configuration that the environment gives. The variables

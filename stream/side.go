@@ -3,9 +3,9 @@ package stream
 import (
 	"errors"
 
-	"github.com/weirstream/weir/internal/deepcopy"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // A Tag names a side output of processors.

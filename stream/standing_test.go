@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -26,7 +26,7 @@ func TestPartitionsThatStandStillAreNamed(t *testing.T) {
 	}
 	var log journal
 	cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	seam.Override(&cfg, seam.Replacements{SilentAfter: 20 * time.Millisecond})
+	hooks.Override(&cfg, hooks.Replacements{SilentAfter: 20 * time.Millisecond})
 	app, err := perMinute(watermark.Strategy{}).Build(cfg)
 	require.NoError(t, err)
 	_, stop := running(t, app)

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/aggregate"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 )
 

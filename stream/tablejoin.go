@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 var errSharedRows = errors.New("both tables are made of the same rows: make one of them a table of its own, with Updates and ToTable")

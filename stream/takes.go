@@ -3,8 +3,8 @@ package stream
 import (
 	"reflect"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // typed is what has the types of a topic that is read.

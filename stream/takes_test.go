@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/serde"
 )
 

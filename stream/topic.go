@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 )
 

@@ -1,7 +1,7 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 )
 

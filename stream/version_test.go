@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/sys/version"
 	"github.com/weirstream/weir/internal/test/kafkatest"
-	"github.com/weirstream/weir/internal/version"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/global"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/storage/globaltable"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -35,7 +35,7 @@ type Driver struct {
 	described *graph.Plan      // as it was built; plan has the topics that patterns match
 	matched   map[int][]string // of those, by the pattern's node
 
-	globals  []*global.Table         // nil while the app is down
+	globals  []*globaltable.Table    // nil while the app is down
 	writers  map[int]map[int32]*held // of databases, by node and partition; none while the app is down
 	counted  map[place]int64         // of their topics: what was read once, so that its drops are counted
 	workers  []*worker
@@ -76,7 +76,7 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	d.now = d.opts.clock.UnixMilli()
 	d.rng = rand.New(rand.NewPCG(d.opts.seed, 0))
 	var err error
-	if d.plan, err = seam.PlanOf(top, ""); err != nil {
+	if d.plan, err = hooks.PlanOf(top, ""); err != nil {
 		t.Fatalf("streamtest: the topology does not build:\n%v", err)
 	}
 	if err := d.plan.Prepare(t.Context(), false); err != nil {

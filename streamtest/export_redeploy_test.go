@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/stream"
 )
 
 // Redeploy restarts the app from its last commit with another version of the topology, which must use the same topics.
 func Redeploy(d *Driver, top *stream.Topology, wipe bool) {
 	d.t.Helper()
-	plan, err := seam.PlanOf(top, "")
+	plan, err := hooks.PlanOf(top, "")
 	require.NoError(d.t, err)
 	require.NoError(d.t, d.db.Checkpoint())
 	d.top, d.plan, d.described, d.bounded = top, plan, plan, false

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/task"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"

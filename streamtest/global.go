@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/global"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/storage/globaltable"
 )
 
 // openGlobals takes up the global tables where the state directory has them, and reads them to the end.
@@ -20,7 +20,7 @@ func (d *Driver) openGlobals() error {
 		bytes = d.opts.cache
 	}
 	for _, n := range d.plan.Globals {
-		t, err := global.Open(d.db, n, d.plan.Names, bytes)
+		t, err := globaltable.Open(d.db, n, d.plan.Names, bytes)
 		if err != nil {
 			return err
 		}
@@ -29,7 +29,7 @@ func (d *Driver) openGlobals() error {
 		if err != nil {
 			return err
 		}
-		topic := global.Topic{ID: strconv.Quote(n.Topic), Keeps: 24 * time.Hour}
+		topic := globaltable.Topic{ID: strconv.Quote(n.Topic), Keeps: 24 * time.Hour}
 		for _, p := range log.partitions {
 			topic.Starts, topic.Ends = append(topic.Starts, p.start), append(topic.Ends, p.end())
 		}

@@ -3,7 +3,7 @@ package streamtest
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // An Option configures a Driver.

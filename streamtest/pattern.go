@@ -3,7 +3,7 @@ package streamtest
 import (
 	"slices"
 
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // match takes up a topic that is first written to, if a pattern of the topology matches it, as the app does while it runs:

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/watermark"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -14,7 +14,7 @@ import (
 // does whatever looks at results. It cannot be run, and is used by the goroutine of the test.
 // Its HTTP handlers may be served by an httptest.Server, as long as requests do not overlap with steps of the test.
 func (d *Driver) App() *stream.App {
-	return seam.AppOf(d.top, d.plan, holder{d}, appRuntime{d}).(*stream.App)
+	return hooks.AppOf(d.top, d.plan, holder{d}, appRuntime{d}).(*stream.App)
 }
 
 // A holder answers for all partitions.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/weirstream/weir/internal/query/web"
+	"github.com/weirstream/weir/internal/runtime/queryservice/web"
 )
 
 // appRuntime replaces the engine in the app that Driver.App returns.

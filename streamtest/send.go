@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -50,7 +50,7 @@ func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r strea
 
 // partitionOf is the partition on which the topic's writers put a record.
 func partitionOf[K, V any](t stream.Topic[K, V], r stream.Record[K, V], key []byte, n int32) int32 {
-	own := seam.PlacingOf(t)
+	own := hooks.PlacingOf(t)
 	switch {
 	case own == nil:
 		by := flow.Partitioner(t.Partitioner)

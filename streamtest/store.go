@@ -4,7 +4,7 @@ import (
 	"iter"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/deepcopy"
+	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/window"
 )
 

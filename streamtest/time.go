@@ -3,7 +3,7 @@ package streamtest
 import (
 	"time"
 
-	"github.com/weirstream/weir/internal/task"
+	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
 // Advance moves event time to at, as records on all partitions of all sources

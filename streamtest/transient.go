@@ -3,7 +3,7 @@ package streamtest
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // Production retries transient errors without limit, but a test has to end.

@@ -3,7 +3,7 @@ package streamtest
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // validate rejects options that no cluster can have.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/rights"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/kafka/acl"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -58,13 +58,13 @@ var flagsOf = map[kmsg.ACLResourceType]string{
 func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // uses says what a topic's role in a topology means for rights.
-var uses = map[string]rights.Use{
-	describe.Source: rights.Reads, describe.GlobalTable: rights.Reads, describe.Sink: rights.Writes, describe.DeadLetter: rights.Letters,
-	describe.Repartition: rights.Internal, describe.Changelog: rights.Internal, describe.DatabaseLog: rights.Internal,
+var uses = map[string]acl.Use{
+	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes, describe.DeadLetter: acl.Letters,
+	describe.Repartition: acl.Internal, describe.Changelog: acl.Internal, describe.DatabaseLog: acl.Internal,
 }
 
-func appOf(t *describe.Topology) *rights.App {
-	a := &rights.App{Name: t.App, ExactlyOnce: t.Guarantee != stream.AtLeastOnce.String(), Topics: map[string]rights.Use{}}
+func appOf(t *describe.Topology) *acl.App {
+	a := &acl.App{Name: t.App, ExactlyOnce: t.Guarantee != stream.AtLeastOnce.String(), Topics: map[string]acl.Use{}}
 	for _, topic := range t.Topics {
 		if topic.Is(describe.Pattern) {
 			if names, err := regexp.Compile(topic.Name); err == nil { // the job has checked it
@@ -97,7 +97,7 @@ type grant struct {
 }
 
 // grouped puts together what one command can grant.
-func grouped(all []rights.Right) (grants []grant) {
+func grouped(all []acl.Right) (grants []grant) {
 	var of []grant // one for each resource
 	for _, r := range all {
 		if n := len(of); n == 0 || of[n-1].kind != r.Kind || of[n-1].names[0] != r.Name {

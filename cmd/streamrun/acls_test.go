@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/examples/clickstream"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/rights"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/kafka/acl"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
@@ -32,48 +32,48 @@ func TestRightsAreEnough(t *testing.T) {
 	g := guardedBySCRAM(t)
 	g.topics(t)
 	_, err := g.run(t)
-	var missing *rights.MissingError
+	var missing *acl.MissingError
 	require.ErrorAs(t, err, &missing)
 	// The right to write to a topic can be done without where another shows it.
-	without := slices.DeleteFunc(g.needed(t), func(r rights.Right) bool {
+	without := slices.DeleteFunc(g.needed(t), func(r acl.Right) bool {
 		return r.Without == "" || r.Operation == kmsg.ACLOperationWrite && r.Name != clickstream.Dead
 	})
 	require.Len(t, missing.Rights, len(g.needed(t))-len(without)+1, "all but those that it can do without: %v", err)
 
 	g.grant(t)
 	acls := g.acls(t, len(g.needed(t)))
-	revoked := func(acl kadm.DescribedACL, check func(name string)) {
+	revoked := func(granted kadm.DescribedACL, check func(name string)) {
 		t.Helper()
-		binding := kadm.NewACLs().ResourcePatternType(acl.Pattern).Operations(acl.Operation).Allow(acl.Principal).AllowHosts(acl.Host)
-		switch acl.Type {
+		binding := kadm.NewACLs().ResourcePatternType(granted.Pattern).Operations(granted.Operation).Allow(granted.Principal).AllowHosts(granted.Host)
+		switch granted.Type {
 		case kmsg.ACLResourceTypeTopic:
-			binding.Topics(acl.Name)
+			binding.Topics(granted.Name)
 		case kmsg.ACLResourceTypeGroup:
-			binding.Groups(acl.Name)
+			binding.Groups(granted.Name)
 		default:
-			binding.TransactionalIDs(acl.Name)
+			binding.TransactionalIDs(granted.Name)
 		}
 		_, err := g.admin.DeleteACLs(t.Context(), binding)
 		require.NoError(t, err)
 		g.acls(t, len(acls)-1)
-		check(fmt.Sprintf("%s %s %s", acl.Type, acl.Name, acl.Operation))
+		check(fmt.Sprintf("%s %s %s", granted.Type, granted.Name, granted.Operation))
 		_, err = g.admin.CreateACLs(t.Context(), binding)
 		require.NoError(t, err)
 		g.acls(t, len(acls))
 	}
 	var useful []kadm.DescribedACL
-	for _, acl := range acls {
-		if slices.ContainsFunc(without, func(r rights.Right) bool { return r.Name == acl.Name && r.Operation == acl.Operation }) {
-			useful = append(useful, acl)
+	for _, granted := range acls {
+		if slices.ContainsFunc(without, func(r acl.Right) bool { return r.Name == granted.Name && r.Operation == granted.Operation }) {
+			useful = append(useful, granted)
 			continue
 		}
-		revoked(acl, func(name string) {
+		revoked(granted, func(name string) {
 			_, err := g.run(t)
 			missing = nil
 			require.ErrorAs(t, err, &missing, name)
 			require.Len(t, missing.Rights, 1, "%s: %v", name, err)
-			require.Equal(t, acl.Name, missing.Rights[0].Name, name)
-			require.Equal(t, acl.Operation, missing.Rights[0].Operation, name)
+			require.Equal(t, granted.Name, missing.Rights[0].Name, name)
+			require.Equal(t, granted.Operation, missing.Rights[0].Operation, name)
 		})
 	}
 	require.Len(t, useful, len(without))
@@ -84,8 +84,8 @@ func TestRightsAreEnough(t *testing.T) {
 	require.NotContains(t, log, "level=WARN")
 	require.Equal(t, []string{`{"page":"/","start":"2024-05-01T10:00:00Z","views":2}`}, g.read(t, "page-views"))
 
-	for _, acl := range useful {
-		revoked(acl, func(name string) {
+	for _, granted := range useful {
+		revoked(granted, func(name string) {
 			log, err := g.run(t)
 			require.NoError(t, err, name)
 			require.Equal(t, 1, strings.Count(log, "the app lacks a right and runs without it"), "%s\n%s", name, log)
@@ -143,11 +143,11 @@ func (g *guarded) topics(t *testing.T) {
 }
 
 // needed are the rights of the job.
-func (g *guarded) needed(t *testing.T) []rights.Right { return appOf(g.job(t)).Rights() }
+func (g *guarded) needed(t *testing.T) []acl.Right { return appOf(g.job(t)).Rights() }
 
 func (g *guarded) job(t *testing.T) *describe.Topology {
 	t.Helper()
-	plan, err := seam.PlanOf(clickstream.Topology(), "")
+	plan, err := hooks.PlanOf(clickstream.Topology(), "")
 	require.NoError(t, err)
 	return describe.Of(plan, stream.ExactlyOnce.String())
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/program"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/job/settings"
 )
 
 // addCompletion tells a command and those below it what a shell may complete:

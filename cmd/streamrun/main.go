@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/deadletters"
 	"github.com/weirstream/weir/cmd/streamrun/internal/dev"
-	"github.com/weirstream/weir/cmd/streamrun/internal/rows"
+	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/schema"
-	"github.com/weirstream/weir/internal/version"
+	"github.com/weirstream/weir/internal/sys/version"
 )
 
 func main() {
@@ -39,7 +39,7 @@ func rootCommand() *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(
 		dev.Command(), buildCommand(), runCommand(), describeCommand(),
-		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), rows.Command(), deadletters.Command(), schema.Command(),
+		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
 		txnCommand(), resetCommand(), versionCommand(),
 	)
 	addCompletion(root)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/settings"
 )
 
 func TestShareMemory(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/inspect"
-	"github.com/weirstream/weir/internal/inventory"
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 func resetCommand() *cobra.Command {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/supervise"
-	"github.com/weirstream/weir/internal/container"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/program"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/job/settings"
+	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
 func runCommand() *cobra.Command {
@@ -64,7 +64,7 @@ directory STATE-DIR/n and the ports of --http and --queries plus n-1.
 			if once {
 				jobArgs = append(jobArgs, "-once")
 			}
-			shareMemory(v, count, container.Memory, s.Log)
+			shareMemory(v, count, cgroup.Memory, s.Log)
 			if s.Instances, err = instances(p, v, count, jobArgs); err != nil {
 				return err
 			}

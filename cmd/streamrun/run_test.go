@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 	"github.com/weirstream/weir/internal/test/tier"

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/inspect"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
 )
 
 func lagCommand() *cobra.Command {

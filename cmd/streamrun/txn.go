@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/transactions"
+	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
 func txnCommand() *cobra.Command {
@@ -111,7 +111,7 @@ func (a clusterTransactions) listHanging(ctx context.Context, w io.Writer, topic
 	if err != nil {
 		return fmt.Errorf("cannot look into the topics: %w", err)
 	}
-	found, err := transactions.Find(ctx, a.Admin, topicsSet(details))
+	found, err := txn.Find(ctx, a.Admin, topicsSet(details))
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (a clusterTransactions) abortHanging(cmd *cobra.Command, topic string, part
 		o.From); err != nil {
 		return err
 	}
-	if err := transactions.Abort(ctx, a.Admin, o); err != nil {
+	if err := txn.Abort(ctx, a.Admin, o); err != nil {
 		return cli.Failed(err)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "aborted the transaction of producer %d in %s, partition %d\n", producer, topic, partition)
@@ -230,12 +230,12 @@ func (a clusterTransactions) abortHanging(cmd *cobra.Command, topic string, part
 
 // hanging finds a producer's transaction in a partition, if it hangs. To end
 // another one would lose what it is about to commit.
-func (a clusterTransactions) hanging(ctx context.Context, topic string, partition int32, producer int64) (transactions.Open, error) {
+func (a clusterTransactions) hanging(ctx context.Context, topic string, partition int32, producer int64) (txn.Open, error) {
 	set := kadm.TopicsSet{}
 	set.Add(topic, partition)
-	found, err := transactions.Find(ctx, a.Admin, set)
+	found, err := txn.Find(ctx, a.Admin, set)
 	if err != nil {
-		return transactions.Open{}, err
+		return txn.Open{}, err
 	}
 	for _, o := range found {
 		switch {
@@ -250,5 +250,5 @@ func (a clusterTransactions) hanging(ctx context.Context, topic string, partitio
 		return o, fmt.Errorf("the transaction of producer %d in topic %s, partition %d, does not hang: it is that of %s, and ends with it. "+
 			"To end it now, and fence who runs under that id: streamrun txn abort %[4]s", producer, topic, partition, o.ID)
 	}
-	return transactions.Open{}, fmt.Errorf("producer %d has no open transaction in topic %s, partition %d", producer, topic, partition)
+	return txn.Open{}, fmt.Errorf("producer %d has no open transaction in topic %s, partition %d", producer, topic, partition)
 }

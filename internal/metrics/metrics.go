@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/task"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/watermark"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/dataflow/task/tasktest"
 	"github.com/weirstream/weir/internal/metrics"
-	"github.com/weirstream/weir/internal/seam"
-	"github.com/weirstream/weir/internal/task"
-	"github.com/weirstream/weir/internal/task/tasktest"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -29,7 +29,7 @@ func aTask(b *testing.B) (*task.Task, []string) {
 	top.Stream(stream.NewTopic("in", serde.Bytes, serde.Bytes)).
 		Map(func(v []byte) []byte { v[0]++; return v }).
 		To(stream.NewTopic("out", serde.Bytes, serde.Bytes))
-	plan, err := seam.PlanOf(top, "")
+	plan, err := hooks.PlanOf(top, "")
 	require.NoError(b, err)
 	return tasktest.New(b, plan, "in"), plan.Names
 }

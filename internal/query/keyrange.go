@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/keyorder"
+	"github.com/weirstream/weir/internal/data/keyorder"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )

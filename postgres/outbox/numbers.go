@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/awake"
+	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // numbers is the topic that says which batches are published: each transaction writes the number of its batch to it. It is compacted,
@@ -75,7 +75,7 @@ func (n *numbers) read(ctx context.Context, from, end int64) (number int64, err 
 		return 0, nil
 	}
 	client, err := kgo.NewClient(append(n.options[:len(n.options):len(n.options)], kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.KeepControlRecords(), awake.Opt(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{n.topic: {0: kgo.NewOffset().At(from)}}))...)
+		kgo.KeepControlRecords(), fetchwakeup.Opt(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{n.topic: {0: kgo.NewOffset().At(from)}}))...)
 	if err != nil {
 		return 0, err
 	}

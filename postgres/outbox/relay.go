@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/client"
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/stream"
 )
 

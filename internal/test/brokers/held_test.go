@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
@@ -27,7 +27,7 @@ func TestSourceHeldByAnotherProgram(t *testing.T) {
 	write(t, b.Addrs(), "held-in", "k=2")
 
 	a := newApp(t, b.Addrs(), "")
-	seam.Override(&a.Config, seam.Replacements{HeldAfter: time.Second})
+	hooks.Override(&a.Config, hooks.Replacements{HeldAfter: time.Second})
 	_, stop := a.start(t, copying("held"))
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if len(a.log.with("level=WARN", "topic=held-in partition=0 offset=1", `transactional_id="nightly import"`, "open_for=")) != 1 {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
@@ -122,7 +122,7 @@ func TestRecordsThatMayNotBeDeleted(t *testing.T) {
 		return resp
 	})
 	a := newApp(t, addrs, t.TempDir())
-	seam.Override(&a.Config, seam.Replacements{PurgeEvery: time.Millisecond})
+	hooks.Override(&a.Config, hooks.Replacements{PurgeEvery: time.Millisecond})
 	_, stop := a.start(t, counting())
 	counted := func(n int) {
 		kafkatest.Eventually(t, time.Minute, func() error {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
@@ -39,7 +39,7 @@ func TestDeadInstanceLeavesTransactionOpen(t *testing.T) {
 			instance := func(hook checkpoint.Hook) *app {
 				a := newApp(t, b.Addrs(), t.TempDir())
 				a.SessionTimeout, a.TransactionTimeout = 6*time.Second, 10*time.Minute
-				seam.Override(&a.Config, seam.Replacements{Hook: hook})
+				hooks.Override(&a.Config, hooks.Replacements{Hook: hook})
 				return a
 			}
 			first, err := test.top.Build(instance(func(p checkpoint.Point) error {

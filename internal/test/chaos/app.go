@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/graph"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/chaos/job"
 	"github.com/weirstream/weir/internal/test/chaos/relational"
 	"github.com/weirstream/weir/internal/test/chaos/smoke"
@@ -38,7 +38,7 @@ func newApp(name string) (*app, error) {
 	if !ok {
 		return nil, fmt.Errorf("there is no job %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(jobs)), ", "))
 	}
-	plan, err := seam.PlanOf(j.Topology(), "")
+	plan, err := hooks.PlanOf(j.Topology(), "")
 	if err != nil {
 		return nil, err
 	}

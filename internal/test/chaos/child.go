@@ -6,7 +6,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/chaos/process"
 	"github.com/weirstream/weir/stream"
 )
@@ -19,11 +19,11 @@ func prepare(c process.Config, cfg *stream.Config) (*stream.Topology, error) {
 	if die := jobs[c.Job].KillAtWork; die != nil {
 		go obey(die)
 	}
-	r := seam.Replacements{FS: full()}
+	r := hooks.Replacements{FS: full()}
 	if rand.IntN(2) == 0 {
 		r.CacheBytes = fewBytes
 	}
-	seam.Override(cfg, r)
+	hooks.Override(cfg, r)
 	return jobs[c.Job].Topology(), nil
 }
 

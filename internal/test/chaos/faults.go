@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dlq"
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/verify"
 	"github.com/weirstream/weir/internal/test/verify/oracle"
@@ -140,7 +140,7 @@ func history(ctx context.Context, t *testing.T, r *verify.Reader, topic string) 
 
 func audit(ctx context.Context, t *testing.T, r *verify.Reader) *verify.Audit {
 	t.Helper()
-	plan, err := seam.PlanOf(job(), "")
+	plan, err := hooks.PlanOf(job(), "")
 	require.NoError(t, err)
 	a, err := verify.NewAudit(ctx, r, plan, closes)
 	require.NoError(t, err)

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/disk"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -244,7 +244,7 @@ func start(t *testing.T, i *instance, run func(*stream.App, context.Context) err
 	if c.Logger == nil {
 		c.Logger = logger(t)
 	}
-	seam.Override(c, seam.Replacements{
+	hooks.Override(c, hooks.Replacements{
 		FS: disk.FS{MemFS: i.fs}, Hook: i.hook, Client: []kgo.Opt{kgo.Dialer(i.net.dial)}, PurgeEvery: i.purgeEvery, WatchEvery: i.watchEvery,
 		MostWaiting: i.mostWaiting,
 		CarryOnFor:  patience,

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/dlq"
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"

@@ -260,8 +260,8 @@ func strays(crash bool) error {
 	}
 	var errs []error
 	for _, s := range strings.Split(stacks.String(), "\n\n") {
-		ours := strings.Contains(s, "weirstream/weir/internal/worker") || strings.Contains(s, "weirstream/weir/internal/engine") ||
-			strings.Contains(s, "weirstream/weir/internal/restore") || !crash && strings.Contains(s, "cockroachdb/pebble/v2.") ||
+		ours := strings.Contains(s, "weirstream/weir/internal/runtime/worker") || strings.Contains(s, "weirstream/weir/internal/runtime/engine") ||
+			strings.Contains(s, "weirstream/weir/internal/storage/restore") || !crash && strings.Contains(s, "cockroachdb/pebble/v2.") ||
 			strings.Contains(s, "weirstream/weir/state") && !(crash && strings.Contains(s, "state.(*scheduler)"))
 		if ours {
 			errs = append(errs, errors.New(s))

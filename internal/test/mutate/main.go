@@ -21,7 +21,7 @@ import (
 
 func main() {
 	var c config
-	packages := flag.String("packages", "window,watermark,join,internal/operator", "directories of the sources to change")
+	packages := flag.String("packages", "window,watermark,join,internal/dataflow/operator", "directories of the sources to change")
 	cases := flag.Int("cases", 300, "random cases of windows that streamtest compares with the model; of all else, a sixth of that")
 	flag.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()%1_000_000), "seed of the choice of mutants")
 	flag.IntVar(&c.n, "n", 200, "mutants to try")

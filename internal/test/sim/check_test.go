@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/verify"
 	"github.com/weirstream/weir/internal/test/verify/oracle"
 	"github.com/weirstream/weir/state"
@@ -56,7 +56,7 @@ func (w *world) consumed(ctx context.Context, r *verify.Reader) error {
 
 // audit compares the state that processes have left with the changelogs.
 func (w *world) audit(ctx context.Context, r *verify.Reader) error {
-	plan, err := seam.PlanOf(w.job.top(), "")
+	plan, err := hooks.PlanOf(w.job.top(), "")
 	if err != nil {
 		return err
 	}

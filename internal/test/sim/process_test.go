@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/disk"
 	"github.com/weirstream/weir/stream"
 )
@@ -93,8 +93,8 @@ func (p *process) do(f func(*link)) {
 	}
 }
 
-func (w *world) replaced(l life) seam.Replacements {
-	r := seam.Replacements{PurgeEvery: l.purges, BulkFrom: 1 << 40}
+func (w *world) replaced(l life) hooks.Replacements {
+	r := hooks.Replacements{PurgeEvery: l.purges, BulkFrom: 1 << 40}
 	if w.plan.seed%2 == 0 {
 		r.CacheBytes = 1 << 10 // so few rows that they come and go
 	}
@@ -124,7 +124,7 @@ type instance struct {
 }
 
 // start starts the instance.
-func (i *instance) start(top *stream.Topology, cfg stream.Config, r seam.Replacements, run func(*stream.App, context.Context) error) error {
+func (i *instance) start(top *stream.Topology, cfg stream.Config, r hooks.Replacements, run func(*stream.App, context.Context) error) error {
 	var hits int
 	var mu sync.Mutex // of workers
 	r.FS, r.Client = disk.FS{MemFS: i.disk}, []kgo.Opt{kgo.Dialer(i.link.dial)}
@@ -138,7 +138,7 @@ func (i *instance) start(top *stream.Topology, cfg stream.Config, r seam.Replace
 		}
 		return nil
 	}
-	seam.Override(&cfg, r)
+	hooks.Override(&cfg, r)
 	var err error
 	if i.app, err = top.Build(cfg); err != nil {
 		return err

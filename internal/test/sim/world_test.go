@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/seam"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/disk"
 	"github.com/weirstream/weir/stream"
 )
@@ -79,7 +79,7 @@ func simulate(p plan) (w *world, err error) {
 
 // delayMarkers delays those of the transactions of the job.
 func (w *world) delayMarkers() error {
-	plan, err := seam.PlanOf(w.job.top(), "")
+	plan, err := hooks.PlanOf(w.job.top(), "")
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ var layers = map[string][]string{
 var harnesses = []string{"internal/test", "postgres/internal/pgtest"}
 
 // testOnly are packages that only tests, harnesses and programs import.
-var testOnly = []string{"internal/test", "internal/task/tasktest", "postgres/internal/pgtest"}
+var testOnly = []string{"internal/test", "internal/dataflow/task/tasktest", "postgres/internal/pgtest"}
 
 // pure packages are functions of their arguments: a test can step through all they do.
 var pure = []string{"window", "watermark", "serde", "join", "aggregate"}
@@ -65,7 +65,7 @@ func mayImport(from, to string) bool {
 		return true
 	case isTestOnly:
 		return top(from) == "benchmarks"
-	case top(from) == top(to), from == "state" && ((to == "internal/deepcopy" || to == "internal/subkey") || to == "internal/keyorder"):
+	case top(from) == top(to), from == "state" && ((to == "internal/data/deepcopy" || to == "internal/data/subkey") || to == "internal/data/keyorder"):
 		return true
 	}
 	return slices.Contains(layers[top(from)], top(to))

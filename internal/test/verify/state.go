@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/graph"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
 )
 

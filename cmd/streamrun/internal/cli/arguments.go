@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/program"
 )
 
 // AppHelp says what a command takes as an app or a job.

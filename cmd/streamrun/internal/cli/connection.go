@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/awake"
-	"github.com/weirstream/weir/internal/client"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/program"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/job/settings"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // A Connection is what a command about an app on a cluster works with.
@@ -71,7 +71,7 @@ func ClientOptions(v settings.Values) ([]kgo.Opt, error) {
 	own, err := v.Client()
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(v.List("brokers")...), kgo.ClientID("streamrun"), kgo.MetadataMinAge(100 * time.Millisecond),
-		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), awake.Opt(),
+		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), fetchwakeup.Opt(),
 	}, own...), err
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/job/settings"
 )
 
 // connection are the settings that it takes to talk to brokers.

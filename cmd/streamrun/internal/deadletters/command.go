@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/dlq"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
 // topicHelp says what commands about dead letters take.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/examples/clickstream"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/dlq"
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 	"github.com/weirstream/weir/stream"

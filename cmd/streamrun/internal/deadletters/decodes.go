@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/load"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/dlq"
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
 // decodes returns an error if a letter gets a key or value which the job could not

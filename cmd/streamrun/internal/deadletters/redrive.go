@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dlq"
+	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
 func redriveCommand() *cobra.Command {

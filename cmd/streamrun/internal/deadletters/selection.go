@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/dlq"
+	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
 // selection are the flags of commands about several dead letters.

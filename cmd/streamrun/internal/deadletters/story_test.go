@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dlq"
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 	"github.com/weirstream/weir/serde"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/load"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // loadFiles loads files as fast as possible, or returns their records if they

@@ -22,10 +22,10 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
 	"github.com/weirstream/weir/cmd/streamrun/internal/load"
 	"github.com/weirstream/weir/cmd/streamrun/internal/supervise"
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/flow"
-	"github.com/weirstream/weir/internal/program"
-	"github.com/weirstream/weir/internal/settings"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/stream"
 )
 

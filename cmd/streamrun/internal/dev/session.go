@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
 	"github.com/weirstream/weir/cmd/streamrun/internal/load"
-	"github.com/weirstream/weir/internal/client"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/stream"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/awake"
+	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // A viewer reads the job's results as they are committed, from the topics'
@@ -30,7 +30,7 @@ type viewer struct {
 func newViewer(brokers []string, j job) (*viewer, error) {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"), awake.Opt(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"), fetchwakeup.Opt(),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("--brokers: %w", err)

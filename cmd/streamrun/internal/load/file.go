@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // A file is one --load: records for a topic.

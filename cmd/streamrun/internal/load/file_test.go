@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // written makes a file.

@@ -10,7 +10,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // openJSON finds out whether each line is a record, or records go over several

@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // Text returns the text of a file, unpacked and in UTF-8.

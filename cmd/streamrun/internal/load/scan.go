@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/weirstream/weir/internal/describe"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 // A scanner finds out without making values of it that a JSON object is what the

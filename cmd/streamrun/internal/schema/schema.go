@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/program"
 )
 
 // Command is streamrun schema with its subcommands.

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/program"
 )
 
 // A Supervisor runs the instances of a job.

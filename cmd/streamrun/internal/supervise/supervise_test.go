@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/describe"
-	"github.com/weirstream/weir/internal/program"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )

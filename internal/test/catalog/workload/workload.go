@@ -18,7 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/flow"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/test/catalog"
 	"github.com/weirstream/weir/internal/test/model"
 	"github.com/weirstream/weir/stream"

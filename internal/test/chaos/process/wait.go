@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/internal/sleep"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // Await asks every few ms until f says yes; it returns false after the limit.

@@ -27,7 +27,7 @@ func runMatrix(ctx context.Context, only string) (bool, error) {
 		return false, err
 	}
 	defer os.RemoveAll(scratch)
-	binary, err := build(ctx, ".", scratch, "./internal/test/matrix", all)
+	binary, err := build(ctx, ".", scratch, "./internal/test/faultmatrix", all)
 	if err != nil {
 		return false, err
 	}

@@ -1,0 +1,33 @@
+package get
+
+import (
+	"encoding/json"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"github.com/weirstream/weir/internal/query/jsonview"
+)
+
+// escapedKey starts a percent-encoded key.
+const escapedKey = "weir:text:"
+
+// printedKey returns a listed key in a form that can be copied from the terminal and passed to get.
+func printedKey(key json.RawMessage) string {
+	text, printed := jsonview.Text(key), shown(key)
+	isCopyable := printed == text && text == strings.TrimSpace(text) && !strings.ContainsFunc(text, unicode.IsControl)
+	if text == "" || isCopyable && !strings.HasPrefix(text, escapedKey) {
+		return printed
+	}
+	return escapedKey + url.QueryEscape(text)
+}
+
+// keyParameter is the inverse of printedKey.
+func keyParameter(argument string) string {
+	if escaped, ok := strings.CutPrefix(argument, escapedKey); ok {
+		if text, err := url.QueryUnescape(escaped); err == nil {
+			return text
+		}
+	}
+	return argument
+}

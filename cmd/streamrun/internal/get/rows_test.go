@@ -1,0 +1,107 @@
+package get
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/queryservice/web"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// An app has a versioned table and a global one.
+type app struct{}
+
+func (app) Stores() ([]query.Store, error) {
+	return []query.Store{
+		{Name: "prices", Partitions: 4, Kinds: []query.Kind{query.Get, query.Versions, query.Range}, Codec: plain{}},
+		{Name: "carts", Partitions: 4, Kinds: []query.Kind{query.Entries, query.TaskEntries}, Codec: plain{}, Pieces: map[string]query.Piece{
+			"items": {Codec: plain{}}, "owner": {Codec: single{}}, "all": {Codec: plain{}, OfTask: true},
+		}},
+		{Name: "names", Partitions: 1, Kinds: []query.Kind{query.Get, query.Range}, Codec: plain{}},
+	}, nil
+}
+
+func (a app) Store(name string) (query.Store, error) {
+	all, _ := a.Stores()
+	return all[map[string]int{"prices": 0, "carts": 1, "names": 2}[name]], nil
+}
+
+// Ask answers with what it was asked.
+func (app) Ask(_ context.Context, r query.Request) (query.Answer, error) {
+	row := query.Row{Key: r.Key, Value: []byte("10"), Time: state.NoTime}
+	if r.Kind == query.Versions {
+		row.Window = window.Millis(max(r.Start, 0), math.MaxInt64)
+	}
+	if r.Kind == query.Range {
+		row.Key = []byte("a row")
+	}
+	if r.Kind == query.Entries && string(r.Key) == "nobody" {
+		return query.Answer{}, nil
+	}
+	if r.Kind == query.Entries || r.Kind == query.TaskEntries {
+		row.Key = fmt.Appendf(nil, "%s of %s from %s", r.Piece, r.Key, r.From)
+	}
+	return query.Answer{Rows: []query.Row{row}, AsOf: time.UnixMilli(0)}, nil
+}
+
+type plain struct{}
+
+func (plain) ParseKey(text string) ([]byte, error) { return []byte(text), nil }
+func (plain) Key(key []byte) (any, error)          { return string(key), nil }
+func (plain) KeyOrder() query.KeyOrder             { return query.KeyOrder{} }
+func (plain) Value(value []byte) (any, error)      { return string(value), nil }
+
+// single is the codec of what is kept as one value.
+type single struct{ plain }
+
+func (single) Key([]byte) (any, error) { return nil, nil }
+
+func TestGet(t *testing.T) {
+	server := httptest.NewServer(web.Handler{Stores: app{}, Router: app{}, AtATime: 4}.Mux())
+	t.Cleanup(server.Close)
+	for args, want := range map[string]string{
+		"shop names pen": "10\n",
+		"shop names":     "KEY     VALUE\na row   10\n",
+		"shop prices":    "KEY     VALUE\na row   10\n",
+		"shop prices pen --as-of 1970-01-01T00:00:01Z --json": `{"key":"pen","start":"1970-01-01T00:00:01.000Z","value":"10"}` + "\n",
+		"shop prices pen --as-of 5":                           "10\n",
+		"shop prices pen --start 5": "KEY   START                      END   VALUE\n" +
+			"pen   1970-01-01T00:00:00.005Z   -     10\n",
+		"shop prices --start 5":             "the versions of which key?",
+		"shop names pen --as-of 5":          "store names keeps no versions of its rows",
+		"shop names pen --start 5":          "store names has no windows",
+		"shop prices --as-of 5":             "--as-of is for one key",
+		"shop prices pen --as-of 5 --end 7": "--as-of is one time",
+		"shop": "STORE    PARTITIONS   ASKED FOR\nprices   4            a key, as it is or was, or rows\n" +
+			"carts    4            --kept all, --kept items, --kept owner\n" +
+			"names    1            a key, or rows\n",
+		"shop carts ann --kept items --from pen": "VALUE\nitems of ann from pen   10\n",
+		"shop carts ann --kept owner":            "10\n",
+		"shop carts --kept all":                  "\nweir:text:all+of++from+ ",
+		"shop carts nobody --kept items":         `store carts keeps nothing as items for key "nobody"`,
+		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task: ask for its entries without a key",
+		"shop carts --kept items":                "items of store carts is kept for each key: say which",
+		"shop carts ann":                         "say what of it with --kept; there are all, items, owner",
+		"shop names pen --kept items":            "store names is no processor's",
+	} {
+		var out bytes.Buffer
+		c := Command()
+		c.SetOut(&out)
+		c.SetErr(&bytes.Buffer{})
+		c.SetArgs(append(strings.Fields(args), "--at", strings.TrimPrefix(server.URL, "http://")))
+		if err := c.ExecuteContext(t.Context()); err != nil {
+			fmt.Fprint(&out, err)
+		}
+		assert.Contains(t, out.String(), want, args)
+	}
+}

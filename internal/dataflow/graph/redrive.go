@@ -1,0 +1,197 @@
+package graph
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
+
+// Forks reports whether a node can emit several records for one source record.
+func (n *Node) Forks() bool { return n.multiplies() || n.Rejoins() }
+
+// Rejoins reports whether a node is a Merge that one record can reach through several inputs.
+func (n *Node) Rejoins() bool {
+	if n.Op != "merge" {
+		return false
+	}
+	for up, ways := range n.above() {
+		if ways > 1 && !up.isEitherOr() {
+			return true
+		}
+	}
+	return false
+}
+
+func (n *Node) isEitherOr() bool { return n.Op == "split" || n.Op == "latest-version" }
+
+// A flowGraph holds the nodes that the records of one topic can reach within a task, and the edges that they take.
+type flowGraph struct {
+	nodes             []*Node // in the order of their IDs
+	parents, children map[*Node][]*Node
+}
+
+func (p *Plan) flowFrom(topic string) flowGraph {
+	g := flowGraph{parents: map[*Node][]*Node{}, children: map[*Node][]*Node{}}
+	var sources []*Node
+	for _, n := range p.Nodes {
+		if (n.Kind == Source || n.Kind == RepartitionSource) && p.TopicOf(n) == topic {
+			sources = append(sources, n)
+		}
+		for _, parent := range n.recordParents() {
+			g.children[parent] = append(g.children[parent], n)
+		}
+	}
+	g.nodes = closure(sources, g.childrenOf)
+	for _, n := range g.nodes {
+		for _, child := range g.children[n] {
+			g.parents[child] = append(g.parents[child], n)
+		}
+	}
+	return g
+}
+
+func (g flowGraph) childrenOf(n *Node) []*Node { return g.children[n] }
+func (g flowGraph) parentsOf(n *Node) []*Node  { return g.parents[n] }
+
+// upstream returns the nodes that lead to targets, without the targets and anything downstream of one.
+func (g flowGraph) upstream(targets ...*Node) []*Node {
+	downstream := idSet(closure(targets, g.childrenOf))
+	return filter(closure(targets, g.parentsOf), func(n *Node) bool { return !downstream[n.ID] })
+}
+
+// stableName identifies a node across edits of the topology. It is empty for a node with a generated name.
+func (n *Node) stableName() string {
+	switch {
+	case n.Named:
+		return n.Op + " " + n.Name
+	case n.Kind == Sink:
+		return n.Op
+	}
+	return ""
+}
+
+// feeds returns the nearest stable names at or downstream of n.
+func (g flowGraph) feeds(n *Node) (names []string) {
+	closure([]*Node{n}, func(n *Node) []*Node {
+		if name := n.stableName(); name != "" {
+			names = append(names, name)
+			return nil
+		}
+		return g.children[n]
+	})
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (g flowGraph) candidates(site flow.FailureSite) []*Node {
+	return filter(g.nodes, func(n *Node) bool { return n.Op == site.Op && slices.Equal(g.feeds(n), site.Feeds) })
+}
+
+// guards returns the names of the guards that must let a record pass again for it to reach targets. A guard upstream of
+// an aggregate that already includes the record is not among them.
+func (g flowGraph) guards(targets ...*Node) (names []string) {
+	upstream := g.upstream(targets...)
+	isLate := func(n *Node) bool { return n.Op == "late" && slices.Contains(upstream, n) }
+	aggregates := filter(upstream, func(n *Node) bool {
+		return n.isTable() && n.Op != "table" && n.Op != "to-table" && !slices.ContainsFunc(g.children[n], isLate)
+	})
+	closed := idSet(closure(aggregates, g.parentsOf))
+	for _, n := range upstream {
+		if !closed[n.ID] {
+			names = append(names, n.guardName()...)
+		}
+	}
+	return names
+}
+
+// guardName names the guard whose accepted records leave through n, if there is one.
+func (n *Node) guardName() []string {
+	switch n.Op {
+	case "deduplicate":
+		return []string{n.Name}
+	case "newer":
+		return []string{n.Parents[0].Name}
+	}
+	return nil
+}
+
+// FailureSite implements flow.Router.
+func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
+	g, n := p.flowFrom(topic), p.Nodes[node]
+	site := flow.FailureSite{App: p.App, Operator: n.Name, Op: n.Op, Feeds: g.feeds(n), Guards: g.guards(n)}
+	alike := g.candidates(site)
+	site.Index, site.Count = slices.Index(alike, n), len(alike)
+	site.Forks = len(filter(g.upstream(n), (*Node).Forks))
+	return site
+}
+
+// targets finds the failed operator or, if it was replaced, the operators that it fed.
+func (g flowGraph) targets(site flow.FailureSite) (targets []*Node) {
+	if site.Op == "" {
+		return filter(g.nodes, func(n *Node) bool { return n.Name == site.Operator })
+	}
+	if alike := g.candidates(site); len(alike) == site.Count && site.Index >= 0 && site.Index < len(alike) {
+		return []*Node{alike[site.Index]}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(site.Feeds))) {
+		fed := filter(g.nodes, func(n *Node) bool { return n.stableName() == name })
+		if len(fed) == 0 {
+			return nil
+		}
+		targets = append(targets, fed...)
+	}
+	return targets
+}
+
+// RouteTo implements flow.Router.
+func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
+	g := p.flowFrom(topic)
+	targets := g.targets(site)
+	r := &flow.Route{Site: site, Fork: -1, Unresolved: len(targets) == 0}
+	guards := site.Guards
+	if site.Op == "" {
+		guards = g.guards(targets...)
+	}
+	r.Guards = idSet(filter(g.nodes, func(n *Node) bool {
+		// If nothing is known about the failure, a duplicate is better than a lost record.
+		return n.selects() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
+	}))
+	if r.Unresolved {
+		r.Path, r.Open = idSet(g.nodes), idSet(g.nodes)
+		return r
+	}
+	upstream := g.upstream(targets...)
+	r.Path, r.Policy = idSet(slices.Concat(upstream, targets)), targets[0].Policy
+	g.selectPart(r, upstream, targets)
+	var otherwise []*Node
+	for _, n := range upstream {
+		switch {
+		case n.isTable(): // everything derived from a table must see each of its changes
+			targets = append(targets, filter(g.children[n], func(child *Node) bool { return child.Kind != Output })...)
+		case n.isEitherOr() && (r.Exact[n.ID] || !slices.ContainsFunc(g.upstream(n), (*Node).Forks)):
+			// The record may be edited or stale by now, and the other side has not seen it.
+			otherwise = append(otherwise, filter(g.children[n], func(child *Node) bool { return !r.Path[child.ID] })...)
+		}
+	}
+	r.Path, r.Otherwise = idSet(slices.Concat(upstream, targets)), idSet(otherwise)
+	r.Open = idSet(closure(slices.Concat(targets, otherwise), func(n *Node) []*Node {
+		// Each declaration of a topic decodes the record, and fails, on its own.
+		return filter(g.children[n], func(child *Node) bool { return child.Redeclared == nil || site.Op == "" })
+	}))
+	return r
+}
+
+// selectPart restricts a route to the one output of its forks that failed, if that output can be identified: the forks
+// must be the same, and their outputs must not depend on state.
+func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
+	forks := filter(upstream, (*Node).Forks)
+	if len(forks) == 0 || len(forks) != r.Site.Forks ||
+		slices.ContainsFunc(upstream, func(n *Node) bool { return n.Kind == Stateful && !n.selects() }) {
+		return
+	}
+	undecided := closure(forks, g.parentsOf)
+	r.Exact = idSet(filter(slices.Concat(upstream, targets), func(n *Node) bool { return !slices.Contains(undecided, n) }))
+	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.HoldsBack && n.ID > forks[0].ID }) {
+		r.Fork = forks[0].ID
+	}
+}

@@ -1,0 +1,73 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+)
+
+// started is an executor that counts the calls that have begun and not ended.
+type started struct {
+	flow.Inline
+	now, most int
+}
+
+func (e *started) Go(f func()) {
+	e.now++
+	e.most = max(e.most, e.now)
+	e.Inline.Go(func() {
+		f()
+		e.now--
+	})
+}
+
+func TestMapAsyncCallsAtOnce(t *testing.T) {
+	for _, calls := range []int{1, 3} {
+		r := newRig(t)
+		var exec started
+		var list []got[int64]
+		r.task.Async, r.task.Life = func() flow.Executor { return &exec }, t.Context()
+		push := MapAsync[string, int64, int64]{
+			Node: node, Policy: &flow.Policy{}, Key: serde.String, Calls: calls, Next: collect(&list),
+			Call: func(_ *flow.Context, _ string, n int64) (int64, error) { return -n, nil },
+		}.Open(r.task)
+		for n := range int64(20) {
+			push(&r.ctx, fmt.Sprint(n%5), n)
+		}
+		require.NoError(t, r.task.Stateful()[0].Flush(&r.ctx, 0, 0))
+		require.Equal(t, calls, exec.most)
+		require.Len(t, list, 20)
+		for n, g := range list {
+			require.EqualValues(t, -n, g.value)
+		}
+	}
+}
+
+// A call that is to be made again when the task ends is not: the record is the
+// next owner's.
+func TestMapAsyncEndsBetweenRetries(t *testing.T) {
+	r := newRig(t)
+	var list []got[int64]
+	called := 0
+	r.task.Async, r.task.Life = func() flow.Executor { return new(flow.Inline) }, t.Context()
+	r.task.Sleep = func(int64) error { return context.Canceled }
+	push := MapAsync[string, int64, int64]{
+		Node: node, Policy: &flow.Policy{Action: flow.Skip, Retry: 3}, Key: serde.String, Calls: 1, Next: collect(&list),
+		Call: func(*flow.Context, string, int64) (int64, error) {
+			called++
+			return 0, errors.New("not now")
+		},
+	}.Open(r.task)
+	push(&r.ctx, "k", 1)
+	_ = r.task.Stateful()[0].Flush(&r.ctx, 0, 0)
+	require.Equal(t, 1, called)
+	require.ErrorIs(t, r.ctx.Err, context.Canceled)
+	require.Empty(t, list)
+	require.Zero(t, r.drops(flow.Failed))
+}

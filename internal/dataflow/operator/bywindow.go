@@ -1,0 +1,97 @@
+package operator
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// A WindowView looks the row of a window and key up. key is encoded as in state.
+type WindowView[V any] func(c *flow.Context, w window.Span, key []byte) Entry[V]
+
+// ByWindow hands changes of the rows of windows on as those of a table whose keys
+// have the window in them.
+func ByWindow[K, V any](next flow.Push[window.Key[K], Change[V]]) flow.Push[K, Change[V]] {
+	return func(c *flow.Context, k K, ch Change[V]) {
+		w, raw := c.Window, c.RawKey
+		c.Window, c.RawKey = window.Span{}, nil
+		next(c, window.Key[K]{Key: k, Span: w}, ch)
+		c.Window, c.RawKey = w, raw
+	}
+}
+
+// ByWindowView is the table whose keys have the window in them, as others look into
+// it: the rows are those of a node that provides them in the task.
+func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Sight) View[window.Key[K], V] {
+	var view WindowView[V]
+	var buf []byte
+	return func(c *flow.Context, k window.Key[K], _ []byte) Entry[V] {
+		if view == nil {
+			views, ok := t.Provided(node).(func(Sight) WindowView[V])
+			if !ok {
+				c.Fail(fmt.Errorf("operator %s: its table is not part of task %d_%d", t.Names[node], t.Sub, t.Partition))
+				return Entry[V]{}
+			}
+			view = views(s)
+		}
+		var err error
+		if buf, err = keys.Append(buf[:0], k.Key); err != nil {
+			c.Fail(fmt.Errorf("operator %s: cannot encode the key of a window: %w", t.Names[node], err))
+			return Entry[V]{}
+		}
+		return view(c, k.Span, buf)
+	}
+}
+
+// fixedView are the views of a store of fixed windows.
+func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Context) int64) func(Sight) WindowView[A] {
+	return func(s Sight) WindowView[A] {
+		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
+			start := span.StartMs()
+			if w.EndOf(start) != span.EndMs() || s == Live && w.Late(start, now(c)) {
+				return Entry[A]{}
+			}
+			r, err := store.Get(start, key)
+			if err != nil {
+				c.Fail(err)
+			}
+			if r == nil {
+				return Entry[A]{}
+			}
+			return entryOf(r)
+		}
+	}
+}
+
+// sessionView are the views of a store of sessions.
+func sessionView[A any](store *state.Session[A], w window.Session, now func(*flow.Context) int64) func(Sight) WindowView[A] {
+	return func(s Sight) WindowView[A] {
+		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
+			last := span.EndMs() - 1
+			if s == Live && w.Late(last, now(c)) {
+				return Entry[A]{}
+			}
+			of, err := store.Of(key)
+			if err != nil {
+				c.Fail(err)
+				return Entry[A]{}
+			}
+			r := rowOf(of, span.StartMs(), last)
+			if r == nil {
+				return Entry[A]{}
+			}
+			return entryOf(r)
+		}
+	}
+}
+
+// tell reports what became of the row of a window, at a time.
+func (b *base[K, V, A]) tell(c *flow.Context, k K, key []byte, w window.Span, ms int64, ch Change[A]) {
+	time, span := c.Time, c.Window
+	c.Time, c.Window = ms, w
+	report(c, b.Changes, k, key, ch)
+	c.Time, c.Window = time, span
+}

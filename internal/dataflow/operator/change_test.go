@@ -1,0 +1,111 @@
+package operator
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+// An aggregate that changes in place is still what it was in the change that
+// others hear of.
+func TestChangeOfAnAggregateInPlace(t *testing.T) {
+	r := newRig(t)
+	var heard []Change[map[string]int64]
+	push, err := Aggregate(r.task, Spec[string, string, map[string]int64]{
+		Node: node, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "words", Kind: "key-value"},
+		Key: serde.String, Value: serde.JSON[map[string]int64](),
+		Fold: Fold[string, map[string]int64]{Add: func(m map[string]int64, word string, _ int64, _ bool) map[string]int64 {
+			if m == nil {
+				m = map[string]int64{}
+			}
+			m[word]++
+			return m
+		}},
+		Changes: func(_ *flow.Context, _ string, ch Change[map[string]int64]) { heard = append(heard, ch) },
+	})
+	require.NoError(t, err)
+	push(&r.ctx, "k", "one")
+	push(&r.ctx, "k", "two")
+	require.Empty(t, r.failure())
+	require.Len(t, heard, 2)
+	require.False(t, heard[0].Old.Present)
+	require.Equal(t, map[string]int64{"one": 1}, heard[1].Old.Value)
+	require.Equal(t, map[string]int64{"one": 1, "two": 1}, heard[1].New.Value)
+}
+
+// What a failed join was made of before is made again without being counted
+// again, and there is no result of it that could be taken back.
+func TestJoinedAgain(t *testing.T) {
+	r := newRig(t)
+	left, right := Entry[int64]{}, Entry[int64]{Value: 1, Present: true}
+	var heard []Change[int64]
+	j := (&TableJoin[string, int64, int64, int64]{
+		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Key: serde.String,
+		Left:  func(*flow.Context, string, []byte) Entry[int64] { return left },
+		Right: func(*flow.Context, string, []byte) Entry[int64] { return right },
+		Joiner: Joiner[int64, int64, int64]{Pair: func(l, r int64) int64 {
+			if l == 13 {
+				panic("thirteen")
+			}
+			return l + r
+		}},
+		Next: func(_ *flow.Context, _ string, ch Change[int64]) { heard = append(heard, ch) },
+	}).Open()
+	present := func(v int64) Entry[int64] { return Entry[int64]{Value: v, Present: true} }
+
+	j.PushLeft(&r.ctx, "k", Change[int64]{New: present(13)})
+	left = present(13)
+	require.EqualValues(t, 1, r.drops(flow.Failed))
+	require.Empty(t, heard)
+	j.PushRight(&r.ctx, "k", Change[int64]{Old: right, New: present(2)})
+	right = present(2)
+	require.EqualValues(t, 1, r.drops(flow.Failed), "the new pair has failed, the old one before")
+	require.Empty(t, heard)
+	j.PushLeft(&r.ctx, "k", Change[int64]{Old: left, New: present(5)})
+	require.Zero(t, r.drops(flow.Failed))
+	require.Equal(t, []Change[int64]{{New: present(7)}}, heard)
+}
+
+// An update that cannot go on ends the commit.
+func TestUpdatesThatCannotGoOn(t *testing.T) {
+	r := newRig(t)
+	asked := 0
+	push := Updates(r.task, UpdatesSpec[string, int64]{
+		Node: node, Policy: &flow.Policy{}, Key: serde.String,
+		Next: func(c *flow.Context, _ string, _ int64) {
+			asked++
+			c.Fail(errors.New("no more"))
+		},
+	})
+	for _, k := range []string{"a", "b"} {
+		push(&r.ctx, k, Change[int64]{New: Entry[int64]{Value: 1, Present: true}})
+	}
+	require.ErrorContains(t, r.task.Stateful()[0].Flush(&r.ctx, 0, 0), "no more")
+	require.Equal(t, 1, asked)
+}
+
+// A change travels whole whatever the length of its values, and only one that leaves the value alone is unchanged.
+func TestChangeSerde(t *testing.T) {
+	s := ChangeSerde[string]{serde.String}
+	changed := func(old, now string) Change[string] {
+		return Change[string]{Entry[string]{Value: old, Present: old != ""}, Entry[string]{Value: now, Present: now != ""}}
+	}
+	long := strings.Repeat("v", 40_000)
+	for _, old := range []string{"", "a", long[:127], long[:128], long} {
+		for _, now := range []string{"", "a", "b", long[:127], long[:128], long} {
+			b, err := s.Append([]byte("before"), changed(old, now))
+			require.NoError(t, err)
+			got, err := s.Decode(b[len("before"):])
+			require.NoError(t, err)
+			require.Equal(t, changed(old, now), got)
+			require.Equal(t, old == now && old != "", Unchanged(s)(b[len("before"):]))
+		}
+	}
+	require.Nil(t, Unchanged(serde.String))
+}

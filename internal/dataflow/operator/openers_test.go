@@ -1,0 +1,109 @@
+package operator
+
+import (
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+var near = JoinSpec[string, int64, int64, int64]{
+	Node: node, Left: serde.Int64, Right: serde.Int64, Window: join.Within(time.Second),
+}
+
+// openers open the operators with a store that are no aggregations.
+var openers = map[string]func(*flow.Task) error{
+	"join": func(t *flow.Task) error {
+		_, err := NewJoin(t, near)
+		return err
+	},
+	"self-join": func(t *flow.Task) error {
+		_, err := NewSelfJoin(t, near)
+		return err
+	},
+	"join as of": func(t *flow.Task) error {
+		_, err := AsOf(t, AsOfSpec[string, int64, int64, int64]{Node: node, Key: serde.String, Value: serde.Int64})
+		return err
+	},
+	"deduplicate": func(t *flow.Task) error {
+		_, err := Deduplicate[string, int64, int64]{Spec: Spec[string, int64, Seen]{Node: node, Value: SeenSerde{}}}.Open(t)
+		return err
+	},
+	"latest version": func(t *flow.Task) error {
+		_, err := LatestVersion[string, int64]{Spec: sums("key-value")}.Open(t)
+		return err
+	},
+	"newest": func(t *flow.Task) error {
+		_, err := Newest(t, sums("key-value"), nil)
+		return err
+	},
+	"versioned table": func(t *flow.Task) error {
+		_, err := NewVersioned(t, sums("versioned"))
+		return err
+	},
+	"foreign left": func(t *flow.Task) error {
+		_, err := ForeignLeft[string, int64, string, int64]{Spec: sums("key-value")}.Open(t)
+		return err
+	},
+	"foreign right": func(t *flow.Task) error {
+		op := &ForeignRight[string, int64, string, int64, int64]{Value: serde.Int64}
+		op.Spec.Node = node
+		_, err := op.Open(t)
+		return err
+	},
+	"foreign result": func(t *flow.Task) error {
+		_, err := NewForeignResult(t, sums("key-value"), int(node), state.Descriptor{})
+		return err
+	},
+	"grouped table": func(t *flow.Task) error {
+		s := Spec[string, Change[int64], int64]{Node: node, Key: serde.String, Value: serde.Int64}
+		_, err := GroupedTable(t, s, Regrouping[int64, int64]{})
+		return err
+	},
+	"processor": func(t *flow.Task) error {
+		_, err := Processor[string, int64, int64]{Spec: Spec[string, int64, struct{}]{Node: node}}.Open(t, nil)
+		return err
+	},
+}
+
+// An operator whose store cannot be opened is none: the task does not begin.
+func TestOtherStoresThatDoNotOpen(t *testing.T) {
+	for name, open := range openers {
+		r := openBy(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+			return nil, nil, state.Progress{}, errors.New("no store")
+		})
+		require.EqualError(t, open(r.task), "no store", name)
+		require.Empty(t, r.task.Stateful(), name)
+	}
+}
+
+// A record whose key's latest time cannot be read is not taken for the newest.
+func TestNewestThatCannotBeRead(t *testing.T) {
+	r := newRig(t)
+	var list []got[int64]
+	asked := 0
+	spec := sums("key-value")
+	spec.Value = forgetful{serde.Int64, &asked}
+	push, err := Newest(r.task, spec, collect(&list))
+	require.NoError(t, err)
+	push(&r.ctx, "k", 1)
+	require.Len(t, list, 1)
+	op := r.task.Stateful()[0]
+	require.NoError(t, op.Flush(&r.ctx, 1, 0))
+	op.Committed(1, state.Position{Offset: 1})
+	_, err = op.WriteBehind(math.MaxInt64, math.MaxInt)
+	require.NoError(t, err)
+	freed, err := op.Evict(math.MaxInt64)
+	require.NoError(t, err)
+	require.Positive(t, freed)
+	push(&r.ctx, "k", 2)
+	require.Contains(t, r.failure(), "forgotten")
+	require.Len(t, list, 1)
+}

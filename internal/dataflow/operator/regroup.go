@@ -1,0 +1,124 @@
+package operator
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+)
+
+// Regroup sends changes of rows to the groups that they belong to: one where old
+// and new row are in one group, else the old row's leaving before the new one's
+// coming.
+func Regroup[K, V, K2 any](
+	node int32, p *flow.Policy, keys serde.Serde[K2], group func(KeyedEntry[K, V]) K2, next flow.Push[K2, Change[V]],
+) flow.Push[K, Change[V]] {
+	group = onCopy(group, rowCopier[K, V]())
+	var buf [2][]byte
+	same := func(c *flow.Context, a, b K2) bool {
+		var errs [2]error
+		buf[0], errs[0] = keys.Append(buf[0][:0], a)
+		buf[1], errs[1] = keys.Append(buf[1][:0], b)
+		if err := errors.Join(errs[:]...); err != nil {
+			c.Fail(fmt.Errorf("operator %s: cannot encode a group's key: %w", c.Task.Names[node], err))
+		}
+		return bytes.Equal(buf[0], buf[1])
+	}
+	return func(c *flow.Context, k K, ch Change[V]) {
+		var from, to K2
+		if ch.Old.Present {
+			from, ch.Old.Present = quietly(c, p, node, group, KeyedEntry[K, V]{k, ch.Old})
+		}
+		if ch.New.Present {
+			to, ch.New.Present = call(c, p, node, group, KeyedEntry[K, V]{k, ch.New})
+		}
+		raw := c.RawKey
+		c.RawKey = nil
+		switch {
+		case ch.Old.Present && ch.New.Present && same(c, from, to):
+			next(c, to, ch)
+		case c.Err != nil:
+		default:
+			if ch.Old.Present {
+				next(c, from, Change[V]{Old: ch.Old})
+			}
+			if ch.New.Present && c.Err == nil {
+				next(c, to, Change[V]{New: ch.New})
+			}
+		}
+		c.RawKey = raw
+	}
+}
+
+// ChangeSerde encodes changes, for a repartition topic:
+//
+//	flags | [uvarint length | old value] | [new value]
+//
+// Times are the record's, which the rows do not need any more.
+type ChangeSerde[V any] struct{ Value serde.Serde[V] }
+
+const (
+	hasOld = 1 << iota
+	hasNew
+)
+
+// Append implements serde.Serde.
+func (s ChangeSerde[V]) Append(dst []byte, ch Change[V]) ([]byte, error) {
+	at := len(dst)
+	dst = append(dst, 0)
+	if ch.Old.Present {
+		dst[at] |= hasOld
+		var err error
+		if dst, err = appendSized(dst, s.Value, ch.Old.Value); err != nil {
+			return dst, err
+		}
+	}
+	if !ch.New.Present {
+		return dst, nil
+	}
+	dst[at] |= hasNew
+	return s.Value.Append(dst, ch.New.Value)
+}
+
+// Unchanged returns what reports whether an encoded change leaves the value of its row as it was, nil if a serde is not for changes.
+func Unchanged[V any](s serde.Serde[V]) func(change []byte) bool {
+	if changes, ok := any(s).(interface{ unchanged([]byte) bool }); ok {
+		return changes.unchanged
+	}
+	return nil
+}
+
+func (s ChangeSerde[V]) unchanged(change []byte) bool {
+	if len(change) == 0 || change[0] != hasOld|hasNew {
+		return false
+	}
+	old, now, ok := cutSized(change[1:])
+	return ok && bytes.Equal(old, now)
+}
+
+// Decode implements serde.Serde.
+func (s ChangeSerde[V]) Decode(src []byte) (ch Change[V], err error) {
+	if len(src) == 0 || src[0]&^(hasOld|hasNew) != 0 {
+		return ch, fmt.Errorf("%d bytes are no change of a row", len(src))
+	}
+	flags, rest := src[0], src[1:]
+	if flags&hasOld != 0 {
+		var old []byte
+		if old, rest, ch.Old.Present = cutSized(rest); !ch.Old.Present {
+			return ch, errors.New("a change of a row is cut short")
+		}
+		if ch.Old.Value, err = s.Value.Decode(old); err != nil {
+			return ch, err
+		}
+	}
+	if flags&hasNew != 0 {
+		ch.New.Present = true
+		ch.New.Value, err = s.Value.Decode(rest)
+	}
+	return ch, err
+}
+
+// Describe says what the serde writes.
+func (s ChangeSerde[V]) Describe() string { return "change of " + serde.Describe(s.Value) }

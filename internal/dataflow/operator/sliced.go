@@ -1,0 +1,115 @@
+package operator
+
+import (
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// sliced folds the values of every key and overlapping window, where only final
+// results are wanted and aggregates can be merged: a record costs one fold, not
+// one for each window that holds it.
+type sliced[K, V, A any] struct {
+	base[K, V, A]
+	closing
+	store   *state.Slices[A]
+	fixed   window.Fixed
+	nearest int64 // the earliest deadline that the task knows of
+}
+
+// Sliced makes the operator for one task.
+func Sliced[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.Push[K, V], error) {
+	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
+	if err != nil {
+		return nil, err
+	}
+	store, err := state.OpenSlices(part, log, s.Value, w, s.Fold.Zero, mergeStored(t, s), progress)
+	if err != nil {
+		return nil, err
+	}
+	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
+	op.nearest = store.Deadline()
+	op.protect()
+	t.Register(op)
+	return op.push, nil
+}
+
+// mergeStored is Merge for a second argument that stays in the store.
+func mergeStored[K, V, A any](t *flow.Task, s Spec[K, V, A]) func(a, b A) A {
+	return measured(t, s.Node, onCopies(s.Fold.Merge, nil, deepcopy.ForStored[A](s.Value)))
+}
+
+// measured is a function that the store calls by itself.
+func measured[A any](t *flow.Task, node int32, merge func(a, b A) A) func(a, b A) A {
+	return func(a, b A) A {
+		if t.Watch != nil {
+			defer t.Watch.Time(node)()
+		}
+		return merge(a, b)
+	}
+}
+
+func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
+	key, ok := op.valued(c, k)
+	if !ok {
+		return
+	}
+	// Which windows are missed is a matter of their ends: the earliest are.
+	start, missed, closed := op.fixed.First(c.Time), int64(0), max(c.Carried, op.fired(c))
+	for start <= c.Time && (op.fixed.Late(start, closed) || op.store.Closed(start)) {
+		c.Drop(op.Spec.Node, flow.Late)
+		start = op.fixed.Next(start)
+		missed++
+	}
+	if start > c.Time {
+		if op.Late != nil {
+			op.Late(c, k, v)
+		}
+		return
+	}
+	r, existed, err := op.store.Add(c.Time, missed, key)
+	if err != nil {
+		c.Fail(err)
+		return
+	}
+	if !op.add(c, r, v, existed) {
+		if !existed {
+			op.store.Forget(r)
+		}
+		return
+	}
+	op.latest(r, c, existed)
+	op.store.Touch(r)
+	if d := op.fixed.ClosesAt(start); d < op.nearest {
+		op.nearest = d
+		c.Task.Lower(int(op.Spec.Node), d)
+	}
+}
+
+// Fire implements flow.Stateful: it closes windows.
+func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
+	more, err := op.store.Close(watermark, limit, func(r *state.Row[A]) error {
+		end := op.fixed.EndOf(r.Start)
+		return op.emit(c, op.Final, op.store.Key(r), r, end-1, end-1, window.Millis(r.Start, end), false)
+	})
+	op.nearest = op.store.Deadline()
+	return more, err
+}
+
+// Flush implements flow.Stateful.
+func (op *sliced[K, V, A]) Flush(_ *flow.Context, commit, _ int64) error {
+	op.guard.Reset()
+	return op.store.Flush(commit, func(r *state.Row[A]) error {
+		r.Headers = op.own(r.Headers)
+		return nil
+	})
+}
+
+// Resume implements flow.Stateful.
+func (op *sliced[K, V, A]) Resume() int64 { return op.resumeAt(op.fixed.ClosesAt) }
+
+// Each implements flow.Stateful.
+func (op *sliced[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
+	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
+}

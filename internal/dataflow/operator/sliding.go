@@ -1,0 +1,297 @@
+package operator
+
+import (
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// sliding folds the values of every key at each of their times into a P. Windows
+// slide over those, and are put together into an A when they close: a record costs
+// one fold, however many windows hold it.
+type sliding[K, V, P, A any] struct {
+	base[K, V, A]
+	closing
+	store  *state.Sliding[P]
+	window window.Slide
+	parts  parts[V, P, A]
+	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
+
+	changed []*state.Times[P] // keys whose updates are still to be told, if anybody listens
+	dirty   []int64           // scratch: times of rows
+	out     state.Row[A]      // the one that is emitted
+	nearest int64             // the earliest deadline that the task knows of
+}
+
+// parts say what is kept of the values at one time, and what windows make of it.
+type parts[V, P, A any] struct {
+	value serde.Serde[P]
+	add   func(p P, v V, ms int64, existed bool) P
+	// sum is what rows come to, in their order. With g, they are all that the window
+	// under way of that key holds, and its memo may help.
+	sum func(g *state.Times[P], rows []*state.Row[P]) A
+}
+
+// Sliding makes the operator for one task, of an aggregate that can be merged.
+func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.Push[K, V], error) {
+	op := &sliding[K, V, A, A]{}
+	sums := queued[A]{merge: mergeStored(t, s), zero: s.Fold.Zero, copy: deepcopy.ForStored[A](s.Value)}
+	if !s.Fold.IgnoresValue {
+		op.guard = NewGuard[V](s.Policy, s.Value, false)
+	}
+	sums.weigh = func(g *state.Times[A], n int) { op.store.Weigh(g, n) }
+	return op.open(t, s, w, parts[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.of})
+}
+
+// SlidingValues is Sliding for an aggregate that cannot be merged. The values
+// themselves are kept, and each window folds all that it holds.
+func SlidingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Slide) (flow.Push[K, V], error) {
+	var none A
+	s.Fold.Add = addingCopies(s.Fold.Add)
+	sum := func(_ *state.Times[[]V], rows []*state.Row[[]V]) A {
+		if t.Watch != nil {
+			defer t.Watch.Time(s.Node)()
+		}
+		a, existed := none, false
+		for _, r := range rows {
+			for _, v := range r.Value {
+				a, existed = s.Fold.Add(a, v, r.Start, existed), true
+			}
+		}
+		return a
+	}
+	add := func(p []V, v V, ms int64, _ bool) []V {
+		s.Fold.Add(none, v, ms, false) // a value that fails does so here, where it is the record's fault
+		return append(p, v)
+	}
+	return new(sliding[K, V, []V, A]).open(t, s, w, parts[V, []V, A]{value: List(value), add: add, sum: sum})
+}
+
+func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slide, p parts[V, P, A]) (flow.Push[K, V], error) {
+	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
+	if err != nil {
+		return nil, err
+	}
+	store, err := state.OpenSliding(part, log, p.value, w, progress)
+	if err != nil {
+		return nil, err
+	}
+	op.base, op.closing, op.store, op.window, op.parts = base[K, V, A]{Spec: s}, closing{store}, store, w, p
+	op.nearest = store.Deadline()
+	t.Register(op)
+	return op.push, nil
+}
+
+func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
+	key, ok := op.valued(c, k)
+	if !ok {
+		return
+	}
+	fired := max(op.fired(c), op.store.ClosedTo())
+	closed := max(c.Carried, fired)
+	from := max(c.Time, op.window.FirstOpen(closed))
+	if from > c.Time { // at least the window that it would have been the last in is closed
+		c.Drop(op.Spec.Node, flow.Late)
+		if op.window.Late(c.Time, closed) {
+			if op.Late != nil {
+				op.Late(c, k, v)
+			}
+			return
+		}
+	}
+	g, err := op.store.Of(key)
+	if err != nil {
+		c.Fail(err)
+		return
+	}
+	op.fold(c, g, op.store.Find(g, c.Time, from, op.window.FirstOpen(fired)), from, v)
+}
+
+// fold adds a value to those of its time, whose row is nil if it is the first of
+// them. It changes nothing if a user function fails.
+func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state.Row[P], from int64, v V) {
+	p, ok := op.added(c, r, v)
+	if !ok {
+		return
+	}
+	existed := r != nil
+	if !existed {
+		r = op.store.Insert(g, c.Time, from)
+		op.guard.Forget(r.Key())
+	}
+	r.Value = p
+	if len(r.Headers)+len(c.Headers) > 0 {
+		r.Headers = op.linked(r.Headers, c.Headers, existed)
+	}
+	op.store.Touch(r)
+	if from > c.Time { // it comes among rows that windows have been made of
+		op.store.Weigh(g, 0)
+		g.Memo = nil
+	}
+	if op.Updates != nil && !g.Changed {
+		g.Changed = true
+		op.changed = append(op.changed, g)
+	}
+	if d := op.store.Deadline(); d < op.nearest {
+		op.nearest = d
+		c.Task.Lower(int(op.Spec.Node), d)
+	}
+}
+
+// added is what a row comes to with one more value. Where failures stop the task,
+// and it is not slow, that takes no closure.
+func (op *sliding[K, V, P, A]) added(c *flow.Context, r *state.Row[P], v V) (p P, ok bool) {
+	existed := r != nil
+	if existed {
+		p = r.Value
+	}
+	if c.Operator = op.Spec.Node; op.Policy.Action == flow.Stop && op.Policy.Retry == 0 && c.Task.Watch == nil {
+		return op.parts.add(p, v, c.Time, existed), true
+	}
+	before := p
+	return call(c, op.Policy, op.Spec.Node, func(v V) P {
+		if existed {
+			return op.guard.Add(c, r.Key(), &r.Value, op.parts.add, v, true)
+		}
+		return op.guard.Add(c, "", &before, op.parts.add, v, false)
+	}, v)
+}
+
+// in returns the rows in the window of a key that ends at last, and whether they
+// are all that could be: records that came too late for it are not.
+func (op *sliding[K, V, P, A]) in(g *state.Times[P], last int64) (rows []*state.Row[P], whole bool) {
+	if last >= g.Lack {
+		return g.In(), true
+	}
+	for _, r := range g.In() {
+		if r.Last <= last {
+			rows = append(rows, r)
+		}
+	}
+	return rows, false
+}
+
+// total puts a window together.
+func (op *sliding[K, V, P, A]) total(c *flow.Context, g *state.Times[P], rows []*state.Row[P], whole bool) *state.Row[A] {
+	c.Operator = op.Spec.Node
+	if !whole {
+		g = nil
+	}
+	latest := rows[len(rows)-1]
+	op.out.Value, op.out.Time, op.out.Headers = op.parts.sum(g, rows), latest.Start, latest.Headers
+	return &op.out
+}
+
+// Fire implements flow.Stateful: it closes windows.
+func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
+	more, err := op.store.Close(watermark, limit, func(g *state.Times[P], last int64) (bool, error) {
+		rows, whole := op.in(g, last)
+		if len(rows) == 0 {
+			return false, nil
+		}
+		told := !g.Changed || !g.New && !op.isDirty(rows)
+		if told && op.Final == nil {
+			return true, nil
+		}
+		r := op.total(c, g, rows, whole)
+		if !told {
+			if err := op.update(c, g, r, last, watermark); err != nil {
+				return true, err
+			}
+		}
+		if op.Final == nil {
+			return true, nil
+		}
+		return true, op.emit(c, op.Final, op.store.Key(g), r, last, last, op.window.EndingAt(last), false)
+	})
+	op.nearest = op.store.Deadline()
+	return more, err
+}
+
+func (op *sliding[K, V, P, A]) isDirty(rows []*state.Row[P]) bool {
+	for i := len(rows) - 1; i >= 0; i-- {
+		if op.store.IsDirty(rows[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (op *sliding[K, V, P, A]) update(c *flow.Context, g *state.Times[P], r *state.Row[A], last, watermark int64) error {
+	r.Headers = op.own(r.Headers)
+	return op.emit(c, op.Updates, op.store.Key(g), r, r.Time, min(watermark, r.Time), op.window.EndingAt(last), false)
+}
+
+// Flush implements flow.Stateful.
+func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
+	op.guard.Reset()
+	for _, g := range op.changed {
+		if err := op.updates(c, g, watermark); err != nil {
+			return err
+		}
+		g.Changed = false
+	}
+	clear(op.changed)
+	op.changed = op.changed[:0]
+	return op.store.Flush(commit, func(r *state.Row[P]) error {
+		r.Headers = op.own(r.Headers)
+		return nil
+	})
+}
+
+// updates tells of the windows of a key that hold a changed row, and of those that
+// there are because of a new one.
+func (op *sliding[K, V, P, A]) updates(c *flow.Context, of *state.Times[P], watermark int64) (err error) {
+	op.dirty = op.dirty[:0]
+	for _, r := range of.Rows {
+		if op.store.IsDirty(r) {
+			op.dirty = append(op.dirty, r.Start)
+		}
+	}
+	if len(op.dirty) == 0 {
+		return nil
+	}
+	next := 0
+	op.store.Windows(of, func(g *state.Times[P], last int64) bool {
+		rows, whole := op.in(g, last)
+		if len(rows) == 0 {
+			return true
+		}
+		for next < len(op.dirty) && op.dirty[next] < rows[0].Start {
+			next++
+		}
+		if next == len(op.dirty) && !g.New {
+			return false
+		}
+		if g.New || op.dirty[next] <= last && (whole || op.isDirty(rows)) {
+			err = op.update(c, g, op.total(c, g, rows, whole), last, watermark)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// Resume implements flow.Stateful.
+func (op *sliding[K, V, P, A]) Resume() int64 { return op.resumeAt(op.window.ClosesAt) }
+
+// Each implements flow.Stateful.
+func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
+	all := func(f func(key string, r *state.Row[A]) bool) error {
+		return op.store.All(func(of *state.Times[P]) bool {
+			more := true
+			op.store.Windows(of, func(g *state.Times[P], last int64) bool {
+				if rows, whole := op.in(g, last); len(rows) > 0 {
+					if !whole {
+						g = nil
+					}
+					more = f(op.store.Key(of), &state.Row[A]{Value: op.parts.sum(g, rows), Last: last})
+				}
+				return more
+			})
+			return more
+		})
+	}
+	return op.each(all, f, func(r *state.Row[A]) window.Span { return op.window.EndingAt(r.Last) })
+}

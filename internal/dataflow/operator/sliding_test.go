@@ -1,0 +1,162 @@
+package operator
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// BenchmarkWindows counts per key in windows of a minute of each kind, with what
+// flushes and closings cost. There are 10 records a ms: with 1,000 keys, a window that
+// slides holds 600 of them, and nearly each record leads to two results.
+func BenchmarkWindows(b *testing.B) {
+	kinds := map[string]func(*flow.Task, Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error){
+		"tumbling": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
+			return Windowed(t, s, window.Tumbling(time.Minute).Grace(5*time.Second))
+		},
+		"sliding": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
+			return Sliding(t, s, window.Sliding(time.Minute).Grace(5*time.Second))
+		},
+		"hopping": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
+			return Sliced(t, s, window.Hopping(time.Minute, 10*time.Second).Grace(5*time.Second))
+		},
+		"cumulative": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
+			return Growing(t, s, window.Cumulative(10*time.Second, window.Tumbling(time.Minute)).Grace(5*time.Second))
+		},
+	}
+	for _, keys := range []int{1_000, 250_000} {
+		for _, name := range []string{"tumbling", "hopping", "cumulative", "sliding"} {
+			b.Run(fmt.Sprintf("keys=%d/%s", keys, name), func(b *testing.B) {
+				c := newChain(b)
+				push, err := kinds[name](c.task, Spec[[]byte, []byte, int64]{
+					Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+					Fold: Fold[[]byte, int64]{
+						Add:   func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 },
+						Merge: func(a, b int64) int64 { return a + b },
+						Zero:  func() int64 { return 0 },
+					},
+					Final: func(*flow.Context, []byte, int64) {},
+				})
+				require.NoError(b, err)
+				benchCounts(b, c, push, keys)
+			})
+		}
+	}
+}
+
+// sliding10 makes the operator for windows of 10 ms.
+func sliding10(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
+	return Sliding(t, s, window.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
+}
+
+// The queue gives what summing up each window anew does, in the order of time, and
+// takes few steps for it.
+func TestQueuedSums(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	merges := 0
+	for _, zero := range []func() string{nil, func() string { return "" }} {
+		s := queued[string]{zero: zero, weigh: func(*state.Times[string], int) {}, merge: func(a, b string) string {
+			merges++
+			return a + b
+		}}
+		g, all, windows, rows := &state.Times[string]{}, 0, 0, 0
+		merges = 0
+		for range 5000 {
+			for range rng.IntN(4) {
+				g.Rows = append(g.Rows, &state.Row[string]{Value: fmt.Sprint(all, " ")})
+				all++
+			}
+			if n := min(rng.IntN(4), max(len(g.Rows)-1, 0)); len(g.Rows) > 100 || rng.IntN(50) == 0 {
+				g.Rows, g.Gone = g.Rows[n:], g.Gone+n
+			}
+			if len(g.Rows) == 0 {
+				continue
+			}
+			want := ""
+			for _, r := range g.Rows {
+				want += r.Value
+			}
+			windows, rows = windows+1, rows+len(g.Rows)
+			require.Equal(t, want, s.of(g, g.Rows))
+		}
+		require.Greater(t, rows, 50*windows)
+		require.Less(t, merges, 4*all+3*windows)
+	}
+}
+
+// A failing function leaves nothing behind, and takes no window with it.
+//
+//weir:race
+func TestSlidingFailures(t *testing.T) {
+	for name, build := range map[string]builder{
+		"merged": sliding10,
+		"values": func(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
+			return SlidingValues(t, s, serde.Int64, window.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAggregation(t, sums(state.SlidingKind), build)
+			bytes := a.op.Bytes()
+			a.at(3, "k", 13)
+			require.EqualValues(t, 1, a.drops(flow.Failed))
+			require.Empty(t, a.rows())
+			require.Equal(t, bytes, a.op.Bytes())
+			require.EqualValues(t, math.MaxInt64, a.op.Deadline())
+			a.at(3, "k", 1)
+			a.at(3, "k", 13)
+			require.EqualValues(t, 1, a.drops(flow.Failed))
+			require.Equal(t, []got[int64]{{key: "k", value: 1, window: window.Millis(-7, 4)}}, a.rows())
+			require.Equal(t, []int64{7}, a.lowered)
+			require.EqualValues(t, 7, a.op.Deadline())
+		})
+	}
+}
+
+// Whether a record is late, the watermark says that it carries: what it missed does
+// not show it, even where that is open.
+func TestLateForSlidingWindows(t *testing.T) {
+	a := newAggregation(t, sums(state.SlidingKind), sliding10)
+	a.at(20, "k", 1)
+	a.ctx.Carried = 21 // windows that end at 17 or before are closed for the next
+	a.at(15, "k", 2)
+	require.EqualValues(t, 1, a.drops(flow.Late))
+	a.at(8, "k", 4)
+	require.EqualValues(t, 1, a.drops(flow.Late), "the last that could hold it ends at 18")
+	require.Empty(t, a.late)
+	a.at(7, "k", 8)
+	require.EqualValues(t, 1, a.drops(flow.Late))
+	require.Equal(t, []got[int64]{{key: "k", value: 8, time: 7, carried: 21}}, a.late)
+	a.ctx.Carried = 0
+	a.at(16, "k", 16)
+	require.Zero(t, a.drops(flow.Late))
+	require.Equal(t, []got[int64]{
+		{key: "k", value: 16, window: window.Millis(6, 17)},
+		{key: "k", value: 16 + 2, window: window.Millis(9, 20)},
+		{key: "k", value: 16 + 2 + 1, window: window.Millis(10, 21)},
+	}, a.rows()[:3])
+}
+
+func TestListSerde(t *testing.T) {
+	s := List(serde.String)
+	for _, list := range [][]string{nil, {""}, {"a", "", "bcd"}} {
+		b, err := s.Append([]byte{}, list)
+		require.NoError(t, err)
+		got, err := s.Decode(b)
+		require.NoError(t, err)
+		require.Equal(t, list, got)
+	}
+	_, err := s.Decode([]byte{3, 'a'})
+	require.ErrorContains(t, err, "cut short")
+	_, err = List(serde.Int64).Decode([]byte{1, 'a'})
+	require.Error(t, err)
+	require.Equal(t, "list("+serde.Describe(serde.Int64)+")", serde.Describe(List(serde.Int64)))
+}

@@ -1,0 +1,229 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// A Source decodes the records of a topic that the application reads.
+type Source[K, V any] struct {
+	Node     int32
+	Policy   *flow.Policy
+	Key      serde.Serde[K]
+	Value    serde.Serde[V]
+	Time     func(V) time.Time // nil: the Kafka record's
+	Strategy watermark.Strategy
+	Raw      bool         // a key's bytes are also what state encodes it to
+	Now      func() int64 // the engine's clock, for TimeOf
+	Next     flow.Push[K, V]
+
+	timestamps timestamps
+	near       int64 // what is not further ahead than this is not too far
+	ahead      decoded[V]
+}
+
+// decoded is a serde for one record: its value has been decoded before.
+type decoded[V any] struct {
+	serde.Serde[V]
+	rec   *kgo.Record
+	value V
+	err   error // one that passes
+}
+
+// Decode implements serde.Serde.
+func (d *decoded[V]) Decode([]byte) (V, error) { return d.value, d.err }
+
+// TimeOf implements flow.Source. What fails here fails again when the record is
+// read, and meets the policy then. A record that is refused for its time comes
+// before all others: those behind it need not wait for that time. So does one whose
+// serde fails for now: while it waits, none overtakes it.
+func (s *Source[K, V]) TimeOf(rec *kgo.Record) int64 {
+	ms := s.claimed(rec)
+	if ms > lastTime && (s.Time == nil || rec.Value == nil) || s.Now != nil && s.tooFarAhead(ms, s.Now) {
+		return math.MinInt64
+	}
+	return ms
+}
+
+// claimed is the event time that a record says it has, as far as it can be told.
+func (s *Source[K, V]) claimed(rec *kgo.Record) (ms int64) {
+	ms = rec.Timestamp.UnixMilli()
+	if s.Time == nil || rec.Value == nil {
+		return ms
+	}
+	defer func() { _ = recover() }()
+	v, err := s.Value.Decode(rec.Value)
+	if flow.Passes(err) {
+		s.ahead.rec, s.ahead.value, s.ahead.err = rec, v, err
+		return math.MinInt64
+	}
+	if err != nil {
+		return ms
+	}
+	s.ahead.rec, s.ahead.value, s.ahead.err = rec, v, nil
+	if at := s.Time(v); !at.IsZero() {
+		ms = at.UnixMilli()
+	}
+	return ms
+}
+
+// Read implements flow.Source.
+func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
+	ms := rec.Timestamp.UnixMilli()
+	begin(c, rec, ms)
+	value := s.Value
+	if s.ahead.rec == rec {
+		value = &s.ahead
+	}
+	k, v, ok := decode(c, s.Node, s.Policy, rec, s.Key, value)
+	s.ahead.rec = nil // it may be used again for another
+	if !ok {
+		return ms, false
+	}
+	if s.Time == nil || c.Deleted {
+		if why, err := s.timestamps.allow(c, rec, ms); err != nil {
+			c.Reject(s.Policy, s.Node, why, err, 1)
+			return ms, false
+		}
+	} else if ms, ok = s.timeOf(c, v, ms); !ok {
+		return ms, false
+	}
+	if s.tooFarAhead(ms, c.Task.Now) {
+		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("its event time %s is further ahead of the clock than MaxAhead, %v",
+			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), time.Duration(s.Strategy.MaxAheadMs())*time.Millisecond), 1)
+		return ms, false
+	}
+	if s.Raw {
+		c.RawKey = rec.Key
+	}
+	s.Next(c, k, v)
+	return ms, true
+}
+
+// timeOf takes the event time of a record, whose timestamp is ms, from its value.
+func (s *Source[K, V]) timeOf(c *flow.Context, v V, ms int64) (int64, bool) {
+	at, ok := call(c, s.Policy, s.Node, s.Time, v)
+	if !ok {
+		return ms, false
+	}
+	if at.IsZero() {
+		c.Reject(s.Policy, s.Node, flow.NoTime, errors.New("its value gives no event time"), 1)
+		return ms, false
+	}
+	ms = at.UnixMilli()
+	c.Time = ms
+	if ms == math.MaxInt64 || ms == math.MinInt64 {
+		c.Reject(s.Policy, s.Node, flow.Future, errors.New("its event time is an end of time"), 1)
+		return ms, false
+	}
+	return ms, true
+}
+
+// tooFarAhead reports whether a time is further ahead of the clock than MaxAhead
+// allows. The clock is only looked at for times ahead of all before.
+func (s *Source[K, V]) tooFarAhead(ms int64, now func() int64) bool {
+	most := s.Strategy.MaxAheadMs()
+	if most == 0 || ms <= s.near {
+		return false
+	}
+	s.near = now() + most
+	return ms > s.near
+}
+
+// begin readies the context for a record read from Kafka.
+func begin(c *flow.Context, rec *kgo.Record, ms int64) {
+	c.Time = ms
+	c.Window = window.Span{}
+	c.Headers = flow.Own(rec.Headers)
+	c.Deleted = rec.Value == nil
+	c.NullKey = rec.Key == nil
+	c.RawKey = nil
+	c.Source = rec
+}
+
+// decode decodes key and value, or applies the policy.
+func decode[K, V any](
+	c *flow.Context, node int32, p *flow.Policy, rec *kgo.Record, key serde.Serde[K], value serde.Serde[V],
+) (k K, v V, ok bool) {
+	var err error
+	if !c.NullKey {
+		if k, err = key.Decode(rec.Key); err != nil {
+			reject(c, node, p, "key", rec, err)
+			return k, v, false
+		}
+	}
+	if !c.Deleted {
+		if v, err = value.Decode(rec.Value); err != nil {
+			reject(c, node, p, "value", rec, err)
+			return k, v, false
+		}
+	}
+	return k, v, true
+}
+
+// reject applies the policy to a record that cannot be decoded.
+func reject(c *flow.Context, node int32, p *flow.Policy, what string, rec *kgo.Record, err error) {
+	c.Reject(p, node, flow.Undecodable, undecodable(what, p, rec, err), 1)
+}
+
+// undecodable says what is wrong, and what to do where the app stops for it.
+func undecodable(what string, p *flow.Policy, rec *kgo.Record, err error) error {
+	if p.Action != flow.Stop || p == stop || flow.Passes(err) {
+		return fmt.Errorf("cannot decode the %s: %w", what, err)
+	}
+	return fmt.Errorf("cannot decode the %s: %w; check the serde of topic %s, or go on without such records: "+
+		"stream.OnError(stream.Skip()), or DeadLetter", what, err, rec.Topic)
+}
+
+// A RepartitionSource decodes the records of a repartition topic. They carry
+// the watermark of the partition that they came from in their first header.
+type RepartitionSource[K, V any] struct {
+	Node  int32
+	Key   serde.Serde[K]
+	Value serde.Serde[V]
+	Raw   bool
+	Next  flow.Push[K, V]
+}
+
+var stop = &flow.Policy{}
+
+// CarriedHeader is the key of the header that records of a repartition topic
+// carry their watermark in.
+const CarriedHeader = "w"
+
+// TimeOf implements flow.Source.
+func (s *RepartitionSource[K, V]) TimeOf(rec *kgo.Record) int64 { return rec.Timestamp.UnixMilli() }
+
+// Read implements flow.Source. A bad record on an internal topic always stops
+// the app.
+func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
+	begin(c, rec, rec.Timestamp.UnixMilli())
+	if len(rec.Headers) == 0 || rec.Headers[0].Key != CarriedHeader {
+		c.Reject(stop, s.Node, flow.Undecodable, errors.New("the record was not written by this application"), 1)
+		return 0, false
+	}
+	ms, carried, err := watermark.ParseCarried(rec.Headers[0].Value, c.Time)
+	if err != nil {
+		c.Reject(stop, s.Node, flow.Undecodable, err, 1)
+		return 0, false
+	}
+	c.Time, c.Carried, c.Headers = ms, carried, c.Headers[1:]
+	k, v, ok := decode(c, s.Node, stop, rec, s.Key, s.Value)
+	if !ok {
+		return 0, false
+	}
+	if s.Raw {
+		c.RawKey = rec.Key
+	}
+	s.Next(c, k, v)
+	return ms, true
+}

@@ -1,0 +1,60 @@
+package operator
+
+import "github.com/weirstream/weir/internal/dataflow/flow"
+
+// table keeps the latest value of every key; tombstones delete.
+type table[K, V any] struct{ aggregate[K, V, V] }
+
+// Table makes the operator for one task.
+func Table[K, V any](t *flow.Task, s Spec[K, V, V]) (flow.Push[K, V], error) {
+	store, err := openKeyValue(t, s)
+	if err != nil {
+		return nil, err
+	}
+	op := &table[K, V]{aggregate[K, V, V]{base[K, V, V]{Spec: s}, newExpiring(store, s.Node)}}
+	op.provide(t)
+	t.Register(op)
+	return op.put, nil
+}
+
+func (op *table[K, V]) put(c *flow.Context, k K, v V) {
+	key, ok := op.keyed(c, k)
+	if !ok {
+		return
+	}
+	if c.Deleted {
+		op.remove(c, k, key)
+		return
+	}
+	r, existed, err := op.store.Upsert(key)
+	if err != nil {
+		c.Fail(err)
+		return
+	}
+	var old Entry[V]
+	if existed {
+		old = entryOf(r)
+	}
+	r.Value, r.Time, r.Headers = v, c.Time, c.Headers
+	op.touch(c, r)
+	if op.Changes != nil {
+		report(c, op.Changes, k, key, Change[V]{old, entryOf(r)})
+	}
+}
+
+func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
+	r, err := op.store.Get(key)
+	if err != nil {
+		c.Fail(err)
+	}
+	if r == nil {
+		return // a tombstone for a key that has no row
+	}
+	old := entryOf(r)
+	op.store.Remove(r)
+	r.Time, r.Headers = c.Time, c.Headers
+	op.touch(c, r)
+	if op.Changes != nil {
+		report(c, op.Changes, k, key, Change[V]{Old: old})
+	}
+}

@@ -1,0 +1,94 @@
+package operator
+
+import (
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+)
+
+// A TableJoin pairs the rows of two tables that have equal keys. It keeps nothing:
+// both tables are looked into when either changes.
+type TableJoin[K, L, R, O any] struct {
+	Node   int32
+	Policy *flow.Policy
+	Key    serde.Serde[K]
+	Left   View[K, L]
+	Right  View[K, R]
+	Joiner Joiner[L, R, O]
+	Next   flow.Push[K, Change[O]]
+
+	base base[K, struct{}, O]
+}
+
+// Open readies the operator for a task.
+func (j *TableJoin[K, L, R, O]) Open() *TableJoin[K, L, R, O] {
+	j.Joiner = joinerOnCopies(j.Joiner, deepcopy.For[L](), deepcopy.For[R]())
+	j.base.Spec = Spec[K, struct{}, O]{Node: j.Node, Policy: j.Policy, Key: j.Key}
+	return j
+}
+
+// View looks a row of the result up.
+func (j *TableJoin[K, L, R, O]) View(c *flow.Context, k K, key []byte) Entry[O] {
+	return j.of(c, j.Left(c, k, key), j.Right(c, k, key), true)
+}
+
+// PushLeft takes a change of the left table.
+func (j *TableJoin[K, L, R, O]) PushLeft(c *flow.Context, k K, ch Change[L]) {
+	key, ok := j.base.keyed(c, k)
+	if !ok {
+		return
+	}
+	if right := j.Right(c, k, key); c.Err == nil {
+		j.push(c, k, Change[O]{j.of(c, ch.Old, right, true), j.of(c, ch.New, right, false)}, !ch.New.Present)
+	}
+}
+
+// PushRight takes a change of the right table.
+func (j *TableJoin[K, L, R, O]) PushRight(c *flow.Context, k K, ch Change[R]) {
+	key, ok := j.base.keyed(c, k)
+	if !ok {
+		return
+	}
+	if left := j.Left(c, k, key); c.Err == nil {
+		j.push(c, k, Change[O]{j.of(c, left, ch.Old, true), j.of(c, left, ch.New, false)}, !ch.New.Present)
+	}
+}
+
+// push emits a change of the result. The timestamp of the change goes in the context and not in the entry: an entry must
+// equal what View computes later, when the time of a deleted input row is no longer known.
+func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O], deleted bool) {
+	if ch.Old.Present || ch.New.Present {
+		ms := c.Time
+		c.Time = ch.New.notBefore(ms)
+		if deleted { // the result that is retracted may be newer than the tombstone
+			c.Time = ch.Old.notBefore(c.Time)
+		}
+		j.Next(c, k, ch)
+		c.Time = ms
+	}
+}
+
+// of is what two rows make, one of which may be absent. again says that they have
+// been joined before.
+func (j *TableJoin[K, L, R, O]) of(c *flow.Context, l Entry[L], r Entry[R], again bool) (o Entry[O]) {
+	var f func(L) O
+	switch {
+	case l.Present && r.Present:
+		f = func(v L) O { return j.Joiner.Pair(v, r.Value) }
+		o.Time, o.Headers = max(l.Time, r.Time), l.Headers
+	case l.Present && j.Joiner.Left != nil:
+		f = j.Joiner.Left
+		o.Time, o.Headers = l.Time, l.Headers
+	case r.Present && j.Joiner.Right != nil:
+		f = func(L) O { return j.Joiner.Right(r.Value) }
+		o.Time, o.Headers = r.Time, r.Headers
+	default:
+		return o
+	}
+	if again {
+		o.Value, o.Present = quietly(c, j.Policy, j.Node, f, l.Value)
+	} else {
+		o.Value, o.Present = call(c, j.Policy, j.Node, f, l.Value)
+	}
+	return o
+}

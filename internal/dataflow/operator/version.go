@@ -1,0 +1,72 @@
+package operator
+
+import (
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/state"
+)
+
+// LatestVersion parts the values whose version is greater than all before them
+// under their key from the stale ones.
+type LatestVersion[K, V any] struct {
+	Spec[K, V, int64]
+	Version      func(V) int64
+	Newer, Stale flow.Push[K, V]
+}
+
+// latestVersion is the operator for one task.
+type latestVersion[K, V any] struct {
+	aggregate[K, V, int64]
+	user  LatestVersion[K, V]
+	retry deepcopy.Func[V]
+}
+
+// Open makes the operator for a task.
+func (v LatestVersion[K, V]) Open(t *flow.Task) (flow.Push[K, V], error) {
+	store, err := openKeyValue(t, v.Spec)
+	if err != nil {
+		return nil, err
+	}
+	op := &latestVersion[K, V]{
+		aggregate[K, V, int64]{base[K, V, int64]{Spec: v.Spec}, newExpiring(store, v.Node)}, v, retryCopier[V](v.Policy),
+	}
+	t.Register(op)
+	return op.push, nil
+}
+
+func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
+	key, ok := op.valued(c, k)
+	if !ok {
+		return
+	}
+	version, ok := callOwned(c, op.Policy, op.Spec.Node, op.user.Version, &v, op.retry)
+	if !ok {
+		return
+	}
+	r, existed, err := op.store.Upsert(key)
+	if err != nil {
+		c.Fail(err)
+		return
+	}
+	existed = op.live(c, r, existed)
+	if existed && (version < r.Value || version == r.Value && !c.Readmits(op.Spec.Node)) {
+		op.user.Stale(c, k, v)
+		return
+	}
+	op.replace(c, r, version, existed)
+	op.user.Newer(c, k, v)
+}
+
+// replace notes a greater version.
+func (op *latestVersion[K, V]) replace(c *flow.Context, r *state.Row[int64], version int64, existed bool) {
+	if !existed || c.Time > r.Time {
+		r.Time = c.Time
+	}
+	r.Value = version
+	op.touch(c, r)
+}
+
+// Flush implements flow.Stateful.
+func (op *latestVersion[K, V]) Flush(_ *flow.Context, commit, _ int64) error {
+	return op.store.Flush(commit, nil)
+}

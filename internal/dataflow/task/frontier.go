@@ -1,0 +1,168 @@
+package task
+
+import (
+	"hash/fnv"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Changelogs have no tombstones for closed windows, so only the offset metadata tells which restored rows were emitted.
+// The task's watermark is not enough for that: what it closes depends on the grace periods of the store and of everything
+// upstream, and those may differ from one run to the next. Each store therefore commits its own checkpoint.Frontier.
+
+// A frontier is a checkpoint.Frontier converted to watermarks of the operator's input, under the current grace period.
+type frontier struct {
+	state.Progress
+	target int64 // where an interrupted closing ends; watermark.None if there is none
+}
+
+// closesByTime reports whether the rows of a store close without tombstones.
+func closesByTime(n *graph.Node) bool { return n.Store != nil && n.Store.Window != "" }
+
+// hasFrontier includes processors: the output of their timers must not fall behind windows that are closed downstream.
+func hasFrontier(n *graph.Node) bool {
+	return closesByTime(n) || n.Store != nil && n.Store.Kind == state.Processing
+}
+
+func storeHash(name string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return h.Sum64()
+}
+
+// shift moves a watermark by ms. It saturates, and leaves both ends of time where they are.
+func shift(w, ms int64) int64 {
+	switch {
+	case w == watermark.None || w == watermark.Infinite:
+		return w
+	case ms >= 0:
+		return ahead(w, ms)
+	}
+	return max(w, watermark.None-ms) + ms
+}
+
+// interruptedAt returns a store's position in a closing that the commit interrupted.
+func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
+	for _, s := range m.Stores {
+		if s.Store == n.Name {
+			return state.Progress{Closed: s.Closed, After: s.After}, true
+		}
+	}
+	return state.Progress{}, false
+}
+
+// committedFrontier returns the latest frontier of a store. Inputs disagree if the topology did not always read them all.
+func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest frontier, found bool) {
+	hash := storeHash(n.Name)
+	for _, o := range committed {
+		for _, c := range o.Meta.Frontiers {
+			if c.Store != hash {
+				continue
+			}
+			at, _ := interruptedAt(o.Meta, n)
+			f := frontier{state.Progress{Closed: shift(c.Closed, n.Grace), After: at.After}, watermark.None}
+			if c.Target > c.Closed {
+				f.target = shift(c.Target, n.Grace)
+			}
+			if !found || f.Closed > latest.Closed || f.Closed == latest.Closed && f.After > latest.After {
+				latest, found = f, true
+			}
+		}
+	}
+	return latest, found
+}
+
+// resumeFrontier returns where a store resumes. A store that is new, or was last committed in format 1, starts at fired,
+// the watermark of its input.
+func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) frontier {
+	if f, ok := committedFrontier(committed, n); ok {
+		return f
+	}
+	for _, o := range committed {
+		if at, ok := interruptedAt(o.Meta, n); ok {
+			at.Closed = max(at.Closed, fired)
+			return frontier{at, watermark.None}
+		}
+	}
+	return frontier{state.Progress{Closed: fired}, watermark.None}
+}
+
+// committedFired returns the watermark up to which every store of a stage has closed what is due. After a grace period was
+// shortened, that is less than the committed fired: otherwise the finals that are now overdue would be late downstream.
+func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fired int64) int64 {
+	for _, n := range sub.Stores {
+		if f, ok := committedFrontier(committed, n); ok && sub.Stages[n.ID] == stage {
+			fired = min(fired, shift(f.Closed, sub.Holds[n.ID]))
+		}
+	}
+	return fired
+}
+
+// CommittedProgress returns how far a store had closed according to the committed offsets of its task.
+func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) state.Progress {
+	stage, fired := sub.Stages[n.ID], watermark.None
+	for _, o := range committed {
+		if sub.TopicStages[o.Topic] == stage {
+			fired = max(fired, o.Meta.Fired)
+		}
+	}
+	return resumeFrontier(committed, n, flow.Behind(committedFired(committed, sub, stage, fired), sub.Holds[n.ID])).Progress
+}
+
+// trackFrontiers selects the stores whose frontiers are committed. If one is missing, the task commits even without input:
+// the next deployment may change the grace period.
+func (t *Task) trackFrontiers() {
+	var missing, untracked []string
+	for _, o := range t.ops {
+		switch {
+		case o.log == nil || !hasFrontier(o.node):
+		case len(t.tracked) == checkpoint.MaxFrontiers:
+			untracked = append(untracked, o.node.Name)
+		default:
+			t.tracked = append(t.tracked, o)
+			if _, ok := committedFrontier(t.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
+				continue
+			}
+			t.acted = true
+			if closesByTime(o.node) {
+				missing = append(missing, o.node.Name)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		t.flow.Log.Info("the last commit does not record which windows these stores have closed: they are new, or were written by an "+
+			"earlier version of Weir. Assuming that their grace periods are unchanged", "task", t.ID, "stores", missing)
+	}
+	if len(untracked) > 0 {
+		t.flow.Log.Warn("too many windowed stores and processors for the offset metadata of one task: do not change the grace period of "+
+			"these stores, or of operators upstream of them", "task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
+	}
+}
+
+// frontiers returns what to commit along with the watermarks.
+func (t *Task) frontiers() []checkpoint.Frontier {
+	var list []checkpoint.Frontier
+	for _, o := range t.tracked {
+		at := t.resting(o.stage)
+		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, at), o.hold))
+		target := closed
+		if t.firing {
+			target = max(closed, o.resumed.target, flow.Behind(at, o.hold))
+		}
+		list = append(list, checkpoint.Frontier{
+			Store: storeHash(o.node.Name), Closed: shift(closed, -o.node.Grace), Target: shift(target, -o.node.Grace),
+		})
+	}
+	return list
+}
+
+// closingAt returns the watermark at which an operator fires when the task's is w, and whether it has to. An interrupted
+// closing is completed even if the grace period is longer now: a window cannot stay closed for only some of its keys.
+func (o *op) closingAt(w int64) (at int64, due bool) {
+	at, resume := flow.Behind(w, o.hold), o.Resume()
+	return max(at, resume, o.resumed.target), resume != watermark.None || o.resumed.target > at || dueAt(o.Deadline(), at)
+}

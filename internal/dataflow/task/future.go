@@ -1,0 +1,46 @@
+package task
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
+
+// futureWarnEvery is the least time between two warnings about one partition, in ms.
+const futureWarnEvery = 60_000
+
+// A futureCheck finds event times that are so far ahead of the clock that the records after them will be late.
+type futureCheck struct {
+	checked int64 // event times up to here need no look at the clock
+	warnAt  int64 // on the engine's clock
+}
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
+
+// checkFuture is called for a source record that was accepted with an event time beyond in.future.checked.
+func (t *Task) checkFuture(in *Input, offset, ms int64) {
+	now := t.cfg.Now()
+	if limit := now + max(flow.FarAhead, in.strategy.MaxAheadMs()); ms <= limit {
+		in.future.checked = limit
+		return
+	}
+	in.future.checked = ahead(ms, 1000) // a partition full of such records must not read the clock for each
+	if now < in.future.warnAt {
+		return
+	}
+	in.future.warnAt = now + futureWarnEvery
+	t.flow.Log.Warn("a record's event time is more than a day ahead of the clock. It advances the watermark, so later records of its "+
+		"partition may be dropped as late. Set watermark.Strategy.MaxAhead on the source to reject such records",
+		"topic", in.Topic, "partition", in.Partition, "offset", offset, "event_time", formatTime(ms))
+}
+
+// warnOfFutureWatermarks repeats the warning when a task opens: the watermark is committed, so a restart does not help.
+func (t *Task) warnOfFutureWatermarks() {
+	for _, in := range t.inputs {
+		if !in.Internal && in.Watermark() > t.clock+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
+			t.flow.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
+				"as late. Set watermark.Strategy.MaxAhead on the source, then reset the application",
+				"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package task
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A stage is the event-time progress of some of a task's operators. A task has several only if it reads a feedback topic;
+// see graph.Sub.Stages. The last stage waits for all inputs, so its watermark is the task's.
+type stage struct {
+	number   int
+	merge    *watermark.Merge // of the inputs of this and earlier stages; the others count as idle
+	fired    int64            // everything due at this watermark has been closed
+	deadline int64            // the watermark at which something is due
+
+	firedAtCommit int64
+}
+
+// reachedDeadline reports whether an operator of the stage has something to close.
+func (s *stage) reachedDeadline() bool { return dueAt(s.deadline, s.merge.Watermark()) }
+
+// openStages resumes each stage from the committed offsets of its own inputs.
+func (t *Task) openStages() {
+	for range t.sub.LastStage {
+		t.stages = append(t.stages, &stage{})
+	}
+	t.stages = append(t.stages, &t.stage)
+	t.early = t.stages[:t.sub.LastStage]
+	for number, s := range t.stages {
+		at, fired := watermark.None, watermark.None
+		for i, in := range t.inputs {
+			if m := t.cfg.Committed[i].Meta; in.stage == number {
+				at, fired = max(at, m.Task), max(fired, m.Fired)
+			}
+		}
+		s.number, s.merge, s.fired = number, watermark.NewMerge(len(t.inputs), at), committedFired(t.cfg.Committed, t.sub, number, fired)
+		for i, in := range t.inputs {
+			s.merge.SetIdle(i, in.stage > number)
+		}
+	}
+	t.noteCommitted()
+	if len(t.early) == 0 {
+		return
+	}
+	t.flow.EarlyFired = make([]*int64, len(t.cfg.Plan.Nodes))
+	for node, number := range t.sub.Stages {
+		if number < t.sub.LastStage {
+			t.flow.EarlyFired[node] = &t.stages[number].fired
+		}
+	}
+}
+
+func (t *Task) noteCommitted() {
+	for _, s := range t.stages {
+		s.firedAtCommit = s.fired
+	}
+}
+
+func (t *Task) stageOf(node int) *stage { return t.stages[t.sub.Stages[node]] }
+
+// watermark returns the watermark of the operator's input.
+func (o *op) watermark() int64 { return flow.Behind(o.stage.merge.Watermark(), o.hold) }
+
+// setWatermark reports the watermark of input i to the stages that wait for it.
+func (t *Task) setWatermark(i int, w int64) {
+	for _, s := range t.stages {
+		s.merge.Set(i, w)
+	}
+}
+
+// setIdle reports whether input i is idle to the stages that wait for it.
+func (t *Task) setIdle(i int, idle bool) {
+	in := t.inputs[i]
+	if in.loops { // when an earlier stage resumes, its watermark must not overtake the records that it sends here
+		return
+	}
+	for _, s := range t.stages[in.stage:] {
+		s.merge.SetIdle(i, idle)
+	}
+}
+
+func (t *Task) earlyStageDue() bool {
+	for _, s := range t.early {
+		if s.reachedDeadline() {
+			return true
+		}
+	}
+	return false
+}
+
+// advanceEarlyStages notes the progress of the early stages, and reports whether none of them has anything to close. If one
+// has, later stages must wait for what it emits.
+func (t *Task) advanceEarlyStages() bool {
+	for _, s := range t.early {
+		if t.firing || s.reachedDeadline() {
+			return false
+		}
+		s.fired = s.merge.Watermark()
+	}
+	return true
+}
+
+func (t *Task) clearDeadlines() {
+	for _, s := range t.stages {
+		s.deadline = math.MaxInt64
+	}
+}
+
+// lowerDeadline notes that an operator has something to close when its input reaches the watermark w.
+func (t *Task) lowerDeadline(node int, w int64) {
+	s := t.stageOf(node)
+	s.deadline = min(s.deadline, ahead(w, t.sub.Holds[node]))
+}

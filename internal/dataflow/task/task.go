@@ -1,0 +1,308 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/watermark"
+)
+
+// An ID says which task: sub-topology and partition number.
+type ID struct{ Sub, Partition int32 }
+
+// String is the ID as Kafka Streams writes it: 0_3.
+func (id ID) String() string { return fmt.Sprintf("%d_%d", id.Sub, id.Partition) }
+
+// A Config is what a task is made of.
+type Config struct {
+	ID    ID
+	Plan  *graph.Plan
+	Out   Output
+	Now   func() int64 // ms since the epoch
+	Sleep func(ms int64) error
+	// Upstream is the number of tasks that write a repartition topic.
+	Upstream func(topic string) int32
+	// Lease opens the partition of a store, restored.
+	Lease func(n *graph.Node) (*state.Partition, error)
+	// Partitions is the number of partitions of a topic.
+	Partitions func(topic string) int32
+	// Committed is what the last commit says of each input, in the order of
+	// Inputs.
+	Committed []checkpoint.Offset
+	// Ends are the end offsets of the inputs when the task opened, in the same order. Restored wall-clock timers wait
+	// until the task has reached them; they do not wait if Ends is nil.
+	Ends []int64
+	// Pause makes Step return after the record at hand.
+	Pause *atomic.Bool
+	// CloseStep replaces the constant of that name, unless it is 0.
+	CloseStep int
+	// Life ends when the task must stop what it is doing; never unless set.
+	Life context.Context
+	Log  *slog.Logger // slog.Default unless set
+	// Trace makes spans of records, unless it is nil.
+	Trace *flow.Tracer
+	// Async returns what runs calls that wait; flow.Inline unless set.
+	Async func() flow.Executor
+	// Globals are the tables that the instance's tasks share, by node.
+	Globals map[int]flow.Global
+}
+
+// An Output is a flow.Output that knows where its changelog records ended up.
+type Output interface {
+	flow.Output
+	// End returns the offset after the last record that was written to a
+	// partition and acknowledged, or -1.
+	End(t *flow.Topic, partition int32) int64
+}
+
+// A Marker is an Output that knows which record of a partition it wrote last:
+// local state remembers it, to find out whether the log still has it.
+type Marker interface {
+	// Mark returns the mark of the last record that was written to a partition
+	// and acknowledged.
+	Mark(t *flow.Topic, partition int32) state.Mark
+}
+
+// A Task is one sub-topology on one partition number. It is used by one
+// goroutine at a time.
+type Task struct {
+	ID  ID
+	cfg Config
+	sub *graph.Sub
+
+	// What the user's topology is made of.
+	flow   *flow.Task
+	inputs []*Input
+	ops    []*op
+	holds  []*op // of those, the ones that hold records back
+
+	// What a commit records.
+	stage           // the last, and usually the only one
+	early  []*stage // the others
+	stages []*stage // all
+
+	tracked []*op // operators whose frontiers are committed
+
+	ctx       flow.Context
+	interval  int64 // number of the commit under way
+	firing    bool  // a closing was interrupted
+	clock     int64 // the engine's clock, as it was last looked at
+	wall      int64 // the time of the clock at which something is due
+	acted     bool  // something was closed, or a timer rang, in this interval
+	committed mark  // at the last commit
+	told      bool  // a control record was written in this interval
+	leases    []*state.Partition
+	idleSince int64 // on the engine's clock: since when all inputs are idle; None if they are not
+	idleAt    int64 // the watermark then
+
+	catchUp catchUp
+	trouble *trouble // nil unless a serde fails for now
+}
+
+// An op is an operator with a store, or one that holds records back, and where it stands in the task.
+type op struct {
+	flow.Stateful
+	node  *graph.Node
+	stage *stage
+	hold  int64
+	first []*op      // whose updates must have been sent on before this one closes anything
+	log   *changelog // nil if it has no store
+
+	resumed frontier // where the store stood when the task opened
+
+	holder flow.Holder // the operator, if it holds records back
+	below  []*op       // what is downstream of one, up to the next
+}
+
+// Inputs lists the topic partitions that a task reads, in order.
+func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input {
+	var list []*Input
+	for _, n := range p.Subs[id.Sub].Sources {
+		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
+			in := newInput(n, topic, id.Partition)
+			in.varies = in.Internal && p.Varies(p.Writer(n))
+			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
+			list = append(list, in)
+		}
+	}
+	return list
+}
+
+// New opens the task's stores and makes its operators. Close must be called
+// even when it fails.
+func New(cfg Config) (*Task, error) {
+	if cfg.Pause == nil {
+		cfg.Pause = &atomic.Bool{}
+	}
+	t := &Task{ID: cfg.ID, cfg: cfg, sub: cfg.Plan.Subs[cfg.ID.Sub], idleSince: watermark.None}
+	t.inputs = Inputs(cfg.Plan, cfg.ID, cfg.Partitions)
+	t.flow = flow.NewTask(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
+	t.flow.Trace = cfg.Trace
+	t.flow.App, t.flow.Now, t.flow.Sleep, t.flow.Holds = cfg.Plan.App, cfg.Now, cfg.Sleep, t.sub.Holds
+	t.flow.InTurn, t.flow.Router = t.sub.InTurn, cfg.Plan
+	t.flow.Naming = func(node int) *flow.Naming { return cfg.Plan.NamingOf(cfg.Plan.Nodes[node]) }
+	if cfg.Life != nil {
+		t.flow.Life = cfg.Life
+	}
+	if cfg.Async != nil {
+		t.flow.Async = cfg.Async
+	}
+	if cfg.Log != nil {
+		t.flow.Log = cfg.Log
+	}
+	t.flow.Globals = cfg.Globals
+	t.ctx.Task = t.flow
+	if err := t.resume(); err != nil {
+		return t, err
+	}
+	if err := t.openSources(); err != nil {
+		return t, err
+	}
+	t.linkOps()
+	t.flow.OnLower(t.lowerDeadline)
+	t.clock = cfg.Now()
+	t.flow.OnLowerWall(func(at int64) { t.wall = min(t.wall, at) })
+	t.findDeadline()
+	t.committed = t.mark()
+	t.beginCatchUp()
+	t.warnOfFutureWatermarks()
+	t.trackFrontiers()
+	t.advanced()
+	return t, nil
+}
+
+// resume takes up offsets and watermarks where the last commit left them.
+func (t *Task) resume() error {
+	for i, in := range t.inputs {
+		o := t.cfg.Committed[i]
+		in.next, in.fetched, in.end, in.epoch = o.Offset, o.Offset, o.Offset, o.Epoch
+		t.firing = t.firing || len(o.Meta.Stores) > 0 // it goes on before a record comes in
+	}
+	t.openStages()
+	t.ctx.Fired = t.fired
+	for i, in := range t.inputs {
+		in.idle = watermark.NewIdleness(in.strategy, t.cfg.Now())
+		if !in.Internal {
+			in.own = watermark.NewPartition(in.strategy, t.cfg.Committed[i].Meta.Partition)
+		} else {
+			in.up = watermark.NewUpstreams(int(t.cfg.Upstream(in.Topic)), t.stages[in.stage].merge.Watermark())
+		}
+		t.setWatermark(i, in.Watermark())
+	}
+	return nil
+}
+
+func (t *Task) openSources() error {
+	i := 0
+	for _, n := range t.sub.Sources {
+		if t.ID.Partition >= t.cfg.Partitions(t.cfg.Plan.TopicOf(n)) {
+			continue
+		}
+		source, err := n.Reader.Open(t.flow)
+		if err != nil {
+			return fmt.Errorf("task %v: %w", t.ID, err)
+		}
+		t.inputs[i].source = source
+		i++
+	}
+	return nil
+}
+
+// openStore is what operators open their stores with.
+func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+	n := t.cfg.Plan.Nodes[node]
+	part, err := t.cfg.Lease(n)
+	if err != nil {
+		return nil, nil, state.Progress{}, err
+	}
+	t.leases = append(t.leases, part)
+	part.Passed(flow.Behind(t.stageOf(node).merge.Watermark(), t.sub.Holds[n.ID]), t.positions())
+	topic, err := t.cfg.Out.Topic(t.cfg.Plan.ChangelogTopic(n))
+	if err != nil {
+		return nil, nil, state.Progress{}, err
+	}
+	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out}
+	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Holds[node]))
+	t.ops = append(t.ops, &op{node: n, hold: t.sub.Holds[node], log: log, resumed: resumed})
+	return part, log, resumed.Progress, nil
+}
+
+// linkOps puts the operators in the order in which records pass.
+func (t *Task) linkOps() {
+	byNode := map[int]*op{}
+	for _, o := range t.ops {
+		byNode[o.node.ID] = o
+	}
+	t.ops = t.ops[:0]
+	for _, s := range t.flow.Stateful() {
+		o := byNode[s.Node()]
+		if o == nil { // it has no store
+			o = &op{node: t.cfg.Plan.Nodes[s.Node()], hold: t.sub.Holds[s.Node()], resumed: frontier{target: watermark.None}}
+			byNode[s.Node()] = o
+		}
+		o.Stateful, o.stage = s, t.stageOf(s.Node())
+		t.ops = append(t.ops, o)
+	}
+	for _, o := range t.ops {
+		for _, up := range t.sub.FlushFirst[o.node.ID] {
+			o.first = append(o.first, byNode[up])
+		}
+	}
+	t.linkHolders(byNode)
+}
+
+// Input returns the input of a topic, nil if the task does not read it.
+func (t *Task) Input(topic string) *Input {
+	for _, in := range t.inputs {
+		if in.Topic == topic {
+			return in
+		}
+	}
+	return nil
+}
+
+// InputList returns the inputs, in order.
+func (t *Task) InputList() []*Input { return t.inputs }
+
+// Watermark is the task's watermark.
+func (t *Task) Watermark() int64 { return t.merge.Watermark() }
+
+// Close gives up the task's stores. What was not committed is lost, as it
+// should be.
+func (t *Task) Close() {
+	if err := t.flow.Close(); err != nil {
+		t.flow.Log.Warn("a processor could not be closed", "task", t.ID, "error", err)
+	}
+	for _, p := range t.leases {
+		p.Release()
+	}
+	t.leases = nil
+}
+
+// A changelog appends a store's changes to its topic.
+type changelog struct {
+	part      *state.Partition
+	topic     *flow.Topic
+	partition int32
+	out       Output
+}
+
+// Append implements state.Changelog.
+func (l *changelog) Append(key string, value []byte, ms int64) {
+	l.out.Send(l.topic, l.partition, flow.View(key), value, max(ms, 0), nil)
+}
+
+// ahead is the task's watermark at which an operator's input has reached w.
+func ahead(w, hold int64) int64 {
+	if w > math.MaxInt64-hold {
+		return math.MaxInt64
+	}
+	return w + hold
+}

@@ -1,0 +1,243 @@
+// Package describe is a topology as its users and tools see it: what a job says
+// of itself, as JSON, and how that is shown as text, Mermaid or SVG.
+package describe
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// Format is the version of the JSON. It changes when older tools would
+// misunderstand it.
+const Format = 1
+
+// A Topology describes an app.
+type Topology struct {
+	Format      int    `json:"format"`
+	App         string `json:"app"` // also its consumer group
+	Guarantee   string `json:"guarantee"`
+	Fingerprint string `json:"fingerprint"` // changes with sub-topologies, their topics and stores
+	Subs        []Sub  `json:"sub_topologies"`
+	// Globals are the tables that every instance reads whole. They are part of no sub-topology.
+	Globals []Operator `json:"global_tables,omitempty"`
+	Topics  []Topic    `json:"topics"`
+}
+
+// A Sub is a sub-topology.
+type Sub struct {
+	ID        int32      `json:"id"`
+	Operators []Operator `json:"operators"` // parents before children
+}
+
+// An Operator is one step of a topology.
+type Operator struct {
+	ID      int    `json:"id"`
+	Kind    string `json:"kind"` // source, stateless, stateful, output, sink, repartition-sink, repartition-source, global-table or database
+	Op      string `json:"op"`   // as "map" or "count"
+	Name    string `json:"name"`
+	Named   bool   `json:"named"` // by the user
+	Where   string `json:"where"` // file:line of the call that made it
+	Parents []int  `json:"parents,omitempty"`
+	Globals []int  `json:"global_tables,omitempty"` // that it looks into
+	Topic   string `json:"topic,omitempty"`         // that it reads or writes
+	Store   *Store `json:"store,omitempty"`
+	// Watermarks is how a source derives event time.
+	Watermarks string `json:"watermarks,omitempty"`
+	Errors     string `json:"errors,omitempty"` // the error policy, unless it is to fail
+}
+
+// A Store is an operator's state.
+type Store struct {
+	Name      string `json:"name"`
+	Kind      string `json:"kind"` // key-value, window or session
+	Window    string `json:"window,omitempty"`
+	TTL       int64  `json:"ttl_ms,omitempty"`
+	Key       string `json:"key"`
+	Value     string `json:"value"`
+	Changelog string `json:"changelog"`
+}
+
+// A Topic is one that the app reads, writes or owns.
+type Topic struct {
+	Name  string   `json:"name"`
+	Roles []string `json:"roles"` // source, sink, repartition, changelog, dead-letter, global-table, database-log or pattern
+	Key   string   `json:"key,omitempty"`
+	Value string   `json:"value,omitempty"`
+	// Takes is for those who write what the app reads from outside.
+	Takes *Takes `json:"takes,omitempty"`
+	// Partitions is what the topology asks for; 0 if it takes what there is, or
+	// as many as what writes it reads.
+	Partitions int32 `json:"partitions,omitempty"`
+}
+
+// The roles of topics.
+const (
+	Source      = "source"
+	Sink        = "sink"
+	Repartition = "repartition"
+	Changelog   = "changelog"
+	DeadLetter  = "dead-letter"
+	GlobalTable = "global-table"
+	DatabaseLog = "database-log"
+	Pattern     = "pattern" // the name stands for all topics that it matches
+)
+
+// Own are the roles of topics that an app makes itself.
+var Own = []string{Repartition, Changelog, DatabaseLog}
+
+// Internal reports whether the app owns the topic: it was made by it, and is of
+// no use without it.
+func (t Topic) Internal() bool {
+	return slices.ContainsFunc(Own, t.Is)
+}
+
+// Is reports whether the topic has a role.
+func (t Topic) Is(role string) bool { return slices.Contains(t.Roles, role) }
+
+// Topic returns the topic of that name.
+func (t *Topology) Topic(name string) (Topic, bool) {
+	i := slices.IndexFunc(t.Topics, func(t Topic) bool { return t.Name == name })
+	if i < 0 {
+		return Topic{}, false
+	}
+	return t.Topics[i], true
+}
+
+// With lists the names of the topics that have one of the roles.
+func (t *Topology) With(roles ...string) (names []string) {
+	for _, topic := range t.Topics {
+		if slices.ContainsFunc(roles, topic.Is) {
+			names = append(names, topic.Name)
+		}
+	}
+	return names
+}
+
+// database is the kind of the operators whose results a database holds.
+const database = "database"
+
+// Databases returns the operators whose results databases hold, as users read them.
+func (t *Topology) Databases() []string {
+	var list []string
+	for _, s := range t.Subs {
+		for _, o := range s.Operators {
+			if o.Kind == database {
+				list = append(list, "database of "+o.Name)
+			}
+		}
+	}
+	return list
+}
+
+var kinds = map[graph.Kind]string{
+	graph.Source: "source", graph.Stateless: "stateless", graph.Stateful: "stateful", graph.Output: "output", graph.Sink: "sink",
+	graph.RepartitionSink: "repartition-sink", graph.RepartitionSource: "repartition-source", graph.Global: GlobalTable,
+	graph.Database: database,
+}
+
+// Of describes a plan. Methods of Topology take no part of one: every package that sees a Topology would compile the
+// generic code behind plans again, Pebble's above all.
+func Of(p *graph.Plan, guarantee string) *Topology {
+	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint()}
+	for _, s := range p.Subs {
+		t.Subs = append(t.Subs, Sub{ID: s.ID})
+	}
+	for _, n := range p.Nodes {
+		if n.Kind == graph.Global {
+			t.Globals = append(t.Globals, operator(t, p, n))
+			continue
+		}
+		sub := &t.Subs[p.SubOf(n).ID]
+		sub.Operators = append(sub.Operators, operator(t, p, n))
+	}
+	return t
+}
+
+// operator describes a node, and notes its topics in t.
+func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
+	o := Operator{
+		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
+	}
+	for _, parent := range n.Parents {
+		o.Parents = append(o.Parents, parent.ID)
+	}
+	for _, g := range n.Globals {
+		o.Globals = append(o.Globals, g.ID)
+	}
+	switch n.Kind {
+	case graph.Source, graph.Sink, graph.Global:
+		if n.Pattern != nil {
+			o.Topic = n.Pattern.Text
+			t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, Pattern)
+			break
+		}
+		if o.Topic = n.Topic; n.Topic != "" { // a route's topics are known to its function only
+			t.add(Topic{Name: n.Topic, Key: n.Key, Value: n.Value}, kinds[n.Kind])
+		}
+	case graph.RepartitionSink, graph.RepartitionSource:
+		o.Topic = p.RepartitionTopic(n)
+		t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value, Partitions: n.Partitions}, Repartition)
+	case graph.Database:
+		o.Topic = p.ChangelogTopic(n)
+		t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, DatabaseLog)
+	case graph.Stateful:
+		if n.Store != nil {
+			o.Store = store(t, p, n)
+		}
+	}
+	if n.Kind == graph.Source {
+		o.Watermarks = n.Reader.Strategy.String()
+	}
+	if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
+		t.add(Topic{Name: n.Policy.Topic}, DeadLetter)
+	}
+	return o
+}
+
+func store(t *Topology, p *graph.Plan, n *graph.Node) *Store {
+	s := &Store{
+		Name: n.Name, Kind: n.Store.Kind, Window: n.Window, TTL: n.Store.TTL, Key: n.Store.Key, Value: n.Store.Value,
+		Changelog: p.ChangelogTopic(n),
+	}
+	t.add(Topic{Name: s.Changelog, Key: s.Key, Value: s.Value}, Changelog)
+	return s
+}
+
+// add notes a topic in a role.
+func (t *Topology) add(topic Topic, role string) {
+	i := slices.IndexFunc(t.Topics, func(o Topic) bool { return o.Name == topic.Name })
+	if i < 0 {
+		t.Topics, i = append(t.Topics, topic), len(t.Topics)
+	}
+	at := &t.Topics[i]
+	if !at.Is(role) {
+		at.Roles = append(at.Roles, role)
+	}
+	if at.Key == "" {
+		at.Key, at.Value = topic.Key, topic.Value
+	}
+}
+
+// policy says what happens to a record that fails; nothing for the default.
+func policy(p *flow.Policy) string {
+	if p == nil {
+		return ""
+	}
+	text := ""
+	switch p.Action {
+	case flow.Skip:
+		text = "skip"
+	case flow.DeadLetter:
+		text = "dead letters to " + p.Topic
+	}
+	if p.Retry == 0 {
+		return text
+	}
+	if text == "" {
+		text = "fail"
+	}
+	return fmt.Sprintf("retry %d times, then %s", p.Retry, text)
+}

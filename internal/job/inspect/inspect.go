@@ -1,0 +1,194 @@
+// Package inspect looks at a running app from outside, through the brokers: who
+// runs its tasks, how far they have come and what they wait for. streamrun's
+// commands show it.
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/watermark"
+)
+
+// An App is what the brokers know of an app.
+type App struct {
+	Name    string   `json:"app"`
+	State   string   `json:"group_state"` // of the consumer group, as Kafka spells it: Stable, Empty, ...
+	Members []Member `json:"members"`
+	Inputs  []Input  `json:"inputs"`
+}
+
+// A Member is a worker of an instance.
+type Member struct {
+	Instance string          `json:"instance"`
+	Worker   string          `json:"worker"`
+	Host     string          `json:"host"`
+	Tasks    []assignor.Task `json:"tasks"`
+}
+
+// An Input is a partition that the app reads.
+type Input struct {
+	Topic     string          `json:"topic"`
+	Partition int32           `json:"partition"`
+	Committed int64           `json:"committed"` // -1 if nothing was
+	End       int64           `json:"end"`
+	Lag       int64           `json:"lag"`
+	Meta      checkpoint.Meta `json:"meta"`
+}
+
+// ErrUnknown is returned for an app that the brokers do not know.
+var ErrUnknown = errors.New("the brokers know of no app with that name: nothing was ever committed under it")
+
+// Look asks the brokers about an app.
+func Look(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
+	group, err := Group(ctx, admin, name)
+	if err != nil {
+		return nil, err
+	}
+	if group.Err != nil && !errors.Is(group.Err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("cannot describe consumer group %s: %w", name, group.Err)
+	}
+	app := &App{Name: name, State: group.State}
+	for _, m := range group.Members {
+		app.Members = append(app.Members, member(m))
+	}
+	slices.SortFunc(app.Members, func(a, b Member) int { return strings.Compare(a.Worker, b.Worker) })
+	offsets, err := admin.FetchOffsets(ctx, name)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, ErrUnknown
+	}
+	if err == nil {
+		err = offsets.Error()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the offsets of app %s: %w", name, err)
+	}
+	if len(offsets) == 0 && len(app.Members) == 0 {
+		return nil, ErrUnknown
+	}
+	return app, app.measure(ctx, admin, offsets.Offsets())
+}
+
+// Group describes a consumer group. It waits for brokers that are still looking
+// for the group's coordinator.
+func Group(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedGroup, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		groups, err := admin.DescribeGroups(ctx, name)
+		if err == nil && !kerr.IsRetriable(groups[name].Err) {
+			return groups[name], nil
+		}
+		if err == nil {
+			err = groups[name].Err
+		}
+		err = fmt.Errorf("cannot describe consumer group %s: %w", name, err)
+		if !errors.Is(err, kerr.CoordinatorNotAvailable) && !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+			return kadm.DescribedGroup{}, err
+		}
+		if sleep.For(ctx, 200*time.Millisecond) != nil {
+			return kadm.DescribedGroup{}, err
+		}
+	}
+}
+
+func member(m kadm.DescribedGroupMember) Member {
+	worker := m.MemberID
+	if m.InstanceID != nil {
+		worker = *m.InstanceID
+	}
+	out := Member{Worker: worker, Instance: worker, Host: strings.TrimPrefix(m.ClientHost, "/")}
+	if i := strings.LastIndexByte(worker, '.'); i > 0 {
+		out.Instance = worker[:i]
+	}
+	if a, ok := m.Assigned.AsConsumer(); ok {
+		out.Tasks, _ = assignor.Assigned(a.AppendTo(nil)) // while it joins it has none
+	}
+	return out
+}
+
+// measure compares what was committed with what there is.
+func (a *App) measure(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets) error {
+	topics := slices.Sorted(maps.Keys(offsets))
+	ends, err := admin.ListEndOffsets(ctx, topics...)
+	if err != nil {
+		return fmt.Errorf("cannot read the ends of topics: %w", err)
+	}
+	for _, topic := range topics {
+		for p, o := range offsets[topic] {
+			in := Input{Topic: topic, Partition: p, Committed: o.At, Meta: checkpoint.NoMeta}
+			if meta, err := checkpoint.DecodeMeta(o.Metadata); err == nil {
+				in.Meta = meta
+			}
+			if end, ok := ends.Lookup(topic, p); ok && end.Err == nil {
+				in.End = end.Offset
+				in.Lag = max(in.End-max(in.Committed, 0), 0)
+			}
+			a.Inputs = append(a.Inputs, in)
+		}
+	}
+	slices.SortFunc(a.Inputs, func(x, y Input) int {
+		return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
+	})
+	return nil
+}
+
+// Lag is the sum over all inputs.
+func (a *App) Lag() (sum int64) {
+	for _, in := range a.Inputs {
+		sum += in.Lag
+	}
+	return sum
+}
+
+// Instances lists the processes that have joined.
+func (a *App) Instances() (names []string) {
+	for _, m := range a.Members {
+		names = append(names, m.Instance)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Tasks is how many tasks have an owner.
+func (a *App) Tasks() (n int) {
+	for _, m := range a.Members {
+		n += len(m.Tasks)
+	}
+	return n
+}
+
+// Owner returns the worker that runs a task.
+func (a *App) Owner(t assignor.Task) (Member, bool) {
+	for _, m := range a.Members {
+		if slices.Contains(m.Tasks, t) {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
+// Watermark is the lowest of all tasks, as committed; watermark.None if nothing
+// was.
+func (a *App) Watermark() int64 {
+	low := watermark.Infinite
+	for _, in := range a.Inputs {
+		low = min(low, in.Meta.Task)
+	}
+	if len(a.Inputs) == 0 {
+		return watermark.None
+	}
+	return low
+}

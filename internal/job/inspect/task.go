@@ -1,0 +1,51 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A Task is a task and how far it has come.
+type Task struct {
+	assignor.Task
+	Owner     Member
+	IsOwned   bool
+	Lag       int64
+	Watermark int64  // committed
+	Holding   *Input // of the inputs that are neither idle nor ended, the one with the lowest watermark; or nil
+}
+
+// List lists the tasks of a topology.
+func (a *App) List(t *describe.Topology) (list []Task) {
+	for _, s := range t.Subs {
+		byPartition := map[int32]*Task{}
+		for _, topic := range s.Reads() {
+			for _, in := range a.Inputs {
+				if in.Topic != topic {
+					continue
+				}
+				task := byPartition[in.Partition]
+				if task == nil {
+					task = &Task{Task: assignor.Task{Sub: s.ID, Partition: in.Partition}, Watermark: watermark.None}
+					byPartition[in.Partition] = task
+				}
+				task.Lag += in.Lag
+				task.Watermark = max(task.Watermark, in.Meta.Task)
+				holds := !in.Meta.Idle && in.Meta.Partition != watermark.Infinite
+				if holds && (task.Holding == nil || in.Meta.Partition < task.Holding.Meta.Partition) {
+					task.Holding = &in
+				}
+			}
+		}
+		for _, task := range byPartition {
+			task.Owner, task.IsOwned = a.Owner(task.Task)
+			list = append(list, *task)
+		}
+	}
+	slices.SortFunc(list, func(x, y Task) int { return cmp.Or(cmp.Compare(x.Sub, y.Sub), cmp.Compare(x.Partition, y.Partition)) })
+	return list
+}

@@ -1,0 +1,41 @@
+package inspect
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/watermark"
+)
+
+// TestHolding looks for the input that holds a task back: an idle one does not,
+// and one without records does, unless it is idle.
+func TestHolding(t *testing.T) {
+	input := func(topic string, at int64, idle bool) Input {
+		return Input{Topic: topic, Meta: checkpoint.Meta{Partition: at, Task: 5, Idle: idle}}
+	}
+	for _, c := range []struct {
+		left, right Input
+		want        string
+	}{
+		{input("left", 5, false), input("right", 7, false), "left"},
+		{input("left", 5, true), input("right", 7, false), "right"},
+		{input("left", 5, false), input("right", watermark.None, false), "right"},
+		{input("left", 5, false), input("right", watermark.None, true), "left"},
+		{input("left", 5, true), input("right", 7, true), ""},
+		{input("left", watermark.Infinite, false), input("right", 7, true), ""},
+	} {
+		app := App{Inputs: []Input{c.left, c.right}}
+		list := app.List(&describe.Topology{Subs: []describe.Sub{{Operators: []describe.Operator{
+			{Kind: "source", Topic: "left"}, {Kind: "source", Topic: "right"},
+		}}}})
+		require.Len(t, list, 1)
+		if c.want == "" {
+			require.Nil(t, list[0].Holding, "%+v", c)
+			continue
+		}
+		require.Equal(t, c.want, list[0].Holding.Topic, "%+v", c)
+	}
+}

@@ -1,0 +1,242 @@
+package program
+
+import (
+	"archive/zip"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/job/describe"
+)
+
+// Extension ends the names of packages.
+const Extension = ".job"
+
+// Limits of what a package may hold.
+const (
+	maxManifest = 16 << 20
+	maxBinary   = 1 << 30
+)
+
+const (
+	manifestName = "manifest.json"
+	sumsName     = "SHA256SUMS"
+)
+
+// A Manifest is what a package says it holds.
+type Manifest struct {
+	Format   int          `json:"format"`
+	Job      describe.Job `json:"job"`
+	Binaries []Binary     `json:"binaries"`
+}
+
+// A Binary is the job's program for one platform.
+type Binary struct {
+	OS     string `json:"os"`
+	Arch   string `json:"arch"`
+	File   string `json:"file"` // in the package
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+}
+
+// Platform is the binary's, as linux/amd64.
+func (b Binary) Platform() string { return b.OS + "/" + b.Arch }
+
+// Platforms lists those of the package.
+func (m *Manifest) Platforms() (list []string) {
+	for _, b := range m.Binaries {
+		list = append(list, b.Platform())
+	}
+	return list
+}
+
+// Write makes a package of binaries, given by platform as paths of files. The
+// same binaries make the same bytes. The file appears whole or not at all.
+func Write(file string, job describe.Job, binaries map[string]string) (m *Manifest, err error) {
+	m = &Manifest{Format: describe.Format, Job: job}
+	for platform, name := range binaries {
+		goos, arch, _ := strings.Cut(platform, "/")
+		size, sum, err := digest(name)
+		if err != nil {
+			return nil, err
+		}
+		m.Binaries = append(m.Binaries, Binary{
+			OS: goos, Arch: arch, File: path.Join("bin", goos+"_"+arch, job.Topology.App), Bytes: size, SHA256: sum,
+		})
+	}
+	slices.SortFunc(m.Binaries, func(a, b Binary) int { return strings.Compare(a.Platform(), b.Platform()) })
+	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".new-")
+	if err != nil {
+		return nil, fmt.Errorf("cannot write the package: %w", err)
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.Remove(f.Name()))
+		}
+	}()
+	if err := errors.Join(m.write(f, binaries), f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
+		return nil, fmt.Errorf("cannot write the package: %w", err)
+	}
+	return m, os.Rename(f.Name(), file)
+}
+
+func (m *Manifest) write(w io.Writer, binaries map[string]string) error {
+	z := zip.NewWriter(w)
+	text, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return err
+	}
+	text = append(text, '\n')
+	sum := sha256.Sum256(text)
+	sums := fmt.Sprintf("%s  %s\n", hex.EncodeToString(sum[:]), manifestName)
+	for _, b := range m.Binaries {
+		sums += fmt.Sprintf("%s  %s\n", b.SHA256, b.File)
+	}
+	put := func(name string, mode os.FileMode, r io.Reader) error {
+		h := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Unix(315532800, 0).UTC()} // the oldest that zip knows
+		h.SetMode(mode)
+		w, err := z.CreateHeader(h)
+		if err == nil {
+			_, err = io.Copy(w, r)
+		}
+		return err
+	}
+	err = errors.Join(put(manifestName, 0o644, strings.NewReader(string(text))), put(sumsName, 0o644, strings.NewReader(sums)))
+	if err != nil {
+		return err
+	}
+	for _, b := range m.Binaries {
+		f, err := os.Open(binaries[b.Platform()])
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(put(b.File, 0o755, f), f.Close()); err != nil {
+			return err
+		}
+	}
+	return z.Close()
+}
+
+func digest(name string) (int64, string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return 0, "", err
+	}
+	h := sha256.New()
+	n, err := io.Copy(h, f)
+	return n, hex.EncodeToString(h.Sum(nil)), errors.Join(err, f.Close())
+}
+
+// Read reads a package's manifest and verifies all that is in it.
+func Read(file string) (*Manifest, error) {
+	z, err := zip.OpenReader(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a package of a job, or is damaged: make it again with streamrun build (%w)", file, err)
+	}
+	defer z.Close()
+	m, err := verify(&z.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return m, nil
+}
+
+var errForeign = errors.New("not a package of a job: make one with streamrun build")
+
+func verify(z *zip.Reader) (*Manifest, error) {
+	text, err := content(z, manifestName)
+	if err != nil {
+		return nil, err
+	}
+	var m Manifest
+	if err := json.Unmarshal(text, &m); err != nil || m.Job.Topology == nil || len(m.Binaries) == 0 {
+		return nil, errForeign
+	}
+	if m.Format > describe.Format {
+		return nil, errNewer
+	}
+	sums, err := content(z, sumsName)
+	if err != nil {
+		return nil, err
+	}
+	want := map[string]string{}
+	for line := range strings.Lines(string(sums)) {
+		if sum, name, ok := strings.Cut(strings.TrimSpace(line), "  "); ok {
+			want[name] = sum
+		}
+	}
+	sum := sha256.Sum256(text)
+	if want[manifestName] != hex.EncodeToString(sum[:]) {
+		return nil, errDamaged(manifestName)
+	}
+	for _, b := range m.Binaries {
+		f, err := z.Open(b.File)
+		if err != nil {
+			return nil, fmt.Errorf("%s is missing: the package is not whole; make it again", b.File)
+		}
+		h := sha256.New()
+		n, err := io.Copy(h, io.LimitReader(f, maxBinary))
+		err = errors.Join(err, f.Close())
+		if err != nil || n != b.Bytes || hex.EncodeToString(h.Sum(nil)) != b.SHA256 || want[b.File] != b.SHA256 {
+			return nil, errDamaged(b.File)
+		}
+	}
+	return &m, nil
+}
+
+func errDamaged(name string) error {
+	return fmt.Errorf("the checksum of %s is wrong: the package was damaged or changed; copy it or make it again", name)
+}
+
+func content(z *zip.Reader, name string) ([]byte, error) {
+	f, err := z.Open(name)
+	if err != nil {
+		return nil, errForeign
+	}
+	text, err := io.ReadAll(io.LimitReader(f, maxManifest))
+	if err = errors.Join(err, f.Close()); err != nil {
+		return nil, errDamaged(name)
+	}
+	return text, nil
+}
+
+// Extract writes the program for a platform into dir and returns its path.
+func (m *Manifest) Extract(file, dir, goos, arch string) (string, error) {
+	i := slices.IndexFunc(m.Binaries, func(b Binary) bool { return b.OS == goos && b.Arch == arch })
+	if i < 0 {
+		return "", fmt.Errorf("%s holds programs for %s, and this machine is %s/%s: build it with --platform %s/%s",
+			file, strings.Join(m.Platforms(), ", "), goos, arch, goos, arch)
+	}
+	z, err := zip.OpenReader(file)
+	if err != nil {
+		return "", err
+	}
+	defer z.Close()
+	from, err := z.Open(m.Binaries[i].File)
+	if err != nil {
+		return "", err
+	}
+	out := filepath.Join(dir, path.Base(m.Binaries[i].File))
+	to, err := os.OpenFile(out, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o755)
+	if err != nil {
+		return "", errors.Join(err, from.Close())
+	}
+	h := sha256.New()
+	_, err = io.Copy(io.MultiWriter(to, h), from)
+	if err := errors.Join(err, from.Close(), to.Close()); err != nil {
+		return "", fmt.Errorf("cannot unpack %s: %w", file, err)
+	}
+	if hex.EncodeToString(h.Sum(nil)) != m.Binaries[i].SHA256 {
+		return "", fmt.Errorf("%s: %w", file, errDamaged(m.Binaries[i].File))
+	}
+	return out, nil
+}

@@ -1,0 +1,100 @@
+package acl_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/weirstream/weir/internal/kafka/acl"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+// app uses topics in all ways. Only sources, sinks and dead letters exist.
+var app = &acl.App{Name: "job", ExactlyOnce: true, IDs: []string{"job.one.0", "job.one.1"}, Topics: map[string]acl.Use{
+	"in": acl.Reads, "out": acl.Writes, "both": acl.Reads | acl.Writes, "dead": acl.Letters,
+	"job-counts-changelog": acl.Internal, "job-by-word-repartition": acl.Internal,
+}}
+
+func fakeACL(r acl.Right) kfake.ACL {
+	a := kfake.ACL{Resource: r.Kind, Name: r.Name, Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: r.Operation, Allow: true}
+	if r.Prefixed {
+		a.Pattern = kmsg.ACLResourcePatternTypePrefixed
+	}
+	return a
+}
+
+// Whoever lacks one right is told of that one, and who has all, of none.
+func TestMissing(t *testing.T) {
+	all := app.Rights()
+	opts := []kfake.Opt{
+		kfake.EnableSASL(), kfake.EnableACLs(), kfake.SeedTopics(1, "in", "out", "both", "dead"), kfake.User("PLAIN", "nobody", "x"),
+	}
+	for lacks := range len(all) + 1 { // the last lacks none
+		var acls []kfake.ACL
+		for i, r := range all {
+			if i != lacks {
+				acls = append(acls, fakeACL(r))
+			}
+		}
+		opts = append(opts, kfake.User("PLAIN", fmt.Sprint(lacks), "x", acls...))
+	}
+	// May create any topic, and needs no right on those of the app for that.
+	anyTopic := []kfake.ACL{{Resource: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
+		Operation: kmsg.ACLOperationCreate, Allow: true}}
+	for _, r := range all {
+		if r.Operation != kmsg.ACLOperationCreate {
+			anyTopic = append(anyTopic, fakeACL(r))
+		}
+	}
+	c := kafkatest.Fake(t, append(opts, kfake.User("PLAIN", "creator", "x", anyTopic...))...)
+	missing := func(user string) (needed, useful []acl.Right) {
+		t.Helper()
+		cl := kafkatest.NewClient(t, c.ListenAddrs(), kgo.SASL(plain.Auth{User: user, Pass: "x"}.AsMechanism()))
+		needed, useful, err := acl.Missing(t.Context(), cl, app)
+		require.NoError(t, err)
+		return needed, useful
+	}
+	for i, r := range all {
+		needed, useful := missing(fmt.Sprint(i))
+		if r.Without == "" || r.Name == "out" && r.Operation == kmsg.ACLOperationWrite { // which alone shows the topic
+			require.Equal(t, []string{acl.List([]acl.Right{r})}, strings.Split(acl.List(needed), "; "))
+			require.Empty(t, useful)
+		} else {
+			require.Empty(t, needed)
+			require.Equal(t, acl.List([]acl.Right{r}), acl.List(useful))
+		}
+	}
+	for _, user := range []string{fmt.Sprint(len(all)), "creator"} {
+		needed, useful := missing(user)
+		require.Empty(t, append(needed, useful...), user)
+	}
+	needed, useful := missing("nobody")
+	require.Len(t, append(needed, useful...), len(all))
+	err := error(&acl.MissingError{Rights: needed})
+	for _, refusal := range []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed} {
+		require.ErrorIs(t, err, refusal)
+	}
+	require.ErrorContains(t, err, "Read, Write, DescribeConfigs on topic both; Write, DescribeConfigs on topic dead; ")
+	require.ErrorContains(t, err, "Create, Read, Write, DescribeConfigs on topics job-by-word-repartition, job-counts-changelog; ")
+	require.ErrorContains(t, err, "Read on group job; ")
+	require.ErrorContains(t, err, "Write on transactional ids job.one.0, job.one.1.")
+}
+
+// Topics that are read by pattern are known by how their names begin, as far as that can be said.
+func TestRightsByPattern(t *testing.T) {
+	a := &acl.App{Name: "app", Patterns: []string{"orders.", ""}}
+	var got []string
+	for _, r := range a.Rights() {
+		if r.Operation == kmsg.ACLOperationRead {
+			got = append(got, fmt.Sprint(r.Kind, " ", r.Name, " ", r.Prefixed))
+		}
+	}
+	require.Equal(t, []string{"TOPIC orders. true", "TOPIC * false", "TOPIC app- true", "GROUP app false"}, got)
+}

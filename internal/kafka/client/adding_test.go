@@ -1,0 +1,99 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+// Partitions that are written in each commit are added to the next transaction in one request. Whatever it writes then, and
+// whether it ends well, what the client knows of the logs' ends is right, and no transaction stays open.
+func TestPartitionsAreAddedBeforehand(t *testing.T) {
+	cluster := kafkatest.Fake(t, kfake.NumBrokers(3))
+	var asked atomic.Int32
+	cluster.ControlKey(int16(kmsg.AddPartitionsToTxn), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		asked.Add(1)
+		return nil, nil, false
+	})
+	addrs := cluster.ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
+	kafkatest.CreateTopic(t, addrs, "out", 6, nil)
+	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
+	c := connect(t, addrs, admin, func(map[string][]int32) {}, "in")
+	out, err := c.cfg.Catalog.Topic("out")
+	require.NoError(t, err)
+
+	write := func(partitions ...int32) {
+		for _, p := range partitions {
+			c.Outputs().Send(out, p, []byte("key"), []byte("value"), 0, nil)
+		}
+	}
+	commit := func(dropped ...int32) {
+		require.NoError(t, c.Flush(t.Context()))
+		require.NoError(t, c.End(t.Context()))
+		for p, records := range kafkatest.ReadAll(t, addrs, "out", kgo.ReadUncommitted()) {
+			want := int64(-1)
+			if len(records) > 0 {
+				want = records[len(records)-1].Offset + 1
+			}
+			if known := c.Outputs().End(out, int32(p)); known > want || !slices.Contains(dropped, int32(p)) {
+				require.Equal(t, want, known, "the offset after the last record of partition %d", p)
+			}
+		}
+	}
+	for range steady {
+		write(0, 1, 2, 3)
+		commit()
+	}
+	require.Zero(t, asked.Load(), "what will be written is not known yet")
+	write(0, 1)
+	commit()
+	require.NotZero(t, asked.Load())
+
+	for range 20 {
+		write(0, 1, 4) // dropped before, while and after partitions are added
+		require.NoError(t, c.Abort(t.Context()))
+	}
+	kafkatest.Eventually(t, time.Minute, func() error {
+		open, err := admin.ListTransactions(t.Context(), nil, []string{"Ongoing"})
+		if err == nil && len(open) > 0 {
+			err = fmt.Errorf("a transaction is open: %v", open)
+		}
+		return err
+	})
+	write(0, 5)
+	commit(1, 4) // what was taken back there may have reached the log, and a marker after it, which nobody counts
+}
+
+// connect returns a client that reads topics of one partition each.
+func connect(t *testing.T, addrs []string, admin *kadm.Client, assigned func(map[string][]int32), topics ...string) *Client {
+	catalog := NewCatalog(admin)
+	require.NoError(t, catalog.Load(t.Context(), "in", "out"))
+	balancer, err := assignor.New(assignor.Config{
+		Instance: "one", Topology: []assignor.SubTopology{{Topics: topics, Partitions: 1}},
+	})
+	require.NoError(t, err)
+	c, err := New(Config{
+		Context: t.Context(), Common: []kgo.Opt{kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(50 * time.Millisecond)},
+		Group: "app", Instance: "one.0", Balancer: balancer, Topics: topics, Catalog: catalog, Transactional: true,
+		SessionTimeout: 10 * time.Second, TransactionTimeout: 30 * time.Second, FetchMaxBytes: 1 << 20, BufferBytes: 8 << 20,
+		Assigned: assigned, Blocked: func() {},
+	})
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	require.NoError(t, c.Init(context.Background()))
+	return c
+}

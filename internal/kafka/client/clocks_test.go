@@ -1,0 +1,32 @@
+package client
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
+
+// TestClocksDisagree has a topic refuse a record that it should take: the next must be nearer to the clock.
+func TestClocksDisagree(t *testing.T) {
+	const hour = 60 * 60 * 1000
+	out := &flow.Topic{Name: "out", Limits: flow.Limits{Timed: true, Behind: math.MaxInt64, Ahead: hour}}
+	c := NewCatalog(nil)
+	c.topics["out"], c.topics["any"] = out, &flow.Topic{Name: "any", Limits: flow.Unlimited}
+
+	var o output
+	o.refusedFor("out", 10)
+	o.refusedFor("out", hour-5000)
+	o.refusedFor("out", -20)
+	o.refusedFor("later", -10*hour)
+	require.Equal(t, untimely{"out", hour - 5000}, *o.untimely.Load())
+
+	require.True(t, c.disagree(*o.untimely.Load()))
+	require.EqualValues(t, hour-6000, c.Known("out").Ahead)
+	require.EqualValues(t, hour, out.Ahead, "tasks look at it")
+	require.Equal(t, flow.Unlimited, c.Known("any").Limits)
+	require.False(t, c.disagree(untimely{"out", hour}), "it is beyond what the topic takes")
+	require.False(t, c.disagree(untimely{"any", hour}))
+}

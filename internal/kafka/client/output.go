@@ -1,0 +1,272 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Outputs is what the tasks of a worker write through.
+type Outputs struct{ c *Client }
+
+// Outputs returns what tasks write through.
+func (c *Client) Outputs() *Outputs { return &Outputs{c} }
+
+// output is the producer's side of a client: the records of one interval. They,
+// and the bytes they are made of, are used again in the next.
+type output struct {
+	c       *Client
+	open    bool // a transaction has begun
+	bytes   arena[byte]
+	records arena[kgo.Record]
+	headers arena[kgo.RecordHeader]
+	size    int64            // bytes of this interval
+	sent    int64            // and its records
+	final   map[string]int64 // records committed and not taken yet, by topic
+	taken   map[string]int64 // what was taken last
+
+	trackers map[*flow.Topic][]*tracker // by partition
+	tracked  map[string][]*tracker      // the same by name
+
+	hold   holding
+	adding adding
+
+	err      atomic.Pointer[error]    // the first failure; acknowledgements write it
+	untimely atomic.Pointer[untimely] // what was refused for its time, if anything was
+}
+
+// A tracker notes how far a partition that the worker writes has come.
+type tracker struct {
+	end     atomic.Int64 // written by acknowledgements, one after the other; -1 if there was none
+	last    state.Mark   // the last record that was acknowledged; written before end, read after it
+	sent    int64        // records of this interval
+	streak  int          // commits in a row that wrote it, up to steady
+	promise func(*kgo.Record, error)
+}
+
+func (o *output) init(c *Client) {
+	o.c = c
+	o.bytes.chunk, o.records.chunk, o.headers.chunk = 256<<10, 1024, 4096
+	o.final, o.taken = map[string]int64{}, map[string]int64{}
+	o.trackers, o.tracked = map[*flow.Topic][]*tracker{}, map[string][]*tracker{}
+}
+
+// Topic implements flow.Output. If the brokers cannot say now whether there is such a topic, no error policy applies to the record that
+// is to go there: it is tried again.
+func (o *Outputs) Topic(name string) (*flow.Topic, error) {
+	t, err := o.c.cfg.Catalog.find(o.c.cfg.Context, name)
+	if err != nil && !errors.Is(err, flow.ErrNoTopic) && !Permanent(err) {
+		err = serde.Temporary(err)
+	}
+	return t, err
+}
+
+// Send implements flow.Output.
+func (o *Outputs) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
+	o.c.out.send(t, partition, key, value, ms, headers)
+}
+
+// SendCarried implements flow.Output.
+func (o *Outputs) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
+	out := &o.c.out
+	var buf [24]byte
+	h := out.headers.take(1 + len(headers))
+	h[0] = kgo.RecordHeader{Key: operator.CarriedHeader, Value: out.copy(watermark.AppendCarried(buf[:0], ms, carried))}
+	copy(h[1:], headers)
+	out.send(t, partition, key, value, watermark.KafkaTime(ms), h)
+}
+
+// End implements task.Output.
+func (o *Outputs) End(t *flow.Topic, partition int32) int64 {
+	return o.c.out.tracker(t, partition).end.Load()
+}
+
+// Mark implements task.Marker.
+func (o *Outputs) Mark(t *flow.Topic, partition int32) state.Mark {
+	tr := o.c.out.tracker(t, partition)
+	if tr.end.Load() < 0 {
+		return state.Mark{}
+	}
+	return tr.last
+}
+
+// ForgetPosition discards what was acknowledged for a partition. A task that opens goes by its restored position:
+// the log may have been truncated since this client last wrote it.
+func (c *Client) ForgetPosition(topic string, partition int32) {
+	if trs := c.out.tracked[topic]; int(partition) < len(trs) {
+		trs[partition].end.Store(-1)
+	}
+}
+
+func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
+	if !o.open {
+		o.begin()
+	}
+	o.sent++
+	if o.err.Load() != nil {
+		return // the interval will be dropped
+	}
+	tr := o.tracker(t, partition)
+	tr.sent++
+	r := &o.records.take(1)[0]
+	*r = kgo.Record{
+		Topic: t.Name, Partition: partition, Key: o.copy(key), Value: o.copy(value),
+		Headers: headers, Timestamp: time.UnixMilli(ms),
+	}
+	o.produce(r, tr.promise)
+}
+
+// copy returns a copy of b that lives until the interval has ended; nil stays nil.
+func (o *output) copy(b []byte) []byte {
+	if b == nil {
+		return nil
+	}
+	o.size += int64(len(b))
+	to := o.bytes.take(len(b))
+	copy(to, b)
+	return to
+}
+
+func (o *output) begin() {
+	o.open = true
+	if o.c.cfg.Transactional {
+		if err := o.c.kgo.BeginTransaction(); err != nil {
+			o.fail(fmt.Errorf("cannot begin a transaction: %w", err))
+			return
+		}
+		o.add()
+	}
+}
+
+func (o *output) fail(err error) {
+	o.err.CompareAndSwap(nil, &err)
+}
+
+// tracker returns that of a partition.
+func (o *output) tracker(t *flow.Topic, partition int32) *tracker {
+	trs, ok := o.trackers[t]
+	if !ok || int(partition) >= len(trs) {
+		trs = o.track(t.Name, max(t.Partitions, partition+1))
+		o.trackers[t] = trs
+	}
+	return trs[partition]
+}
+
+// track makes the trackers of a topic, as far as they are missing.
+func (o *output) track(topic string, partitions int32) []*tracker {
+	trs := o.tracked[topic]
+	for len(trs) < int(partitions) {
+		tr := &tracker{}
+		tr.end.Store(-1)
+		tr.promise = func(r *kgo.Record, err error) {
+			if err != nil {
+				if errors.Is(err, kerr.InvalidTimestamp) {
+					o.refusedFor(r.Topic, time.Until(r.Timestamp).Milliseconds())
+				}
+				o.fail(fmt.Errorf("%s, partition %d, key %s, %d bytes: cannot be written: %w",
+					r.Topic, r.Partition, flow.Text(r.Key), len(r.Key)+len(r.Value), err))
+				return
+			}
+			if end := r.Offset + 1; end > tr.end.Load() {
+				tr.last = state.Mark{Next: end, Producer: r.ProducerID, Epoch: r.ProducerEpoch}
+				tr.end.Store(end)
+			}
+		}
+		trs = append(trs, tr)
+	}
+	o.tracked[topic] = trs
+	return trs
+}
+
+// Buffered is about the bytes written in this interval.
+func (c *Client) Buffered() int64 { return c.out.size }
+
+// Sent is the number of records written in this interval.
+func (c *Client) Sent() int64 { return c.out.sent }
+
+// TakeCommitted returns how many records were committed since it was last
+// called, by topic. What it returned before is used again.
+func (c *Client) TakeCommitted() map[string]int64 {
+	c.out.final, c.out.taken = c.out.taken, c.out.final
+	clear(c.out.final)
+	return c.out.taken
+}
+
+// committed counts the records of the interval as final. Positions do not advance over the transaction's markers:
+// a producer never learns their offsets, and another producer's record may be where one is expected.
+func (o *output) committed() {
+	for topic, trs := range o.tracked {
+		for _, tr := range trs {
+			if tr.sent == 0 {
+				tr.streak = 0
+				continue
+			}
+			tr.streak = min(tr.streak+1, steady)
+			o.final[topic] += tr.sent
+		}
+	}
+}
+
+// Err is the first failure of a write in this interval.
+func (c *Client) Err() error {
+	if err := c.out.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// LimitsChanged asks the brokers again what records the topics take that were
+// written, and reports whether one of them takes others than the tasks were told.
+// Another client is needed then: this one goes on filling batches up to what it
+// was told, too.
+func (c *Client) LimitsChanged(ctx context.Context) (bool, error) {
+	if err := c.cfg.Catalog.Load(ctx, slices.Collect(maps.Keys(c.out.tracked))...); err != nil {
+		return false, err
+	}
+	for told := range c.out.trackers { // not what the catalog knew before: another worker may have asked meanwhile
+		if now := c.cfg.Catalog.Known(told.Name); now.MaxBytes != told.MaxBytes || now.Limits != told.Limits {
+			return true, nil
+		}
+	}
+	u := c.out.untimely.Load()
+	return u != nil && c.cfg.Catalog.disagree(*u), nil
+}
+
+// Flush implements checkpoint.Log.
+func (c *Client) Flush(ctx context.Context) error {
+	if !c.out.open {
+		return nil
+	}
+	c.out.adding.wait(ctx)
+	c.out.release()
+	return errors.Join(c.kgo.Flush(ctx), c.Err())
+}
+
+// done forgets the interval: everything was acknowledged or dropped.
+func (o *output) done() {
+	o.open, o.size, o.sent = false, 0, 0
+	for _, trs := range o.tracked {
+		for _, tr := range trs {
+			tr.sent = 0
+		}
+	}
+	o.adding.forget()
+	o.hold.drop()
+	o.bytes.reset()
+	o.records.reset()
+	o.headers.reset()
+	o.err.Store(nil)
+}

@@ -1,0 +1,35 @@
+package fetchwakeup
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+type sleeper struct{ woken int }
+
+func (s *sleeper) ResumeFetchPartitions(parts map[string][]int32) {
+	if len(parts) == 0 { // else partitions would be fetched that were paused
+		s.woken++
+	}
+}
+
+// A client is woken as long as it is open, however often it has been.
+func TestKeep(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, closed := context.WithCancel(t.Context())
+		var s sleeper
+		go keep(ctx, &s)
+		<-time.After(10*every + every/2)
+		synctest.Wait()
+		require.Equal(t, 10, s.woken)
+		closed()
+		<-time.After(10 * every)
+		synctest.Wait()
+		require.Equal(t, 10, s.woken)
+	})
+}

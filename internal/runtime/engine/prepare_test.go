@@ -1,0 +1,21 @@
+package engine
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+// All clients of an app are kept awake: one that oversleeps would never fetch again.
+func TestClientsAreKeptAwake(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	hooks := func(opts ...kgo.Opt) any { return kafkatest.NewClient(t, addrs, opts...).OptValue(kgo.WithHooks) }
+	e := &Engine{cfg: Config{Brokers: addrs, Plan: &graph.Plan{App: "app"}}}
+	require.Subset(t, hooks(e.common()...), hooks(fetchwakeup.Opt()))
+	require.NotEmpty(t, hooks(fetchwakeup.Opt()))
+}

@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+)
+
+// planOf is a plan in which a source, with dead letters, leads through a repartition
+// topic to an operator that knows duplicates for an hour.
+func planOf(t *testing.T) *graph.Plan {
+	t.Helper()
+	g := graph.New("app")
+	source := g.Add(graph.Source, "source", "orders")
+	source.Topic, source.Policy = "orders", &flow.Policy{Action: flow.DeadLetter, Topic: "orders-dead"}
+	in := g.Add(graph.RepartitionSink, "repartition", "by-customer", source)
+	out := g.Add(graph.RepartitionSource, "repartition-source", "by-customer")
+	in.Topic, in.Twin, out.Topic, out.Twin = "by-customer", out, "by-customer", in
+	seen := g.Add(graph.Stateful, "deduplicate", "seen", out)
+	seen.Store, seen.Horizon = &state.Descriptor{Name: "seen"}, time.Hour.Milliseconds()
+	g.Add(graph.Sink, "sink", "once", seen).Topic = "once"
+	p, err := g.Build("app", &flow.Policy{})
+	require.NoError(t, err)
+	return p
+}
+
+func TestWarningsOfReplays(t *testing.T) {
+	warnings := func(keeps map[string]int64) string {
+		var text bytes.Buffer
+		warnOfReplays(planOf(t), func(name string) *flow.Topic {
+			ms, ok := keeps[name]
+			if !ok {
+				return nil
+			}
+			return &flow.Topic{Name: name, Keeps: ms}
+		}, slog.New(slog.NewTextHandler(&text, nil)))
+		return text.String()
+	}
+	hour := time.Hour.Milliseconds()
+	require.Empty(t, warnings(map[string]int64{"orders": hour, "orders-dead": 0, "once": 9 * hour}))
+
+	said := warnings(map[string]int64{"orders": hour + 1000, "orders-dead": flow.Forever})
+	require.Equal(t, 2, strings.Count(said, "level=WARN"), said)
+	require.Contains(t, said, "operator=seen within=1h0m0s topic=orders retention=1h0m1s\n")
+	require.Contains(t, said, `operator=seen within=1h0m0s topic=orders-dead retention="for ever"`)
+}

@@ -1,0 +1,314 @@
+package route
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/query"
+)
+
+const (
+	partitions = 4
+	patient    = 300 * time.Millisecond // with an instance that does not answer
+)
+
+// An app is what the instances of one have in common: the rows of its store counts, and who has which partition.
+type app struct {
+	mu        sync.Mutex
+	owners    map[int32]int // instance by partition; none while it moves
+	copies    map[int32]int
+	rows      map[int32][]query.Row
+	instances []*instance
+	shown     atomic.Pointer[Group] // what the brokers say
+	looks     atomic.Int64
+}
+
+// An instance answers from what the app says that it has.
+type instance struct {
+	*app
+	number int
+	router *Router
+	server *httptest.Server
+	ends   map[Result]int
+}
+
+func newApp(t testing.TB, instances int) *app {
+	a := &app{owners: map[int32]int{}, copies: map[int32]int{}, rows: map[int32][]query.Row{}}
+	for n := range instances {
+		i := &instance{app: a, number: n, ends: map[Result]int{}}
+		i.server = httptest.NewServer(Handler("shop", fmt.Sprint("i", n), i, 8))
+		t.Cleanup(i.server.Close)
+		i.router = New(Config{App: "shop", Stores: a, Own: i, Group: a.group, Generation: func() int32 { return 1 }, Patience: time.Minute,
+			Instance: func() string { return fmt.Sprint("i", n) }, Counted: func(r Result, _ time.Duration) { i.ends[r]++ }})
+		i.router.lookout.every = time.Millisecond
+		i.router.peers.client.Transport.(*http.Transport).ResponseHeaderTimeout = patient
+		t.Cleanup(i.router.Close)
+		a.instances = append(a.instances, i)
+	}
+	return a
+}
+
+func (a *app) group(context.Context) (*Group, error) {
+	a.looks.Add(1)
+	return a.shown.Load(), nil
+}
+
+// place gives a partition to an instance, and its copy to another; -1 is nobody.
+func (a *app) place(partition int32, owner, copied int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.owners[partition], a.copies[partition] = owner, copied
+}
+
+// show has the brokers say who runs what now.
+func (a *app) show() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	g := &Group{owners: map[assignor.Task]Member{}, copies: map[assignor.Task][]Member{}}
+	member := func(n int) Member {
+		return Member{fmt.Sprint("i", n), a.instances[n].server.Listener.Addr().String()}
+	}
+	for n := range a.instances {
+		g.members = append(g.members, member(n))
+	}
+	for p := range int32(partitions) {
+		if n, ok := a.owners[p]; ok && n >= 0 {
+			g.owners[assignor.Task{Sub: 2, Partition: p}] = member(n)
+		}
+		if n, ok := a.copies[p]; ok && n >= 0 {
+			g.copies[assignor.Task{Sub: 2, Partition: p}] = []Member{member(n)}
+		}
+	}
+	a.shown.Store(g)
+}
+
+func (a *app) Stores() ([]query.Store, error) {
+	s, err := a.Store("counts")
+	return []query.Store{s}, err
+}
+
+func (a *app) Store(name string) (query.Store, error) {
+	if name != "counts" {
+		return query.Store{}, fmt.Errorf("store %s: %w", name, query.ErrUnknownStore)
+	}
+	place := func(key []byte) (int32, error) { return int32(key[0]) % partitions, nil }
+	return query.Store{Name: name, Sub: 2, Partitions: partitions, Place: place}, nil
+}
+
+// Answer gives a row a page.
+func (i *instance) Answer(_ context.Context, partition int32, r query.Request) (query.Answer, error) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	owner, owned := i.owners[partition]
+	copied, kept := i.copies[partition]
+	if !(owned && owner == i.number || kept && copied == i.number && r.Stale > 0) {
+		return query.Answer{}, fmt.Errorf("partition %d: %w", partition, query.ErrElsewhere)
+	}
+	rows, at := i.rows[partition], 0
+	if r.Kind == query.Get {
+		for _, row := range rows {
+			if string(row.Key) == string(r.Key) {
+				return query.Answer{Rows: []query.Row{row}}, nil
+			}
+		}
+		return query.Answer{}, nil
+	}
+	if len(r.Page) > 0 {
+		at = int(binary.BigEndian.Uint32(r.Page))
+	}
+	if at >= len(rows) {
+		return query.Answer{}, nil
+	}
+	a := query.Answer{Rows: rows[at : at+1]}
+	if at+1 < len(rows) {
+		a.Next = binary.BigEndian.AppendUint32(nil, uint32(at+1))
+	}
+	return a, nil
+}
+
+func get(key string) query.Request {
+	return query.Request{Store: "counts", Kind: query.Get, Key: []byte(key)}
+}
+
+func within(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Whichever instance is asked, and wherever partitions have gone since the brokers were asked: the answer is the owner's.
+func TestAnyInstanceAnswers(t *testing.T) {
+	a := newApp(t, 3)
+	keys := []string{"\x00a", "\x01b", "\x02c", "\x03d", "\x03e"}
+	for _, key := range keys {
+		p := int32(key[0])
+		a.rows[p] = append(a.rows[p], query.Row{Key: []byte(key), Value: []byte("of " + key)})
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		place := func() {
+			for p := range int32(partitions) {
+				a.place(p, rapid.IntRange(0, 2).Draw(t, "owner"), -1)
+			}
+		}
+		place()
+		a.show()
+		if rapid.Bool().Draw(t, "moved") {
+			place()
+			time.AfterFunc(time.Millisecond, a.show)
+		}
+		asked := a.instances[rapid.IntRange(0, 2).Draw(t, "asked")]
+		for _, key := range keys {
+			got, err := asked.router.Ask(context.Background(), get(key))
+			require.NoError(t, err)
+			require.Equal(t, "of "+key, string(got.Rows[0].Value))
+		}
+		got, err := asked.router.Ask(context.Background(), get("\x02absent"))
+		require.NoError(t, err)
+		require.Empty(t, got.Rows)
+		var all []string
+		for r := (query.Request{Store: "counts", Kind: query.Range}); ; r.Page = got.Next {
+			got, err = asked.router.Ask(context.Background(), r)
+			require.NoError(t, err)
+			for _, row := range got.Rows {
+				all = append(all, string(row.Key))
+			}
+			if len(got.Next) == 0 {
+				break
+			}
+		}
+		require.Equal(t, keys, all)
+	})
+}
+
+// A partition that nobody has is an error that says so, after as long as the caller has; copies answer those who take old rows.
+func TestPartitionsThatMove(t *testing.T) {
+	a := newApp(t, 3)
+	a.rows[1] = []query.Row{{Key: []byte("\x01b"), Value: []byte("v")}}
+	a.place(1, -1, 2)
+	a.show()
+	a.instances[0].router.lookout.every = lookEvery
+	_, err := a.instances[0].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
+	var moving *MovingError
+	require.ErrorAs(t, err, &moving)
+	require.ErrorIs(t, err, query.ErrNotReady)
+	require.ErrorContains(t, err, "partition 1 of store counts is moving to another instance; it answers in about a second")
+	require.LessOrEqual(t, a.looks.Load(), int64(5), "brokers are spared")
+	old := get("\x01b")
+	old.Stale = time.Minute
+	got, err := a.instances[0].router.Ask(t.Context(), old)
+	require.NoError(t, err)
+	require.Equal(t, "v", string(got.Rows[0].Value))
+
+	ended := make(chan error, 1)
+	go func() { _, err := a.instances[0].router.Ask(t.Context(), get("\x01b")); ended <- err }()
+	a.place(1, 1, 2)
+	a.show()
+	require.NoError(t, <-ended)
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+	a.place(1, -1, -1)
+	_, err = a.instances[0].router.Ask(gone, get("\x01b"))
+	require.ErrorIs(t, err, context.Canceled)
+	require.Equal(t, map[Result]int{Answered: 2, Moving: 1, Failed: 1}, a.instances[0].ends)
+}
+
+// An instance that has gone, or hangs, costs a bounded time, and less when it is asked again.
+func TestInstancesThatDoNotAnswer(t *testing.T) {
+	a := newApp(t, 3)
+	a.rows[1] = []query.Row{{Key: []byte("\x01b"), Value: []byte("v")}}
+	a.place(1, 1, 2)
+	a.show()
+	hangs := make(chan struct{})
+	a.instances[1].server.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-hangs })
+	t.Cleanup(func() { close(hangs) }) // before the server is closed
+	old := get("\x01b")
+	old.Stale = time.Minute
+	for range 3 {
+		began := time.Now()
+		got, err := a.instances[0].router.Ask(t.Context(), old)
+		require.NoError(t, err)
+		require.Equal(t, "v", string(got.Rows[0].Value))
+		require.Less(t, time.Since(began), patient+time.Second)
+	}
+	_, err := a.instances[0].router.Ask(within(t, 100*time.Millisecond), get("\x01b"))
+	require.ErrorIs(t, err, query.ErrNotReady)
+
+	a.place(1, 0, -1)
+	a.show()
+	got, err := a.instances[2].router.Ask(t.Context(), get("\x01b"))
+	require.NoError(t, err)
+	require.Equal(t, "v", string(got.Rows[0].Value))
+	a.instances[0].server.Close()
+	_, err = a.instances[2].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
+	require.ErrorIs(t, err, errAway)
+}
+
+func TestErrorsOfInstances(t *testing.T) {
+	a := newApp(t, 2)
+	a.place(1, 1, -1)
+	a.show()
+	ask := func(store string) error {
+		r := get("\x01b")
+		r.Store = store
+		_, err := a.instances[0].router.Ask(within(t, 200*time.Millisecond), r)
+		return err
+	}
+	require.ErrorIs(t, ask("count"), query.ErrUnknownStore)
+	address := a.instances[1].server.Listener.Addr().String()
+	handle := func(h http.Handler) { a.instances[1].server.Config.Handler = h }
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("redirections are not followed") }))
+	t.Cleanup(elsewhere.Close)
+	for name, h := range map[string]http.Handler{
+		"another Weir app": Handler("other", "i1", a.instances[1], 1),
+		"another instance": Handler("shop", "i2", a.instances[1], 1), "another server": http.NotFoundHandler(),
+		"a redirection": http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect),
+	} {
+		handle(h)
+		err := ask("counts")
+		require.ErrorIs(t, err, errStranger, name)
+		require.ErrorContains(t, err, "WEIR_QUERIES_ADDRESS", name)
+		require.ErrorIs(t, err, query.ErrNotReady, "%s: the address was another instance's a moment ago", name)
+	}
+	handle(Handler("shop", "i1", a.instances[1], 0))
+	require.ErrorIs(t, ask("counts"), ErrBusy)
+	handle(Handler("shop", "i1", waiting{}, 1))
+	began := time.Now()
+	require.ErrorIs(t, ask("counts"), query.ErrNotReady)
+	require.Less(t, time.Since(began), replyFor)
+	_, err := (&peers{app: "shop", away: map[string]away{}}).ask(within(t, answerFor), Member{"i1", address}, 1, get("\x01b"))
+	require.ErrorIs(t, err, query.ErrNotReady, "it says so before it is taken for gone")
+	handle(Handler("shop", "i1", broken{}, 1))
+	require.EqualError(t, ask("counts"), "instance i1 at "+address+": the disk has failed")
+
+	g := *a.shown.Load()
+	g.owners = map[assignor.Task]Member{{Sub: 2, Partition: 1}: {Instance: "i1"}}
+	a.shown.Store(&g)
+	a.instances[0].router.lookout.newest = nil
+	require.EqualError(t, ask("counts"), "instance i1 has it, and "+errSilent.Error())
+}
+
+// waiting waits for a task for as long as it may.
+type waiting struct{}
+
+func (waiting) Answer(ctx context.Context, _ int32, _ query.Request) (query.Answer, error) {
+	<-ctx.Done()
+	return query.Answer{}, ctx.Err()
+}
+
+type broken struct{}
+
+func (broken) Answer(context.Context, int32, query.Request) (query.Answer, error) {
+	return query.Answer{}, errors.New("the disk has failed")
+}

@@ -1,0 +1,61 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// checkGrowth starts to verify that the interval's sources have not gained partitions, and returns a function that waits
+// for the result. More partitions move keys, also between existing partitions, to tasks that do not have their state.
+//
+// The request must follow the fetch of the interval's last record, so no cached result will do. It runs while the tasks and
+// the producer are flushed.
+func (w *Worker) checkGrowth(ctx context.Context) (wait func() error) {
+	sources := w.changedSources()
+	if len(sources) == 0 {
+		return func() error { return nil }
+	}
+	cl, result := w.client, make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, w.cfg.Client.TransactionTimeout)
+		defer cancel()
+		counts, err := cl.PartitionCounts(ctx, sources)
+		if err == nil {
+			err = w.cfg.Watch.CheckGrowth(counts)
+		}
+		result <- err
+	}()
+	return sync.OnceValue(func() error { return <-result })
+}
+
+// changedSources lists the source topics of the tasks that have something to commit. Stateless tasks count too: their
+// watermarks would pass the records of an unread partition. Only pattern sources without state are allowed to grow.
+func (w *Worker) changedSources() []string {
+	var sources []string
+	for _, t := range w.running {
+		if !t.Changed() {
+			continue
+		}
+		sub := w.cfg.Plan.Subs[t.ID.Sub]
+		for _, n := range sub.Sources {
+			if n.Kind == graph.Source && (!n.Matched || len(sub.Stores) > 0) {
+				sources = append(sources, n.Topic)
+			}
+		}
+	}
+	slices.Sort(sources)
+	return slices.Compact(sources)
+}
+
+// fatalIfGrown unwraps a commit failure that source growth caused, so that the worker stops instead of retrying.
+func fatalIfGrown(err error) error {
+	if grown, ok := errors.AsType[*topics.GrowthError](err); ok {
+		return grown
+	}
+	return err
+}

@@ -1,0 +1,50 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+func TestDrainSucceedsOnlyWhenAllRowsAreApplied(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "log", 1, nil)
+	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "log"})
+	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
+	rejected := errors.New("duplicate key")
+	for name, c := range map[string]struct {
+		arrange func(*Keeper, *follower)
+		want    error
+	}{
+		"applied":            {func(_ *Keeper, f *follower) { f.next.Store(1) }, nil},
+		"rejected":           {func(k *Keeper, f *follower) { k.fail(rejected); f.gone.Store(true) }, rejected},
+		"revoked meanwhile":  {func(_ *Keeper, f *follower) { f.gone.Store(true) }, ErrReassigned},
+		"revoked before":     {func(k *Keeper, _ *follower) { k.Own("worker", nil) }, ErrReassigned},
+		"lagging":            {func(*Keeper, *follower) {}, context.DeadlineExceeded},
+		"unlisted partition": {func(_ *Keeper, f *follower) { f.partition = 1 }, context.DeadlineExceeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := New(Config{Plan: &graph.Plan{}, Admin: admin})
+			defer k.Close()
+			f := &follower{topic: "log", stop: func() {}}
+			k.followers[place{}], k.given["worker"] = f, []task.ID{{}}
+			c.arrange(k, f)
+			timeout := time.Minute
+			if c.want == context.DeadlineExceeded {
+				timeout = 200 * time.Millisecond
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			require.ErrorIs(t, k.Drain(ctx, 1), c.want)
+		})
+	}
+}

@@ -1,0 +1,25 @@
+package database
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
+)
+
+// The log keeps for a while what a database has just taken: a replica that takes its place may lack that.
+func TestHeadsAreNotDeletedAtOnce(t *testing.T) {
+	n := &graph.Node{Name: "rows"}
+	k := New(Config{Plan: &graph.Plan{Subs: []*graph.Sub{{Databases: []*graph.Node{n}}}}})
+	defer k.Close()
+	f := &follower{topic: "log"}
+	f.kept.Store(math.MaxInt64)
+	k.followers[place{}] = f
+	for _, step := range []struct{ held, from int64 }{{100, 0}, {150, 100}, {150, 150}, {140, 140}, {200, 140}} {
+		f.held.Store(step.held)
+		k.NeededFrom(task.ID{}, func(_ string, from int64) { require.Equal(t, step.from, from) })
+	}
+}

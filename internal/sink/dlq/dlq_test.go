@@ -1,0 +1,303 @@
+package dlq
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+func TestRanges(t *testing.T) {
+	for text, offsets := range map[string][]int64{"3": {3}, "3-4": {3, 4}, "0,2-5,9": {0, 2, 3, 4, 5, 9}} {
+		require.Equal(t, text, rangesOf(offsets))
+		var back []int64
+		for _, s := range parseRanges(text) {
+			for o := s.from; o <= s.to; o++ {
+				back = append(back, o)
+			}
+		}
+		require.Equal(t, offsets, back)
+	}
+	require.Empty(t, parseRanges("x,7-3,-1"))
+}
+
+// letters fills a topic of two partitions with n dead letters, every third of
+// which is a result.
+func letters(t *testing.T, addrs []string, n int) *kgo.Client {
+	kafkatest.CreateTopic(t, addrs, "dead", 2, nil)
+	kafkatest.CreateTopic(t, addrs, "in", 3, nil)
+	var list []*kgo.Record
+	for i := range n {
+		h := func(key, value string) kgo.RecordHeader { return kgo.RecordHeader{Key: key, Value: []byte(value)} }
+		r := &kgo.Record{Topic: "dead", Partition: int32(i % 2), Key: []byte(fmt.Sprint("k", i)), Value: []byte(fmt.Sprint("v", i)),
+			Timestamp: time.UnixMilli(9_000_000), Headers: []kgo.RecordHeader{
+				h("w", "first"), h(CorrelationHeader, fmt.Sprint("c", i)), h(flow.HeaderOperator, fmt.Sprint("op", i%4)),
+				h(flow.HeaderAttempts, "2"), h(flow.HeaderFirstSeen, fmt.Sprint(1000*i)), h(flow.HeaderError, "Bad thing"),
+			}}
+		if i%3 > 0 {
+			r.Headers = append(r.Headers, h(flow.HeaderTopic, "in"), h(flow.HeaderPartition, fmt.Sprint(i%3)),
+				h(flow.HeaderOffset, fmt.Sprint(i)), h(flow.HeaderTime, fmt.Sprint(i)))
+		}
+		list = append(list, r)
+	}
+	kafkatest.Produce(t, addrs, list...)
+	return kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+}
+
+func open(t *testing.T, client *kgo.Client, f Filter) (ids []string) {
+	topic, err := Open(t.Context(), client, "dead")
+	require.NoError(t, err)
+	require.NoError(t, topic.Each(t.Context(), func(l *Letter) error {
+		if f.Match(l) {
+			ids = append(ids, string(l.Key))
+		}
+		return nil
+	}))
+	return ids
+}
+
+// redriveAll redrives what the filter lets pass, and returns how many that were.
+func redriveAll(t *testing.T, client *kgo.Client, f Filter) int {
+	a, err := Begin(t.Context(), client, "dead", Redriven)
+	require.NoError(t, err)
+	defer a.End()
+	sendBack(t, a, f)
+	require.NoError(t, a.Commit(t.Context()))
+	require.NoError(t, a.Trim(t.Context()))
+	return a.Done
+}
+
+// sendBack closes what the filter lets pass and can go back, and does not commit.
+func sendBack(t *testing.T, a *Actor, f Filter) {
+	require.NoError(t, a.Each(t.Context(), func(l *Letter) error {
+		r, err := a.Redrive(l)
+		if err != nil || !f.Match(l) {
+			return nil
+		}
+		return a.Close(t.Context(), l, r)
+	}))
+}
+
+func TestRedriveTwiceDoesNothingTwice(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 12)
+	require.Len(t, open(t, client, Filter{}), 12)
+	require.Equal(t, 2, redriveAll(t, client, Filter{Operator: "op1"})) // 1, 5 and 9, which is a result
+	require.Equal(t, 0, redriveAll(t, client, Filter{Operator: "op1"}))
+	require.Equal(t, 6, redriveAll(t, client, Filter{}))
+	require.Equal(t, 0, redriveAll(t, client, Filter{}))
+	require.ElementsMatch(t, []string{"k0", "k3", "k6", "k9"}, open(t, client, Filter{}))
+	got := map[string]bool{}
+	for p, part := range kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted()) {
+		for _, r := range part {
+			require.False(t, got[string(r.Key)], "twice: %s", r.Key)
+			got[string(r.Key)] = true
+			var i int
+			_, err := fmt.Sscanf(string(r.Key), "k%d", &i)
+			require.NoError(t, err)
+			require.Equal(t, i%3, p)
+			require.Equal(t, fmt.Sprint("v", i), string(r.Value))
+			require.EqualValues(t, i, r.Timestamp.UnixMilli())
+			require.Equal(t, "w", r.Headers[0].Key, "the record's own headers come first")
+			l := parse(r)
+			require.Equal(t, 2, l.Attempts)
+			require.EqualValues(t, 1000*i, l.FirstSeen.UnixMilli())
+			require.Equal(t, fmt.Sprint("c", i), l.Correlation())
+			require.Equal(t, flow.HeaderOrigin, r.Headers[len(r.Headers)-1].Key, "it is looked for there")
+			require.Equal(t, flow.PlaceOf("in", int32(p), int64(i), int64(i)), l.First)
+			edited := parse(l.Edit("dead", nil, nil, time.UnixMilli(1)))
+			require.Equal(t, l.First, edited.First)
+		}
+	}
+	require.Len(t, got, 8)
+}
+
+// TestAnotherTakesOver begins to act twice: the first is shut out, and nothing
+// of it is committed.
+func TestAnotherTakesOver(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 12)
+	first, err := Begin(t.Context(), client, "dead", Redriven)
+	require.NoError(t, err)
+	defer first.End()
+	sendBack(t, first, Filter{})
+	require.Equal(t, 8, redriveAll(t, client, Filter{}))
+	require.ErrorContains(t, first.Commit(t.Context()), "another streamrun acts on topic dead now")
+	n := 0
+	for _, part := range kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted()) {
+		n += len(part)
+	}
+	require.Equal(t, 8, n)
+}
+
+// TestLookingDisturbsNobody reads a topic, as a dry run does, while somebody
+// acts on it.
+func TestLookingDisturbsNobody(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 12)
+	a, err := Begin(t.Context(), client, "dead", Redriven)
+	require.NoError(t, err)
+	defer a.End()
+	sendBack(t, a, Filter{})
+	topic, err := Open(t.Context(), client, "dead")
+	require.NoError(t, err)
+	n := 0
+	require.NoError(t, topic.Each(t.Context(), func(l *Letter) error {
+		if _, err := topic.Redrive(l); err == nil {
+			n++
+		}
+		return nil
+	}))
+	require.Equal(t, 8, n)
+	require.NoError(t, a.Commit(t.Context()))
+	require.True(t, topic.Holds(ID{1, 5}))
+	require.False(t, topic.Holds(ID{1, 6}), "it came later")
+}
+
+// TestWhatCannotGoBack has letters that their topics do not take any more, and
+// one that is larger than what clients take by default.
+func TestWhatCannotGoBack(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "dead", 1, map[string]string{"max.message.bytes": "5000000"})
+	kafkatest.CreateTopic(t, addrs, "in", 1, map[string]string{"max.message.bytes": "4000000"})
+	letter := func(topic string, partition, size int) *kgo.Record {
+		h := func(key string, value any) kgo.RecordHeader {
+			return kgo.RecordHeader{Key: key, Value: []byte(fmt.Sprint(value))}
+		}
+		return &kgo.Record{Topic: "dead", Value: make([]byte, size), Headers: []kgo.RecordHeader{
+			h(flow.HeaderTopic, topic), h(flow.HeaderPartition, partition), h(flow.HeaderOffset, 1), h(flow.HeaderOperator, "parse"),
+		}}
+	}
+	large := kafkatest.NewClient(t, addrs, kgo.ProducerBatchMaxBytes(5_000_000))
+	require.NoError(t, large.ProduceSync(t.Context(),
+		letter("gone", 0, 1), letter("in", 7, 1), letter("in", 0, 3_999_900), letter("in", 0, 3_000_000), letter("", 0, 1)).FirstErr())
+
+	a, err := Begin(t.Context(), kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())), "dead", Redriven)
+	require.NoError(t, err)
+	defer a.End()
+	var stay []string
+	require.NoError(t, a.Each(t.Context(), func(l *Letter) error {
+		r, err := a.Redrive(l)
+		var stays *StaysError
+		if errors.As(err, &stays) {
+			stay = append(stay, err.Error())
+			return nil
+		}
+		require.NoError(t, err)
+		return a.Close(t.Context(), l, r)
+	}))
+	require.NoError(t, a.Commit(t.Context()))
+	require.Equal(t, 1, a.Done)
+	require.Len(t, kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted())[0], 1)
+	require.Equal(t, []string{
+		"dead letter 0:0 came from topic gone, which does not exist any more",
+		"dead letter 0:1 came from partition 7 of topic in, which has only 1 now",
+		"dead letter 0:2 has 4000164 bytes and topic in takes at most 4000000 (max.message.bytes)",
+		"dead letter 0:4 is a result of operator parse, which came from no topic: there is nowhere to send it",
+	}, stay)
+	require.ErrorContains(t, a.Takes(&kgo.Record{Value: make([]byte, 5_000_000)}), "topic dead takes at most 5000000")
+}
+
+func TestEdit(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 4)
+	a, err := Begin(t.Context(), client, "dead", Replaced)
+	require.NoError(t, err)
+	defer a.End()
+	before, err := a.Find(t.Context(), ID{0, 1})
+	require.NoError(t, err)
+	require.NoError(t, a.Close(t.Context(), before, before.Edit("dead", before.Key, []byte("better"), time.UnixMilli(5))))
+	require.NoError(t, a.Commit(t.Context()))
+	require.ErrorContains(t, a.Close(t.Context(), &Letter{ID: before.ID, Status: Replaced}), "was replaced already")
+
+	topic, err := Open(t.Context(), client, "dead")
+	require.NoError(t, err)
+	var after *Letter
+	require.NoError(t, topic.Each(t.Context(), func(l *Letter) error {
+		if l.ID == before.ID {
+			require.Equal(t, Replaced, l.Status)
+		}
+		if !l.Edited.IsZero() {
+			after = l
+		}
+		return nil
+	}))
+	require.Equal(t, "better", string(after.Value))
+	require.Empty(t, after.Status)
+	after.ID, after.Value, after.Edited = before.ID, before.Value, before.Edited
+	require.Equal(t, before, after, "all else stays")
+}
+
+func TestFilters(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 9)
+	for name, c := range map[string]struct {
+		f    Filter
+		want string
+	}{
+		"operator":    {Filter{Operator: "op3"}, "k3 k7"},
+		"topic":       {Filter{Topic: "in", Operator: "op0"}, "k4 k8"},
+		"error":       {Filter{Error: "bad THING", Operator: "op2"}, "k2 k6"},
+		"other error": {Filter{Error: "good"}, ""},
+		"correlation": {Filter{Correlation: "c5"}, "k5"},
+		"time":        {Filter{Since: time.UnixMilli(3000), Until: time.UnixMilli(5000)}, "k3 k4"},
+		"ids":         {Filter{IDs: []ID{{1, 0}, {0, 2}}}, "k1 k4"},
+	} {
+		got := open(t, client, c.f)
+		require.ElementsMatch(t, strings.Fields(c.want), got, name)
+	}
+}
+
+// TestRandomActs closes random letters in random order of commands, and
+// compares what is open with what should be.
+func TestRandomActs(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	r := rand.New(rand.NewPCG(seed, 0))
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	client := letters(t, addrs, 60)
+	left := map[string]bool{}
+	for i := range 60 {
+		left[fmt.Sprint("k", i)] = true
+	}
+	for range 12 {
+		a, err := Begin(t.Context(), client, "dead", []string{Redriven, Purged}[r.IntN(2)])
+		require.NoError(t, err)
+		var chosen []string
+		require.NoError(t, a.Each(t.Context(), func(l *Letter) error {
+			if l.Status != "" || r.IntN(6) > 0 {
+				return nil
+			}
+			chosen = append(chosen, string(l.Key))
+			return a.Close(t.Context(), l)
+		}))
+		if r.IntN(3) > 0 { // else it dies before its commit
+			require.NoError(t, a.Commit(t.Context()))
+			for _, k := range chosen {
+				delete(left, k)
+			}
+			require.NoError(t, a.Trim(t.Context()))
+		}
+		a.End()
+		var want []string
+		for k := range left {
+			want = append(want, k)
+		}
+		require.ElementsMatch(t, want, open(t, client, Filter{}))
+	}
+}
+
+func TestMissingTopic(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	_, err := Open(t.Context(), kafkatest.NewClient(t, addrs), "nowhere")
+	require.ErrorContains(t, err, "there is no topic nowhere")
+	require.False(t, errors.Is(err, ErrStop))
+}

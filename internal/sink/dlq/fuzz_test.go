@@ -1,0 +1,29 @@
+package dlq
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/fuzztest"
+)
+
+// The input is a record's headers, one key=value per line.
+func FuzzDeadLetter(f *testing.F) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		r := &kgo.Record{Offset: 9}
+		for line := range bytes.SplitSeq(data, []byte("\n")) {
+			key, value, _ := bytes.Cut(line, []byte("="))
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
+		}
+		require.NotEmpty(t, parse(r).Origin.String())
+		counts := tally{known: 3, more: 5}
+		counts.read(r)
+		require.True(t, 0 <= counts.more && counts.more <= 6, "%d open dead letters", counts.more)
+	},
+		[]byte(flow.HeaderTopic+"=in\n"+flow.HeaderOffset+"=7\n"+flow.HeaderTime+"=-1\n"+flow.HeaderAttempts+"=2"),
+		[]byte(markHeader+"=purged\n"+offsetsHeader+"=3,5-9223372036854775807"))
+}

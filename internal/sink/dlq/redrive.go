@@ -1,0 +1,73 @@
+package dlq
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
+
+// A StaysError says why a letter cannot be sent back.
+type StaysError struct {
+	ID  ID
+	Why string
+}
+
+func (e *StaysError) Error() string { return fmt.Sprintf("dead letter %v %s", e.ID, e.Why) }
+
+// Redrive is the record that sends a letter back to where it came from: as it
+// was, and with what is to be known of it should it fail again. It is a
+// *StaysError if that is not possible.
+func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
+	if l.Origin == nil {
+		return nil, &StaysError{l.ID, fmt.Sprintf("is a result of operator %s, which came from no topic: there is nowhere to send it",
+			l.Operator)}
+	}
+	to, err := t.catalog.Topic(l.Origin.Topic)
+	switch {
+	case errors.Is(err, flow.ErrNoTopic):
+		return nil, &StaysError{l.ID, fmt.Sprintf("came from topic %s, which does not exist any more", l.Origin.Topic)}
+	case err != nil:
+		return nil, err
+	case l.Origin.Partition >= to.Partitions:
+		return nil, &StaysError{l.ID, fmt.Sprintf("came from partition %d of topic %s, which has only %d now",
+			l.Origin.Partition, to.Name, to.Partitions)}
+	}
+	first := cmp.Or(l.First, flow.PlaceOf(l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, l.Origin.Time.UnixMilli()))
+	headers := slices.Clone(l.Headers)
+	if l.App != "" {
+		route := cmp.Or(l.Route, flow.FailureSite{App: l.App, Operator: l.Operator}.Encode())
+		headers = append(headers, kgo.RecordHeader{Key: flow.HeaderRoute, Value: []byte(route)})
+	}
+	headers = append(headers,
+		kgo.RecordHeader{Key: flow.HeaderAttempts, Value: []byte(strconv.Itoa(l.Attempts))},
+		kgo.RecordHeader{Key: flow.HeaderFirstSeen, Value: []byte(strconv.FormatInt(l.FirstSeen.UnixMilli(), 10))},
+		kgo.RecordHeader{Key: flow.HeaderRedriven, Value: []byte(fmt.Sprintf("%s %v", t.Name, l.ID))},
+		kgo.RecordHeader{Key: flow.HeaderOrigin, Value: []byte(first)}) // the last, where it is looked for
+	r := &kgo.Record{
+		Topic: l.Origin.Topic, Partition: l.Origin.Partition, Key: l.Key, Value: l.Value, Headers: headers, Timestamp: l.Origin.Time,
+	}
+	if refused := to.Refuses(r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli(), time.Now().UnixMilli()); refused != nil {
+		return nil, &StaysError{l.ID, refused.Text}
+	}
+	return r, nil
+}
+
+// Takes returns an error if its topic would refuse a letter.
+func (a *Actor) Takes(letter *kgo.Record) error {
+	t, err := a.catalog.Topic(a.Name)
+	if err != nil {
+		return err
+	}
+	now := time.Now().UnixMilli()
+	if refused := t.Refuses(letter.Key, letter.Value, letter.Headers, now, now); refused != nil {
+		return fmt.Errorf("the dead letter %s", refused.Text)
+	}
+	return nil
+}

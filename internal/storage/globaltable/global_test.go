@@ -1,0 +1,197 @@
+package globaltable_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+const patience = time.Minute
+
+// A shop joins what is sold with the prices of a topic that is partitioned differently, on two workers.
+type shop struct {
+	t      *testing.T
+	addrs  []string
+	cfg    stream.Config
+	prices stream.Topic[string, string]
+	sold   stream.Topic[string, string]
+	out    stream.Topic[string, string]
+	table  []stream.SourceOption
+	seen   int
+}
+
+// open makes the topics; name tells those of tests apart that share a broker.
+func open(t *testing.T, addrs []string, name string) *shop {
+	topic := func(kind string) stream.Topic[string, string] {
+		return stream.NewTopic(name+"-"+kind, serde.String, serde.String)
+	}
+	s := &shop{t: t, addrs: addrs, prices: topic("prices"), sold: topic("sold"), out: topic("out"),
+		cfg: stream.Config{ID: name, Brokers: addrs, StateDir: t.TempDir(), Workers: 2}}
+	kafkatest.CreateTopic(t, addrs, s.prices.Name, 4, map[string]string{"cleanup.policy": "compact"})
+	kafkatest.CreateTopic(t, addrs, s.sold.Name, 3, nil)
+	kafkatest.CreateTopic(t, addrs, s.out.Name, 1, nil)
+	return s
+}
+
+func (s *shop) build() *stream.App {
+	top := stream.New("shop")
+	item := func(item string) string { return item }
+	top.Stream(s.sold).LeftJoinGlobal(top.GlobalTable(s.prices, s.table...), item, func(item string, price *string) string {
+		if price == nil {
+			return item + "=?"
+		}
+		return item + "=" + *price
+	}).To(s.out)
+	app, err := top.Build(s.cfg)
+	require.NoError(s.t, err)
+	return app
+}
+
+// price writes rows, as pairs of a key and a value; an empty value deletes.
+func (s *shop) price(pairs ...string) {
+	var recs []*kgo.Record
+	for p := range slices.Chunk(pairs, 2) {
+		r := &kgo.Record{Topic: s.prices.Name, Partition: int32(p[0][0]) % 4, Key: []byte(p[0])}
+		if p[1] != "" {
+			r.Value = []byte(p[1])
+		}
+		recs = append(recs, r)
+	}
+	kafkatest.Produce(s.t, s.addrs, recs...)
+}
+
+func (s *shop) sell(items ...string) {
+	for i, item := range items {
+		kafkatest.Produce(s.t, s.addrs, &kgo.Record{Topic: s.sold.Name, Partition: int32(i % 3), Value: []byte(item)})
+	}
+}
+
+// results are what came out since they were last asked for, sorted.
+func (s *shop) results() []string {
+	var list []string
+	for _, r := range kafkatest.ReadAll(s.t, s.addrs, s.out.Name, kgo.ReadCommitted())[0][s.seen:] {
+		list = append(list, string(r.Value))
+	}
+	s.seen += len(list)
+	slices.Sort(list)
+	return list
+}
+
+// run processes what is there. It returns how much of prices was read before the first record was processed.
+func (s *shop) run() (read string) {
+	var said bytes.Buffer
+	s.cfg.Logger = slog.New(slog.NewTextHandler(&said, nil))
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	require.NoError(s.t, s.build().RunUntilEnd(ctx))
+	found := regexp.MustCompile(`global table is complete".* offsets_read=(\d+)`).FindStringSubmatch(said.String())
+	require.NotNil(s.t, found, said.String())
+	return found[1]
+}
+
+func TestRestartOnFake(t *testing.T) { testRestart(t, kafkatest.Fake(t).ListenAddrs()) }
+
+func TestRestartOnKafka(t *testing.T) { testRestart(t, kafkatest.Shared(t).Addrs()) }
+
+func testRestart(t *testing.T, addrs []string) {
+	s := open(t, addrs, "global-restart")
+	s.price("apple", "1", "bread", "2", "cheese", "3", "apple", "4", "bread", "")
+	s.sell("apple", "bread", "cheese")
+	require.Equal(t, "5", s.run())
+	require.Equal(t, []string{"apple=4", "bread=?", "cheese=3"}, s.results())
+
+	s.price("bread", "5", "cheese", "")
+	s.sell("apple", "bread", "cheese")
+	require.Equal(t, "2", s.run(), "only the tail is read again")
+	require.Equal(t, []string{"apple=4", "bread=5", "cheese=?"}, s.results())
+
+	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
+	_, err := admin.DeleteTopic(t.Context(), s.prices.Name)
+	require.NoError(t, err)
+	kafkatest.CreateTopic(t, addrs, s.prices.Name, 4, map[string]string{"cleanup.policy": "compact"})
+	s.price("dates", "6", "dates", "7", "dates", "8", "dates", "9")
+	s.sell("apple", "dates")
+	require.Equal(t, "4", s.run())
+	require.Equal(t, []string{"apple=?", "dates=9"}, s.results(), "the rows of the topic that was deleted are gone")
+}
+
+// Whatever the topic ends with, and if it is empty, the app starts within seconds, and with all that was committed.
+// (C67)
+func TestStartsOnAnyTail(t *testing.T) {
+	for name, tail := range map[string]func(t *testing.T, s *shop){
+		"nothing":               func(*testing.T, *shop) {},
+		"a commit marker":       func(t *testing.T, s *shop) { s.inTransaction(true, "apple") },
+		"aborted transactions":  func(t *testing.T, s *shop) { s.inTransaction(false, "bread"); s.inTransaction(false, "bread") },
+		"an open transaction":   func(t *testing.T, s *shop) { s.begin("bread") },
+		"markers after records": func(t *testing.T, s *shop) { s.price("apple", "old"); s.inTransaction(true, "apple") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-tail")
+			tail(t, s)
+			s.sell("apple", "bread")
+			s.run()
+			want := "apple=?"
+			if strings.Contains(name, "marker") {
+				want = "apple=committed"
+			}
+			require.Equal(t, []string{want, "bread=?"}, s.results())
+		})
+	}
+}
+
+// begin writes a row in a transaction that times out soon unless somebody ends it.
+func (s *shop) begin(key string) *kgo.Client {
+	cl := kafkatest.NewClient(s.t, s.addrs, kgo.TransactionalID("somebody"), kgo.TransactionTimeout(2*time.Second),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	require.NoError(s.t, cl.BeginTransaction())
+	row := &kgo.Record{Topic: s.prices.Name, Partition: int32(key[0]) % 4, Key: []byte(key), Value: []byte("committed")}
+	require.NoError(s.t, cl.ProduceSync(s.t.Context(), row).FirstErr())
+	return cl
+}
+
+func (s *shop) inTransaction(commit bool, key string) {
+	cl := s.begin(key)
+	require.NoError(s.t, cl.EndTransaction(s.t.Context(), kgo.TransactionEndTry(commit)))
+	cl.Close()
+}
+
+// While the app runs, changes are seen as they arrive.
+func TestFollows(t *testing.T) {
+	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-follow")
+	app := s.build()
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- app.Run(ctx) }()
+	kafkatest.Eventually(t, patience, app.Ready)
+	for _, price := range []string{"1", "2", ""} {
+		s.price("apple", price)
+		want := "apple=" + price
+		if price == "" {
+			want = "apple=?"
+		}
+		kafkatest.Eventually(t, patience, func() error {
+			s.sell("apple")
+			if got := s.results(); !slices.Contains(got, want) {
+				return fmt.Errorf("%v, not yet %s", got, want)
+			}
+			return nil
+		})
+	}
+	cancel()
+	require.NoError(t, <-ended)
+}

@@ -1,0 +1,120 @@
+package globaltable_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/storage/globaltable"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// reader returns a reader of the shop's prices that looks at the topic all the time, and its table.
+func (s *shop) reader() (*globaltable.Reader, *globaltable.Table) {
+	top := stream.New("shop")
+	top.Stream(s.sold).JoinGlobal(top.GlobalTable(s.prices), func(item string) string { return item }, func(_, price string) string {
+		return price
+	}).To(s.out)
+	plan, err := hooks.PlanOf(top, "")
+	require.NoError(s.t, err)
+	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem()})
+	require.NoError(s.t, err)
+	table, err := globaltable.Open(db, plan.Globals[0], plan.Names, 0)
+	require.NoError(s.t, err)
+	r := &globaltable.Reader{
+		Tables: []*globaltable.Table{table}, Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), kgo.MetadataMinAge(50 * time.Millisecond)},
+		Admin: kadm.NewClient(kafkatest.NewClient(s.t, s.addrs)), Log: slog.New(slog.DiscardHandler),
+		Waits: func(string) {}, Count: func(*globaltable.Table) {}, Look: 50 * time.Millisecond,
+	}
+	s.t.Cleanup(func() {
+		r.Close()
+		table.Close()
+		require.NoError(s.t, db.Close())
+	})
+	return r, table
+}
+
+// Partitions that are added to a table's topic are read. A topic that was made again is told of, and not read as if it
+// were the old one.
+func TestTopicChanges(t *testing.T) {
+	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-changes")
+	s.price("apple", "1")
+	r, table := s.reader()
+	require.NoError(t, r.Load(t.Context()))
+	require.EqualValues(t, 1, table.Rows())
+	ended := make(chan error, 1)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	go func() { ended <- r.Follow(ctx) }()
+
+	_, err := r.Admin.UpdatePartitions(t.Context(), 6, s.prices.Name)
+	require.NoError(t, err)
+	kafkatest.Produce(t, s.addrs, &kgo.Record{Topic: s.prices.Name, Partition: 5, Key: []byte("bread"), Value: []byte("2")})
+	kafkatest.Eventually(t, patience, func() error {
+		if n := table.Rows(); n != 2 {
+			return fmt.Errorf("%d rows", n)
+		}
+		return nil
+	})
+
+	_, err = r.Admin.DeleteTopic(t.Context(), s.prices.Name)
+	require.NoError(t, err)
+	kafkatest.CreateTopic(t, s.addrs, s.prices.Name, 4, nil)
+	require.ErrorContains(t, <-ended, "topic global-changes-prices of a global table was deleted and made again")
+}
+
+// Rows are thrown away when records were deleted before they were read, and when they are so old that tombstones may
+// have gone.
+func TestUselessRows(t *testing.T) {
+	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-useless")
+	_, table := s.reader()
+	now := time.Now().UnixMilli()
+	topic := globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{2}, Keeps: time.Hour}
+	begin := func(why string) {
+		t.Helper()
+		got, err := table.Begin(topic, now)
+		require.NoError(t, err)
+		if why == "" {
+			require.Empty(t, got)
+		} else {
+			require.Contains(t, got, why)
+		}
+	}
+	read := func() {
+		t.Helper()
+		for at := table.Next()[0]; at < topic.Ends[0]; at++ {
+			rec := &kgo.Record{Offset: at, Key: []byte(fmt.Sprint(at)), Value: []byte("x")}
+			require.NoError(t, table.Take(0, []*kgo.Record{rec}, topic.Ends[0]))
+		}
+		require.NoError(t, table.Flush(now))
+		require.Zero(t, table.Lag())
+	}
+	begin("")
+	read()
+	require.EqualValues(t, 2, table.Rows())
+
+	now += 2 * time.Hour.Milliseconds()
+	begin("") // old, but there is nothing to read
+	topic.Ends[0] = 3
+	begin("they are 2h0m0s old, and tombstones may have gone since")
+	require.Zero(t, table.Rows())
+	read()
+
+	topic.Starts[0], topic.Ends[0] = 5, 6
+	begin("records of partition 0 were deleted before they were read")
+	read()
+	topic.Ends[0] = 5
+	begin("partition 0 has lost records")
+	topic.ID = "b"
+	begin("another topic of that name")
+}

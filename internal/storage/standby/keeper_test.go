@@ -1,0 +1,154 @@
+package standby
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/restore"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/state"
+)
+
+const changelog = "app-counts-changelog"
+
+var first = assignor.Task{}
+
+// A shelf is a keeper at work on the changelog of one store, whose tasks others run.
+type shelf struct {
+	*Keeper
+	t     *testing.T
+	addrs []string
+	asked atomic.Int64 // how often the group was asked for a new plan
+}
+
+func newShelf(t *testing.T) *shelf {
+	s := &shelf{t: t, addrs: kafkatest.Fake(t).ListenAddrs()}
+	kafkatest.CreateTopic(t, s.addrs, changelog, 1, nil)
+	store := &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value"}}
+	plan := &graph.Plan{App: "app", Subs: []*graph.Sub{{Stores: []*graph.Node{store}}}}
+	cl := kafkatest.NewClient(t, s.addrs)
+	admin := kadm.NewClient(cl)
+	topics := client.NewCatalog(admin)
+	require.NoError(t, topics.Load(t.Context(), changelog))
+	quiet := slog.New(slog.DiscardHandler)
+	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: quiet})
+	require.NoError(t, err)
+	s.Keeper = New(Config{
+		Plan: plan, DB: db, Topics: topics, Admin: admin, Log: quiet, Standbys: 1, Zone: "a",
+		Restorer: &restore.Restorer{
+			Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), client.Pools(1 << 20)}, Client: cl, Admin: admin, Log: quiet, Now: time.Now,
+			Progress: &restore.Progress{}, BulkBytes: 1 << 20,
+		},
+		Runs: func(assignor.Task) bool { return false }, Busy: func() bool { return false }, Rejoin: func() { s.asked.Add(1) },
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- s.Run(ctx) }()
+	t.Cleanup(func() {
+		cancel()
+		require.NoError(t, <-ended)
+		require.NoError(t, db.Close())
+	})
+	return s
+}
+
+func (s *shelf) write(from, to int) {
+	var recs []*kgo.Record
+	for i := range to - from {
+		recs = append(recs, &kgo.Record{Topic: changelog, Key: fmt.Append(nil, from+i), Value: []byte("row")})
+	}
+	kafkatest.Produce(s.t, s.addrs, recs...)
+}
+
+func (s *shelf) awaitReady(t assignor.Task) {
+	s.t.Helper()
+	kafkatest.Eventually(s.t, time.Minute, func() error {
+		if ready := s.Report().Ready; !slices.Contains(ready, t) {
+			return fmt.Errorf("ready are %v", ready)
+		}
+		return nil
+	})
+}
+
+// rows takes the first task over, as its worker would, and returns how many rows are there.
+func (s *shelf) rows() (n int) {
+	s.t.Helper()
+	s.Follow("w", nil, nil)
+	s.Yield(first)
+	part, err := s.cfg.DB.Lease(*s.cfg.Plan.Subs[0].Stores[0].Store, 0)
+	require.NoError(s.t, err, "a copy that was yielded is in use")
+	defer part.Release()
+	require.NoError(s.t, part.Rows(func([]byte, []byte) error { n++; return nil }))
+	return n
+}
+
+// A copy has what its changelog holds, and gets what comes, as far as that is committed. The group is asked for a new plan
+// once it is ready, if a task waits for it.
+func TestCopyFollowsWhatIsCommitted(t *testing.T) {
+	s := newShelf(t)
+	s.write(0, 100)
+	s.Follow("w", []assignor.Task{first}, []assignor.Task{first})
+	s.awaitReady(first)
+	kafkatest.Eventually(t, time.Minute, func() error {
+		if s.asked.Load() == 0 {
+			return fmt.Errorf("the group was not asked for a new plan")
+		}
+		return nil
+	})
+	aborted := kafkatest.NewClient(t, s.addrs, kgo.TransactionalID("other"))
+	require.NoError(t, aborted.BeginTransaction())
+	row := &kgo.Record{Topic: changelog, Key: []byte("aborted"), Value: []byte("row")}
+	require.NoError(t, aborted.ProduceSync(t.Context(), row).FirstErr())
+	require.NoError(t, aborted.EndTransaction(t.Context(), kgo.TryAbort))
+	s.write(100, 150)
+	kafkatest.Eventually(t, time.Minute, func() error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		behind, err := s.follower.Behind(restore.Place{Topic: changelog}, 152, time.Now()) // with the aborted record, and its marker
+		if err == nil && behind > 0 {
+			err = fmt.Errorf("the copy is %d behind", behind)
+		}
+		return err
+	})
+	require.Equal(t, 150, s.rows())
+}
+
+// What the changelog has no more was closed, and has no deletions there: the copy must not keep it for ever.
+func TestCopyIsReadAgainWhenMostIsGone(t *testing.T) {
+	s := newShelf(t)
+	s.write(0, closeEnough+100)
+	s.Follow("w", []assignor.Task{first}, nil)
+	s.awaitReady(first)
+	before := kadm.Offsets{}
+	before.AddOffset(changelog, 0, closeEnough+50, -1)
+	_, err := s.cfg.Admin.DeleteRecords(t.Context(), before)
+	require.NoError(t, err)
+	s.look(t.Context())
+	s.awaitReady(first)
+	require.Equal(t, 50, s.rows())
+	require.Zero(t, s.asked.Load(), "no task waits for a standby")
+}
+
+// A copy that cannot be read does not hold up the others.
+func TestOthersGoOn(t *testing.T) {
+	s := newShelf(t)
+	s.write(0, 10)
+	none := assignor.Task{Partition: 7}
+	s.Follow("w", []assignor.Task{none, first}, []assignor.Task{none, first})
+	s.awaitReady(first)
+	require.NotContains(t, s.Report().Ready, none)
+	require.Equal(t, 10, s.rows())
+}

@@ -1,0 +1,66 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// checkReplacedInputs rejects a topology in which existing state is fed only by topics that were never read. The affected
+// task would refuse to start as well, but by then tasks upstream may have committed input into a renamed repartition
+// topic, where the previous topology would never find it.
+func (k *Keeper) checkReplacedInputs(ctx context.Context, l *Layout) error {
+	for _, s := range k.Plan.Subs {
+		var inputs []string
+		for _, n := range s.Sources {
+			inputs = append(inputs, k.Plan.TopicOf(n))
+		}
+		if len(s.Stores) == 0 || len(inputs) == 0 || slices.ContainsFunc(inputs, func(topic string) bool { return !l.Added[topic] }) {
+			continue
+		}
+		changelog, err := k.nonEmptyChangelog(ctx, s)
+		if err != nil {
+			return err
+		}
+		if changelog == "" {
+			continue
+		}
+		// Offsets are read last: a task that is starting on another instance commits them before it writes any state.
+		offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
+		if err = errors.Join(err, offsets.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return fmt.Errorf("cannot read the committed offsets of group %s: %w", k.Plan.App, err)
+		}
+		if !slices.ContainsFunc(inputs, func(topic string) bool { return len(offsets[topic]) > 0 }) {
+			return fmt.Errorf("topic %s was not read before, nor was any other that leads to the same stores, and changelog %s holds "+
+				"state: its watermark is unknown; give the stateful operator another name, with which it starts empty, or reset the "+
+				"application", inputs[0], changelog)
+		}
+	}
+	return nil
+}
+
+// nonEmptyChangelog returns a changelog of a sub-topology that has been written to, or "".
+func (k *Keeper) nonEmptyChangelog(ctx context.Context, s *graph.Sub) (string, error) {
+	for _, n := range s.Stores {
+		topic := k.Plan.ChangelogTopic(n)
+		if k.Catalog.Known(topic) == nil { // not created yet
+			continue
+		}
+		ends, err := k.Admin.ListEndOffsets(ctx, topic)
+		// A topic that another instance has only just created may be unknown to a broker.
+		if err = errors.Join(err, ends.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return "", fmt.Errorf("cannot read the end offsets of changelog %s: %w", topic, err)
+		}
+		for _, end := range ends[topic] {
+			if end.Offset > 0 {
+				return topic, nil
+			}
+		}
+	}
+	return "", nil
+}

@@ -1,2 +1,0 @@
-// Package asked tests what programs hear that ask an app for its state, while instances of it are killed, added and started again.
-package asked

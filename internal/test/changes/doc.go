@@ -1,3 +1,0 @@
-// Package changes tests what may change in a job that has run, as docs/changing.md
-// tells it: the topology, and the version of Weir.
-package changes
