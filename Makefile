@@ -67,7 +67,7 @@ mutate: ## make MUTANTS (200) small mistakes in windows, watermarks, joins and o
 	@go run ./internal/test/mutate -n $(MUTANTS) $(ARGS)
 
 chaos: ## kill, pause, cut off and rescale three running applications and the brokers of a cluster (CHAOS_NODES=1 for a single one), in all for CHAOS_SECONDS (300), and verify every result; then CHAOS_CASES (20000) random cases and all those of which make test plays some
-	@go run ./internal/test/chaos -job views,smoke,relational -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
+	@go run ./internal/test/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state ./streamtest ./internal/test/faults ./examples/...
 	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/faultmatrix

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -47,7 +46,7 @@ func TestEmptyKeysAndValues(t *testing.T) {
 	counts := d.Received(out)
 	require.Equal(t, "=4 @4", plain(counts)[len(counts)-1])
 	for _, r := range d.ReceivedBytes("app-by-value-repartition") {
-		if r.Headers[0].Key == operator.CarriedHeader { // else it is a control record
+		if r.Headers[0].Key == flow.CarriedHeader { // else it is a control record
 			require.NotNil(t, r.Key)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -71,7 +70,7 @@ func batchSize(key, value []byte, headers []kgo.RecordHeader) int {
 
 // SendCarried implements flow.Output.
 func (p *producer) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
-	all := append([]kgo.RecordHeader{{Key: operator.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}}, headers...)
+	all := append([]kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}}, headers...)
 	p.Send(t, partition, key, value, watermark.KafkaTime(ms), all)
 }
 

@@ -123,7 +123,7 @@ func joins(t testing.TB, c *chain, recs []*kgo.Record) func() {
 // repartitioned reads records as another task wrote them.
 func repartitioned(_ testing.TB, c *chain, recs []*kgo.Record) func() {
 	for _, r := range recs {
-		r.Headers = []kgo.RecordHeader{{Key: CarriedHeader, Value: watermark.AppendCarried(nil, 5_000, 4_000)}}
+		r.Headers = []kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, 5_000, 4_000)}}
 	}
 	source := &RepartitionSource[[]byte, []byte]{
 		Key: serde.Bytes, Value: serde.Bytes, Raw: true, Next: func(*flow.Context, []byte, []byte) {},

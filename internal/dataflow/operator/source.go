@@ -196,10 +196,6 @@ type RepartitionSource[K, V any] struct {
 
 var stop = &flow.Policy{}
 
-// CarriedHeader is the key of the header that records of a repartition topic
-// carry their watermark in.
-const CarriedHeader = "w"
-
 // TimeOf implements flow.Source.
 func (s *RepartitionSource[K, V]) TimeOf(rec *kgo.Record) int64 { return rec.Timestamp.UnixMilli() }
 
@@ -207,7 +203,7 @@ func (s *RepartitionSource[K, V]) TimeOf(rec *kgo.Record) int64 { return rec.Tim
 // the app.
 func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	begin(c, rec, rec.Timestamp.UnixMilli())
-	if len(rec.Headers) == 0 || rec.Headers[0].Key != CarriedHeader {
+	if len(rec.Headers) == 0 || rec.Headers[0].Key != flow.CarriedHeader {
 		c.Reject(stop, s.Node, flow.Undecodable, errors.New("the record was not written by this application"), 1)
 		return 0, false
 	}

@@ -161,7 +161,7 @@ func TestRepartitionSource(t *testing.T) {
 	var list []read
 	s := &RepartitionSource[int64, int64]{Node: node, Key: even{}, Value: even{}, Next: collectReads(&list)}
 	carried := func(ms, mark int64) []kgo.RecordHeader {
-		return append([]kgo.RecordHeader{{Key: CarriedHeader, Value: watermark.AppendCarried(nil, ms, mark)}}, header("a", "1")...)
+		return append([]kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, mark)}}, header("a", "1")...)
 	}
 	rec := &kgo.Record{Key: []byte{2}, Value: []byte{4}, Timestamp: at(7), Headers: carried(7, 3)}
 	ms, moves := s.Read(&r.ctx, rec)
@@ -184,7 +184,7 @@ func TestRepartitionSource(t *testing.T) {
 	}{
 		{"the record was not written by this application", &kgo.Record{Value: []byte{0}}},
 		{"the record was not written by this application", &kgo.Record{Value: []byte{0}, Headers: header("a", "1")}},
-		{"header of the carried watermark is empty", &kgo.Record{Value: []byte{0}, Headers: header(CarriedHeader, "")}},
+		{"header of the carried watermark is empty", &kgo.Record{Value: []byte{0}, Headers: header(flow.CarriedHeader, "")}},
 		{"cannot decode the value: odd", &kgo.Record{Value: []byte{1}, Timestamp: at(7), Headers: carried(7, 3)}},
 	} {
 		ms, moves := s.Read(&r.ctx, c.rec)

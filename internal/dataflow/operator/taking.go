@@ -36,7 +36,7 @@ func broughtForward(c *flow.Context) bool {
 		return c.Bounded
 	}
 	r := c.Source
-	return len(r.Headers) > 0 && r.Headers[0].Key == CarriedHeader && strings.HasPrefix(r.Topic, c.Task.App+"-") &&
+	return len(r.Headers) > 0 && r.Headers[0].Key == flow.CarriedHeader && strings.HasPrefix(r.Topic, c.Task.App+"-") &&
 		strings.HasSuffix(r.Topic, "-repartition")
 }
 

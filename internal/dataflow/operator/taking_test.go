@@ -66,8 +66,8 @@ func TestResultsOfARunThatEnds(t *testing.T) {
 		{true, nil, 10 * hour},
 		{false, nil, 0},
 		{true, &kgo.Record{Topic: "in"}, 0},
-		{true, &kgo.Record{Topic: "app-by-day-repartition", Headers: header(CarriedHeader, "")}, 10 * hour},
-		{false, &kgo.Record{Topic: "app-by-day-repartition", Headers: header(CarriedHeader, "")}, 0},
+		{true, &kgo.Record{Topic: "app-by-day-repartition", Headers: header(flow.CarriedHeader, "")}, 10 * hour},
+		{false, &kgo.Record{Topic: "app-by-day-repartition", Headers: header(flow.CarriedHeader, "")}, 0},
 	} {
 		r.sent, r.ctx.Bounded, r.ctx.Source, r.ctx.Time = nil, c.bounded, c.source, 20*hour
 		s.Push(&r.ctx, "k", "v")

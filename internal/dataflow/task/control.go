@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/watermark"
 )
@@ -69,7 +70,7 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 		}
 		value := watermark.AppendControl(nil, ps)
 		for p := range topic.Partitions {
-			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: ControlHeader, Value: behind}})
+			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: behind}})
 		}
 		for _, t := range writers {
 			t.Told()

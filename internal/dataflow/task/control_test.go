@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -33,7 +34,7 @@ func (f *fixture) controls(topic string) []watermark.Progress {
 	var last []watermark.Progress
 	next, rest := int32(0), f.sent[:0]
 	for _, r := range f.sent {
-		if r.Topic != topic || len(r.Headers) != 1 || r.Headers[0].Key != task.ControlHeader {
+		if r.Topic != topic || len(r.Headers) != 1 || r.Headers[0].Key != flow.ControlHeader {
 			rest = append(rest, r)
 			continue
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
@@ -83,7 +82,7 @@ func (f *fixture) Send(t *flow.Topic, partition int32, key, value []byte, ms int
 }
 
 func (f *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
-	mark := kgo.RecordHeader{Key: operator.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}
+	mark := kgo.RecordHeader{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}
 	f.Send(t, partition, key, value, watermark.KafkaTime(ms), append([]kgo.RecordHeader{mark}, headers...))
 }
 

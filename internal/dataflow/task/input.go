@@ -157,11 +157,8 @@ func (in *Input) unpop(r *kgo.Record) {
 // waits reports whether records are still to be had that are not queued yet.
 func (in *Input) waits() bool { return in.Queued() == 0 && in.fetched < in.end && !in.done }
 
-// ControlHeader is the key of the one header of a control record.
-const ControlHeader = "weir.control"
-
 func isControl(r *kgo.Record) bool {
-	return len(r.Headers) == 1 && r.Headers[0].Key == ControlHeader
+	return len(r.Headers) == 1 && r.Headers[0].Key == flow.ControlHeader
 }
 
 // hear takes a control record into account.

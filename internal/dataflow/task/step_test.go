@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -94,7 +95,7 @@ func TestSlowIsNotIdle(t *testing.T) {
 func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(left, stream.OnError(stream.Skip())).Repartition("again").To(out)
-	control := []kgo.RecordHeader{{Key: task.ControlHeader}}
+	control := []kgo.RecordHeader{{Key: flow.ControlHeader}}
 	for name, c := range map[string]struct {
 		rec  *kgo.Record
 		want string

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
@@ -84,7 +83,7 @@ func (o *Outputs) SendCarried(t *flow.Topic, partition int32, key, value []byte,
 	out := &o.c.out
 	var buf [24]byte
 	h := out.headers.take(1 + len(headers))
-	h[0] = kgo.RecordHeader{Key: operator.CarriedHeader, Value: out.copy(watermark.AppendCarried(buf[:0], ms, carried))}
+	h[0] = kgo.RecordHeader{Key: flow.CarriedHeader, Value: out.copy(watermark.AppendCarried(buf[:0], ms, carried))}
 	copy(h[1:], headers)
 	out.send(t, partition, key, value, watermark.KafkaTime(ms), h)
 }

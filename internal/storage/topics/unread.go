@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // lookFor is how long unread reads.
@@ -47,7 +47,7 @@ func (k *Keeper) unread(ctx context.Context, topic string) (bool, error) {
 			return false, err
 		}
 		for _, r := range fetches.Records() {
-			if !r.Attrs.IsControl() && (len(r.Headers) == 0 || r.Headers[0].Key != task.ControlHeader) {
+			if !r.Attrs.IsControl() && (len(r.Headers) == 0 || r.Headers[0].Key != flow.ControlHeader) {
 				return true, nil
 			}
 			if r.Offset+1 >= left[r.Partition] {

@@ -26,6 +26,14 @@ var layers = map[string][]string{
 	"benchmarks": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest"},
 }
 
+// internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.
+var internalLayers = []string{"runtime", "job", "sink", "storage", "metrics", "kafka", "dataflow", "query", "data", "sys"}
+
+// internalLayer returns the index of a directory's group in internalLayers, or -1.
+func internalLayer(dir string) int {
+	return slices.Index(internalLayers, top(strings.TrimPrefix(dir, "internal/")))
+}
+
 // harnesses are the internal packages that drive whole applications, and so stand above stream.
 var harnesses = []string{"internal/test", "postgres/internal/pgtest"}
 
@@ -50,8 +58,12 @@ func (c *checker) layering(f *file) {
 			c.report(f, spec.Pos(), "effect in a pure package", "%s is pure: hand what %s gives in at the edge", top(f.path), target)
 		}
 		if ours, ok := strings.CutPrefix(target, Module+"/"); ok && f.Name.Name != "main" && !mayImport(f.dir(), ours) {
+			allowed := layers[top(f.path)]
+			if from := internalLayer(f.dir()); from >= 0 && internalLayer(ours) >= 0 {
+				allowed = internalLayers[from:]
+			}
 			c.report(f, spec.Pos(), "layering", "%s must not import %s; it may import %s",
-				f.dir(), ours, orNothing(strings.Join(layers[top(f.path)], ", ")))
+				f.dir(), ours, orNothing(strings.Join(allowed, ", ")))
 		}
 	}
 }
@@ -65,7 +77,9 @@ func mayImport(from, to string) bool {
 		return true
 	case isTestOnly:
 		return top(from) == "benchmarks"
-	case top(from) == top(to), from == "state" && ((to == "internal/data/deepcopy" || to == "internal/data/subkey") || to == "internal/data/keyorder"):
+	case top(from) == "internal" && top(to) == "internal":
+		return internalLayer(from) >= 0 && internalLayer(from) <= internalLayer(to)
+	case top(from) == top(to), within(from, "state") && within(to, "internal/data"):
 		return true
 	}
 	return slices.Contains(layers[top(from)], top(to))
