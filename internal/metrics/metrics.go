@@ -1,5 +1,4 @@
-// Package metrics is what Weir tells Prometheus. Names, help and labels of all
-// metrics are in names.go.
+// Package metrics implements Weir's Prometheus metrics. Their names, help texts and labels are in names.go.
 package metrics
 
 import (
@@ -15,8 +14,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// App holds the metrics of one app. Several may share a registry: they differ
-// in the label app.
+// App holds the metrics of one application. Applications can share a registry, because the app label distinguishes
+// them.
 type App struct {
 	In          *prometheus.CounterVec
 	Out         *prometheus.CounterVec
@@ -52,7 +51,7 @@ type App struct {
 	registry   prometheus.Registerer
 }
 
-// New makes the metrics of an app and registers them, if there is a registry.
+// New creates an application's metrics and registers them with reg, which may be nil.
 func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	a := &App{registry: reg, labels: prometheus.Labels{"app": app, "instance_id": instance}}
 	var errs []error
@@ -98,7 +97,7 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	a.QueryTime = histograms("query_seconds", 0.0005, 14).WithLabelValues().(prometheus.Histogram)
 	if err := errors.Join(errs...); err != nil {
 		a.Close()
-		return nil, errors.Join(errors.New("metrics: another app of that name and instance has registered"), err)
+		return nil, errors.Join(errors.New("metrics: an application with the same name and instance ID is already registered"), err)
 	}
 	return a, nil
 }
@@ -118,10 +117,10 @@ func (a *App) register(c prometheus.Collector) error {
 func (a *App) Func(name string, f func() float64) {
 	_ = a.register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Namespace: "weir", Name: name, Help: find(name).Help, ConstLabels: a.labels,
-	}, f)) // the app's others were registered, so this name is free too
+	}, f)) // cannot conflict: New succeeded with the same labels
 }
 
-// Close takes the metrics out of the registry.
+// Close unregisters the metrics.
 func (a *App) Close() {
 	for _, c := range a.registered {
 		a.registry.Unregister(c)
@@ -129,14 +128,14 @@ func (a *App) Close() {
 	a.registered = nil
 }
 
-// A Worker counts for one worker. It is used by the worker's goroutine.
+// Worker records the metrics of one worker. Only the worker's goroutine may use it, except for Drops; mu guards drops.
 type Worker struct {
 	*App
 	name  string
-	names []string // of operators, by node
+	names []string // operator names by node ID
 
 	last  time.Time
-	used  map[string]usage // by store, those of tasks that have gone too
+	used  map[string]usage // by store name; entries outlive their tasks so that the gauges drop to zero
 	mu    sync.Mutex
 	drops map[flow.DropKey]int64
 }
@@ -146,7 +145,7 @@ func (a *App) Worker(name string, operators []string) *Worker {
 	return &Worker{App: a, name: name, names: operators, used: map[string]usage{}, drops: map[flow.DropKey]int64{}}
 }
 
-// A usage is what the partitions of a store take that a worker has.
+// usage is the cache usage of a state store, summed over a worker's tasks.
 type usage struct {
 	bytes     int64
 	unwritten int
@@ -165,17 +164,17 @@ func (w *Worker) Written(byTopic map[string]int64) {
 	}
 }
 
-// Processed notes how long so many records took.
+// Processed records the mean processing time per record of a batch.
 func (w *Worker) Processed(records int64, took time.Duration) {
 	if records > 0 {
 		w.Process.Observe(took.Seconds() / float64(records))
 	}
 }
 
-// Count counts what a task did in an interval that is committed now.
+// Count adds a task's processed, dropped and dead-lettered records to the counters. It is called after a commit.
 func (w *Worker) Count(t *task.Task) {
 	for _, in := range t.InputList() {
-		records := w.In.WithLabelValues(in.Topic) // there from the first commit on, be it at zero: rates need that
+		records := w.In.WithLabelValues(in.Topic) // create the series even at zero, so that rate() sees the first increase
 		if n, newest := in.TakeRead(); n > 0 {
 			records.Add(float64(n))
 			w.EndToEnd.WithLabelValues(in.Topic).Observe(max(time.Since(newest), 0).Seconds())
@@ -196,8 +195,7 @@ func (w *Worker) Count(t *task.Task) {
 	}
 }
 
-// Drops returns the committed drops of the worker so far. It may be called from
-// any goroutine.
+// Drops returns the committed counts of dropped records, keyed by "operator/reason". It is safe for concurrent use.
 func (w *Worker) Drops() map[string]int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -208,7 +206,7 @@ func (w *Worker) Drops() map[string]int64 {
 	return out
 }
 
-// observeEvery is how often gauges are set: they are for people.
+// observeEvery is the minimum interval between gauge updates.
 const observeEvery = 500 * time.Millisecond
 
 // Observe sets the gauges of the worker's tasks.
@@ -254,8 +252,8 @@ func (w *Worker) observeStores(tasks []*task.Task) {
 	}
 }
 
-// Held sets the gauges of a database: of one partition of the log of operator, what it has not passed yet, and when it last took
-// something, ms since the epoch, or 0.
+// ObserveDatabase sets the gauges for one partition of a database sink. lag is in offsets; at is the time of the last
+// write in Unix milliseconds, or 0 if there was none.
 func (a *App) Held(operator string, partition int32, lag, at int64) {
 	p := strconv.Itoa(int(partition))
 	a.HeldLag.WithLabelValues(operator, p).Set(float64(lag))
@@ -264,13 +262,13 @@ func (a *App) Held(operator string, partition int32, lag, at int64) {
 	}
 }
 
-// Asked counts a question about state.
+// ObserveQuery records the result and latency of an interactive query.
 func (a *App) Asked(result string, took time.Duration) {
 	a.Queries.WithLabelValues(result).Inc()
 	a.QueryTime.Observe(took.Seconds())
 }
 
-// Refused counts records that the database of operator has not taken, and the dead letters that they became, by topic.
+// CountRejected counts the records that a database sink rejected and the resulting dead letters per topic.
 func (a *App) Refused(operator string, drops map[flow.DropKey]int64, letters map[string]int64) {
 	for k, n := range drops {
 		a.Dropped.WithLabelValues(operator, k.Reason.String()).Add(float64(n))
@@ -280,15 +278,14 @@ func (a *App) Refused(operator string, drops map[flow.DropKey]int64, letters map
 	}
 }
 
-// Left takes the gauges of a database away that another instance brings up to date.
+// ForgetDatabase removes the gauges of a database sink partition that this instance no longer writes.
 func (a *App) Left(operator string, partition int32) {
 	p := strconv.Itoa(int(partition))
 	a.HeldLag.DeleteLabelValues(operator, p)
 	a.HeldAt.DeleteLabelValues(operator, p)
 }
 
-// Stopped takes the gauges of a task away that this worker does not run any
-// more.
+// Stopped removes the gauges of a task that this worker no longer runs.
 func (w *Worker) Stopped(t *task.Task) {
 	w.Watermark.DeleteLabelValues(t.ID.String())
 	for _, in := range t.InputList() {
@@ -299,14 +296,14 @@ func (w *Worker) Stopped(t *task.Task) {
 	}
 }
 
-// Forget takes away what was counted of a topic that a pattern has matched, and does not any more. Others may follow it for ever.
+// Forget removes the series of a topic that no longer matches a pattern, so that label cardinality stays bounded.
 func (a *App) Forget(topic string) {
 	a.In.DeleteLabelValues(topic)
 	a.EndToEnd.DeleteLabelValues(topic)
 	a.LostTails.DeleteLabelValues(topic)
 }
 
-// setTime sets a gauge that is missing while there is no time to show.
+// setTime sets a gauge to a watermark in seconds, unless the watermark is unset or infinite.
 func setTime(g *prometheus.GaugeVec, ms int64, labels ...string) {
 	if ms != watermark.None && ms != watermark.Infinite {
 		g.WithLabelValues(labels...).Set(float64(ms) / 1000)

@@ -1,5 +1,5 @@
-// Package describe is a topology as its users and tools see it: what a job says
-// of itself, as JSON, and how that is shown as text, Mermaid or SVG.
+// Package describe defines the JSON description that a job binary gives of its topology, and renders it as text,
+// Mermaid or SVG.
 package describe
 
 import (
@@ -10,18 +10,17 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// Format is the version of the JSON. It changes when older tools would
-// misunderstand it.
+// Format is the version of the JSON description. It increases when older tools would misread the new format.
 const Format = 1
 
-// A Topology describes an app.
+// Topology describes the operators, state stores and topics of an application.
 type Topology struct {
 	Format      int    `json:"format"`
-	App         string `json:"app"` // also its consumer group
+	App         string `json:"app"` // also the consumer group ID
 	Guarantee   string `json:"guarantee"`
-	Fingerprint string `json:"fingerprint"` // changes with sub-topologies, their topics and stores
+	Fingerprint string `json:"fingerprint"` // hash of the sub-topologies and their topics and stores
 	Subs        []Sub  `json:"sub_topologies"`
-	// Globals are the tables that every instance reads whole. They are part of no sub-topology.
+	// Globals lists the global tables, which belong to no sub-topology.
 	Globals []Operator `json:"global_tables,omitempty"`
 	Topics  []Topic    `json:"topics"`
 }
@@ -36,20 +35,20 @@ type Sub struct {
 type Operator struct {
 	ID      int    `json:"id"`
 	Kind    string `json:"kind"` // source, stateless, stateful, output, sink, repartition-sink, repartition-source, global-table or database
-	Op      string `json:"op"`   // as "map" or "count"
+	Op      string `json:"op"`   // for example "map" or "count"
 	Name    string `json:"name"`
-	Named   bool   `json:"named"` // by the user
-	Where   string `json:"where"` // file:line of the call that made it
+	Named   bool   `json:"named"` // whether the user chose the name
+	Where   string `json:"where"` // file:line of the DSL call that added the operator
 	Parents []int  `json:"parents,omitempty"`
-	Globals []int  `json:"global_tables,omitempty"` // that it looks into
-	Topic   string `json:"topic,omitempty"`         // that it reads or writes
+	Globals []int  `json:"global_tables,omitempty"` // IDs of the global tables used for lookups
+	Topic   string `json:"topic,omitempty"`         // topic that the operator reads or writes
 	Store   *Store `json:"store,omitempty"`
-	// Watermarks is how a source derives event time.
+	// Watermarks describes the watermark strategy of a source.
 	Watermarks string `json:"watermarks,omitempty"`
-	Errors     string `json:"errors,omitempty"` // the error policy, unless it is to fail
+	Errors     string `json:"errors,omitempty"` // error policy; empty for the default, which is to fail
 }
 
-// A Store is an operator's state.
+// Store describes the state store of an operator.
 type Store struct {
 	Name      string `json:"name"`
 	Kind      string `json:"kind"` // key-value, window or session
@@ -60,16 +59,16 @@ type Store struct {
 	Changelog string `json:"changelog"`
 }
 
-// A Topic is one that the app reads, writes or owns.
+// Topic describes a topic that the application reads or writes.
 type Topic struct {
 	Name  string   `json:"name"`
 	Roles []string `json:"roles"` // source, sink, repartition, changelog, dead-letter, global-table, database-log or pattern
 	Key   string   `json:"key,omitempty"`
 	Value string   `json:"value,omitempty"`
-	// Takes is for those who write what the app reads from outside.
+	// Takes describes the expected record format of an input topic, for tools that produce to it.
 	Takes *Takes `json:"takes,omitempty"`
-	// Partitions is what the topology asks for; 0 if it takes what there is, or
-	// as many as what writes it reads.
+	// Partitions is the partition count set in the topology. It is 0 if the count comes from the existing topic or from
+	// the inputs of the sub-topology that writes it.
 	Partitions int32 `json:"partitions,omitempty"`
 }
 
@@ -82,14 +81,13 @@ const (
 	DeadLetter  = "dead-letter"
 	GlobalTable = "global-table"
 	DatabaseLog = "database-log"
-	Pattern     = "pattern" // the name stands for all topics that it matches
+	Pattern     = "pattern" // the name is a topic pattern
 )
 
-// Own are the roles of topics that an app makes itself.
+// InternalRoles lists the roles of internal topics, which the application creates itself.
 var Own = []string{Repartition, Changelog, DatabaseLog}
 
-// Internal reports whether the app owns the topic: it was made by it, and is of
-// no use without it.
+// Internal reports whether t is an internal topic, created and used only by the application.
 func (t Topic) Internal() bool {
 	return slices.ContainsFunc(Own, t.Is)
 }
@@ -116,10 +114,10 @@ func (t *Topology) With(roles ...string) (names []string) {
 	return names
 }
 
-// database is the kind of the operators whose results a database holds.
+// database is the Kind of database sinks.
 const database = "database"
 
-// Databases returns the operators whose results databases hold, as users read them.
+// Databases returns a display name for each database sink.
 func (t *Topology) Databases() []string {
 	var list []string
 	for _, s := range t.Subs {
@@ -138,8 +136,8 @@ var kinds = map[graph.Kind]string{
 	graph.Database: database,
 }
 
-// Of describes a plan. Methods of Topology take no part of one: every package that sees a Topology would compile the
-// generic code behind plans again, Pebble's above all.
+// Of returns the description of a plan. No method of Topology may mention a graph type: every package that uses
+// Topology would then recompile the generic code reachable from plans, including Pebble's.
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint()}
 	for _, s := range p.Subs {
@@ -156,7 +154,7 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 	return t
 }
 
-// operator describes a node, and notes its topics in t.
+// operator describes a node and adds its topics to t.
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
@@ -174,7 +172,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 			t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, Pattern)
 			break
 		}
-		if o.Topic = n.Topic; n.Topic != "" { // a route's topics are known to its function only
+		if o.Topic = n.Topic; n.Topic != "" { // a routing sink chooses its topics at run time
 			t.add(Topic{Name: n.Topic, Key: n.Key, Value: n.Value}, kinds[n.Kind])
 		}
 	case graph.RepartitionSink, graph.RepartitionSource:
@@ -206,7 +204,7 @@ func store(t *Topology, p *graph.Plan, n *graph.Node) *Store {
 	return s
 }
 
-// add notes a topic in a role.
+// add records that the topic has the given role.
 func (t *Topology) add(topic Topic, role string) {
 	i := slices.IndexFunc(t.Topics, func(o Topic) bool { return o.Name == topic.Name })
 	if i < 0 {
@@ -221,7 +219,7 @@ func (t *Topology) add(topic Topic, role string) {
 	}
 }
 
-// policy says what happens to a record that fails; nothing for the default.
+// policy describes an error policy. It returns "" for the default policy.
 func policy(p *flow.Policy) string {
 	if p == nil {
 		return ""

@@ -4,41 +4,38 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// Request is the environment variable that makes a job's program print its
-// description, a Job as JSON, and end, instead of running. Its value is the
-// newest format that the asker understands.
+// Request is the environment variable that makes a job binary print its description (a Job, as JSON) and exit. Its
+// value is the newest Format that the caller supports.
 const Request = "WEIR_DESCRIBE"
 
-// CheckSchemas is the environment variable that makes a program which describes itself
-// find out too whether it could start with the schemas of its topics: Job.Schemas.
-// Nothing is registered.
+// CheckSchemas is the environment variable that, together with Request, makes a job binary check its schemas against
+// the schema registry and report the result in Job.Schemas. No schema is registered.
 const CheckSchemas = "WEIR_CHECK_SCHEMAS"
 
-// LastMetrics is the environment variable that makes a job's program write its
-// metrics, as they are when it has ended, to a file: nobody can ask for them any
-// more. Its value is the file's name.
+// LastMetrics is the environment variable that names a file to which a job binary writes its final metrics on exit,
+// when they can no longer be scraped.
 const LastMetrics = "WEIR_LAST_METRICS"
 
-// A Job is what a job's program says of itself.
+// Job is the description that a job binary prints when the Request variable is set.
 type Job struct {
 	Format   int                `json:"format"`
-	Weir     string             `json:"weir"` // versions
+	Weir     string             `json:"weir"` // Weir version
 	Go       string             `json:"go"`
-	Module   string             `json:"module,omitempty"` // of the job
+	Module   string             `json:"module,omitempty"` // main module of the job
 	Version  string             `json:"version,omitempty"`
 	Topology *Topology          `json:"topology"`
 	Settings []settings.Setting `json:"settings"`
-	Flags    []Flag             `json:"flags,omitempty"` // of the job's own
+	Flags    []Flag             `json:"flags,omitempty"` // flags defined by the job itself
 	Schemas  *Schemas           `json:"schemas,omitempty"`
 }
 
-// Schemas are what a schema registry says of a job's topics.
+// Schemas is the result of checking a job's schemas against the schema registry.
 type Schemas struct {
-	Topics  []string `json:"topics"`            // that have schemas in one
+	Topics  []string `json:"topics"`            // topics that use a schema registry
 	Problem string   `json:"problem,omitempty"` // why the job would not start
 }
 
-// A Flag is one that a job defines itself.
+// Flag describes a command-line flag defined by the job rather than by Weir.
 type Flag struct {
 	Name    string `json:"name"`
 	Default string `json:"default,omitempty"`

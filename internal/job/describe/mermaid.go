@@ -6,15 +6,14 @@ import (
 	"strings"
 )
 
-// Mermaid writes the description as a Mermaid flowchart, which Git hosts and
-// documentation tools draw.
+// Mermaid writes the topology as a Mermaid flowchart.
 func (t *Topology) Mermaid(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("flowchart TD\n")
 	ids := map[string]string{}
 	for i, topic := range t.Topics {
 		if topic.Is(Changelog) || topic.Is(DatabaseLog) {
-			continue // a store's own business, or a database's, which are named
+			continue // represented by the node of the store or database
 		}
 		ids[topic.Name] = fmt.Sprintf("t%d", i)
 		fmt.Fprintf(&b, "  t%d[/%s/]\n", i, quote(topic.Name))
@@ -29,10 +28,10 @@ func (t *Topology) Mermaid(w io.Writer) error {
 	return err
 }
 
-// globalTitle stands above the global tables.
-const globalTitle = "global tables, whole on every instance"
+// globalTitle is the title of the frame around the global tables.
+const globalTitle = "global tables, replicated on every instance"
 
-// mermaid writes operators in a frame of their own, and what leads to them. ids are those of topics, by name.
+// mermaid writes the operators as a subgraph, followed by their edges. ids maps topic names to node IDs.
 func (s Sub) mermaid(b *strings.Builder, id, title string, ids map[string]string) {
 	fmt.Fprintf(b, "  subgraph %s [%s]\n", id, quote(title))
 	for _, o := range s.Operators {
@@ -58,7 +57,7 @@ func (s Sub) mermaid(b *strings.Builder, id, title string, ids map[string]string
 	}
 }
 
-// label is an operator's title and, below it, its window.
+// label returns the lines of an operator's label: its title and, if it has one, its window.
 func label(o Operator) []string {
 	lines := []string{title(o)}
 	if o.Store != nil && o.Store.Window != "" {
@@ -67,7 +66,7 @@ func label(o Operator) []string {
 	return lines
 }
 
-// quote makes text safe inside of a node.
+// quote escapes text for use as a Mermaid node label.
 func quote(text string) string {
 	return `"` + strings.NewReplacer(`"`, "#quot;", "<", "#lt;", ">", "#gt;", "\n", "<br>").Replace(text) + `"`
 }

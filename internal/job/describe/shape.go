@@ -11,38 +11,36 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// Takes says which records an app can read from a topic. Programs of older
-// versions do not tell.
+// InputFormat describes the records that an application expects in an input topic. Older job binaries do not report it.
 type Takes struct {
 	Key         *Shape `json:"key,omitempty"`
 	Value       *Shape `json:"value,omitempty"`
-	Partitioner string `json:"partitioner"`      // murmur2, crc32, or own for a function of the program's
-	Window      int    `json:"window,omitempty"` // how many bytes at the end of keys do not count for where they are placed
+	Partitioner string `json:"partitioner"`      // "murmur2", "crc32", or "own" for a custom partitioner
+	Window      int    `json:"window,omitempty"` // number of trailing key bytes that the partitioner ignores
 }
 
-// A Shape says what the values of a topic consist of, for whoever writes records
-// without the job's types. None is a type that encodes itself, or that takes
-// anything.
+// Shape describes the structure of a key or value, so that tools can produce records without the job's Go types. A nil
+// Shape means that the type has a custom encoding or accepts any value.
 type Shape struct {
 	Kind   Kind    `json:"kind"`
-	Fields []Field `json:"fields,omitempty"` // of an Object
-	Items  *Shape  `json:"items,omitempty"`  // of a List or a Map, nil if they are anything
+	Fields []Field `json:"fields,omitempty"` // set for an Object
+	Items  *Shape  `json:"items,omitempty"`  // elements of a List or Map; nil if unconstrained
 }
 
-// A Field is one of an object's.
+// Field describes one field of an object.
 type Field struct {
-	Name  string `json:"name"` // in the encoding
+	Name  string `json:"name"` // serialized name
 	Shape *Shape `json:"shape,omitempty"`
 }
 
-// A Kind is what a value is, whatever its size.
+// Kind is the basic type of a value, regardless of its bit width.
 type Kind string
 
-// The kinds.
+// Values of Kind.
 const (
 	Text    Kind = "text"
 	Integer Kind = "integer"
-	Number  Kind = "number" // with decimals
+	Number  Kind = "number" // floating point
 	Boolean Kind = "boolean"
 	Time    Kind = "time"
 	Object  Kind = "object"
@@ -50,25 +48,25 @@ const (
 	Map     Kind = "map"
 )
 
-// ShapeOf describes a Go type as an encoding writes it, by the name that package
-// serde gives the encoding. It knows JSON and MessagePack.
+// ShapeOf returns the serialized structure of t in the named encoding (see serde.Describe). It returns nil for
+// encodings other than JSON and MessagePack.
 func ShapeOf(t reflect.Type, encoding string) *Shape {
 	switch {
 	case t == nil:
 		return nil
 	case encoding == "json":
-		return shaper{tag: "json", own: ownJSON}.shape(t, nil)
+		return shaper{tag: "json", custom: customJSON}.shape(t, nil)
 	case strings.HasPrefix(encoding, "msgpack"):
-		return shaper{tag: "msgpack", own: ownMsgpack}.shape(t, nil)
+		return shaper{tag: "msgpack", custom: customMsgpack}.shape(t, nil)
 	}
 	return nil
 }
 
-// A shaper knows the rules of one encoding.
+// shaper derives shapes according to the rules of one encoding.
 type shaper struct {
-	tag string // of fields
-	// own says that a type encodes itself, and as what if that is known.
-	own func(t reflect.Type) (as *Shape, is bool)
+	tag string // struct tag key
+	// custom reports whether a type has a custom encoding, and returns its shape if known.
+	custom func(t reflect.Type) (as *Shape, is bool)
 }
 
 var (
@@ -76,27 +74,27 @@ var (
 	timeType   = reflect.TypeFor[time.Time]()
 )
 
-func ownJSON(t reflect.Type) (*Shape, bool) {
+func customJSON(t reflect.Type) (*Shape, bool) {
 	p := reflect.PointerTo(t)
-	return ownText(p, p.Implements(reflect.TypeFor[json.Unmarshaler]()))
+	return customText(p, p.Implements(reflect.TypeFor[json.Unmarshaler]()))
 }
 
-func ownMsgpack(t reflect.Type) (*Shape, bool) {
+func customMsgpack(t reflect.Type) (*Shape, bool) {
 	p := reflect.PointerTo(t)
 	_, generated := p.MethodByName("UnmarshalMsg")
-	return ownText(p, generated || p.Implements(reflect.TypeFor[msgpack.CustomDecoder]()) ||
+	return customText(p, generated || p.Implements(reflect.TypeFor[msgpack.CustomDecoder]()) ||
 		p.Implements(reflect.TypeFor[msgpack.Unmarshaler]()) || p.Implements(reflect.TypeFor[stdencoding.BinaryUnmarshaler]()))
 }
 
-// ownText is the answer for a type that may read text instead.
-func ownText(p reflect.Type, own bool) (*Shape, bool) {
+// customText completes the check for a custom encoding: a type that implements only TextUnmarshaler is Text.
+func customText(p reflect.Type, own bool) (*Shape, bool) {
 	if !own && p.Implements(reflect.TypeFor[stdencoding.TextUnmarshaler]()) {
 		return &Shape{Kind: Text}, true
 	}
 	return nil, own
 }
 
-// shape describes t inside of the types outer.
+// shape returns the shape of t. outer lists the enclosing types, to stop at recursive types.
 func (s shaper) shape(t reflect.Type, outer []reflect.Type) *Shape {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -107,7 +105,7 @@ func (s shaper) shape(t reflect.Type, outer []reflect.Type) *Shape {
 	case numberType:
 		return &Shape{Kind: Number}
 	}
-	if as, own := s.own(t); own || slices.Contains(outer, t) {
+	if as, own := s.custom(t); own || slices.Contains(outer, t) {
 		return as
 	}
 	outer = append(outer[:len(outer):len(outer)], t)
@@ -123,7 +121,7 @@ func (s shaper) shape(t reflect.Type, outer []reflect.Type) *Shape {
 		return &Shape{Kind: Integer}
 	case reflect.Slice, reflect.Array:
 		if t.Elem().Kind() == reflect.Uint8 {
-			return nil // bytes: each encoding has a way of its own
+			return nil // the representation of bytes depends on the encoding
 		}
 		return &Shape{Kind: List, Items: s.shape(t.Elem(), outer)}
 	case reflect.Map:
@@ -134,7 +132,7 @@ func (s shaper) shape(t reflect.Type, outer []reflect.Type) *Shape {
 	return nil
 }
 
-// fields lists those of a struct, with those of embedded ones between them.
+// fields lists the fields of a struct, flattening embedded structs.
 func (s shaper) fields(t reflect.Type, outer []reflect.Type) (list []Field) {
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -143,7 +141,7 @@ func (s shaper) fields(t reflect.Type, outer []reflect.Type) (list []Field) {
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
 		}
-		_, own := s.own(inner)
+		_, own := s.custom(inner)
 		switch {
 		case name == "-" && options == "" || f.Name == "_msgpack":
 		case f.Anonymous && name == "" && inner.Kind() == reflect.Struct && inner != timeType && !own:

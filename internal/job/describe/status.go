@@ -1,6 +1,5 @@
 package describe
 
-// WrongSettings is the status that a job's program ends with because of its
-// settings or its topology: to start it again as it is cannot help. It is
-// EX_CONFIG of sysexits.h; Go's runtime ends a program that panics with 2.
+// ExitConfig is the exit code of a job with an invalid configuration or topology, which a restart cannot fix. It is
+// EX_CONFIG from sysexits.h, because the Go runtime already uses 2 for panics.
 const WrongSettings = 78

@@ -13,7 +13,7 @@ const (
 	gapX      = 24
 	gapY      = 34
 	margin    = 28
-	charWidth = 7.2 // of the widest common letters in the drawing's font
+	charWidth = 7.2 // width of the widest common letters in the font
 	minWidth  = 110
 )
 
@@ -22,12 +22,11 @@ type box struct {
 	lines []string
 	class string // css: op, store or topic
 	layer int
-	x, y  float64 // of its centre
+	x, y  float64 // center
 	width float64
 }
 
-// SVG writes the description as a drawing that stands by itself: each
-// sub-topology in a frame, records flow downwards.
+// SVG writes the topology as a standalone SVG diagram, with one frame per sub-topology and records flowing downwards.
 func (t *Topology) SVG(w io.Writer) error {
 	d := drawing{topics: map[string]*box{}, ops: map[int]*box{}}
 	for _, s := range t.Subs {
@@ -70,7 +69,7 @@ text{font:12px ui-sans-serif,system-ui,sans-serif;text-anchor:middle;fill:#1b273
 	return err
 }
 
-// A drawing is boxes and edges with their places.
+// drawing holds the positioned boxes and edges of a diagram.
 type drawing struct {
 	width, height float64
 	topics        map[string]*box
@@ -85,8 +84,7 @@ type edge struct {
 	class    string // css
 }
 
-// place puts a sub-topology to the right of those before it, below what it
-// reads.
+// place lays out a sub-topology to the right of the previous ones and below its input topics.
 func (d *drawing) place(s Sub, title string) {
 	var own []*box
 	add := func(x *box) *box { own = append(own, x); return x }
@@ -120,7 +118,7 @@ func (d *drawing) place(s Sub, title string) {
 	d.arrange(own, title)
 }
 
-// arrange gives the boxes of a sub-topology their places, and draws its frame.
+// arrange positions the boxes of a sub-topology and adds its frame.
 func (d *drawing) arrange(own []*box, title string) {
 	layers := map[int][]*box{}
 	widest, top, bottom := 0.0, -1, 0

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Text writes the description for people.
+// Text writes the topology in human-readable form.
 func (t *Topology) Text(w io.Writer) error {
 	fmt.Fprintf(w, "app %s, %s; its consumer group has the same name\n", t.App, strings.ReplaceAll(t.Guarantee, "_", " "))
 	for _, s := range t.Subs {
@@ -19,11 +19,11 @@ func (t *Topology) Text(w io.Writer) error {
 		s.tree(func(o Operator, depth int, also []string) {
 			line := strings.Repeat("  ", depth+1) + title(o)
 			if len(also) > 0 {
-				line += ", also after " + strings.Join(also, ", ")
+				line += ", also downstream of " + strings.Join(also, ", ")
 			}
 			for _, g := range t.Globals {
 				if slices.Contains(o.Globals, g.ID) {
-					line += ", looks into " + g.Name
+					line += ", looks up " + g.Name
 				}
 			}
 			fmt.Fprintf(tw, "%s\t%s\t%s\n", line, detail(o), o.Where)
@@ -33,7 +33,7 @@ func (t *Topology) Text(w io.Writer) error {
 		}
 	}
 	if len(t.Globals) > 0 {
-		fmt.Fprintln(w, "\nglobal tables: every instance reads them whole")
+		fmt.Fprintln(w, "\nglobal tables: replicated on every instance")
 		tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 		for _, g := range t.Globals {
 			fmt.Fprintf(tw, "  %s\t%s\t%s\n", g.Name, detail(g), g.Where)
@@ -47,13 +47,13 @@ func (t *Topology) Text(w io.Writer) error {
 	for _, topic := range t.Topics {
 		partitions := "must exist"
 		if topic.Internal() {
-			partitions = "made by the app"
+			partitions = "created by the app"
 		}
 		if topic.Is(Pattern) {
-			partitions = "all that match"
+			partitions = "all matching topics"
 		}
 		if topic.Partitions > 0 {
-			partitions = fmt.Sprintf("made by the app, %d partitions", topic.Partitions)
+			partitions = fmt.Sprintf("created by the app, %d partitions", topic.Partitions)
 		}
 		fmt.Fprintf(tw, "  %s\t%s\t%s\t%s\n", topic.Name, strings.Join(topic.Roles, ", "), encoding(topic.Key, topic.Value), partitions)
 	}
@@ -109,7 +109,7 @@ func first(o Operator) int {
 	return o.Parents[0]
 }
 
-// title names an operator: what it does, and its name if the user gave one.
+// title returns the operation, followed by the operator's name if the user set one.
 func title(o Operator) string {
 	switch {
 	case o.Kind == "repartition-source":
@@ -120,7 +120,7 @@ func title(o Operator) string {
 	return o.Op
 }
 
-// detail is what else is to be said of an operator.
+// detail describes an operator's watermarks, target, state store and error policy.
 func detail(o Operator) string {
 	var parts []string
 	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
@@ -131,7 +131,7 @@ func detail(o Operator) string {
 		add("to %s", o.Topic)
 	}
 	if o.Kind == database {
-		add("a database, by %s", o.Topic)
+		add("database sink, via %s", o.Topic)
 	}
 	if s := o.Store; s != nil {
 		add("%s store, %s", s.Kind, encoding(s.Key, s.Value))

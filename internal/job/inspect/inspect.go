@@ -1,6 +1,5 @@
-// Package inspect looks at a running app from outside, through the brokers: who
-// runs its tasks, how far they have come and what they wait for. streamrun's
-// commands show it.
+// Package inspect reads an application's task assignment, lag and watermarks from the brokers, for the streamrun
+// commands.
 package inspect
 
 import (
@@ -22,15 +21,15 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An App is what the brokers know of an app.
+// App is the status of an application, derived from its consumer group and committed offsets.
 type App struct {
 	Name    string   `json:"app"`
-	State   string   `json:"group_state"` // of the consumer group, as Kafka spells it: Stable, Empty, ...
+	State   string   `json:"group_state"` // consumer group state: Stable, Empty, ...
 	Members []Member `json:"members"`
 	Inputs  []Input  `json:"inputs"`
 }
 
-// A Member is a worker of an instance.
+// Member is a consumer group member, which is one worker of an instance.
 type Member struct {
 	Instance string          `json:"instance"`
 	Worker   string          `json:"worker"`
@@ -42,16 +41,16 @@ type Member struct {
 type Input struct {
 	Topic     string          `json:"topic"`
 	Partition int32           `json:"partition"`
-	Committed int64           `json:"committed"` // -1 if nothing was
+	Committed int64           `json:"committed"` // -1 if no offset is committed
 	End       int64           `json:"end"`
 	Lag       int64           `json:"lag"`
 	Meta      checkpoint.Meta `json:"meta"`
 }
 
-// ErrUnknown is returned for an app that the brokers do not know.
-var ErrUnknown = errors.New("the brokers know of no app with that name: nothing was ever committed under it")
+// ErrUnknown is returned for an application that has neither group members nor committed offsets.
+var ErrUnknown = errors.New("application not found: no consumer group with that name has committed offsets")
 
-// Look asks the brokers about an app.
+// Describe fetches the status of the named application from the brokers.
 func Look(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
 	group, err := Group(ctx, admin, name)
 	if err != nil {
@@ -78,11 +77,11 @@ func Look(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
 	if len(offsets) == 0 && len(app.Members) == 0 {
 		return nil, ErrUnknown
 	}
-	return app, app.measure(ctx, admin, offsets.Offsets())
+	return app, app.computeLag(ctx, admin, offsets.Offsets())
 }
 
-// Group describes a consumer group. It waits for brokers that are still looking
-// for the group's coordinator.
+// Group describes a consumer group. It retries for up to 10 seconds while the group coordinator is unavailable or
+// loading.
 func Group(ctx context.Context, admin *kadm.Client, name string) (kadm.DescribedGroup, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -114,17 +113,17 @@ func member(m kadm.DescribedGroupMember) Member {
 		out.Instance = worker[:i]
 	}
 	if a, ok := m.Assigned.AsConsumer(); ok {
-		out.Tasks, _ = assignor.Assigned(a.AppendTo(nil)) // while it joins it has none
+		out.Tasks, _ = assignor.Assigned(a.AppendTo(nil)) // a joining member has no assignment
 	}
 	return out
 }
 
-// measure compares what was committed with what there is.
-func (a *App) measure(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets) error {
+// computeLag fills a.Inputs from the committed offsets and the high watermarks.
+func (a *App) computeLag(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets) error {
 	topics := slices.Sorted(maps.Keys(offsets))
 	ends, err := admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
-		return fmt.Errorf("cannot read the ends of topics: %w", err)
+		return fmt.Errorf("cannot list end offsets: %w", err)
 	}
 	for _, topic := range topics {
 		for p, o := range offsets[topic] {
@@ -145,7 +144,7 @@ func (a *App) measure(ctx context.Context, admin *kadm.Client, offsets kadm.Offs
 	return nil
 }
 
-// Lag is the sum over all inputs.
+// Lag returns the total consumer lag of all input partitions.
 func (a *App) Lag() (sum int64) {
 	for _, in := range a.Inputs {
 		sum += in.Lag
@@ -153,7 +152,7 @@ func (a *App) Lag() (sum int64) {
 	return sum
 }
 
-// Instances lists the processes that have joined.
+// Instances returns the sorted IDs of the instances in the group.
 func (a *App) Instances() (names []string) {
 	for _, m := range a.Members {
 		names = append(names, m.Instance)
@@ -162,7 +161,7 @@ func (a *App) Instances() (names []string) {
 	return slices.Compact(names)
 }
 
-// Tasks is how many tasks have an owner.
+// Tasks returns the number of assigned tasks.
 func (a *App) Tasks() (n int) {
 	for _, m := range a.Members {
 		n += len(m.Tasks)
@@ -180,8 +179,7 @@ func (a *App) Owner(t assignor.Task) (Member, bool) {
 	return Member{}, false
 }
 
-// Watermark is the lowest of all tasks, as committed; watermark.None if nothing
-// was.
+// Watermark returns the lowest committed watermark of all tasks, or watermark.None if nothing is committed.
 func (a *App) Watermark() int64 {
 	low := watermark.Infinite
 	for _, in := range a.Inputs {

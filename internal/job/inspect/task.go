@@ -9,14 +9,14 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A Task is a task and how far it has come.
+// Task holds the owner, lag and watermark of a task.
 type Task struct {
 	assignor.Task
 	Owner     Member
 	IsOwned   bool
 	Lag       int64
 	Watermark int64  // committed
-	Holding   *Input // of the inputs that are neither idle nor ended, the one with the lowest watermark; or nil
+	Holding   *Input // input with the lowest watermark, ignoring idle and finished inputs; may be nil
 }
 
 // List lists the tasks of a topology.

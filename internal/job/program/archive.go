@@ -18,10 +18,10 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// Extension ends the names of packages.
+// Extension is the file name extension of job packages.
 const Extension = ".job"
 
-// Limits of what a package may hold.
+// Size limits, in bytes, for the files in a job package.
 const (
 	maxManifest = 16 << 20
 	maxBinary   = 1 << 30
@@ -32,26 +32,26 @@ const (
 	sumsName     = "SHA256SUMS"
 )
 
-// A Manifest is what a package says it holds.
+// Manifest describes the contents of a job package.
 type Manifest struct {
 	Format   int          `json:"format"`
 	Job      describe.Job `json:"job"`
 	Binaries []Binary     `json:"binaries"`
 }
 
-// A Binary is the job's program for one platform.
+// Binary describes the job's executable for one platform.
 type Binary struct {
 	OS     string `json:"os"`
 	Arch   string `json:"arch"`
-	File   string `json:"file"` // in the package
+	File   string `json:"file"` // path within the package
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
 }
 
-// Platform is the binary's, as linux/amd64.
+// Platform returns the binary's target platform, such as linux/amd64.
 func (b Binary) Platform() string { return b.OS + "/" + b.Arch }
 
-// Platforms lists those of the package.
+// Platforms lists the platforms for which the package contains a binary.
 func (m *Manifest) Platforms() (list []string) {
 	for _, b := range m.Binaries {
 		list = append(list, b.Platform())
@@ -59,8 +59,7 @@ func (m *Manifest) Platforms() (list []string) {
 	return list
 }
 
-// Write makes a package of binaries, given by platform as paths of files. The
-// same binaries make the same bytes. The file appears whole or not at all.
+// Write atomically creates a job package. binaries maps platforms to executable paths. The output is reproducible.
 func Write(file string, job describe.Job, binaries map[string]string) (m *Manifest, err error) {
 	m = &Manifest{Format: describe.Format, Job: job}
 	for platform, name := range binaries {
@@ -102,7 +101,7 @@ func (m *Manifest) write(w io.Writer, binaries map[string]string) error {
 		sums += fmt.Sprintf("%s  %s\n", b.SHA256, b.File)
 	}
 	put := func(name string, mode os.FileMode, r io.Reader) error {
-		h := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Unix(315532800, 0).UTC()} // the oldest that zip knows
+		h := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Unix(315532800, 0).UTC()} // the zip epoch, 1980
 		h.SetMode(mode)
 		w, err := z.CreateHeader(h)
 		if err == nil {
@@ -136,11 +135,11 @@ func digest(name string) (int64, string, error) {
 	return n, hex.EncodeToString(h.Sum(nil)), errors.Join(err, f.Close())
 }
 
-// Read reads a package's manifest and verifies all that is in it.
+// Read returns the manifest of a job package after verifying all checksums.
 func Read(file string) (*Manifest, error) {
 	z, err := zip.OpenReader(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a package of a job, or is damaged: make it again with streamrun build (%w)", file, err)
+		return nil, fmt.Errorf("%s is corrupt or not a job package; rebuild it with streamrun build (%w)", file, err)
 	}
 	defer z.Close()
 	m, err := verify(&z.Reader)
@@ -150,7 +149,7 @@ func Read(file string) (*Manifest, error) {
 	return m, nil
 }
 
-var errForeign = errors.New("not a package of a job: make one with streamrun build")
+var errNotJobPackage = errors.New("not a job package; create one with streamrun build")
 
 func verify(z *zip.Reader) (*Manifest, error) {
 	text, err := content(z, manifestName)
@@ -159,7 +158,7 @@ func verify(z *zip.Reader) (*Manifest, error) {
 	}
 	var m Manifest
 	if err := json.Unmarshal(text, &m); err != nil || m.Job.Topology == nil || len(m.Binaries) == 0 {
-		return nil, errForeign
+		return nil, errNotJobPackage
 	}
 	if m.Format > describe.Format {
 		return nil, errNewer
@@ -176,35 +175,35 @@ func verify(z *zip.Reader) (*Manifest, error) {
 	}
 	sum := sha256.Sum256(text)
 	if want[manifestName] != hex.EncodeToString(sum[:]) {
-		return nil, errDamaged(manifestName)
+		return nil, errChecksum(manifestName)
 	}
 	for _, b := range m.Binaries {
 		f, err := z.Open(b.File)
 		if err != nil {
-			return nil, fmt.Errorf("%s is missing: the package is not whole; make it again", b.File)
+			return nil, fmt.Errorf("%s is missing from the package; rebuild the package", b.File)
 		}
 		h := sha256.New()
 		n, err := io.Copy(h, io.LimitReader(f, maxBinary))
 		err = errors.Join(err, f.Close())
 		if err != nil || n != b.Bytes || hex.EncodeToString(h.Sum(nil)) != b.SHA256 || want[b.File] != b.SHA256 {
-			return nil, errDamaged(b.File)
+			return nil, errChecksum(b.File)
 		}
 	}
 	return &m, nil
 }
 
-func errDamaged(name string) error {
-	return fmt.Errorf("the checksum of %s is wrong: the package was damaged or changed; copy it or make it again", name)
+func errChecksum(name string) error {
+	return fmt.Errorf("checksum mismatch for %s: the package is corrupt or was modified; copy it again or rebuild it", name)
 }
 
 func content(z *zip.Reader, name string) ([]byte, error) {
 	f, err := z.Open(name)
 	if err != nil {
-		return nil, errForeign
+		return nil, errNotJobPackage
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxManifest))
 	if err = errors.Join(err, f.Close()); err != nil {
-		return nil, errDamaged(name)
+		return nil, errChecksum(name)
 	}
 	return text, nil
 }
@@ -213,7 +212,7 @@ func content(z *zip.Reader, name string) ([]byte, error) {
 func (m *Manifest) Extract(file, dir, goos, arch string) (string, error) {
 	i := slices.IndexFunc(m.Binaries, func(b Binary) bool { return b.OS == goos && b.Arch == arch })
 	if i < 0 {
-		return "", fmt.Errorf("%s holds programs for %s, and this machine is %s/%s: build it with --platform %s/%s",
+		return "", fmt.Errorf("%s contains binaries for %s, but this machine is %s/%s; build it with --platform %s/%s",
 			file, strings.Join(m.Platforms(), ", "), goos, arch, goos, arch)
 	}
 	z, err := zip.OpenReader(file)
@@ -236,7 +235,7 @@ func (m *Manifest) Extract(file, dir, goos, arch string) (string, error) {
 		return "", fmt.Errorf("cannot unpack %s: %w", file, err)
 	}
 	if hex.EncodeToString(h.Sum(nil)) != m.Binaries[i].SHA256 {
-		return "", fmt.Errorf("%s: %w", file, errDamaged(m.Binaries[i].File))
+		return "", fmt.Errorf("%s: %w", file, errChecksum(m.Binaries[i].File))
 	}
 	return out, nil
 }

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// A Package is a Go package that makes a job: a main package that calls
-// stream.Main, or one with a function Topology() *stream.Topology.
+// Package is a Go package that defines a job: either a main package that calls stream.Main, or a package with a
+// function Topology() *stream.Topology.
 type Package struct {
 	Name       string
 	ImportPath string
@@ -26,14 +26,14 @@ type Package struct {
 // Find finds the Go package at a directory or import path.
 func Find(ctx context.Context, target string) (*Package, error) {
 	if _, err := exec.LookPath("go"); err != nil {
-		return nil, fmt.Errorf("to build %s, the go command is needed, and it is not in PATH; a package made by streamrun build runs without it",
+		return nil, fmt.Errorf("cannot build %s: the go command is not in PATH (a package created by streamrun build runs without it)",
 			target)
 	}
 	dir, pattern := "", target
 	if info, err := os.Stat(target); err == nil && info.IsDir() {
 		dir, pattern = target, "."
 	} else if filepath.IsAbs(target) || strings.HasPrefix(target, ".") || strings.HasSuffix(target, ".go") {
-		return nil, fmt.Errorf("%s: there is no such directory; give that of a Go package, its import path, an executable or a %s file",
+		return nil, fmt.Errorf("%s: no such directory; specify a Go package directory, an import path, an executable or a %s file",
 			target, Extension)
 	}
 	out, err := goCommand(ctx, dir, "list", "-json=Name,ImportPath,Dir,Deps", pattern)
@@ -42,18 +42,18 @@ func Find(ctx context.Context, target string) (*Package, error) {
 	}
 	var p Package
 	if err := json.Unmarshal(out, &p); err != nil {
-		return nil, fmt.Errorf("%s: give one package, not several", target)
+		return nil, fmt.Errorf("%s matches several packages; specify exactly one", target)
 	}
 	if !slices.Contains(p.Deps, Module+"/stream") {
-		if _, err := goCommand(ctx, dir, "build", "-o", os.DevNull, pattern); err != nil { // its imports may not have been read
+		if _, err := goCommand(ctx, dir, "build", "-o", os.DevNull, pattern); err != nil { // a syntax error can hide imports
 			return nil, fmt.Errorf("%s is not a Go package that can be built:\n%w", target, err)
 		}
-		return nil, fmt.Errorf("%s is a Go package, but not of a job: it does not import %s/stream", target, Module)
+		return nil, fmt.Errorf("Go package %s is not a Weir job: it does not import %s/stream", target, Module)
 	}
 	return &p, nil
 }
 
-// Base is what to call the program.
+// Base returns the file name to use for the executable.
 func (p *Package) Base() string {
 	base := path.Base(p.ImportPath)
 	if base == "cmd" || base == "main" {
@@ -62,20 +62,18 @@ func (p *Package) Base() string {
 	return base
 }
 
-// Build builds the program for this machine, without what only debuggers read, as go
-// run does: linking takes half as long.
+// Build builds the executable for this machine. Like go run, it omits debug information, which halves the link time.
 func (p *Package) Build(ctx context.Context, out string) error {
 	return p.build(ctx, out, nil, "-ldflags=-w")
 }
 
-// BuildFor builds a static program for an operating system and architecture,
-// without the paths of this machine in it.
+// BuildFor builds a static executable for the given platform, with local paths trimmed.
 func (p *Package) BuildFor(ctx context.Context, out, goos, goarch string) error {
 	return p.build(ctx, out, []string{"CGO_ENABLED=0", "GOOS=" + goos, "GOARCH=" + goarch}, "-trimpath", "-ldflags=-s -w")
 }
 
 func (p *Package) build(ctx context.Context, out string, env []string, flags ...string) error {
-	what := p.ImportPath
+	target := p.ImportPath
 	args := append([]string{"build", "-o", out}, flags...)
 	if p.Name != "main" {
 		overlay, done, err := p.overlay()
@@ -83,9 +81,9 @@ func (p *Package) build(ctx context.Context, out string, env []string, flags ...
 			return err
 		}
 		defer done()
-		args, what = append(args, "-overlay", overlay), p.ImportPath+"/"+wrapper
+		args, target = append(args, "-overlay", overlay), p.ImportPath+"/"+wrapper
 	}
-	if _, err := goCommandEnv(ctx, p.Dir, env, append(args, what)...); err != nil {
+	if _, err := goCommandEnv(ctx, p.Dir, env, append(args, target)...); err != nil {
 		if p.Name != "main" {
 			err = fmt.Errorf("%w\n(package %s is not a main package, so it must have a function Topology() *stream.Topology)", err, p.Name)
 		}
@@ -94,11 +92,11 @@ func (p *Package) build(ctx context.Context, out string, env []string, flags ...
 	return nil
 }
 
-// wrapper is the directory, which exists for the go command only, of the main
-// package that is made for a package without one.
+// wrapper is the directory of the main package generated for a non-main job package. It exists only in the build
+// overlay.
 const wrapper = "weir_job_main"
 
-// overlay makes a main package below p, without writing there.
+// overlay writes a file for go build -overlay that adds a main package under p without modifying p's directory.
 func (p *Package) overlay() (file string, done func(), err error) {
 	dir, err := os.MkdirTemp("", "streamrun-main-")
 	if err != nil {
@@ -128,8 +126,8 @@ func goCommandEnv(ctx context.Context, dir string, env []string, args ...string)
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	if err := cmd.Run(); err != nil {
-		if said := strings.TrimSpace(errOut.String()); said != "" && ctx.Err() == nil {
-			return nil, errors.New(said)
+		if stderr := strings.TrimSpace(errOut.String()); stderr != "" && ctx.Err() == nil {
+			return nil, errors.New(stderr)
 		}
 		return nil, errors.Join(ctx.Err(), err)
 	}

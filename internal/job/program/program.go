@@ -1,5 +1,4 @@
-// Package program is the programs of jobs as files: found, built, asked what
-// they are, and packed. It is used by streamrun.
+// Package program locates, builds, describes and packages job binaries for streamrun.
 package program
 
 import (
@@ -24,18 +23,17 @@ import (
 // Module is the path of the module that jobs import.
 const Module = "github.com/weirstream/weir"
 
-// A Program is the program of a job on this machine.
+// Program is a job binary on the local machine.
 type Program struct {
-	Path string // of the executable
-	Name string // for messages: what the user called it
+	Path string // path of the executable
+	Name string // target as the user specified it, for messages
 	Job  *describe.Job
 
-	temporary string // directory to remove
+	tempDir string // removed by Close
 }
 
-// Open finds the program that target names: a package (.job), an executable, or
-// the directory or import path of a Go package, which is built. args are given
-// to it when it is asked what it is. Close must be called.
+// Open resolves target to a job binary and loads its description, passing args to the binary. target is a job package
+// (.job), an executable, or the directory or import path of a Go package to build. The caller must call Close.
 func Open(ctx context.Context, target string, args ...string) (*Program, error) {
 	p := &Program{Name: target}
 	err := p.open(ctx, target, args)
@@ -46,10 +44,10 @@ func Open(ctx context.Context, target string, args ...string) (*Program, error) 
 	return p, nil
 }
 
-// Close removes what Open made.
+// Close removes the temporary files created by Open.
 func (p *Program) Close() {
-	if p.temporary != "" {
-		_ = os.RemoveAll(p.temporary) // a temporary directory
+	if p.tempDir != "" {
+		_ = os.RemoveAll(p.tempDir) // best effort
 	}
 }
 
@@ -58,9 +56,9 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 	switch {
 	case strings.HasSuffix(target, Extension):
 		if serr != nil {
-			return fmt.Errorf("%s: there is no such package; make it with: streamrun build PATH -o %s", target, target)
+			return fmt.Errorf("%s: no such package; create it with: streamrun build PATH -o %s", target, target)
 		}
-		if p.temporary, err = os.MkdirTemp("", "streamrun-job-"); err != nil {
+		if p.tempDir, err = os.MkdirTemp("", "streamrun-job-"); err != nil {
 			return err
 		}
 		m, err := Read(target)
@@ -68,10 +66,10 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 			return err
 		}
 		p.Job = &m.Job
-		if p.Path, err = m.Extract(target, p.temporary, runtime.GOOS, runtime.GOARCH); err != nil {
+		if p.Path, err = m.Extract(target, p.tempDir, runtime.GOOS, runtime.GOARCH); err != nil {
 			return err
 		}
-		if len(args) > 0 || os.Getenv("WEIR_ID") != "" { // they may change the topology
+		if len(args) > 0 || os.Getenv("WEIR_ID") != "" { // both can change the topology
 			p.Job, err = Ask(ctx, p.Path, target, args)
 		}
 		return err
@@ -83,14 +81,14 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 			return err
 		}
 	default:
-		if p.temporary, err = os.MkdirTemp("", "streamrun-job-"); err != nil {
+		if p.tempDir, err = os.MkdirTemp("", "streamrun-job-"); err != nil {
 			return err
 		}
 		pkg, err := Find(ctx, target)
 		if err != nil {
 			return err
 		}
-		p.Path = filepath.Join(p.temporary, pkg.Base())
+		p.Path = filepath.Join(p.tempDir, pkg.Base())
 		if err := pkg.Build(ctx, p.Path); err != nil {
 			return err
 		}
@@ -99,12 +97,11 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 	return err
 }
 
-// checkExecutable refuses files that are not programs of jobs, without running
-// them.
+// checkExecutable verifies from the build info, without running the file, that it is a Go binary that uses Weir.
 func checkExecutable(path string) error {
 	info, err := buildinfo.ReadFile(path)
 	if err != nil {
-		return fmt.Errorf("%s is neither a package (%s), nor a Go program or the directory of one: %w", path, Extension, err)
+		return fmt.Errorf("%s is not a job package (%s), a Go executable or a Go package directory: %w", path, Extension, err)
 	}
 	if info.Main.Path == Module {
 		return nil
@@ -114,32 +111,32 @@ func checkExecutable(path string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s is a Go program, but not one of a job: it does not use %s", path, Module)
+	return fmt.Errorf("Go executable %s is not a Weir job: it does not use %s", path, Module)
 }
 
-// askTimeout is how long a program may take to describe itself.
-const askTimeout = 20 * time.Second
+// describeTimeout is how long a job binary may take to print its description.
+const describeTimeout = 20 * time.Second
 
-// Ask has a program describe its job. Name is what messages call it.
+// Describe runs the job binary at path to obtain its description. name identifies the binary in errors.
 func Ask(ctx context.Context, path, name string, args []string) (*describe.Job, error) {
-	return ask(ctx, path, name, args)
+	return runDescribe(ctx, path, name, args)
 }
 
-// CheckSchemas has the program find out whether a schema registry takes the schemas of
-// its topics. args are given to it: they may say where the registry is.
+// CheckSchemas runs the job binary to check its schemas against the schema registry. args are passed to the binary, for
+// example to set the registry URL.
 func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.Schemas, error) {
-	job, err := ask(ctx, p.Path, p.Name, args, describe.CheckSchemas+"=1")
+	job, err := runDescribe(ctx, p.Path, p.Name, args, describe.CheckSchemas+"=1")
 	switch {
 	case err != nil:
 		return nil, err
 	case job.Schemas == nil:
-		return nil, fmt.Errorf("%s cannot check its schemas: it was built with Weir %s, which is too old for that", p.Name, job.Weir)
+		return nil, fmt.Errorf("%s does not support schema checks: it was built with Weir %s, which is too old", p.Name, job.Weir)
 	}
 	return job.Schemas, nil
 }
 
-func ask(ctx context.Context, path, name string, args []string, env ...string) (*describe.Job, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func runDescribe(ctx context.Context, path, name string, args []string, env ...string) (*describe.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(append(os.Environ(), describe.Request+"="+strconv.Itoa(describe.Format)), env...)
@@ -147,25 +144,25 @@ func ask(ctx context.Context, path, name string, args []string, env ...string) (
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	err := cmd.Run()
-	said, _, _ := strings.Cut(errOut.String(), "\nUsage of ") // which package flag prints behind a mistake
-	said = strings.TrimSpace(said)
+	stderr, _, _ := strings.Cut(errOut.String(), "\nUsage of ") // drop the usage text that package flag prints after an error
+	stderr = strings.TrimSpace(stderr)
 	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%s did not describe itself within %v: its main function must call stream.Main, and do nothing lengthy before",
-			name, askTimeout)
+		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main before "+
+			"any slow work",
+			name, describeTimeout)
 	case err != nil:
-		return nil, fmt.Errorf("%s cannot describe itself:\n%s", name, cmp.Or(said, err.Error()))
+		return nil, fmt.Errorf("cannot get the job description from %s:\n%s", name, cmp.Or(stderr, err.Error()))
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	var job describe.Job
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &job); err != nil || job.Topology == nil {
-		return nil, fmt.Errorf("%s is not the program of a job, or of another Weir: its main function must call stream.Main", name)
+		return nil, fmt.Errorf("%s is not a Weir job or uses an incompatible Weir version; its main function must call stream.Main", name)
 	}
 	return &job, checkFormat(name, job.Format)
 }
 
-var errNewer = errors.New("it was made with a newer Weir than this streamrun: install that of the job, as by " +
-	"go install " + Module + "/cmd/streamrun@latest")
+var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with go install " + Module + "/cmd/streamrun@latest")
 
 func checkFormat(name string, format int) error {
 	if format > describe.Format {

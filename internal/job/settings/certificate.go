@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// A keyPair is a client's certificate in two files. They are read for each
-// connection: whoever renews the certificate need not start the job again.
+// keyPair loads a client certificate and key from files. It reloads them for each connection, so rotation needs no
+// restart.
 type keyPair struct {
 	cert, key string
 
 	mu   sync.Mutex
-	last *tls.Certificate // that could be read
+	last *tls.Certificate // last successfully loaded; guarded by mu
 }
 
-// get is a tls.Config's GetClientCertificate. While the files are being replaced,
-// they may not fit each other: until the last certificate expires, it does.
+// get implements tls.Config.GetClientCertificate. The two files may not match during rotation, so on error get falls
+// back to the last certificate until that expires.
 func (p *keyPair) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	read, err := tls.LoadX509KeyPair(p.cert, p.key)
 	p.mu.Lock()
@@ -28,27 +28,26 @@ func (p *keyPair) get(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	case err == nil:
 		p.last = &read
 	case p.last == nil || p.last.Leaf == nil || time.Now().After(p.last.Leaf.NotAfter):
-		return nil, fmt.Errorf("the client's certificate cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot load the client certificate: %w", err)
 	}
 	return p.last, nil
 }
 
-// authorities are the certificates in a file that brokers' are verified by. It is read
-// for each connection, as a client's own certificate is.
-type authorities struct {
+// caFile loads the CA certificates used to verify brokers. It reloads the file for each connection.
+type caFile struct {
 	file string
 
 	mu   sync.Mutex
-	last *x509.CertPool // that could be read
+	last *x509.CertPool // last successfully loaded; guarded by mu
 }
 
-// get returns what the file holds. While it is being replaced, that is what it held
-// before.
-func (a *authorities) get() (*x509.CertPool, error) {
+// get returns the certificates in the file, or the last ones loaded if the file is unreadable, as it may be during
+// rotation.
+func (a *caFile) get() (*x509.CertPool, error) {
 	pem, err := os.ReadFile(a.file)
 	read := x509.NewCertPool()
 	if err == nil && !read.AppendCertsFromPEM(pem) {
-		err = fmt.Errorf("%s holds no certificate in PEM", a.file)
+		err = fmt.Errorf("%s contains no PEM certificate", a.file)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

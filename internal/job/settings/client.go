@@ -12,8 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// Client returns the options of Kafka clients that encryption and login ask
-// for.
+// Client returns the Kafka client options for the TLS and SASL settings.
 func (v Values) Client() ([]kgo.Opt, error) {
 	secure, terr := v.tls()
 	login, serr := v.sasl()
@@ -42,13 +41,13 @@ func (v Values) tls() ([]kgo.Opt, error) {
 	if ca == "" {
 		return []kgo.Opt{kgo.DialTLSConfig(config)}, nil
 	}
-	trusted := &authorities{file: ca}
+	trusted := &caFile{file: ca}
 	if _, err := trusted.get(); err != nil {
 		return nil, fmt.Errorf("%s: tls-ca: %w", v["tls-ca"].Origin, err)
 	}
 	return []kgo.Opt{kgo.Dialer(client.Secured(func() *tls.Config {
 		now := config.Clone()
-		now.RootCAs, _ = trusted.get() // the last that could be read: there is one
+		now.RootCAs, _ = trusted.get() // cannot fail after the successful load above
 		return now
 	}))}, nil
 }
@@ -63,13 +62,13 @@ func (v Values) sasl() ([]kgo.Opt, error) {
 		s, _ := Find("sasl")
 		return nil, fmt.Errorf("sasl-user and sasl-password have no effect without sasl: set it to %s", or(s.Choices))
 	case (mechanism == "oauthbearer") != (tokens != ""):
-		return nil, fmt.Errorf("%s: sasl-token-url goes with sasl=oauthbearer, and that needs it", v["sasl"].Origin)
+		return nil, fmt.Errorf("%s: sasl=oauthbearer and sasl-token-url must be set together", v["sasl"].Origin)
 	case user == "" || password == "":
 		return nil, fmt.Errorf("%s: sasl needs sasl-user and sasl-password", v["sasl"].Origin)
 	}
 	switch mechanism {
 	case "oauthbearer":
-		t, err := newTokens(tokens, user, password, v.Text("sasl-scope"))
+		t, err := newTokenSource(tokens, user, password, v.Text("sasl-scope"))
 		if err != nil {
 			return nil, fmt.Errorf("%s: sasl-token-url: %w", v["sasl-token-url"].Origin, err)
 		}

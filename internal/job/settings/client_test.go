@@ -191,7 +191,7 @@ func (s *tokenServer) values() Values {
 
 func TestTokens(t *testing.T) {
 	s := newTokenServer(t, time.Hour)
-	tokens, err := newTokens(s.URL, "job", "hush", "kafka read")
+	tokens, err := newTokenSource(s.URL, "job", "hush", "kafka read")
 	require.NoError(t, err)
 	first, err := tokens.auth(t.Context())
 	require.NoError(t, err)

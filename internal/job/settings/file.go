@@ -9,12 +9,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// JobSection is the key in a file under which a job's own flags are set.
+// JobSection is the configuration file key that holds the flags defined by the job itself.
 const JobSection = "job"
 
-// File adds what the YAML or JSON file at path sets and v does not yet. Flags of
-// the job itself, under "job:", are returned by name. Every mistake is reported,
-// with its line.
+// File loads settings from a YAML or JSON file, keeping values already in v. It returns the job's own flags, found
+// under "job:". The error lists every invalid entry with its line number.
 func (v Values) File(path string) (own Values, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -30,7 +29,7 @@ func (v Values) File(path string) (own Values, err error) {
 	own = Values{}
 	set := func(name, text, origin string) error {
 		if v[name].Origin != "" {
-			return Values{}.Set(name, text, origin) // valid or not, another place has set it
+			return Values{}.Set(name, text, origin) // overridden by another source: only validate
 		}
 		return v.Set(name, text, origin)
 	}
@@ -68,7 +67,7 @@ func each(path string, n *yaml.Node, f func(name, origin string, value *yaml.Nod
 		key := n.Content[i]
 		origin := fmt.Sprintf("%s:%d", path, key.Line)
 		if line, ok := seen[key.Value]; ok {
-			errs = append(errs, fmt.Errorf("%s: %s was set in line %d already", origin, key.Value, line))
+			errs = append(errs, fmt.Errorf("%s: %s is already set on line %d", origin, key.Value, line))
 			continue
 		}
 		seen[key.Value] = key.Line
@@ -77,7 +76,7 @@ func each(path string, n *yaml.Node, f func(name, origin string, value *yaml.Nod
 	return errs
 }
 
-// scalar is the text of a value; that of a list has commas.
+// scalar returns a YAML value as text. List items are joined with commas.
 func scalar(n *yaml.Node) (string, error) {
 	switch n.Kind {
 	case yaml.ScalarNode:
@@ -86,11 +85,11 @@ func scalar(n *yaml.Node) (string, error) {
 		items := make([]string, 0, len(n.Content))
 		for _, item := range n.Content {
 			if item.Kind != yaml.ScalarNode {
-				return "", errors.New("a list must hold plain values")
+				return "", errors.New("list items must be scalar values")
 			}
 			items = append(items, item.Value)
 		}
 		return strings.Join(items, ","), nil
 	}
-	return "", errors.New("it must be a plain value or a list")
+	return "", errors.New("must be a scalar value or a list")
 }

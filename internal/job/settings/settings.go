@@ -1,6 +1,5 @@
-// Package settings is what a job can be told from outside: by flags, by the
-// environment and by a file. All settings are listed in this file; what reads
-// them says of a mistake where it was made.
+// Package settings defines the configuration of a job and loads it from flags, environment variables and files. Errors
+// name the source of the invalid value.
 package settings
 
 import (
@@ -13,71 +12,71 @@ import (
 	"time"
 )
 
-// A Kind is what a setting's text must be.
+// Kind is the value type of a setting.
 type Kind string
 
-// The kinds.
+// Values of Kind.
 const (
 	Text     Kind = "text"
-	List     Kind = "list"     // separated by commas; in a file, a list
-	Duration Kind = "duration" // as 100ms or 1m30s
-	Bytes    Kind = "bytes"    // a number, or one with KiB, MiB or GiB
-	Number   Kind = "number"   // whole, not negative
+	List     Kind = "list"     // comma-separated, or a YAML list in a file
+	Duration Kind = "duration" // for example 100ms or 1m30s
+	Bytes    Kind = "bytes"    // integer with an optional KiB, MiB or GiB suffix
+	Number   Kind = "number"   // non-negative integer
 	Switch   Kind = "switch"   // true or false
 	Choice   Kind = "choice"   // one of Choices
 )
 
-// A Setting is one thing that a job can be told. Its name is that of the flag
-// and in files.
+// Setting describes one configuration option. Name is both the flag name and the key in configuration files.
 type Setting struct {
 	Name    string   `json:"name"`
 	Kind    Kind     `json:"kind"`
 	Choices []string `json:"choices,omitempty"`
 	Default string   `json:"default,omitempty"`
-	Help    string   `json:"help"` // with the name of the value in back quotes
+	Help    string   `json:"help"` // the value's placeholder is in backquotes, as in package flag
 	Secret  bool     `json:"secret,omitempty"`
 }
 
-// All are the settings of every job.
+// All lists the settings that every job accepts.
 var All = []Setting{
-	{Name: "brokers", Kind: List, Help: "Kafka's `host:port,...`"},
-	{Name: "id", Kind: Text, Help: "an `id` instead of the topology's name, where two run on one cluster"},
-	{Name: "instance", Kind: Text, Help: "a stable and unique `id` of this instance; made up and kept in the state directory unless set"},
-	{Name: "state-dir", Kind: Text, Help: "this instance's own `directory` for state"},
+	{Name: "brokers", Kind: List, Help: "Kafka bootstrap servers, as `host:port,...`"},
+	{Name: "id", Kind: Text, Help: "application `id`, to run a topology more than once on a cluster (default: the topology name)"},
+	{Name: "instance", Kind: Text, Help: "stable, unique `id` of this instance (default: generated and saved in the state directory)"},
+	{Name: "state-dir", Kind: Text, Help: "`directory` for local state; each instance needs its own"},
 	{Name: "guarantee", Kind: Choice, Choices: []string{"exactly_once", "at_least_once"}, Default: "exactly_once",
-		Help: "the `guarantee` of results: exactly_once or at_least_once"},
-	{Name: "commit-interval", Kind: Duration, Default: "100ms", Help: "commit after this `duration`"},
-	{Name: "workers", Kind: Number, Help: "`number` of goroutines that share the instance's tasks (default: as many as processors)"},
+		Help: "processing `guarantee`: exactly_once or at_least_once"},
+	{Name: "commit-interval", Kind: Duration, Default: "100ms", Help: "`duration` between commits"},
+	{Name: "workers", Kind: Number, Help: "`number` of worker goroutines that run the instance's tasks (default: one per CPU core)"},
 	{Name: "memory-limit", Kind: Bytes, Default: "512MiB",
-		Help: "most memory of caches, stores and fetch buffers, in `bytes` or as 512MiB; a container's limit goes before the default"},
-	{Name: "replication", Kind: Number, Help: "`number` of replicas of internal topics (default: the brokers')"},
-	{Name: "session-timeout", Kind: Duration, Default: "10s", Help: "`duration` after which a silent instance loses its tasks"},
-	{Name: "leave", Kind: Switch, Help: "give the tasks to others at once when stopped, as before scaling down"},
+		Help: "memory budget for caches, state stores and fetch buffers, in `bytes` or as 512MiB; a container limit overrides the default"},
+	{Name: "replication", Kind: Number, Help: "replication factor (`number` of replicas) of internal topics (default: the broker default)"},
+	{Name: "session-timeout", Kind: Duration, Default: "10s", Help: "`duration` without heartbeats after which an instance loses its tasks"},
+	{Name: "leave", Kind: Switch, Help: "leave the consumer group on shutdown so that tasks move immediately, as when scaling down"},
 	{Name: "transaction-timeout", Kind: Duration, Default: "30s",
-		Help: "`duration` after which brokers end a silent instance's transaction"},
+		Help: "`duration` after which the brokers abort an open transaction"},
 	{Name: "checkpoint-age", Kind: Duration, Default: "10s",
-		Help: "largest age, a `duration`, of a committed change that a crash makes replay"},
-	{Name: "state-retention", Kind: Duration, Default: "1h", Help: "`duration` for which the state of a task that moved away is kept"},
-	{Name: "standbys", Kind: Number, Help: "`number` of other instances that keep a copy of each task's state"},
-	{Name: "zone", Kind: Text, Help: "`zone` of this instance: copies of state are kept in others where there are some"},
-	{Name: "standby-rate", Kind: Bytes, Help: "most `bytes` per second that copies of state are read with, as 20MiB (default: no limit)"},
+		Help: "maximum `duration` before a committed state change is written to disk; bounds changelog replay after a crash"},
+	{Name: "state-retention", Kind: Duration, Default: "1h", Help: "`duration` to keep local state after its task moves to another instance"},
+	{Name: "standbys", Kind: Number, Help: "`number` of standby replicas of each task's state"},
+	{Name: "zone", Kind: Text, Help: "`zone` of this instance (rack awareness); standby replicas are placed in other zones if possible"},
+	{Name: "standby-rate", Kind: Bytes, Help: "changelog read limit for standby and warm-up replicas, in `bytes` per second or " +
+		"as 20MiB (default: no limit)"},
 	{Name: "http", Kind: Text, Help: "serve /healthz, /readyz and /metrics on `host:port`"},
-	{Name: "queries", Kind: Text, Help: "answer questions about state on `host:port`; without a host, on this machine only"},
+	{Name: "queries", Kind: Text, Help: "serve interactive queries on `host:port`; without a host, on localhost only"},
 	{Name: "queries-address", Kind: Text,
-		Help: "`host` or host:port at which other instances reach that, as a pod's IP (default: the same)"},
+		Help: "`host` or host:port advertised to other instances for queries, such as a pod IP (default: the queries address)"},
 	{Name: "log-level", Kind: Choice, Choices: []string{"debug", "info", "warn", "error"}, Default: "info",
-		Help: "least `level` of what is logged: debug, info, warn or error"},
-	{Name: "tls", Kind: Switch, Help: "encrypt connections to the brokers"},
-	{Name: "tls-ca", Kind: Text, Help: "`file` with the certificates to trust (default: the system's); read again for each connection"},
-	{Name: "tls-cert", Kind: Text, Help: "`file` with this client's certificate; read again for each connection"},
-	{Name: "tls-key", Kind: Text, Help: "`file` with the certificate's key"},
+		Help: "minimum log `level`: debug, info, warn or error"},
+	{Name: "tls", Kind: Switch, Help: "use TLS for broker connections"},
+	{Name: "tls-ca", Kind: Text, Help: "PEM `file` of trusted CA certificates (default: system roots); reloaded for each connection"},
+	{Name: "tls-cert", Kind: Text, Help: "PEM `file` of the client certificate for mutual TLS; reloaded for each connection"},
+	{Name: "tls-key", Kind: Text, Help: "PEM `file` of the client certificate's private key"},
 	{Name: "sasl", Kind: Choice, Choices: []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"},
-		Help: "`mechanism` to log in with: plain, scram-sha-256, scram-sha-512 or oauthbearer"},
-	{Name: "sasl-user", Kind: Text, Help: "`name` to log in with; for oauthbearer the client's id"},
+		Help: "SASL `mechanism`: plain, scram-sha-256, scram-sha-512 or oauthbearer"},
+	{Name: "sasl-user", Kind: Text, Help: "SASL user `name`, or the OAuth client ID for oauthbearer"},
 	{Name: "sasl-password", Kind: Text, Secret: true,
-		Help: "`password` to log in with, for oauthbearer the client's secret; better in the environment than in a flag"},
-	{Name: "sasl-token-url", Kind: Text, Help: "`URL` of the server that gives oauthbearer its tokens"},
-	{Name: "sasl-scope", Kind: Text, Help: "`scopes` to ask that server for, separated by spaces"},
+		Help: "SASL `password`, or the OAuth client secret for oauthbearer; prefer the environment variable to the flag"},
+	{Name: "sasl-token-url", Kind: Text, Help: "`URL` of the OAuth token endpoint for oauthbearer"},
+	{Name: "sasl-scope", Kind: Text, Help: "space-separated OAuth `scopes` to request for oauthbearer"},
 }
 
 // Find returns the setting of that name.
@@ -92,7 +91,7 @@ func Find(name string) (Setting, bool) {
 // Env is the environment variable of the setting.
 func (s Setting) Env() string { return "WEIR_" + strings.ToUpper(strings.ReplaceAll(s.Name, "-", "_")) }
 
-// Check says why text cannot be the setting's value, or returns nil.
+// Check returns an error if text is not a valid value for the setting.
 func (s Setting) Check(text string) error {
 	var err error
 	switch s.Kind {
@@ -154,7 +153,7 @@ func Similar(name string) string {
 	return best
 }
 
-// distance is the number of letters to insert, delete or replace (Levenshtein).
+// distance returns the Levenshtein distance between a and b.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -174,29 +173,28 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// A Value is what a setting was set to, and where.
+// Value is the value of a setting and the source that set it.
 type Value struct {
 	Text   string
-	Origin string // as "job.yaml:3", "WEIR_BROKERS" or "-brokers"
+	Origin string // for example "job.yaml:3", "WEIR_BROKERS" or "-brokers"
 }
 
-// Values are settings by name. What is not in it has its default.
+// Values maps setting names to values. Absent settings have their defaults.
 type Values map[string]Value
 
-// Set sets a setting if the text is valid, and says where the mistake is if it
-// is not.
+// Set validates and stores the value of a setting. Errors are prefixed with origin.
 func (v Values) Set(name, text, origin string) error {
 	s, ok := Find(name)
 	if !ok {
 		if near := Similar(name); near != "" {
-			return fmt.Errorf("%s: there is no setting %q: did you mean %s?", origin, name, near)
+			return fmt.Errorf("%s: unknown setting %q; did you mean %s?", origin, name, near)
 		}
-		return fmt.Errorf("%s: there is no setting %q", origin, name)
+		return fmt.Errorf("%s: unknown setting %q", origin, name)
 	}
 	if err := s.Check(text); err != nil {
 		shown := strconv.Quote(text)
 		if s.Secret {
-			shown = "its value"
+			shown = "(redacted)"
 		}
 		return fmt.Errorf("%s: %s is %s: %w", origin, name, shown, err)
 	}
@@ -204,13 +202,13 @@ func (v Values) Set(name, text, origin string) error {
 	return nil
 }
 
-// Text is the setting's text, or its default.
+// Text returns the value of a setting, or its default.
 func (v Values) Text(name string) string {
 	s, _ := Find(name)
 	return cmp.Or(v[name].Text, s.Default)
 }
 
-// List is a list; nil if the setting was not set.
+// List returns the items of a list setting, or nil if it is unset.
 func (v Values) List(name string) (list []string) {
 	for item := range strings.SplitSeq(v.Text(name), ",") {
 		if item = strings.TrimSpace(item); item != "" {
@@ -220,26 +218,25 @@ func (v Values) List(name string) (list []string) {
 	return list
 }
 
-// Duration is a duration that Set has checked; 0 if the setting was not set and
-// has no default.
+// Duration returns the value of a duration setting, or 0 if it is unset and has no default.
 func (v Values) Duration(name string) time.Duration {
 	d, _ := time.ParseDuration(v.Text(name))
 	return d
 }
 
-// Bytes is like Duration, for a number of bytes.
+// Bytes returns the value of a size setting, or 0 if it is unset and has no default.
 func (v Values) Bytes(name string) int64 {
 	n, _ := ParseBytes(v.Text(name))
 	return n
 }
 
-// Number is like Duration, for a number.
+// Number returns the value of an integer setting, or 0 if it is unset and has no default.
 func (v Values) Number(name string) int {
 	n, _ := strconv.Atoi(v.Text(name))
 	return n
 }
 
-// On is whether a switch is on.
+// On reports whether a boolean setting is true.
 func (v Values) On(name string) bool {
 	on, _ := strconv.ParseBool(v.Text(name))
 	return on
@@ -255,7 +252,7 @@ func (v Values) Environ() (list []string) {
 	return list
 }
 
-// Env adds what the environment sets and v does not yet.
+// Env loads settings from environment variables, keeping values already in v.
 func (v Values) Env(lookup func(string) (string, bool)) error {
 	var errs []error
 	for _, s := range All {
