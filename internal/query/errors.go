@@ -2,18 +2,19 @@ package query
 
 import "errors"
 
-// What may come of a question besides an answer. They are wrapped in what says more: ask with errors.Is.
+// Query errors. They are returned wrapped with details; test for them with errors.Is.
 var (
-	// ErrElsewhere says that the instance does not hold the partition: ask another.
-	ErrElsewhere = errors.New("another instance holds this part of the store")
-	// ErrNotReady says that the partition is being restored, or moves: ask again in a moment.
-	ErrNotReady = errors.New("the store is being opened")
-	// ErrUnknownStore says that the topology has no such store.
+	// ErrNotLocal means that this instance does not host the partition. The caller should query another instance.
+	ErrElsewhere = errors.New("the store partition is hosted by another instance")
+	// ErrNotReady means that the partition is being restored or reassigned. The caller should retry shortly.
+	ErrNotReady = errors.New("the store is not ready")
+	// ErrUnknownStore means that the topology has no store with the requested name.
 	ErrUnknownStore = errors.New("no such store")
-	// ErrRefused says that the store cannot answer such a question, now or later. The error that wraps it says what can.
-	ErrRefused = errors.New("the store cannot answer this")
+	// ErrRejected means that the store does not support the query, so retrying cannot help. The wrapping error names an
+	// alternative.
+	ErrRefused = errors.New("the store does not support this query")
 	// ErrNoEndpoint means that the instance that holds the partition does not serve queries.
-	ErrNoEndpoint = errors.New("answers no questions: set Config.Queries (-queries, WEIR_QUERIES) of all instances")
+	ErrNoEndpoint = errors.New("does not serve queries: set Config.Queries (-queries, WEIR_QUERIES) on all instances")
 	// ErrStopped means that the app no longer runs.
 	ErrStopped = errors.New("the app has stopped")
 )

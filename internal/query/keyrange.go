@@ -91,7 +91,7 @@ func ByteRange(from, to []byte) KeyRange {
 
 // Page returns the page of the range at r.Page. It has up to r.Limit rows, or up to sortedLimit if they had to be sorted, which
 // costs a scan per page. If there are several segments, a cursor starts with the number of its segment.
-func (k KeyRange) Page(r Request, sortedLimit int, ask func(Request) (Answer, error)) (a Answer, err error) {
+func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Answer, error)) (a Answer, err error) {
 	if len(k.segments) == 0 { // the store is still queried, for its errors and for AsOf
 		k = ByteRange([]byte{0}, []byte{0})
 	}
@@ -106,9 +106,9 @@ func (k KeyRange) Page(r Request, sortedLimit int, ask func(Request) (Answer, er
 			r.Page = nil
 		}
 		if k.segments[n].unsorted {
-			a, err = k.sortedPage(r, sortedLimit, ask)
+			a, err = k.sortedPage(r, sortedLimit, fetch)
 		} else {
-			a, err = k.storedPage(r, ask)
+			a, err = k.storedPage(r, fetch)
 		}
 		if err != nil {
 			return Answer{}, err
@@ -140,8 +140,8 @@ func (k KeyRange) filter(store string, rows []Row, f func(keyorder.Key, Row)) er
 	return nil
 }
 
-func (k KeyRange) storedPage(r Request, ask func(Request) (Answer, error)) (Answer, error) {
-	a, err := ask(r)
+func (k KeyRange) storedPage(r Request, fetch func(Request) (Answer, error)) (Answer, error) {
+	a, err := fetch(r)
 	if err != nil || !k.order.NeedsDecoding() {
 		return a, err
 	}
@@ -152,7 +152,7 @@ func (k KeyRange) storedPage(r Request, ask func(Request) (Answer, error)) (Answ
 }
 
 // sortedPage scans a whole segment and returns its smallest rows after the cursor. AsOf is that of the first read.
-func (k KeyRange) sortedPage(r Request, limit int, ask func(Request) (Answer, error)) (result Answer, err error) {
+func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Answer, error)) (result Answer, err error) {
 	cursor, ok := k.parseSortedCursor(r.Page)
 	if !ok {
 		return result, errInvalidCursor(r.Store)
@@ -169,7 +169,7 @@ func (k KeyRange) sortedPage(r Request, limit int, ask func(Request) (Answer, er
 		}
 	}
 	for r.Page, r.Limit = nil, state.MaxSelected; ; {
-		a, err := ask(r)
+		a, err := fetch(r)
 		if err == nil {
 			err = k.filter(r.Store, a.Rows, add)
 		}

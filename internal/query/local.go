@@ -2,13 +2,13 @@ package query
 
 import "context"
 
-// A Local is the Router of an instance that asks no other.
+// Local is a Router that queries only the partitions of one Holder and never contacts another instance.
 type Local struct {
 	Stores Stores
 	Holder Holder
 }
 
-// Ask implements Router.
+// Query implements Router.
 func (l Local) Ask(ctx context.Context, r Request) (Answer, error) {
 	s, err := l.Stores.Store(r.Store)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 // lookUp answers a request for one key. If the producer may have used another partitioner than the declared one, a key is
 // absent only once every partition has reported so. A cursor is a position among the key's rows and names no partition, so
 // each page repeats the search.
-func lookUp(ctx context.Context, s Store, r Request, ask AskFunc, parallelism int) (Answer, error) {
+func lookUp(ctx context.Context, s Store, r Request, fetch AskFunc, parallelism int) (Answer, error) {
 	expected, err := s.Place(r.Key)
 	if err != nil {
-		return Answer{}, fmt.Errorf("store %s: nobody knows where the key is: %w", s.Name, err)
+		return Answer{}, fmt.Errorf("store %s: cannot determine the partition of the key: %w", s.Name, err)
 	}
 	if !s.PlaceIsHint {
-		return ask(ctx, expected, r)
+		return fetch(ctx, expected, r)
 	}
-	first, failure := firstRows(ctx, expected, r, ask)
+	first, failure := firstRows(ctx, expected, r, fetch)
 	if len(first.Rows) > 0 || failure != nil && !isBeyondHistory(r, failure) {
 		return first, failure
 	}
@@ -29,7 +29,7 @@ func lookUp(ctx context.Context, s Store, r Request, ask AskFunc, parallelism in
 		if partition >= expected {
 			partition++
 		}
-		return probe(ctx, partition, r, ask)
+		return probe(ctx, partition, r, fetch)
 	})
 	for a, err := range others {
 		if err != nil {
@@ -43,9 +43,9 @@ func lookUp(ctx context.Context, s Store, r Request, ask AskFunc, parallelism in
 }
 
 // firstRows skips empty pages, which a holder returns when it runs out of time among expired rows.
-func firstRows(ctx context.Context, partition int32, r Request, ask AskFunc) (Answer, error) {
+func firstRows(ctx context.Context, partition int32, r Request, fetch AskFunc) (Answer, error) {
 	for {
-		a, err := ask(ctx, partition, r)
+		a, err := fetch(ctx, partition, r)
 		if err != nil || len(a.Rows) > 0 || len(a.Next) == 0 {
 			return a, err
 		}
@@ -55,11 +55,11 @@ func firstRows(ctx context.Context, partition int32, r Request, ask AskFunc) (An
 
 // probe searches a partition on which the key is not expected. Each partition has its own watermark, and one whose history is too
 // short for the request matters only if it holds the key.
-func probe(ctx context.Context, partition int32, r Request, ask AskFunc) (Answer, error) {
-	a, err := firstRows(ctx, partition, r, ask)
+func probe(ctx context.Context, partition int32, r Request, fetch AskFunc) (Answer, error) {
+	a, err := firstRows(ctx, partition, r, fetch)
 	if isBeyondHistory(r, err) {
 		r.Start, r.End, r.Page, r.Limit = math.MinInt64, math.MaxInt64, nil, 1
-		if versions, err := firstRows(ctx, partition, r, ask); err != nil || len(versions.Rows) == 0 {
+		if versions, err := firstRows(ctx, partition, r, fetch); err != nil || len(versions.Rows) == 0 {
 			return versions, err
 		}
 	}

@@ -1,8 +1,8 @@
-// Package query is how the state of a running app is read: what can be asked, what is answered, and who answers.
+// Package query defines the requests and results of interactive queries, and executes them against local state stores.
 //
-// A store has one partition for each task of its sub-topology. Whoever has a partition is its [Holder]. A [Router] finds
-// the partition, and the instance that holds it. Keys and values are bytes, as the store's serdes make them; a [Codec]
-// shows them to those who do not have its types.
+// A store has one partition per task of its sub-topology. A [Holder] serves the partitions that one instance hosts. A
+// [Router] finds the partition for a request and the instance that hosts it. Keys and values are serialized with the
+// store's serdes; a [Codec] decodes them for clients that do not have the store's Go types.
 package query
 
 import (
@@ -12,107 +12,109 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Kind is what a request asks for.
+// Kind is the type of a query.
 type Kind uint8
 
-// The kinds.
+// Query kinds. The numeric values are sent between instances and must not change.
 const (
-	Get         Kind = iota // the row of Key; of sessions: all sessions of it
-	Range                   // the rows whose keys are in [From, To), in the order of their bytes
-	Windows                 // the windows of Key whose start is in [Start, End), in the order of time
-	All                     // the windows of all keys whose start is in [Start, End), in the order of time and key
-	Versions                // the values that Key had at some time in [Start, End), in the order of time
-	Entries                 // what Piece of a processor's state holds for Key: entries whose own keys are in [From, To)
-	TaskEntries             // the same of a piece that all keys of a task share, of all tasks
+	Get         Kind = iota // the row for Key; in a session store, all sessions of Key
+	Range                   // rows with keys in [From, To), in byte order
+	Windows                 // windows of Key that start in [Start, End), ordered by time
+	All                     // windows of all keys that start in [Start, End), ordered by time and key
+	Versions                // versions of Key that were valid during [Start, End), ordered by time
+	Entries                 // entries in [From, To) of the processor state variable Piece, for Key
+	TaskEntries             // entries in [From, To) of the task-scoped state variable Piece, from all tasks
 )
 
-// A Request is one question to one store. It is sent between instances of different releases: the tags must not change.
+// Request is a query against one store. It is sent between instances of different versions, so the tags must not
+// change.
 type Request struct {
 	Store string        `msgpack:"Store"`
 	Kind  Kind          `msgpack:"Kind"`
 	Key   []byte        `msgpack:"Key"`
-	Piece string        `msgpack:"Piece"` // of a processor's state
-	From  []byte        `msgpack:"From"`  // nil: open
-	To    []byte        `msgpack:"To"`    // nil: open
-	Start int64         `msgpack:"Start"` // ms
-	End   int64         `msgpack:"End"`   // ms
-	Limit int           `msgpack:"Limit"` // rows; 0 for as many as the holder gives at a time, which it never exceeds
-	Page  []byte        `msgpack:"Page"`  // Answer.Next of the answer that this one is to go on from; nil to begin
-	Stale time.Duration `msgpack:"Stale"` // 0: only the task that owns the partition answers; more: a copy that is no older may, too
-	After []Offset      `msgpack:"After"` // records that must have been processed, and what came of them committed
+	Piece string        `msgpack:"Piece"` // name of a processor state variable
+	From  []byte        `msgpack:"From"`  // inclusive; nil means unbounded
+	To    []byte        `msgpack:"To"`    // exclusive; nil means unbounded
+	Start int64         `msgpack:"Start"` // Unix ms, inclusive
+	End   int64         `msgpack:"End"`   // Unix ms, exclusive
+	Limit int           `msgpack:"Limit"` // maximum rows, capped at the holder's page size; 0 means that page size
+	Page  []byte        `msgpack:"Page"`  // cursor from the previous Result.Next; nil for the first page
+	Stale time.Duration `msgpack:"Stale"` // maximum staleness of a standby replica; 0 allows only the active task
+	After []Offset      `msgpack:"After"` // input records whose effects must be committed before the query runs
 }
 
-// An Offset names a record of a topic.
+// Offset identifies a record in a topic.
 type Offset struct {
 	Topic     string `msgpack:"Topic"`
 	Partition int32  `msgpack:"Partition"`
 	Offset    int64  `msgpack:"Offset"`
 }
 
-// A Row is one row of a store.
+// Row is one serialized entry of a state store.
 type Row struct {
 	Key    []byte
-	Window window.Span // of windows and sessions; of versions, for how long they held; else the zero Span
+	Window window.Span // window or session bounds, or the validity period of a version; otherwise zero
 	Value  []byte
-	Time   int64 // event time of the latest record that went in, ms; state.NoTime if that is not known
+	Time   int64 // event time of the latest contributing record in Unix ms; state.NoTime if unknown
 }
 
-// An Answer is what one partition held at one commit, or one page of it.
+// Result is one page of rows, read from one partition as of a single commit.
 type Answer struct {
 	Rows []Row
-	Next []byte // where to go on, for Request.Page; nil if that was all
-	// AsOf is a time, by the clock of the instance that answers, at which this was the committed state.
+	Next []byte // cursor to pass as Request.Page; nil on the last page
+	// AsOf is a time at which the rows were the committed state, by the clock of the instance that served the query.
 	AsOf      time.Time
-	Watermark int64 // the partition's event time at that commit, ms; math.MinInt64 if it had none
+	Watermark int64 // the partition's watermark at that commit in Unix ms; math.MinInt64 if unset
 }
 
-// A Holder answers for the partitions of stores that an instance has. It is safe for concurrent use.
+// Holder serves queries from the store partitions that one instance hosts. It is safe for concurrent use.
 type Holder interface {
-	// Answer answers a request to one partition. See the errors of this package for what else may come of it.
+	// QueryPartition runs a request against one partition. Errors may wrap the sentinel errors of this package.
 	Answer(ctx context.Context, partition int32, r Request) (Answer, error)
 }
 
-// A Router asks whoever can answer. It is safe for concurrent use.
+// Router sends each query to an instance that hosts the relevant partition. It is safe for concurrent use.
 type Router interface {
-	// Ask finds the partition of the request's key, or goes through all partitions in turn if it has none, and asks their
-	// holders. Pages of it are its own, and not those of a Holder: see Sweep.
+	// Query runs a request against the partition of its key, or against each partition in turn if it has no key. Its
+	// cursors are not interchangeable with those of a Holder; see Dispatch.
 	Ask(ctx context.Context, r Request) (Answer, error)
 }
 
-// A Store is what every instance knows of a store, whoever holds it.
+// Store is the metadata of a state store. Every instance has it, whichever partitions it hosts.
 type Store struct {
 	Name        string
-	Kinds       []Kind // that can be asked of it
-	Refuses     string // why nothing can be asked of it; empty if something can
-	Sub         int    // the sub-topology: task Sub, p holds partition p
+	Kinds       []Kind // supported query kinds
+	Refuses     string // why the store is not queryable; empty if it is
+	Sub         int    // sub-topology ID; task (Sub, p) owns partition p
 	Partitions  int32
-	Everywhere  bool                            // every instance has all of it, and no task: Sub means nothing
-	Keeps       int64                           // of a versioned table: for how long versions are kept, ms; 0 for all other stores
-	Place       func(key []byte) (int32, error) // the partition of a key
-	PlaceIsHint bool                            // producers outside the app chose the partitions, so a key may be on any
+	Everywhere  bool                            // a global table, replicated on every instance; Sub is unused
+	Keeps       int64                           // in ms, for versioned tables; 0 for other stores
+	Place       func(key []byte) (int32, error) // returns the partition of a serialized key
+	PlaceIsHint bool                            // external producers chose the partitions, so a key may be on any
 	Codec       Codec
-	Pieces      map[string]Piece        // of a processor's state, by name; nil for all other stores
-	Shown       func(row []byte) []byte // for holders: the value in what is stored, nil if there is none; nil: all of it
+	Pieces      map[string]Piece        // processor state variables by name; nil for other stores
+	Shown       func(row []byte) []byte // returns a stored row's value, or nil to hide the row; optional
 }
 
-// A Piece is one of those that a processor's state has.
+// StateVariable is the metadata of one state variable that a processor declares.
 type Piece struct {
-	Codec  Codec // of its entries
-	OfTask bool  // all keys of a task share it
+	Codec  Codec // decodes the variable's entries
+	OfTask bool  // shared by all keys of a task
 }
 
-// Stores are what can be asked of an app. Its methods may be called once the app has looked at its topics; before,
-// they return ErrNotReady.
+// Stores provides the metadata of an app's state stores. Its methods return ErrNotReady until the app has loaded its
+// topic metadata.
 type Stores interface {
-	// Stores lists them, those too that refuse all questions.
+	// Stores lists all stores, including those that are not queryable.
 	Stores() ([]Store, error)
-	// Store returns one of them, or ErrUnknownStore.
+	// Store returns the named store, or ErrUnknownStore.
 	Store(name string) (Store, error)
 }
 
-// A Codec shows the rows of a store to those who do not have its types. Package jsonview renders what it returns.
+// Codec decodes the rows of a store for clients that do not have its Go types. Package jsonview renders the decoded
+// values.
 type Codec interface {
-	// ParseKey reads a key as people write it: text as it is, numbers in decimal, all else as JSON.
+	// ParseKey serializes a key given as text: strings verbatim, numbers in decimal, other types as JSON.
 	ParseKey(text string) ([]byte, error)
 	// Key decodes Row.Key.
 	Key(key []byte) (any, error)

@@ -13,21 +13,21 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Look answers a request from the view of one partition of a store. If the view has to be opened first, it calls wake, has
-// whoever runs the task do that, and waits.
+// ReadView runs a request against the view of one store partition. If the view is not open yet, ReadView calls wake so
+// that the task's worker opens it, and waits for up to a second.
 func Look(ctx context.Context, s Store, v *state.View, r Request, wake func()) (Answer, error) {
 	if err := s.Check(r); err != nil {
 		return Answer{}, err
 	}
-	wait, cancel := context.WithTimeout(ctx, openingFor)
+	wait, cancel := context.WithTimeout(ctx, viewOpenTimeout)
 	defer cancel()
 	for {
 		asOf := time.Now()
 		opened := v.Opened()
-		p, err := selected(ctx, v, r)
+		p, err := selectPage(ctx, v, r)
 		switch {
 		case err == nil:
-			return s.answer(p, r, asOf)
+			return s.resultOf(p, r, asOf)
 		case errors.Is(err, state.ErrReleased):
 			return Answer{}, fmt.Errorf("%w: %w", ErrNotReady, err)
 		case !errors.Is(err, state.ErrUnseen):
@@ -45,48 +45,48 @@ func Look(ctx context.Context, s Store, v *state.View, r Request, wake func()) (
 	}
 }
 
-// openingFor is how long a view is waited for. It is opened at the next commit, unless the task is being restored.
-const openingFor = time.Second
+// viewOpenTimeout bounds the wait for a view. A view opens at the next commit, unless its task is being restored.
+const viewOpenTimeout = time.Second
 
-// Check says why a store cannot answer a request; nil if it can.
+// Check returns an error that wraps ErrRejected if the store does not support the request.
 func (s Store) Check(r Request) error {
 	switch {
 	case s.Refuses != "":
 		return fmt.Errorf("%w: %s", ErrRefused, s.Refuses)
 	case s.Pieces != nil:
-		return s.checkPiece(r)
+		return s.checkVariable(r)
 	case !slices.Contains(s.Kinds, r.Kind) && r.Kind == Versions:
-		return fmt.Errorf("%w: store %s keeps no versions of its rows: ask for what they are now, or make it by ToVersionedTable",
+		return fmt.Errorf("%w: store %s is not versioned; query the current value, or create the table with ToVersionedTable",
 			ErrRefused, s.Name)
 	case !slices.Contains(s.Kinds, r.Kind):
-		return fmt.Errorf("%w: store %s takes questions for %s", ErrRefused, s.Name, kindNames(s.Kinds))
+		return fmt.Errorf("%w: store %s supports only %s", ErrRefused, s.Name, kindNames(s.Kinds))
 	}
 	return nil
 }
 
-// checkPiece is Check for the state of a processor.
-func (s Store) checkPiece(r Request) error {
-	piece, ok := s.Pieces[r.Piece]
+// checkVariable implements Check for processor state.
+func (s Store) checkVariable(r Request) error {
+	variable, ok := s.Pieces[r.Piece]
 	switch {
 	case !ok || r.Kind != Entries && r.Kind != TaskEntries:
-		return fmt.Errorf("%w: store %s is the state of a processor: ask for one of what it keeps, %s", ErrRefused, s.Name,
+		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRefused, s.Name,
 			strings.Join(slices.Sorted(maps.Keys(s.Pieces)), ", "))
-	case piece.OfTask && r.Kind == Entries:
-		return fmt.Errorf("%w: %s of store %s is shared by all keys of a task: ask for its entries without a key", ErrRefused, r.Piece, s.Name)
-	case !piece.OfTask && r.Kind == TaskEntries:
-		return fmt.Errorf("%w: %s of store %s is kept for each key: say which", ErrRefused, r.Piece, s.Name)
+	case variable.OfTask && r.Kind == Entries:
+		return fmt.Errorf("%w: state variable %s of store %s is shared by all keys of a task; query it without a key", ErrRefused, r.Piece, s.Name)
+	case !variable.OfTask && r.Kind == TaskEntries:
+		return fmt.Errorf("%w: state variable %s of store %s is stored per key; specify a key", ErrRefused, r.Piece, s.Name)
 	}
 	return nil
 }
 
 func kindNames(kinds []Kind) string {
 	if slices.Contains(kinds, Windows) {
-		return "windows"
+		return "window queries"
 	}
-	return "keys, and has no windows"
+	return "key and range queries because it is not windowed"
 }
 
-func selected(ctx context.Context, v *state.View, r Request) (state.Page, error) {
+func selectPage(ctx context.Context, v *state.View, r Request) (state.Page, error) {
 	if r.Kind == Get {
 		return v.Get(string(r.Key))
 	}
@@ -96,7 +96,7 @@ func selected(ctx context.Context, v *state.View, r Request) (state.Page, error)
 		s.ByKey, s.Key, s.Start, s.End = true, r.Key, r.Start, r.End
 	case All:
 		s.Start, s.End = r.Start, r.End
-	case Versions: // as of one commit, since what is forgotten depends on its watermark
+	case Versions: // read the history and the watermark that prunes it from the same commit
 		s.From, s.To, s.After, s.Limit = r.Key, append(slices.Clip(r.Key), 0), nil, 1
 	case Entries:
 		s.Piece, s.Key = r.Piece, r.Key
@@ -106,7 +106,7 @@ func selected(ctx context.Context, v *state.View, r Request) (state.Page, error)
 	return v.Select(ctx, s)
 }
 
-func (s Store) answer(p state.Page, r Request, asOf time.Time) (Answer, error) {
+func (s Store) resultOf(p state.Page, r Request, asOf time.Time) (Answer, error) {
 	if s.Keeps > 0 {
 		return s.versions(p, r, asOf)
 	}

@@ -1,18 +1,18 @@
 package query
 
-// A Stretch is a part of a store: the rows whose encoded keys are in [From, To). Nil stands for no bound.
+// EncodedRange selects the rows whose serialized keys are in [From, To). A nil bound is unbounded.
 type Stretch struct{ From, To []byte }
 
-const sign = 0x80 // the first bit of a number
+const signBit = 0x80 // in the first byte of a big-endian integer
 
-// BySign divides a stretch of numbers into the negative ones and the others, in that order: the bytes of negative numbers come
-// after those of others.
+// SplitBySign splits a range of signed integer keys into its negative and non-negative parts, in that order. The split
+// is needed because negative numbers sort last in byte order.
 func (s Stretch) BySign() (parts []Stretch) {
-	negative := func(k []byte) bool { return len(k) > 0 && k[0]&sign != 0 }
+	negative := func(k []byte) bool { return len(k) > 0 && k[0]&signBit != 0 }
 	if s.From == nil || negative(s.From) {
 		below := Stretch{From: s.From}
 		if s.From == nil {
-			below.From = []byte{sign}
+			below.From = []byte{signBit}
 		}
 		if negative(s.To) {
 			below.To = s.To
@@ -22,7 +22,7 @@ func (s Stretch) BySign() (parts []Stretch) {
 	if s.To == nil || !negative(s.To) {
 		above := Stretch{To: s.To}
 		if s.To == nil {
-			above.To = []byte{sign}
+			above.To = []byte{signBit}
 		}
 		if !negative(s.From) {
 			above.From = s.From

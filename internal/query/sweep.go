@@ -6,23 +6,23 @@ import (
 	"fmt"
 )
 
-// An AskFunc sends a request to one partition.
+// PartitionFunc sends a request to one partition.
 type AskFunc func(ctx context.Context, partition int32, r Request) (Answer, error)
 
-// Sweep answers a request for a Router: it finds the partition of the request's key, or goes through all in turn, one
-// for each page, and asks them by ask. It calls ask on the caller's goroutine only.
-func Sweep(ctx context.Context, s Store, r Request, ask AskFunc) (Answer, error) {
-	return SweepParallel(ctx, s, r, ask, 1)
+// Dispatch selects partitions on behalf of a Router. It sends a request with a key to the key's partition, and a scan
+// to each partition in turn, one per page. It calls fetch only on the caller's goroutine.
+func Sweep(ctx context.Context, s Store, r Request, fetch AskFunc) (Answer, error) {
+	return SweepParallel(ctx, s, r, fetch, 1)
 }
 
 // afterEmptyKey is set in the partition number of a cursor that continues after the empty key. A partition number with
 // nothing behind it would otherwise stand for the start of that partition.
 const afterEmptyKey = 1 << 31
 
-// SweepParallel is Sweep with up to parallelism concurrent calls of ask while it searches for a key.
-func SweepParallel(ctx context.Context, s Store, r Request, ask AskFunc, parallelism int) (Answer, error) {
+// DispatchParallel is like Dispatch, but makes up to parallelism concurrent calls to fetch when it searches for a key.
+func SweepParallel(ctx context.Context, s Store, r Request, fetch AskFunc, parallelism int) (Answer, error) {
 	if r.Kind == Get || r.Kind == Windows || r.Kind == Versions || r.Kind == Entries {
-		return lookUp(ctx, s, r, ask, parallelism)
+		return lookUp(ctx, s, r, fetch, parallelism)
 	}
 	var head uint32
 	if len(r.Page) > 0 {
@@ -35,7 +35,7 @@ func SweepParallel(ctx context.Context, s Store, r Request, ask AskFunc, paralle
 		r.Page = nil
 	}
 	partition := head &^ afterEmptyKey
-	a, err := ask(ctx, int32(partition), r)
+	a, err := fetch(ctx, int32(partition), r)
 	if err != nil {
 		return a, err
 	}
@@ -51,5 +51,5 @@ func SweepParallel(ctx context.Context, s Store, r Request, ask AskFunc, paralle
 }
 
 func errInvalidCursor(store string) error {
-	return fmt.Errorf("store %s: the page is none that it has returned: %w", store, ErrRefused)
+	return fmt.Errorf("store %s: invalid page cursor: %w", store, ErrRefused)
 }

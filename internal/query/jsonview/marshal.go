@@ -1,5 +1,5 @@
-// Package jsonview renders keys and values for the HTTP query API. It writes what encoding/json does, except where that would fail
-// or show nothing. docs/queries.md lists the forms.
+// Package jsonview renders keys and values for the HTTP query API. Its output matches encoding/json, except for values
+// that encoding/json rejects or renders as {}. docs/guides/interactive-queries.md lists the formats.
 package jsonview
 
 import (

@@ -17,10 +17,9 @@ import (
 	"github.com/weirstream/weir/internal/runtime/queryservice/web"
 )
 
-// How many questions an instance answers at a time. Those of programs may wait for tasks that move, and cost little then.
 const (
-	mostAsked     = 1024 // of programs, and as many of other instances
-	lastAnswersIn = time.Second
+	maxConcurrentQueries = 1024 // of programs, and as many of other instances
+	shutdownTimeout      = time.Second
 )
 
 // maxURLBytes bounds the request line and headers. Keys and cursors are part of the URL.
@@ -36,7 +35,7 @@ type answers struct {
 func newAnswers(e *Engine) *answers {
 	a, app := &answers{}, e.cfg.Plan.App
 	a.router = route.New(route.Config{
-		App: app, Stores: e, Own: e, Generation: e.knownGeneration, Instance: func() string { return e.cfg.Instance },
+		App: app, Stores: e, Own: e, Generation: e.lockedGeneration, Instance: func() string { return e.cfg.Instance },
 		Group: func(ctx context.Context) (*route.Group, error) {
 			described, err := inspect.Group(ctx, e.admin, app)
 			if err == nil {
@@ -58,7 +57,7 @@ func (e *Engine) Router() query.Router { return e.answers.router }
 
 // Answers serves what programs in other languages ask.
 func (e *Engine) Answers() http.Handler {
-	return web.Handler{Stores: e, Router: e.answers.router, AtATime: mostAsked}.Mux()
+	return web.Handler{Stores: e, Router: e.answers.router, AtATime: maxConcurrentQueries}.Mux()
 }
 
 // answer serves questions of programs and of other instances, if it is to, until the function that it returns is called.
@@ -69,12 +68,12 @@ func (e *Engine) answer() (stop func(), err error) {
 	}
 	listener, err := net.Listen("tcp", e.cfg.Queries.Listen)
 	if err != nil {
-		return nil, fmt.Errorf("cannot answer questions at %s, choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
+		return nil, fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
 			e.cfg.Queries.Listen, err)
 	}
 	e.answers.address = e.cfg.Queries.Told(listener.Addr())
 	mux := http.NewServeMux()
-	mux.Handle("POST "+route.Path, route.Handler(e.cfg.Plan.App, e.cfg.Instance, e, mostAsked))
+	mux.Handle("POST "+route.Path, route.Handler(e.cfg.Plan.App, e.cfg.Instance, e, maxConcurrentQueries))
 	mux.Handle("/", e.Answers())
 	var handler http.Handler = mux
 	if e.cfg.Queries.OnlyLocal() {
@@ -84,24 +83,24 @@ func (e *Engine) answer() (stop func(), err error) {
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
 		IdleTimeout: time.Minute, MaxHeaderBytes: maxURLBytes, ErrorLog: slog.NewLogLogger(e.cfg.Log.Handler(), slog.LevelDebug),
 	}
-	e.cfg.Log.Info("answering questions about state", "at", listener.Addr(), "others_ask_at", e.answers.address)
+	e.cfg.Log.Info("serving interactive queries", "at", listener.Addr(), "others_ask_at", e.answers.address)
 	go func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			e.cfg.Log.Error("questions about state are not answered any more", "error", err)
+			e.cfg.Log.Error("the query server failed; interactive queries are no longer served", "error", err)
 		}
 	}()
 	return func() {
-		ctx, cancel := context.WithTimeout(context.Background(), lastAnswersIn)
+		ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 		defer cancel()
 		if server.Shutdown(ctx) != nil {
-			_ = server.Close() // what has not been answered by now is an error for who asked
+			_ = server.Close() // fails the queries that are still running
 		}
 		e.answers.router.Close()
 	}, nil
 }
 
-// knownGeneration is generation for others than the goroutine of Run.
-func (e *Engine) knownGeneration() int32 {
+// lockedGeneration is generation for others than the goroutine of Run.
+func (e *Engine) lockedGeneration() int32 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.generation()

@@ -16,45 +16,43 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// waitFor waits for brokers that behave as ask does, and returns what was
-// logged.
-func waitFor(ctx context.Context, ask func(context.Context) error) (said string, err error) {
+// waitFor connects to brokers simulated by respond, and returns the log output.
+func waitFor(ctx context.Context, respond func(context.Context) error) (logged string, err error) {
 	var text bytes.Buffer
-	a := awaiting{brokers: []string{"kafka:9092"}, log: slog.New(slog.NewTextHandler(&text, nil))}
+	a := connector{brokers: []string{"kafka:9092"}, log: slog.New(slog.NewTextHandler(&text, nil))}
 	refused := errors.New("dial tcp: connection refused")
-	a.ask = func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
-		a.refusal.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, refused)
-		return kmsg.NewPtrApiVersionsResponse(), ask(ctx)
+	a.apiVersions = func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+		a.dials.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, refused)
+		return kmsg.NewPtrApiVersionsResponse(), respond(ctx)
 	}
-	_, err = a.broker(ctx)
+	_, err = a.connect(ctx)
 	return text.String(), err
 }
 
-// silent never answers.
-func silent(ctx context.Context) error {
+func neverRespond(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func TestNoBroker(t *testing.T) {
+func TestConnectTimesOutWithoutBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		said, err := waitFor(t.Context(), silent)
-		require.EqualError(t, err, "no broker of [kafka:9092] answered within 1m0s: dial tcp: connection refused; "+
-			"is Kafka running there? see -brokers, WEIR_BROKERS or Config.Brokers")
+		logged, err := waitFor(t.Context(), neverRespond)
+		require.EqualError(t, err, "no broker in [kafka:9092] responded within 1m0s: dial tcp: connection refused; check that "+
+			"Kafka is running there (-brokers, WEIR_BROKERS or Config.Brokers)")
 		require.Equal(t, time.Minute, time.Since(began))
-		require.Equal(t, 6, strings.Count(said, "\n"), said)
-		require.Contains(t, said, "no broker answers yet, giving up in 59s")
-		require.Contains(t, said, "no broker answers yet, giving up in 10s")
-		require.Contains(t, said, "connection refused")
+		require.Equal(t, 6, strings.Count(logged, "\n"), logged)
+		require.Contains(t, logged, "no broker has responded yet; giving up in 59s")
+		require.Contains(t, logged, "no broker has responded yet; giving up in 10s")
+		require.Contains(t, logged, "connection refused")
 	})
 }
 
 // A broker that comes up late is found within half a second.
-func TestLateBroker(t *testing.T) {
+func TestConnectFindsLateBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		said, err := waitFor(t.Context(), func(context.Context) error {
+		logged, err := waitFor(t.Context(), func(context.Context) error {
 			if time.Since(began) < 15*time.Second {
 				return kerr.LeaderNotAvailable
 			}
@@ -62,28 +60,27 @@ func TestLateBroker(t *testing.T) {
 		})
 		require.NoError(t, err)
 		require.LessOrEqual(t, time.Since(began), 15500*time.Millisecond)
-		require.Equal(t, 2, strings.Count(said, "\n"), said)
+		require.Equal(t, 2, strings.Count(logged, "\n"), logged)
 	})
 }
 
-// A login that is refused is not tried again and again.
-func TestRefusedLogin(t *testing.T) {
+func TestConnectDoesNotRetryAuthenticationFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		said, err := waitFor(t.Context(), func(context.Context) error { return kerr.SaslAuthenticationFailed })
-		require.ErrorContains(t, err, "refuse the login: SASL_AUTHENTICATION_FAILED")
+		logged, err := waitFor(t.Context(), func(context.Context) error { return kerr.SaslAuthenticationFailed })
+		require.ErrorContains(t, err, "authentication with brokers [kafka:9092] failed: SASL_AUTHENTICATION_FAILED")
 		require.Zero(t, time.Since(began))
-		require.Empty(t, said)
+		require.Empty(t, logged)
 	})
 }
 
-// A stop ends the wait at once, and is no broker's fault.
-func TestStopWhileNoBroker(t *testing.T) {
+// Cancellation ends the wait immediately and is not reported as a broker failure.
+func TestConnectStopsOnCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), 3*time.Second, errors.New("a signal"))
 		defer cancel()
 		began := time.Now()
-		_, err := waitFor(ctx, silent)
+		_, err := waitFor(ctx, neverRespond)
 		require.Equal(t, ctx.Err(), err)
 		require.Equal(t, 3*time.Second, time.Since(began))
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// newCopies returns what keeps copies of other instances' state; nil if there is none to be kept, or no time for it.
-func (e *Engine) newCopies(bounded bool) *standby.Keeper {
+// newStandbys creates the manager of standby replicas. It returns nil for a stateless topology or a bounded run.
+func (e *Engine) newStandbys(bounded bool) *standby.Keeper {
 	if !e.cfg.Plan.HasStores() || bounded {
 		return nil
 	}
@@ -25,21 +25,21 @@ func (e *Engine) newCopies(bounded bool) *standby.Keeper {
 	k := standby.New(standby.Config{
 		Plan: e.cfg.Plan, DB: e.db, Topics: e.catalog(), Restorer: restorer, Admin: e.admin, Log: e.cfg.Log,
 		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone,
-		Runs: e.given, Busy: func() bool { return e.restoring.Remaining.Load() > 0 }, Rejoin: e.rejoin,
+		Runs: e.isAssigned, Busy: func() bool { return e.restoring.Remaining.Load() > 0 }, Rejoin: e.rejoin,
 	})
-	e.copies.Store(k)
+	e.standbys.Store(k)
 	return k
 }
 
-// rejoin has the worker join its group again that speaks for the instance.
+// rejoin triggers a rebalance through the first worker, whose join metadata describes the instance's local state.
 func (e *Engine) rejoin() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.workers[0].Rejoin()
 }
 
-// given reports whether a worker of this instance was given a task.
-func (e *Engine) given(t assignor.Task) bool {
+// isAssigned reports whether a task is assigned to any of the workers.
+func (e *Engine) isAssigned(t assignor.Task) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, w := range e.workers {

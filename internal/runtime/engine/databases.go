@@ -14,13 +14,14 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// databasesPatience bounds what a stop waits for databases to hold what was just committed: the next start brings them the rest.
-const databasesPatience = 5 * time.Second
+// databaseDrainTimeout bounds how long shutdown waits for database sinks to catch up. The next start writes the
+// remaining rows.
+const databaseDrainTimeout = 5 * time.Second
 
-// checkPatience is for how long a database may take to say what it lacks. One that a proxy stands for may never answer.
-const checkPatience = 30 * time.Second
+// databaseCheckTimeout bounds one attempt to validate a database. A database behind a proxy may never respond.
+const databaseCheckTimeout = 30 * time.Second
 
-// checkDatabases finds out what databases lack before anything is done. One that is away is waited for.
+// checkDatabases validates all sink databases before processing starts. It waits for databases that are unavailable.
 func (e *Engine) checkDatabases(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range e.cfg.Plan.Subs {
@@ -33,9 +34,9 @@ func (e *Engine) checkDatabases(ctx context.Context) error {
 }
 
 func (e *Engine) checkDatabase(ctx context.Context, n *graph.Node) error {
-	said := false
+	logged := false
 	for {
-		bounded, cancel := context.WithTimeout(ctx, checkPatience)
+		bounded, cancel := context.WithTimeout(ctx, databaseCheckTimeout)
 		err := n.Database.Check(bounded)
 		cancel()
 		var permanent *flow.PermanentError
@@ -43,12 +44,12 @@ func (e *Engine) checkDatabase(ctx context.Context, n *graph.Node) error {
 		case err == nil:
 			return nil
 		case errors.As(err, &permanent):
-			return fmt.Errorf("the database of %s cannot hold it: %w", n.Name, err)
+			return fmt.Errorf("the database of %s cannot store the stream: %w", n.Name, err)
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case !said:
-			said = true
-			e.cfg.Log.Warn("the app waits for a database before it starts", "into", n.Name, "error", err)
+		case !logged:
+			logged = true
+			e.cfg.Log.Warn("waiting for a sink database to become available before starting", "into", n.Name, "error", err)
 		}
 		if err := sleep.For(ctx, time.Second); err != nil {
 			return err
@@ -56,59 +57,60 @@ func (e *Engine) checkDatabase(ctx context.Context, n *graph.Node) error {
 	}
 }
 
-// newDatabases returns what keeps databases up to date; nil if there are none.
+// newDatabases creates the manager of database sinks. It returns nil if the topology has none.
 func (e *Engine) newDatabases() *database.Keeper {
 	if !e.cfg.Plan.HasDatabases() {
 		return nil
 	}
 	k := database.New(database.Config{
-		Plan: e.cfg.Plan, Catalog: e.catalog(), Admin: e.admin, Options: e.common(), Fetch: e.fetchedByLog(),
+		Plan: e.cfg.Plan, Catalog: e.catalog(), Admin: e.admin, Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
 		Log: e.cfg.Log, Metrics: e.metrics, MostWaiting: e.cfg.Replaced.MostWaiting,
 	})
 	e.databases.Store(k)
 	return k
 }
 
-// fetchedByLog is how much is fetched of a log at a time: an eighth of what all fetches may take is for databases, even if the
-// instance has all tasks.
-func (e *Engine) fetchedByLog() int32 {
+// databaseFetchBytes returns the fetch size for one changelog partition of a database sink. Together, these fetches use
+// an eighth of the fetch buffer budget if this instance runs every task.
+func (e *Engine) databaseFetchBytes() int32 {
 	logs := int64(0)
 	for i, s := range e.cfg.Plan.Subs {
 		logs += int64(e.layout.Tasks[i]) * int64(len(s.Databases))
 	}
-	return int32(min(int64(e.cfg.FetchMaxBytes), max(e.memory.buffers/8/logs, leastFetch)))
+	return int32(min(int64(e.cfg.FetchMaxBytes), max(e.memory.buffers/8/logs, minFetchBytes)))
 }
 
-// leastFetch is as little as is worth a fetch.
-const leastFetch = 64 << 10
+// minFetchBytes is the smallest fetch size that justifies a round trip.
+const minFetchBytes = 64 << 10
 
-// closeDatabases lets databases have what the workers have committed in the end, for a while. err is what has ended those.
-// It returns err, or the failure of a database if the workers stopped without one of their own.
+// closeDatabases gives the database sinks a short time to write the last committed rows, then closes them. It returns
+// err, the error that stopped the workers, or a database failure if the workers stopped cleanly.
 func (e *Engine) closeDatabases(err error) error {
 	k := e.databases.Load()
 	if k == nil {
 		return err
 	}
 	if !isCrash(err) {
-		ctx, cancel := context.WithTimeout(context.Background(), databasesPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), databaseDrainTimeout)
 		defer cancel()
 		if err := k.Finish(ctx); err != nil {
-			e.cfg.Log.Warn("a database does not hold all that is committed yet: the next start brings it the rest", "waited", databasesPatience)
+			e.cfg.Log.Warn("a sink database did not catch up before shutdown; the remaining committed rows will be written at "+
+				"the next start", "waited", databaseDrainTimeout)
 		}
 	}
 	k.Close()
-	if k.Err() != nil && (err == nil || errors.Is(err, errEnded) || errors.Is(err, context.Canceled)) {
+	if k.Err() != nil && (err == nil || errors.Is(err, errRunComplete) || errors.Is(err, context.Canceled)) {
 		return k.Err()
 	}
 	return err
 }
 
-// ended waits until the databases have the rows of a bounded run's finished tasks. It returns errEnded or the failure of a
-// database. It returns nil if the run was stopped or its tasks changed meanwhile.
-func (e *Engine) ended(ctx context.Context, tasks int) error {
+// drainDatabases waits until the databases have the rows of a bounded run's finished tasks. It returns errRunComplete
+// or a database failure. It returns nil if the run was stopped or its tasks changed meanwhile.
+func (e *Engine) drainDatabases(ctx context.Context, tasks int) error {
 	k := e.databases.Load()
 	if k == nil {
-		return errEnded
+		return errRunComplete
 	}
 	if k.Drain(ctx, tasks) != nil {
 		return k.Err()
@@ -116,5 +118,5 @@ func (e *Engine) ended(ctx context.Context, tasks int) error {
 	if mine, done := e.progress(); !done || mine != tasks {
 		return nil
 	}
-	return errEnded
+	return errRunComplete
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A database that takes the connection and does not answer is asked again, and the log says what the app waits for.
-func TestDatabaseDoesNotAnswer(t *testing.T) {
+// If a database accepts the connection but never responds, the check is retried and the wait is logged.
+func TestDatabaseCheckRetriesAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		asked := 0
+		attempts := 0
 		check := func(ctx context.Context) error {
-			if asked++; asked > 1 {
+			if attempts++; attempts > 1 {
 				return nil
 			}
 			<-ctx.Done()
@@ -27,6 +27,6 @@ func TestDatabaseDoesNotAnswer(t *testing.T) {
 		var log strings.Builder
 		e := &Engine{cfg: Config{Log: slog.New(slog.NewTextHandler(&log, nil))}}
 		require.NoError(t, e.checkDatabase(t.Context(), &graph.Node{Name: "rows", Database: &flow.Database{Check: check}}))
-		require.Contains(t, log.String(), "the app waits for a database before it starts")
+		require.Contains(t, log.String(), "waiting for a sink database to become available before starting")
 	})
 }

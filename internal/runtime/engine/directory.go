@@ -16,34 +16,33 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A directory is the state directory of an instance: locked while it runs, and
-// the keeper of its identity.
+// directory is an instance's state directory. It stores the instance ID and is locked while the instance runs.
 type directory struct {
 	path   string
 	fs     vfs.FS
 	lock   io.Closer
-	record record
-	owned  bool // it has said before that it is this app's
+	record instanceRecord
+	owned  bool // instance.json already named this app when the directory was opened
 
-	lasting bool // the instance id was there before: the next start has it again
+	stableID bool // the instance ID was configured or loaded, so a restart will reuse it
 
-	illegible error // why it does not say whose it is, though it should
+	recordErr error // set if instance.json exists but cannot be parsed
 
 	opening chan struct{}
 	catalog *client.Catalog
 }
 
-// A record is what instance.json holds.
-type record struct {
-	App      string `json:"app"`      // whose state it is
-	Instance string `json:"instance"` // the instance id
-	Workers  int    `json:"workers"`  // the most that it had since unused ones were ended: as many transactional ids were used
-	// Former instance ids, and the most workers that each had.
+// instanceRecord is the content of instance.json.
+type instanceRecord struct {
+	App      string `json:"app"`      // the app that owns the state
+	Instance string `json:"instance"` // the instance ID
+	Workers  int    `json:"workers"`  // number of transactional IDs used since unused IDs were last fenced
+	// Former maps previous instance IDs to their highest worker counts.
 	Former map[string]int `json:"former,omitempty"`
 }
 
-// rename takes up another instance id, perhaps a former one.
-func (r *record) rename(instance string) {
+// rename switches to another instance ID, which may have been used before.
+func (r *instanceRecord) rename(instance string) {
 	if r.Former == nil {
 		r.Former = map[string]int{}
 	}
@@ -54,9 +53,8 @@ func (r *record) rename(instance string) {
 	delete(r.Former, instance)
 }
 
-// unused lists the workers, by the names in their transactional ids, that may have
-// left a transaction open and are none of the workers now.
-func (r *record) unused(workers int) (names []string) {
+// unused returns the names of previous workers that this run does not start. They may have left transactions open.
+func (r *instanceRecord) unused(workers int) (names []string) {
 	for i := workers; i < r.Workers; i++ {
 		names = append(names, workerName(r.Instance, i))
 	}
@@ -68,14 +66,13 @@ func (r *record) unused(workers int) (names []string) {
 	return names
 }
 
-// concurrentOpens is how many tasks of an instance are opened, and so restored,
-// at a time.
+// concurrentOpens limits how many tasks an instance opens and restores concurrently.
 const concurrentOpens = 4
 
-// openDirectory locks the directory, and reads or makes the instance id. An
-// instance without a directory has a new id each time.
+// openDirectory locks the state directory and loads or generates the instance ID. Without a path, a generated ID is not
+// persisted.
 func openDirectory(files vfs.FS, path, app, instance string, workers int) (*directory, error) {
-	d := &directory{path: path, fs: files, record: record{Instance: instance}, opening: make(chan struct{}, concurrentOpens)}
+	d := &directory{path: path, fs: files, record: instanceRecord{Instance: instance}, opening: make(chan struct{}, concurrentOpens)}
 	if files == nil {
 		d.fs = vfs.Default
 	}
@@ -83,7 +80,7 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 		if instance == "" {
 			d.record.Instance = uuid.NewString()
 		}
-		d.lasting = instance != ""
+		d.stableID = instance != ""
 		d.record.Workers = workers
 		return d, nil
 	}
@@ -105,8 +102,8 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 }
 
 func (d *directory) identify(app, instance string, workers int) error {
-	var kept record
-	f, err := d.fs.Open(filepath.Join(d.path, recordName))
+	var stored instanceRecord
+	f, err := d.fs.Open(filepath.Join(d.path, instanceFile))
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 	case err != nil:
@@ -116,28 +113,28 @@ func (d *directory) identify(app, instance string, workers int) error {
 		if err := errors.Join(err, f.Close()); err != nil {
 			return err
 		}
-		if err := json.Unmarshal(b, &kept); err != nil { // as after some power cuts
-			kept, d.illegible = record{}, fmt.Errorf("%s: %w", recordName, err)
+		if err := json.Unmarshal(b, &stored); err != nil { // a power failure can truncate the file
+			stored, d.recordErr = instanceRecord{}, fmt.Errorf("%s: %w", instanceFile, err)
 		}
 	}
-	if kept.App != "" && kept.App != app {
-		return fmt.Errorf("it holds the state of app %s, and this is %s: each app needs its own", kept.App, app)
+	if stored.App != "" && stored.App != app {
+		return fmt.Errorf("it contains the state of app %s, but this app is %s; each app needs its own directory", stored.App, app)
 	}
-	d.owned, d.lasting = kept.App != "", instance != "" || kept.Instance != ""
+	d.owned, d.stableID = stored.App != "", instance != "" || stored.Instance != ""
 	switch {
-	case instance == "" && kept.Instance == "":
-		kept.Instance = uuid.NewString()
-	case instance != "" && kept.Instance != instance:
-		kept.rename(instance)
+	case instance == "" && stored.Instance == "":
+		stored.Instance = uuid.NewString()
+	case instance != "" && stored.Instance != instance:
+		stored.rename(instance)
 	}
-	kept.App = app
-	kept.Workers = max(kept.Workers, workers)
-	d.record = kept
+	stored.App = app
+	stored.Workers = max(stored.Workers, workers)
+	d.record = stored
 	return d.save()
 }
 
-// ended forgets the workers that unused lists: nothing of theirs is open any more.
-func (d *directory) ended(workers int) error {
+// forgetUnused removes the unused workers from the record, after their transactions have been aborted.
+func (d *directory) forgetUnused(workers int) error {
 	d.record.Workers, d.record.Former = workers, nil
 	if d.path == "" {
 		return nil
@@ -145,11 +142,11 @@ func (d *directory) ended(workers int) error {
 	return d.save()
 }
 
-const recordName = "instance.json"
+const instanceFile = "instance.json"
 
-// save replaces instance.json as a whole.
+// save atomically replaces instance.json.
 func (d *directory) save() error {
-	name := filepath.Join(d.path, recordName)
+	name := filepath.Join(d.path, instanceFile)
 	b, err := json.MarshalIndent(d.record, "", "  ")
 	if err != nil {
 		return err

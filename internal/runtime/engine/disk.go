@@ -10,13 +10,12 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// openState opens the database of the state directory, if the app has state. One
-// that is too damaged to be opened is replaced, if the directory is certain to be
-// this app's.
-func (e *Engine) openState() (err error) {
-	if e.dir.illegible != nil {
-		e.cfg.Log.Warn("the state directory does not say whose it is any more: the instance goes on under a new id", "directory", e.dir.path,
-			"instance", e.cfg.Instance, "cause", e.dir.illegible)
+// openDB opens the Pebble database if the app is stateful. A database that is too corrupt to open is replaced, provided
+// that the directory is known to belong to this app.
+func (e *Engine) openDB() (err error) {
+	if e.dir.recordErr != nil {
+		e.cfg.Log.Warn("cannot read the instance ID from the state directory; continuing with a new ID", "directory", e.dir.path,
+			"instance", e.cfg.Instance, "cause", e.dir.recordErr)
 	}
 	if !e.cfg.Plan.HasState() {
 		return nil
@@ -27,70 +26,69 @@ func (e *Engine) openState() (err error) {
 	return err
 }
 
-// process reads global tables and runs the workers, and does so anew when damaged
-// state was thrown away: what the open transactions held is aborted by then, and all
-// goes on from the last commit.
+// process runs rounds: each loads the global tables and runs the workers. A new round starts from the last commit after
+// corrupt state was discarded or the topics matched by a pattern changed. Open transactions have been aborted by then.
 func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int32) int64) error {
 	for {
 		err := e.loadGlobals(ctx)
-		round, stop := e.round(ctx, bounded)
+		round, stop := e.watch2(ctx, bounded)
 		if err == nil {
 			err = e.runWorkers(round, bounded, end)
 		}
 		stop()
-		if err = e.mend(ctx, err); errors.Is(err, errMended) {
+		if err = e.repair(ctx, err); errors.Is(err, errRepaired) {
 			continue
 		}
-		if more, err := e.again(ctx, round, err); !more {
+		if more, err := e.shouldRestart(ctx, round, err); !more {
 			return err
 		}
 	}
 }
 
-var errMended = errors.New("damaged state was thrown away")
+var errRepaired = errors.New("corrupt state was discarded")
 
-// The second time in a day that state is damaged, all of it is thrown away: more may
-// be damaged. The third time, the disk is not to be trusted with more.
+// The first corruption within repairWindow discards the affected partitions. The second discards all local state,
+// because more may be corrupt. The third stops the app, because the disk is unreliable.
 const (
-	mostMends   = 2
-	mendsWithin = 24 * time.Hour
+	maxRepairs   = 2
+	repairWindow = 24 * time.Hour
 )
 
-// mend throws damaged state away, and then returns errMended. If something else
-// ended the workers, it returns that.
-func (e *Engine) mend(ctx context.Context, err error) error {
+// repair discards corrupt state and returns errRepaired. If the workers stopped for another reason, it returns that
+// error. It calls beforeDiscard first, so that the caller can release everything that uses the database.
+func (e *Engine) repair(ctx context.Context, err error) error {
 	if e.db == nil || isCrash(err) {
 		return err
 	}
-	why := e.db.Failure()
+	failure := e.db.Failure()
 	switch {
-	case why == nil:
+	case failure == nil:
 		return err
-	case errors.Is(err, errEnded), why.Damaged && ctx.Err() != nil:
-		e.cfg.Log.Warn("state could not be kept whole; the next start restores it from its changelogs", "path", why.Path, "cause", why.Cause())
+	case errors.Is(err, errRunComplete), failure.Damaged && ctx.Err() != nil:
+		e.cfg.Log.Warn("local state is incomplete after a storage failure; the next start will restore it from the changelogs", "path", failure.Path, "cause", failure.Cause())
 		return cmp.Or(ctx.Err(), err)
-	case !why.Damaged:
-		return why
+	case !failure.Damaged:
+		return failure
 	}
 	now := time.Now()
-	for len(e.mended) > 0 && now.Sub(e.mended[0]) > mendsWithin {
+	for len(e.mended) > 0 && now.Sub(e.mended[0]) > repairWindow {
 		e.mended = e.mended[1:]
 	}
-	if len(e.mended) >= mostMends {
-		return fmt.Errorf("%w; that is the third time within %v, so the disk cannot be trusted: choose another for the state directory, "+
-			"and start the app again: it restores state from its changelogs", why, now.Sub(e.mended[0]).Round(time.Second))
+	if len(e.mended) >= maxRepairs {
+		return fmt.Errorf("%w; this is the third corruption within %v, so the disk is unreliable: move the state directory to "+
+			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(e.mended[0]).Round(time.Second))
 	}
 	e.mended = append(e.mended, now)
-	e.phase.Store("for damaged state to be thrown away")
-	e.clear()
+	e.phase.Store("for corrupt state to be discarded")
+	e.resetRound()
 	if err := e.db.Mend(len(e.mended) > 1); err != nil {
 		return err
 	}
-	return errMended
+	return errRepaired
 }
 
-// clear forgets what one round of workers has used, so that another can begin.
-func (e *Engine) clear() {
+// resetRound releases the workers and global tables of a finished round.
+func (e *Engine) resetRound() {
 	e.mu.Lock()
 	e.workers = nil
 	e.mu.Unlock()
@@ -100,12 +98,12 @@ func (e *Engine) clear() {
 	}
 }
 
-// lookEvery is how often it is looked whether the state directory is still there.
-const lookEvery = 2 * time.Second
+// directoryCheckInterval is how often watchDB checks that the state directory still exists.
+const directoryCheckInterval = 2 * time.Second
 
-// watchState returns why the database cannot go on, as soon as it cannot.
-func (e *Engine) watchState(ctx context.Context) error {
-	t := time.NewTicker(lookEvery)
+// watchDB blocks until the database fails and returns the failure. It returns nil when ctx is done.
+func (e *Engine) watchDB(ctx context.Context) error {
+	t := time.NewTicker(directoryCheckInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -114,11 +112,11 @@ func (e *Engine) watchState(ctx context.Context) error {
 		case <-t.C:
 			e.db.Look()
 		case <-e.db.Failed():
-			why := e.db.Failure()
-			if !why.Damaged {
-				e.broken.Store(why)
+			failure := e.db.Failure()
+			if !failure.Damaged {
+				e.broken.Store(failure)
 			}
-			return why
+			return failure
 		}
 	}
 }

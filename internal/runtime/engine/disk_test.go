@@ -32,28 +32,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const patience = time.Minute
+const testTimeout = time.Minute
 
-// A journal is a log that a test reads while it is written.
-type journal struct {
+// logBuffer collects log output and is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (j *journal) Write(b []byte) (int, error) {
+func (j *logBuffer) Write(b []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.text.Write(b)
 }
 
-func (j *journal) String() string {
+func (j *logBuffer) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.text.String()
 }
 
-// A counter counts the visits of each guest. That the count is missing where there must be one makes it panic, as users'
-// functions do.
+// counter counts visits per guest. Like typical user code, it panics if state that must exist is missing.
 type counter struct {
 	visits *state.Value[int64]
 	list   *state.List[string]
@@ -66,7 +65,7 @@ func (c *counter) Process(ctx *stream.Context[string], r stream.Record[string, s
 		listed++
 	}
 	if !strings.HasPrefix(r.Value, "first") && (n == 0 || listed == 0) {
-		panic("a guest who was here before is not known")
+		panic("no state for a returning guest")
 	}
 	c.visits.Set(n + 1)
 	c.list.Append(r.Value)
@@ -74,32 +73,33 @@ func (c *counter) Process(ctx *stream.Context[string], r stream.Record[string, s
 	return nil
 }
 
-// A hotel counts visits, and may look rooms up in a global table.
-type hotel struct {
+// hotelApp is a test app that counts visits and optionally looks up rooms in a global table.
+type hotelApp struct {
 	rooms bool
 	t     *testing.T
 	addrs []string
 	dir   string
-	said  *journal
+	log   *logBuffer
 	fs    vfs.FS
-	bulk  int64 // from how many records on restores write tables
+	bulk  int64 // minimum changelog size, in records, for a bulk restore
 	seen  int
 	app   *stream.App
 }
 
 const guests = 500
 
-func newHotel(t *testing.T) *hotel {
-	h := &hotel{t: t, addrs: kafkatest.Fake(t).ListenAddrs(), dir: t.TempDir(), said: &journal{}}
+func newHotelApp(t *testing.T) *hotelApp {
+	h := &hotelApp{t: t, addrs: kafkatest.Fake(t).ListenAddrs(), dir: t.TempDir(), log: &logBuffer{}}
 	kafkatest.CreateTopic(t, h.addrs, "visits", 1, nil)
 	kafkatest.CreateTopic(t, h.addrs, "rooms", 1, map[string]string{"cleanup.policy": "compact"})
 	kafkatest.CreateTopic(t, h.addrs, "counts", 1, nil)
-	h.all("rooms", "12")
+	h.produceForAllGuests("rooms", "12")
 	return h
 }
 
-// all writes a record for each guest. Those of visits do not compress: state has many blocks.
-func (h *hotel) all(topic, value string) {
+// produceForAllGuests writes one record per guest. Visit values are incompressible, so that the state spans many
+// blocks.
+func (h *hotelApp) produceForAllGuests(topic, value string) {
 	var recs []*kgo.Record
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range guests {
@@ -112,7 +112,7 @@ func (h *hotel) all(topic, value string) {
 	kafkatest.Produce(h.t, h.addrs, recs...)
 }
 
-func (h *hotel) build() *stream.App {
+func (h *hotelApp) build() *stream.App {
 	top := stream.New("hotel")
 	topic := func(name string) stream.Topic[string, string] {
 		return stream.NewTopic(name, serde.String, serde.String)
@@ -128,7 +128,7 @@ func (h *hotel) build() *stream.App {
 	counts.To(topic("counts"))
 	cfg := stream.Config{
 		Brokers: h.addrs, StateDir: h.dir, Workers: 1, CheckpointAge: 50 * time.Millisecond, MemoryLimit: 32 << 20,
-		OnError: stream.Skip(), Logger: slog.New(slog.NewTextHandler(h.said, nil)),
+		OnError: stream.Skip(), Logger: slog.New(slog.NewTextHandler(h.log, nil)),
 	}
 	hooks.Override(&cfg, hooks.Replacements{FS: h.fs, BulkFrom: h.bulk})
 	app, err := top.Build(cfg)
@@ -136,15 +136,15 @@ func (h *hotel) build() *stream.App {
 	return app
 }
 
-// run processes what is there.
-func (h *hotel) run() error {
-	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
+// run processes the available input and stops.
+func (h *hotelApp) run() error {
+	ctx, cancel := context.WithTimeout(h.t.Context(), testTimeout)
 	defer cancel()
 	return h.build().RunUntilEnd(ctx)
 }
 
-// counted checks that every guest was counted once more, to n.
-func (h *hotel) counted(n int) {
+// requireCounts checks that each guest has exactly one new result, with count n.
+func (h *hotelApp) requireCounts(n int) {
 	h.t.Helper()
 	all := kafkatest.ReadAll(h.t, h.addrs, "counts", kgo.ReadCommitted())[0][h.seen:]
 	h.seen += len(all)
@@ -160,99 +160,99 @@ func (h *hotel) counted(n int) {
 	require.Equal(h.t, want, got)
 }
 
-// Tables that were damaged while the app was away are found when they are read: when the rows of a global table are, or in the
-// middle of an interval, by a processor. The policy for records, here Skip, has no say in it.
-func TestDamagedStateIsRestored(t *testing.T) {
-	for name, damage := range map[string]func(h *hotel){
-		"one table": (*hotel).damageOne, "a global table too": (*hotel).damageAll, "all tables": (*hotel).damageAll,
+// Sstables corrupted while the app was stopped are detected on read, either while a global table loads or by a
+// processor in the middle of a transaction. The record error policy (Skip) must not apply.
+func TestCorruptStateIsRestored(t *testing.T) {
+	for name, corrupt := range map[string]func(h *hotelApp){
+		"one table": (*hotelApp).corruptLargestTable, "a global table too": (*hotelApp).corruptAllTables, "all tables": (*hotelApp).corruptAllTables,
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHotel(t)
+			h := newHotelApp(t)
 			h.rooms = name == "a global table too"
-			h.all("visits", "first")
+			h.produceForAllGuests("visits", "first")
 			require.NoError(t, h.run())
-			h.counted(1)
-			damage(h)
-			h.all("visits", "again")
+			h.requireCounts(1)
+			corrupt(h)
+			h.produceForAllGuests("visits", "again")
 			require.NoError(t, h.run())
-			h.counted(2)
-			require.Contains(t, h.said.String(), "state is damaged: it is thrown away, and restored from its changelog")
-			require.NotContains(t, h.said.String(), "panic")
+			h.requireCounts(2)
+			require.Contains(t, h.log.String(), "state is damaged: it is thrown away, and restored from its changelog")
+			require.NotContains(t, h.log.String(), "panic")
 
-			h.all("visits", "again")
+			h.produceForAllGuests("visits", "again")
 			require.NoError(t, h.run())
-			h.counted(3)
+			h.requireCounts(3)
 		})
 	}
 }
 
-// damageOne changes bytes in the middle of the largest table, where rows are. What is read when a task opens is at its ends.
-func (h *hotel) damageOne() {
-	largest := slices.MaxFunc(h.tables(), func(a, b table) int { return len(a.data) - len(b.data) })
+// corruptLargestTable corrupts rows in the middle of the largest sstable. Opening a task reads only the ends of the
+// file.
+func (h *hotelApp) corruptLargestTable() {
+	largest := slices.MaxFunc(h.tables(), func(a, b sstable) int { return len(a.data) - len(b.data) })
 	require.Greater(h.t, len(largest.data), 100<<10)
-	h.change(largest, len(largest.data)/3, len(largest.data)/2)
+	h.flipBits(largest, len(largest.data)/3, len(largest.data)/2)
 }
 
-func (h *hotel) damageAll() {
+func (h *hotelApp) corruptAllTables() {
 	for _, f := range h.tables() {
-		h.change(f, 0, len(f.data))
+		h.flipBits(f, 0, len(f.data))
 	}
 }
 
-type table struct {
+type sstable struct {
 	name string
 	data []byte
 }
 
-func (h *hotel) tables() (list []table) {
+func (h *hotelApp) tables() (list []sstable) {
 	names, err := filepath.Glob(filepath.Join(h.dir, "pebble", "*.sst"))
 	require.NoError(h.t, err)
 	require.NotEmpty(h.t, names)
 	for _, name := range names {
 		b, err := os.ReadFile(name)
 		require.NoError(h.t, err)
-		list = append(list, table{name, b})
+		list = append(list, sstable{name, b})
 	}
 	return list
 }
 
-func (h *hotel) change(f table, from, to int) {
+func (h *hotelApp) flipBits(f sstable, from, to int) {
 	for i := from; i < to; i++ {
 		f.data[i] ^= 0x55
 	}
 	require.NoError(h.t, os.WriteFile(f.name, f.data, 0o600))
 }
 
-// A disk that damages all that it is given is not given it for ever.
-func TestDiskThatDamagesEverything(t *testing.T) {
-	h := newHotel(t)
-	h.all("visits", "first")
+func TestRepeatedCorruptionStopsApp(t *testing.T) {
+	h := newHotelApp(t)
+	h.produceForAllGuests("visits", "first")
 	require.NoError(t, h.run())
-	h.counted(1)
-	h.fs, h.bulk = rotten{vfs.Default}, 1
-	h.all("visits", "again")
+	h.requireCounts(1)
+	h.fs, h.bulk = corruptingFS{vfs.Default}, 1
+	h.produceForAllGuests("visits", "again")
 	err := h.run()
 	require.ErrorContains(t, err, "state directory "+h.dir+": a file is damaged: ")
-	require.ErrorContains(t, err, "so the disk cannot be trusted: choose another for the state directory")
+	require.ErrorContains(t, err, "so the disk is unreliable: move the state directory to another disk")
 	h.fs = nil
 	require.NoError(t, h.run())
-	h.counted(2)
+	h.requireCounts(2)
 }
 
-// rotten is a file system that gives back other bytes of tables than it was given.
-type rotten struct{ vfs.FS }
+// corruptingFS corrupts the first byte of every sstable on read.
+type corruptingFS struct{ vfs.FS }
 
-func (r rotten) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (r corruptingFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := r.FS.Open(name, opts...)
 	if err == nil && strings.HasSuffix(name, ".sst") {
-		f = rottenFile{f}
+		f = corruptingFile{f}
 	}
 	return f, err
 }
 
-type rottenFile struct{ vfs.File }
+type corruptingFile struct{ vfs.File }
 
-func (r rottenFile) ReadAt(b []byte, at int64) (int, error) {
+func (r corruptingFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := r.File.ReadAt(b, at)
 	if at == 0 && n > 0 {
 		b[0]++
@@ -260,41 +260,41 @@ func (r rottenFile) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// ended runs the app, lets harm happen when it is ready, and returns how Run ended.
-func (h *hotel) ended(harm func()) error {
+// runUntilFailure starts the app, calls injectFault once it is ready, and returns the error from Run.
+func (h *hotelApp) runUntilFailure(injectFault func()) error {
 	h.app = h.build()
-	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(h.t.Context(), testTimeout)
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- h.app.Run(ctx) }()
-	kafkatest.Eventually(h.t, patience, h.app.Ready)
-	before := len(h.said.String())
-	harm()
+	kafkatest.Eventually(h.t, testTimeout, h.app.Ready)
+	before := len(h.log.String())
+	injectFault()
 	err := <-ended
-	require.NoError(h.t, ctx.Err(), "it ends by itself")
-	require.Less(h.t, strings.Count(h.said.String()[before:], "\n"), 20, "it says it once")
-	answer := httptest.NewRecorder()
-	h.app.Handler(prometheus.NewRegistry()).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/healthz", nil))
-	require.Equal(h.t, http.StatusServiceUnavailable, answer.Code)
-	require.Equal(h.t, err.Error()+"\n", answer.Body.String())
+	require.NoError(h.t, ctx.Err(), "the app must stop before the timeout")
+	require.Less(h.t, strings.Count(h.log.String()[before:], "\n"), 20, "the failure must not flood the log")
+	response := httptest.NewRecorder()
+	h.app.Handler(prometheus.NewRegistry()).ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/healthz", nil))
+	require.Equal(h.t, http.StatusServiceUnavailable, response.Code)
+	require.Equal(h.t, err.Error()+"\n", response.Body.String())
 	return err
 }
 
-func TestStateDirectoryIsDeleted(t *testing.T) {
-	h := newHotel(t)
-	h.all("visits", "first")
+func TestDeletedStateDirectoryStopsApp(t *testing.T) {
+	h := newHotelApp(t)
+	h.produceForAllGuests("visits", "first")
 	require.NoError(t, h.run())
-	h.counted(1)
-	err := h.ended(func() { require.NoError(t, os.RemoveAll(h.dir)) })
+	h.requireCounts(1)
+	err := h.runUntilFailure(func() { require.NoError(t, os.RemoveAll(h.dir)) })
 	require.EqualError(t, err, "state directory "+h.dir+": "+filepath.Join(h.dir, "pebble")+": the database's folder does not exist "+
 		"any more: was it deleted, or its disk taken away? Put it back or leave it, and start the app again: it goes on from the last commit")
-	h.all("visits", "again")
+	h.produceForAllGuests("visits", "again")
 	require.NoError(t, h.run())
-	h.counted(2)
+	h.requireCounts(2)
 }
 
-func TestDiskIsFull(t *testing.T) {
-	h := newHotel(t)
+func TestFullDiskStopsApp(t *testing.T) {
+	h := newHotelApp(t)
 	var full atomic.Bool
 	h.fs = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpCreate) {
@@ -302,12 +302,12 @@ func TestDiskIsFull(t *testing.T) {
 		}
 		return nil
 	}))
-	h.all("visits", "first")
+	h.produceForAllGuests("visits", "first")
 	require.NoError(t, h.run())
-	h.counted(1)
-	err := h.ended(func() {
+	h.requireCounts(1)
+	err := h.runUntilFailure(func() {
 		full.Store(true)
-		h.all("visits", "again")
+		h.produceForAllGuests("visits", "again")
 	})
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.ErrorContains(t, err, ": no space left on device: the disk is full: make room, and start the app again")
@@ -316,5 +316,5 @@ func TestDiskIsFull(t *testing.T) {
 	require.ErrorContains(t, err, "the disk is full: make room")
 	full.Store(false)
 	require.NoError(t, h.run())
-	h.counted(2)
+	h.requireCounts(2)
 }

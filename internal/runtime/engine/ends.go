@@ -13,14 +13,13 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// settling is how long a bounded run waits at its start for transactions that are
-// open in its sources. A broker answers a commit before it has written the
-// transaction's markers: without waiting, a run could miss the last results of the
-// one that ended just before it.
-const settling = 5 * time.Second
+// openTxnWait is how long a bounded run waits at startup for open transactions in its source topics. A broker
+// acknowledges a commit before it writes the transaction markers, so without the wait a run could miss the last output
+// of the preceding run.
+const openTxnWait = 5 * time.Second
 
-// sources are the topics that others write and the app reads.
-func (e *Engine) sources() (names []string) {
+// sourceTopics returns the app's input topics, excluding repartition topics.
+func (e *Engine) sourceTopics() (names []string) {
 	for _, s := range e.cfg.Plan.Subs {
 		for _, n := range s.Sources {
 			if n.Kind == graph.Source {
@@ -31,7 +30,7 @@ func (e *Engine) sources() (names []string) {
 	return names
 }
 
-// internalTopics are those that only the app writes.
+// internalTopics returns the app's changelog and repartition topics.
 func (e *Engine) internalTopics() (names []string) {
 	for _, s := range e.cfg.Plan.Subs {
 		for _, n := range slices.Concat(s.Stores, s.Databases) {
@@ -44,16 +43,17 @@ func (e *Engine) internalTopics() (names []string) {
 	return names
 }
 
-// sourceEnds is what the sources hold now: what is committed, or about to be.
+// sourceEnds returns the last stable offsets of the source topics, after waiting up to openTxnWait for them to reach
+// the current high watermarks.
 func (e *Engine) sourceEnds(ctx context.Context) (kadm.ListedOffsets, error) {
-	names := e.sources()
-	written, err := e.listed(ctx, e.admin.ListEndOffsets, names)
+	names := e.sourceTopics()
+	written, err := e.listOffsets(ctx, e.admin.ListEndOffsets, names)
 	if err != nil {
 		return nil, err
 	}
-	deadline := time.Now().Add(settling)
+	deadline := time.Now().Add(openTxnWait)
 	for wait := 5 * time.Millisecond; ; wait *= 2 {
-		stable, err := e.listed(ctx, e.admin.ListCommittedOffsets, names)
+		stable, err := e.listOffsets(ctx, e.admin.ListCommittedOffsets, names)
 		if err != nil || covers(stable, written) || time.Now().After(deadline) {
 			return stable, err
 		}
@@ -63,23 +63,23 @@ func (e *Engine) sourceEnds(ctx context.Context) (kadm.ListedOffsets, error) {
 	}
 }
 
-// listed asks for offsets of topics.
-func (e *Engine) listed(
-	ctx context.Context, ask func(context.Context, ...string) (kadm.ListedOffsets, error), names []string,
+// listOffsets calls list for the named topics and retries transient errors.
+func (e *Engine) listOffsets(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), names []string,
 ) (offsets kadm.ListedOffsets, err error) {
 	err = client.Persist(ctx, e.cfg.Log, func() error {
-		if offsets, err = ask(ctx, names...); err != nil {
+		if offsets, err = list(ctx, names...); err != nil {
 			return err
 		}
 		return offsets.Error()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the ends of the sources: %w", err)
+		return nil, fmt.Errorf("cannot list the end offsets of the source topics: %w", err)
 	}
 	return offsets, nil
 }
 
-// covers reports whether a reaches b in every partition.
+// covers reports whether a is at least b in every partition of b.
 func covers(a, b kadm.ListedOffsets) bool {
 	all := true
 	b.Each(func(o kadm.ListedOffset) {

@@ -1,5 +1,5 @@
-// Package engine runs an app on one instance: it prepares topics and state, and
-// runs the workers.
+// Package engine runs one instance of an app: it prepares the topics and local state, runs the workers, and shuts them
+// down.
 package engine
 
 import (
@@ -36,12 +36,12 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Config is a checked configuration with all defaults filled in.
+// Config is a validated configuration with all defaults applied.
 type Config struct {
 	Plan               *graph.Plan
 	Brokers            []string
 	Client             []kgo.Opt
-	Instance           string // empty: as kept in StateDir
+	Instance           string // if empty, the ID is loaded from StateDir
 	StateDir           string
 	ExactlyOnce        bool
 	CommitInterval     time.Duration
@@ -56,7 +56,7 @@ type Config struct {
 	Standbys           int
 	Zone               string
 	StandbyRate        int64          // bytes per second; 0 for no limit
-	Queries            *route.Address // where questions about state are answered; nil for nowhere
+	Queries            *route.Address // address of the query server; nil disables it
 	Log                *slog.Logger
 	Metrics            prometheus.Registerer
 	Tracer             trace.TracerProvider
@@ -65,19 +65,19 @@ type Config struct {
 
 // An Engine runs once.
 type Engine struct {
-	cfg         Config
-	dir         *directory
-	db          *state.DB
-	client      *kgo.Client  // to ask with
-	admin       *kadm.Client // the same
-	offsetFetch int16        // the oldest version of that request that brokers take
-	keeper      *topics.Keeper
-	layout      *topics.Layout
-	shown       atomic.Pointer[shape] // plan and layout, for those who ask for state
-	watch       *topics.Watch
-	memory      budget
-	metrics     *metrics.App
-	globals     *globaltable.Reader // nil if there are no global tables
+	cfg          Config
+	dir          *directory
+	db           *state.DB
+	client       *kgo.Client  // to ask with
+	admin        *kadm.Client // the same
+	offsetFetch  int16        // the oldest version of that request that brokers take
+	topicManager *topics.Keeper
+	layout       *topics.Layout
+	shown        atomic.Pointer[shape] // plan and layout, for those who ask for state
+	watch        *topics.Watch
+	memory       budget
+	metrics      *metrics.App
+	globals      *globaltable.Reader // nil if there are no global tables
 
 	described   *graph.Plan // as it was built; cfg.Plan has the topics that patterns match
 	matched     *topics.Match
@@ -93,44 +93,44 @@ type Engine struct {
 	phase     atomic.Value          // string: what is being done, before the workers run
 	away      atomic.Pointer[error] // what serde a global table waits for; nil, or a nil error, if for none
 	waiting   atomic.Bool           // for a first broker to answer
-	told      worker.Told
-	heir      *txn.Heir // nil without transactions
+	logOnce   worker.Told
+	orphans   *txn.Heir // nil without transactions
 	leaving   atomic.Bool
 	stores    atomic.Pointer[[]query.Store]   // that can be asked; nil while the app starts
 	footings  sync.Map                        // footing by footingOf
-	copies    atomic.Pointer[standby.Keeper]  // nil if none are kept
+	standbys  atomic.Pointer[standby.Keeper]  // nil if none are kept
 	databases atomic.Pointer[database.Keeper] // nil if there are none
 	answers   *answers
 	mu        sync.Mutex
 	workers   []*worker.Worker
 }
 
-// New returns an engine that Run will start.
+// New creates an engine. Call Run to start it.
 func New(cfg Config) *Engine {
-	gogc, limit := collector()
-	e := &Engine{cfg: cfg, described: cfg.Plan, memory: divide(cfg.MemoryLimit, gogc, limit, pebbleInHeap)}
+	gogc, limit := gcSettings()
+	e := &Engine{cfg: cfg, described: cfg.Plan, memory: divideMemory(cfg.MemoryLimit, gogc, limit, pebbleInHeap)}
 	e.phase.Store("to be started")
 	e.answers = newAnswers(e)
 	return e
 }
 
-// ErrEnded ends the workers of a bounded run that has come to its end.
-var errEnded = errors.New("the bounded run has come to its end")
+// errRunComplete stops the workers when a bounded run has processed all of its input.
+var errRunComplete = errors.New("the bounded run is complete")
 
-// Run runs until ctx ends, or bounded until everything that the sources held at
-// the start is processed.
+// Run processes records until ctx is done. If bounded is set, it returns once it has processed the records that the
+// source topics contained at startup.
 func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
-	defer func() { e.over(ctx, err) }()
+	defer func() { e.recordExit(ctx, err) }()
 	if err := e.prepare(ctx); err != nil {
 		return errors.Join(outcome(ctx, bounded, err), e.close(false))
 	}
 	crashed := false
 	defer func() { err = errors.Join(err, e.close(crashed)) }()
-	silence, err := e.answer()
+	stopServing, err := e.answer()
 	if err != nil {
 		return err
 	}
-	defer silence()
+	defer stopServing()
 	var ends kadm.ListedOffsets
 	if bounded {
 		if ends, err = e.sourceEnds(ctx); err != nil {
@@ -145,16 +145,16 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	err = outcome(ctx, bounded, err)
 	if err == nil {
 		if bounded {
-			e.settled(ctx) // it may have been too short for settle
+			e.tryUpdateInventory(ctx) // a short run may finish before the background update does
 			e.logUnprocessed(ctx, ends)
 		}
-		e.farewell()
+		e.logStopped()
 	}
 	return err
 }
 
-// farewell says how a run ended. What could not be done was said before.
-func (e *Engine) farewell() {
+// logStopped logs how the run ended. The workers have already logged any shutdown failures.
+func (e *Engine) logStopped() {
 	left, stayed := true, true
 	for _, w := range e.workers {
 		left, stayed = left && w.Left(), stayed && (w.Stayed() || w.Left())
@@ -164,40 +164,40 @@ func (e *Engine) farewell() {
 	case left:
 		text = "stopped: committed, left the group"
 	case stayed:
-		text = "stopped: committed; the group keeps its tasks for it as long as the session lasts"
+		text = "stopped: committed; tasks stay assigned to this instance until its session times out"
 		attrs = append(attrs, "session", e.cfg.SessionTimeout)
 	}
 	e.cfg.Log.Info(text, attrs...)
 }
 
-// outcome is what Run returns after err: a stop that was asked for is none.
+// outcome maps err to the result of Run. A requested shutdown is an error only if it interrupts a bounded run.
 func outcome(ctx context.Context, bounded bool, err error) error {
 	switch {
-	case errors.Is(err, errEnded):
+	case errors.Is(err, errRunComplete):
 		return nil
 	case ctx.Err() != nil && (err == nil || errors.Is(err, ctx.Err())):
 		if bounded {
-			return fmt.Errorf("the run was stopped before it came to its end; what it did is committed: %w", context.Cause(ctx))
+			return fmt.Errorf("the bounded run was stopped before the end of its input; its progress is committed: %w", context.Cause(ctx))
 		}
 		return nil
 	}
 	return err
 }
 
-func (e *Engine) runWorkers(asked context.Context, bounded bool, end func(string, int32) int64) error {
-	stay := e.stay(asked, bounded)
-	working, flushed := e.flushFirst(asked, bounded)
+func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(string, int32) int64) error {
+	stay := e.keepMembership(runCtx, bounded)
+	working, flushed := e.flushBeforeStop(runCtx, bounded)
 	defer flushed()
 	g, ctx := errgroup.WithContext(working)
-	defer e.tellOfLate(ctx)()
-	keeper := e.newCopies(bounded)
+	defer e.logSlowShutdown(ctx)()
+	standbys := e.newStandbys(bounded)
 	databases := e.newDatabases()
 	e.mu.Lock()
 	for i := range e.cfg.Workers {
 		cfg := e.workerConfig(i, bounded, end)
 		cfg.Stay = stay
-		if keeper != nil {
-			cfg.Copies, cfg.Balance.Copying = keeper, keeper.Report
+		if standbys != nil {
+			cfg.Copies, cfg.Balance.Copying = standbys, standbys.Report
 		}
 		if databases != nil {
 			cfg.Databases = databases
@@ -208,26 +208,26 @@ func (e *Engine) runWorkers(asked context.Context, bounded bool, end func(string
 	}
 	e.mu.Unlock()
 	e.openStores()
-	if keeper != nil {
-		g.Go(func() error { return keeper.Run(ctx) })
+	if standbys != nil {
+		g.Go(func() error { return standbys.Run(ctx) })
 	}
 	if databases != nil {
 		g.Go(func() error { return databases.Run(ctx) })
 	}
 	g.Go(func() error { return e.watch.Run(ctx) })
-	g.Go(func() error { return e.settle(ctx) })
-	g.Go(func() error { return e.watchHeld(ctx) })
-	g.Go(func() error { return e.beat(ctx) })
+	g.Go(func() error { return e.updateInventory(ctx) })
+	g.Go(func() error { return e.watchBlockingTxns(ctx) })
+	g.Go(func() error { return e.monitor(ctx) })
 	if e.db != nil {
-		g.Go(func() error { return e.watchState(ctx) })
-		g.Go(func() error { return e.checkpoints(ctx) })
-		g.Go(func() error { return e.retain(ctx) })
+		g.Go(func() error { return e.watchDB(ctx) })
+		g.Go(func() error { return e.flushPeriodically(ctx) })
+		g.Go(func() error { return e.deleteExpired(ctx) })
 	}
-	if e.globals != nil && !bounded { // a bounded run sees tables as they are when it starts
+	if e.globals != nil && !bounded { // a bounded run uses the global tables as loaded at startup
 		g.Go(func() error { return e.globals.Follow(ctx) })
 	}
 	if topics := deadLetterTopics(e.cfg.Plan); len(topics) > 0 && e.cfg.Metrics != nil {
-		g.Go(func() error { return e.measureLetters(ctx, topics) })
+		g.Go(func() error { return e.reportDLQMetrics(ctx, topics) })
 	}
 	if bounded {
 		g.Go(func() error { return e.awaitEnd(ctx) })
@@ -235,8 +235,8 @@ func (e *Engine) runWorkers(asked context.Context, bounded bool, end func(string
 	e.phase.Store("")
 	e.cfg.Log.Info("running", "app", e.cfg.Plan.App, "instance", e.cfg.Instance, "workers", e.cfg.Workers, "tasks_of_app", e.layout.Total())
 	err := e.closeDatabases(g.Wait())
-	if asked.Err() != nil && errors.Is(err, context.Canceled) {
-		return asked.Err()
+	if runCtx.Err() != nil && errors.Is(err, context.Canceled) {
+		return runCtx.Err()
 	}
 	return err
 }
@@ -258,22 +258,22 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 		balance.Topology = append(balance.Topology, a)
 	}
 	if i == 0 && e.db != nil {
-		balance.Warm = e.warm // one worker speaks for the instance
+		balance.Warm = e.warmTasks // only the first worker reports the instance's local state
 	}
 	name := workerName(c.Instance, i)
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.db, Catalog: e.catalog(), Admin: e.admin, Asker: e.client, Opening: e.dir.opening, Balance: balance,
 		Restorer: e.restorer(&e.restoring), Watch: e.watch,
 		Client: client.Config{
-			Common: e.common(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog(),
+			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog(),
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
 			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), OffsetFetch: e.offsetFetch,
 		},
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
 		CacheBytes: cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
-		Globals:    e.shared(),
+		Globals:    e.globalsByNode(),
 		Hook:       c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery, SilentAfter: c.Replaced.SilentAfter, CarryOnFor: c.Replaced.CarryOnFor,
-		Log: c.Log, Told: &e.told, Heir: e.heir, Metrics: e.metrics.Worker(name, c.Plan.Names), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
+		Log: c.Log, Told: &e.logOnce, Heir: e.orphans, Metrics: e.metrics.Worker(name, c.Plan.Names), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
 	}
 	if bounded {
 		w.Bounded = end
@@ -283,19 +283,17 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 
 func (e *Engine) restorer(progress *restore.Progress) *restore.Restorer {
 	return &restore.Restorer{
-		Options: append(e.common(), client.Pools(e.memory.buffers/2)),
+		Options: append(e.clientOptions(), client.Pools(e.memory.buffers/2)),
 		Client:  e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress,
 		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentOpens,
 	}
 }
 
-// workerName is the static member id of a worker, and the end of its
-// transactional id.
+// workerName returns a worker's static member ID, which is also the suffix of its transactional ID.
 func workerName(instance string, i int) string { return fmt.Sprintf("%s.%d", instance, i) }
 
-// checkpoints flushes Pebble now and then: what is in its memory is lost when
-// the process dies.
-func (e *Engine) checkpoints(ctx context.Context) error {
+// flushPeriodically flushes Pebble's memtables. Pebble runs without a WAL, so a crash loses unflushed writes.
+func (e *Engine) flushPeriodically(ctx context.Context) error {
 	t := time.NewTicker(max(e.cfg.CheckpointAge/2, time.Millisecond))
 	defer t.Stop()
 	for {
@@ -304,13 +302,13 @@ func (e *Engine) checkpoints(ctx context.Context) error {
 			return nil
 		case <-t.C:
 			if err := e.db.Checkpoint(); err != nil {
-				return fmt.Errorf("cannot flush the state: %w", err)
+				return fmt.Errorf("cannot flush state to disk: %w", err)
 			}
 		}
 	}
 }
 
-// awaitEnd returns errEnded when all tasks of a bounded run are done.
+// awaitEnd returns errRunComplete when all tasks of a bounded run are done.
 func (e *Engine) awaitEnd(ctx context.Context) error {
 	t := time.NewTicker(10 * time.Millisecond)
 	defer t.Stop()
@@ -321,18 +319,18 @@ func (e *Engine) awaitEnd(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case now := <-t.C:
-			mine, done := e.progress()
+			assigned, done := e.progress()
 			if g := e.generation(); !done || g != generation || since.IsZero() {
 				since, generation = now, g
 			}
-			finished := done && mine == e.layout.Total()
-			// With other instances in the group some tasks are theirs. Those of one that has died come to others when its session is
-			// over: what is left for this one must stay so for longer than that.
+			finished := done && assigned == e.layout.Total()
+			// Other instances may own some tasks. If one has died, its tasks are reassigned only after its session
+			// expires, so this instance's assignment must stay unchanged for longer than the session timeout.
 			if !finished && now.Sub(since) > e.cfg.SessionTimeout+3*time.Second {
-				finished, since = e.isStable(ctx), now
+				finished, since = e.isGroupStable(ctx), now
 			}
 			if finished {
-				if err := e.ended(ctx, mine); err != nil {
+				if err := e.drainDatabases(ctx, assigned); err != nil {
 					return err
 				}
 			}
@@ -340,18 +338,18 @@ func (e *Engine) awaitEnd(ctx context.Context) error {
 	}
 }
 
-// progress is how many tasks this instance has, and whether all are done.
-func (e *Engine) progress() (mine int, done bool) {
+// progress returns the number of assigned tasks and whether all of them are done.
+func (e *Engine) progress() (assigned int, done bool) {
 	done = true
 	for _, w := range e.workers {
 		s := w.State()
-		mine += s.Tasks
+		assigned += s.Tasks
 		done = done && s.Assigned && s.Done == s.Tasks
 	}
-	return mine, done
+	return assigned, done
 }
 
-// generation is that of the group, as far as the workers know, summed.
+// generation returns the sum of the group generations that the workers have seen. It is used only to detect rebalances.
 func (e *Engine) generation() (sum int32) {
 	for _, w := range e.workers {
 		sum += w.State().Generation
@@ -359,33 +357,33 @@ func (e *Engine) generation() (sum int32) {
 	return sum
 }
 
-const stopped = "stopped" // the last phase
+const phaseStopped = "stopped"
 
 var errStopped = errors.New("the app has stopped")
 
-// Ready returns nil while every task of this instance runs, else an error that
-// says what is waited for.
+// Ready returns nil if every task assigned to this instance is running. Otherwise the error describes what the app is
+// waiting for.
 func (e *Engine) Ready() error {
-	if why := e.away.Load(); why != nil && *why != nil {
-		return fmt.Errorf("the app waits for %w", *why)
+	if cause := e.away.Load(); cause != nil && *cause != nil {
+		return fmt.Errorf("the app is waiting for %w", *cause)
 	}
 	switch phase, _ := e.phase.Load().(string); phase {
 	case "":
-	case stopped:
+	case phaseStopped:
 		return errStopped
 	default:
-		return fmt.Errorf("the app waits %s", phase)
+		return fmt.Errorf("the app is waiting %s", phase)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, w := range e.workers {
 		if s := w.State(); !s.Assigned || s.Running < s.Tasks {
-			return e.waitsFor(s)
+			return e.notReady(s)
 		}
 	}
 	if k := e.databases.Load(); k != nil {
-		if why := k.Trouble(); why != nil {
-			return fmt.Errorf("the app waits for %w", why)
+		if cause := k.Trouble(); cause != nil {
+			return fmt.Errorf("the app is waiting for %w", cause)
 		}
 	}
 	return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/globaltable"
 )
 
-// globalBytes is the memory for decoded rows of global tables. It is taken from that of the tasks' caches; the rows
-// themselves are in Pebble, whose memory is bounded too, since nobody knows how large a table will grow.
+// globalBytes returns the cache size for decoded rows of global tables, which is subtracted from the task cache budget.
+// The rows themselves are stored in Pebble, so memory use is bounded however large a table grows.
 func (e *Engine) globalBytes() int64 {
 	if len(e.cfg.Plan.Globals) == 0 {
 		return 0
@@ -18,17 +18,17 @@ func (e *Engine) globalBytes() int64 {
 	return e.memory.caches / 4
 }
 
-// loadGlobals reads the global tables up to where their topics end now. Until then no task may start, or it would miss
-// rows that were there before its records.
+// loadGlobals reads the global tables up to their current end offsets. No task may start earlier, or its lookups would
+// miss rows.
 func (e *Engine) loadGlobals(ctx context.Context) error {
 	nodes := e.cfg.Plan.Globals
 	if len(nodes) == 0 {
 		return nil
 	}
-	fetched := int32(min(max(e.memory.buffers/4, 1<<20), 16<<20))
+	fetchBytes := int32(min(max(e.memory.buffers/4, 1<<20), 16<<20))
 	e.globals = &globaltable.Reader{
-		Options: append(e.common(), kgo.FetchMaxBytes(fetched), kgo.FetchMaxPartitionBytes(fetched)),
-		Admin:   e.admin, Log: e.cfg.Log, Waits: func(doing string) { e.phase.Store(doing) }, Count: e.countGlobal, Lost: e.lost,
+		Options: append(e.clientOptions(), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)),
+		Admin:   e.admin, Log: e.cfg.Log, Waits: func(doing string) { e.phase.Store(doing) }, Count: e.recordGlobalMetrics, Lost: e.countTruncation,
 		Away: func(why error) { e.away.Store(&why) },
 	}
 	for _, n := range nodes {
@@ -41,8 +41,7 @@ func (e *Engine) loadGlobals(ctx context.Context) error {
 	return e.globals.Load(ctx)
 }
 
-// countGlobal tells metrics of a global table.
-func (e *Engine) countGlobal(t *globaltable.Table) {
+func (e *Engine) recordGlobalMetrics(t *globaltable.Table) {
 	name, m := t.Node.Name, e.metrics
 	m.GlobalRows.WithLabelValues(name).Set(float64(t.Rows()))
 	m.GlobalLag.WithLabelValues(name).Set(float64(t.Lag()))
@@ -53,8 +52,8 @@ func (e *Engine) countGlobal(t *globaltable.Table) {
 	}
 }
 
-// shared are the global tables as tasks find them.
-func (e *Engine) shared() map[int]flow.Global {
+// globalsByNode returns the global tables, indexed by node ID.
+func (e *Engine) globalsByNode() map[int]flow.Global {
 	if e.globals == nil {
 		return nil
 	}

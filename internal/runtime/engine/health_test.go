@@ -25,8 +25,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A ward is an app that counts words, with what its doctors see of it.
-type ward struct {
+// healthFixture runs a word count app and probes its health endpoints.
+type healthFixture struct {
 	t     *testing.T
 	fake  *kfake.Cluster
 	app   *stream.App
@@ -35,15 +35,15 @@ type ward struct {
 	stop  func()
 }
 
-func newWard(t *testing.T) *ward {
-	w := &ward{t: t, fake: kafkatest.Fake(t), log: slog.DiscardHandler}
+func newHealthFixture(t *testing.T) *healthFixture {
+	w := &healthFixture{t: t, fake: kafkatest.Fake(t), log: slog.DiscardHandler}
 	kafkatest.CreateTopic(t, w.fake.ListenAddrs(), "words", 1, nil)
 	kafkatest.CreateTopic(t, w.fake.ListenAddrs(), "counts", 1, nil)
 	return w
 }
 
 // start runs the app, which calls do with each word.
-func (w *ward) start(do func(string) (string, error)) {
+func (w *healthFixture) start(do func(string) (string, error)) {
 	top := stream.New("ward")
 	top.Stream(stream.NewTopic("words", serde.String, serde.String)).TryMap(do).GroupByKey().Count("words").Updates().
 		To(stream.NewTopic("counts", serde.String, serde.Int64))
@@ -58,65 +58,63 @@ func (w *ward) start(do func(string) (string, error)) {
 	go func() { ended <- w.app.Run(ctx) }()
 }
 
-func (w *ward) say(word string) {
+func (w *healthFixture) produce(word string) {
 	w.t.Helper()
 	kafkatest.Produce(w.t, w.fake.ListenAddrs(), &kgo.Record{Topic: "words", Key: []byte(word), Value: []byte(word)})
 }
 
-// answers waits until a path answers with a status and a text that holds all these parts.
-func (w *ward) answers(path string, status int, parts ...string) {
+// awaitResponse waits until path responds with the given status and a body that contains all parts.
+func (w *healthFixture) awaitResponse(path string, status int, parts ...string) {
 	w.t.Helper()
-	kafkatest.Eventually(w.t, patience, func() error {
+	kafkatest.Eventually(w.t, testTimeout, func() error {
 		got := httptest.NewRecorder()
 		w.app.Handler(prometheus.NewRegistry()).ServeHTTP(got, httptest.NewRequest(http.MethodGet, path, nil))
 		for _, part := range parts {
 			if got.Code != status || !strings.Contains(got.Body.String(), part) {
-				return fmt.Errorf("%s answers %d: %s", path, got.Code, got.Body.String())
+				return fmt.Errorf("%s returned %d: %s", path, got.Code, got.Body.String())
 			}
 		}
 		return nil
 	})
 }
 
-// told hands on lines of a log that have a text in them.
-type told struct {
+// logFilter forwards the log lines that contain text.
+type logFilter struct {
 	text  string
 	lines chan string
 }
 
-func (l told) Write(line []byte) (int, error) {
+func (l logFilter) Write(line []byte) (int, error) {
 	if strings.Contains(string(line), l.text) {
 		l.lines <- string(line)
 	}
 	return len(line), nil
 }
 
-// A worker that has been busy with one thing for long is named once in the log, whatever it waits for.
-func TestBusyWorkerIsTold(t *testing.T) {
-	w, log := newWard(t), told{"busy with one thing", make(chan string, 100)}
+func TestBlockedWorkerIsLoggedOnce(t *testing.T) {
+	w, log := newHealthFixture(t), logFilter{"worker is making no progress", make(chan string, 100)}
 	w.log = slog.NewTextHandler(log, nil)
 	gate := make(chan struct{})
 	w.start(func(word string) (string, error) {
 		<-gate
 		return word, nil
 	})
-	w.say("slow")
+	w.produce("slow")
 	select {
 	case line := <-log.lines:
 		require.Contains(t, line, "level=WARN")
-	case <-time.After(patience):
-		t.Fatal("nothing is said")
+	case <-time.After(testTimeout):
+		t.Fatal("no warning was logged")
 	}
-	w.answers("/healthz", http.StatusServiceUnavailable, "is busy with one thing")
-	require.Empty(t, log.lines, "it is said again")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "has made no progress")
+	require.Empty(t, log.lines, "the warning was repeated")
 	close(gate)
 	w.stop()
 	require.NoError(t, <-w.ended)
 }
 
-// An app that does not end soon after it was told to says what it waits for.
-func TestSlowStopIsTold(t *testing.T) {
-	w, log := newWard(t), told{"is to end, and waits", make(chan string, 1000)}
+func TestSlowShutdownIsLogged(t *testing.T) {
+	w, log := newHealthFixture(t), logFilter{"worker shutdown is still waiting", make(chan string, 1000)}
 	w.log = slog.NewTextHandler(log, nil)
 	called, gate := make(chan struct{}), make(chan struct{})
 	w.start(func(word string) (string, error) {
@@ -124,62 +122,59 @@ func TestSlowStopIsTold(t *testing.T) {
 		<-gate
 		return word, nil
 	})
-	w.say("slow")
+	w.produce("slow")
 	<-called
 	w.stop()
 	select {
 	case line := <-log.lines:
-		require.Contains(t, line, `for="a function of the topology to return"`)
-	case <-time.After(patience):
-		t.Fatal("nothing is said")
+		require.Contains(t, line, `for="a user function to return"`)
+	case <-time.After(testTimeout):
+		t.Fatal("no warning was logged")
 	}
 	close(gate)
 	require.NoError(t, <-w.ended)
 }
 
-// An app that only another process can help is not healthy: one of its functions does not return, whether it is to end or
-// not.
-func TestFunctionThatDoesNotReturn(t *testing.T) {
-	w := newWard(t)
+// A blocked user function fails the health check both during processing and during shutdown.
+func TestBlockedFunctionFailsHealthCheck(t *testing.T) {
+	w := newHealthFixture(t)
 	gates := map[string]chan struct{}{"first": make(chan struct{}), "second": make(chan struct{})}
 	w.start(func(word string) (string, error) {
 		<-gates[word]
 		return word, nil
 	})
-	w.answers("/readyz", http.StatusOK, "ready")
-	w.say("first")
-	w.answers("/healthz", http.StatusServiceUnavailable, "worker ", ".0 is busy with one thing since 20")
+	w.awaitResponse("/readyz", http.StatusOK, "ready")
+	w.produce("first")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "worker ", ".0 has made no progress since 20")
 	close(gates["first"])
-	w.answers("/healthz", http.StatusOK, "ok")
+	w.awaitResponse("/healthz", http.StatusOK, "ok")
 
-	w.say("second")
-	w.answers("/healthz", http.StatusServiceUnavailable, "busy")
+	w.produce("second")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "busy")
 	w.stop()
-	w.answers("/healthz", http.StatusServiceUnavailable, "the app is to end since 20")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "the app has been shutting down since 20")
 	close(gates["second"])
 	require.NoError(t, <-w.ended)
-	w.answers("/healthz", http.StatusOK, "ok")
-	w.answers("/readyz", http.StatusServiceUnavailable, "the app has stopped")
+	w.awaitResponse("/healthz", http.StatusOK, "ok")
+	w.awaitResponse("/readyz", http.StatusServiceUnavailable, "the app has stopped")
 }
 
-// Nor is one that an error has ended, while its process goes on.
-func TestEndedByAnError(t *testing.T) {
-	w := newWard(t)
+func TestFatalErrorFailsHealthCheck(t *testing.T) {
+	w := newHealthFixture(t)
 	w.start(func(word string) (string, error) { return "", stream.Permanent(errors.New("no such " + word)) })
-	w.say("word")
+	w.produce("word")
 	err := <-w.ended
 	require.ErrorContains(t, err, "no such word")
-	w.answers("/healthz", http.StatusServiceUnavailable, "the app has stopped: ", "no such word")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "the app has stopped: ", "no such word")
 }
 
-// What an app waits for says whether it goes on: a restore has so much left to read, or reads nothing, and a task cannot
-// start, since when and why.
-func TestWhatAnAppWaitsFor(t *testing.T) {
-	w := newWard(t)
+// The readiness error reports the remaining records of a restore, a stalled restore, and why a task cannot start.
+func TestReadinessReportsWaitReason(t *testing.T) {
+	w := newHealthFixture(t)
 	same := func(word string) (string, error) { return word, nil }
 	w.start(same)
-	w.say("word")
-	kafkatest.Eventually(t, patience, func() error {
+	w.produce("word")
+	kafkatest.Eventually(t, testTimeout, func() error {
 		if n := len(kafkatest.ReadAll(t, w.fake.ListenAddrs(), "counts", kgo.ReadCommitted())[0]); n != 1 {
 			return fmt.Errorf("there are %d counts", n)
 		}
@@ -192,20 +187,20 @@ func TestWhatAnAppWaitsFor(t *testing.T) {
 	require.NoError(t, other.BeginTransaction())
 	require.NoError(t, other.ProduceSync(t.Context(), &kgo.Record{Topic: "ward-words-changelog", Key: []byte("k")}).FirstErr())
 	w.start(same) // with another state directory
-	w.answers("/readyz", http.StatusServiceUnavailable, "task 0_0 to be restored, since 20",
-		" records of changelogs are left to read; none could be read since 20")
-	w.answers("/healthz", http.StatusOK, "ok")
+	w.awaitResponse("/readyz", http.StatusServiceUnavailable, "task 0_0 to be restored, since 20",
+		" changelog records remaining; no progress since 20")
+	w.awaitResponse("/healthz", http.StatusOK, "ok")
 	require.NoError(t, other.EndTransaction(t.Context(), kgo.TryAbort))
-	w.answers("/readyz", http.StatusOK, "ready")
+	w.awaitResponse("/readyz", http.StatusOK, "ready")
 	w.stop()
 	require.NoError(t, <-w.ended)
 
-	var refuses atomic.Bool
-	refuses.Store(true)
+	var failing atomic.Bool
+	failing.Store(true)
 	w.fake.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		w.fake.KeepControl()
-		asked := req.(*kmsg.ListOffsetsRequest)
-		if !refuses.Load() || asked.Topics[0].Topic != "words" {
+		list := req.(*kmsg.ListOffsetsRequest)
+		if !failing.Load() || list.Topics[0].Topic != "words" {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
@@ -217,9 +212,9 @@ func TestWhatAnAppWaitsFor(t *testing.T) {
 		return resp, nil, true
 	})
 	w.start(same)
-	w.answers("/readyz", http.StatusServiceUnavailable, "the app waits for task 0_0, which cannot start since 20", "KAFKA_STORAGE_ERROR")
-	refuses.Store(false)
-	w.answers("/readyz", http.StatusOK, "ready")
+	w.awaitResponse("/readyz", http.StatusServiceUnavailable, "the app is waiting for task 0_0, which has been failing to start since 20", "KAFKA_STORAGE_ERROR")
+	failing.Store(false)
+	w.awaitResponse("/readyz", http.StatusOK, "ready")
 	w.stop()
 	require.NoError(t, <-w.ended)
 }

@@ -2,6 +2,5 @@
 
 package engine
 
-// pebbleInHeap says whether Pebble's block cache and memtables are in Go's heap.
-// With cgo, they are C's.
+// pebbleInHeap is false with cgo: Pebble allocates its block cache and memtables outside the Go heap.
 const pebbleInHeap = false

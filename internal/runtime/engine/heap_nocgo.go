@@ -2,6 +2,5 @@
 
 package engine
 
-// pebbleInHeap says whether Pebble's block cache and memtables are in Go's heap.
-// Without cgo, as in packaged jobs, they are.
+// pebbleInHeap is true without cgo, as in packaged jobs: Pebble allocates its block cache and memtables on the Go heap.
 const pebbleInHeap = true

@@ -11,27 +11,28 @@ import (
 )
 
 const (
-	heldAfter = 10 * time.Second // how long a transaction may be open in a source before that is said, unless a test says otherwise
-	heldAgain = time.Minute      // how often it is said of the same one
+	blockingTxnWarnAfter    = 10 * time.Second // age of an open transaction at the first warning
+	blockingTxnWarnInterval = time.Minute      // time between warnings about the same transaction
 )
 
-// A holdup is a partition whose committed records end before an offset, and the producer that keeps them from going on.
-type holdup struct {
+// blockingTxn identifies an open transaction that holds back the last stable offset of a partition.
+type blockingTxn struct {
 	topic     string
 	partition int32
 	from      int64
 	producer  int64
 }
 
-// watchHeld says which transactions of other programs are open in sources for long: what is behind them is not read
-// before they end, and that looks like a source without records. One instance looks for all.
-func (e *Engine) watchHeld(ctx context.Context) error {
-	after := cmp.Or(e.cfg.Replaced.HeldAfter, heldAfter)
+// watchBlockingTxns warns about long-running transactions of other producers in the source topics. They block
+// read_committed consumers, so the source appears to have no records. Only the instance that has the first task runs
+// the check.
+func (e *Engine) watchBlockingTxns(ctx context.Context) error {
+	after := cmp.Or(e.cfg.Replaced.HeldAfter, blockingTxnWarnAfter)
 	t := time.NewTicker(after / 4)
 	defer t.Stop()
-	topics := e.sources()
-	said := map[holdup]time.Time{}
-	for stood := (kadm.Offsets)(nil); ; {
+	topics := e.sourceTopics()
+	warnedAt := map[blockingTxn]time.Time{}
+	for previous := (kadm.Offsets)(nil); ; {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -40,23 +41,23 @@ func (e *Engine) watchHeld(ctx context.Context) error {
 		if !e.hasFirstTask() {
 			continue
 		}
-		stands := e.held(ctx, topics)
-		still := kadm.TopicsSet{} // most transactions are over by the next look
-		stands.Each(func(o kadm.Offset) {
-			if was, ok := stood.Lookup(o.Topic, o.Partition); ok && was.At == o.At {
-				still.Add(o.Topic, o.Partition)
+		blocked := e.blockedOffsets(ctx, topics)
+		stalled := kadm.TopicsSet{} // most transactions finish between two checks
+		blocked.Each(func(o kadm.Offset) {
+			if was, ok := previous.Lookup(o.Topic, o.Partition); ok && was.At == o.At {
+				stalled.Add(o.Topic, o.Partition)
 			}
 		})
-		if stood = stands; len(still) > 0 {
-			e.tellOfHeld(ctx, still, after, said)
+		if previous = blocked; len(stalled) > 0 {
+			e.warnOfBlockingTxns(ctx, stalled, after, warnedAt)
 		}
 	}
 }
 
-// held returns where readers of committed records must stop in partitions that hold more. Brokers that cannot be asked are
-// the workers' concern.
-func (e *Engine) held(ctx context.Context, topics []string) kadm.Offsets {
-	stands := kadm.Offsets{}
+// blockedOffsets returns the last stable offsets that are below their high watermark. It ignores broker errors, which
+// the workers report.
+func (e *Engine) blockedOffsets(ctx context.Context, topics []string) kadm.Offsets {
+	blocked := kadm.Offsets{}
 	stable, err := e.admin.ListCommittedOffsets(ctx, topics...)
 	if err != nil {
 		return nil
@@ -67,37 +68,37 @@ func (e *Engine) held(ctx context.Context, topics []string) kadm.Offsets {
 	}
 	stable.Each(func(o kadm.ListedOffset) {
 		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && o.Err == nil && end.Err == nil && end.Offset > o.Offset {
-			stands.AddOffset(o.Topic, o.Partition, o.Offset, -1)
+			blocked.AddOffset(o.Topic, o.Partition, o.Offset, -1)
 		}
 	})
-	return stands
+	return blocked
 }
 
-func (e *Engine) tellOfHeld(ctx context.Context, held kadm.TopicsSet, after time.Duration, said map[holdup]time.Time) {
-	holders, err := txn.Holders(ctx, e.admin, held)
+func (e *Engine) warnOfBlockingTxns(ctx context.Context, stalled kadm.TopicsSet, after time.Duration, warnedAt map[blockingTxn]time.Time) {
+	holders, err := txn.Holders(ctx, e.admin, stalled)
 	if err != nil {
 		if e.catalog().Lacks("DESCRIBE", "transactions") && ctx.Err() == nil {
-			e.cfg.Log.Warn("sources have records that are not committed, and whose they are cannot be asked", "topics", held.Topics(), "error", err)
+			e.cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
 		}
 		return
 	}
-	open := map[holdup]bool{}
+	open := map[blockingTxn]bool{}
 	for _, h := range holders {
-		key := holdup{h.Topic, h.Partition, h.From, h.Producer}
+		key := blockingTxn{h.Topic, h.Partition, h.From, h.Producer}
 		open[key] = true
-		if time.Since(h.Since) < after || time.Since(said[key]) < heldAgain {
+		if time.Since(h.Since) < after || time.Since(warnedAt[key]) < blockingTxnWarnInterval {
 			continue
 		}
-		said[key] = time.Now()
-		text := "a source waits for another program's transaction to end: records behind it are not read before"
+		warnedAt[key] = time.Now()
+		text := "a source partition is blocked by another producer's open transaction; later records cannot be read until it completes"
 		if h.IsHanging {
-			text += "; it hangs, and streamrun txn abort ends it"
+			text += "; the transaction is hanging: abort it with streamrun txn abort"
 		}
 		e.cfg.Log.Warn(text, h.Attrs()...)
 	}
-	for key := range said {
+	for key := range warnedAt {
 		if !open[key] {
-			delete(said, key)
+			delete(warnedAt, key)
 		}
 	}
 }

@@ -14,14 +14,13 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// How often dead-letter topics are measured, and how many bytes are fetched of
-// them at a time.
+// Polling interval and fetch size for counting dead letters.
 const (
-	lettersEvery = 15 * time.Second
-	lettersFetch = 4 << 20
+	dlqCountInterval = 15 * time.Second
+	dlqFetchBytes    = 4 << 20
 )
 
-// deadLetterTopics are those of the plan's policies.
+// deadLetterTopics returns the distinct dead-letter topics of the plan's error policies.
 func deadLetterTopics(p *graph.Plan) (names []string) {
 	seen := map[string]bool{}
 	for _, n := range p.Nodes {
@@ -33,20 +32,19 @@ func deadLetterTopics(p *graph.Plan) (names []string) {
 	return names
 }
 
-// measureLetters tells metrics how many letters are open in dead-letter topics, and
-// for how long. What cannot be asked now is asked later: it is of no use to
-// processing.
-func (e *Engine) measureLetters(ctx context.Context, topics []string) error {
-	cl, err := kgo.NewClient(append(e.common(), kgo.FetchMaxBytes(lettersFetch))...)
+// reportDLQMetrics periodically updates the number and age of unresolved dead letters. A failed count does not affect
+// processing and is retried at the next interval.
+func (e *Engine) reportDLQMetrics(ctx context.Context, topics []string) error {
+	cl, err := kgo.NewClient(append(e.clientOptions(), kgo.FetchMaxBytes(dlqFetchBytes))...)
 	if err != nil {
-		return fmt.Errorf("cannot make a Kafka client for dead letters: %w", err)
+		return fmt.Errorf("cannot create a Kafka client for dead-letter metrics: %w", err)
 	}
 	defer cl.Close()
 	counts := map[string]*dlq.Census{}
 	for _, topic := range topics {
 		counts[topic] = dlq.NewCensus(cl, topic)
 	}
-	t := time.NewTicker(cmp.Or(e.cfg.Replaced.LettersEvery, lettersEvery))
+	t := time.NewTicker(cmp.Or(e.cfg.Replaced.LettersEvery, dlqCountInterval))
 	defer t.Stop()
 	for {
 		select {
@@ -54,26 +52,26 @@ func (e *Engine) measureLetters(ctx context.Context, topics []string) error {
 			return nil
 		case <-t.C:
 		}
-		for topic, census := range counts {
-			e.measure(ctx, topic, census)
+		for topic, counter := range counts {
+			e.updateDLQGauges(ctx, topic, counter)
 		}
 	}
 }
 
-// measure sets the gauges of a dead-letter topic, in one of the app's instances:
-// each would read the whole topic, and say the same.
-func (e *Engine) measure(ctx context.Context, topic string, census *dlq.Census) {
+// updateDLQGauges sets the gauges of one dead-letter topic. Counting reads the whole topic, so only one instance does
+// it.
+func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq.Census) {
 	if !e.hasFirstTask() {
 		e.metrics.LettersOpen.DeleteLabelValues(topic)
 		e.metrics.LetterAge.DeleteLabelValues(topic)
 		return
 	}
-	open, oldest, err := census.Count(ctx)
+	open, oldest, err := counter.Count(ctx)
 	if err != nil {
 		e.cfg.Log.Debug("dead letters could not be counted", "topic", topic, "error", err)
 		if client.Permanent(err) && e.catalog().Lacks("READ", topic) {
-			e.cfg.Log.Warn("the metrics of open dead letters are missing: the brokers do not let the app read their topic; "+
-				"grant it the right, as with kafka-acls.sh --add --operation Read --topic", "topic", topic, "right", "READ", "error", err)
+			e.cfg.Log.Warn("dead-letter metrics are unavailable because the app is not authorized to read the topic; grant the "+
+				"ACL with kafka-acls.sh --add --operation Read --topic", "topic", topic, "right", "READ", "error", err)
 		}
 		return
 	}
@@ -85,8 +83,8 @@ func (e *Engine) measure(ctx context.Context, topic string, census *dlq.Census) 
 	e.metrics.LetterAge.WithLabelValues(topic).Set(age)
 }
 
-// hasFirstTask reports whether this instance runs the first of the app's tasks,
-// which exactly one does.
+// hasFirstTask reports whether task 0_0 is assigned to this instance. It selects one instance for app-wide background
+// work.
 func (e *Engine) hasFirstTask() bool {
 	for _, w := range e.workers {
 		if w.State().First {

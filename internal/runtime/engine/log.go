@@ -10,16 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// quiet hands the Kafka client's warnings and errors on; what it calls
-// information is for debugging, as is all that it says while muted, and of what
-// was only given up because the app did not want it any more.
-type quiet struct {
+// clientLogger forwards the Kafka client's warnings and errors to slog as warnings. It uses debug level for
+// informational messages, for canceled requests, and for all messages while muted is set.
+type clientLogger struct {
 	log   *slog.Logger
 	muted *atomic.Bool
 }
 
 // Level implements kgo.Logger.
-func (q quiet) Level() kgo.LogLevel {
+func (q clientLogger) Level() kgo.LogLevel {
 	if q.log.Enabled(context.Background(), slog.LevelDebug) {
 		return kgo.LogLevelInfo
 	}
@@ -27,17 +26,17 @@ func (q quiet) Level() kgo.LogLevel {
 }
 
 // Log implements kgo.Logger.
-func (q quiet) Log(level kgo.LogLevel, msg string, keyvals ...any) {
+func (q clientLogger) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	at := slog.LevelDebug
 	if level == kgo.LogLevelError || level == kgo.LogLevelWarn {
-		if at = slog.LevelWarn; q.muted.Load() || slices.ContainsFunc(keyvals, isGivenUp) {
+		if at = slog.LevelWarn; q.muted.Load() || slices.ContainsFunc(keyvals, isCanceled) {
 			at = slog.LevelDebug
 		}
 	}
 	q.log.Log(context.Background(), at, "kafka client: "+msg, keyvals...)
 }
 
-func isGivenUp(value any) bool {
+func isCanceled(value any) bool {
 	err, ok := value.(error)
 	return ok && errors.Is(err, context.Canceled)
 }

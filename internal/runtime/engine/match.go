@@ -13,27 +13,29 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// errOthers ends the workers when other topics match the patterns than those that are read.
-var errOthers = errors.New("other topics match the patterns of the topology")
+// errMatchChanged stops the workers when the set of topics that match the source patterns changes.
+var errMatchChanged = errors.New("the topics that match the source patterns have changed")
 
-// How many looks in a row must find other topics, since brokers may differ for a moment; and for how long the group may
-// read other topics than this instance, until that is taken for a topology that differs for good.
+// A changed match must be seen matchConfirmations times in a row, because broker metadata can be briefly inconsistent.
+// If the group subscribes to different topics for longer than groupMismatchTimeout, the topologies are considered
+// incompatible.
 const (
-	surely  = 3
-	differs = time.Minute
+	matchConfirmations   = 3
+	groupMismatchTimeout = time.Minute
 )
 
 // hasPatterns reports whether the topology reads topics by pattern.
 func (e *Engine) hasPatterns() bool { return len(e.described.Patterns()) > 0 }
 
-// match finds the topics that patterns match, waits until there are any, and makes the plan for them.
-func (e *Engine) match(ctx context.Context) error {
+// resolve waits until every pattern matches a topic, and returns the plan expanded for the matching topics and the
+// topics that no longer match. It takes ownership of k.
+func (e *Engine) resolve(ctx context.Context) error {
 	if !e.hasPatterns() {
 		return nil
 	}
-	before, k := e.matched, e.newKeeper()
+	before, k := e.matched, e.newTopicManager()
 	k.Plan = e.described
-	for told := false; ; {
+	for logged := false; ; {
 		err := client.Persist(ctx, e.cfg.Log, func() (err error) {
 			e.matched, err = k.Agree(ctx)
 			return err
@@ -41,23 +43,23 @@ func (e *Engine) match(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		e.tellRefused(e.matched)
+		e.logRejected(e.matched)
 		n := e.matched.Lacks(e.described)
 		if n == nil {
 			break
 		}
 		e.phase.Store(fmt.Sprintf("for a topic that matches %q", n.Name))
-		if !told {
-			told = true
-			e.cfg.Log.Info("waiting for a topic that matches a pattern of the topology: there is none yet", "pattern", n.Name)
+		if !logged {
+			logged = true
+			e.cfg.Log.Info("waiting for a topic that matches the source pattern", "pattern", n.Name)
 		}
-		if err := sleep.For(ctx, e.watchEvery()); err != nil {
+		if err := sleep.For(ctx, e.interval()); err != nil {
 			return err
 		}
 	}
 	e.cfg.Plan, e.matcher = e.described.Expand(e.matched.Topics), k
 	e.cfg.Plan.Keep(e.matched.Partitions)
-	e.cfg.Log.Info("reading the topics that match", "topics", e.sources())
+	e.cfg.Log.Info("subscribing to the topics that match the source patterns", "topics", e.sourceTopics())
 	if before != nil && e.metrics != nil {
 		_, gone := e.matched.Beside(before)
 		for _, topic := range gone {
@@ -67,22 +69,23 @@ func (e *Engine) match(ctx context.Context) error {
 	return nil
 }
 
-func (e *Engine) watchEvery() time.Duration {
+func (e *Engine) interval() time.Duration {
 	return cmp.Or(e.cfg.Replaced.WatchEvery, topics.WatchEvery)
 }
 
-// tellRefused says once of each topic why it is not read although it matches.
-func (e *Engine) tellRefused(m *topics.Match) {
+// logRejected logs why matching topics are not consumed, once per topic and cause.
+func (e *Engine) logRejected(m *topics.Match) {
 	e.refused.Store(int64(len(m.Refused)))
-	for topic, why := range m.Refused {
-		if _, told := e.toldRefused.LoadOrStore(topic+why.Error(), true); !told {
-			e.cfg.Log.Error("a topic matches a pattern and is not read", "topic", topic, "because", why)
+	for topic, cause := range m.Refused {
+		if _, logged := e.toldRefused.LoadOrStore(topic+cause.Error(), true); !logged {
+			e.cfg.Log.Error("skipping a topic that matches a source pattern", "topic", topic, "because", cause)
 		}
 	}
 }
 
-// round returns a context that ends with ctx, or when other topics match. stop gives it back.
-func (e *Engine) round(ctx context.Context, bounded bool) (round context.Context, stop func()) {
+// watch returns a child of ctx that is canceled with errMatchChanged when the matching topics change. The caller must
+// call stop.
+func (e *Engine) watch2(ctx context.Context, bounded bool) (round context.Context, stop func()) {
 	if !e.hasPatterns() || bounded {
 		return ctx, func() {}
 	}
@@ -90,8 +93,8 @@ func (e *Engine) round(ctx context.Context, bounded bool) (round context.Context
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if e.awaitOthers(round) {
-			cancel(errOthers)
+		if e.awaitChange(round) {
+			cancel(errMatchChanged)
 		}
 	}()
 	return round, func() {
@@ -100,22 +103,22 @@ func (e *Engine) round(ctx context.Context, bounded bool) (round context.Context
 	}
 }
 
-// awaitOthers reports whether other topics match before ctx ends.
-func (e *Engine) awaitOthers(ctx context.Context) bool {
-	every := e.watchEvery()
+// awaitChange blocks until the matching topics change. It returns false if ctx is done first.
+func (e *Engine) awaitChange(ctx context.Context) bool {
+	every := e.interval()
 	for seen, wait := 0, every; sleep.For(ctx, wait) == nil; {
 		m, err := e.matcher.Match(ctx)
-		if err != nil { // brokers that cannot be asked are the workers' concern
+		if err != nil { // the workers report broker errors
 			continue
 		}
-		e.tellRefused(m)
+		e.logRejected(m)
 		if m.Same(e.matched) {
 			seen, wait = 0, every
 			continue
 		}
-		if seen++; seen == surely {
+		if seen++; seen == matchConfirmations {
 			added, gone := m.Beside(e.matched)
-			e.cfg.Log.Info("other topics match than are read: the workers commit, and start again with those", "new", added, "gone", gone)
+			e.cfg.Log.Info("the matching topics have changed; committing and restarting the workers", "new", added, "gone", gone)
 			return true
 		}
 		wait = min(every, time.Second)
@@ -123,8 +126,8 @@ func (e *Engine) awaitOthers(ctx context.Context) bool {
 	return false
 }
 
-// othersMatch reports whether other topics match now than are read.
-func (e *Engine) othersMatch(ctx context.Context) bool {
+// changed reports whether the topics that match now differ from the subscribed topics.
+func (e *Engine) changed(ctx context.Context) bool {
 	if !e.hasPatterns() {
 		return false
 	}
@@ -132,35 +135,35 @@ func (e *Engine) othersMatch(ctx context.Context) bool {
 	return err == nil && !m.Same(e.matched)
 }
 
-// again readies the next round after one has ended with err, and reports whether there is to be one: when other topics
-// match, and while the group still reads others than this instance: the rest of it will notice too.
-func (e *Engine) again(ctx, round context.Context, err error) (more bool, _ error) {
+// shouldRestart reports whether to start another round after one ended with err, and otherwise returns the error to
+// exit with. It restarts if the matching topics changed, or while other group members have yet to notice a change.
+func (e *Engine) shouldRestart(ctx, round context.Context, err error) (more bool, _ error) {
 	var other *assignor.TopologyError
 	var grown *topics.GrowthError
 	switch {
-	case !e.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errEnded):
+	case !e.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errRunComplete):
 		return false, err
-	case errors.Is(context.Cause(round), errOthers), errors.As(err, &grown) && grown.Matched:
+	case errors.Is(context.Cause(round), errMatchChanged), errors.As(err, &grown) && grown.Matched:
 		e.differing = time.Time{}
 	case errors.As(err, &other):
 		if e.differing.IsZero() {
 			e.differing = time.Now()
 		}
-		if time.Since(e.differing) > differs {
+		if time.Since(e.differing) > groupMismatchTimeout {
 			return false, err
 		}
-		e.cfg.Log.Info("the group reads other topics by pattern than this instance; trying again", "error", err)
-		if sleep.For(ctx, min(e.watchEvery(), time.Second)) != nil {
+		e.cfg.Log.Info("other group members match different topics than this instance; retrying", "error", err)
+		if sleep.For(ctx, min(e.interval(), time.Second)) != nil {
 			return false, ctx.Err()
 		}
-	default: // what a topic that is gone does to the workers may show before others match
-		if err == nil || !e.othersMatch(ctx) {
+	default: // a deleted topic can fail the workers before the watcher notices the change
+		if err == nil || !e.changed(ctx) {
 			return false, err
 		}
-		e.cfg.Log.Warn("the workers have stopped, and other topics match: they start again with those", "error", err)
+		e.cfg.Log.Warn("the workers failed and the matching topics have changed; restarting with the new topics", "error", err)
 	}
 	e.phase.Store("for the topics that match its patterns")
-	e.clear()
-	err = e.layOut(ctx)
+	e.resetRound()
+	err = e.prepareTopics(ctx)
 	return err == nil, err
 }

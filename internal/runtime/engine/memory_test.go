@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestDivide(t *testing.T) {
+func TestDivideMemory(t *testing.T) {
 	const limit = 512 << 20
 	for name, c := range map[string]struct {
 		gogc    float64
@@ -16,31 +16,30 @@ func TestDivide(t *testing.T) {
 		caches  int64 // MiB
 		inHeap  int64 // the same with Pebble in Go's heap
 	}{
-		"Go's defaults":        {100, math.MaxInt64, 104, 104},
-		"more garbage":         {200, math.MaxInt64, 40, 32},
-		"stream.Main":          {200, limit*3/4 - 48<<20, 164, 100},
-		"without cgo":          {200, limit - 32<<20, 200, 208},
-		"only a memory limit":  {math.Inf(1), limit / 2, 104, 40},
-		"a limit that is none": {100, 8 * limit, 104, 104},
-		"no collection at all": {math.Inf(1), math.MaxInt64, 32, 32},
+		"Go's defaults":             {100, math.MaxInt64, 104, 104},
+		"more garbage":              {200, math.MaxInt64, 40, 32},
+		"stream.Main":               {200, limit*3/4 - 48<<20, 164, 100},
+		"without cgo":               {200, limit - 32<<20, 200, 208},
+		"only a memory limit":       {math.Inf(1), limit / 2, 104, 40},
+		"Go limit above the budget": {100, 8 * limit, 104, 104},
+		"no collection at all":      {math.Inf(1), math.MaxInt64, 32, 32},
 	} {
-		require.Equal(t, c.inHeap, divide(limit, c.gogc, c.goLimit, true).caches>>20, name)
-		b := divide(limit, c.gogc, c.goLimit, false)
+		require.Equal(t, c.inHeap, divideMemory(limit, c.gogc, c.goLimit, true).caches>>20, name)
+		b := divideMemory(limit, c.gogc, c.goLimit, false)
 		require.Equal(t, c.caches, b.caches>>20, name)
 		require.LessOrEqual(t, b.pebble+b.caches+b.buffers, int64(limit), name)
 	}
 }
 
-// What is alive and the garbage that the collector needs fit in Go's memory limit,
-// and that fits in MemoryLimit beside what is not in Go's heap.
+// Live data plus GC headroom fits in the Go memory limit, and that limit plus off-heap memory fits in MemoryLimit.
 func TestGoLimit(t *testing.T) {
 	require.EqualValues(t, 312<<20, goLimit(480<<20, false))
 	require.EqualValues(t, 448<<20, goLimit(480<<20, true))
 	for _, inHeap := range []bool{false, true} {
 		for limit := int64(256 << 20); limit <= 8<<30; limit *= 2 {
 			most := goLimit(limit, inHeap)
-			b := divide(limit, 200, most, inHeap)
-			alive, outside, garbage := b.caches+b.buffers+besides, b.pebble, int64(56<<20)
+			b := divideMemory(limit, 200, most, inHeap)
+			alive, outside, garbage := b.caches+b.buffers+heapOverhead, b.pebble, int64(56<<20)
 			if inHeap {
 				alive, outside = alive+b.pebble/2, 0
 			}
@@ -50,15 +49,15 @@ func TestGoLimit(t *testing.T) {
 	}
 }
 
-func TestCollector(t *testing.T) {
+func TestGCSettings(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(150))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 40))
-	gogc, limit := collector()
+	gogc, limit := gcSettings()
 	require.EqualValues(t, 150, gogc)
 	require.EqualValues(t, 1<<40, limit)
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(math.MaxInt64)
-	gogc, limit = collector()
+	gogc, limit = gcSettings()
 	require.True(t, math.IsInf(gogc, 1), "no collection: %v", gogc)
 	require.EqualValues(t, math.MaxInt64, limit)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/metrics"
 )
 
-// prepare does what must be done once, before the workers start.
+// prepare runs the one-time startup steps that precede the workers.
 func (e *Engine) prepare(ctx context.Context) (err error) {
 	e.phase.Store("for its state directory")
 	if e.dir, err = openDirectory(e.cfg.Replaced.FS, e.cfg.StateDir, e.cfg.Plan.App, e.cfg.Instance, e.cfg.Workers); err != nil {
@@ -26,19 +26,19 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	}
 	e.cfg.Instance = e.dir.record.Instance
 	e.phase.Store("for the brokers")
-	first := &awaiting{brokers: e.cfg.Brokers, log: e.cfg.Log}
-	cl, err := kgo.NewClient(append(e.common(), kgo.WithHooks(&first.refusal))...)
+	conn := &connector{brokers: e.cfg.Brokers, log: e.cfg.Log}
+	cl, err := kgo.NewClient(append(e.clientOptions(), kgo.WithHooks(&conn.dials))...)
 	if err != nil {
-		return fmt.Errorf("cannot make a Kafka client: %w", err)
+		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
 	e.client, e.admin = cl, kadm.NewClient(cl)
-	first.ask = func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
+	conn.apiVersions = func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
 		return kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl)
 	}
-	if err := e.checkBrokers(ctx, first); err != nil {
+	if err := e.checkBrokers(ctx, conn); err != nil {
 		return err
 	}
-	if err := e.checkRights(ctx); err != nil {
+	if err := e.checkACLs(ctx); err != nil {
 		return err
 	}
 	if err := e.checkDatabases(ctx); err != nil {
@@ -46,58 +46,59 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	}
 	e.phase.Store("for its topics")
 	e.dir.catalog = client.NewCatalog(e.admin)
-	if err := e.openState(); err != nil {
+	if err := e.openDB(); err != nil {
 		return err
 	}
-	if err := e.layOut(ctx); err != nil {
+	if err := e.prepareTopics(ctx); err != nil {
 		return err
 	}
-	e.tellOfStamps()
+	e.warnOfLogAppendTime()
 	warnOfReplays(e.cfg.Plan, e.dir.catalog.Known, e.cfg.Log)
 	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
 		return err
 	}
-	e.gauges()
-	e.phase.Store("for former transactions to end")
+	e.registerGauges()
+	e.phase.Store("for transactions of a previous run to be aborted")
 	if e.cfg.ExactlyOnce {
-		e.heir = &txn.Heir{Client: cl, Group: e.cfg.Plan.App, Topics: e.internalTopics()}
-		e.heir.Meet(ctx)
+		e.orphans = &txn.Heir{Client: cl, Group: e.cfg.Plan.App, Topics: e.internalTopics()}
+		e.orphans.Meet(ctx)
 	}
-	return e.endFormer(ctx)
+	return e.fenceUnusedWorkers(ctx)
 }
 
-// layOut finds out which topics there are, and how many tasks. Those that patterns match may change meanwhile.
-func (e *Engine) layOut(ctx context.Context) error {
+// prepareTopics validates and creates the topics, and determines the task counts. It retries if pattern matches change
+// meanwhile.
+func (e *Engine) prepareTopics(ctx context.Context) error {
 	for {
-		if err := e.match(ctx); err != nil {
+		if err := e.resolve(ctx); err != nil {
 			return err
 		}
-		e.keeper = e.newKeeper()
+		e.topicManager = e.newTopicManager()
 		err := client.Persist(ctx, e.cfg.Log, func() (err error) {
-			e.layout, err = e.keeper.Prepare(ctx)
+			e.layout, err = e.topicManager.Prepare(ctx)
 			return err
 		})
 		if err == nil {
 			break
 		}
-		if !e.othersMatch(ctx) {
+		if !e.changed(ctx) {
 			return err
 		}
-		e.cfg.Log.Info("other topics match than did a moment ago; trying again with those", "error", err)
+		e.cfg.Log.Info("the matching topics changed during startup; retrying", "error", err)
 	}
-	e.watch = e.keeper.Watch(e.layout)
+	e.watch = e.topicManager.Watch(e.layout)
 	e.watch.Every = e.cfg.Replaced.WatchEvery
 	return nil
 }
 
-// gauges registers what is computed at each scrape.
-func (e *Engine) gauges() {
+// registerGauges registers the restore callbacks and the gauges that are computed at scrape time.
+func (e *Engine) registerGauges() {
 	e.restoring.Replayed = func(store string, n int64) { e.metrics.Restored.WithLabelValues(store).Add(float64(n)) }
-	e.restoring.Lost = e.lost
+	e.restoring.Lost = e.countTruncation
 	e.metrics.Func("restores", func() float64 { return float64(e.restoring.Restores.Load()) })
 	e.metrics.Func("restore_remaining_records", func() float64 { return float64(e.restoring.Remaining.Load()) })
 	e.metrics.Func("state_copies_ready", func() float64 {
-		if k := e.copies.Load(); k != nil {
+		if k := e.standbys.Load(); k != nil {
 			return float64(len(k.Report().Ready))
 		}
 		return 0
@@ -110,36 +111,35 @@ func (e *Engine) gauges() {
 	}
 }
 
-// lost counts partitions of a topic that lost what was processed of them.
-func (e *Engine) lost(topic string) { e.metrics.LostTails.WithLabelValues(topic).Inc() }
+// countTruncation counts a partition that lost already processed records to log truncation.
+func (e *Engine) countTruncation(topic string) { e.metrics.LostTails.WithLabelValues(topic).Inc() }
 
-// metadataAge is the least time between two looks at who leads which partition. The client takes one before it sends a refused
-// batch again, so that commits wait for it.
-const metadataAge = 100 * time.Millisecond
+// metadataMinAge is the minimum time between metadata refreshes. It is short because the client refreshes metadata
+// before it retries a rejected batch, which delays the commit.
+const metadataMinAge = 100 * time.Millisecond
 
-// common are the options of all clients.
-func (e *Engine) common() []kgo.Opt {
+// clientOptions returns the options shared by all Kafka clients of the instance.
+func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
-		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataAge),
-		kgo.WithLogger(quiet{e.cfg.Log, &e.waiting}), kgo.DisableClientMetrics(), // telemetry that nobody asked for, and a close waits for
+		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataMinAge),
+		kgo.WithLogger(clientLogger{e.cfg.Log, &e.waiting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
 		fetchwakeup.Opt(),
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 
 func (e *Engine) catalog() *client.Catalog { return e.dir.catalog }
 
-// The oldest brokers that are supported: those of Kafka 4.0.
+// Minimum supported broker versions, which correspond to Kafka 4.0.
 const (
-	oldestTxnOffsetCommit = 5
-	oldestTransaction     = 2
+	minTxnOffsetCommitVersion = 5
+	minTransactionVersion     = 2
 )
 
-// checkBrokers refuses brokers that are too old. With transaction.version 2
-// (KIP-890) a request of one transaction that arrives late cannot end the next;
-// without it exactly-once cannot be promised.
-func (e *Engine) checkBrokers(ctx context.Context, first *awaiting) error {
-	e.waiting.Store(true) // what the client says meanwhile is what awaiting says
-	resp, err := first.broker(ctx)
+// checkBrokers connects to the cluster and rejects brokers that are too old. Exactly-once requires transaction.version
+// 2 (KIP-890), which prevents a delayed request of one transaction from ending the next.
+func (e *Engine) checkBrokers(ctx context.Context, conn *connector) error {
+	e.waiting.Store(true) // the connector logs connection errors itself
+	resp, err := conn.connect(ctx)
 	e.waiting.Store(false)
 	if err != nil {
 		return err
@@ -159,17 +159,17 @@ func (e *Engine) checkBrokers(ctx context.Context, first *awaiting) error {
 			version = f.MaxVersionLevel
 		}
 	}
-	if commit < oldestTxnOffsetCommit || e.cfg.ExactlyOnce && version < oldestTransaction {
+	if commit < minTxnOffsetCommitVersion || e.cfg.ExactlyOnce && version < minTransactionVersion {
 		return fmt.Errorf("the brokers are too old: Kafka 4.0 or newer is needed, with transaction.version %d (it is %d; "+
-			"kafka-features.sh upgrade --feature transaction.version=2) for exactly-once", oldestTransaction, version)
+			"kafka-features.sh upgrade --feature transaction.version=2) for exactly-once", minTransactionVersion, version)
 	}
 	return nil
 }
 
-// endFormer initialises every transactional id that the state directory has
-// used and that no worker will use now: a transaction that a killed process left
-// open under it would block readers until it times out.
-func (e *Engine) endFormer(ctx context.Context) error {
+// fenceUnusedWorkers initializes each transactional ID that this state directory used before and no current worker
+// uses. That aborts transactions left open by a killed process, which would otherwise block consumers until they time
+// out.
+func (e *Engine) fenceUnusedWorkers(ctx context.Context) error {
 	unused := e.dir.record.unused(e.cfg.Workers)
 	if !e.cfg.ExactlyOnce || len(unused) == 0 {
 		return nil
@@ -178,7 +178,7 @@ func (e *Engine) endFormer(ctx context.Context) error {
 	g.SetLimit(4)
 	for _, name := range unused {
 		g.Go(func() error {
-			cl, err := kgo.NewClient(append(e.common(), kgo.TransactionalID(txn.ID(e.cfg.Plan.App, name)),
+			cl, err := kgo.NewClient(append(e.clientOptions(), kgo.TransactionalID(txn.ID(e.cfg.Plan.App, name)),
 				kgo.TransactionTimeout(e.cfg.TransactionTimeout))...)
 			if err != nil {
 				return err
@@ -192,7 +192,7 @@ func (e *Engine) endFormer(ctx context.Context) error {
 			})
 			if err != nil {
 				err = client.Explain(ctx, e.admin, &client.Config{TransactionTimeout: e.cfg.TransactionTimeout}, err)
-				return fmt.Errorf("cannot end what worker %s left: %w", name, err)
+				return fmt.Errorf("cannot abort the open transaction of previous worker %s: %w", name, err)
 			}
 			return nil
 		})
@@ -200,11 +200,10 @@ func (e *Engine) endFormer(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return e.dir.ended(e.cfg.Workers)
+	return e.dir.forgetUnused(e.cfg.Workers)
 }
 
-// close gives everything back. After a crash that a test asked for, state is
-// left as it is.
+// close releases all resources. After a simulated crash it leaves the database untouched.
 func (e *Engine) close(crashed bool) error {
 	var errs []error
 	if e.globals != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// All clients of an app are kept awake: one that oversleeps would never fetch again.
-func TestClientsAreKeptAwake(t *testing.T) {
+// Every client needs the hook, because a client that misses a wakeup never fetches again.
+func TestClientsHaveFetchWakeupHook(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	hooks := func(opts ...kgo.Opt) any { return kafkatest.NewClient(t, addrs, opts...).OptValue(kgo.WithHooks) }
 	e := &Engine{cfg: Config{Brokers: addrs, Plan: &graph.Plan{App: "app"}}}
-	require.Subset(t, hooks(e.common()...), hooks(fetchwakeup.Opt()))
+	require.Subset(t, hooks(e.clientOptions()...), hooks(fetchwakeup.Opt()))
 	require.NotEmpty(t, hooks(fetchwakeup.Opt()))
 }

@@ -19,7 +19,7 @@ var (
 
 // Stores implements query.Stores.
 func (e *Engine) Stores() ([]query.Store, error) {
-	if phase, _ := e.phase.Load().(string); phase == stopped {
+	if phase, _ := e.phase.Load().(string); phase == phaseStopped {
 		return nil, query.ErrStopped
 	}
 	if stores := e.stores.Load(); stores != nil {
@@ -35,15 +35,15 @@ func (e *Engine) Store(name string) (query.Store, error) {
 		return query.Store{}, err
 	}
 	var names []string
-	for _, s := range stores {
-		if s.Name == name {
-			return s, nil
+	for _, store := range stores {
+		if store.Name == name {
+			return store, nil
 		}
-		if s.Refuses == "" {
-			names = append(names, s.Name)
+		if store.Refuses == "" {
+			names = append(names, store.Name)
 		}
 	}
-	return query.Store{}, fmt.Errorf("%w as %q: there are %s", query.ErrUnknownStore, name, strings.Join(names, ", "))
+	return query.Store{}, fmt.Errorf("%w %q; available stores: %s", query.ErrUnknownStore, name, strings.Join(names, ", "))
 }
 
 // A shape is what those go by who ask for state: the engine's own changes with the topics that patterns match.
@@ -54,63 +54,63 @@ type shape struct {
 
 // openStores lets others ask, once it is known how many tasks there are.
 func (e *Engine) openStores() {
-	stores := e.cfg.Plan.Stores(func(s *graph.Sub) int32 { return e.layout.Tasks[s.ID] })
+	stores := e.cfg.Plan.Stores(func(store *graph.Sub) int32 { return e.layout.Tasks[store.ID] })
 	e.shown.Store(&shape{e.cfg.Plan, e.layout})
 	e.stores.Store(&stores)
 }
 
-// Answer implements query.Holder.
+// QueryPartition implements query.Holder.
 func (e *Engine) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
-	s, err := e.Store(r.Store)
+	store, err := e.Store(r.Store)
 	if err == nil {
-		err = s.Check(r)
+		err = store.Check(r)
 	}
 	if err != nil {
 		return query.Answer{}, err
 	}
-	if s.Everywhere {
-		return e.answerGlobal(ctx, s, r)
+	if store.Everywhere {
+		return e.queryGlobal(ctx, store, r)
 	}
-	t := assignor.Task{Sub: int32(s.Sub), Partition: partition}
-	if given, _ := e.owns(t); !given {
-		return e.answerCopy(ctx, s, t, r)
+	t := assignor.Task{Sub: int32(store.Sub), Partition: partition}
+	if assigned, _ := e.owns(t); !assigned {
+		return e.queryStandby(ctx, store, t, r)
 	}
-	need, err := e.trace(ctx, s, partition, r.After)
+	need, err := e.awaitUpstream(ctx, store, partition, r.After)
 	if err != nil {
 		return query.Answer{}, err
 	}
-	v := e.db.View(s.Name, partition)
+	v := e.db.View(store.Name, partition)
 	if v == nil {
-		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", s.Name, partition, query.ErrNotReady)
+		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, query.ErrNotReady)
 	}
 	var a query.Answer
-	if err = e.reached(ctx, s, partition, v, need); err == nil {
-		a, err = query.Look(ctx, s, v, r, e.showState)
+	if err = e.awaitView(ctx, store, partition, v, need); err == nil {
+		a, err = query.Look(ctx, store, v, r, e.requestViews)
 	}
-	if _, sure := e.owns(t); err == nil && !sure { // it was the state, unless somebody has gone on with it meanwhile
-		err = fmt.Errorf("%w: the group has not been heard of, or moves the task", query.ErrNotReady)
+	if _, confirmed := e.owns(t); err == nil && !confirmed { // a new owner may have committed newer state
+		err = fmt.Errorf("%w: group membership is unconfirmed, or the task is being reassigned", query.ErrNotReady)
 	}
 	if err != nil {
-		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", s.Name, partition, err)
+		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, err)
 	}
 	return a, nil
 }
 
-// owns reports whether a worker of the instance was given a task, and whether nobody else can have it yet: a process that was
-// paused, or cut off, does not know what others have done since.
-func (e *Engine) owns(t assignor.Task) (given, sure bool) {
+// Owns reports whether a task is assigned to one of the workers, and whether that ownership is confirmed. A process
+// that was paused or partitioned from the brokers may have lost the task without noticing.
+func (e *Engine) owns(t assignor.Task) (assigned, confirmed bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, w := range e.workers {
-		if given, sure = w.Owns(task.ID(t)); given {
-			return given, sure
+		if assigned, confirmed = w.Owns(task.ID(t)); assigned {
+			return assigned, confirmed
 		}
 	}
 	return false, false
 }
 
-// showState has the workers let others see the state of their tasks.
-func (e *Engine) showState() {
+// RequestViews makes the workers open the store views that queries are waiting for.
+func (e *Engine) requestViews() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, w := range e.workers {

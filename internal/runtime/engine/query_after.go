@@ -13,41 +13,42 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// marks are offsets, by topic and partition, up to which records must have been processed.
-type marks map[string]map[int32]int64
+// requiredOffsets holds, by topic and partition, the positions that processing must reach before a query runs.
+type requiredOffsets map[string]map[int32]int64
 
-func (m marks) raise(topic string, partition int32, to int64) {
+func (m requiredOffsets) raise(topic string, partition int32, to int64) {
 	if m[topic] == nil {
 		m[topic] = map[int32]int64{}
 	}
 	m[topic][partition] = max(m[topic][partition], to)
 }
 
-// trace waits until records are processed that the store's task does not read itself, and what came of them stands in the
-// repartition topics that it reads. It returns how far the task must be in its own inputs, for its state to hold that.
-func (e *Engine) trace(ctx context.Context, s query.Store, partition int32, after []query.Offset) (marks, error) {
+// awaitUpstream waits until upstream sub-topologies have processed the records in after and committed their output to
+// repartition topics. It returns the positions that the store's own task must reach for its state to reflect those
+// records.
+func (e *Engine) awaitUpstream(ctx context.Context, store query.Store, partition int32, after []query.Offset) (requiredOffsets, error) {
 	if len(after) == 0 {
 		return nil, nil
 	}
-	legs, known, need := e.shown.Load().plan.Way(e.shown.Load().plan.Subs[s.Sub]), map[string]bool{}, marks{}
-	for _, leg := range legs {
-		for _, n := range leg.Sub.Sources {
+	stages, known, need := e.shown.Load().plan.Way(e.shown.Load().plan.Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
+	for _, stage := range stages {
+		for _, n := range stage.Sub.Sources {
 			known[e.shown.Load().plan.TopicOf(n)] = true
 		}
 	}
 	for _, o := range after {
 		if !known[o.Topic] || o.Partition < 0 || o.Partition >= e.shown.Load().layout.Partitions(o.Topic) {
-			return nil, fmt.Errorf("%w: nothing of topic %s, partition %d, comes into store %s", query.ErrRefused, o.Topic, o.Partition, s.Name)
+			return nil, fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRefused, o.Topic, o.Partition, store.Name)
 		}
 		need.raise(o.Topic, o.Partition, o.Offset+1)
 	}
-	for _, leg := range legs[:len(legs)-1] {
-		if err := e.passed(ctx, leg, need); err != nil {
+	for _, stage := range stages[:len(stages)-1] {
+		if err := e.awaitSubtopology(ctx, stage, need); err != nil {
 			return nil, err
 		}
 	}
 	for topic := range need {
-		if to := need[topic][partition]; to > 0 && slices.ContainsFunc(legs[len(legs)-1].Sub.Sources, func(n *graph.Node) bool {
+		if to := need[topic][partition]; to > 0 && slices.ContainsFunc(stages[len(stages)-1].Sub.Sources, func(n *graph.Node) bool {
 			return e.shown.Load().plan.TopicOf(n) == topic
 		}) {
 			need[topic] = map[int32]int64{partition: to}
@@ -58,32 +59,33 @@ func (e *Engine) trace(ctx context.Context, s query.Store, partition int32, afte
 	return need, nil
 }
 
-// passed waits until the tasks of a leg have committed what is needed of their inputs, and notes where what they wrote ends.
-func (e *Engine) passed(ctx context.Context, leg graph.Leg, need marks) error {
-	mine := marks{}
-	for _, n := range leg.Sub.Sources {
+// awaitSubtopology waits until one upstream sub-topology has committed the required input offsets, then adds the end
+// offsets of its repartition topics to need.
+func (e *Engine) awaitSubtopology(ctx context.Context, stage graph.Leg, need requiredOffsets) error {
+	inputs := requiredOffsets{}
+	for _, n := range stage.Sub.Sources {
 		if topic := e.shown.Load().plan.TopicOf(n); len(need[topic]) > 0 {
-			mine[topic] = need[topic]
+			inputs[topic] = need[topic]
 		}
 	}
-	if len(mine) == 0 || len(leg.Onward) == 0 {
+	if len(inputs) == 0 || len(stage.Onward) == 0 {
 		return nil
 	}
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		behind, err := e.behind(ctx, mine)
-		if err == nil && behind == "" {
+		pending, err := e.findUncommitted(ctx, inputs)
+		if err == nil && pending == "" {
 			break
 		}
 		if sleep.For(ctx, pause) != nil {
-			return fmt.Errorf("%w: %s is not processed yet: %w", query.ErrNotReady, behind, ctx.Err())
+			return fmt.Errorf("%w: still waiting for %s: %w", query.ErrNotReady, pending, ctx.Err())
 		}
 	}
-	ends, err := e.admin.ListEndOffsets(ctx, leg.Onward...) // those of committed records may still lag behind
+	ends, err := e.admin.ListEndOffsets(ctx, stage.Onward...) // high watermarks, since last stable offsets may lag
 	if err == nil {
 		err = ends.Error()
 	}
 	if err != nil {
-		return query.Classify(fmt.Errorf("cannot read the ends of repartition topics: %w", err), query.ErrNotReady)
+		return query.Classify(fmt.Errorf("cannot list the end offsets of repartition topics: %w", err), query.ErrNotReady)
 	}
 	for topic, partitions := range ends {
 		for p, end := range partitions {
@@ -93,8 +95,8 @@ func (e *Engine) passed(ctx context.Context, leg graph.Leg, need marks) error {
 	return nil
 }
 
-// behind names a partition of which not all that is needed was committed; empty if there is none.
-func (e *Engine) behind(ctx context.Context, need marks) (string, error) {
+// findUncommitted describes a required offset that the group has not committed yet. It returns "" if there is none.
+func (e *Engine) findUncommitted(ctx context.Context, need requiredOffsets) (string, error) {
 	partitions := map[string][]int32{}
 	for topic, ps := range need {
 		for p := range ps {
@@ -103,26 +105,26 @@ func (e *Engine) behind(ctx context.Context, need marks) (string, error) {
 	}
 	at, err := client.CommittedSoFar(ctx, e.client, e.catalog(), e.shown.Load().plan.App, partitions)
 	if err != nil {
-		return "what the group has committed", err
+		return "the group's committed offsets", err
 	}
 	for topic, ps := range need {
 		for p, to := range ps {
 			if at[topic][p].Offset < to {
-				return fmt.Sprintf("offset %d of topic %s, partition %d,", to-1, topic, p), nil
+				return fmt.Sprintf("offset %d of topic %s, partition %d to be processed", to-1, topic, p), nil
 			}
 		}
 	}
 	return "", nil
 }
 
-// reached waits until what others see of a store is as of a commit at which its task was that far.
-func (e *Engine) reached(ctx context.Context, s query.Store, partition int32, v *state.View, need marks) error {
+// awaitView waits until the view reflects a commit at or beyond the required input positions.
+func (e *Engine) awaitView(ctx context.Context, store query.Store, partition int32, v *state.View, need requiredOffsets) error {
 	if len(need) == 0 {
 		return nil
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		at, all, i := v.Reached(), true, 0
-		for _, n := range e.shown.Load().plan.Subs[s.Sub].Sources {
+		for _, n := range e.shown.Load().plan.Subs[store.Sub].Sources {
 			topic := e.shown.Load().plan.TopicOf(n)
 			if partition >= e.shown.Load().layout.Partitions(topic) {
 				continue
@@ -133,14 +135,14 @@ func (e *Engine) reached(ctx context.Context, s query.Store, partition int32, v 
 		if all {
 			return nil
 		}
-		if e.db.View(s.Name, partition) != v {
-			return fmt.Errorf("%w: its task was given up, or begins anew", query.ErrNotReady)
+		if e.db.View(store.Name, partition) != v {
+			return fmt.Errorf("%w: its task was revoked or is being reopened", query.ErrNotReady)
 		}
 		if at == nil {
-			e.showState()
+			e.requestViews()
 		}
 		if sleep.For(ctx, pause) != nil {
-			return fmt.Errorf("%w: its task has not processed yet what it is to: %w", query.ErrNotReady, ctx.Err())
+			return fmt.Errorf("%w: its task has not processed the requested offsets yet: %w", query.ErrNotReady, ctx.Err())
 		}
 	}
 }

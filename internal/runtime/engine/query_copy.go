@@ -18,65 +18,65 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A footing is what a copy is measured by: how far a task was at some time.
-type footing struct {
-	asked     time.Time // before the brokers were
-	end       int64     // of the store's changelog
+// activeProgress is the committed progress of an active task. It determines whether a standby replica is fresh enough.
+type activeProgress struct {
+	fetchedAt time.Time // taken before the broker requests were sent
+	end       int64     // last stable offset of the store's changelog
 	closed    state.Progress
 	watermark int64
 }
 
-// answerCopy answers from a copy of another instance's state, as soon as it is as new as the changelog was within
+// queryStandby serves a request from a standby replica, once the replica lags its changelog by no more than
 // Request.Stale.
-func (e *Engine) answerCopy(ctx context.Context, s query.Store, t assignor.Task, r query.Request) (query.Answer, error) {
-	elsewhere := fmt.Errorf("store %s, partition %d: %w", s.Name, t.Partition, query.ErrElsewhere)
-	k := e.copies.Load()
-	// A copy may have forgotten versions by a watermark that is later than its footing.
+func (e *Engine) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Answer, error) {
+	notLocal := fmt.Errorf("store %s, partition %d: %w", store.Name, t.Partition, query.ErrElsewhere)
+	k := e.standbys.Load()
+	// Version queries are excluded: the replica may have pruned history at a later watermark than activeProgress has.
 	if r.Stale <= 0 || r.Kind == query.Versions || len(r.After) > 0 || k == nil || !k.Has(t) {
-		return query.Answer{}, elsewhere
+		return query.Answer{}, notLocal
 	}
-	n := e.nodeOf(s)
-	f, err := e.footing(ctx, n, t, r.Stale)
-	if err != nil { // the active task may still answer
+	n := e.nodeOf(store)
+	f, err := e.progressOf(ctx, n, t, r.Stale)
+	if err != nil { // the active task may still serve the query
 		return query.Answer{}, query.Classify(err, query.ErrNotReady)
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-		if part := k.Copy(t, s.Name, f.end, f.asked); part != nil {
-			a, err := query.Look(ctx, s, state.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
-			if errors.Is(err, query.ErrNotReady) { // the copy was given up
-				return a, elsewhere
+		if part := k.Copy(t, store.Name, f.end, f.fetchedAt); part != nil {
+			a, err := query.Look(ctx, store, state.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
+			if errors.Is(err, query.ErrNotReady) { // the replica was released
+				return a, notLocal
 			}
-			a.AsOf = f.asked
+			a.AsOf = f.fetchedAt
 			return a, err
 		}
-		if time.Since(f.asked) > r.Stale || !k.Has(t) || sleep.For(ctx, pause) != nil {
-			return query.Answer{}, fmt.Errorf("%w: the copy here is older than %v", elsewhere, r.Stale)
+		if time.Since(f.fetchedAt) > r.Stale || !k.Has(t) || sleep.For(ctx, pause) != nil {
+			return query.Answer{}, fmt.Errorf("%w: the local standby replica is more than %v behind", notLocal, r.Stale)
 		}
 	}
 }
 
-func (e *Engine) nodeOf(s query.Store) *graph.Node {
-	for _, n := range e.shown.Load().plan.Subs[s.Sub].Stores {
-		if n.Name == s.Name {
+func (e *Engine) nodeOf(store query.Store) *graph.Node {
+	for _, n := range e.shown.Load().plan.Subs[store.Sub].Stores {
+		if n.Name == store.Name {
 			return n
 		}
 	}
 	return nil
 }
 
-// A footingOf says what a footing is of.
-type footingOf struct {
+type storePartition2 struct {
 	store     string
 	partition int32
 }
 
-// footing asks the brokers how far a task is, unless that is known of a time not long before.
-func (e *Engine) footing(ctx context.Context, n *graph.Node, t assignor.Task, stale time.Duration) (footing, error) {
-	key := footingOf{n.Name, t.Partition}
-	if known, ok := e.footings.Load(key); ok && time.Since(known.(footing).asked) < stale/2 {
-		return known.(footing), nil
+// progressOf fetches the active task's progress from the brokers. It reuses a cached value that is younger than
+// stale/2.
+func (e *Engine) progressOf(ctx context.Context, n *graph.Node, t assignor.Task, stale time.Duration) (activeProgress, error) {
+	key := storePartition2{n.Name, t.Partition}
+	if known, ok := e.footings.Load(key); ok && time.Since(known.(activeProgress).fetchedAt) < stale/2 {
+		return known.(activeProgress), nil
 	}
-	f := footing{asked: time.Now()}
+	f := activeProgress{fetchedAt: time.Now()}
 	inputs := map[string][]int32{}
 	for _, in := range task.Inputs(e.shown.Load().plan, task.ID(t), e.shown.Load().layout.Partitions) {
 		inputs[in.Topic] = []int32{t.Partition}
@@ -98,7 +98,7 @@ func (e *Engine) footing(ctx context.Context, n *graph.Node, t assignor.Task, st
 	ends, err := e.admin.ListCommittedOffsets(ctx, topic)
 	end, ok := ends.Lookup(topic, t.Partition)
 	if err = errors.Join(err, end.Err); err != nil || !ok {
-		return f, fmt.Errorf("cannot read where changelog %s ends: %w", topic, err)
+		return f, fmt.Errorf("cannot read the end offset of changelog %s: %w", topic, err)
 	}
 	f.end = end.Offset
 	e.footings.Store(key, f)

@@ -8,9 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// warnOfReplays warns of operators that find duplicates for a shorter time than
-// records can be replayed, from a source or from the dead letters on the way:
-// what comes again later than that is late, also if it never passed before.
+// warnOfReplays warns about deduplication windows that are shorter than the retention of an upstream source or
+// dead-letter topic. A record replayed after the window is dropped as late, even if it is not a duplicate.
 func warnOfReplays(p *graph.Plan, topic func(name string) *flow.Topic, log *slog.Logger) {
 	for _, n := range p.Nodes {
 		if n.Horizon == 0 {
@@ -18,22 +17,22 @@ func warnOfReplays(p *graph.Plan, topic func(name string) *flow.Topic, log *slog
 		}
 		seen := map[string]bool{}
 		for _, up := range p.Upstream(n) {
-			for _, name := range replayed(up) {
+			for _, name := range replayableTopics(up) {
 				t := topic(name)
 				if t == nil || seen[name] || t.Keeps <= n.Horizon {
 					continue
 				}
 				seen[name] = true
-				log.Warn("an operator can tell duplicates for less time than a topic keeps records; what is replayed from it later "+
-					"is dropped as late, whether it was seen or not: give the operator as much time, or the topic less",
-					"operator", n.Name, "within", time.Duration(n.Horizon)*time.Millisecond, "topic", name, "retention", kept(t))
+				log.Warn("deduplication window is shorter than the topic's retention, so older replayed records are dropped as "+
+					"late even if they are not duplicates; lengthen the window or shorten the retention",
+					"operator", n.Name, "within", time.Duration(n.Horizon)*time.Millisecond, "topic", name, "retention", retentionText(t))
 			}
 		}
 	}
 }
 
-// replayed are the topics out of which records can come to a node once more.
-func replayed(n *graph.Node) (names []string) {
+// replayableTopics returns the topics from which records can be replayed into a node.
+func replayableTopics(n *graph.Node) (names []string) {
 	if n.Kind == graph.Source {
 		names = append(names, n.Topic)
 	}
@@ -43,9 +42,9 @@ func replayed(n *graph.Node) (names []string) {
 	return names
 }
 
-func kept(t *flow.Topic) string {
+func retentionText(t *flow.Topic) string {
 	if t.Keeps == flow.Forever {
-		return "for ever"
+		return "unlimited"
 	}
 	return (time.Duration(t.Keeps) * time.Millisecond).String()
 }

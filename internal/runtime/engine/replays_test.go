@@ -14,9 +14,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// planOf is a plan in which a source, with dead letters, leads through a repartition
-// topic to an operator that knows duplicates for an hour.
-func planOf(t *testing.T) *graph.Plan {
+// deduplicationPlan builds a source with a dead-letter topic, followed by a repartition and a one-hour deduplication.
+func deduplicationPlan(t *testing.T) *graph.Plan {
 	t.Helper()
 	g := graph.New("app")
 	source := g.Add(graph.Source, "source", "orders")
@@ -32,11 +31,11 @@ func planOf(t *testing.T) *graph.Plan {
 	return p
 }
 
-func TestWarningsOfReplays(t *testing.T) {
-	warnings := func(keeps map[string]int64) string {
+func TestShortDeduplicationWindowWarning(t *testing.T) {
+	warnings := func(retention map[string]int64) string {
 		var text bytes.Buffer
-		warnOfReplays(planOf(t), func(name string) *flow.Topic {
-			ms, ok := keeps[name]
+		warnOfReplays(deduplicationPlan(t), func(name string) *flow.Topic {
+			ms, ok := retention[name]
 			if !ok {
 				return nil
 			}
@@ -47,8 +46,8 @@ func TestWarningsOfReplays(t *testing.T) {
 	hour := time.Hour.Milliseconds()
 	require.Empty(t, warnings(map[string]int64{"orders": hour, "orders-dead": 0, "once": 9 * hour}))
 
-	said := warnings(map[string]int64{"orders": hour + 1000, "orders-dead": flow.Forever})
-	require.Equal(t, 2, strings.Count(said, "level=WARN"), said)
-	require.Contains(t, said, "operator=seen within=1h0m0s topic=orders retention=1h0m1s\n")
-	require.Contains(t, said, `operator=seen within=1h0m0s topic=orders-dead retention="for ever"`)
+	logged := warnings(map[string]int64{"orders": hour + 1000, "orders-dead": flow.Forever})
+	require.Equal(t, 2, strings.Count(logged, "level=WARN"), logged)
+	require.Contains(t, logged, "operator=seen within=1h0m0s topic=orders retention=1h0m1s\n")
+	require.Contains(t, logged, `operator=seen within=1h0m0s topic=orders-dead retention=unlimited`)
 }

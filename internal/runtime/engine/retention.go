@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// retain deletes the state of tasks that have been elsewhere for longer than
-// StateRetention: until then they may come back to it.
-func (e *Engine) retain(ctx context.Context) error {
+// deleteExpired periodically deletes the state of tasks that have been assigned elsewhere for longer than
+// StateRetention. A task that returns earlier reuses its local state.
+func (e *Engine) deleteExpired(ctx context.Context) error {
 	every := min(max(e.cfg.StateRetention/10, 100*time.Millisecond), time.Minute)
 	t := time.NewTicker(every)
 	defer t.Stop()
-	a := absences{after: int(e.cfg.StateRetention / every), looks: map[place]int{}}
+	a := retentionTracker{after: int(e.cfg.StateRetention / every), ticks: map[storePartition]int{}}
 	for {
 		select {
 		case <-ctx.Done():
@@ -26,82 +26,79 @@ func (e *Engine) retain(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		mine, known := e.mine()
+		assigned, known := e.assignedPartitions()
 		if !known {
 			continue
 		}
-		for _, r := range a.look(ranges, mine) {
+		for _, r := range a.tick(ranges, assigned) {
 			if err := e.db.Discard(r); err != nil && !errors.Is(err, state.ErrLeased) {
 				return err
 			}
-			e.cfg.Log.Info("deleted the state of a task that moved away", "store", r.Store, "partition", r.Partition)
+			e.cfg.Log.Info("deleted the local state of a reassigned task", "store", r.Store, "partition", r.Partition)
 		}
 	}
 }
 
-// A place is one partition of a store.
-type place struct {
+type storePartition struct {
 	store     string
 	partition int32
 }
 
-// Absences count for how long local state has not been of this instance's tasks.
-// They count looks, and not time: none passes while the group cannot say whose
-// the tasks are, nor while the process is paused.
-type absences struct {
-	after int // looks until state is due to be deleted
-	looks map[place]int
+// retentionTracker measures how long local store partitions have been unassigned. It counts ticks instead of wall-clock
+// time, so that state does not expire while the assignment is unknown or the process is paused.
+type retentionTracker struct {
+	after int // ticks until unassigned state expires
+	ticks map[storePartition]int
 }
 
-// look returns the state that is due to be deleted.
-func (a *absences) look(ranges []state.Range, mine map[place]bool) (due []state.Range) {
+// tick advances the tracker and returns the expired partitions.
+func (a *retentionTracker) tick(ranges []state.Range, assigned map[storePartition]bool) (due []state.Range) {
 	for _, r := range ranges {
-		p := place{r.Store, r.Partition}
-		if a.looks[p]++; r.Leased || mine[p] {
-			delete(a.looks, p)
-		} else if a.looks[p] > a.after {
-			delete(a.looks, p)
+		p := storePartition{r.Store, r.Partition}
+		if a.ticks[p]++; r.Leased || assigned[p] {
+			delete(a.ticks, p)
+		} else if a.ticks[p] > a.after {
+			delete(a.ticks, p)
 			due = append(due, r)
 		}
 	}
 	return due
 }
 
-// mine returns the places of the tasks that the group has given to this instance,
-// and whether it has answered all workers.
-func (e *Engine) mine() (places map[place]bool, known bool) {
-	places = map[place]bool{}
+// assignedPartitions returns the store partitions of the assigned tasks. known is false until every worker has an
+// assignment.
+func (e *Engine) assignedPartitions() (partitions map[storePartition]bool, known bool) {
+	partitions = map[storePartition]bool{}
 	for _, w := range e.workers {
-		given := w.Given()
-		if given == nil {
+		tasks := w.Given()
+		if tasks == nil {
 			return nil, false
 		}
-		for id := range given {
+		for id := range tasks {
 			for _, n := range e.cfg.Plan.Subs[id.Sub].Stores {
-				places[place{n.Name, id.Partition}] = true
+				partitions[storePartition{n.Name, id.Partition}] = true
 			}
 		}
 	}
-	return places, true
+	return partitions, true
 }
 
-// warm lists the tasks whose state this instance holds, so that they are given
-// to it again.
-func (e *Engine) warm() []assignor.WarmTask {
+// warmTasks lists the tasks that have local state, so that the assignor prefers this instance for them.
+func (e *Engine) warmTasks() []assignor.WarmTask {
 	ranges, err := e.db.Ranges()
 	if err != nil {
-		return nil // a worse placement is no reason to fail
+		return nil // only makes the assignment less sticky
 	}
-	at := map[place]state.Position{}
+	at := map[storePartition]state.Position{}
 	for _, r := range ranges {
-		at[place{r.Store, r.Partition}] = r.Position
+		at[storePartition{r.Store, r.Partition}] = r.Position
 	}
 	var list []assignor.WarmTask
 	for i, s := range e.cfg.Plan.Subs {
 		for p := range e.layout.Tasks[i] {
 			sum, all := int64(0), len(s.Stores) > 0
 			for _, n := range s.Stores {
-				pos, ok := at[place{n.Name, p}]
+				pos, ok := at[storePartition{n.Name, p}]
 				sum, all = sum+pos.Offset, all && ok && pos.Log == e.catalog().ID(e.cfg.Plan.ChangelogTopic(n))
 			}
 			if all {

@@ -10,32 +10,31 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
-// rightsPatience bounds the questions for rights: what brokers do not answer now
-// shows when it is needed.
-const rightsPatience = 5 * time.Second
+// aclCheckTimeout bounds the startup ACL check. A missing ACL that the check does not find causes an error on first
+// use.
+const aclCheckTimeout = 5 * time.Second
 
-// checkRights returns which rights the app lacks that it cannot run without, all at
-// once, and warns of the others.
-func (e *Engine) checkRights(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rightsPatience)
+// checkACLs returns one error that lists all missing required ACLs, and logs a warning for each missing optional ACL.
+func (e *Engine) checkACLs(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, aclCheckTimeout)
 	defer cancel()
-	needed, useful, err := acl.Missing(ctx, e.client, e.asApp())
+	needed, optional, err := acl.Missing(ctx, e.client, e.aclResources())
 	if err != nil {
-		e.cfg.Log.Debug("it could not be asked for all rights of the app", "error", err)
+		e.cfg.Log.Debug("could not verify all ACLs of the app", "error", err)
 	}
 	if len(needed) > 0 {
 		return &acl.MissingError{Rights: needed}
 	}
-	for _, r := range useful {
-		e.cfg.Log.Warn("the app lacks a right and runs without it; an administrator grants it with kafka-acls.sh",
+	for _, r := range optional {
+		e.cfg.Log.Warn("an optional ACL is missing; continuing without it (grant it with kafka-acls.sh)",
 			"right", acl.List([]acl.Right{r}), "without_it", r.Without)
 	}
 	return nil
 }
 
-// asApp is the app as its rights follow from it. The topic of its inventory is left
-// out: whoever keeps that says what it lacks.
-func (e *Engine) asApp() *acl.App {
+// aclResources describes the Kafka resources that the app uses. The inventory topic is omitted because its ACLs are
+// checked on use.
+func (e *Engine) aclResources() *acl.App {
 	p := e.cfg.Plan
 	a := &acl.App{Name: p.App, ExactlyOnce: e.cfg.ExactlyOnce, Topics: map[string]acl.Use{}}
 	for _, n := range p.Nodes {
@@ -43,7 +42,7 @@ func (e *Engine) asApp() *acl.App {
 		case n.Pattern != nil: // its topics are not known yet
 		case n.Kind == graph.Source, n.Kind == graph.Global:
 			a.Topics[n.Topic] |= acl.Reads
-		case n.Kind == graph.Sink && n.Topic != "": // those of a route are known when records come
+		case n.Kind == graph.Sink && n.Topic != "": // dynamically routed topics are not known in advance
 			a.Topics[n.Topic] |= acl.Writes
 		}
 		if n.Policy != nil && n.Policy.Action == flow.DeadLetter {

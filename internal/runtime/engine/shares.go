@@ -1,8 +1,9 @@
 package engine
 
-// Shares are those of caches and of Pebble in a MemoryLimit, in bytes, with the garbage collector as it is set now.
+// MemoryShares returns how many bytes of a MemoryLimit go to the store caches and to Pebble under the current GC
+// settings.
 func Shares(limit int64) (caches, pebble int64) {
-	gogc, goLimit := collector()
-	b := divide(limit, gogc, goLimit, pebbleInHeap)
+	gogc, goLimit := gcSettings()
+	b := divideMemory(limit, gogc, goLimit, pebbleInHeap)
 	return b.caches, b.pebble
 }

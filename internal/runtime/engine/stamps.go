@@ -2,15 +2,15 @@ package engine
 
 import "slices"
 
-// tellOfStamps names the sources whose records have the time at which a broker got them: event time is then another than
-// their writers gave, and all records that are written again look new.
-func (e *Engine) tellOfStamps() {
-	names := e.sources()
+// warnOfLogAppendTime warns about source topics that use LogAppendTime. The broker overwrites the producer's timestamps
+// there, so event time is ingestion time and republished records appear new.
+func (e *Engine) warnOfLogAppendTime() {
+	names := e.sourceTopics()
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if e.catalog().Stamps(name) {
-			e.cfg.Log.Warn("the timestamps of a source say when a broker got its records, and not when they were written (LogAppendTime): "+
-				"event time is that, unless it is taken from values with stream.Topic.Timestamps",
+			e.cfg.Log.Warn("source topic uses LogAppendTime, so event time is the broker's append time unless it is extracted "+
+				"from values with stream.Topic.Timestamps",
 				"topic", name, "message_timestamp_type", "LogAppendTime")
 		}
 	}

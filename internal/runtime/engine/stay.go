@@ -7,25 +7,25 @@ import (
 	"time"
 )
 
-// Leave makes a stop final: others have the tasks at once.
+// Leave makes the instance leave the consumer group at shutdown, so that its tasks are reassigned immediately.
 func (e *Engine) Leave() { e.leaving.Store(true) }
 
-// stay returns what tells a worker that stops whether it stays in the group, which then keeps its tasks for it as long as
-// its session lasts: an instance that is only started again finds them where it left them, and nobody else has moved. One
-// that cannot come back under its name leaves, and so does the last one, for which nobody could stand in.
-func (e *Engine) stay(asked context.Context, bounded bool) func(context.Context) bool {
+// keepMembership returns the function that decides whether a stopping worker keeps its static membership. If it does, a
+// restart within the session timeout gets the same tasks back without a rebalance. An instance leaves the group if its
+// ID will not survive the restart, or if it is the last instance.
+func (e *Engine) keepMembership(runCtx context.Context, bounded bool) func(context.Context) bool {
 	return func(ctx context.Context) bool {
-		again := errors.Is(context.Cause(asked), errOthers) // with other topics: the group's plan is void
-		return asked.Err() != nil && !again && !bounded && !e.leaving.Load() && e.dir.lasting && e.hasOthers(ctx)
+		restarting := errors.Is(context.Cause(runCtx), errMatchChanged) // new topics invalidate the assignment
+		return runCtx.Err() != nil && !restarting && !bounded && !e.leaving.Load() && e.dir.stableID && e.hasOtherInstances(ctx)
 	}
 }
 
-// othersPatience bounds what a stop waits for before it leaves the group instead.
-const othersPatience = time.Second
+// describeGroupTimeout bounds a DescribeGroups request. If it expires during shutdown, the worker leaves the group.
+const describeGroupTimeout = time.Second
 
-// hasOthers reports whether the group has other instances.
-func (e *Engine) hasOthers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, othersPatience)
+// hasOtherInstances reports whether the group has members from other instances.
+func (e *Engine) hasOtherInstances(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, describeGroupTimeout)
 	defer cancel()
 	groups, err := e.admin.DescribeGroups(ctx, e.cfg.Plan.App)
 	if err != nil {
@@ -39,9 +39,10 @@ func (e *Engine) hasOthers(ctx context.Context) bool {
 	return false
 }
 
-// isStable reports whether the group waits for none of its members to join: who does not may have died, and have tasks.
-func (e *Engine) isStable(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, othersPatience)
+// isGroupStable reports whether no rebalance is in progress. A rebalance may be waiting for a dead member that still
+// owns tasks.
+func (e *Engine) isGroupStable(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, describeGroupTimeout)
 	defer cancel()
 	groups, err := e.admin.DescribeGroups(ctx, e.cfg.Plan.App)
 	return err == nil && groups[e.cfg.Plan.App].State == "Stable"

@@ -9,11 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// newKeeper returns the keeper of the app's topics.
-func (e *Engine) newKeeper() *topics.Keeper {
+func (e *Engine) newTopicManager() *topics.Keeper {
 	k := &topics.Keeper{
 		Admin: e.admin, Catalog: e.dir.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Replication: e.cfg.Replication,
-		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.common()},
+		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}
 	if e.db != nil {
 		k.Fit = e.db.Fit
@@ -21,37 +20,37 @@ func (e *Engine) newKeeper() *topics.Keeper {
 	return k
 }
 
-// How long it takes until settle looks again whether all has begun: at first, and at most.
+// Backoff between attempts to update the topic inventory.
 const (
-	settleFirst = 100 * time.Millisecond
-	settleMost  = 10 * time.Second
+	inventoryMinBackoff = 100 * time.Millisecond
+	inventoryMaxBackoff = 10 * time.Second
 )
 
-// settle has noted what shows only once tasks run. It is of no use to them: what
-// cannot be done now is done later, or at the next start.
-func (e *Engine) settle(ctx context.Context) error {
-	for wait := settleFirst; ; wait = min(2*wait, settleMost) {
+// updateInventory records the topics in use in the inventory once tasks are running. Processing does not depend on the
+// update, so a failure is retried later or at the next start.
+func (e *Engine) updateInventory(ctx context.Context) error {
+	for wait := inventoryMinBackoff; ; wait = min(2*wait, inventoryMaxBackoff) {
 		if sleep.For(ctx, wait) != nil {
 			return nil
 		}
-		if e.runs() && e.settled(ctx) {
+		if e.anyRunning() && e.tryUpdateInventory(ctx) {
 			return nil
 		}
 	}
 }
 
-func (e *Engine) settled(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, settleMost)
+func (e *Engine) tryUpdateInventory(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, inventoryMaxBackoff)
 	defer cancel()
-	done, err := e.keeper.Settle(ctx, e.layout)
+	done, err := e.topicManager.Settle(ctx, e.layout)
 	if err != nil {
-		e.cfg.Log.Debug("what the topology uses could not be noted", "error", err)
+		e.cfg.Log.Debug("cannot update the topic inventory", "error", err)
 	}
 	return done
 }
 
-// runs reports whether a task of this instance does.
-func (e *Engine) runs() bool {
+// anyRunning reports whether any worker has a running task.
+func (e *Engine) anyRunning() bool {
 	for _, w := range e.workers {
 		if w.State().Running > 0 {
 			return true

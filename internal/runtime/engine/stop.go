@@ -8,52 +8,52 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// flushPatience bounds for how long a stop lets tasks go on while state is flushed.
-const flushPatience = 5 * time.Second
+// shutdownFlushTimeout bounds how long tasks keep running during the flush that precedes shutdown.
+const shutdownFlushTimeout = 5 * time.Second
 
-// flushFirst returns a context that ends after asked does: once what Pebble has in memory is on disk. Tasks go on meanwhile, and
-// stand still for less: the state is closed after they have stopped, and before the instance can be started again. flushed waits
-// for that, and is to be called before the state is closed.
-func (e *Engine) flushFirst(asked context.Context, bounded bool) (working context.Context, flushed func()) {
+// flushBeforeStop returns a context that is canceled once runCtx is done and Pebble's memtables have been flushed.
+// Tasks keep running during the flush, which shortens the downtime of a restart because closing the database then has
+// little left to write. The caller must call flushed, which waits for the flush, before closing the database.
+func (e *Engine) flushBeforeStop(runCtx context.Context, bounded bool) (working context.Context, flushed func()) {
 	if e.db == nil || bounded {
-		return asked, func() {}
+		return runCtx, func() {}
 	}
-	working, cancel := context.WithCancelCause(context.WithoutCancel(asked))
+	working, cancel := context.WithCancelCause(context.WithoutCancel(runCtx))
 	done := make(chan struct{})
-	forget := context.AfterFunc(asked, func() {
+	unregister := context.AfterFunc(runCtx, func() {
 		defer close(done)
-		late := time.AfterFunc(flushPatience, func() { cancel(context.Cause(asked)) })
+		late := time.AfterFunc(shutdownFlushTimeout, func() { cancel(context.Cause(runCtx)) })
 		defer late.Stop()
-		_ = e.db.Checkpoint() // whoever watches the disk says what is wrong with it
-		cancel(context.Cause(asked))
+		_ = e.db.Checkpoint() // watchDB reports disk failures
+		cancel(context.Cause(runCtx))
 	})
 	return working, func() {
-		if cancel(nil); !forget() {
+		if cancel(nil); !unregister() {
 			<-done
 		}
 	}
 }
 
-// lateAfter is how long workers may take to end until it is said what they wait for, and until that is said again.
-const lateAfter = 5 * time.Second
+// slowShutdownInterval is the delay before, and between, warnings about a slow shutdown.
+const slowShutdownInterval = 5 * time.Second
 
-// tellOfLate says what workers wait for that do not end soon after ctx has, until the function that it returns is called: who finds
-// that the app was killed would look for the reason in vain.
-func (e *Engine) tellOfLate(ctx context.Context) (stop func()) {
+// logSlowShutdown periodically logs what each worker is waiting for, from when ctx is done until stop is called. The
+// log then explains why a supervisor had to kill the process.
+func (e *Engine) logSlowShutdown(ctx context.Context) (stop func()) {
 	ending, ended := context.WithCancel(context.WithoutCancel(ctx))
-	forget := context.AfterFunc(ctx, func() {
-		for sleep.For(ending, cmp.Or(e.cfg.Replaced.StillAfter, lateAfter)) == nil {
+	unregister := context.AfterFunc(ctx, func() {
+		for sleep.For(ending, cmp.Or(e.cfg.Replaced.StillAfter, slowShutdownInterval)) == nil {
 			e.mu.Lock()
 			for i, w := range e.workers {
 				if what := w.EndsAfter(); what != "" {
-					e.cfg.Log.Warn("a worker is to end, and waits", "worker", workerName(e.cfg.Instance, i), "for", what)
+					e.cfg.Log.Warn("worker shutdown is still waiting", "worker", workerName(e.cfg.Instance, i), "for", what)
 				}
 			}
 			e.mu.Unlock()
 		}
 	})
 	return func() {
-		forget()
+		unregister()
 		ended()
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // logUnprocessed logs what was appended to the sources after a bounded run fixed their end offsets.
 func (e *Engine) logUnprocessed(ctx context.Context, bounds kadm.ListedOffsets) {
-	sources := slices.Compact(slices.Sorted(slices.Values(e.sources())))
+	sources := slices.Compact(slices.Sorted(slices.Values(e.sourceTopics())))
 	if len(sources) == 0 { // an empty list would request all topics
 		return
 	}

@@ -1,5 +1,5 @@
-// Package hooks lets Weir's own packages reach what package stream does not show
-// its users: the plan of a topology, and what a test replaces.
+// Package hooks gives Weir's own packages access to unexported parts of package stream: the plan of a topology, and
+// overrides for tests. Package stream sets the function variables.
 package hooks
 
 import (
@@ -15,16 +15,15 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// PlanOf returns the checked plan of a *stream.Topology under the app's name,
-// or under the topology's own if that is empty.
+// PlanOf returns the validated plan of a *stream.Topology. If app is empty, the topology's name is used as the app
+// name.
 var PlanOf func(topology any, app string) (*graph.Plan, error)
 
-// PlacingOf returns the function that a stream.Topic has in place of a partitioner,
-// nil if it has none.
+// PartitionerOf returns the custom partitioning function of a stream.Topic, or nil if it has none.
 var PlacingOf func(topic any) *graph.Placing
 
-// AppOf returns a *stream.App that cannot be run, and answers questions about the state of a *stream.Topology by asking
-// a router.
+// AppOf returns a *stream.App for a *stream.Topology that sends queries to router and delegates its lifecycle to
+// runtime.
 var AppOf func(topology any, plan *graph.Plan, router query.Router, runtime Runtime) any
 
 // Runtime is the part of the engine that a stream.App uses. Package streamtest has a second implementation.
@@ -36,30 +35,28 @@ type Runtime interface {
 	Answers() http.Handler
 }
 
-// Override replaces what an app takes from its surroundings. cfg is a
-// *stream.Config.
+// Override applies test overrides to cfg, which must be a *stream.Config.
 var Override func(cfg any, r Replacements)
 
-// Main replaces what the app of stream.Main takes from its surroundings. It is
-// set before that is called.
+// Main holds the test overrides for the app that stream.Main runs. Set it before calling stream.Main.
 var Main Replacements
 
-// Replacements are what a test replaces. What is unset stays as it is.
+// Replacements overrides dependencies and internal tuning values in tests. Zero fields keep their defaults.
 type Replacements struct {
-	FS     vfs.FS          // where state is kept
+	FS     vfs.FS          // file system of the state directory
 	Hook   checkpoint.Hook // called at each crash point
 	Client []kgo.Opt       // added last to each Kafka client
 
-	CacheBytes  int64         // that the caches of a worker may take
-	BulkFrom    int64         // from how many changelog records on a restore is done in bulk
-	PurgeEvery  time.Duration // how often what is not needed is deleted from internal topics
-	WatchEvery  time.Duration // how often topics are looked at, which may have been deleted
-	SilentAfter time.Duration // how long windows wait for partitions without records until that is said
-	CarryOnFor  time.Duration // how long other tasks go on after one has failed for good
-	HeldAfter   time.Duration // how long another program's transaction may be open in a source until that is said
-	StillAfter  time.Duration // how long a worker may be busy with one thing until the app is taken for stuck
+	CacheBytes  int64         // store cache size per worker
+	BulkFrom    int64         // minimum changelog size, in records, for a bulk restore
+	PurgeEvery  time.Duration // interval between purges of internal topics
+	WatchEvery  time.Duration // interval between checks for deleted or changed topics
+	SilentAfter time.Duration // delay before warning that idle partitions stall the watermark
+	CarryOnFor  time.Duration // how long the other tasks continue after a fatal task failure
+	HeldAfter   time.Duration // delay before warning about an open transaction in a source topic
+	StillAfter  time.Duration // time without progress after which a worker counts as stuck
 
-	MostWaiting int64 // offsets that may wait in a database's log until its task is held
+	MostWaiting int64 // lag of a database sink, in offsets, at which its task's inputs are paused
 
-	LettersEvery time.Duration // how often open dead letters are counted
+	LettersEvery time.Duration // interval between counts of unresolved dead letters
 }

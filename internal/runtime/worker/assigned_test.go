@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// slowToAssign is a logger that holds up the client between what the balancer learns of an assignment and what the client
-// does about it, for as long as it takes to open a task.
+// slowToAssign is a logger that delays the client after the balancer has received an assignment, long enough for a task
+// to open before the client applies it.
 type slowToAssign struct{}
 
 func (slowToAssign) Level() kgo.LogLevel { return kgo.LogLevelInfo }
@@ -24,9 +24,9 @@ func (slowToAssign) Log(_ kgo.LogLevel, msg string, _ ...any) {
 	}
 }
 
-// A task may be ready before the client has taken its partitions over and paused them: it must not run until then, or
-// nobody would resume them.
-func TestTasksAwaitTheClientsAssignment(t *testing.T) {
+// A task must not start before the client has been assigned its partitions and paused them, or they would never be
+// resumed.
+func TestTaskWaitsForClientAssignment(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	in, out := stream.NewTopic("in", serde.String, serde.String), stream.NewTopic("out", serde.String, serde.Int64)
 	kafkatest.CreateTopic(t, addrs, in.Name, 2, nil)

@@ -6,34 +6,33 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// goroutines runs calls that wait, each in a goroutine of its own. How many there
-// are at a time is up to who starts them.
-type goroutines struct {
-	life  context.Context // of the task
-	ended chan struct{}
+// asyncExecutor runs each asynchronous call in its own goroutine. The caller limits concurrency.
+type asyncExecutor struct {
+	ctx       context.Context // canceled when the task closes
+	completed chan struct{}
 }
 
-func newExecutor(life context.Context) flow.Executor {
-	return &goroutines{life: life, ended: make(chan struct{}, 1)}
+func newExecutor(ctx context.Context) flow.Executor {
+	return &asyncExecutor{ctx: ctx, completed: make(chan struct{}, 1)}
 }
 
 // Go implements flow.Executor.
-func (g *goroutines) Go(f func()) {
+func (e *asyncExecutor) Go(f func()) {
 	go func() {
 		f()
 		select {
-		case g.ended <- struct{}{}:
-		default: // somebody will look anyhow
+		case e.completed <- struct{}{}:
+		default: // a notification is already pending
 		}
 	}()
 }
 
 // Wait implements flow.Executor.
-func (g *goroutines) Wait() error {
+func (e *asyncExecutor) Wait() error {
 	select {
-	case <-g.ended:
+	case <-e.completed:
 		return nil
-	case <-g.life.Done():
-		return g.life.Err()
+	case <-e.ctx.Done():
+		return e.ctx.Err()
 	}
 }

@@ -16,76 +16,74 @@ import (
 	"github.com/weirstream/weir/internal/storage/restore"
 )
 
-// beginning is where an input begins of which nothing was committed: the reset
-// policy is for the very first start only. Where there is state already, or
-// records are there or gone that only processing explains, offsets were lost.
-func (w *Worker) beginning(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (int64, error) {
-	if err := w.mayBegin(ctx, id, in, start, stores); err != nil {
+// initialOffset returns the start offset of an input that has no committed offset. The reset policy applies only to a
+// first start: if state or internal topics show earlier processing, the offsets were lost and initialOffset fails.
+func (w *Worker) initialOffset(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (int64, error) {
+	if err := w.checkFirstStart(ctx, id, in, start, stores); err != nil {
 		return 0, err
 	}
 	for _, n := range w.cfg.Plan.Nodes {
 		if n.Kind != graph.Source || n.Topic != in.Topic || n.Reader.From.IsZero() {
 			continue
 		}
-		if added, err := w.added(ctx, in); added || err != nil {
+		if added, err := w.isAddedPartition(ctx, in); added || err != nil {
 			return start, err
 		}
 		at, err := w.cfg.Admin.ListOffsetsAfterMilli(ctx, n.Reader.From.UnixMilli(), in.Topic)
 		from, err := offsetOf(at, err, in.Topic, in.Partition)
 		if err != nil {
-			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first record from %v: %w", in.Topic, in.Partition, n.Reader.From, err)
+			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w", in.Topic, in.Partition, n.Reader.From, err)
 		}
-		return from, nil // the end, if there is none yet
+		return from, nil // the end offset if no such record exists yet
 	}
 	return start, nil
 }
 
-// mayBegin returns an error unless an input of which nothing was committed is new.
-func (w *Worker) mayBegin(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) error {
-	joins := w.cfg.Layout.Added[in.Topic]
-	if !joins && w.matched(in.Topic) {
+// checkFirstStart returns an error if an input without a committed offset appears to have been processed before.
+func (w *Worker) checkFirstStart(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) error {
+	isNew := w.cfg.Layout.Added[in.Topic]
+	if !isNew && w.isPatternSource(in.Topic) {
 		var err error
-		if joins, err = w.othersBegan(ctx, id, in); err != nil {
+		if isNew, err = w.otherInputsCommitted(ctx, id, in); err != nil {
 			return err
 		}
 	}
-	if joins {
-		return w.readable(ctx, id, in, stores)
+	if isNew {
+		return w.checkNewInput(ctx, id, in, stores)
 	}
-	what, err := w.worked(ctx, id, in, start, stores)
-	if err != nil || what == "" {
+	evidence, err := w.evidenceOfProcessing(ctx, id, in, start, stores)
+	if err != nil || evidence == "" {
 		return err
 	}
-	return fmt.Errorf("group %s has no committed offset for topic %s, partition %d, but %s: its offsets were lost (brokers forget "+
-		"them after offsets.retention.minutes without members), or the topic is another application's whose names make the same; reset "+
-		"the application to process everything again, or name it differently",
-		w.cfg.Client.Group, in.Topic, in.Partition, what)
+	return fmt.Errorf("group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were lost "+
+		"(brokers expire the offsets of an empty group after offsets.retention.minutes), or another application "+
+		"uses the same internal topic name; reset the application to reprocess all input, or rename it",
+		w.cfg.Client.Group, in.Topic, in.Partition, evidence)
 }
 
-// matched reports whether a topic is read since a pattern matches it.
-func (w *Worker) matched(topic string) bool {
+// isPatternSource reports whether a topic is subscribed through a pattern.
+func (w *Worker) isPatternSource(topic string) bool {
 	return slices.ContainsFunc(w.cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Matched && n.Topic == topic })
 }
 
-// othersBegan reports whether other topics that a task reads have offsets: one that a pattern has found since is new, and
-// need not have any.
-func (w *Worker) othersBegan(ctx context.Context, id task.ID, in *task.Input) (bool, error) {
+// otherInputsCommitted reports whether any other input topic of the task has committed offsets. If so, a matching topic
+// without offsets is new.
+func (w *Worker) otherInputsCommitted(ctx context.Context, id task.ID, in *task.Input) (bool, error) {
 	for _, n := range w.cfg.Plan.Subs[id.Sub].Sources {
 		if topic := w.cfg.Plan.TopicOf(n); topic != in.Topic {
-			if began, err := w.anyCommitted(ctx, topic); began || err != nil {
-				return began, err
+			if committed, err := w.anyCommitted(ctx, topic); committed || err != nil {
+				return committed, err
 			}
 		}
 	}
 	return false, nil
 }
 
-// readable returns an error unless a topic that the app has not read before can be read
-// by a task whose stores hold something: how far event time has come, the offsets of
-// its other inputs say. Without them, windows that are closed would close again.
-func (w *Worker) readable(ctx context.Context, id task.ID, in *task.Input, stores []restore.Store) error {
-	full, err := w.full(ctx, in.Partition, stores)
-	if err != nil || full == "" {
+// checkNewInput verifies that a task with existing state can start on a newly added topic. The task recovers its
+// watermark from the committed offsets of its other inputs; without them, closed windows would be emitted again.
+func (w *Worker) checkNewInput(ctx context.Context, id task.ID, in *task.Input, stores []restore.Store) error {
+	changelog, err := w.nonEmptyChangelog(ctx, in.Partition, stores)
+	if err != nil || changelog == "" {
 		return err
 	}
 	for _, other := range task.Inputs(w.cfg.Plan, id, w.cfg.Layout.Partitions) {
@@ -93,43 +91,42 @@ func (w *Worker) readable(ctx context.Context, id task.ID, in *task.Input, store
 			return err
 		}
 	}
-	return fmt.Errorf("topic %s, partition %d, was not read before, nor was any other that leads to the same stores, and changelog "+
-		"%s holds state: how far event time had come for it is not known; give the operator another name, with which it starts empty, "+
-		"or reset the application",
-		in.Topic, in.Partition, full)
+	return fmt.Errorf("topic %s, partition %d and all other inputs of its task are new, but changelog %s holds state, so the "+
+		"watermark of that state is unknown; rename the operator to start with empty state, or reset the "+
+		"application",
+		in.Topic, in.Partition, changelog)
 }
 
-// full returns a changelog that holds something; none if all are empty.
-func (w *Worker) full(ctx context.Context, partition int32, stores []restore.Store) (string, error) {
+// nonEmptyChangelog returns the first changelog topic that has been written to in the partition, or "".
+func (w *Worker) nonEmptyChangelog(ctx context.Context, partition int32, stores []restore.Store) (string, error) {
 	for _, s := range stores {
-		if end, err := w.endOf(ctx, s.Topic, partition); err != nil || end > 0 {
+		if end, err := w.changelogEnd(ctx, s.Topic, partition); err != nil || end > 0 {
 			return s.Topic, err
 		}
 	}
 	return "", nil
 }
 
-func (w *Worker) endOf(ctx context.Context, changelog string, partition int32) (int64, error) {
+func (w *Worker) changelogEnd(ctx context.Context, changelog string, partition int32) (int64, error) {
 	ends, err := w.cfg.Admin.ListEndOffsets(ctx, changelog)
 	end, err := offsetOf(ends, err, changelog, partition)
 	if err != nil {
-		return 0, fmt.Errorf("cannot read the end of changelog %s: %w", changelog, err)
+		return 0, fmt.Errorf("cannot read the end offset of changelog %s: %w", changelog, err)
 	}
 	return end, nil
 }
 
-// worked says what shows that an input was processed before; it is empty if
-// nothing does.
-func (w *Worker) worked(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (string, error) {
+// evidenceOfProcessing describes a sign that an input was processed before. It returns "" if there is none.
+func (w *Worker) evidenceOfProcessing(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (string, error) {
 	if in.Internal && start > 0 {
-		return "records of it were processed", nil
+		return "some of its records were already processed", nil
 	}
-	if log, err := w.full(ctx, in.Partition, stores); err != nil || log != "" {
+	if log, err := w.nonEmptyChangelog(ctx, in.Partition, stores); err != nil || log != "" {
 		return fmt.Sprintf("changelog %s holds state", log), err
 	}
 	for _, n := range w.cfg.Plan.Subs[id.Sub].Databases {
 		topic := w.cfg.Plan.ChangelogTopic(n)
-		if end, err := w.endOf(ctx, topic, in.Partition); err != nil || end > 0 {
+		if end, err := w.changelogEnd(ctx, topic, in.Partition); err != nil || end > 0 {
 			return fmt.Sprintf("the database of %s was written to (its log is topic %s)", n.Name, topic), err
 		}
 	}
@@ -137,16 +134,16 @@ func (w *Worker) worked(ctx context.Context, id task.ID, in *task.Input, start i
 		topic := w.cfg.Plan.RepartitionTopic(n)
 		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topic)
 		if err := cmp.Or(err, ends.Error()); err != nil {
-			return "", fmt.Errorf("cannot read the end of repartition topic %s: %w", topic, err)
+			return "", fmt.Errorf("cannot read the end offsets of repartition topic %s: %w", topic, err)
 		}
-		holds := false
-		ends.Each(func(e kadm.ListedOffset) { holds = holds || e.Offset > 0 })
-		if !holds {
+		hasRecords := false
+		ends.Each(func(e kadm.ListedOffset) { hasRecords = hasRecords || e.Offset > 0 })
+		if !hasRecords {
 			continue
 		}
-		// Other tasks of a first start may be quicker than this one. But each
-		// commits where it begins before it writes.
-		if began, err := w.anyCommitted(ctx, in.Topic); began || err != nil {
+		// On a first start, a faster task may have written these records. It would have committed its start offset
+		// beforehand.
+		if committed, err := w.anyCommitted(ctx, in.Topic); committed || err != nil {
 			return "", err
 		}
 		return fmt.Sprintf("repartition topic %s holds records", topic), nil
@@ -154,8 +151,7 @@ func (w *Worker) worked(ctx context.Context, id task.ID, in *task.Input, start i
 	return "", nil
 }
 
-// anyCommitted reports whether an offset of any partition of a topic is
-// committed.
+// anyCommitted reports whether any partition of a topic has a committed offset.
 func (w *Worker) anyCommitted(ctx context.Context, topic string) (bool, error) {
 	got, err := w.offsetsOf(ctx, topic)
 	for _, o := range got {
@@ -166,9 +162,9 @@ func (w *Worker) anyCommitted(ctx context.Context, topic string) (bool, error) {
 	return false, err
 }
 
-// added reports whether a partition was added to its topic when others of it had
-// been read: all that it holds came after what they began with.
-func (w *Worker) added(ctx context.Context, in *task.Input) (bool, error) {
+// isAddedPartition reports whether a partition was added after the app began to consume its topic. All of its records
+// are then newer than the original start position and must be read.
+func (w *Worker) isAddedPartition(ctx context.Context, in *task.Input) (bool, error) {
 	got, err := w.offsetsOf(ctx, in.Topic)
 	for _, o := range got {
 		if o.Offset >= 0 && o.Meta.Partitions > 0 && o.Meta.Partitions <= in.Partition {
@@ -178,7 +174,7 @@ func (w *Worker) added(ctx context.Context, in *task.Input) (bool, error) {
 	return false, err
 }
 
-// offsetsOf returns what is committed of a topic's partitions.
+// offsetsOf returns the committed offsets of all partitions of a topic.
 func (w *Worker) offsetsOf(ctx context.Context, topic string) (map[int32]checkpoint.Offset, error) {
 	var all []int32
 	for p := range w.cfg.Layout.Partitions(topic) {
@@ -188,10 +184,9 @@ func (w *Worker) offsetsOf(ctx context.Context, topic string) (map[int32]checkpo
 	return got[topic], err
 }
 
-// offsetOf takes one offset out of an answer, in which it may be missing, or an
-// error.
-func offsetOf(answer kadm.ListedOffsets, err error, topic string, partition int32) (int64, error) {
-	o, ok := answer.Lookup(topic, partition)
+// offsetOf extracts one partition's offset from the result of a ListOffsets call.
+func offsetOf(listed kadm.ListedOffsets, err error, topic string, partition int32) (int64, error) {
+	o, ok := listed.Lookup(topic, partition)
 	switch {
 	case err != nil:
 		return 0, err

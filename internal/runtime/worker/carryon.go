@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// A taskError is what ends the app because of one task.
+// taskError attributes an error to the task that caused it.
 type taskError struct {
 	id  task.ID
 	err error
@@ -19,46 +19,47 @@ type taskError struct {
 func (e *taskError) Error() string { return e.err.Error() }
 func (e *taskError) Unwrap() error { return e.err }
 
-// by says which task an error is of.
-func by(t *task.Task, err error) error {
+// wrapTaskError attributes err to t. It returns nil if err is nil.
+func wrapTaskError(t *task.Task, err error) error {
 	if err == nil {
 		return nil
 	}
 	return &taskError{t.ID, err}
 }
 
-// A participant is a task in a commit.
+// participant adapts a task to the commit protocol and attributes flush errors to it.
 type participant struct{ *task.Task }
 
 // Flush implements checkpoint.Participant.
-func (p participant) Flush(commit int64) error { return unsettled(by(p.Task, p.Task.Flush(commit))) }
+func (p participant) Flush(commit int64) error {
+	return abortIfTransient(wrapTaskError(p.Task, p.Task.Flush(commit)))
+}
 
 var _ checkpoint.Participant = participant{}
 
-// carryOnFor is how long other tasks go on after one has failed for good, unless Config says otherwise.
-const carryOnFor = 5 * time.Second
+// defaultDrainTimeout is how long the other tasks continue after a fatal task failure.
+const defaultDrainTimeout = 5 * time.Second
 
-// carryOn lets tasks go on without those that have failed, and commits what they
-// do, before the app ends with err. Else they would get nowhere if it is started
-// again and again, and fails each time. What was under way is dropped first: what
-// the failed task did is part of the same transaction.
-func (w *Worker) carryOn(ctx context.Context, err error) error {
+// drainAfterFailure lets the healthy tasks run briefly and commit before the app exits with err. Otherwise they would
+// make no progress in a crash loop. It aborts the open transaction first, because that includes output of the failed
+// task.
+func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 	var failed *taskError
 	if !errors.As(err, &failed) || ctx.Err() != nil {
 		return err
 	}
 	original := failed.err
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.CarryOnFor, carryOnFor))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.CarryOnFor, defaultDrainTimeout))
 	defer cancel()
 	w.failed, w.caughtUp = map[task.ID]bool{}, cancel
 	for errors.As(err, &failed) && ctx.Err() == nil {
 		if w.failed[failed.id] = true; len(w.failed) == len(w.tasks) {
 			return original
 		}
-		w.cfg.Log.Error("a task has failed: the others go on for a moment and commit, and then the app ends",
+		w.cfg.Log.Error("task failed; the other tasks will run briefly and commit, then the app will exit",
 			"task", failed.id, "worker", w.cfg.Client.Instance, "error", failed.err)
-		if err = w.anew(ctx); err == nil {
-			w.bar()
+		if err = w.abortAndReopen(ctx); err == nil {
+			w.disableFailed()
 			err = w.loop(ctx)
 		}
 	}
@@ -66,23 +67,23 @@ func (w *Worker) carryOn(ctx context.Context, err error) error {
 		err = w.commit(w.lasting)
 	}
 	if err != nil {
-		w.cfg.Log.Warn("what other tasks did since the last commit is not committed", "worker", w.cfg.Client.Instance, "error", err)
+		w.cfg.Log.Warn("cannot commit the remaining tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)
 	}
 	return original
 }
 
-// bar lets nothing open or start the tasks that have failed.
-func (w *Worker) bar() {
+// disableFailed replaces the failed tasks with placeholders, so that they are not opened or started again.
+func (w *Worker) disableFailed() {
 	for id, h := range w.tasks {
 		if w.failed[id] {
 			h.cancel()
-			w.tasks[id] = &held{grant: h.grant, cancel: func() {}}
+			w.tasks[id] = &assignedTask{grant: h.grant, cancel: func() {}}
 		}
 	}
 }
 
-// rest ends carryOn when the tasks that go on have nothing left to do.
-func (w *Worker) rest() {
+// checkDrained ends drainAfterFailure early once all healthy tasks have caught up.
+func (w *Worker) checkDrained() {
 	if w.failed == nil {
 		return
 	}
@@ -90,15 +91,15 @@ func (w *Worker) rest() {
 		if w.failed[id] {
 			continue
 		}
-		if h.task == nil || !idle(h.task) {
+		if h.task == nil || !isCaughtUp(h.task) {
 			return
 		}
 	}
 	w.caughtUp()
 }
 
-// idle reports whether a task has nothing to do, and nothing to read.
-func idle(t *task.Task) bool {
+// isCaughtUp reports whether a task has no pending work and has reached the end of all inputs.
+func isCaughtUp(t *task.Task) bool {
 	for _, in := range t.InputList() {
 		if in.Position() < in.End() {
 			return false
@@ -107,13 +108,13 @@ func idle(t *task.Task) bool {
 	return !t.Ready()
 }
 
-// before commits what tasks did before the app ends with err: that another cannot
-// start has no part in it.
-func (w *Worker) before(err error) error {
-	ctx, cancel := context.WithTimeout(w.lasting, tidyTimeout)
+// commitBeforeExit commits the running tasks and returns err. It is used when another task cannot start, which does not
+// invalidate their work.
+func (w *Worker) commitBeforeExit(err error) error {
+	ctx, cancel := context.WithTimeout(w.lasting, cleanupTimeout)
 	defer cancel()
 	if cerr := w.commit(ctx); cerr != nil {
-		w.cfg.Log.Warn("what tasks did since the last commit is not committed", "worker", w.cfg.Client.Instance, "error", cerr)
+		w.cfg.Log.Warn("cannot commit the running tasks before exiting", "worker", w.cfg.Client.Instance, "error", cerr)
 	}
 	return err
 }

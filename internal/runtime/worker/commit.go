@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// clean reports whether nothing was done since the last commit.
-func (w *Worker) clean() bool {
+// isClean reports whether there is no uncommitted work.
+func (w *Worker) isClean() bool {
 	if !w.began.IsZero() || w.client.Sent() > 0 {
 		return false
 	}
@@ -29,65 +29,66 @@ func (w *Worker) clean() bool {
 	return true
 }
 
-// commitDue reports whether the interval is to end now.
+// commitDue reports whether the worker should commit now.
 func (w *Worker) commitDue() bool {
 	if w.client.Err() != nil {
-		return true // it cannot be committed: the sooner it is dropped the better
+		return true // the commit will fail, so abort as early as possible
 	}
-	if w.clean() {
+	if w.isClean() {
 		return w.controls.Due(w.running, time.Now().UnixMilli())
 	}
 	if w.began.IsZero() {
 		w.began = time.Now()
 	}
-	if w.ending() || w.pace.long || w.pace.full() {
+	if w.anyFinishing() || w.pace.overran || w.pace.intervalFull() {
 		return true
 	}
 	now := time.Now()
-	return !now.Before(w.due()) || now.Sub(w.began) >= w.cfg.Client.TransactionTimeout/4 || w.hurry.Load() ||
-		w.client.Buffered() > w.cfg.Client.BufferBytes/4 || w.crowded() || w.balancer.Owned().Seq != w.seq
+	return !now.Before(w.due()) || now.Sub(w.began) >= w.cfg.Client.TransactionTimeout/4 || w.rebalancePending.Load() ||
+		w.client.Buffered() > w.cfg.Client.BufferBytes/4 || w.tooManyDirtyRows() || w.balancer.Owned().Seq != w.seq
 }
 
-// due is when the interval is to end. While records keep coming, commits begin a commit interval apart: what the last
-// one took counts towards the next, but for no more than a quarter of it, so that slow commits leave time to work. Where
-// they take longer than that interval, as with brokers far away, there is half as much work to each: less would let them
-// eat up the throughput, and more would add to a delay that is long enough.
+// due returns the time of the next commit. Under continuous load, commits start one commit interval apart: the duration
+// of the previous commit counts towards the interval, but for at most a quarter of it, so that slow commits leave time
+// for processing. Processing also gets at least half the duration of the previous commit, which balances throughput and
+// latency with distant brokers.
 func (w *Worker) due() time.Time {
-	due, most := w.cfg.CommitInterval, w.cfg.CommitInterval/4
-	if w.began.Sub(w.ended) < most {
-		due = max(due-min(w.took, most), w.took/2)
+	due, maxCredit := w.cfg.CommitInterval, w.cfg.CommitInterval/4
+	if w.began.Sub(w.ended) < maxCredit {
+		due = max(due-min(w.took, maxCredit), w.took/2)
 	}
 	return w.began.Add(due)
 }
 
-// ending reports whether a task of a bounded run has come to its end since the
-// last commit. Others wait to hear of it.
-func (w *Worker) ending() bool {
+// anyFinishing reports whether a task of a bounded run has finished since the last commit. Downstream tasks wait for
+// that commit.
+func (w *Worker) anyFinishing() bool {
 	if w.cfg.Bounded == nil {
 		return false
 	}
 	for _, h := range w.tasks {
-		if h.ended() && !h.done && h.task.Changed() {
+		if h.finished() && !h.done && h.task.Changed() {
 			return true
 		}
 	}
 	return false
 }
 
-// crowded reports whether so many rows have changed since the last commit that
-// they take much memory, or that flushing them will take long.
-func (w *Worker) crowded() bool {
-	const each = 256 // bytes, about
+// tooManyDirtyRows reports whether the rows changed since the last commit use too much memory or would take too long to
+// flush.
+func (w *Worker) tooManyDirtyRows() bool {
+	const bytesPerRow = 256 // estimate
 	rows := w.dirtyRows()
-	return rows >= w.pace.rows || int64(rows)*each > w.cfg.CacheBytes/4
+	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.cfg.CacheBytes/4
 }
 
-// commit ends the interval.
+// commit commits the work of all running tasks and starts the next interval. Exactly-once depends on the order of its
+// steps.
 func (w *Worker) commit(ctx context.Context) error {
 	for _, t := range w.running {
 		for !t.MayCommit() {
 			if _, err := t.Step(stepRecords); err != nil {
-				return unsettled(by(t, err))
+				return abortIfTransient(wrapTaskError(t, err))
 			}
 		}
 	}
@@ -102,14 +103,14 @@ func (w *Worker) commit(ctx context.Context) error {
 			}
 		}
 	}
-	log := w.newLedger(ctx, grants)
+	log := w.newLog(ctx, grants)
 	w.awaits.Store(forGroup)
-	if err := log.Mine(ctx); err != nil {
+	if err := log.checkOwnership(ctx); err != nil {
 		return fatalIfGrown(&checkpoint.NotCommittedError{Err: err})
 	}
 	w.awaits.Store(forFunctions)
-	w.emitting() // closings have their own pace
-	began, rows, waited := time.Now(), w.dirtyRows(), w.waited()
+	w.takeEmitTime() // resets the measurement; closing windows is paced separately
+	began, rows, waited := time.Now(), w.dirtyRows(), w.asyncWaitTime()
 	i := checkpoint.Interval{
 		Number: w.interval + 1, Tasks: parts, Log: log, Hook: w.cfg.Hook,
 		Controls: func() error {
@@ -119,14 +120,14 @@ func (w *Worker) commit(ctx context.Context) error {
 		Wall: func() int64 { return time.Now().UnixMilli() },
 	}
 	changed := slices.DeleteFunc(slices.Clone(w.running), func(t *task.Task) bool { return !t.Changed() })
-	did, err := i.Commit(ctx)
+	committed, err := i.Commit(ctx)
 	w.awaits.Store(forFunctions)
 	if !log.flushed.IsZero() {
 		took := log.flushed.Sub(began)
-		w.late(took)
-		took = min(took-(w.waited()-waited), w.emitting())
-		w.pace.flushed(rows, took, w.cfg.CommitInterval)
-		w.slow(rows, took, true)
+		w.checkOverrun(took)
+		took = min(took-(w.asyncWaitTime()-waited), w.takeEmitTime())
+		w.pace.observeFlush(rows, took, w.cfg.CommitInterval)
+		w.detectSlow(rows, took, true)
 	}
 	if err != nil {
 		return fatalIfGrown(err)
@@ -134,7 +135,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	w.interval++
 	w.fences = 0
 	w.cfg.Metrics.Written(w.client.TakeCommitted())
-	if did {
+	if committed {
 		w.cfg.Metrics.Committed(time.Since(began))
 		w.marks = append(w.marks, commitMark{w.interval, time.Now()})
 	}
@@ -143,87 +144,87 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.cfg.Metrics.Count(t)
 	}
 	for _, t := range changed {
-		w.gotOver(t)
+		w.clearFailure(t)
 	}
-	w.pace.ended(true)
+	w.pace.endInterval(true)
 	w.began = time.Time{}
-	if !w.inTrouble() {
-		w.pace.more()
+	if !w.anyRetrying() {
+		w.pace.growInterval()
 	}
-	w.client.Hold(w.pace.holds)
+	w.client.Hold(w.pace.bufferOutput)
 	return nil
 }
 
-func (w *Worker) newLedger(ctx context.Context, grants []assignor.Grant) *ledger {
-	return &ledger{
+func (w *Worker) newLog(ctx context.Context, grants []assignor.Grant) *commitLog {
+	return &commitLog{
 		Fence: client.Fence{Client: w.client, Grants: grants}, timeout: w.cfg.Client.TransactionTimeout, sourcesUnchanged: w.checkGrowth(ctx),
 	}
 }
 
-// commitOrReset ends the interval, or drops it and opens the tasks anew.
-func (w *Worker) commitOrReset(ctx context.Context) error {
+// commitOrAbort commits, then runs post-commit work and allows a rebalance. After a recoverable failure it aborts the
+// transaction and reopens the tasks.
+func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
-	err := w.commit(w.lasting) // a stop does not interrupt a commit at once: it would be in doubt
+	err := w.commit(w.lasting) // not ctx: interrupting a commit would leave its outcome unknown
 	var failed *checkpoint.NotCommittedError
 	switch {
 	case err == nil:
-		if err := w.upkeep(); err != nil {
-			return w.notNow(ctx, err)
+		if err := w.postCommit(); err != nil {
+			return w.handleTransient(ctx, err)
 		}
 		if err := w.reconcile(ctx); err != nil {
 			return err
 		}
-		w.allow()
+		w.allowRebalance()
 		w.ended = time.Now()
 		w.took = w.ended.Sub(began)
 		return nil
 	case flow.Passes(err):
-		return w.notNow(ctx, err)
+		return w.handleTransient(ctx, err)
 	case errors.As(err, &failed):
-		return w.reset(ctx, failed)
+		return w.recoverFromFailedCommit(ctx, failed)
 	default:
 		return err
 	}
 }
 
-// reset drops an interval that was not committed, or may not have been: it
-// settles the doubt, and opens all tasks anew from what Kafka says. The store
-// was never touched by what was not committed.
-func (w *Worker) reset(ctx context.Context, because *checkpoint.NotCommittedError) error {
+// recoverFromFailedCommit handles a commit that failed or whose outcome is unknown. It resolves the transaction and
+// reopens all tasks from the committed offsets. Pebble needs no rollback, because it never receives uncommitted rows.
+func (w *Worker) recoverFromFailedCommit(ctx context.Context, cause *checkpoint.NotCommittedError) error {
 	if ctx.Err() != nil {
-		return because // stopping: it is not to be committed again
+		return cause // shutting down, so do not retry
 	}
 	level := slog.LevelWarn
-	if errors.Is(because, client.ErrNotOwned) { // as when others join: nothing is wrong
+	if errors.Is(cause, client.ErrNotOwned) { // expected during a rebalance
 		level = slog.LevelInfo
 	}
-	w.cfg.Log.Log(ctx, level, "the interval is dropped; going on from the last commit", "worker", w.cfg.Client.Instance, "error", because)
+	w.cfg.Log.Log(ctx, level, "commit failed; reprocessing from the last committed offsets", "worker", w.cfg.Client.Instance, "error", cause)
 	w.cfg.Metrics.Aborts.Inc()
-	if errors.Is(because, kerr.ProducerFenced) || errors.Is(because, kerr.FencedInstanceID) {
+	if errors.Is(cause, kerr.ProducerFenced) || errors.Is(cause, kerr.FencedInstanceID) {
 		w.fences++
 	}
-	if fatal := permanent(because); fatal != nil {
-		if w.limitsChanged(ctx, because) {
-			return &errRebuild{because}
+	if fatal := permanent(cause); fatal != nil {
+		if w.limitsChanged(ctx, cause) {
+			return &rebuildError{cause}
 		}
 		return fatal
 	}
-	if errors.Is(because, kerr.UnknownMemberID) { // thrown out while it was away: tasks opened as that member would only be fenced again
-		return &errRebuild{because}
+	if errors.Is(cause, kerr.UnknownMemberID) { // evicted from the group: reopened tasks would be fenced again
+		return &rebuildError{cause}
 	}
-	if err := w.anew(ctx); err != nil {
-		return errors.Join(because, err)
+	if err := w.abortAndReopen(ctx); err != nil {
+		return errors.Join(cause, err)
 	}
 	return nil
 }
 
-// anew drops the interval, and opens all tasks again from the last commit.
-func (w *Worker) anew(ctx context.Context) error {
+// abortAndReopen aborts the transaction and reopens all tasks from the last commit.
+func (w *Worker) abortAndReopen(ctx context.Context) error {
 	w.dropAll()
 	actx, cancel := context.WithTimeout(w.lasting, w.cfg.Client.TransactionTimeout)
 	defer cancel()
 	if err := w.client.Abort(actx); err != nil {
-		return &errRebuild{err}
+		return &rebuildError{err}
 	}
 	w.resetInterval()
 	w.controls = w.newControls()
@@ -231,28 +232,27 @@ func (w *Worker) anew(ctx context.Context) error {
 	if err := w.reconcile(ctx); err != nil {
 		return err
 	}
-	w.allow()
+	w.allowRebalance()
 	return nil
 }
 
-// limitsChanged reports whether a write was refused because a topic takes less
-// than it did when the tasks were opened. Opened anew, they apply the policy of
-// the sink to what it does not take, and all else is written in smaller batches.
-func (w *Worker) limitsChanged(ctx context.Context, because error) bool {
-	if !errors.Is(because, kerr.MessageTooLarge) && !errors.Is(because, kerr.RecordListTooLarge) &&
-		!errors.Is(because, kerr.InvalidTimestamp) && !errors.Is(because, kerr.InvalidRecord) {
+// limitsChanged reports whether a write was rejected because a topic's limits were tightened after the tasks opened.
+// With a new client, batches fit the new limits, and sinks apply their error policy to records that do not.
+func (w *Worker) limitsChanged(ctx context.Context, cause error) bool {
+	if !errors.Is(cause, kerr.MessageTooLarge) && !errors.Is(cause, kerr.RecordListTooLarge) &&
+		!errors.Is(cause, kerr.InvalidTimestamp) && !errors.Is(cause, kerr.InvalidRecord) {
 		return false
 	}
 	changed, err := w.client.LimitsChanged(ctx)
 	if err != nil {
-		w.cfg.Log.Warn("a topic has refused a record, and what it takes cannot be asked", "error", err)
+		w.cfg.Log.Warn("broker rejected a record, and the topic configuration could not be fetched", "error", err)
 	}
 	return changed
 }
 
 func (w *Worker) resetInterval() {
-	w.pace.ended(false)
+	w.pace.endInterval(false)
 	w.began = time.Time{}
 	w.marks = nil
-	w.client.Hold(w.pace.holds)
+	w.client.Hold(w.pace.bufferOutput)
 }

@@ -2,12 +2,13 @@ package worker
 
 import "github.com/weirstream/weir/internal/dataflow/task"
 
-// Databases are those that hold what tasks write to their logs.
+// Databases is the worker's interface to the database sinks, which copy each task's sink changelogs to external
+// databases.
 type Databases interface {
-	// Own says which tasks the group has given to a worker.
+	// Own sets the tasks that are assigned to a worker.
 	Own(worker string, tasks []task.ID)
-	// Crowded reports whether so much waits in the logs of a task that it should do no more for now.
+	// Crowded reports whether a task's sinks lag so far behind that its inputs should be paused.
 	Crowded(id task.ID) bool
-	// NeededFrom calls f with each log of a task, and the offset before which nothing of it is needed any more.
+	// NeededFrom calls f with each sink changelog of a task and the first offset that must be retained.
 	NeededFrom(id task.ID, f func(topic string, from int64))
 }

@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	displacedAgain = 200 * time.Millisecond // how often the group is asked about whoever has the worker's name
-	displacedFor   = 3                      // for how many sessions: a broker that has trouble may begin to count anew
+	fencedPollInterval = 200 * time.Millisecond // between checks for the conflicting member
+	fencedWaitSessions = 3                      // session timeouts to wait; a failing broker may restart the timer
 )
 
-// displaced says what to do when the group knows another member by the worker's name. It may be another process, which
-// stays; or the worker itself as it was before: a broker that dies during a rebalance forgets who has joined last, and
-// takes him for the impostor. Nobody is heard of that one, so it is gone when its session is over.
-func (w *Worker) displaced(because error) error {
+// handleFencedInstance handles FENCED_INSTANCE_ID. The conflicting member is either another process with the same ID,
+// which is fatal, or a stale registration of this worker, left by a coordinator that failed during a rebalance. A stale
+// member sends no heartbeats, so the worker waits for it to expire and then rejoins.
+func (w *Worker) handleFencedInstance(cause error) error {
 	name, group := w.cfg.Client.Instance, w.cfg.Client.Group
-	w.cfg.Log.Warn("the group knows another member by the name of this worker: if it is another process, this one will end, "+
-		"since ids must be unique", "worker", name, "error", because)
-	ctx, cancel := context.WithTimeout(w.lasting, displacedFor*w.cfg.Client.SessionTimeout)
+	w.cfg.Log.Warn("worker was fenced by a group member with the same instance ID; this process will exit if that member stays "+
+		"active, because instance IDs must be unique", "worker", name, "error", cause)
+	ctx, cancel := context.WithTimeout(w.lasting, fencedWaitSessions*w.cfg.Client.SessionTimeout)
 	defer cancel()
-	for sleep.For(ctx, displacedAgain) == nil {
+	for sleep.For(ctx, fencedPollInterval) == nil {
 		groups, err := w.cfg.Admin.DescribeGroups(ctx, group)
 		if err == nil && groups[group].Err == nil && !isMember(groups[group], name) {
-			return &errRebuild{because}
+			return &rebuildError{cause}
 		}
 	}
-	return fmt.Errorf("group %s: another process has joined as instance %s: ids must be unique: %w", group, name, because)
+	return fmt.Errorf("group %s: another process has joined as instance %s: ids must be unique: %w", group, name, cause)
 }
 
 func isMember(g kadm.DescribedGroup, instance string) bool {

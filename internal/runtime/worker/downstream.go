@@ -25,7 +25,7 @@ func (w *Worker) checkDownstream(ctx context.Context, id task.ID) error {
 			continue
 		}
 		for _, store := range sub.Stores {
-			if err := w.checkNewInputs(ctx, sub.ID, plan.ChangelogTopic(store)); err != nil {
+			if err := w.checkSubtopologyInputs(ctx, sub.ID, plan.ChangelogTopic(store)); err != nil {
 				return err
 			}
 		}
@@ -33,26 +33,26 @@ func (w *Worker) checkDownstream(ctx context.Context, id task.ID) error {
 	return nil
 }
 
-// checkNewInputs applies the check of readable to the first task of a sub-topology that has state in the changelog.
-func (w *Worker) checkNewInputs(ctx context.Context, sub int32, changelog string) error {
+// checkSubtopologyInputs applies checkNewInput to the first task of a sub-topology that has state in the changelog.
+func (w *Worker) checkSubtopologyInputs(ctx context.Context, sub int32, changelog string) error {
 	ends, listErr := w.cfg.Admin.ListEndOffsets(ctx, changelog)
 	for partition := range w.cfg.Layout.Tasks[sub] {
 		end, err := offsetOf(ends, listErr, changelog, partition)
 		if err != nil {
-			return fmt.Errorf("cannot read the end of changelog %s: %w", changelog, err)
+			return fmt.Errorf("cannot read the end offset of changelog %s: %w", changelog, err)
 		}
 		id := task.ID{Sub: sub, Partition: partition}
 		inputs := task.Inputs(w.cfg.Plan, id, w.cfg.Layout.Partitions)
 		if end == 0 || len(inputs) == 0 {
 			continue
 		}
-		// The task may be running already. Unlike readable, this request does not wait for its open transaction.
+		// The task may be running already. Unlike checkNewInput, this request does not wait for its open transaction.
 		topic := inputs[0].Topic
 		offsets, err := client.CommittedSoFar(ctx, w.cfg.Asker, w.cfg.Catalog, w.cfg.Client.Group, map[string][]int32{topic: {partition}})
 		if err != nil || offsets[topic][partition].Offset >= 0 {
 			return err
 		}
-		return w.readable(ctx, id, inputs[0], []restore.Store{{Topic: changelog}})
+		return w.checkNewInput(ctx, id, inputs[0], []restore.Store{{Topic: changelog}})
 	}
 	return nil
 }

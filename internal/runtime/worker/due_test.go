@@ -7,20 +7,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// While records keep coming, commits begin an interval apart.
-func TestDue(t *testing.T) {
+// Under continuous load, commits start one commit interval apart.
+func TestCommitDueTime(t *testing.T) {
 	const interval = 100 * time.Millisecond
-	last := time.UnixMilli(1_000_000) // the last commit was over
+	last := time.UnixMilli(1_000_000) // end of the previous commit
 	for _, test := range []struct {
 		name       string
-		took, idle time.Duration // of the last commit; from its end to the first work after it
-		want       time.Duration // from the first work
+		took, idle time.Duration // duration of the previous commit; idle time after it
+		want       time.Duration // measured from the first processed record
 	}{
 		{"at once after a quick commit", 10 * time.Millisecond, 0, 90 * time.Millisecond},
-		{"soon after it", 10 * time.Millisecond, 20 * time.Millisecond, 90 * time.Millisecond},
-		{"after a slow one", 80 * time.Millisecond, 0, 75 * time.Millisecond},
-		{"after one that took long", 300 * time.Millisecond, 0, 150 * time.Millisecond},
-		{"after silence", 10 * time.Millisecond, 25 * time.Millisecond, interval},
+		{"shortly after a quick commit", 10 * time.Millisecond, 20 * time.Millisecond, 90 * time.Millisecond},
+		{"after a slow commit", 80 * time.Millisecond, 0, 75 * time.Millisecond},
+		{"after a commit longer than the interval", 300 * time.Millisecond, 0, 150 * time.Millisecond},
+		{"after an idle period", 10 * time.Millisecond, 25 * time.Millisecond, interval},
 	} {
 		w := &Worker{cfg: Config{CommitInterval: interval}, ended: last, took: test.took, began: last.Add(test.idle)}
 		require.Equal(t, test.want, w.due().Sub(w.began), test.name)

@@ -12,12 +12,12 @@ import (
 	"github.com/weirstream/weir/internal/storage/restore"
 )
 
-// passes reports whether an error may be over when the same is tried again.
-func passes(err error) bool {
+// isRetryable reports whether opening a task may succeed on another attempt.
+func isRetryable(err error) bool {
 	switch {
 	case errors.Is(err, client.ErrNotOwned), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return true
-	case errors.Is(err, kerr.OffsetOutOfRange): // the former owner's purge came in between: the next try begins at the new start
+	case errors.Is(err, kerr.OffsetOutOfRange): // raced with the previous owner's purge; a retry uses the new log start offset
 		return true
 	case errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.RebalanceInProgress):
 		return true
@@ -29,8 +29,7 @@ func passes(err error) bool {
 	return client.Passes(err)
 }
 
-// permanent returns the error to stop with if a write was refused for a reason
-// that trying again does not mend, nil otherwise.
+// permanent returns the error to exit with if the brokers rejected a write permanently, and nil otherwise.
 func permanent(err error) error {
 	var setting *client.SettingError
 	switch {
@@ -39,15 +38,14 @@ func permanent(err error) error {
 	case errors.As(err, &setting):
 		return setting
 	}
-	return fmt.Errorf("nothing of the interval was committed: %w", err)
+	return fmt.Errorf("commit failed with a non-retriable error: %w", err)
 }
 
-// refused is what to stop with when the brokers refuse for good to let a partition be read, or the worker into its group:
-// no topic is named then.
-func (w *Worker) refused(topic string, partition int32, err error) error {
+// fatalFetchError describes a permanent failure to fetch a partition or, if topic is empty, to join the group.
+func (w *Worker) fatalFetchError(topic string, partition int32, err error) error {
 	err = w.client.Explain(w.lasting, err)
 	if topic == "" {
-		return fmt.Errorf("worker %s cannot be in group %s: %w", w.cfg.Client.Instance, w.cfg.Client.Group, err)
+		return fmt.Errorf("worker %s cannot join group %s: %w", w.cfg.Client.Instance, w.cfg.Client.Group, err)
 	}
-	return fmt.Errorf("topic %s, partition %d: cannot be read: %w", topic, partition, err)
+	return fmt.Errorf("topic %s, partition %d: cannot fetch records: %w", topic, partition, err)
 }

@@ -12,25 +12,25 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// A ledger is what one interval is committed to. Its time begins when the tasks
-// have been flushed: that calls users' functions, and may take long.
-type ledger struct {
+// commitLog implements checkpoint.Log for one commit. Its timeout starts after the tasks have been flushed, because
+// flushing calls user functions and may be slow.
+type commitLog struct {
 	client.Fence
 	timeout time.Duration
-	flushed time.Time // when the tasks had been
+	flushed time.Time // when the tasks finished flushing
 
 	sourcesUnchanged func() error // see checkGrowth
 }
 
 const (
-	again    = 10 * time.Millisecond // how long a commit waits that the group does not take for now
-	learning = 2 * time.Second       // how long the client may take to learn of a generation that the group has begun
+	rebalanceBackoff      = 10 * time.Millisecond // between commit attempts during a rebalance
+	generationSyncTimeout = 2 * time.Second       // time allowed for the client to learn a new group generation
 )
 
 // Flush implements checkpoint.Log.
-func (l *ledger) Flush(ctx context.Context) error {
+func (l *commitLog) Flush(ctx context.Context) error {
 	l.flushed = time.Now()
-	ctx, cancel := l.bounded(ctx)
+	ctx, cancel := l.withDeadline(ctx)
 	defer cancel()
 	if err := l.Fence.Flush(ctx); err != nil {
 		return err
@@ -38,24 +38,23 @@ func (l *ledger) Flush(ctx context.Context) error {
 	return l.sourcesUnchanged()
 }
 
-// CommitOffsets implements checkpoint.Log. A group that rebalances may not take
-// offsets for a moment, though the tasks stay with the worker, or are its own
-// until it joins again: it is asked until it does.
-func (l *ledger) CommitOffsets(ctx context.Context, offsets []checkpoint.Offset) error {
-	ctx, cancel := l.bounded(ctx)
+// CommitOffsets implements checkpoint.Log. It retries during a rebalance, when the coordinator may briefly reject
+// offsets although the worker still owns the tasks.
+func (l *commitLog) CommitOffsets(ctx context.Context, offsets []checkpoint.Offset) error {
+	ctx, cancel := l.withDeadline(ctx)
 	defer cancel()
-	return l.settled(ctx, func() error { return l.Fence.CommitOffsets(ctx, offsets) })
+	return l.retryDuringRebalance(ctx, func() error { return l.Fence.CommitOffsets(ctx, offsets) })
 }
 
 // End implements checkpoint.Log.
-func (l *ledger) End(ctx context.Context) error {
-	ctx, cancel := l.bounded(ctx)
+func (l *commitLog) End(ctx context.Context) error {
+	ctx, cancel := l.withDeadline(ctx)
 	defer cancel()
 	return l.Fence.End(ctx)
 }
 
-// Mine returns nil if the interval's rows may go to their changelogs.
-func (l *ledger) Mine(ctx context.Context) error {
+// checkOwnership returns nil if the worker still owns its tasks and may write their changelogs.
+func (l *commitLog) checkOwnership(ctx context.Context) error {
 	if !l.Transactional() { // flushed results could not be aborted
 		if err := l.sourcesUnchanged(); err != nil {
 			return err
@@ -63,32 +62,31 @@ func (l *ledger) Mine(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	return l.settled(ctx, l.Stale)
+	return l.retryDuringRebalance(ctx, l.Stale)
 }
 
-func (l *ledger) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+func (l *commitLog) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, l.flushed.Add(l.timeout))
 }
 
-// settled calls f again for as long as it fails only because the group is
-// rebalancing.
-func (l *ledger) settled(ctx context.Context, f func() error) error {
+// retryDuringRebalance calls f, and retries while it fails only because the group is rebalancing.
+func (l *commitLog) retryDuringRebalance(ctx context.Context, f func() error) error {
 	began, err := time.Now(), f()
 	for {
-		answer := err
+		groupErr := err
 		if errors.Is(err, client.ErrStale) {
-			if answer = l.Ask(ctx); answer == nil { // the group has been heard
+			if groupErr = l.Ask(ctx); groupErr == nil { // the coordinator confirmed the membership
 				err = f()
 				continue
 			}
 		}
 		switch {
-		case errors.Is(answer, kerr.RebalanceInProgress):
-		case errors.Is(answer, kerr.IllegalGeneration) && time.Since(began) < learning:
+		case errors.Is(groupErr, kerr.RebalanceInProgress):
+		case errors.Is(groupErr, kerr.IllegalGeneration) && time.Since(began) < generationSyncTimeout:
 		default:
 			return err
 		}
-		if sleep.For(ctx, again) != nil {
+		if sleep.For(ctx, rebalanceBackoff) != nil {
 			return err
 		}
 		if !errors.Is(err, client.ErrStale) {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// parted asks which inputs have lost records that were processed: see client.Parted.
-func (w *Worker) parted(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
+// findTruncated returns the divergence offsets of inputs whose logs were truncated below the committed offset.
+func (w *Worker) findTruncated(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
 	read := kadm.Offsets{}
 	for topic, ps := range committed {
 		for p, o := range ps {
@@ -21,28 +21,27 @@ func (w *Worker) parted(ctx context.Context, committed map[string]map[int32]chec
 	return client.Parted(ctx, w.cfg.Admin, read)
 }
 
-// lostTail makes an input go on where its log parts from the one that was processed, and reports whether it does. What
-// is there now has not been processed, though its offsets have; what was made of the lost records stays.
-func (w *Worker) lostTail(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
+// rewindToDivergence moves at back to the divergence offset, so that the replacement records are processed. It returns
+// false if that offset is unknown. Results derived from the lost records are not retracted.
+func (w *Worker) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
 	w.cfg.Metrics.LostTails.WithLabelValues(at.Topic).Inc()
 	if from.At < 0 {
-		w.cfg.Log.Error("a topic has lost records that were processed, and the brokers cannot say from where on: "+
-			"going on at the committed offset",
+		w.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown; resuming at the committed offset",
 			"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "leader_epoch", at.Epoch, "log_end", end)
 		return false
 	}
-	w.cfg.Log.Error("a topic has lost records that were processed: going on where they began, with what has taken their place; "+
-		"results that were made of them stay",
+	w.cfg.Log.Error("log truncation removed processed records; resuming at the divergence offset; results of the lost records "+
+		"are not retracted",
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "going_on_at", from.At, "log_end", end)
 	at.Offset, at.Epoch = from.At, from.LeaderEpoch
 	return true
 }
 
-// lostWhileRead says what to do when a log loses records that were fetched: the tasks are opened anew from their last
-// commit, or from where the log parts from what that stands for.
-func (w *Worker) lostWhileRead(lost *kgo.ErrDataLoss) error {
+// handleDataLoss handles log truncation detected by a fetch. It requests a new session, which reopens the tasks at
+// their committed offsets or at the divergence offset.
+func (w *Worker) handleDataLoss(lost *kgo.ErrDataLoss) error {
 	if w.readers[input{lost.Topic, lost.Partition}] == nil {
-		return nil // of a task that was given up
+		return nil // the task has been closed
 	}
-	return &errRebuild{lost}
+	return &rebuildError{lost}
 }

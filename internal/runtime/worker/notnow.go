@@ -11,113 +11,115 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// A serde may fail for now in the middle of a record, when a window closes, in a commit, or when rows are written to Pebble;
-// a service that a user's function calls may be away.
-// What was done since the last commit is dropped then, and the task rests for a while before it is opened anew: no transaction
-// is open meanwhile, and the others go on. (A record that cannot be decoded when it is read waits in its task.)
+// A serde or an external service can fail transiently while a record is processed, a window closes, a commit runs or
+// rows are written to Pebble. The worker then aborts the transaction and reopens the task after a backoff, during which
+// the other tasks continue. A transient failure to deserialize an input record is retried inside the task and needs no
+// abort.
 
-// notNow says what to do about an error: nothing but wait, if it is that of a serde which will work again.
-func (w *Worker) notNow(ctx context.Context, err error) error {
-	var of *taskError
-	if !flow.Passes(err) || !errors.As(err, &of) {
+// handleTransient recovers from a transient task error by aborting and reopening the tasks. It returns other errors
+// unchanged.
+func (w *Worker) handleTransient(ctx context.Context, err error) error {
+	var taskErr *taskError
+	if !flow.Passes(err) || !errors.As(err, &taskErr) {
 		return err
 	}
 	if ctx.Err() != nil {
-		return unsettled(err) // stopping: who gets the task next does it again
+		return abortIfTransient(err) // shutting down; the task's next owner reprocesses the input
 	}
-	wait, say := w.trouble(of.id, of.err)
-	if say {
-		w.cfg.Log.Warn("a serde or a service fails for now: what was done since the last commit is dropped, and done again", "task", of.id,
-			"worker", w.cfg.Client.Instance, "error", of.err)
+	backoff, shouldLog := w.recordFailure(taskErr.id, taskErr.err)
+	if shouldLog {
+		w.cfg.Log.Warn("transient serde or service error; reprocessing from the last committed offsets", "task", taskErr.id,
+			"worker", w.cfg.Client.Instance, "error", taskErr.err)
 	}
 	w.cfg.Metrics.Aborts.Inc()
-	w.pace.fewer()
-	if rerr := w.anew(ctx); rerr != nil {
+	w.pace.shrinkInterval()
+	if rerr := w.abortAndReopen(ctx); rerr != nil {
 		return errors.Join(err, rerr)
 	}
-	if h := w.tasks[of.id]; h != nil {
+	if h := w.tasks[taskErr.id]; h != nil {
 		grant := h.grant
-		w.drop(of.id)
-		w.begin(ctx, grant, wait)
+		w.drop(taskErr.id)
+		w.openAsync(ctx, grant, backoff)
 	}
 	return nil
 }
 
-// trouble notes that a task cannot go on because of a serde, and returns how long to let it rest, and whether to say so.
-func (w *Worker) trouble(id task.ID, err error) (wait time.Duration, say bool) {
+// recordFailure records a transient task error, and returns the backoff and whether to log the error.
+func (w *Worker) recordFailure(id task.ID, err error) (backoff time.Duration, shouldLog bool) {
 	if w.troubles[id] == nil {
 		w.troubles[id] = &flow.Trouble{}
 	}
 	return w.troubles[id].Again(err, time.Now().UnixMilli())
 }
 
-// unsettled makes of a serde's failure in a commit, if it will pass, one of the interval.
-func unsettled(err error) error {
+// abortIfTransient wraps a transient error in checkpoint.NotCommittedError, so that it is handled as a failed commit.
+func abortIfTransient(err error) error {
 	if !flow.Passes(err) {
 		return err
 	}
 	return &checkpoint.NotCommittedError{Err: err}
 }
 
-// ofSerde says which task an error of its state is of if a serde is to blame, and not the disk.
-func ofSerde(t *task.Task, err error) error {
+// wrapIfTransient attributes a transient serde error to t. Other state errors, such as disk failures, are not specific
+// to a task.
+func wrapIfTransient(t *task.Task, err error) error {
 	if !flow.Passes(err) {
 		return err
 	}
-	return by(t, err)
+	return wrapTaskError(t, err)
 }
 
-// troubleOf is what a running task has to do with a serde that fails for now; nil once it has got over that.
-func (w *Worker) troubleOf(t *task.Task) error {
-	trouble := w.troubles[t.ID]
+// transientError returns the transient error from which a running task has not recovered yet, or nil.
+func (w *Worker) transientError(t *task.Task) error {
+	retry := w.troubles[t.ID]
 	switch {
 	case t.Trouble() != nil:
 		return t.Trouble()
-	case trouble == nil:
+	case retry == nil:
 		return nil
-	case t.Changed() || !idle(t):
-		return trouble.Err
+	case t.Changed() || !isCaughtUp(t):
+		return retry.Err
 	}
-	w.gotOver(t)
+	w.clearFailure(t)
 	return nil
 }
 
-// gotOver forgets the trouble that a task had: what it did since then is committed.
-func (w *Worker) gotOver(t *task.Task) {
+// clearFailure resets a task's retry state after it has committed or caught up.
+func (w *Worker) clearFailure(t *task.Task) {
 	if w.troubles[t.ID] != nil {
-		w.cfg.Log.Info("the serde or service works again", "task", t.ID)
+		w.cfg.Log.Info("task recovered from a transient serde or service error", "task", t.ID)
 		delete(w.troubles, t.ID)
 	}
 }
 
-// fewer lets the next intervals be shorter than the one in which a serde failed. It may fail now and then for long, and an
-// interval is committed only if it did not fail in it at all.
-func (p *pace) fewer() {
-	most := p.few
-	if most == 0 {
-		most = math.MaxInt
+// shrinkInterval limits the next intervals to a quarter of the work of the interval that failed. An interval commits
+// only if every call in it succeeds, so short intervals allow progress despite intermittent errors.
+func (p *pace) shrinkInterval() {
+	limit := p.workLimit
+	if limit == 0 {
+		limit = math.MaxInt
 	}
-	p.few = max(min(p.did, most)/4, 1)
+	p.workLimit = max(min(p.workDone, limit)/4, 1)
 }
 
-// inTrouble reports whether a task waits for a serde, or has done nothing yet since it did.
-func (w *Worker) inTrouble() bool {
+// anyRetrying reports whether an assigned task has not recovered from a transient error yet.
+func (w *Worker) anyRetrying() bool {
 	for id := range w.troubles {
 		if w.tasks[id] != nil {
 			return true
 		}
-		delete(w.troubles, id) // it is another's
+		delete(w.troubles, id) // the task was reassigned
 	}
 	return false
 }
 
-// more lets the next interval be longer, after one was committed.
-func (p *pace) more() {
-	const enough = 1 << 20
-	if p.few *= 2; p.few > enough {
-		p.few = 0
+// growInterval doubles the work limit after a successful commit, and eventually removes it.
+func (p *pace) growInterval() {
+	const maxLimit = 1 << 20
+	if p.workLimit *= 2; p.workLimit > maxLimit {
+		p.workLimit = 0
 	}
 }
 
-// full reports whether an interval that is to be short is to end.
-func (p *pace) full() bool { return p.few > 0 && p.did >= p.few }
+// intervalFull reports whether the current interval has reached its work limit.
+func (p *pace) intervalFull() bool { return p.workLimit > 0 && p.workDone >= p.workLimit }

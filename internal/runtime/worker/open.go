@@ -26,25 +26,24 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An opened is a task whose state is restored: all that it takes to start it.
-type opened struct {
-	held    *held // that it was opened for
-	grant   assignor.Grant
-	offsets []checkpoint.Offset // by input
-	fresh   bool                // the offsets are where to begin, and not what was committed: nothing was, or what it stood for is lost
-	ends    []int64             // by input
-	leases  map[int]*state.Partition
-	err     error
+// openResult is the outcome of opening a task in the background: its restored stores and start offsets, or an error.
+type openResult struct {
+	assigned    *assignedTask // the assignment that requested the open
+	grant       assignor.Grant
+	offsets     []checkpoint.Offset // by input
+	needsCommit bool                // the offsets are initial or rewound, and must be committed before processing
+	ends        []int64             // last stable offsets, by input
+	leases      map[int]*state.Partition
+	err         error
 }
 
-func (o *opened) release() {
+func (o *openResult) release() {
 	for _, p := range o.leases {
 		p.Release()
 	}
 }
 
-// reconcile makes the tasks those that the group has given to the worker. No
-// interval may be under way.
+// reconcile opens and closes tasks to match the group assignment. There must be no uncommitted work.
 func (w *Worker) reconcile(ctx context.Context) error {
 	owned := w.balancer.Owned()
 	if owned.Seq == w.seq && len(w.tasks) == len(owned.Tasks) {
@@ -55,7 +54,7 @@ func (w *Worker) reconcile(ctx context.Context) error {
 		return topology
 	}
 	w.seq = owned.Seq
-	w.inherit(ctx)
+	w.abortOrphans(ctx)
 	want := map[task.ID]assignor.Grant{}
 	for _, g := range owned.Tasks {
 		want[task.ID(g.Task)] = g
@@ -65,17 +64,17 @@ func (w *Worker) reconcile(ctx context.Context) error {
 	} else {
 		w.given.Store(&want)
 	}
-	for id, h := range w.tasks {
-		if g, ok := want[id]; !ok || g.Since != h.grant.Since {
+	for id, entry := range w.tasks {
+		if g, ok := want[id]; !ok || g.Since != entry.grant.Since {
 			w.drop(id)
 		}
 	}
 	for id, g := range want {
 		if w.tasks[id] == nil {
-			w.begin(ctx, g, 0)
+			w.openAsync(ctx, g, 0)
 		}
 	}
-	if owned.Generation < 0 { // the group has said nothing new
+	if owned.Generation < 0 { // no current assignment
 		return nil
 	}
 	if w.cfg.Copies != nil {
@@ -87,31 +86,31 @@ func (w *Worker) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// Copies are what the instance copies of others' state.
+// Standbys is the worker's interface to the instance's standby replicas.
 type Copies interface {
-	// Follow says which tasks a worker was told to copy the state of, and which of them move here once it is ready.
+	// Follow sets the tasks that a worker must replicate. The awaited tasks move to this instance once their replicas
+	// catch up.
 	Follow(worker string, copies, awaited []assignor.Task)
-	// Yield gives up the copy of a task that one of the instance's workers is to run.
+	// Yield releases the standby replica of a task that is about to become active on this instance.
 	Yield(t assignor.Task)
 }
 
-// begin opens a task in the background, while others run, after a while.
-func (w *Worker) begin(ctx context.Context, g assignor.Grant, after time.Duration) {
+// openAsync opens a task in a background goroutine after delay, and sends the result to m.opened.
+func (w *Worker) openAsync(ctx context.Context, g assignor.Grant, delay time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
-	life, end := context.WithCancel(w.lasting) // a stop lets the task finish its interval
-	h := &held{grant: g, life: life, cancel: func() { cancel(); end() }, since: time.Now()}
-	w.tasks[task.ID(g.Task)] = h
+	taskCtx, end := context.WithCancel(w.lasting) // outlives ctx, so that the task can commit during shutdown
+	entry := &assignedTask{grant: g, ctx: taskCtx, cancel: func() { cancel(); end() }, since: time.Now()}
+	w.tasks[task.ID(g.Task)] = entry
 	w.opening.Add(1)
 	cl, parts := w.client, w.balancer.Partitions(g.Task)
 	go func() {
 		defer w.opening.Done()
-		if sleep.For(ctx, after) != nil {
+		if sleep.For(ctx, delay) != nil {
 			return
 		}
 		o := w.open(ctx, g)
-		o.held = h
-		// The balancer knows of the task before the client has taken its
-		// partitions over, and paused them.
+		o.assigned = entry
+		// The balancer sees the assignment before the client has added and paused the partitions.
 		if err := cl.AwaitAssigned(ctx, parts); o.err == nil {
 			o.err = err
 		}
@@ -124,9 +123,9 @@ func (w *Worker) begin(ctx context.Context, g assignor.Grant, after time.Duratio
 	}()
 }
 
-// open leases a task's stores, asks what was committed, and restores.
-func (w *Worker) open(ctx context.Context, g assignor.Grant) opened {
-	o := opened{grant: g, leases: map[int]*state.Partition{}}
+// open leases a task's stores, resolves its start offsets and restores its state. It runs outside the worker goroutine.
+func (w *Worker) open(ctx context.Context, g assignor.Grant) openResult {
+	o := openResult{grant: g, leases: map[int]*state.Partition{}}
 	select {
 	case w.cfg.Opening <- struct{}{}:
 		defer func() { <-w.cfg.Opening }()
@@ -151,15 +150,14 @@ func (w *Worker) open(ctx context.Context, g assignor.Grant) opened {
 		o.leases[n.ID] = part
 		stores = append(stores, restore.StoreOf(w.cfg.Plan, w.cfg.Catalog, n, part))
 	}
-	if o.err = w.committed(ctx, id, &o, stores); o.err != nil {
+	if o.err = w.resolve(ctx, id, &o, stores); o.err != nil {
 		return o
 	}
 	o.err = w.cfg.Restorer.Restore(ctx, stores)
 	return o
 }
 
-// lease waits for the partition of a store until the instance's former owner
-// has given it up.
+// lease acquires a store partition, waiting until its previous owner in this instance has released it.
 func (w *Worker) lease(ctx context.Context, n *graph.Node, partition int32) (*state.Partition, error) {
 	t := time.NewTicker(10 * time.Millisecond)
 	defer t.Stop()
@@ -176,8 +174,8 @@ func (w *Worker) lease(ctx context.Context, n *graph.Node, partition int32) (*st
 	}
 }
 
-// committed finds where each input of a task goes on.
-func (w *Worker) committed(ctx context.Context, id task.ID, o *opened, stores []restore.Store) error {
+// resolve determines and validates the start offset of each input of a task, and stores the offsets in o.
+func (w *Worker) resolve(ctx context.Context, id task.ID, o *openResult, stores []restore.Store) error {
 	inputs := task.Inputs(w.cfg.Plan, id, w.cfg.Layout.Partitions)
 	parts, names := map[string][]int32{}, []string{}
 	for _, in := range inputs {
@@ -188,7 +186,7 @@ func (w *Worker) committed(ctx context.Context, id task.ID, o *opened, stores []
 	if err != nil {
 		return err
 	}
-	parted, err := w.parted(ctx, got)
+	truncated, err := w.findTruncated(ctx, got)
 	if err != nil {
 		return err
 	}
@@ -199,31 +197,32 @@ func (w *Worker) committed(ctx context.Context, id task.ID, o *opened, stores []
 		start, serr := offsetOf(starts, serr, in.Topic, id.Partition)
 		end, eerr := offsetOf(ends, eerr, in.Topic, id.Partition)
 		if err := cmp.Or(serr, eerr); err != nil {
-			return fmt.Errorf("topic %s, partition %d: cannot read its bounds: %w", in.Topic, id.Partition, err)
+			return fmt.Errorf("topic %s, partition %d: cannot list the start and end offsets: %w", in.Topic, id.Partition, err)
 		}
 		topic := w.cfg.Catalog.ID(in.Topic)
-		again := at.Offset >= 0 && at.Meta.Partitions > 0 && at.Meta.Topic != topic
-		if from, ok := parted.Lookup(in.Topic, id.Partition); ok && !again && w.lostTail(&at, from, end) {
-			o.fresh = true
+		recreated := at.Offset >= 0 && at.Meta.Partitions > 0 && at.Meta.Topic != topic
+		if from, ok := truncated.Lookup(in.Topic, id.Partition); ok && !recreated && w.rewindToDivergence(&at, from, end) {
+			o.needsCommit = true
 		}
 		switch {
-		case again && w.matched(in.Topic): // another topic, which is read whole; event time does not go back
+		case recreated && w.isPatternSource(in.Topic): // read the new topic from its start, but keep the task's watermark
 			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, watermark.None, 0
-			o.fresh = true
-		case again:
-			return fmt.Errorf("group %s: topic %s, partition %d: it was deleted and made again since offset %d was committed: "+
-				"offsets and state stand for records that are gone; reset the application", w.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+			o.needsCommit = true
+		case recreated:
+			return fmt.Errorf("group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d was "+
+				"committed, so offsets and state refer to records that no longer exist; reset the application", w.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
 		case at.Offset < 0:
-			if at.Offset, err = w.beginning(ctx, id, in, start, stores); err != nil {
+			if at.Offset, err = w.initialOffset(ctx, id, in, start, stores); err != nil {
 				return err
 			}
-			o.fresh = true
+			o.needsCommit = true
 		case at.Offset > end && at.Offset > w.highWatermark(ctx, in):
-			return fmt.Errorf("group %s: topic %s, partition %d: offset %d was committed, and the log ends before it: "+
-				"the topic was deleted and made again, or lost records; reset the application", w.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: the topic "+
+				"was recreated or lost records; reset the application", w.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
 		case at.Offset < start:
-			return fmt.Errorf("group %s: topic %s, partition %d: offset %d was committed, and the log begins at %d: "+
-				"records were deleted before they were processed; reset the application, or its offsets, knowing what is lost",
+			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is below the log start offset %d: records "+
+				"were deleted before they were processed; reset the application, or reset its offsets to accept the "+
+				"loss",
 				w.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start)
 		}
 		at.Meta.Topic, at.Meta.Partitions = topic, cmp.Or(at.Meta.Partitions, w.cfg.Layout.Partitions(in.Topic))
@@ -233,8 +232,7 @@ func (w *Worker) committed(ctx context.Context, id task.ID, o *opened, stores []
 	return nil
 }
 
-// highWatermark is where a partition ends, open transactions included; MaxInt64
-// if that cannot be told now.
+// highWatermark returns a partition's high watermark, or math.MaxInt64 if the request fails.
 func (w *Worker) highWatermark(ctx context.Context, in *task.Input) int64 {
 	ends, err := w.cfg.Admin.ListEndOffsets(ctx, in.Topic)
 	end, err := offsetOf(ends, err, in.Topic, in.Partition)
@@ -244,21 +242,21 @@ func (w *Worker) highWatermark(ctx context.Context, in *task.Input) int64 {
 	return end
 }
 
-// start begins to run a task that was opened.
-func (w *Worker) start(ctx context.Context, o opened) error {
+// start creates an opened task and adds it to the running tasks. interval is the number of the current commit interval.
+func (w *Worker) start(ctx context.Context, o openResult) error {
 	id := task.ID(o.grant.Task)
-	h := w.tasks[id]
-	if h == nil || h != o.held || h.task != nil {
-		o.release() // it was taken away meanwhile, and may have been given again
+	entry := w.tasks[id]
+	if entry == nil || entry != o.assigned || entry.task != nil {
+		o.release() // the task was revoked meanwhile, and possibly assigned again
 		return nil
 	}
-	if o.err == nil && o.fresh {
+	if o.err == nil && o.needsCommit {
 		f := client.Fence{Client: w.client, Grants: []assignor.Grant{o.grant}}
 		o.err = f.CommitNow(ctx, o.offsets)
 	}
 	if o.err != nil {
 		o.release()
-		return w.failedToOpen(ctx, id, h, o.err)
+		return w.handleOpenFailure(ctx, id, entry, o.err)
 	}
 	for _, n := range w.cfg.Plan.Subs[id.Sub].Stores {
 		w.client.ForgetPosition(w.cfg.Plan.ChangelogTopic(n), id.Partition)
@@ -266,16 +264,16 @@ func (w *Worker) start(ctx context.Context, o opened) error {
 	t, err := task.New(task.Config{
 		Pause: &w.pace.pause,
 		ID:    id, Plan: w.cfg.Plan, Out: w.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
-		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: w.upstream,
+		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: w.upstreamTasks,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
-		Partitions: w.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: h.life, Log: w.cfg.Log,
-		Async: func() flow.Executor { return newExecutor(h.life) }, Trace: w.cfg.Trace, Globals: w.cfg.Globals,
+		Partitions: w.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: entry.ctx, Log: w.cfg.Log,
+		Async: func() flow.Executor { return newExecutor(entry.ctx) }, Trace: w.cfg.Trace, Globals: w.cfg.Globals,
 	})
 	if err != nil {
-		t.Close() // what it has opened by then, it would open again with each try
+		t.Close() // otherwise each retry would leak the operators opened so far
 		o.release()
 		if flow.Passes(err) {
-			return w.failedToOpen(ctx, id, h, err)
+			return w.handleOpenFailure(ctx, id, entry, err)
 		}
 		return err
 	}
@@ -289,58 +287,57 @@ func (w *Worker) start(ctx context.Context, o opened) error {
 		t.Bound(w.cfg.Bounded)
 	}
 	t.Begin(w.interval + 1)
-	h.task = t
+	entry.task = t
 	w.running = append(w.running, t)
 	w.client.Resume(at)
-	w.cfg.Log.Info("task runs", "task", id, "worker", w.cfg.Client.Instance, "watermark", timeText(t.Watermark()))
+	w.cfg.Log.Info("task runs", "task", id, "worker", w.cfg.Client.Instance, "watermark", formatWatermark(t.Watermark()))
 	return nil
 }
 
-// failedToOpen tells errors that pass from those that do not.
-func (w *Worker) failedToOpen(ctx context.Context, id task.ID, h *held, err error) error {
+// handleOpenFailure schedules another attempt to open a task, or returns an error if the failure is permanent.
+func (w *Worker) handleOpenFailure(ctx context.Context, id task.ID, entry *assignedTask, err error) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	if !passes(err) {
+	if !isRetryable(err) {
 		return fmt.Errorf("task %v cannot start: %w", id, err)
 	}
-	since := h.failing
+	since := entry.failingSince
 	if since.IsZero() {
 		since = time.Now()
 	}
-	told := h.told
-	if time.Since(told) > complainEvery {
-		told = time.Now()
-		w.cfg.Log.Log(ctx, failureLevel(time.Since(since)), "a task could not start; trying again", "task", id, "error", hinted(err))
+	loggedAt := entry.loggedAt
+	if time.Since(loggedAt) > openFailureLogInterval {
+		loggedAt = time.Now()
+		w.cfg.Log.Log(ctx, failureLevel(time.Since(since)), "task failed to start; retrying", "task", id, "error", withHint(err))
 	}
-	h.cancel()
-	grant, wait := h.grant, 100*time.Millisecond
+	entry.cancel()
+	grant, wait := entry.grant, 100*time.Millisecond
 	if flow.Passes(err) {
-		wait, _ = w.trouble(id, err)
+		wait, _ = w.recordFailure(id, err)
 	}
 	delete(w.tasks, id)
 	if w.balancer.Owned().Holds(grant) {
-		w.begin(ctx, grant, wait)
-		w.tasks[id].failing, w.tasks[id].why, w.tasks[id].told = since, err, told
+		w.openAsync(ctx, grant, wait)
+		w.tasks[id].failingSince, w.tasks[id].lastErr, w.tasks[id].loggedAt = since, err, loggedAt
 	}
 	return nil
 }
 
-// complainEvery is how often it is said that a task cannot start.
-const complainEvery = 5 * time.Second
+// openFailureLogInterval is the minimum time between log messages about a task that fails to start.
+const openFailureLogInterval = 5 * time.Second
 
-// hinted adds what to do about errors that do not always pass.
-func hinted(err error) error {
+// withHint adds a remedy to UNSTABLE_OFFSET_COMMIT, which persists if a transaction hangs.
+func withHint(err error) error {
 	if !errors.Is(err, kerr.UnstableOffsetCommit) {
 		return err
 	}
-	return fmt.Errorf("%w If this outlasts the transaction timeout, the brokers have lost sight of a transaction: "+
-		"streamrun txn list --topic __consumer_offsets shows it, and how to end it", err)
+	return fmt.Errorf("%w If this lasts longer than the transaction timeout, a transaction is hanging: streamrun txn list "+
+		"--topic __consumer_offsets shows it and how to resolve it", err)
 }
 
-// failureLevel is how loud to be about what has failed for a while, and will
-// probably pass: the former owner's last transaction, say, is often still under
-// way.
+// failureLevel returns the log level for a task that has been failing to start for d. Brief failures are normal, for
+// example while the previous owner's last transaction completes.
 func failureLevel(d time.Duration) slog.Level {
 	if d < 5*time.Second {
 		return slog.LevelDebug
@@ -348,8 +345,8 @@ func failureLevel(d time.Duration) slog.Level {
 	return slog.LevelWarn
 }
 
-// timeText is a watermark for people.
-func timeText(ms int64) string {
+// formatWatermark formats a watermark for log messages.
+func formatWatermark(ms int64) string {
 	switch ms {
 	case watermark.None:
 		return "none"
@@ -359,12 +356,12 @@ func timeText(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
 }
 
-// drop gives a task up. What it did since the last commit is lost.
+// drop closes a task and discards its uncommitted work.
 func (w *Worker) drop(id task.ID) {
-	h := w.tasks[id]
+	entry := w.tasks[id]
 	delete(w.tasks, id)
-	h.cancel()
-	if h.task == nil {
+	entry.cancel()
+	if entry.task == nil {
 		return
 	}
 	attrs := []any{"task", id, "worker", w.cfg.Client.Instance}
@@ -373,15 +370,15 @@ func (w *Worker) drop(id task.ID) {
 	}
 	w.cfg.Log.Info("task stops", attrs...)
 	parts := map[string][]int32{}
-	for _, in := range h.task.InputList() {
+	for _, in := range entry.task.InputList() {
 		parts[in.Topic] = append(parts[in.Topic], in.Partition)
 		delete(w.readers, input{in.Topic, in.Partition})
 	}
 	w.client.Pause(parts)
-	w.cfg.Metrics.Stopped(h.task)
-	h.task.Close()
+	w.cfg.Metrics.Stopped(entry.task)
+	entry.task.Close()
 	for i, t := range w.running {
-		if t == h.task {
+		if t == entry.task {
 			w.running = append(w.running[:i], w.running[i+1:]...)
 			break
 		}
@@ -394,8 +391,7 @@ func (w *Worker) dropAll() {
 	}
 }
 
-// closeAll gives all tasks up for good, and waits until nothing opens any more:
-// the state may then be closed.
+// closeAll closes all tasks and waits for the background goroutines. Afterwards the database can be closed.
 func (w *Worker) closeAll() {
 	w.given.Store(nil)
 	w.state.Store(&State{Waits: "the group"})

@@ -8,50 +8,50 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// A pace is what keeps a worker in time, whatever users' functions take. They run
-// when records are processed, when windows close and timers ring, and in commits,
-// for updates. Only records can be interrupted after each: of all else, as much is
-// done at a time as fits between two looks at the clock, going by what it took before.
+// pace sizes units of work so that the worker commits on time even with slow user functions. Record processing can
+// yield after any record. Closing windows, firing timers and flushing updates cannot, so their batch sizes adapt to
+// measured durations.
+//
+// It belongs to the worker goroutine, except that the alarm sets pause.
 type pace struct {
-	pause atomic.Bool // tasks return after the record at hand, since the clock is to be looked at
+	pause atomic.Bool // makes the task yield after the current record
 	alarm *time.Timer // sets pause
 
-	turn int // counts the steps of tasks, so that each has its turn
-	rows int // most rows that may be dirty when an interval ends
+	turn         int // round-robin position among the tasks
+	maxDirtyRows int // number of dirty rows that triggers a commit
 
-	// Once a record took so long that a transaction could have timed out, what is written is held back until an interval ends, so that
-	// nothing is open while records are processed. That lasts until such a record is committed. If the interval was dropped, and
-	// it was the machine that took so long, there is none: then it lasts until all is done again.
-	holds bool
-	long  bool // the interval under way has such a record: it ends at once
-	again int  // records and results that are to be done again
+	// bufferOutput is set after a step took long enough to risk a transaction timeout. Output is then buffered until
+	// the commit, so that no transaction is open during processing. It is cleared when the slow record commits or, if
+	// the delay does not recur after an abort, when all aborted work has been redone.
+	bufferOutput bool
+	overran      bool // the current interval had such a step and must commit immediately
+	toReplay     int  // aborted records and results that remain to be redone
 
-	did int // records and results of the interval
-	few int // how many it may have, for a while after a serde has failed; 0: any number
+	workDone  int // records and results in the current interval
+	workLimit int // cap on workDone after a transient error; 0 means no limit
 
-	slow slowness
+	profile slowProfile
 }
 
 const (
-	firstRecords = 16 // what is done before anything is known of how long it takes: records
-	firstClose   = 16 // results of closed windows
-	firstRows    = 16 // rows whose updates are emitted in the first commit
+	initialStepRecords  = 16 // records in a task's first step, before any duration is known
+	initialCloseResults = 16 // window results in a task's first step
+	initialDirtyRows    = 16 // dirty rows in the first commit
 )
 
-// fit returns how much to do at a time after n took so long.
-func fit(n, most int, took time.Duration) int {
+// nextStepSize returns the size of the next step, given the duration of a step of size n. It aims for at most one tick.
+func nextStepSize(n, limit int, took time.Duration) int {
 	switch {
 	case took > tick:
 		return max(int(time.Duration(n)*tick/took), 1)
 	case took < tick/8:
-		return min(8*n, most)
+		return min(8*n, limit)
 	}
 	return n
 }
 
-// begin lets a task work until it is time to look at the clock. What suddenly takes
-// long must not take that many times over.
-func (p *pace) begin() {
+// startStep sets the alarm that makes a task yield after one tick, in case records suddenly become slow.
+func (p *pace) startStep() {
 	p.pause.Store(false)
 	if p.alarm == nil {
 		p.alarm = time.AfterFunc(tick, func() { p.pause.Store(true) })
@@ -60,90 +60,89 @@ func (p *pace) begin() {
 	p.alarm.Reset(tick)
 }
 
-// flushed adapts how many rows may be dirty to what it took to hand on the updates of
-// some. Only users' functions take long for each. Where they do not, a commit may have
-// all rows that an interval changes: to commit sooner would cost more than it saves.
-func (p *pace) flushed(rows int, took, interval time.Duration) {
+// observeFlush adapts maxDirtyRows to the time taken to emit the updates of a commit. The limit shrinks only for slow
+// user functions; otherwise early commits would cost more than they save.
+func (p *pace) observeFlush(rows int, took, interval time.Duration) {
 	if rows == 0 {
 		return
 	}
-	const slow = 100 * time.Microsecond // for one row
+	const slow = 100 * time.Microsecond // per row
 	each, budget := took/time.Duration(rows), max(interval, tick)
 	if each > slow && took > budget {
-		p.rows = max(int(budget/each), 1)
+		p.maxDirtyRows = max(int(budget/each), 1)
 		return
 	}
 	if each <= slow {
-		budget = longFlush
+		budget = maxFlushTime
 	}
-	if rows >= p.rows/2 && took < budget/8 {
-		p.rows = min(8*p.rows, 1<<30)
+	if rows >= p.maxDirtyRows/2 && took < budget/8 {
+		p.maxDirtyRows = min(8*p.maxDirtyRows, 1<<30)
 	}
 }
 
-// room is how many records may be processed before it is time to see whether more rows are dirty than may be. Where an
-// interval's records have changed few rows, or none, there is room for more of them.
-func (p *pace) room(dirty int) int {
-	each := min(max(p.did/(dirty+1), 1), 8) // records to a row
-	return max((p.rows-dirty)*each, 1)
+// recordBudget returns how many records to process before checking maxDirtyRows again. It is larger if few records
+// change a row.
+func (p *pace) recordBudget(dirty int) int {
+	each := min(max(p.workDone/(dirty+1), 1), 8) // records per dirty row
+	return max((p.maxDirtyRows-dirty)*each, 1)
 }
 
-// longFlush is what the updates of one commit may take, where none takes long: far less
-// than a transaction may.
-const longFlush = 2 * time.Second
+// maxFlushTime is the flush budget of a commit without slow functions. It is far below the transaction timeout.
+const maxFlushTime = 2 * time.Second
 
-// ended tells that an interval was committed, or dropped.
-func (p *pace) ended(committed bool) {
+// endInterval records that the current interval was committed or aborted.
+func (p *pace) endInterval(committed bool) {
 	switch {
 	case !committed:
-		p.again = max(p.again, p.did)
-	case p.long || p.did >= p.again:
-		p.holds, p.again = false, 0
+		p.toReplay = max(p.toReplay, p.workDone)
+	case p.overran || p.workDone >= p.toReplay:
+		p.bufferOutput, p.toReplay = false, 0
 	default:
-		p.again -= p.did
+		p.toReplay -= p.workDone
 	}
-	p.long, p.did = false, 0
+	p.overran, p.workDone = false, 0
 }
 
-// next returns the task whose turn it is.
+// next returns the next task in round-robin order.
 func (p *pace) next(tasks []*task.Task) *task.Task {
 	p.turn++
 	return tasks[p.turn%len(tasks)]
 }
 
-// step lets a task do some work, and reports whether it has more.
+// step runs one batch of a task's work and reports whether more is pending. dirty is the number of dirty rows in all
+// tasks.
 func (w *Worker) step(t *task.Task) (more bool, err error) {
 	began, before := time.Now(), t.Read()
 	if w.began.IsZero() {
 		w.began = began
 	}
-	h := w.tasks[t.ID]
-	h.step, h.closeStep = cmp.Or(h.step, firstRecords), cmp.Or(h.closeStep, firstClose)
-	limit := min(h.step, w.pace.room(w.dirtyRows()))
-	if few := w.pace.few; few > 0 {
-		limit, h.closeStep = min(limit, few), min(h.closeStep, few)
+	entry := w.tasks[t.ID]
+	entry.step, entry.closeStep = cmp.Or(entry.step, initialStepRecords), cmp.Or(entry.closeStep, initialCloseResults)
+	limit := min(entry.step, w.pace.recordBudget(w.dirtyRows()))
+	if workLimit := w.pace.workLimit; workLimit > 0 {
+		limit, entry.closeStep = min(limit, workLimit), min(entry.closeStep, workLimit)
 	}
-	t.Pace(h.closeStep, w.pace.slow.watch)
-	w.pace.begin()
+	t.Pace(entry.closeStep, w.pace.profile.watch)
+	w.pace.startStep()
 	more, err = t.Step(limit)
 	read := int(t.Read() - before)
-	if w.pace.did += cmp.Or(read, h.closeStep); err != nil {
-		return false, by(t, err)
+	if w.pace.workDone += cmp.Or(read, entry.closeStep); err != nil {
+		return false, wrapTaskError(t, err)
 	}
 	took := time.Since(began)
 	w.cfg.Metrics.Processed(int64(read), took)
-	w.late(took)
-	w.slow(cmp.Or(read, h.closeStep), took, more || took > tick)
-	if read > 0 && (took > tick || read == h.step) {
-		h.step = fit(read, stepRecords, took)
+	w.checkOverrun(took)
+	w.detectSlow(cmp.Or(read, entry.closeStep), took, more || took > tick)
+	if read > 0 && (took > tick || read == entry.step) {
+		entry.step = nextStepSize(read, stepRecords, took)
 	}
 	if read == 0 || t.Firing() {
-		h.closeStep = fit(h.closeStep, task.CloseStep, took)
+		entry.closeStep = nextStepSize(entry.closeStep, task.CloseStep, took)
 	}
 	return more, nil
 }
 
-// dirtyRows is the number of rows changed since the last commit.
+// dirtyRows returns the number of rows changed since the last commit.
 func (w *Worker) dirtyRows() (n int) {
 	for _, t := range w.running {
 		n += t.Dirty()
@@ -151,16 +150,16 @@ func (w *Worker) dirtyRows() (n int) {
 	return n
 }
 
-// emitting is about how long results and updates took that tasks have handed on since it was last called.
-func (w *Worker) emitting() (d time.Duration) {
+// takeEmitTime returns the approximate time that tasks spent emitting results and updates since the previous call.
+func (w *Worker) takeEmitTime() (d time.Duration) {
 	for _, t := range w.running {
 		d += t.Emitting()
 	}
 	return d
 }
 
-// waited is how long tasks have waited for calls that run beside them.
-func (w *Worker) waited() (d time.Duration) {
+// asyncWaitTime returns the total time that tasks have waited for asynchronous calls.
+func (w *Worker) asyncWaitTime() (d time.Duration) {
 	for _, t := range w.running {
 		d += t.Waited()
 	}

@@ -15,20 +15,19 @@ import (
 )
 
 const (
-	pollRecords = 20_000                // records taken from the client at a time
-	stepRecords = 1_000                 // records processed between two looks at the clock
-	tick        = 50 * time.Millisecond // how long a poll waits at most
+	pollRecords = 20_000                // maximum records per poll
+	stepRecords = 1_000                 // maximum records per task step
+	tick        = 50 * time.Millisecond // maximum poll wait, and target duration of a step
 )
 
-// poll takes what was fetched and gives it to the tasks. It waits only if there
-// is nothing to do.
+// poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
 	var fetches kgo.Fetches
-	if ready, queued := w.busy(); ready {
+	if ready, queued := w.pendingWork(); ready {
 		//lint:ignore SA1012 nil means: do not wait
-		fetches = w.client.Poll(nil, max(pollRecords-queued, 1)) // never none: to poll is also to hold rebalances back
+		fetches = w.client.Poll(nil, max(pollRecords-queued, 1)) // always poll: polling also blocks rebalances
 	} else {
-		pctx, cancel := w.sleepable(ctx, w.patience())
+		pctx, cancel := w.withTimeout(ctx, w.pollTimeout())
 		fetches = w.client.Poll(pctx, pollRecords)
 		cancel()
 	}
@@ -50,14 +49,13 @@ func (w *Worker) poll(ctx context.Context) error {
 	w.throttle()
 	now := time.Now().UnixMilli()
 	for _, t := range w.running {
-		t.Tick(now, false, w.ask)
+		t.Tick(now, false, w.requestEndOffset)
 	}
 	return nil
 }
 
-// busy reports whether a task has something to do, and how many records wait for
-// those that have.
-func (w *Worker) busy() (ready bool, queued int) {
+// pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
+func (w *Worker) pendingWork() (ready bool, queued int) {
 	for _, t := range w.running {
 		if !t.Ready() {
 			continue
@@ -70,18 +68,17 @@ func (w *Worker) busy() (ready bool, queued int) {
 	return ready, queued
 }
 
-// throttle stops fetching inputs of which there is enough, until there is not. A
-// task that waits for one of its inputs would queue all that the others hold, and
-// one whose database is away would fill its log.
+// throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
+// buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
 func (w *Worker) throttle() {
 	var stop, resume map[string][]int32
 	for _, t := range w.running {
-		enough := pollRecords
+		maxQueued := pollRecords
 		if w.cfg.Databases != nil && w.cfg.Databases.Crowded(t.ID) {
-			enough = -1
+			maxQueued = -1
 		}
 		for _, in := range t.InputList() {
-			if !in.Crowded(enough) {
+			if !in.Crowded(maxQueued) {
 				continue
 			}
 			list := &resume
@@ -102,58 +99,57 @@ func (w *Worker) throttle() {
 	}
 }
 
-// patience is how long a poll may wait.
-func (w *Worker) patience() time.Duration {
+// pollTimeout returns how long a poll may block without delaying the next commit.
+func (w *Worker) pollTimeout() time.Duration {
 	if w.began.IsZero() {
 		return tick
 	}
 	return min(tick, max(time.Until(w.due()), time.Microsecond))
 }
 
-// fetchErrors tells errors that pass from those that stop the app.
+// fetchErrors logs transient fetch errors and returns the first error that ends the session.
 func (w *Worker) fetchErrors(fetches kgo.Fetches) (fatal error) {
 	fetches.EachError(func(topic string, partition int32, err error) {
 		var topology *assignor.TopologyError
-		var session *kgo.ErrGroupSession
+		var sessionErr *kgo.ErrGroupSession
 		var lost *kgo.ErrDataLoss
 		switch {
 		case fatal != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
 		case errors.As(err, &topology):
 			fatal = topology
 		case errors.Is(err, kerr.FencedInstanceID):
-			fatal = w.displaced(err)
+			fatal = w.handleFencedInstance(err)
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			fatal = w.outOfRange(topic, partition, err)
+			fatal = w.handleOutOfRange(topic, partition, err)
 		case client.Permanent(err):
-			fatal = w.refused(topic, partition, err)
+			fatal = w.fatalFetchError(topic, partition, err)
 		case errors.As(err, &lost):
-			fatal = w.lostWhileRead(lost)
-		case errors.As(err, &session):
+			fatal = w.handleDataLoss(lost)
+		case errors.As(err, &sessionErr):
 			if fatal = w.client.TooLarge(w.lasting, err); fatal != nil {
 				return
 			}
-			w.cfg.Log.Warn("the group session ended; joining again", "worker", w.cfg.Client.Instance, "error", err)
+			w.cfg.Log.Warn("the consumer group session ended; rejoining", "worker", w.cfg.Client.Instance, "error", err)
 		case errors.Is(err, kgo.ErrClientClosed):
-			fatal = &errRebuild{err}
+			fatal = &rebuildError{err}
 		default:
-			w.cfg.Log.Warn("cannot fetch for now", "topic", topic, "partition", partition, "error", err)
+			w.cfg.Log.Warn("fetch failed; retrying", "topic", topic, "partition", partition, "error", err)
 		}
 	})
 	return fatal
 }
 
-// outOfRange says what to do about a position outside of the log. A worker that was away for a while may have lost the
-// task to another, which went on and purged: so it joins anew. If the committed offset is outside too, records were lost,
-// and the task says so when it cannot start.
-func (w *Worker) outOfRange(topic string, partition int32, err error) error {
+// handleOutOfRange handles OFFSET_OUT_OF_RANGE by requesting a new session. A paused worker may have lost the task to
+// another worker, which then purged the records. If the committed offset is also out of range, reopening the task
+// reports the data loss.
+func (w *Worker) handleOutOfRange(topic string, partition int32, err error) error {
 	if w.readers[input{topic, partition}] == nil {
-		return nil // of a fetch that was under way when the task was given up
+		return nil // the task was closed while the fetch was in flight
 	}
-	return &errRebuild{fmt.Errorf("topic %s, partition %d: the position is outside of the log: %w", topic, partition, err)}
+	return &rebuildError{fmt.Errorf("topic %s, partition %d: the fetch offset is out of range: %w", topic, partition, err)}
 }
 
-// work lets each task with something to do do some of it, in turn, until none
-// has more, a commit is due, or it is time to look around.
+// work steps the ready tasks in round-robin order until none has work left, a commit is due, or one tick has elapsed.
 func (w *Worker) work(ctx context.Context) error {
 	until := time.Now().Add(tick)
 	for more := true; more && ctx.Err() == nil && time.Now().Before(until); {
@@ -163,11 +159,11 @@ func (w *Worker) work(ctx context.Context) error {
 			if !t.Ready() {
 				continue
 			}
-			again, err := w.step(t)
+			hasMore, err := w.step(t)
 			if err != nil {
-				return w.notNow(ctx, err)
+				return w.handleTransient(ctx, err)
 			}
-			if more = more || again; w.pace.long || w.pace.full() || time.Since(w.began) > tick && w.commitDue() {
+			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.began) > tick && w.commitDue() {
 				return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 			}
 		}
@@ -181,16 +177,17 @@ func (w *Worker) work(ctx context.Context) error {
 	return nil
 }
 
-// An answer says where a partition ended.
-type answer struct {
+// endOffsetReply is the result of requestEndOffset.
+type endOffsetReply struct {
 	topic     string
 	partition int32
 	sentAt    int64
 	end       int64
 }
 
-// ask asks for a partition's end, to tell idle from slow.
-func (w *Worker) ask(topic string, partition int32) {
+// requestEndOffset fetches a partition's high watermark in the background, to distinguish an idle partition from a slow
+// fetch.
+func (w *Worker) requestEndOffset(topic string, partition int32) {
 	sent := time.Now().UnixMilli()
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -198,7 +195,7 @@ func (w *Worker) ask(topic string, partition int32) {
 		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topic)
 		if o, ok := ends.Lookup(topic, partition); err == nil && ok && o.Err == nil {
 			select {
-			case w.answers <- answer{topic, partition, sent, o.Offset}:
+			case w.endOffsets <- endOffsetReply{topic, partition, sent, o.Offset}:
 				w.wake()
 			case <-ctx.Done():
 			}
@@ -206,7 +203,7 @@ func (w *Worker) ask(topic string, partition int32) {
 	}()
 }
 
-// receive takes what others have brought: opened tasks, and answers.
+// receive handles the results of background work, opened tasks and end offsets, without blocking.
 func (w *Worker) receive(ctx context.Context) error {
 	for {
 		select {
@@ -214,7 +211,7 @@ func (w *Worker) receive(ctx context.Context) error {
 			if err := w.start(ctx, o); err != nil {
 				return err
 			}
-		case a := <-w.answers:
+		case a := <-w.endOffsets:
 			if t := w.readers[input{a.topic, a.partition}]; t != nil {
 				t.Answer(a.topic, a.sentAt, a.end)
 			}

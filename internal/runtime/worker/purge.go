@@ -11,23 +11,22 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// A purger deletes what is not needed any more from internal topics: records of
-// repartition topics behind the committed offset, and the heads of changelogs
-// whose rows are all closed, or that databases hold.
+// purger deletes obsolete records from internal topics: repartition records below the committed offset, and changelog
+// prefixes that contain only closed windows or rows already written to a sink database.
 type purger struct {
-	last    time.Time
-	flying  atomic.Bool
-	deleted map[string]map[int32]int64
+	last     time.Time
+	inFlight atomic.Bool
+	deleted  map[string]map[int32]int64
 }
 
-// PurgeEvery is how often records are deleted, unless Config says otherwise.
+// PurgeEvery is the default interval between deletions of obsolete records from internal topics.
 const PurgeEvery = 10 * time.Second
 
-// purge asks the brokers to delete, in the background. It is called right after
-// a commit: what it reads of the tasks is committed.
+// purge sends a DeleteRecords request in the background. It must be called right after a commit, when the positions of
+// the tasks are the committed positions.
 func (w *Worker) purge() {
 	p := &w.purged
-	if time.Since(p.last) < cmp.Or(w.cfg.PurgeEvery, PurgeEvery) || !p.flying.CompareAndSwap(false, true) {
+	if time.Since(p.last) < cmp.Or(w.cfg.PurgeEvery, PurgeEvery) || !p.inFlight.CompareAndSwap(false, true) {
 		return
 	}
 	p.last = time.Now()
@@ -53,7 +52,7 @@ func (w *Worker) purge() {
 		}
 	}
 	go func() {
-		defer p.flying.Store(false)
+		defer p.inFlight.Store(false)
 		if len(before) == 0 {
 			return
 		}
@@ -61,12 +60,12 @@ func (w *Worker) purge() {
 		defer cancel()
 		done, err := w.cfg.Admin.DeleteRecords(ctx, before)
 		if err != nil {
-			w.cfg.Log.Warn("records of internal topics that are not needed any more could not be deleted; trying again later", "error", err)
+			w.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later", "error", err)
 			return
 		}
 		done.Each(func(r kadm.DeleteRecordsResponse) {
 			if r.Err != nil {
-				w.notPurged(r.Topic, r.Err)
+				w.warnIfDenied(r.Topic, r.Err)
 				return
 			}
 			if p.deleted[r.Topic] == nil {
@@ -77,11 +76,11 @@ func (w *Worker) purge() {
 	}()
 }
 
-// notPurged says, once for each topic, that it grows without end. Errors that pass are not worth a word.
-func (w *Worker) notPurged(topic string, err error) {
+// warnIfDenied warns once per topic about a permanent purge failure. It ignores transient errors.
+func (w *Worker) warnIfDenied(topic string, err error) {
 	if !client.Permanent(err) || !w.cfg.Catalog.Lacks("DELETE", topic) {
 		return
 	}
-	w.cfg.Log.Warn("an internal topic grows without end: the brokers do not let the app delete records that are not needed any more; "+
-		"grant it the right, as with kafka-acls.sh --add --operation Delete --topic", "topic", topic, "right", "DELETE", "error", err)
+	w.cfg.Log.Warn("an internal topic will grow without limit because the app is not authorized to delete its records; grant "+
+		"the ACL with kafka-acls.sh --add --operation Delete --topic", "topic", topic, "right", "DELETE", "error", err)
 }

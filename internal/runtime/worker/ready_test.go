@@ -11,9 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/metrics"
 )
 
-// A worker that the group has given tasks, and that has not taken them up yet,
-// does not say that it has all that it was given.
-func TestNotReadyBeforeTasksAreTakenUp(t *testing.T) {
+// A worker must not report an assignment that the balancer has received but the worker has not reconciled yet.
+func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	b, err := assignor.New(assignor.Config{Topology: []assignor.SubTopology{{Topics: []string{"in"}, Partitions: 2}}})
 	require.NoError(t, err)
 	app, err := metrics.New(prometheus.NewRegistry(), "app", "one")
@@ -27,7 +26,7 @@ func TestNotReadyBeforeTasksAreTakenUp(t *testing.T) {
 	_, err = b.ParseSyncAssignment(share)
 	require.NoError(t, err)
 	require.Len(t, b.Owned().Tasks, 2)
-	w.report()
+	w.publishState()
 	require.False(t, w.State().Assigned)
 	require.Equal(t, "the group", w.State().Waits)
 }

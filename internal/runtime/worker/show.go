@@ -6,9 +6,10 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// Show has the worker let others see the state of its tasks, as far as they have asked, as soon as all is committed.
+// RequestViews makes the worker open the store views that queries are waiting for, as soon as it has no uncommitted
+// work.
 func (w *Worker) Show() {
-	w.asked.Store(true)
+	w.viewsRequested.Store(true)
 	w.wake()
 }
 
@@ -18,21 +19,23 @@ type member struct {
 	balancer *assignor.Balancer
 }
 
-// Owns reports whether the worker was given a task, and whether it is sure that nobody else has it yet.
-func (w *Worker) Owns(id task.ID) (given, sure bool) {
-	grant, given := w.Given()[id]
+// Owns reports whether a task is assigned to the worker, and whether the worker's group membership is recent enough to
+// rule out another owner.
+func (w *Worker) Owns(id task.ID) (assigned, confirmed bool) {
+	grant, assigned := w.Given()[id]
 	m := w.member.Load()
-	return given, given && m != nil && m.client.IsMember() && m.balancer.Owned().Holds(grant)
+	return assigned, assigned && m != nil && m.client.IsMember() && m.balancer.Owned().Holds(grant)
 }
 
-// show does so between intervals. While there are intervals, each commit does it too.
-func (w *Worker) show() {
-	if !w.asked.Swap(false) {
+// openViews serves RequestViews while there is no uncommitted work. Under load, each commit opens the requested views
+// instead.
+func (w *Worker) openViews() {
+	if !w.viewsRequested.Swap(false) {
 		return
 	}
 	for _, t := range w.running {
 		if t.Show() {
-			w.Show() // there is more: let others have their turn first
+			w.Show() // continue in the next loop iteration, so that other work can run
 		}
 	}
 }

@@ -12,69 +12,68 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// silentAfter is how long windows may wait for partitions without records
-// before that is said, unless Config says otherwise.
-const silentAfter = 30 * time.Second
+// defaultStallWarnAfter is how long a partition without records may hold back the watermark before a warning is logged.
+const defaultStallWarnAfter = 30 * time.Second
 
-// A silence is what a worker knows of why results may be missing without an error:
-// partitions without records, which hold windows open for ever where no idle
-// timeout was set; and keys that do not meet.
-type silence struct {
-	places       places
-	last         time.Time       // when it was looked at
-	stood        map[input]int64 // partitions that held event time back then, and their positions
-	toldStanding bool
-	flying       atomic.Bool
-	told         atomic.Bool // once is enough
+// diagnostics warns about conditions that suppress results without causing an error: idle partitions that stall the
+// watermark, and inputs that are not co-partitioned. It belongs to the worker goroutine; a background request shares
+// the atomic fields.
+type diagnostics struct {
+	keys          keySamples
+	lastCheck     time.Time
+	stalledAt     map[input]int64 // positions of the partitions that held back the watermark at lastCheck
+	warnedStalled bool
+	inFlight      atomic.Bool
+	warnedEmpty   atomic.Bool
 }
 
-// tellOfSilence says which partitions windows wait for, if other partitions
-// have records.
-func (w *Worker) tellOfSilence() {
+// check runs the diagnostics that are due. It warns about empty partitions only if other partitions have records.
+func (w *Worker) check() {
 	now := time.Now()
-	w.tellOfPlaces(now)
+	w.checkCopartitioning(now)
 	s := &w.silence
-	if s.told.Load() || now.Sub(s.last) < cmp.Or(w.cfg.SilentAfter, silentAfter) {
+	if s.warnedEmpty.Load() || now.Sub(s.lastCheck) < cmp.Or(w.cfg.SilentAfter, defaultStallWarnAfter) {
 		return
 	}
-	first := s.last.IsZero()
-	if s.last = now; first {
+	first := s.lastCheck.IsZero()
+	if s.lastCheck = now; first {
 		return
 	}
-	w.tellOfStanding()
-	silent, topics := w.silent()
-	if len(silent) == 0 || !s.flying.CompareAndSwap(false, true) {
+	w.warnOfStalled()
+	empty, topics := w.emptyPartitions()
+	if len(empty) == 0 || !s.inFlight.CompareAndSwap(false, true) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(w.lasting, 10*time.Second)
 	go func() {
 		defer cancel()
-		defer s.flying.Store(false)
+		defer s.inFlight.Store(false)
 		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topics...)
-		holds := false
-		ends.Each(func(e kadm.ListedOffset) { holds = holds || e.Err == nil && e.Offset > 0 })
-		if err != nil || !holds {
-			return // nothing is there to be waited with, or asked again later
+		hasRecords := false
+		ends.Each(func(e kadm.ListedOffset) { hasRecords = hasRecords || e.Err == nil && e.Offset > 0 })
+		if err != nil || !hasRecords {
+			return // the request failed or all partitions are empty; check again later
 		}
-		s.told.Store(true)
-		for topic, partitions := range silent {
-			w.cfg.Log.Warn("windows wait for partitions that have no records: let them be left out with watermark.Strategy.Idle, "+
-				"as in stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", partitions)
+		s.warnedEmpty.Store(true)
+		for topic, partitions := range empty {
+			w.cfg.Log.Warn("windows cannot close because empty partitions hold back the watermark; set an idle timeout with "+
+				"watermark.Strategy.Idle, as in "+
+				"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", partitions)
 		}
 	}()
 }
 
-// silent returns the partitions without records that windows wait for, and the
-// topics that are read together with them.
-func (w *Worker) silent() (partitions map[string][]int32, topics []string) {
+// emptyPartitions returns the partitions without records that keep windows open, and all source topics of the affected
+// tasks.
+func (w *Worker) emptyPartitions() (partitions map[string][]int32, topics []string) {
 	partitions = map[string][]int32{}
 	for _, t := range w.running {
 		sub := w.cfg.Plan.Subs[t.ID.Sub]
-		silent := t.Silent()
-		if len(silent) == 0 || !w.cfg.Plan.FeedsWindows(sub) {
+		empty := t.Silent()
+		if len(empty) == 0 || !w.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}
-		for _, in := range silent {
+		for _, in := range empty {
 			partitions[in.Topic] = append(partitions[in.Topic], in.Partition)
 		}
 		for _, n := range sub.Sources {

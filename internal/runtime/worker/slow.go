@@ -7,38 +7,34 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// slowRecord is what a record takes, on average, where that is worth a word: if
-// more wait, they wait for a user's function.
+// slowRecord is the average time per record at which a user function counts as slow.
 const slowRecord = 5 * time.Millisecond
 
-// A slowness is how a worker finds out which functions are slow.
-type slowness struct {
-	watch *flow.Stopwatch // what tasks measure with; nil while none is slow
-	since time.Time       // when that began
-	next  time.Time       // when it may begin again
+// slowProfile is the state of the on-demand profiling that identifies slow user functions.
+type slowProfile struct {
+	watch *flow.Stopwatch // nil unless profiling is active
+	since time.Time       // when profiling started
+	next  time.Time       // earliest time at which profiling may start again
 }
 
-// watchFor is how long functions are measured, and a tenth of how long they are
-// not after that.
-const watchFor = 10 * time.Second
+// profileDuration is the maximum length of a profiling period. A pause ten times as long follows it.
+const profileDuration = 10 * time.Second
 
-// enough is for how many records functions are measured if none turns out to be slow:
-// to look at the clock for each call costs as much as a fast function. What took long
-// then was the machine, and functions may be measured again soon.
-const enough = 1000
+// profileRecords is the number of records after which profiling stops early if no function is slow, because timing a
+// call costs as much as a fast function. The delay then came from the machine, so profiling may restart sooner.
+const profileRecords = 1000
 
-// slow notes what so many records or results took, while others waited or not. If
-// that was long, functions are measured from now on, until it is known which take so
-// long.
-func (w *Worker) slow(n int, took time.Duration, others bool) {
-	s := &w.pace.slow
+// detectSlow records the duration of n records or results. If they were slow while more work was waiting, it starts
+// profiling.
+func (w *Worker) detectSlow(n int, took time.Duration, backlogged bool) {
+	s := &w.pace.profile
 	if s.watch != nil {
 		s.watch.Did(n)
 	}
 	switch {
-	case !others:
+	case !backlogged:
 	case s.watch != nil:
-		w.nameSlow(time.Now())
+		w.logSlowFunctions(time.Now())
 	case took/time.Duration(max(n, 1)) >= slowRecord:
 		if now := time.Now(); now.After(s.next) {
 			s.watch, s.since = flow.NewStopwatch(time.Now), now
@@ -46,41 +42,41 @@ func (w *Worker) slow(n int, took time.Duration, others bool) {
 	}
 }
 
-// late notes that tasks took so long that a transaction could have timed out.
-func (w *Worker) late(took time.Duration) {
+// checkOverrun forces a commit and enables output buffering if work took long enough to risk a transaction timeout.
+func (w *Worker) checkOverrun(took time.Duration) {
 	if w.cfg.Client.Transactional && took > w.cfg.Client.TransactionTimeout/4 {
-		w.pace.holds, w.pace.long = true, true
+		w.pace.bufferOutput, w.pace.overran = true, true
 	}
 }
 
-// nameSlow says which functions are slow, once it is known, and once in an instance.
-func (w *Worker) nameSlow(now time.Time) {
-	s, named := &w.pace.slow, false
+// logSlowFunctions warns about each slow function once per instance, and stops profiling when it has a result.
+func (w *Worker) logSlowFunctions(now time.Time) {
+	s, logged := &w.pace.profile, false
 	for _, slow := range s.watch.Slow(slowRecord) {
 		n := w.cfg.Plan.Nodes[slow.Node]
-		if !w.cfg.Told.first(slowFunction, n.Name, "") {
+		if !w.cfg.Told.first(warnSlowFunction, n.Name, "") {
 			continue
 		}
-		named = true
-		w.cfg.Log.Warn("a function is slow, and records wait for it", "worker", w.cfg.Client.Instance, "operator", n.Name, "made_at", n.Where,
-			"per_record", slow.Each.Round(time.Millisecond), "hint", faster(n))
+		logged = true
+		w.cfg.Log.Warn("a slow user function is limiting throughput", "worker", w.cfg.Client.Instance, "operator", n.Name, "made_at", n.Where,
+			"per_record", slow.Each.Round(time.Millisecond), "hint", speedupHint(n))
 	}
 	switch {
-	case named || now.Sub(s.since) >= watchFor:
-		s.watch, s.next = nil, now.Add(10*watchFor)
-	case s.watch.Records() >= enough && len(s.watch.Slow(slowRecord)) == 0:
-		s.watch, s.next = nil, now.Add(watchFor)
+	case logged || now.Sub(s.since) >= profileDuration:
+		s.watch, s.next = nil, now.Add(10*profileDuration)
+	case s.watch.Records() >= profileRecords && len(s.watch.Slow(slowRecord)) == 0:
+		s.watch, s.next = nil, now.Add(profileDuration)
 	}
 }
 
-// faster says what helps where the functions of an operator are slow.
-func faster(n *graph.Node) string {
-	const more = "more partitions share the work, among as many Workers"
+// speedupHint returns advice for an operator whose function is slow.
+func speedupHint(n *graph.Node) string {
+	const more = "add partitions and Workers to increase parallelism"
 	switch {
 	case n.HoldsBack:
-		return "let more calls run at once; those of one key run one after the other"
+		return "allow more concurrent calls; calls for the same key run sequentially"
 	case n.Kind == graph.Stateless && !n.LooksUp:
-		return "if it waits for something, MapAsync makes many calls at once; " + more
+		return "if the function blocks on I/O, use MapAsync to run calls concurrently; " + more
 	}
-	return "if it waits for something, let a MapAsync in front of it or behind it do that, which makes many calls at once; " + more
+	return "if the function blocks on I/O, move the I/O to a MapAsync upstream or downstream, which runs calls concurrently; " + more
 }

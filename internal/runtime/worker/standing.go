@@ -7,19 +7,17 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// standingBehind is how far a partition must be behind others for its standing still
-// to be worth a word.
-const standingBehind = int64(time.Minute / time.Millisecond)
+// minStallLagMs is how far a partition's watermark must lag behind other partitions before a stall is logged.
+const minStallLagMs = int64(time.Minute / time.Millisecond)
 
-// tellOfStanding says, once, which partitions have brought nothing since this was
-// last called, while windows wait for them: others that are read together with them
-// are ahead. A table that seldom changes is such a one, if its changes go into windows.
-func (w *Worker) tellOfStanding() {
+// warnOfStalled warns once about partitions that have had no records since the previous call and keep windows open
+// while other partitions advance. A typical cause is a rarely updated table upstream of a window.
+func (w *Worker) warnOfStalled() {
 	s := &w.silence
-	stand, stood := map[input]int64{}, s.stood
+	current, previous := map[input]int64{}, s.stalledAt
 	partitions := map[string][]int32{}
 	for _, sub := range w.cfg.Plan.Subs {
-		if s.toldStanding || !w.cfg.Plan.FeedsWindows(sub) {
+		if s.warnedStalled || !w.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}
 		ahead := watermark.None
@@ -34,21 +32,21 @@ func (w *Worker) tellOfStanding() {
 			if t.ID.Sub != sub.ID || ahead == watermark.None {
 				continue
 			}
-			for _, in := range t.Standing(ahead - standingBehind) {
+			for _, in := range t.Standing(ahead - minStallLagMs) {
 				at := input{in.Topic, in.Partition}
-				if position, ok := stood[at]; ok && position == in.Position() {
+				if position, ok := previous[at]; ok && position == in.Position() {
 					partitions[in.Topic] = append(partitions[in.Topic], in.Partition)
 				}
-				stand[at] = in.Position()
+				current[at] = in.Position()
 			}
 		}
 	}
-	s.stood = stand
+	s.stalledAt = current
 	for topic, list := range partitions {
-		s.toldStanding = true
+		s.warnedStalled = true
 		slices.Sort(list)
-		w.cfg.Log.Warn("windows wait for partitions that have had no new records for a while: "+
-			"let them be left out with watermark.Strategy.Idle, "+
-			"as in stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", list)
+		w.cfg.Log.Warn("windows cannot close because partitions without recent records hold back the watermark; set an idle "+
+			"timeout with watermark.Strategy.Idle, as in "+
+			"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", list)
 	}
 }

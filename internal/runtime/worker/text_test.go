@@ -12,21 +12,21 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-func TestTimeText(t *testing.T) {
-	require.Equal(t, "none", timeText(watermark.None))
-	require.Equal(t, "end", timeText(watermark.Infinite))
-	require.Equal(t, "2013-01-01T05:00:00.25Z", timeText(1357016400250))
+func TestFormatWatermark(t *testing.T) {
+	require.Equal(t, "none", formatWatermark(watermark.None))
+	require.Equal(t, "end", formatWatermark(watermark.Infinite))
+	require.Equal(t, "2013-01-01T05:00:00.25Z", formatWatermark(1357016400250))
 }
 
-func TestWhatPassesIsNotLoud(t *testing.T) {
+func TestTaskOpenFailureLogLevel(t *testing.T) {
 	require.Equal(t, slog.LevelDebug, failureLevel(4*time.Second))
 	require.Equal(t, slog.LevelWarn, failureLevel(6*time.Second))
 }
 
-// Offsets that stay pending are beyond what an app can mend: it says who can.
-func TestHintOfLostTransactions(t *testing.T) {
-	err := hinted(fmt.Errorf("committed offset: %w", kerr.UnstableOffsetCommit))
+// The app cannot resolve a hanging offset commit itself, so the error names the command that can.
+func TestUnstableOffsetErrorHasHint(t *testing.T) {
+	err := withHint(fmt.Errorf("committed offset: %w", kerr.UnstableOffsetCommit))
 	require.ErrorIs(t, err, kerr.UnstableOffsetCommit)
 	require.ErrorContains(t, err, "streamrun txn list --topic __consumer_offsets")
-	require.Equal(t, kerr.LeaderNotAvailable, hinted(kerr.LeaderNotAvailable))
+	require.Equal(t, kerr.LeaderNotAvailable, withHint(kerr.LeaderNotAvailable))
 }

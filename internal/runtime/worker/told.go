@@ -2,31 +2,30 @@ package worker
 
 import "sync"
 
-// What is told once.
+// Kinds of warnings that are logged once per instance.
 const (
-	splitTopic   = "split topic"
-	apartTopics  = "topics apart"
-	slowFunction = "slow function"
+	warnSplitKeys        = "split topic"
+	warnNotCopartitioned = "topics apart"
+	warnSlowFunction     = "slow function"
 )
 
-// Told is what the workers of an instance have logged, of what is worth saying once: each of them finds out by itself. It is
-// ready to use.
+// LogOnce deduplicates warnings across the workers of an instance. The zero value is ready for concurrent use.
 type Told struct {
-	mu   sync.Mutex
-	news map[[3]string]bool
+	mu     sync.Mutex
+	logged map[[3]string]bool
 }
 
-// first reports whether something was not told yet of one or two topics or operators, in either order, and notes that it is now.
-func (t *Told) first(what, a, b string) bool {
+// first reports whether this is the first warning of its kind about the topics or operators a and b, in either order.
+func (t *Told) first(kind, a, b string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	key := [3]string{what, min(a, b), max(a, b)}
-	if t.news[key] {
+	key := [3]string{kind, min(a, b), max(a, b)}
+	if t.logged[key] {
 		return false
 	}
-	if t.news == nil {
-		t.news = map[[3]string]bool{}
+	if t.logged == nil {
+		t.logged = map[[3]string]bool{}
 	}
-	t.news[key] = true
+	t.logged[key] = true
 	return true
 }

@@ -9,10 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// upkeep does what a commit makes possible: committed rows that have waited for
-// long are written to Pebble, caches are kept within their budget, and what is
-// not needed any more is deleted from internal topics.
-func (w *Worker) upkeep() error {
+// postCommit writes older committed rows to Pebble, shrinks the caches to their budget, and purges internal topics.
+func (w *Worker) postCommit() error {
 	if err := w.writeBehind(); err != nil {
 		return err
 	}
@@ -20,12 +18,11 @@ func (w *Worker) upkeep() error {
 	return nil
 }
 
-// writeStep is the fewest rows that are written after a commit, if so many are
-// due.
+// writeStep is the minimum write-behind budget per commit, in rows.
 const writeStep = 2000
 
-// writeBehind writes some of the rows that are due. Rows are due after half the
-// checkpoint age; the flush of Pebble that makes them durable takes the rest.
+// writeBehind writes a batch of committed rows to Pebble. Rows are due after half of CheckpointAge, which leaves the
+// other half for the memtable flush that makes them durable.
 func (w *Worker) writeBehind() error {
 	if err := w.cfg.Hook.Reach(checkpoint.BeforeWrite); err != nil {
 		return err
@@ -46,7 +43,7 @@ func (w *Worker) writeBehind() error {
 		before := t.Unwritten()
 		wrote, err := t.WriteBehind(due, max(left, 1))
 		if err != nil {
-			return ofSerde(t, err)
+			return wrapIfTransient(t, err)
 		}
 		left -= wrote
 		if t.Unwritten() < before {
@@ -74,19 +71,19 @@ func (w *Worker) evict() error {
 	for _, t := range w.running {
 		share := float64(t.Bytes()) / float64(bytes)
 		if err := t.Evict(int64(float64(over) * share)); err != nil {
-			return ofSerde(t, err)
+			return wrapIfTransient(t, err)
 		}
 	}
 	return nil
 }
 
-// writeAll writes all committed rows, before a stop.
+// writeAll writes all rows committed up to the given interval to Pebble. It is called at shutdown.
 func (w *Worker) writeAll() error {
 	for _, t := range w.running {
 		for {
 			n, err := t.WriteBehind(w.interval, 10*writeStep)
 			if flow.Passes(err) {
-				w.cfg.Log.Warn("a serde fails for now: what the state directory lacks is read from changelogs at the next start", "task", t.ID,
+				w.cfg.Log.Warn("transient serde error while saving state; the next start will restore the missing rows from the changelogs", "task", t.ID,
 					"error", err)
 				return nil
 			}
@@ -101,35 +98,35 @@ func (w *Worker) writeAll() error {
 	return nil
 }
 
-// ended reports whether the task of a bounded run has come to its end.
-func (h *held) ended() bool { return h.task != nil && h.task.Done() }
+// finished reports whether the task has processed all input of a bounded run.
+func (entry *assignedTask) finished() bool { return entry.task != nil && entry.task.Done() }
 
-func waitsForSerde(id task.ID, err error) string {
-	return fmt.Sprintf("a serde of task %v to work again: %v", id, err)
+func serdeWaitReason(id task.ID, err error) string {
+	return fmt.Sprintf("task %v to recover from a transient serde or service error: %v", id, err)
 }
 
-// report shows others what the worker is doing.
-func (w *Worker) report() {
+// publishState publishes a new State snapshot and updates the task metrics.
+func (w *Worker) publishState() {
 	s := State{Assigned: w.given.Load() != nil, Generation: w.balancer.Owned().Generation, Tasks: len(w.tasks), Running: len(w.running)}
 	s.First = w.tasks[task.ID{}] != nil
-	for id, h := range w.tasks {
-		// What changes a task after its end are control records. They come as often
-		// as others commit: who waited for quiet might wait for ever.
-		if !h.done && h.ended() && !h.task.Changed() {
-			h.done = true
-			h.task.LogPendingTimers()
+	for id, entry := range w.tasks {
+		// done is never reset: a finished task keeps receiving watermark records whenever upstream tasks commit, so all
+		// tasks might never be unchanged at the same time.
+		if !entry.done && entry.finished() && !entry.task.Changed() {
+			entry.done = true
+			entry.task.LogPendingTimers()
 		}
-		if h.done {
+		if entry.done {
 			s.Done++
 		}
-		if h.task == nil && !s.Stuck {
-			s.Waits, s.Stuck = w.waitsFor(id, h)
+		if entry.task == nil && !s.Stuck {
+			s.Waits, s.Stuck = w.waitReason(id, entry)
 		}
 	}
 	for _, t := range w.running {
-		if err := w.troubleOf(t); err != nil {
+		if err := w.transientError(t); err != nil {
 			s.Running--
-			s.Waits, s.Stuck = waitsForSerde(t.ID, err), true
+			s.Waits, s.Stuck = serdeWaitReason(t.ID, err), true
 		}
 	}
 	if !s.Assigned {

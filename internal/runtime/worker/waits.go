@@ -7,32 +7,32 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// Turn returns what State does. It is another pointer each time that the worker has come round: one that stays the same
-// belongs to a worker that is busy with one thing, as a function that does not return.
+// Heartbeat returns the current State as a pointer that changes with every iteration of the worker's loop. An unchanged
+// pointer means that the worker is blocked, for example in a user function.
 func (w *Worker) Turn() *State { return w.state.Load() }
 
-// What a worker that is to end may wait for, in this order.
+// Values of BlockedOn, in the order of the shutdown steps.
 const (
-	forFunctions = "a function of the topology to return"
-	forBrokers   = "brokers to take its last commit"
-	forDisk      = "the disk to take its state"
+	forFunctions = "a user function to return"
+	forBrokers   = "the brokers to acknowledge the final commit"
+	forDisk      = "state to be written to disk"
 	forTasks     = "its tasks to be closed"
-	forGroup     = "its group to answer"
+	forGroup     = "the group coordinator to respond"
 )
 
-// EndsAfter says what a worker waits for that is to end; nothing once it has.
+// BlockedOn describes what a stopping worker is waiting for. It returns "" once Run has returned.
 func (w *Worker) EndsAfter() string {
-	what, _ := w.awaits.Load().(string)
-	return what
+	reason, _ := w.awaits.Load().(string)
+	return reason
 }
 
-// waitsFor says what a task waits for that does not run yet, and whether it is stuck: it has tried to start, and could not.
-func (w *Worker) waitsFor(id task.ID, h *held) (text string, stuck bool) {
-	if trouble := w.troubles[id]; trouble != nil {
-		return waitsForSerde(id, trouble.Err), true
+// waitReason describes why a task is not running yet. stuck is true if an attempt to start it has failed.
+func (w *Worker) waitReason(id task.ID, entry *assignedTask) (text string, stuck bool) {
+	if retry := w.troubles[id]; retry != nil {
+		return serdeWaitReason(id, retry.Err), true
 	}
-	if !h.failing.IsZero() {
-		return fmt.Sprintf("task %v, which cannot start since %s: %v", id, h.failing.UTC().Format(time.RFC3339), hinted(h.why)), true
+	if !entry.failingSince.IsZero() {
+		return fmt.Sprintf("task %v, which has been failing to start since %s: %v", id, entry.failingSince.UTC().Format(time.RFC3339), withHint(entry.lastErr)), true
 	}
-	return fmt.Sprintf("task %v to be restored, since %s", id, h.since.UTC().Format(time.RFC3339)), false
+	return fmt.Sprintf("task %v to be restored, since %s", id, entry.since.UTC().Format(time.RFC3339)), false
 }

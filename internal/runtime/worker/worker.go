@@ -1,5 +1,5 @@
-// Package worker runs tasks: one goroutine, with one Kafka client, polls,
-// processes, commits, and lets the group rebalance in between.
+// Package worker runs stream tasks. A worker corresponds to a Kafka Streams thread: one goroutine with one Kafka client
+// that polls, processes and commits, and allows rebalances between transactions.
 package worker
 
 import (
@@ -31,8 +31,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Config is what a worker is made of. What it points to is shared with the
-// other workers of the instance.
+// Config configures a Worker. The objects that it points to are shared by all workers of the instance.
 type Config struct {
 	Plan     *graph.Plan
 	Layout   *topics.Layout
@@ -40,30 +39,30 @@ type Config struct {
 	DB       *state.DB // nil if the topology has no state
 	Catalog  *client.Catalog
 	Admin    *kadm.Client
-	Asker    *kgo.Client // the same: the worker's own does not wait for committed offsets
+	Asker    *kgo.Client // underlies Admin; unlike the worker's client, it can fetch stable offsets
 	Restorer *restore.Restorer
-	Opening  chan struct{} // how many tasks of the instance may be opened at a time
+	Opening  chan struct{} // semaphore that limits concurrent task opens in the instance
 	Globals  map[int]flow.Global
-	Copies   Copies // nil if the instance keeps none
-	// Databases follow what tasks write for them; nil if there are none.
+	Copies   Copies // nil if the instance hosts no standby replicas
+	// Databases is nil if the topology has no database sinks.
 	Databases Databases
-	Client    client.Config // without what the worker sets itself
+	Client    client.Config // the worker adds the context, balancer and callbacks
 	Balance   assignor.Config
 
 	CommitInterval time.Duration
 	CheckpointAge  time.Duration
-	CacheBytes     int64 // for the caches of the worker's tasks
+	CacheBytes     int64 // total store cache budget of the worker's tasks
 	PurgeEvery     time.Duration
 	SilentAfter    time.Duration
 	CarryOnFor     time.Duration
 	Bounded        func(topic string, partition int32) int64
-	Stay           func(context.Context) bool // whether a stop leaves the worker in the group, since it comes back
+	Stay           func(context.Context) bool // reports whether to stay in the group at shutdown
 	Hook           checkpoint.Hook
 	Log            *slog.Logger
 	Told           *Told
 	Heir           *txn.Heir // nil without transactions
 	Metrics        *metrics.Worker
-	Trace          *flow.Tracer // nil makes no spans
+	Trace          *flow.Tracer // nil disables tracing
 }
 
 // A Worker owns tasks. Run is its goroutine; State may be asked from others.
@@ -73,7 +72,7 @@ type Worker struct {
 	balancer *assignor.Balancer
 	lasting  context.Context // outlives that of Run by stopTimeout
 
-	tasks    map[task.ID]*held
+	tasks    map[task.ID]*assignedTask
 	running  []*task.Task // of tasks, those that are open
 	readers  map[input]*task.Task
 	seq      uint64 // of the ownership that tasks reflect
@@ -88,114 +87,114 @@ type Worker struct {
 	joins    client.Joins
 	marks    []commitMark
 	purged   purger
-	silence  silence
+	silence  diagnostics
 
-	opened  chan opened
-	opening sync.WaitGroup // of what sends to opened
-	answers chan answer
-	hurry   atomic.Bool  // a rebalance waits
-	allowed atomic.Int64 // counts how often none had to
-	waking  waker
-	fences  int // sessions in a row that ended by fencing
+	opened            chan openResult
+	opening           sync.WaitGroup // of what sends to opened
+	endOffsets        chan endOffsetReply
+	rebalancePending  atomic.Bool  // a rebalance waits
+	rebalancesAllowed atomic.Int64 // counts how often none had to
+	waking            waker
+	fences            int // sessions in a row that ended by fencing
 
-	troubles map[task.ID]*flow.Trouble // of tasks whose serdes fail for now: see notNow
-	failed   map[task.ID]bool          // once one has: those that others go on without, for a moment
-	caughtUp func()                    // ends that moment
-	left     atomic.Bool
-	stayed   atomic.Bool
-	rejoins  atomic.Bool  // others ask for a rebalance
-	asked    atomic.Bool  // others ask for state that cannot be seen yet
-	awaits   atomic.Value // string: see EndsAfter
-	member   atomic.Pointer[member]
+	troubles        map[task.ID]*flow.Trouble // of tasks whose serdes fail for now: see notNow
+	failed          map[task.ID]bool          // once one has: those that others go on without, for a moment
+	caughtUp        func()                    // ends that moment
+	left            atomic.Bool
+	stayed          atomic.Bool
+	rejoinRequested atomic.Bool  // others ask for a rebalance
+	viewsRequested  atomic.Bool  // others ask for state that cannot be seen yet
+	awaits          atomic.Value // string: see EndsAfter
+	member          atomic.Pointer[member]
 
 	state atomic.Pointer[State]
 	given atomic.Pointer[map[task.ID]assignor.Grant] // for others to read; see Given
 }
 
-// An input is a partition that a running task reads.
+// input identifies a topic partition that a task consumes.
 type input struct {
 	topic     string
 	partition int32
 }
 
-// A State is what a worker is doing.
+// State is a snapshot of a worker's assignment and progress.
 type State struct {
-	Assigned   bool  // the group has answered
-	Generation int32 // of the group, when it last did
-	Tasks      int   // assigned
-	Running    int   // open and processing
-	First      bool  // the app's first task is among them, which no other worker has
-	Done       int   // of a bounded run: those that have come to their end, committed
+	Assigned   bool  // the worker has applied a group assignment
+	Generation int32 // group generation of the latest assignment
+	Tasks      int   // assigned tasks
+	Running    int   // tasks that are open and processing
+	First      bool  // task 0_0 is assigned to this worker
+	Done       int   // tasks that have finished a bounded run and committed
 	Waits      string
-	Stuck      bool // what it waits for has failed, and is tried again
+	Stuck      bool // the awaited operation has failed and is being retried
 }
 
-// A commitMark remembers when a commit was.
+// commitMark records the time of a commit, for scheduling write-behind.
 type commitMark struct {
 	number int64
 	at     time.Time
 }
 
-// held is a task that the group has given to the worker.
-type held struct {
+// assignedTask is a task that is assigned to the worker, either opening or running.
+type assignedTask struct {
 	grant  assignor.Grant
 	task   *task.Task      // nil while it is being opened
-	life   context.Context // ends when the task must
+	ctx    context.Context // canceled when the task is dropped
 	cancel context.CancelFunc
-	done   bool // in a bounded run: it has come to its end, and that is committed
+	done   bool // the task has finished a bounded run and committed
 
-	step      int // records that it processes before the worker looks at the clock
-	closeStep int // results that a closing emits before that
+	step      int // records per step
+	closeStep int // window results per step
 
-	since   time.Time // when it was begun to open it, the last time
-	failing time.Time // since when it cannot be opened; zero if nothing failed
-	why     error     // of the last time
-	told    time.Time // when that was last said
+	since        time.Time // start of the latest attempt to open the task
+	failingSince time.Time // time of the first failed attempt; zero if none failed
+	lastErr      error     // error of the latest failed attempt
+	loggedAt     time.Time // when a failure was last logged
 }
 
-// New returns a worker that Run will start.
+// New creates a worker. Call Run to start it.
 func New(cfg Config) *Worker {
-	w := &Worker{cfg: cfg, opened: make(chan opened, 16), answers: make(chan answer, 256), pace: pace{rows: firstRows},
+	w := &Worker{cfg: cfg, opened: make(chan openResult, 16), endOffsets: make(chan endOffsetReply, 256), pace: pace{maxDirtyRows: initialDirtyRows},
 		troubles: map[task.ID]*flow.Trouble{}}
 	w.state.Store(&State{Waits: "the group"})
 	return w
 }
 
-// Left reports whether Run ended as it should: all was committed, and the group
-// knows that the worker has gone.
+// Left reports whether the worker committed all work and left the consumer group at shutdown.
 func (w *Worker) Left() bool { return w.left.Load() }
 
-// Stayed reports whether Run ended with all committed, and the group keeps the worker's tasks for it as long as its
-// session lasts.
+// Stayed reports whether the worker committed all work and kept its static group membership at shutdown. Its tasks then
+// stay assigned to it until the session times out.
 func (w *Worker) Stayed() bool { return w.stayed.Load() }
 
-// State returns what the worker is doing.
+// State returns the latest snapshot of the worker's assignment and progress.
 func (w *Worker) State() State { return *w.state.Load() }
 
-// Given returns the tasks that the group has given to the worker, whether they run
-// yet or not; nil while the group has not answered, or has thrown the worker out.
+// Assignment returns the tasks assigned to the worker, including those that are still opening. It returns nil before
+// the first assignment and after eviction from the group.
 func (w *Worker) Given() map[task.ID]assignor.Grant {
-	if given := w.given.Load(); given != nil {
-		return *given
+	if assignment := w.given.Load(); assignment != nil {
+		return *assignment
 	}
 	return nil
 }
 
-// errRebuild wraps what made a client useless, which another will mend.
-type errRebuild struct{ err error }
+// rebuildError wraps an error that makes the Kafka client unusable. Run recovers by starting a session with a new
+// client.
+type rebuildError struct{ err error }
 
-func (e *errRebuild) Error() string { return e.err.Error() }
-func (e *errRebuild) Unwrap() error { return e.err }
+func (e *rebuildError) Error() string { return e.err.Error() }
+func (e *rebuildError) Unwrap() error { return e.err }
 
-// Run works until ctx ends, then commits and leaves the group. It returns what
-// stopped it otherwise.
+// Run processes records until ctx is done, then commits and shuts down. It replaces the Kafka client after recoverable
+// failures and returns fatal errors.
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.awaits.Store("")
 	backoff := 100 * time.Millisecond
 	for {
 		began := time.Now()
-		err := w.session(ctx)
-		var rebuild *errRebuild
+		err := w.runSession(ctx)
+		var rebuild *rebuildError
 		if !errors.As(err, &rebuild) {
 			return err
 		}
@@ -203,7 +202,7 @@ func (w *Worker) Run(ctx context.Context) error {
 			return fmt.Errorf("worker %s was fenced %d times in a row: another process uses the same instance id, %q; "+
 				"ids must be unique: %w", w.cfg.Client.Instance, w.fences, w.cfg.Balance.Instance, err)
 		}
-		w.cfg.Log.Warn("starting again with a new client", "worker", w.cfg.Client.Instance, "because", err)
+		w.cfg.Log.Warn("restarting the worker with a new Kafka client", "worker", w.cfg.Client.Instance, "because", err)
 		w.cfg.Metrics.Rebuilds.Inc()
 		if time.Since(began) > time.Minute {
 			backoff = 100 * time.Millisecond
@@ -215,40 +214,39 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 }
 
-// maxFences is how many sessions in a row may end by fencing before a worker
-// concludes that another process has its id.
+// maxFences is the number of consecutive fencing errors after which a worker concludes that another process uses its
+// ID.
 const maxFences = 8
 
-// session works with one client.
-func (w *Worker) session(ctx context.Context) error {
+// runSession creates a Kafka client and runs the worker loop until shutdown or an error.
+func (w *Worker) runSession(ctx context.Context) error {
 	balancer, err := assignor.New(w.cfg.Balance)
 	if err != nil {
 		return err
 	}
-	// A stop ends the interval first, but does not take for ever: brokers that
-	// are down may never answer.
-	lasting, end := context.WithCancel(context.WithoutCancel(ctx))
+	// The session outlives ctx so that shutdown can commit, but only by stopTimeout, because the brokers may be down.
+	sessionCtx, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, end) })()
 	cfg := w.cfg.Client
-	cfg.Context, cfg.Balancer = lasting, balancer
+	cfg.Context, cfg.Balancer = sessionCtx, balancer
 	cfg.Assigned = func(map[string][]int32) { w.wake() }
 	var cl *client.Client
-	cfg.Blocked = func() { w.blocked(cl) }
+	cfg.Blocked = func() { w.onRebalanceBlocked(cl) }
 	cfg.Last = append(slices.Clone(cfg.Last), kgo.WithHooks(&w.joins))
 	cl, err = client.New(cfg)
 	if err != nil {
-		return fmt.Errorf("cannot make a Kafka client: %w", err)
+		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
-	w.client, w.balancer, w.seq, w.lasting = cl, balancer, 0, lasting
+	w.client, w.balancer, w.seq, w.lasting = cl, balancer, 0, sessionCtx
 	w.member.Store(&member{cl, balancer})
-	w.tasks, w.running, w.readers = map[task.ID]*held{}, nil, map[input]*task.Task{}
+	w.tasks, w.running, w.readers = map[task.ID]*assignedTask{}, nil, map[input]*task.Task{}
 	w.resetInterval()
 	w.controls = w.newControls()
-	w.hurry.Store(false)
+	w.rebalancePending.Store(false)
 	w.awaits.Store(forFunctions)
-	if err = w.init(ctx); err == nil {
-		err = w.carryOn(ctx, w.loop(ctx))
+	if err = w.initProducer(ctx); err == nil {
+		err = w.drainAfterFailure(ctx, w.loop(ctx))
 	}
 	var crash *checkpoint.CrashError
 	if errors.As(err, &crash) {
@@ -256,11 +254,11 @@ func (w *Worker) session(ctx context.Context) error {
 		cl.Close()
 		return err
 	}
-	return w.leave(ctx, err)
+	return w.endSession(ctx, err)
 }
 
-// init readies the client's producer.
-func (w *Worker) init(ctx context.Context) error {
+// initProducer initializes the producer, which fences earlier producers with the same transactional ID.
+func (w *Worker) initProducer(ctx context.Context) error {
 	err := w.client.Init(ctx)
 	switch {
 	case err == nil:
@@ -268,17 +266,17 @@ func (w *Worker) init(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return nil // stopping
 	case permanent(err) != nil:
-		return fmt.Errorf("worker %s cannot have transactions: %w", w.cfg.Client.Instance, err)
+		return fmt.Errorf("worker %s cannot initialize transactions: %w", w.cfg.Client.Instance, err)
 	}
-	return &errRebuild{fmt.Errorf("the producer cannot be initialised: %w", err)}
+	return &rebuildError{fmt.Errorf("cannot initialize the producer: %w", err)}
 }
 
 func (w *Worker) newControls() *task.Controls {
-	return task.NewControls(w.cfg.Plan, w.upstream, task.ControlEvery)
+	return task.NewControls(w.cfg.Plan, w.upstreamTasks, task.ControlEvery)
 }
 
-// upstream is the number of tasks that write a repartition topic.
-func (w *Worker) upstream(topic string) int32 {
+// upstreamTasks returns the number of tasks that write to a repartition topic.
+func (w *Worker) upstreamTasks(topic string) int32 {
 	for _, s := range w.cfg.Plan.Subs {
 		for _, n := range s.Repartitions {
 			if w.cfg.Plan.RepartitionTopic(n) == topic {
@@ -289,14 +287,13 @@ func (w *Worker) upstream(topic string) int32 {
 	return 0
 }
 
-// leave ends a session: cleanly, if nothing went wrong. A stop whose last
-// interval could not be committed loses nothing: whoever gets the tasks next
-// does it again.
-func (w *Worker) leave(running context.Context, err error) error {
+// endSession commits if err is nil, closes the tasks, leaves the group if appropriate, and closes the client. A failed
+// final commit loses no data, because the next owner of the tasks reprocesses the input.
+func (w *Worker) endSession(runCtx context.Context, err error) error {
 	cl := w.client
 	ctx, cancel := w.lasting, func() {}
-	if running.Err() == nil { // it stops by itself
-		ctx, cancel = context.WithTimeout(ctx, tidyTimeout)
+	if runCtx.Err() == nil { // stopping because of an error, so stopTimeout does not apply
+		ctx, cancel = context.WithTimeout(ctx, cleanupTimeout)
 	}
 	defer cancel()
 	if err == nil {
@@ -309,26 +306,26 @@ func (w *Worker) leave(running context.Context, err error) error {
 	w.closeAll()
 	w.awaits.Store(forGroup)
 	committed := err == nil
-	dropped := false // what was not committed is taken back, and done again
+	aborted := false // the uncommitted work was aborted cleanly
 	var crash *checkpoint.CrashError
 	if err != nil && !errors.As(err, &crash) {
-		ctx, end := parting(ctx)
-		dropped = cl.Abort(ctx) == nil && (errors.Is(err, context.Canceled) || flow.Passes(err)) // else the transaction times out
+		ctx, end := finalStepContext(ctx)
+		aborted = cl.Abort(ctx) == nil && (errors.Is(err, context.Canceled) || flow.Passes(err)) // if Abort fails, the transaction times out
 		end()
 	}
 	var failed *checkpoint.NotCommittedError
-	if running.Err() != nil && (errors.As(err, &failed) || errors.Is(err, context.Canceled)) {
-		w.cfg.Log.Warn("stopping, but the last interval was not committed", "worker", w.cfg.Client.Instance, "error", err)
+	if runCtx.Err() != nil && (errors.As(err, &failed) || errors.Is(err, context.Canceled)) {
+		w.cfg.Log.Warn("the final commit failed during shutdown; uncommitted input will be reprocessed", "worker", w.cfg.Client.Instance, "error", err)
 		err = permanent(err)
 	}
-	if running.Err() != nil && err == nil && (committed || dropped) && w.stays(ctx) {
+	if runCtx.Err() != nil && err == nil && (committed || aborted) && w.keepsMembership(ctx) {
 		w.stayed.Store(committed)
 		cl.Close()
 		return nil
 	}
-	var rebuild *errRebuild
-	if !errors.As(err, &rebuild) && !errors.Is(err, kerr.FencedInstanceID) { // else it would throw another out
-		ctx, end := parting(ctx)
+	var rebuild *rebuildError
+	if !errors.As(err, &rebuild) && !errors.Is(err, kerr.FencedInstanceID) { // a fenced worker would evict its successor
+		ctx, end := finalStepContext(ctx)
 		defer end()
 		if lerr := cl.Leave(ctx, &w.joins); lerr != nil {
 			w.cfg.Log.Warn("could not leave the group; its session will time out", "worker", w.cfg.Client.Instance, "error", lerr)
@@ -340,67 +337,65 @@ func (w *Worker) leave(running context.Context, err error) error {
 	return err
 }
 
-// stays reports whether the worker remains a member of its group while it is away.
-func (w *Worker) stays(ctx context.Context) bool {
-	ctx, end := parting(ctx)
+// keepsMembership reports whether the worker remains a static member of the group after it stops.
+func (w *Worker) keepsMembership(ctx context.Context) bool {
+	ctx, end := finalStepContext(ctx)
 	defer end()
-	return w.settled() && w.cfg.Stay(ctx) && w.client.Retire(ctx) && w.settled() // after its last join too
+	return w.hasStableAssignment() && w.cfg.Stay(ctx) && w.client.Retire(ctx) && w.hasStableAssignment()
 }
 
-// settled reports whether the group has given the worker its tasks and waits for nothing from it: else the others would
-// wait for a worker that stays without answering. Nor may one stay whose join is under way: it could be answered as the group's
-// leader, for whose plan all others wait.
-func (w *Worker) settled() bool {
+// hasStableAssignment reports whether the worker has tasks and no rebalance depends on it. Otherwise a stopped worker
+// that stays in the group would block the other members, particularly if a pending join makes it the group leader.
+func (w *Worker) hasStableAssignment() bool {
 	owned := w.balancer.Owned()
-	return owned.Err == nil && owned.Generation >= 0 && len(owned.Tasks) > 0 && len(owned.Releasing) == 0 && !owned.Rejoin && !w.hurry.Load()
+	return owned.Err == nil && owned.Generation >= 0 && len(owned.Tasks) > 0 && len(owned.Releasing) == 0 && !owned.Rejoin && !w.rebalancePending.Load()
 }
 
 const (
-	stopTimeout = 15 * time.Second // bounds what a stop waits for; supervisors often kill after 30 s
-	tidyTimeout = 10 * time.Second // bounds what is waited for after an error, to end what others would wait for
-	partingTime = 2 * time.Second  // is left for each last step, whatever the others took
+	stopTimeout      = 15 * time.Second // bounds a requested shutdown; supervisors often kill after 30 s
+	cleanupTimeout   = 10 * time.Second // bounds the cleanup after an error
+	finalStepTimeout = 2 * time.Second  // granted to each final step after those timeouts have expired
 )
 
-// parting bounds a last step of a session. If no time is left, it has a little all the same: others would wait for a transaction that is
-// open, and for a member that is gone, until those have timed out.
-func parting(ctx context.Context) (context.Context, context.CancelFunc) {
+// finalStepContext returns the context for aborting or leaving the group. It grants extra time if ctx has expired,
+// because skipping these steps blocks other members until the transaction or the session times out.
+func finalStepContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if ctx.Err() == nil {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(context.WithoutCancel(ctx), partingTime)
+	return context.WithTimeout(context.WithoutCancel(ctx), finalStepTimeout)
 }
 
-// Rejoin has the worker join its group again soon, with what it then has to say.
+// Rejoin makes the worker rejoin the consumer group with up-to-date member metadata, which triggers a rebalance.
 func (w *Worker) Rejoin() {
-	w.rejoins.Store(true)
+	w.rejoinRequested.Store(true)
 	w.wake()
 }
 
-// loop polls, works and commits until ctx ends.
+// loop polls, processes and commits until ctx is done.
 func (w *Worker) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if w.rejoins.Swap(false) {
+		if w.rejoinRequested.Swap(false) {
 			w.client.Kgo().ForceRebalance()
 		}
-		if w.clean() {
-			w.show()
+		if w.isClean() {
+			w.openViews()
 			if err := w.reconcile(ctx); err != nil {
 				return err
 			}
-			w.allow()
+			w.allowRebalance()
 		}
 		if err := w.receive(ctx); err != nil {
-			return w.before(err)
+			return w.commitBeforeExit(err)
 		}
 		if err := w.client.Usable(); err != nil {
-			return &errRebuild{err}
+			return &rebuildError{err}
 		}
 		if err := w.poll(ctx); err != nil {
 			return err
 		}
-		if w.clean() {
-			// What the group has taken away by now is another's soon, and nothing more is done for it. What it takes away
-			// from now on stays until the next commit.
+		if w.isClean() {
+			// Close the tasks revoked so far before processing anything. Later revocations wait for the next commit.
 			w.client.BlockRebalance()
 			if err := w.reconcile(ctx); err != nil {
 				return err
@@ -411,52 +406,50 @@ func (w *Worker) loop(ctx context.Context) error {
 			return err
 		}
 		if w.commitDue() {
-			if err := w.commitOrReset(ctx); err != nil {
+			if err := w.commitOrAbort(ctx); err != nil {
 				return err
 			}
 		}
-		w.report()
-		w.rest()
-		w.tellOfSilence()
+		w.publishState()
+		w.checkDrained()
+		w.check()
 	}
 	return nil
 }
 
-// allow lets a rebalance that waits go on. No interval may be under way.
-func (w *Worker) allow() {
-	w.hurry.Store(false)
-	w.allowed.Add(1)
+// allowRebalance lets a pending rebalance proceed. There must be no uncommitted work.
+func (w *Worker) allowRebalance() {
+	w.rebalancePending.Store(false)
+	w.rebalancesAllowed.Add(1)
 	w.idle = time.Now()
 	w.client.AllowRebalance()
 }
 
-// blocked is called when a rebalance waits for the interval to end. If that takes
-// too long, because a user's function does, it is let in all the same: the group
-// would give up on the worker, and all others wait for it. What it does is then
-// lost if the task moves, and done by another.
-func (w *Worker) blocked(cl *client.Client) {
-	w.hurry.Store(true)
+// onRebalanceBlocked requests an early commit. The client calls it from another goroutine when a rebalance is waiting.
+// If a slow user function delays the commit for too long, the rebalance proceeds anyway, so that the group neither
+// stalls nor evicts the worker. The uncommitted work of a task that moves is then redone by its new owner.
+func (w *Worker) onRebalanceBlocked(cl *client.Client) {
+	w.rebalancePending.Store(true)
 	w.wake()
-	before := w.allowed.Load()
-	time.AfterFunc(min(w.cfg.Client.SessionTimeout, maxBlocked), func() {
-		if w.allowed.Load() == before {
+	before := w.rebalancesAllowed.Load()
+	time.AfterFunc(min(w.cfg.Client.SessionTimeout, maxRebalanceDelay), func() {
+		if w.rebalancesAllowed.Load() == before {
 			cl.AllowRebalance()
 		}
 	})
 }
 
-// maxBlocked is how long a rebalance may wait for the end of an interval. It is
-// well below the time that the group gives its members to join.
-const maxBlocked = 10 * time.Second
+// maxRebalanceDelay is how long a rebalance may wait for a commit. It is well below the group's rebalance timeout.
+const maxRebalanceDelay = 10 * time.Second
 
-// waker ends a poll early.
+// waker interrupts a blocking poll. It is safe for concurrent use.
 type waker struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc
 	woken  bool
 }
 
-// wake makes the worker look around now.
+// wake interrupts the current or the next poll.
 func (w *Worker) wake() {
 	w.waking.mu.Lock()
 	defer w.waking.mu.Unlock()
@@ -466,8 +459,8 @@ func (w *Worker) wake() {
 	}
 }
 
-// waking returns a context that ends after d, or when the worker is woken.
-func (w *Worker) sleepable(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+// withTimeout returns a context that is canceled after d or by wake.
+func (w *Worker) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	w.waking.mu.Lock()
 	defer w.waking.mu.Unlock()

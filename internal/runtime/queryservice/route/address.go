@@ -9,44 +9,45 @@ import (
 	"strings"
 )
 
-// An Address is where an instance answers questions, and what it tells others of that.
+// Address holds the listen address and the advertised address of an instance's query server.
 type Address struct {
 	Listen string // host:port
-	host   string // for others; empty for that of Listen
-	port   string // the same
+	host   string // advertised host; empty to use the listener's
+	port   string // advertised port; empty to use the listener's
 }
 
-// ParseAddress reads what an instance is told: where to listen, without a host on this machine only; and where others reach it,
-// a host or host:port, empty if that is the same.
-func ParseAddress(listen, others string) (a Address, err error) {
+// ParseAddress parses the query server's addresses. listen is host:port, where an empty host means 127.0.0.1.
+// advertised is the host or host:port that other instances connect to; if it is empty, they use the listen address.
+func ParseAddress(listen, advertised string) (a Address, err error) {
 	host, port, err := net.SplitHostPort(listen)
 	if _, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil {
-		return a, fmt.Errorf("%q is no host:port, as 127.0.0.1:8090 or 0.0.0.0:8090", listen)
+		return a, fmt.Errorf("%q is not a valid host:port, such as 127.0.0.1:8090 or 0.0.0.0:8090", listen)
 	}
 	if host == "" {
 		host = "127.0.0.1"
 	}
 	a.Listen = net.JoinHostPort(host, port)
-	if others == "" {
+	if advertised == "" {
 		if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
-			return a, errors.New("it is every address of the machine: say at which one others reach it, as a pod's IP")
+			return a, errors.New("listening on all interfaces requires an advertised address that other instances can reach, " +
+				"such as the pod IP")
 		}
 		return a, nil
 	}
-	if ip, err := netip.ParseAddr(others); err == nil {
-		a.host = ip.String() // an IPv6 address has colons itself
-	} else if a.host, a.port, err = net.SplitHostPort(others); err != nil {
-		a.host, a.port = others, ""
+	if ip, err := netip.ParseAddr(advertised); err == nil {
+		a.host = ip.String() // the colons of a bare IPv6 address do not separate a port
+	} else if a.host, a.port, err = net.SplitHostPort(advertised); err != nil {
+		a.host, a.port = advertised, ""
 	}
 	if _, err := strconv.ParseUint(a.port, 10, 16); a.port != "" && err != nil || a.host == "" || strings.ContainsAny(a.host, "[]/ ") {
-		return a, fmt.Errorf("others cannot reach %q: it must be a host or host:port", others)
+		return a, fmt.Errorf("invalid advertised address %q: it must be a host or host:port", advertised)
 	}
 	return a, nil
 }
 
-// Told is what others are told once somebody listens.
+// Advertised returns the host:port that other instances connect to, given the listener's actual address.
 func (a Address) Told(listener net.Addr) string {
-	host, port, _ := net.SplitHostPort(listener.String()) // of a TCP listener
+	host, port, _ := net.SplitHostPort(listener.String()) // cannot fail for a TCP listener
 	if a.host != "" {
 		host = a.host
 	}
@@ -56,10 +57,10 @@ func (a Address) Told(listener net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
-// OnlyLocal reports whether only programs on this machine are to ask.
+// OnlyLocal reports whether the server listens on loopback and advertises no other address.
 func (a Address) OnlyLocal() bool { return a.host == "" && IsLocal(a.Listen) }
 
-// IsLocal reports whether an address is only reached from its own machine.
+// IsLocal reports whether a host or host:port is localhost or a loopback address.
 func IsLocal(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAddresses(t *testing.T) {
+func TestParseAddress(t *testing.T) {
 	listener := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 4711} // for port 0
 	for given, want := range map[[2]string][2]string{
 		{":8090", ""}:                  {"127.0.0.1:8090", "127.0.0.1:4711"},

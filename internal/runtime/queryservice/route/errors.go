@@ -8,43 +8,43 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// errSilent says that an instance was not told to answer questions.
-var errSilent = query.ErrNoEndpoint
+// errNoEndpoint means that an instance has no query server configured.
+var errNoEndpoint = query.ErrNoEndpoint
 
-// A MovingError says that nobody answered for a partition, for as long as was waited. It wraps query.ErrNotReady: to ask again is
-// worth it.
+// UnavailableError means that no instance served a partition before the timeout. It wraps query.ErrNotReady, so callers
+// may retry.
 type MovingError struct {
 	Store     string
 	Partition int32
 	Waited    time.Duration
-	Why       error // of the last try
+	Why       error // error of the last attempt
 }
 
 func (e *MovingError) Error() string {
-	what := "is moving to another instance; it answers in about a second"
-	if errors.Is(e.Why, errAway) {
-		what = "is with an instance that does not answer; another has it soon after the group has noticed"
+	what := "is moving to another instance and should be available in about a second"
+	if errors.Is(e.Why, errUnreachable) {
+		what = "is on an unreachable instance and will be reassigned once the group detects the failure"
 	}
-	return fmt.Sprintf("partition %d of store %s %s: ask again (waited %v: %v)",
+	return fmt.Sprintf("partition %d of store %s %s; retry the query (waited %v: %v)",
 		e.Partition, e.Store, what, e.Waited.Round(time.Millisecond), e.Why)
 }
 
-// Unwrap makes it a query.ErrNotReady.
+// Unwrap returns query.ErrNotReady and the error of the last attempt.
 func (e *MovingError) Unwrap() []error { return []error{query.ErrNotReady, e.Why} }
 
-// A Result is how a question ended, for metrics.
+// Outcome classifies a finished query for metrics.
 type Result string
 
-// The results.
+// Query outcomes, used as metric label values.
 const (
 	Answered Result = "answered"
-	Moving   Result = "moving" // nobody answered for the partition
+	Moving   Result = "moving" // no instance served the partition in time
 	Refused  Result = "refused"
 	Busy     Result = "busy"
 	Failed   Result = "failed"
 )
 
-func resultOf(err error) Result {
+func outcomeOf(err error) Result {
 	switch {
 	case err == nil:
 		return Answered

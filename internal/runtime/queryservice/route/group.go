@@ -14,27 +14,27 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// A Member is an instance of an app as its group shows it.
+// Member identifies an app instance in the consumer group.
 type Member struct {
 	Instance string
-	Address  string // where it answers questions; empty if it answers none
+	Address  string // advertised query address; empty if the instance does not serve queries
 }
 
-// A Group is who runs what, as the brokers said at a moment. It does not change.
+// Group is an immutable snapshot of the consumer group's task assignment.
 type Group struct {
-	asked       time.Time // before the brokers were
-	generation  int32     // that this instance knew of then
+	fetchedAt   time.Time // taken before the DescribeGroups request was sent
+	generation  int32     // the generation that this instance knew at fetchedAt
 	rebalancing bool      // the members and tasks are those of an earlier generation
 
-	members []Member
-	owners  map[assignor.Task]Member
-	copies  map[assignor.Task][]Member // that may be kept
+	members  []Member
+	owners   map[assignor.Task]Member
+	standbys map[assignor.Task][]Member // assigned standby replicas, which may not have caught up
 }
 
-// GroupOf reads what brokers say of a consumer group. While a group rebalances they say nothing of its members' tasks: it
-// returns nil then.
+// GroupOf builds a Group from a DescribeGroups response. It returns nil during a rebalance, when brokers omit the
+// assignments.
 func GroupOf(described kadm.DescribedGroup) *Group {
-	g := &Group{owners: map[assignor.Task]Member{}, copies: map[assignor.Task][]Member{}}
+	g := &Group{owners: map[assignor.Task]Member{}, standbys: map[assignor.Task][]Member{}}
 	for _, m := range described.Members {
 		joined, hasJoined := m.Join.AsConsumer()
 		assigned, isAssigned := m.Assigned.AsConsumer()
@@ -43,7 +43,7 @@ func GroupOf(described kadm.DescribedGroup) *Group {
 		}
 		seen, err := assignor.Look(joined, assigned)
 		if err != nil {
-			continue // it is of another program, or of a version that nobody here understands: others answer
+			continue // not a Weir member, or an unknown metadata version
 		}
 		member := Member{seen.Instance, seen.Address}
 		if !slices.Contains(g.members, member) {
@@ -53,8 +53,8 @@ func GroupOf(described kadm.DescribedGroup) *Group {
 			g.owners[t] = member
 		}
 		for _, t := range seen.Copies {
-			if !slices.Contains(g.copies[t], member) {
-				g.copies[t] = append(g.copies[t], member)
+			if !slices.Contains(g.standbys[t], member) {
+				g.standbys[t] = append(g.standbys[t], member)
 			}
 		}
 	}
@@ -64,46 +64,47 @@ func GroupOf(described kadm.DescribedGroup) *Group {
 	return g
 }
 
-// Members lists the instances, each once.
+// Members returns the distinct instances in the group.
 func (g *Group) Members() []Member { return g.members }
 
-// How often brokers are asked for the group, and how long they may take.
+// Rate limit and timeout of DescribeGroups requests.
 const (
-	lookEvery = 100 * time.Millisecond
-	lookFor   = 5 * time.Second
+	minRefreshInterval = 100 * time.Millisecond
+	refreshTimeout     = 5 * time.Second
 )
 
-// A lookout keeps the newest Group. What it knows is advice: whoever is asked for a partition knows whether he has it.
-type lookout struct {
-	ask        func(context.Context) (*Group, error)
-	generation func() int32 // of the group, as far as this instance knows
-	every      time.Duration
+// groupCache caches the latest Group. The snapshot is only a routing hint: the queried instance checks ownership
+// itself.
+type groupCache struct {
+	describe    func(context.Context) (*Group, error)
+	generation  func() int32 // returns the latest group generation known to this instance
+	minInterval time.Duration
 
-	mu     sync.Mutex
-	newest *Group
-	look   *look // under way
+	mu       sync.Mutex
+	newest   *Group
+	inFlight *refresh // nil if no refresh is running
 }
 
-// A look is one question to the brokers, for all who wait for it.
-type look struct {
+// refresh is one DescribeGroups request, shared by all callers that wait for it.
+type refresh struct {
 	done chan struct{}
 	err  error
 }
 
-// since returns a group that the brokers were asked for after t.
-func (l *lookout) since(ctx context.Context, t time.Time) (*Group, error) {
+// fetchedAfter returns a snapshot that was requested after t, refreshing the cache if necessary.
+func (c *groupCache) fetchedAfter(ctx context.Context, t time.Time) (*Group, error) {
 	for {
-		l.mu.Lock()
-		g := l.newest
-		if g != nil && g.asked.After(t) {
-			if g.generation != l.generation() {
-				l.begin() // others may have the tasks; the next question will know
+		c.mu.Lock()
+		g := c.newest
+		if g != nil && g.fetchedAt.After(t) {
+			if g.generation != c.generation() {
+				c.startRefresh() // tasks may have moved; refresh in the background for the next query
 			}
-			l.mu.Unlock()
+			c.mu.Unlock()
 			return g, nil
 		}
-		current := l.begin()
-		l.mu.Unlock()
+		current := c.startRefresh()
+		c.mu.Unlock()
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -115,39 +116,39 @@ func (l *lookout) since(ctx context.Context, t time.Time) (*Group, error) {
 	}
 }
 
-// begin returns the look that is under way, or a new one. The caller holds l.mu.
-func (l *lookout) begin() *look {
-	if l.look == nil {
-		l.look = &look{done: make(chan struct{})}
-		go l.run(l.look, l.newest)
+// startRefresh returns the running refresh, or starts one. The caller holds c.mu.
+func (c *groupCache) startRefresh() *refresh {
+	if c.inFlight == nil {
+		c.inFlight = &refresh{done: make(chan struct{})}
+		go c.run(c.inFlight, c.newest)
 	}
-	return l.look
+	return c.inFlight
 }
 
-func (l *lookout) run(current *look, before *Group) {
-	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
+func (c *groupCache) run(current *refresh, before *Group) {
+	ctx, cancel := context.WithTimeout(context.Background(), refreshTimeout)
 	defer cancel()
 	if before != nil {
-		_ = sleep.For(ctx, l.every-time.Since(before.asked)) // it is shorter than the context's time
+		_ = sleep.For(ctx, c.minInterval-time.Since(before.fetchedAt)) // always shorter than the timeout
 	}
-	asked, generation := time.Now(), l.generation()
-	said, err := l.ask(ctx)
-	g := Group{asked: asked, generation: generation, rebalancing: said == nil}
-	if said == nil {
-		said = before // most tasks stay where they are
+	fetchedAt, generation := time.Now(), c.generation()
+	described, err := c.describe(ctx)
+	g := Group{fetchedAt: fetchedAt, generation: generation, rebalancing: described == nil}
+	if described == nil {
+		described = before // most tasks keep their owner during a rebalance
 	}
-	if said != nil {
-		g.members, g.owners, g.copies = said.members, said.owners, said.copies
+	if described != nil {
+		g.members, g.owners, g.standbys = described.members, described.owners, described.standbys
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if err != nil {
-		current.err = fmt.Errorf("the brokers do not say who runs which task: %w", err)
+		current.err = fmt.Errorf("cannot fetch the task assignment from the brokers: %w", err)
 	} else {
-		l.newest = &g
+		c.newest = &g
 	}
-	l.look = nil
+	c.inFlight = nil
 	close(current.done)
 }
 
-var errNoOwner = errors.New("no instance is known to have it")
+var errNoOwner = errors.New("the partition has no known owner")

@@ -23,18 +23,18 @@ func (e externallyPartitioned) Store(name string) (query.Store, error) {
 func TestMissSearchesOtherInstances(t *testing.T) {
 	a := newApp(t, 2)
 	for p := range int32(partitions) {
-		a.place(p, int(p%2), -1)
+		a.assign(p, int(p%2), -1)
 	}
 	a.rows[1] = []query.Row{{Key: []byte("\x00a"), Value: []byte("first")}}
 	a.rows[2] = []query.Row{{Key: []byte("\x00a"), Value: []byte("second")}}
-	a.show()
+	a.publish()
 	router := a.instances[0].router
 	router.cfg.Stores = externallyPartitioned{a}
 	got, err := router.Ask(t.Context(), get("\x00absent"))
 	require.NoError(t, err)
 	require.Empty(t, got.Rows)
 
-	a.place(3, -1, -1)
+	a.assign(3, -1, -1)
 	got, err = router.Ask(t.Context(), get("\x00a"))
 	require.NoError(t, err)
 	require.Equal(t, a.rows[1], got.Rows)
@@ -48,8 +48,8 @@ func TestStartingInstanceWaitsForItsTask(t *testing.T) {
 		a := newApp(t, 1)
 		a.rows[0] = []query.Row{{Key: []byte("\x00a")}}
 		router := a.instances[0].router
-		router.lookout.ask = func(context.Context) (*Group, error) {
-			a.place(0, 0, -1)
+		router.groups.describe = func(context.Context) (*Group, error) {
+			a.assign(0, 0, -1)
 			return &Group{members: []Member{owner}, owners: map[assignor.Task]Member{{Sub: 2}: owner}}, nil
 		}
 		got, err := router.Ask(t.Context(), get("\x00a"))
@@ -69,5 +69,5 @@ func TestBusyIsRetryable(t *testing.T) {
 	i.router.cfg.Own = overloaded{}
 	_, err := i.router.Ask(t.Context(), get("a"))
 	require.ErrorIs(t, err, query.ErrNotReady)
-	require.Equal(t, map[Result]int{Busy: 1}, i.ends)
+	require.Equal(t, map[Result]int{Busy: 1}, i.outcomes)
 }

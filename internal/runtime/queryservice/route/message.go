@@ -11,29 +11,30 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Path is where instances ask each other. It ends in the version of the messages: one that gets a field which a reader must not
-// overlook gets another path.
+// Path is the HTTP path for queries between instances. It contains the protocol version, which must change when a
+// message gains a field that older readers cannot safely ignore.
 const Path = "/instances/v1/answer"
 
-// contentType is that of messages between instances.
+// contentType is the media type of messages between instances.
 const contentType = "application/vnd.weir.query"
 
-// A question is asked of one partition. Instances of other releases read the tags of all messages, so they must not change.
-type question struct {
-	App       string        `msgpack:"App"` // who is asked: addresses are given to others when an instance has gone
+// request is a query for one partition of a peer. Other Weir versions read these messages, so their tags must not
+// change.
+type request struct {
+	App       string        `msgpack:"App"` // App and Instance name the recipient, because addresses get reused
 	Instance  string        `msgpack:"Instance"`
 	Partition int32         `msgpack:"Partition"`
 	Request   query.Request `msgpack:"Request"`
 }
 
-// A reply is an answer, or why there is none.
+// reply carries a query result or an error.
 type reply struct {
-	Rows      []row   `msgpack:"Rows"`
-	Next      []byte  `msgpack:"Next"`
-	AsOf      int64   `msgpack:"AsOf"` // µs since the epoch
-	Watermark int64   `msgpack:"Watermark"`
-	Problem   problem `msgpack:"Problem"`
-	Text      string  `msgpack:"Text"` // of the problem
+	Rows      []row     `msgpack:"Rows"`
+	Next      []byte    `msgpack:"Next"`
+	AsOf      int64     `msgpack:"AsOf"` // µs since the epoch
+	Watermark int64     `msgpack:"Watermark"`
+	Problem   errorCode `msgpack:"Problem"`
+	Text      string    `msgpack:"Text"` // error message
 }
 
 type row struct {
@@ -45,47 +46,46 @@ type row struct {
 	Time       int64
 }
 
-// A problem is an error that those who ask must tell from others.
-type problem uint8
+// errorCode identifies a class of errors on the wire. The numeric values must not change.
+type errorCode uint8
 
 const (
-	none problem = iota
-	failed
-	elsewhere
-	notReady
-	unknownStore
-	refused
-	busy
-	stranger
+	codeOK errorCode = iota
+	codeFailed
+	codeNotLocal
+	codeNotReady
+	codeUnknownStore
+	codeRejected
+	codeBusy
+	codeWrongPeer
 )
 
-// ErrBusy says that an instance answers as many questions as it may at a time.
-var ErrBusy = errors.New("too many questions at a time")
+// ErrBusy means that an instance has reached its limit of concurrent queries.
+var ErrBusy = errors.New("too many concurrent queries")
 
-// errStranger says that an address is not that of the instance which is asked.
-var errStranger = errors.New("another program answers there")
+// errWrongPeer means that the server at an address is not the intended instance.
+var errWrongPeer = errors.New("a different server is listening at that address")
 
-// problems are the errors that problems stand for.
-var problems = map[problem]error{
-	elsewhere: query.ErrElsewhere, notReady: query.ErrNotReady, unknownStore: query.ErrUnknownStore, refused: query.ErrRefused,
-	busy: ErrBusy, stranger: errStranger,
+var errorsByCode = map[errorCode]error{
+	codeNotLocal: query.ErrElsewhere, codeNotReady: query.ErrNotReady, codeUnknownStore: query.ErrUnknownStore, codeRejected: query.ErrRefused,
+	codeBusy: ErrBusy, codeWrongPeer: errWrongPeer,
 }
 
-// A remoteError is an error of another instance.
+// remoteError is an error returned by another instance.
 type remoteError struct {
-	text string
-	is   error
+	text     string
+	sentinel error
 }
 
 func (e *remoteError) Error() string { return e.text }
-func (e *remoteError) Unwrap() error { return e.is }
+func (e *remoteError) Unwrap() error { return e.sentinel }
 
-// replyOf makes a reply.
+// replyOf converts a result or an error to its wire form.
 func replyOf(a query.Answer, err error) reply {
 	if err != nil {
-		r := reply{Problem: failed, Text: err.Error()}
-		for p, is := range problems {
-			if errors.Is(err, is) {
+		r := reply{Problem: codeFailed, Text: err.Error()}
+		for p, sentinel := range errorsByCode {
+			if errors.Is(err, sentinel) {
 				r.Problem = p
 			}
 		}
@@ -98,10 +98,10 @@ func replyOf(a query.Answer, err error) reply {
 	return r
 }
 
-// answer is what replyOf was given.
-func (r reply) answer() (query.Answer, error) {
-	if r.Problem != none {
-		return query.Answer{}, &remoteError{r.Text, problems[r.Problem]}
+// result is the inverse of replyOf.
+func (r reply) result() (query.Answer, error) {
+	if r.Problem != codeOK {
+		return query.Answer{}, &remoteError{r.Text, errorsByCode[r.Problem]}
 	}
 	a := query.Answer{Next: r.Next, AsOf: time.UnixMicro(r.AsOf), Watermark: r.Watermark}
 	if len(r.Rows) > 0 {
@@ -113,14 +113,14 @@ func (r reply) answer() (query.Answer, error) {
 	return a, nil
 }
 
-// decode reads a message of another instance.
+// decode checks and unmarshals a message from another instance.
 func decode(b []byte, into any) error {
 	err := checkLimits(b)
 	if err == nil {
 		err = msgpack.Unmarshal(b, into)
 	}
 	if err != nil {
-		return fmt.Errorf("what came is no message of another instance: %w", err)
+		return fmt.Errorf("malformed query message from a peer: %w", err)
 	}
 	return nil
 }

@@ -13,40 +13,40 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What instances tell each other comes back whole: an empty key is one, and none is none.
-func TestMessages(t *testing.T) {
-	asked := question{App: "app", Partition: 7, Request: query.Request{
+// Encoding preserves all fields, including the difference between an empty key and a nil key.
+func TestMessagesRoundTrip(t *testing.T) {
+	sent := request{App: "app", Partition: 7, Request: query.Request{
 		Store: "counts", Kind: query.All, Key: []byte{}, To: []byte("\xff\x00"), Start: -5, End: 1 << 50, Limit: 9, Page: []byte{0},
 		Stale: time.Minute, After: []query.Offset{{Topic: "in", Partition: 3, Offset: 1 << 40}},
 	}}
-	b, err := msgpack.Marshal(asked)
+	b, err := msgpack.Marshal(sent)
 	require.NoError(t, err)
-	var heard question
-	require.NoError(t, decode(b, &heard))
-	require.Equal(t, asked, heard)
+	var received request
+	require.NoError(t, decode(b, &received))
+	require.Equal(t, sent, received)
 
 	a := query.Answer{Next: []byte{1}, AsOf: time.UnixMicro(1_700_000_000_123_456), Watermark: -1 << 63, Rows: []query.Row{
 		{Key: []byte{}, Value: []byte("v"), Time: -1}, {Key: []byte("k"), Window: window.Millis(-10, 10)},
 	}}
-	through := func(a query.Answer, err error) (query.Answer, error) {
+	roundTrip := func(a query.Answer, err error) (query.Answer, error) {
 		b, merr := msgpack.Marshal(replyOf(a, err))
 		require.NoError(t, merr)
 		var got reply
 		require.NoError(t, decode(b, &got))
-		return got.answer()
+		return got.result()
 	}
-	got, err := through(a, nil)
+	got, err := roundTrip(a, nil)
 	require.NoError(t, err)
 	require.Equal(t, a, got)
-	got, err = through(query.Answer{AsOf: a.AsOf}, nil)
+	got, err = roundTrip(query.Answer{AsOf: a.AsOf}, nil)
 	require.NoError(t, err)
 	require.Equal(t, query.Answer{AsOf: a.AsOf}, got)
-	for _, is := range problems {
-		_, err = through(query.Answer{}, fmt.Errorf("store counts: %w", is))
+	for _, is := range errorsByCode {
+		_, err = roundTrip(query.Answer{}, fmt.Errorf("store counts: %w", is))
 		require.ErrorIs(t, err, is)
 		require.EqualError(t, err, "store counts: "+is.Error())
 	}
-	_, err = through(query.Answer{}, errors.New("other"))
+	_, err = roundTrip(query.Answer{}, errors.New("other"))
 	require.EqualError(t, err, "other")
 	require.Error(t, decode([]byte("<html>"), &reply{}))
 }

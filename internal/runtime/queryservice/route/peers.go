@@ -16,105 +16,105 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// What another instance may cost.
+// Limits on requests to other instances.
 const (
-	connectFor = 500 * time.Millisecond // a host that is gone answers nothing
-	answerFor  = 3 * time.Second        // one that is paused takes connections
-	restFor    = 500 * time.Millisecond // how long one that did not answer is not asked again
-	mostBytes  = 256 << 20              // of a reply
+	dialTimeout     = 500 * time.Millisecond // a host that is down does not refuse connections
+	responseTimeout = 3 * time.Second        // a paused process still accepts connections
+	peerBackoff     = 500 * time.Millisecond // how long an unreachable instance is skipped
+	maxReplyBytes   = 256 << 20
 )
 
-// errAway says that an instance did not answer.
-var errAway = errors.New("it does not answer")
+// errUnreachable means that a request to an instance failed or timed out.
+var errUnreachable = errors.New("the instance is unreachable")
 
-// peers are the other instances.
-type peers struct {
+// peerClient sends queries to other instances. It is safe for concurrent use.
+type peerClient struct {
 	app    string
 	client http.Client
 
-	mu   sync.Mutex
-	away map[string]away // by address
+	mu       sync.Mutex
+	failures map[string]peerFailure // by address; guarded by mu
 }
 
-type away struct {
+type peerFailure struct {
 	until time.Time
-	why   error
+	err   error
 }
 
-func newPeers(app string) *peers {
-	dial := net.Dialer{Timeout: connectFor}
-	return &peers{app: app, away: map[string]away{}, client: http.Client{
-		Transport: &http.Transport{ // without a proxy: instances are neighbours
-			DialContext: dial.DialContext, ResponseHeaderTimeout: answerFor, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
+func newPeerClient(app string) *peerClient {
+	dial := net.Dialer{Timeout: dialTimeout}
+	return &peerClient{app: app, failures: map[string]peerFailure{}, client: http.Client{
+		Transport: &http.Transport{ // no proxy: instances connect to each other directly
+			DialContext: dial.DialContext, ResponseHeaderTimeout: responseTimeout, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
 			DisableCompression: true,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// ask asks an instance for what it has of a partition.
-func (p *peers) ask(ctx context.Context, m Member, partition int32, r query.Request) (query.Answer, error) {
+// query runs a request against one partition on another instance.
+func (p *peerClient) query(ctx context.Context, m Member, partition int32, r query.Request) (query.Answer, error) {
 	address := m.Address
-	if err := p.isAway(address); err != nil {
+	if err := p.recentFailure(address); err != nil {
 		return query.Answer{}, err
 	}
-	body, err := msgpack.Marshal(question{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
+	body, err := msgpack.Marshal(request{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
 	if err != nil {
 		return query.Answer{}, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+Path, bytes.NewReader(body))
 	if err != nil {
-		return query.Answer{}, fmt.Errorf("an instance gives %q as its address, which is none: %w", address, err)
+		return query.Answer{}, fmt.Errorf("an instance advertises the invalid address %q: %w", address, err)
 	}
 	req.Header.Set("Content-Type", contentType)
-	req.Header.Set("Idempotency-Key", "question") // lets the client use another connection where one was closed meanwhile
-	answered, err := p.client.Do(req)
+	req.Header.Set("Idempotency-Key", "question") // lets net/http retry if an idle connection was closed
+	resp, err := p.client.Do(req)
 	if err != nil {
-		return query.Answer{}, p.failed(ctx, address, err)
+		return query.Answer{}, p.recordFailure(ctx, address, err)
 	}
-	defer answered.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answered.Body, mostBytes+1))
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxReplyBytes+1))
 	switch {
 	case err != nil:
-		return query.Answer{}, p.failed(ctx, address, err)
-	case len(text) > mostBytes:
-		return query.Answer{}, fmt.Errorf("the answer has more than %d bytes: ask for fewer rows at a time", mostBytes)
-	case answered.Header.Get("Content-Type") != contentType:
-		return query.Answer{}, fmt.Errorf("%w: HTTP status %s", errStranger, answered.Status)
+		return query.Answer{}, p.recordFailure(ctx, address, err)
+	case len(text) > maxReplyBytes:
+		return query.Answer{}, fmt.Errorf("the query result exceeds %d bytes; request fewer rows per page", maxReplyBytes)
+	case resp.Header.Get("Content-Type") != contentType:
+		return query.Answer{}, fmt.Errorf("%w: HTTP status %s", errWrongPeer, resp.Status)
 	}
 	var got reply
 	if err := decode(text, &got); err != nil {
 		return query.Answer{}, err
 	}
-	return got.answer()
+	return got.result()
 }
 
-// isAway returns why an instance is not to be asked now.
-func (p *peers) isAway(address string) error {
+// recentFailure returns the last error for an address that is still in its backoff period, or nil.
+func (p *peerClient) recentFailure(address string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if a, ok := p.away[address]; ok && time.Now().Before(a.until) {
-		return a.why
+	if a, ok := p.failures[address]; ok && time.Now().Before(a.until) {
+		return a.err
 	}
 	return nil
 }
 
-// failed is the error of an instance that did not answer. All who ask spare it for a moment, unless it was the one who asked that
-// had no time left.
-func (p *peers) failed(ctx context.Context, address string, err error) error {
+// recordFailure starts the backoff period for an unreachable address and returns the error to report. If the caller's
+// own context is done, the peer is not marked as unreachable.
+func (p *peerClient) recordFailure(ctx context.Context, address string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err = fmt.Errorf("%w: %w", errAway, err)
+	err = fmt.Errorf("%w: %w", errUnreachable, err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for other, a := range p.away {
+	for other, a := range p.failures {
 		if time.Now().After(a.until) {
-			delete(p.away, other)
+			delete(p.failures, other)
 		}
 	}
-	p.away[address] = away{time.Now().Add(restFor), err}
+	p.failures[address] = peerFailure{time.Now().Add(peerBackoff), err}
 	return err
 }
 
-func (p *peers) close() { p.client.CloseIdleConnections() }
+func (p *peerClient) close() { p.client.CloseIdleConnections() }

@@ -1,5 +1,5 @@
-// Package route finds who can answer a question about an app's state, and asks him: this instance, the one that runs the task, or
-// one that keeps a copy.
+// Package route sends each interactive query to an instance that can serve it: the local instance, the owner of the
+// active task, or the host of a standby replica.
 package route
 
 import (
@@ -14,45 +14,45 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// A Config is what a Router is made of.
+// Config configures a Router.
 type Config struct {
 	App    string
 	Stores query.Stores
-	Own    query.Holder // what this instance has
+	Own    query.Holder // serves the partitions that this instance hosts
 	// Instance returns the ID of this instance. It is called only after Stores has returned a store.
 	Instance func() string
-	// Group asks the brokers for the app's consumer group: see GroupOf.
+	// Group fetches the app's consumer group from the brokers; see GroupOf.
 	Group func(context.Context) (*Group, error)
-	// Generation is the newest of the group that this instance knows of.
+	// Generation returns the latest group generation known to this instance.
 	Generation func() int32
-	// Counted hears of each question how it ended.
+	// Observe is called with the outcome and duration of each query.
 	Counted func(result Result, took time.Duration)
-	// Patience is how long a partition is waited for that nobody answers for, if the caller's context does not say it; 5 s unless set.
+	// Timeout bounds a query whose context has no deadline. The default is 5 s.
 	Patience time.Duration
 }
 
-// A Router asks whoever can answer. It is safe for concurrent use.
+// Router routes queries to the instances that host their partitions. It is safe for concurrent use.
 type Router struct {
-	cfg     Config
-	lookout lookout
-	peers   *peers
+	cfg    Config
+	groups groupCache
+	peers  *peerClient
 }
 
 var _ query.Router = (*Router)(nil)
 
-// New returns a router. It asks nobody before it is asked.
+// New creates a Router. It makes no network requests until the first query.
 func New(cfg Config) *Router {
 	if cfg.Patience == 0 {
 		cfg.Patience = 5 * time.Second
 	}
-	return &Router{cfg: cfg, lookout: lookout{ask: cfg.Group, generation: cfg.Generation, every: lookEvery}, peers: newPeers(cfg.App)}
+	return &Router{cfg: cfg, groups: groupCache{describe: cfg.Group, generation: cfg.Generation, minInterval: minRefreshInterval}, peers: newPeerClient(cfg.App)}
 }
 
-// Close gives connections back.
+// Close closes the idle connections to other instances.
 func (r *Router) Close() { r.peers.close() }
 
-// Ask implements query.Router. Pages without rows are passed over. What nobody answers for is asked again until the context ends,
-// or for Patience if it has no deadline; then the error is a *MovingError.
+// Query implements query.Router. It skips empty pages. It retries an unavailable partition until the deadline of ctx,
+// or for Config.Timeout if there is none, and then returns an *UnavailableError.
 func (r *Router) Ask(ctx context.Context, q query.Request) (a query.Answer, err error) {
 	began := time.Now()
 	if _, has := ctx.Deadline(); !has {
@@ -60,14 +60,14 @@ func (r *Router) Ask(ctx context.Context, q query.Request) (a query.Answer, err 
 		ctx, cancel = context.WithTimeout(ctx, r.cfg.Patience)
 		defer cancel()
 	}
-	defer func() { r.cfg.Counted(resultOf(err), time.Since(began)) }()
+	defer func() { r.cfg.Counted(outcomeOf(err), time.Since(began)) }()
 	s, err := r.store(ctx, q.Store)
 	if err != nil {
 		return query.Answer{}, err
 	}
 	for {
 		a, err = query.SweepParallel(ctx, s, q, func(ctx context.Context, partition int32, q query.Request) (query.Answer, error) {
-			return r.askOne(ctx, s, partition, q)
+			return r.queryPartition(ctx, s, partition, q)
 		}, searchParallelism)
 		if errors.Is(err, ErrBusy) {
 			err = query.Classify(err, query.ErrNotReady)
@@ -82,15 +82,15 @@ func (r *Router) Ask(ctx context.Context, q query.Request) (a query.Answer, err 
 // searchParallelism is how many partitions are searched for a key at a time. The first query to a partition waits for its next commit.
 const searchParallelism = 16
 
-// How long is waited before those are asked again who did not have a partition.
+// Backoff between attempts to query an unavailable partition.
 const (
-	againFirst = 10 * time.Millisecond
-	againMost  = 250 * time.Millisecond
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = 250 * time.Millisecond
 )
 
-// store waits for an instance that starts.
+// store returns the metadata of a store, waiting while this instance starts.
 func (r *Router) store(ctx context.Context, name string) (query.Store, error) {
-	for pause := againFirst; ; pause = min(2*pause, againMost) {
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
 		s, err := r.cfg.Stores.Store(name)
 		if !errors.Is(err, query.ErrNotReady) || sleep.For(ctx, pause) != nil {
 			return s, err
@@ -98,14 +98,14 @@ func (r *Router) store(ctx context.Context, name string) (query.Store, error) {
 	}
 }
 
-// askOne asks for one partition until somebody answers.
-func (r *Router) askOne(ctx context.Context, s query.Store, partition int32, q query.Request) (query.Answer, error) {
-	var since time.Time // any group will do at first
+// queryPartition queries one partition and retries transient errors until ctx is done.
+func (r *Router) queryPartition(ctx context.Context, s query.Store, partition int32, q query.Request) (query.Answer, error) {
+	var since time.Time // the first attempt accepts any cached assignment
 	began := time.Now()
-	for pause := againFirst; ; pause = min(2*pause, againMost) {
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
 		round := time.Now()
 		a, err := r.try(ctx, since, s, partition, q)
-		if err == nil || !passes(err) {
+		if err == nil || !isRetryable(err) {
 			return a, err
 		}
 		if sleep.For(ctx, pause) != nil {
@@ -118,59 +118,60 @@ func (r *Router) askOne(ctx context.Context, s query.Store, partition int32, q q
 	}
 }
 
-// passes reports whether an error is one of a partition that moves, or of an instance that has gone.
-func passes(err error) bool {
-	for _, is := range []error{query.ErrElsewhere, query.ErrNotReady, errAway, errStranger, errNoOwner, context.DeadlineExceeded} {
-		if errors.Is(err, is) {
+// isRetryable reports whether err was caused by a partition that is being reassigned or by an unreachable instance.
+func isRetryable(err error) bool {
+	for _, target := range []error{query.ErrElsewhere, query.ErrNotReady, errUnreachable, errWrongPeer, errNoOwner, context.DeadlineExceeded} {
+		if errors.Is(err, target) {
 			return true
 		}
 	}
 	return false
 }
 
-// try asks this instance and then others, each once: those that the brokers named after since.
+// try queries the local instance, the task's owner and, for stale reads, the standby replicas, each at most once. It
+// uses an assignment that was fetched after since.
 func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partition int32, q query.Request) (query.Answer, error) {
 	a, err := r.cfg.Own.Answer(ctx, partition, q)
-	opens := errors.Is(err, query.ErrNotReady)
-	if s.Everywhere || !errors.Is(err, query.ErrElsewhere) && !(opens && q.Stale > 0) {
+	opening := errors.Is(err, query.ErrNotReady)
+	if s.Everywhere || !errors.Is(err, query.ErrElsewhere) && !(opening && q.Stale > 0) {
 		return a, err
 	}
-	group, gerr := r.lookout.since(ctx, since)
+	group, gerr := r.groups.fetchedAfter(ctx, since)
 	if gerr != nil {
 		return query.Answer{}, fmt.Errorf("%w: %w", errNoOwner, gerr)
 	}
 	t := assignor.Task{Sub: int32(s.Sub), Partition: partition}
 	owner, isOwned := group.owners[t]
-	why := err
-	if !isOwned && !opens {
-		why = errNoOwner
+	cause := err
+	if !isOwned && !opening {
+		cause = errNoOwner
 	}
 	switch {
 	case !isOwned:
 	case owner.Instance == r.cfg.Instance(): // the brokers know an assignment before the worker does, and keep it over a restart
-		if !opens {
-			why = fmt.Errorf("%w: this instance has not started the task yet", query.ErrNotReady)
+		if !opening {
+			cause = fmt.Errorf("%w: this instance has not started the task yet", query.ErrNotReady)
 		}
 	case owner.Address == "" && !r.isCurrent(group):
-		why = fmt.Errorf("%w: the group is rebalancing, and instance %s had the task before", query.ErrNotReady, owner.Instance)
+		cause = fmt.Errorf("%w: the group is rebalancing; the task's previous owner was instance %s", query.ErrNotReady, owner.Instance)
 	default:
-		if a, err = r.askMember(ctx, owner, partition, q); err == nil || !passes(err) && !errors.Is(err, errSilent) {
+		if a, err = r.queryMember(ctx, owner, partition, q); err == nil || !isRetryable(err) && !errors.Is(err, errNoEndpoint) {
 			return a, err
 		}
-		why = err
+		cause = err
 	}
 	if q.Stale <= 0 {
-		return query.Answer{}, why
+		return query.Answer{}, cause
 	}
-	for _, m := range group.copies[t] {
+	for _, m := range group.standbys[t] {
 		if m == owner || m.Address == "" {
 			continue
 		}
-		if a, err = r.askMember(ctx, m, partition, q); err == nil {
+		if a, err = r.queryMember(ctx, m, partition, q); err == nil {
 			return a, nil
 		}
 	}
-	return query.Answer{}, why // of the owner: it says more
+	return query.Answer{}, cause // the owner's error is more informative than a standby's
 }
 
 // isCurrent reports whether a group is stable and includes this instance. Otherwise it may list owners that are gone.
@@ -179,15 +180,15 @@ func (r *Router) isCurrent(g *Group) bool {
 	return !g.rebalancing && g.generation == r.cfg.Generation() && slices.ContainsFunc(g.members, isSelf)
 }
 
-func (r *Router) askMember(ctx context.Context, m Member, partition int32, q query.Request) (query.Answer, error) {
+func (r *Router) queryMember(ctx context.Context, m Member, partition int32, q query.Request) (query.Answer, error) {
 	if m.Address == "" {
-		return query.Answer{}, fmt.Errorf("instance %s has it, and %w", m.Instance, errSilent)
+		return query.Answer{}, fmt.Errorf("instance %s hosts the partition but %w", m.Instance, errNoEndpoint)
 	}
-	a, err := r.peers.ask(ctx, m, partition, q)
+	a, err := r.peers.query(ctx, m, partition, q)
 	switch {
 	case err == nil:
 		return a, nil
-	case errors.Is(err, errStranger) && IsLocal(m.Address):
+	case errors.Is(err, errWrongPeer) && IsLocal(m.Address):
 		err = fmt.Errorf("%w; if that instance is on another machine, set Config.QueriesAddress there (-queries-address, "+
 			"WEIR_QUERIES_ADDRESS)", err)
 	}

@@ -20,40 +20,40 @@ import (
 )
 
 const (
-	partitions = 4
-	patient    = 300 * time.Millisecond // with an instance that does not answer
+	partitions          = 4
+	testResponseTimeout = 300 * time.Millisecond
 )
 
-// An app is what the instances of one have in common: the rows of its store counts, and who has which partition.
+// app is the state shared by the fake instances: the rows of the store "counts" and the partition assignment.
 type app struct {
 	mu        sync.Mutex
-	owners    map[int32]int // instance by partition; none while it moves
-	copies    map[int32]int
+	owners    map[int32]int // instance number by partition; -1 or absent if unassigned
+	standbys  map[int32]int
 	rows      map[int32][]query.Row
 	instances []*instance
-	shown     atomic.Pointer[Group] // what the brokers say
-	looks     atomic.Int64
+	published atomic.Pointer[Group] // the assignment that the brokers report
+	describes atomic.Int64
 }
 
-// An instance answers from what the app says that it has.
+// instance is a fake instance that serves the partitions assigned to it in app.
 type instance struct {
 	*app
-	number int
-	router *Router
-	server *httptest.Server
-	ends   map[Result]int
+	number   int
+	router   *Router
+	server   *httptest.Server
+	outcomes map[Result]int
 }
 
 func newApp(t testing.TB, instances int) *app {
-	a := &app{owners: map[int32]int{}, copies: map[int32]int{}, rows: map[int32][]query.Row{}}
+	a := &app{owners: map[int32]int{}, standbys: map[int32]int{}, rows: map[int32][]query.Row{}}
 	for n := range instances {
-		i := &instance{app: a, number: n, ends: map[Result]int{}}
+		i := &instance{app: a, number: n, outcomes: map[Result]int{}}
 		i.server = httptest.NewServer(Handler("shop", fmt.Sprint("i", n), i, 8))
 		t.Cleanup(i.server.Close)
 		i.router = New(Config{App: "shop", Stores: a, Own: i, Group: a.group, Generation: func() int32 { return 1 }, Patience: time.Minute,
-			Instance: func() string { return fmt.Sprint("i", n) }, Counted: func(r Result, _ time.Duration) { i.ends[r]++ }})
-		i.router.lookout.every = time.Millisecond
-		i.router.peers.client.Transport.(*http.Transport).ResponseHeaderTimeout = patient
+			Instance: func() string { return fmt.Sprint("i", n) }, Counted: func(r Result, _ time.Duration) { i.outcomes[r]++ }})
+		i.router.groups.minInterval = time.Millisecond
+		i.router.peers.client.Transport.(*http.Transport).ResponseHeaderTimeout = testResponseTimeout
 		t.Cleanup(i.router.Close)
 		a.instances = append(a.instances, i)
 	}
@@ -61,22 +61,22 @@ func newApp(t testing.TB, instances int) *app {
 }
 
 func (a *app) group(context.Context) (*Group, error) {
-	a.looks.Add(1)
-	return a.shown.Load(), nil
+	a.describes.Add(1)
+	return a.published.Load(), nil
 }
 
-// place gives a partition to an instance, and its copy to another; -1 is nobody.
-func (a *app) place(partition int32, owner, copied int) {
+// assign sets the owner and the standby of a partition; -1 means none.
+func (a *app) assign(partition int32, owner, standby int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.owners[partition], a.copies[partition] = owner, copied
+	a.owners[partition], a.standbys[partition] = owner, standby
 }
 
-// show has the brokers say who runs what now.
-func (a *app) show() {
+// publish makes the fake brokers report the current assignment.
+func (a *app) publish() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	g := &Group{owners: map[assignor.Task]Member{}, copies: map[assignor.Task][]Member{}}
+	g := &Group{owners: map[assignor.Task]Member{}, standbys: map[assignor.Task][]Member{}}
 	member := func(n int) Member {
 		return Member{fmt.Sprint("i", n), a.instances[n].server.Listener.Addr().String()}
 	}
@@ -87,11 +87,11 @@ func (a *app) show() {
 		if n, ok := a.owners[p]; ok && n >= 0 {
 			g.owners[assignor.Task{Sub: 2, Partition: p}] = member(n)
 		}
-		if n, ok := a.copies[p]; ok && n >= 0 {
-			g.copies[assignor.Task{Sub: 2, Partition: p}] = []Member{member(n)}
+		if n, ok := a.standbys[p]; ok && n >= 0 {
+			g.standbys[assignor.Task{Sub: 2, Partition: p}] = []Member{member(n)}
 		}
 	}
-	a.shown.Store(g)
+	a.published.Store(g)
 }
 
 func (a *app) Stores() ([]query.Store, error) {
@@ -107,13 +107,13 @@ func (a *app) Store(name string) (query.Store, error) {
 	return query.Store{Name: name, Sub: 2, Partitions: partitions, Place: place}, nil
 }
 
-// Answer gives a row a page.
+// QueryPartition returns one row per page.
 func (i *instance) Answer(_ context.Context, partition int32, r query.Request) (query.Answer, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	owner, owned := i.owners[partition]
-	copied, kept := i.copies[partition]
-	if !(owned && owner == i.number || kept && copied == i.number && r.Stale > 0) {
+	standby, kept := i.standbys[partition]
+	if !(owned && owner == i.number || kept && standby == i.number && r.Stale > 0) {
 		return query.Answer{}, fmt.Errorf("partition %d: %w", partition, query.ErrElsewhere)
 	}
 	rows, at := i.rows[partition], 0
@@ -148,8 +148,8 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-// Whichever instance is asked, and wherever partitions have gone since the brokers were asked: the answer is the owner's.
-func TestAnyInstanceAnswers(t *testing.T) {
+// Every instance returns the owner's result, even if partitions have moved since it cached the assignment.
+func TestAnyInstanceRoutesToOwner(t *testing.T) {
 	a := newApp(t, 3)
 	keys := []string{"\x00a", "\x01b", "\x02c", "\x03d", "\x03e"}
 	for _, key := range keys {
@@ -159,27 +159,27 @@ func TestAnyInstanceAnswers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		place := func() {
 			for p := range int32(partitions) {
-				a.place(p, rapid.IntRange(0, 2).Draw(t, "owner"), -1)
+				a.assign(p, rapid.IntRange(0, 2).Draw(t, "owner"), -1)
 			}
 		}
 		place()
-		a.show()
+		a.publish()
 		if rapid.Bool().Draw(t, "moved") {
 			place()
-			time.AfterFunc(time.Millisecond, a.show)
+			time.AfterFunc(time.Millisecond, a.publish)
 		}
-		asked := a.instances[rapid.IntRange(0, 2).Draw(t, "asked")]
+		entry := a.instances[rapid.IntRange(0, 2).Draw(t, "asked")]
 		for _, key := range keys {
-			got, err := asked.router.Ask(context.Background(), get(key))
+			got, err := entry.router.Ask(context.Background(), get(key))
 			require.NoError(t, err)
 			require.Equal(t, "of "+key, string(got.Rows[0].Value))
 		}
-		got, err := asked.router.Ask(context.Background(), get("\x02absent"))
+		got, err := entry.router.Ask(context.Background(), get("\x02absent"))
 		require.NoError(t, err)
 		require.Empty(t, got.Rows)
 		var all []string
 		for r := (query.Request{Store: "counts", Kind: query.Range}); ; r.Page = got.Next {
-			got, err = asked.router.Ask(context.Background(), r)
+			got, err = entry.router.Ask(context.Background(), r)
 			require.NoError(t, err)
 			for _, row := range got.Rows {
 				all = append(all, string(row.Key))
@@ -192,19 +192,20 @@ func TestAnyInstanceAnswers(t *testing.T) {
 	})
 }
 
-// A partition that nobody has is an error that says so, after as long as the caller has; copies answer those who take old rows.
-func TestPartitionsThatMove(t *testing.T) {
+// A query for an unassigned partition fails at the caller's deadline, unless it allows stale reads from a standby
+// replica.
+func TestQueryDuringReassignment(t *testing.T) {
 	a := newApp(t, 3)
 	a.rows[1] = []query.Row{{Key: []byte("\x01b"), Value: []byte("v")}}
-	a.place(1, -1, 2)
-	a.show()
-	a.instances[0].router.lookout.every = lookEvery
+	a.assign(1, -1, 2)
+	a.publish()
+	a.instances[0].router.groups.minInterval = minRefreshInterval
 	_, err := a.instances[0].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
 	var moving *MovingError
 	require.ErrorAs(t, err, &moving)
 	require.ErrorIs(t, err, query.ErrNotReady)
-	require.ErrorContains(t, err, "partition 1 of store counts is moving to another instance; it answers in about a second")
-	require.LessOrEqual(t, a.looks.Load(), int64(5), "brokers are spared")
+	require.ErrorContains(t, err, "partition 1 of store counts is moving to another instance and should be available in about a second")
+	require.LessOrEqual(t, a.describes.Load(), int64(5), "DescribeGroups requests must be rate limited")
 	old := get("\x01b")
 	old.Stale = time.Minute
 	got, err := a.instances[0].router.Ask(t.Context(), old)
@@ -213,23 +214,23 @@ func TestPartitionsThatMove(t *testing.T) {
 
 	ended := make(chan error, 1)
 	go func() { _, err := a.instances[0].router.Ask(t.Context(), get("\x01b")); ended <- err }()
-	a.place(1, 1, 2)
-	a.show()
+	a.assign(1, 1, 2)
+	a.publish()
 	require.NoError(t, <-ended)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	a.place(1, -1, -1)
+	a.assign(1, -1, -1)
 	_, err = a.instances[0].router.Ask(gone, get("\x01b"))
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, map[Result]int{Answered: 2, Moving: 1, Failed: 1}, a.instances[0].ends)
+	require.Equal(t, map[Result]int{Answered: 2, Moving: 1, Failed: 1}, a.instances[0].outcomes)
 }
 
-// An instance that has gone, or hangs, costs a bounded time, and less when it is asked again.
-func TestInstancesThatDoNotAnswer(t *testing.T) {
+// An instance that is down or hangs delays a query by a bounded time, and is then skipped during its backoff period.
+func TestUnreachableInstanceTimesOut(t *testing.T) {
 	a := newApp(t, 3)
 	a.rows[1] = []query.Row{{Key: []byte("\x01b"), Value: []byte("v")}}
-	a.place(1, 1, 2)
-	a.show()
+	a.assign(1, 1, 2)
+	a.publish()
 	hangs := make(chan struct{})
 	a.instances[1].server.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-hangs })
 	t.Cleanup(func() { close(hangs) }) // before the server is closed
@@ -240,32 +241,32 @@ func TestInstancesThatDoNotAnswer(t *testing.T) {
 		got, err := a.instances[0].router.Ask(t.Context(), old)
 		require.NoError(t, err)
 		require.Equal(t, "v", string(got.Rows[0].Value))
-		require.Less(t, time.Since(began), patient+time.Second)
+		require.Less(t, time.Since(began), testResponseTimeout+time.Second)
 	}
 	_, err := a.instances[0].router.Ask(within(t, 100*time.Millisecond), get("\x01b"))
 	require.ErrorIs(t, err, query.ErrNotReady)
 
-	a.place(1, 0, -1)
-	a.show()
+	a.assign(1, 0, -1)
+	a.publish()
 	got, err := a.instances[2].router.Ask(t.Context(), get("\x01b"))
 	require.NoError(t, err)
 	require.Equal(t, "v", string(got.Rows[0].Value))
 	a.instances[0].server.Close()
 	_, err = a.instances[2].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
-	require.ErrorIs(t, err, errAway)
+	require.ErrorIs(t, err, errUnreachable)
 }
 
-func TestErrorsOfInstances(t *testing.T) {
+func TestPeerErrorsAreClassified(t *testing.T) {
 	a := newApp(t, 2)
-	a.place(1, 1, -1)
-	a.show()
-	ask := func(store string) error {
+	a.assign(1, 1, -1)
+	a.publish()
+	run := func(store string) error {
 		r := get("\x01b")
 		r.Store = store
 		_, err := a.instances[0].router.Ask(within(t, 200*time.Millisecond), r)
 		return err
 	}
-	require.ErrorIs(t, ask("count"), query.ErrUnknownStore)
+	require.ErrorIs(t, run("count"), query.ErrUnknownStore)
 	address := a.instances[1].server.Listener.Addr().String()
 	handle := func(h http.Handler) { a.instances[1].server.Config.Handler = h }
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("redirections are not followed") }))
@@ -276,39 +277,39 @@ func TestErrorsOfInstances(t *testing.T) {
 		"a redirection": http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect),
 	} {
 		handle(h)
-		err := ask("counts")
-		require.ErrorIs(t, err, errStranger, name)
+		err := run("counts")
+		require.ErrorIs(t, err, errWrongPeer, name)
 		require.ErrorContains(t, err, "WEIR_QUERIES_ADDRESS", name)
-		require.ErrorIs(t, err, query.ErrNotReady, "%s: the address was another instance's a moment ago", name)
+		require.ErrorIs(t, err, query.ErrNotReady, "%s: a reused address must be retryable", name)
 	}
 	handle(Handler("shop", "i1", a.instances[1], 0))
-	require.ErrorIs(t, ask("counts"), ErrBusy)
-	handle(Handler("shop", "i1", waiting{}, 1))
+	require.ErrorIs(t, run("counts"), ErrBusy)
+	handle(Handler("shop", "i1", blockingHolder{}, 1))
 	began := time.Now()
-	require.ErrorIs(t, ask("counts"), query.ErrNotReady)
-	require.Less(t, time.Since(began), replyFor)
-	_, err := (&peers{app: "shop", away: map[string]away{}}).ask(within(t, answerFor), Member{"i1", address}, 1, get("\x01b"))
-	require.ErrorIs(t, err, query.ErrNotReady, "it says so before it is taken for gone")
-	handle(Handler("shop", "i1", broken{}, 1))
-	require.EqualError(t, ask("counts"), "instance i1 at "+address+": the disk has failed")
+	require.ErrorIs(t, run("counts"), query.ErrNotReady)
+	require.Less(t, time.Since(began), handlerTimeout)
+	_, err := (&peerClient{app: "shop", failures: map[string]peerFailure{}}).query(within(t, responseTimeout), Member{"i1", address}, 1, get("\x01b"))
+	require.ErrorIs(t, err, query.ErrNotReady, "the peer must reply before the client times out")
+	handle(Handler("shop", "i1", failingHolder{}, 1))
+	require.EqualError(t, run("counts"), "instance i1 at "+address+": the disk has failed")
 
-	g := *a.shown.Load()
+	g := *a.published.Load()
 	g.owners = map[assignor.Task]Member{{Sub: 2, Partition: 1}: {Instance: "i1"}}
-	a.shown.Store(&g)
-	a.instances[0].router.lookout.newest = nil
-	require.EqualError(t, ask("counts"), "instance i1 has it, and "+errSilent.Error())
+	a.published.Store(&g)
+	a.instances[0].router.groups.newest = nil
+	require.EqualError(t, run("counts"), "instance i1 hosts the partition but "+errNoEndpoint.Error())
 }
 
-// waiting waits for a task for as long as it may.
-type waiting struct{}
+// blockingHolder blocks until the context is done.
+type blockingHolder struct{}
 
-func (waiting) Answer(ctx context.Context, _ int32, _ query.Request) (query.Answer, error) {
+func (blockingHolder) Answer(ctx context.Context, _ int32, _ query.Request) (query.Answer, error) {
 	<-ctx.Done()
 	return query.Answer{}, ctx.Err()
 }
 
-type broken struct{}
+type failingHolder struct{}
 
-func (broken) Answer(context.Context, int32, query.Request) (query.Answer, error) {
+func (failingHolder) Answer(context.Context, int32, query.Request) (query.Answer, error) {
 	return query.Answer{}, errors.New("the disk has failed")
 }

@@ -13,51 +13,53 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// mostQuestion is the most bytes that a question may have: keys are small, and Kafka takes no record of more than a MiB.
-const mostQuestion = 4 << 20
+// maxRequestBytes limits the request body. It is ample for keys, because Kafka limits records to 1 MiB by default.
+const maxRequestBytes = 4 << 20
 
-// replyFor is how long an answer may wait for a task. Who asks would take an instance for gone that says nothing for longer.
-const replyFor = answerFor - time.Second
+// handlerTimeout bounds the wait for a task. It is below responseTimeout so that the caller does not mark this instance
+// unreachable.
+const handlerTimeout = responseTimeout - time.Second
 
-// Handler answers other instances of an app from what this one has. It answers so many at a time, and refuses others at once.
-func Handler(app, instance string, own query.Holder, atATime int) http.Handler {
-	places := make(chan struct{}, atATime)
+// Handler serves queries forwarded by other instances of the app from local state. Requests beyond maxConcurrent fail
+// immediately with ErrBusy.
+func Handler(app, instance string, local query.Holder, maxConcurrent int) http.Handler {
+	slots := make(chan struct{}, maxConcurrent)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var answer reply
+		var resp reply
 		select {
-		case places <- struct{}{}:
-			defer func() { <-places }()
-			answer = replyTo(app, instance, own, w, r)
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+			resp = replyTo(app, instance, local, w, r)
 		default:
-			answer = replyOf(query.Answer{}, ErrBusy)
+			resp = replyOf(query.Answer{}, ErrBusy)
 		}
-		body, err := msgpack.Marshal(answer)
+		body, err := msgpack.Marshal(resp)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
 		w.Header().Set("Content-Type", contentType)
-		_, _ = w.Write(body) // who asked may be gone
+		_, _ = w.Write(body) // the client may have disconnected
 	})
 }
 
-func replyTo(app, instance string, own query.Holder, w http.ResponseWriter, r *http.Request) reply {
-	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, mostQuestion))
+func replyTo(app, instance string, local query.Holder, w http.ResponseWriter, r *http.Request) reply {
+	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err != nil {
 		return replyOf(query.Answer{}, err)
 	}
-	var q question
+	var q request
 	if err := decode(text, &q); err != nil {
 		return replyOf(query.Answer{}, err)
 	}
 	if q.App != app || q.Instance != instance {
-		return replyOf(query.Answer{}, fmt.Errorf("%w: instance %s of app %s", errStranger, instance, app))
+		return replyOf(query.Answer{}, fmt.Errorf("%w: instance %s of app %s", errWrongPeer, instance, app))
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), replyFor)
+	ctx, cancel := context.WithTimeout(r.Context(), handlerTimeout)
 	defer cancel()
-	a, err := own.Answer(ctx, q.Partition, q.Request)
+	a, err := local.Answer(ctx, q.Partition, q.Request)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%w: %w", query.ErrNotReady, err) // who asks may ask again
+		err = fmt.Errorf("%w: %w", query.ErrNotReady, err) // makes the error retryable
 	}
 	return replyOf(a, err)
 }

@@ -41,15 +41,15 @@ func TestMessagesMatchReleasedBytes(t *testing.T) {
 		require.NoError(t, decode(fromHex(t, golden), decoded))
 		require.Equal(t, message, decoded)
 	}
-	check(goldenRequest, &question{App: "app", Instance: "i1", Partition: 7, Request: query.Request{
+	check(goldenRequest, &request{App: "app", Instance: "i1", Partition: 7, Request: query.Request{
 		Store: "s", Kind: query.Entries, Key: []byte("k"), Piece: "p", From: []byte("a"), To: []byte("z"), Start: -5, End: 6, Limit: 9,
 		Page: []byte{}, Stale: time.Minute, After: []query.Offset{{Topic: "in", Partition: 3, Offset: 4}},
-	}}, &question{})
+	}}, &request{})
 	check(goldenReply, &reply{
 		Rows: []row{{Key: []byte("k"), Start: 1, End: 2, Value: []byte("v"), Time: 3}},
-		Next: []byte{}, AsOf: 4, Watermark: -5, Problem: stranger, Text: "t",
+		Next: []byte{}, AsOf: 4, Watermark: -5, Problem: codeWrongPeer, Text: "t",
 	}, &reply{})
-	require.Equal(t, []problem{0, 1, 2, 3, 4, 5, 6, 7}, []problem{none, failed, elsewhere, notReady, unknownStore, refused, busy, stranger})
+	require.Equal(t, []errorCode{0, 1, 2, 3, 4, 5, 6, 7}, []errorCode{codeOK, codeFailed, codeNotLocal, codeNotReady, codeUnknownStore, codeRejected, codeBusy, codeWrongPeer})
 	require.Equal(t, []query.Kind{0, 1, 2, 3, 4, 5, 6},
 		[]query.Kind{query.Get, query.Range, query.Windows, query.All, query.Versions, query.Entries, query.TaskEntries})
 }
@@ -62,7 +62,7 @@ const (
 // post returns the reply of an instance to a request body.
 func post(t *testing.T, body []byte) (got reply) {
 	w := httptest.NewRecorder()
-	Handler("app", "i1", broken{}, 1).ServeHTTP(w, httptest.NewRequest(http.MethodPost, Path, bytes.NewReader(body)))
+	Handler("app", "i1", failingHolder{}, 1).ServeHTTP(w, httptest.NewRequest(http.MethodPost, Path, bytes.NewReader(body)))
 	require.NoError(t, decode(w.Body.Bytes(), &got))
 	return got
 }
@@ -75,7 +75,7 @@ func TestRequestLimits(t *testing.T) {
 		{"\x81\xa7Request\x81\xa5After\xdd\x00\x10\x00\x00" + strings.Repeat("\xc0", 1<<20), "more than 100000 array elements"},
 		{"\x81\xa1X\xc9\x7f\xff\xff\xff\x01", "extension"},
 		{"\x80\x80", "1 bytes follow"},
-		{strings.Repeat("\x00", mostQuestion+1), "too large"},
+		{strings.Repeat("\x00", maxRequestBytes+1), "too large"},
 	} {
 		require.Contains(t, post(t, []byte(c.body)).Text, c.want)
 	}
@@ -90,7 +90,7 @@ func TestReplyLimits(t *testing.T) {
 
 func FuzzRequest(f *testing.F) {
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
-		require.NotEqual(t, none, post(t, data).Problem)
+		require.NotEqual(t, codeOK, post(t, data).Problem)
 	}, fromHex(f, goldenRequest), []byte(truncatedRequest))
 }
 
@@ -98,8 +98,8 @@ func FuzzReply(f *testing.F) {
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
 		var r reply
 		if decode(data, &r) == nil {
-			_, err := r.answer()
-			require.Equal(t, r.Problem != none, err != nil)
+			_, err := r.result()
+			require.Equal(t, r.Problem != codeOK, err != nil)
 		}
 	}, fromHex(f, goldenReply), []byte(truncatedReply))
 }

@@ -1,4 +1,4 @@
-// Package web answers questions about an app's state in JSON, for programs in other languages. docs/queries.md describes it.
+// Package web serves interactive queries as JSON over HTTP. docs/guides/interactive-queries.md describes the API.
 package web
 
 import (
@@ -16,26 +16,26 @@ import (
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 )
 
-// A Handler answers what the Router can find out.
+// Handler serves the HTTP query API by passing requests to a Router.
 type Handler struct {
 	Stores  query.Stores
 	Router  query.Router
-	AtATime int // how many questions; others are refused at once
+	AtATime int // queries beyond this limit fail immediately with status 503
 }
 
-// Mux returns the routes.
+// Mux returns an http.Handler for all routes of the API.
 func (h Handler) Mux() http.Handler {
 	mux := http.NewServeMux()
-	places := make(chan struct{}, h.AtATime)
-	handle := func(pattern string, answer func(*http.Request) (any, error)) {
+	slots := make(chan struct{}, h.AtATime)
+	handle := func(pattern string, serve func(*http.Request) (any, error)) {
 		mux.HandleFunc("GET "+pattern, func(w http.ResponseWriter, r *http.Request) {
 			select {
-			case places <- struct{}{}:
-				defer func() { <-places }()
-				shown, err := answer(r)
-				write(w, shown, err)
+			case slots <- struct{}{}:
+				defer func() { <-slots }()
+				body, err := serve(r)
+				write(w, body, err)
 			default:
-				write(w, nil, fmt.Errorf("%w: this instance answers %d", route.ErrBusy, h.AtATime))
+				write(w, nil, fmt.Errorf("%w: the limit per instance is %d", route.ErrBusy, h.AtATime))
 			}
 		})
 	}
@@ -44,44 +44,44 @@ func (h Handler) Mux() http.Handler {
 	handle("/stores/{store}/rows", h.rows)
 	handle("/stores/{store}/windows", h.windows)
 	handle("/stores/{store}/versions", h.versions)
-	handle("/stores/{store}/kept/{piece}", h.kept)
+	handle("/stores/{store}/kept/{piece}", h.processorState)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			writeError(w, http.StatusMethodNotAllowed, "method", "state can only be read: ask with GET")
+			writeError(w, http.StatusMethodNotAllowed, "method", "the query API is read-only; use GET")
 			return
 		}
-		writeError(w, http.StatusNotFound, "path", "there are /stores, /stores/STORE/row?key=, /stores/STORE/rows, /stores/STORE/windows, "+
-			"/stores/STORE/versions?key= and /stores/STORE/kept/NAME")
+		writeError(w, http.StatusNotFound, "path", "unknown path; use /stores, /stores/STORE/row?key=, /stores/STORE/rows, "+
+			"/stores/STORE/windows, /stores/STORE/versions?key= or /stores/STORE/kept/NAME")
 	})
 	return mux
 }
 
-// A store is how one is listed.
-type store struct {
+// storeInfo is one entry of the /stores response.
+type storeInfo struct {
 	Name       string   `json:"name"`
 	Partitions int32    `json:"partitions"`
 	Routes     []string `json:"routes"`
-	Refuses    string   `json:"refuses,omitempty"` // why it has none
+	Refuses    string   `json:"refuses,omitempty"` // why the store is not queryable
 }
 
 func (h Handler) stores(*http.Request) (any, error) {
 	all, err := h.Stores.Stores()
-	list := []store{}
+	list := []storeInfo{}
 	for _, s := range all {
-		shown := store{Name: s.Name, Partitions: s.Partitions, Routes: []string{}, Refuses: s.Refuses}
+		body := storeInfo{Name: s.Name, Partitions: s.Partitions, Routes: []string{}, Refuses: s.Refuses}
 		for _, name := range slices.Sorted(maps.Keys(s.Pieces)) {
-			shown.Routes = append(shown.Routes, "kept/"+name)
+			body.Routes = append(body.Routes, "kept/"+name)
 		}
 		for _, k := range s.Kinds {
-			if r := routes[k]; r != "" && !slices.Contains(shown.Routes, r) {
-				shown.Routes = append(shown.Routes, r)
+			if r := routes[k]; r != "" && !slices.Contains(body.Routes, r) {
+				body.Routes = append(body.Routes, r)
 			}
 		}
-		list = append(list, shown)
+		list = append(list, body)
 	}
 	return struct {
-		Stores []store `json:"stores"`
+		Stores []storeInfo `json:"stores"`
 	}{list}, err
 }
 
@@ -90,12 +90,12 @@ var routes = map[query.Kind]string{
 }
 
 func (h Handler) row(r *http.Request) (any, error) {
-	s, p, err := h.asked(r, "key", "at")
+	s, p, err := h.parseRequest(r, "key", "at")
 	if err != nil {
 		return nil, err
 	}
 	q := p.request(s.Name, query.Get)
-	q.Key = p.oneKey(s)
+	q.Key = p.requiredKey(s)
 	if p.Has("at") {
 		at := p.time("at", 0)
 		q.Kind, q.Start, q.End = query.Versions, at, at+1
@@ -103,21 +103,21 @@ func (h Handler) row(r *http.Request) (any, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	a, err := h.ask(r, p, q)
+	a, err := h.query(r, p, q)
 	if err != nil {
 		return nil, err
 	}
-	shown := found{Found: len(a.Rows) > 0, AsOf: text(a.AsOf.UnixMilli())}
-	if !shown.Found {
-		return shown, nil
+	body := lookupResponse{Found: len(a.Rows) > 0, AsOf: formatTime(a.AsOf.UnixMilli())}
+	if !body.Found {
+		return body, nil
 	}
-	one, err := show(s, a.Rows[0])
-	shown.row = &one
-	return shown, err
+	one, err := renderRow(s, a.Rows[0])
+	body.row = &one
+	return body, err
 }
 
 func (h Handler) rows(r *http.Request) (any, error) {
-	s, p, err := h.asked(r, "from", "to", "limit", "page")
+	s, p, err := h.parseRequest(r, "from", "to", "limit", "page")
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (h Handler) rows(r *http.Request) (any, error) {
 }
 
 func (h Handler) windows(r *http.Request) (any, error) {
-	s, p, err := h.asked(r, "key", "start", "end", "limit", "page")
+	s, p, err := h.parseRequest(r, "key", "start", "end", "limit", "page")
 	if err != nil {
 		return nil, err
 	}
@@ -140,18 +140,18 @@ func (h Handler) windows(r *http.Request) (any, error) {
 }
 
 func (h Handler) versions(r *http.Request) (any, error) {
-	s, p, err := h.asked(r, "key", "start", "end", "limit", "page")
+	s, p, err := h.parseRequest(r, "key", "start", "end", "limit", "page")
 	if err != nil {
 		return nil, err
 	}
 	q := p.request(s.Name, query.Versions)
-	q.Key, q.Start, q.End = p.oneKey(s), p.time("start", math.MinInt64), p.time("end", math.MaxInt64)
+	q.Key, q.Start, q.End = p.requiredKey(s), p.time("start", math.MinInt64), p.time("end", math.MaxInt64)
 	return h.list(r, s, p, q)
 }
 
-// kept answers for what a processor keeps: for a key, or for all that share it.
-func (h Handler) kept(r *http.Request) (any, error) {
-	s, p, err := h.asked(r, "key", "entry", "from", "to", "limit", "page")
+// processorState serves the entries of a processor state variable, either per key or task-scoped.
+func (h Handler) processorState(r *http.Request) (any, error) {
+	s, p, err := h.parseRequest(r, "key", "entry", "from", "to", "limit", "page")
 	if err != nil {
 		return nil, err
 	}
@@ -166,11 +166,11 @@ func (h Handler) kept(r *http.Request) (any, error) {
 	if q.Kind == query.Entries {
 		q.Key = p.key(s, "key")
 	}
-	s.Codec = s.Pieces[q.Piece].Codec // of the entries
+	s.Codec = s.Pieces[q.Piece].Codec // the remaining parameters are entry keys
 	q.From, q.To = p.key(s, "from"), p.key(s, "to")
 	if p.Has("entry") {
 		if q.From != nil || q.To != nil {
-			return nil, bad("entry is one, and from and to are a stretch: give one or the other")
+			return nil, badRequestf("parameter entry cannot be combined with from or to")
 		}
 		q.From = p.key(s, "entry")
 		q.To = append(bytes.Clone(q.From), 0)
@@ -178,8 +178,9 @@ func (h Handler) kept(r *http.Request) (any, error) {
 	return h.list(r, s, p, q)
 }
 
-// asked reads what all questions have in common.
-func (h Handler) asked(r *http.Request, known ...string) (query.Store, *parameters, error) {
+// parseRequest looks up the store and parses the query string. It accepts the known parameters and those common to all
+// routes.
+func (h Handler) parseRequest(r *http.Request, known ...string) (query.Store, *parameters, error) {
 	s, err := h.Stores.Store(r.PathValue("store"))
 	if err != nil {
 		return s, nil, err
@@ -188,8 +189,9 @@ func (h Handler) asked(r *http.Request, known ...string) (query.Store, *paramete
 	return s, p, err
 }
 
-// ask waits for a task that moves, but not for long unless it is to: those who wait take places from others.
-func (h Handler) ask(r *http.Request, p *parameters, q query.Request) (query.Answer, error) {
+// query runs q with the timeout from the wait parameter. The default is short because a waiting query occupies a
+// concurrency slot.
+func (h Handler) query(r *http.Request, p *parameters, q query.Request) (query.Answer, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), p.wait)
 	defer cancel()
 	return h.Router.Ask(ctx, q)
@@ -199,28 +201,28 @@ func (h Handler) list(r *http.Request, s query.Store, p *parameters, q query.Req
 	if p.err != nil {
 		return nil, p.err
 	}
-	a, err := h.askPage(r, s, p, q)
+	a, err := h.queryPage(r, s, p, q)
 	if err != nil {
 		return nil, err
 	}
-	shown := page{Rows: []row{}, Next: token(a.Next), AsOf: text(a.AsOf.UnixMilli())}
+	body := pageResponse{Rows: []row{}, Next: encodeCursor(a.Next), AsOf: formatTime(a.AsOf.UnixMilli())}
 	for _, from := range a.Rows {
-		one, err := show(s, from)
+		one, err := renderRow(s, from)
 		if err != nil {
 			return nil, err
 		}
-		shown.Rows = append(shown.Rows, one)
+		body.Rows = append(body.Rows, one)
 	}
-	return shown, nil
+	return body, nil
 }
 
-// write writes an answer, or an error with the status that fits.
-func write(w http.ResponseWriter, shown any, err error) {
-	var wrong *badRequest
+// write sends body as JSON, or err with the matching HTTP status.
+func write(w http.ResponseWriter, body any, err error) {
+	var invalid *badRequest
 	switch {
 	case err == nil:
-		writeJSON(w, http.StatusOK, shown)
-	case errors.As(err, &wrong):
+		writeJSON(w, http.StatusOK, body)
+	case errors.As(err, &invalid):
 		writeError(w, http.StatusBadRequest, "request", err.Error())
 	case errors.Is(err, query.ErrRefused):
 		writeError(w, http.StatusBadRequest, "refused", err.Error())
@@ -245,17 +247,17 @@ func writeError(w http.ResponseWriter, status int, code, text string) {
 	}{code, text})
 }
 
-func writeJSON(w http.ResponseWriter, status int, shown any) {
+func writeJSON(w http.ResponseWriter, status int, body any) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(shown); err != nil {
-		writeError(w, http.StatusInternalServerError, "failed", "a row cannot be shown as JSON: "+err.Error())
+	if err := e.Encode(body); err != nil {
+		writeError(w, http.StatusInternalServerError, "failed", "cannot encode the response as JSON: "+err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // who asked may be gone
+	_, _ = w.Write(b.Bytes()) // the client may have disconnected
 }

@@ -7,13 +7,14 @@ import (
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 )
 
-// OnlyLocal answers who asks this machine by a name of its own. A page that is open in a browser here can have its own
-// name lead to this machine, and could then read state as if it came from the page's server.
+// OnlyLocal rejects requests whose Host header is not localhost or a loopback address. This prevents a web page in a
+// local browser from reading state through DNS rebinding.
 func OnlyLocal(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !route.IsLocal(r.Host) {
-			writeError(w, http.StatusForbidden, "host", fmt.Sprintf("asked as %q: only programs on this machine are answered, "+
-				"as localhost. Where others may ask, through a proxy too, set Config.QueriesAddress (-queries-address, WEIR_QUERIES_ADDRESS)", r.Host))
+			writeError(w, http.StatusForbidden, "host", fmt.Sprintf("host %q is not allowed: queries are served only on "+
+				"localhost; to allow remote or proxied clients, set Config.QueriesAddress (-queries-address, "+
+				"WEIR_QUERIES_ADDRESS)", r.Host))
 			return
 		}
 		next.ServeHTTP(w, r)

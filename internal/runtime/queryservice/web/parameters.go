@@ -13,69 +13,70 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// How many rows an answer has.
+// Default and maximum number of rows per page.
 const (
-	usualRows = 100
-	mostRows  = 1000
+	defaultLimit = 100
+	maxLimit     = 1000
 )
 
-// How long a question waits for an answer.
+// Default and maximum query timeout.
 const (
-	usualWait = 2 * time.Second
-	mostWait  = 30 * time.Second
+	defaultWait = 2 * time.Second
+	maxWait     = 30 * time.Second
 )
 
-// A badRequest is a mistake in a question.
+// badRequest is a client error, reported with status 400.
 type badRequest struct{ text string }
 
 func (e *badRequest) Error() string { return e.text }
 
-func bad(format string, args ...any) error { return &badRequest{fmt.Sprintf(format, args...)} }
+func badRequestf(format string, args ...any) error { return &badRequest{fmt.Sprintf(format, args...)} }
 
-// parameters are what stands behind the question mark. After a mistake err is set, and what is read means nothing.
+// parameters is a parsed query string. The first invalid parameter sets err, after which the returned values are
+// undefined.
 type parameters struct {
 	url.Values
 	wait time.Duration
 	err  error
 }
 
-// parse reads parameters of those names, each of them once but for after.
+// parse parses a query string. It rejects unknown parameters, and repeated parameters other than "after".
 func parse(text string, known ...string) (*parameters, error) {
 	values, err := url.ParseQuery(text)
 	if err != nil {
-		return nil, bad("what stands behind the question mark is not escaped as URLs are: %v", err)
+		return nil, badRequestf("the query string is not correctly URL-encoded: %v", err)
 	}
 	for name, given := range values {
 		switch {
 		case !slices.Contains(known, name):
-			return nil, bad("there is no parameter %q here: there are %s", name, strings.Join(known, ", "))
+			return nil, badRequestf("unknown parameter %q; this route accepts %s", name, strings.Join(known, ", "))
 		case len(given) > 1 && name != "after":
-			return nil, bad("%s is given %d times", name, len(given))
+			return nil, badRequestf("%s is given %d times", name, len(given))
 		}
 	}
-	return &parameters{Values: values, wait: usualWait}, nil
+	return &parameters{Values: values, wait: defaultWait}, nil
 }
 
 func (p *parameters) fail(name, must string) {
 	if p.err == nil {
-		p.err = bad("%s is %q: it must be %s", name, p.Get(name), must)
+		p.err = badRequestf("%s is %q: it must be %s", name, p.Get(name), must)
 	}
 }
 
-// request reads what questions of all kinds may say.
+// request builds a query.Request from the parameters that all query kinds share.
 func (p *parameters) request(store string, kind query.Kind) query.Request {
-	q := query.Request{Store: store, Kind: kind, Limit: usualRows}
+	q := query.Request{Store: store, Kind: kind, Limit: defaultLimit}
 	if p.Has("limit") {
 		n, err := strconv.Atoi(p.Get("limit"))
-		if err != nil || n < 1 || n > mostRows {
-			p.fail("limit", fmt.Sprintf("a number of rows from 1 to %d", mostRows))
+		if err != nil || n < 1 || n > maxLimit {
+			p.fail("limit", fmt.Sprintf("a number of rows from 1 to %d", maxLimit))
 		}
 		q.Limit = n
 	}
 	if p.Has("page") {
 		at, err := base64.RawURLEncoding.DecodeString(p.Get("page"))
 		if err != nil || len(at) == 0 {
-			p.fail("page", "what an answer had as next")
+			p.fail("page", "the next cursor of a previous response")
 		}
 		q.Page = at
 	}
@@ -88,22 +89,22 @@ func (p *parameters) request(store string, kind query.Kind) query.Request {
 	}
 	if p.Has("wait") {
 		d, err := time.ParseDuration(p.Get("wait"))
-		if err != nil || d <= 0 || d > mostWait {
-			p.fail("wait", fmt.Sprintf("a duration up to %v, such as 500ms", mostWait))
+		if err != nil || d <= 0 || d > maxWait {
+			p.fail("wait", fmt.Sprintf("a duration up to %v, such as 500ms", maxWait))
 		}
 		p.wait = d
 	}
 	for _, text := range p.Values["after"] {
-		o, ok := offset(text)
+		o, ok := parseOffset(text)
 		if !ok && p.err == nil {
-			p.err = bad("after is %q: it must be topic/partition/offset, as in after=orders/3/1200", text)
+			p.err = badRequestf("after is %q: it must be topic/partition/offset, as in after=orders/3/1200", text)
 		}
 		q.After = append(q.After, o)
 	}
 	return q
 }
 
-func offset(text string) (o query.Offset, ok bool) {
+func parseOffset(text string) (o query.Offset, ok bool) {
 	parts := strings.Split(text, "/")
 	if len(parts) != 3 || parts[0] == "" {
 		return o, false
@@ -113,22 +114,22 @@ func offset(text string) (o query.Offset, ok bool) {
 	return query.Offset{Topic: parts[0], Partition: int32(partition), Offset: at}, perr == nil && oerr == nil && partition >= 0 && at >= 0
 }
 
-// oneKey reads the key of a question that needs one.
-func (p *parameters) oneKey(s query.Store) []byte {
+// requiredKey returns the serialized "key" parameter, and sets p.err if it is missing.
+func (p *parameters) requiredKey(s query.Store) []byte {
 	if !p.Has("key") && p.err == nil {
-		p.err = bad("which key? Add ?key=")
+		p.err = badRequestf("missing parameter key; add ?key= to the URL")
 	}
 	return p.key(s, "key")
 }
 
-// key reads a key; nil if it is not given.
+// key returns the named parameter as a serialized key, or nil if it is absent.
 func (p *parameters) key(s query.Store, name string) []byte {
 	if !p.Has(name) || p.err != nil {
 		return nil
 	}
 	key, err := parseKey(s.Codec, p.Get(name))
 	if err != nil {
-		p.err = bad("%s is %q, which is no key of store %s: %v", name, p.Get(name), s.Name, err)
+		p.err = badRequestf("%s is %q, which is not a valid key for store %s: %v", name, p.Get(name), s.Name, err)
 	}
 	if key == nil {
 		key = []byte{}
@@ -136,7 +137,7 @@ func (p *parameters) key(s query.Store, name string) []byte {
 	return key
 }
 
-// time reads a time in ms.
+// time returns the named parameter in Unix ms, or unset if it is absent.
 func (p *parameters) time(name string, unset int64) int64 {
 	if !p.Has(name) {
 		return unset
@@ -152,10 +153,10 @@ func (p *parameters) time(name string, unset int64) int64 {
 	return t.UnixMilli()
 }
 
-func token(next []byte) string { return base64.RawURLEncoding.EncodeToString(next) }
+func encodeCursor(next []byte) string { return base64.RawURLEncoding.EncodeToString(next) }
 
-// text is a time as answers have it; empty for none, or one that nobody knows yet.
-func text(ms int64) string {
+// formatTime formats Unix ms for a response. It returns "" for an unset or unbounded time.
+func formatTime(ms int64) string {
 	if ms == math.MinInt64 || ms == math.MaxInt64 {
 		return ""
 	}

@@ -8,33 +8,33 @@ import (
 	"github.com/weirstream/weir/internal/query/jsonview"
 )
 
-// A row is how one is shown.
+// row is the JSON form of a query.Row.
 type row struct {
-	Key        json.RawMessage `json:"key,omitempty"`         // nil for what a processor keeps as one value
+	Key        json.RawMessage `json:"key,omitempty"`         // nil for a single-value state variable
 	KeyDisplay json.RawMessage `json:"key_display,omitempty"` // the readable form, if Key holds the stored bytes
-	Start      string          `json:"start,omitempty"`       // of its window, or of the time for which a version held
+	Start      string          `json:"start,omitempty"`       // start of the window, or of a version's validity
 	End        string          `json:"end,omitempty"`
 	Value      json.RawMessage `json:"value"`
 	Error      string          `json:"error,omitempty"` // why the value could not be rendered
-	Time       string          `json:"time,omitempty"`  // event time of the latest record that went in
+	Time       string          `json:"time,omitempty"`  // event time of the latest contributing record
 }
 
-// found answers a question for one key.
-type found struct {
+// lookupResponse is the response to a single-key query.
+type lookupResponse struct {
 	Found bool `json:"found"`
 	*row
 	AsOf string `json:"as_of"`
 }
 
-// A page answers a question for several rows.
-type page struct {
+// pageResponse is the response to a query for multiple rows.
+type pageResponse struct {
 	Rows []row  `json:"rows"`
-	Next string `json:"next,omitempty"` // the parameter page of the question that goes on
+	Next string `json:"next,omitempty"` // cursor to pass as the page parameter
 	AsOf string `json:"as_of"`
 }
 
-func show(s query.Store, from query.Row) (row, error) {
-	shown := row{Time: text(from.Time)}
+func renderRow(s query.Store, from query.Row) (row, error) {
+	out := row{Time: formatTime(from.Time)}
 	key, err := s.Codec.Key(from.Key)
 	if err != nil {
 		return row{}, fmt.Errorf("store %s: a key cannot be decoded: %w", s.Name, err)
@@ -44,13 +44,13 @@ func show(s query.Store, from query.Row) (row, error) {
 		return row{}, fmt.Errorf("store %s: the value of key %v cannot be decoded: %w", s.Name, key, err)
 	}
 	if key != nil || len(from.Key) > 0 {
-		shown.Key, shown.KeyDisplay = listKey(s.Codec, key, from.Key)
+		out.Key, out.KeyDisplay = listKey(s.Codec, key, from.Key)
 	}
-	if shown.Value, err = jsonview.Marshal(value); err != nil { // the other rows of the page are still of use
-		shown.Error = "the value cannot be rendered as JSON: " + err.Error()
+	if out.Value, err = jsonview.Marshal(value); err != nil { // one bad value must not fail the whole page
+		out.Error = "the value cannot be rendered as JSON: " + err.Error()
 	}
 	if !from.Window.IsZero() {
-		shown.Start, shown.End = text(from.Window.StartMs()), text(from.Window.EndMs())
+		out.Start, out.End = formatTime(from.Window.StartMs()), formatTime(from.Window.EndMs())
 	}
-	return shown, nil
+	return out, nil
 }
