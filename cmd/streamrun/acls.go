@@ -14,22 +14,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// aclTool is Kafka's own tool, with how it reaches the brokers.
+// aclTool is the kafka-acls.sh invocation, including its connection flags.
 const aclTool = `kafka-acls.sh --bootstrap-server "$BROKERS" ${CONFIG:+--command-config "$CONFIG"}`
 
-// writeACLs prints the rights that a job needs as a shell script of commands for
-// Kafka's own tool.
+// writeACLs prints a shell script of kafka-acls.sh commands that grants the ACLs a job needs.
 func writeACLs(w io.Writer, t *describe.Topology, principal string) error {
-	who := quoted(principal)
+	who := shellQuote(principal)
 	if principal == "" {
-		who = `"${PRINCIPAL:?set it to whom the app logs in as, like User:name}"`
+		who = `"${PRINCIPAL:?set it to the principal of the application, for example User:name}"`
 	}
 	text := &strings.Builder{}
-	fmt.Fprintf(text, "# The rights of app %s, for whoever administers the cluster: sh grants them.\n", t.App)
-	fmt.Fprintln(text, "# CONFIG names the properties file that kafka-acls.sh is to log in with, if it needs one.")
+	fmt.Fprintf(text, "# ACLs for application %s. A cluster administrator can run this script with sh to grant them.\n", t.App)
+	fmt.Fprintln(text, "# If kafka-acls.sh must authenticate, set CONFIG to its client properties file.")
 	fmt.Fprintln(text, "set -e")
-	fmt.Fprintln(text, `: "${BROKERS:?set it to a broker of the cluster, like kafka:9092}"`)
-	for _, g := range grouped(appOf(t).Rights()) {
+	fmt.Fprintln(text, `: "${BROKERS:?set it to a bootstrap broker, for example kafka:9092}"`)
+	for _, g := range groupGrants(appOf(t).Rights()) {
 		fmt.Fprintf(text, "\n# %s\n%s --add --allow-principal %s \\\n ", g.purpose, aclTool, who)
 		for _, op := range g.operations {
 			fmt.Fprintf(text, " --operation %s", op)
@@ -38,27 +37,27 @@ func writeACLs(w io.Writer, t *describe.Topology, principal string) error {
 			fmt.Fprint(text, " --resource-pattern-type prefixed")
 		}
 		for _, name := range g.names {
-			fmt.Fprintf(text, " %s %s", flagsOf[g.kind], name)
+			fmt.Fprintf(text, " %s %s", resourceFlags[g.kind], name)
 		}
 		fmt.Fprintln(text)
 	}
-	if routes(t) {
-		fmt.Fprintln(text, "\n# A function of the job decides which other topics it writes to: on those it needs Write and DescribeConfigs.")
+	if hasDynamicSink(t) {
+		fmt.Fprintln(text, "\n# The job also chooses output topics at run time. Grant Write and DescribeConfigs on those topics too.")
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
 }
 
-// flagsOf are those by which kafka-acls.sh is told of resources.
-var flagsOf = map[kmsg.ACLResourceType]string{
+// resourceFlags maps each resource type to its kafka-acls.sh flag.
+var resourceFlags = map[kmsg.ACLResourceType]string{
 	kmsg.ACLResourceTypeTopic: "--topic", kmsg.ACLResourceTypeGroup: "--group", kmsg.ACLResourceTypeTransactionalId: "--transactional-id",
 }
 
-// quoted is a text as a shell reads it: principals of certificates hold commas and spaces.
-func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+// shellQuote quotes s for a POSIX shell. Certificate principals contain commas and spaces.
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// uses says what a topic's role in a topology means for rights.
-var uses = map[string]acl.Use{
+// usesByRole maps a topic's role in the topology to the kind of access it requires.
+var usesByRole = map[string]acl.Use{
 	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes, describe.DeadLetter: acl.Letters,
 	describe.Repartition: acl.Internal, describe.Changelog: acl.Internal, describe.DatabaseLog: acl.Internal,
 }
@@ -67,27 +66,27 @@ func appOf(t *describe.Topology) *acl.App {
 	a := &acl.App{Name: t.App, ExactlyOnce: t.Guarantee != stream.AtLeastOnce.String(), Topics: map[string]acl.Use{}}
 	for _, topic := range t.Topics {
 		if topic.Is(describe.Pattern) {
-			if names, err := regexp.Compile(topic.Name); err == nil { // the job has checked it
-				begin, _ := names.LiteralPrefix()
-				a.Patterns = append(a.Patterns, begin)
+			if names, err := regexp.Compile(topic.Name); err == nil { // already validated by the job
+				prefix, _ := names.LiteralPrefix()
+				a.Patterns = append(a.Patterns, prefix)
 			}
 			continue
 		}
 		for _, role := range topic.Roles {
-			a.Topics[topic.Name] |= uses[role]
+			a.Topics[topic.Name] |= usesByRole[role]
 		}
 	}
 	return a
 }
 
-// routes reports whether the job writes to topics that only a function of it knows.
-func routes(t *describe.Topology) bool {
+// hasDynamicSink reports whether the job has a sink whose topic is chosen per record by a user function.
+func hasDynamicSink(t *describe.Topology) bool {
 	return slices.ContainsFunc(t.Subs, func(s describe.Sub) bool {
 		return slices.ContainsFunc(s.Operators, func(o describe.Operator) bool { return o.Kind == describe.Sink && o.Topic == "" })
 	})
 }
 
-// A grant is what one command gives: the same rights on resources of one kind.
+// A grant is one kafka-acls.sh command: a set of operations on resources of one type.
 type grant struct {
 	purpose    string
 	kind       kmsg.ACLResourceType
@@ -96,18 +95,18 @@ type grant struct {
 	operations []string
 }
 
-// grouped puts together what one command can grant.
-func grouped(all []acl.Right) (grants []grant) {
-	var of []grant // one for each resource
+// groupGrants merges ACLs that a single kafka-acls.sh command can grant.
+func groupGrants(all []acl.Right) (grants []grant) {
+	var perResource []grant
 	for _, r := range all {
-		if n := len(of); n == 0 || of[n-1].kind != r.Kind || of[n-1].names[0] != r.Name {
-			of = append(of, grant{kind: r.Kind, prefixed: r.Prefixed, names: []string{r.Name}})
+		if n := len(perResource); n == 0 || perResource[n-1].kind != r.Kind || perResource[n-1].names[0] != r.Name {
+			perResource = append(perResource, grant{kind: r.Kind, prefixed: r.Prefixed, names: []string{r.Name}})
 		}
-		at := &of[len(of)-1]
+		at := &perResource[len(perResource)-1]
 		at.operations = append(at.operations, r.OperationName())
 	}
-	for _, g := range of {
-		g.purpose = g.explained()
+	for _, g := range perResource {
+		g.purpose = g.description()
 		i := slices.IndexFunc(grants, func(o grant) bool { return o.purpose == g.purpose && slices.Equal(o.operations, g.operations) })
 		if i < 0 {
 			grants = append(grants, g)
@@ -118,18 +117,18 @@ func grouped(all []acl.Right) (grants []grant) {
 	return grants
 }
 
-func (g grant) explained() string {
+func (g grant) description() string {
 	switch {
 	case g.kind == kmsg.ACLResourceTypeGroup:
-		return "The group, in which instances share the work"
+		return "Consumer group"
 	case g.kind == kmsg.ACLResourceTypeTransactionalId:
-		return "Transactions: each instance has ids of its own, and ends what a dead one left open"
+		return "Transactional IDs: each instance uses its own, and aborts transactions left open by failed instances"
 	case g.kind == kmsg.ACLResourceTypeTopic && !slices.Contains(g.operations, "Create") && (g.prefixed || g.names[0] == "*"):
-		return "Topics that the job reads by pattern, whose names begin so; * stands for all"
+		return "Source topics subscribed by pattern, granted by name prefix (* means all topics)"
 	case g.prefixed:
-		return "Topics that the app makes: changelogs, repartition topics and their inventory"
+		return "Internal topics: changelogs, repartition topics and the inventory topic"
 	case slices.Contains(g.operations, "Read") && slices.Contains(g.operations, "Write"):
-		return "Topics that the job reads and writes, and dead letters, which are counted"
+		return "Topics that the job reads and writes, including dead-letter topics (read to count dead letters)"
 	case slices.Contains(g.operations, "Read"):
 		return "Topics that the job reads"
 	}

@@ -25,26 +25,26 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestRightsAreEnough gives an app that may do nothing what describe --acls prints:
-// it runs then, with state and in transactions, and lacks nothing. Without any one
-// of these rights, it names that one.
-func TestRightsAreEnough(t *testing.T) {
-	g := guardedBySCRAM(t)
-	g.topics(t)
+// With the ACLs that describe --acls prints, a stateful exactly-once application runs without warnings. If any single
+// ACL is revoked, the application reports that ACL.
+func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
+	g := startSCRAMBroker(t)
+	g.createTopics(t)
 	_, err := g.run(t)
 	var missing *acl.MissingError
 	require.ErrorAs(t, err, &missing)
-	// The right to write to a topic can be done without where another shows it.
-	without := slices.DeleteFunc(g.needed(t), func(r acl.Right) bool {
+	// Write on a topic is optional at startup only if another ACL makes the topic visible.
+	optional := slices.DeleteFunc(g.requiredACLs(t), func(r acl.Right) bool {
 		return r.Without == "" || r.Operation == kmsg.ACLOperationWrite && r.Name != clickstream.Dead
 	})
-	require.Len(t, missing.Rights, len(g.needed(t))-len(without)+1, "all but those that it can do without: %v", err)
+	require.Len(t, missing.Rights, len(g.requiredACLs(t))-len(optional)+1, "all ACLs except the optional ones must be reported: %v", err)
 
 	g.grant(t)
-	acls := g.acls(t, len(g.needed(t)))
+	acls := g.awaitACLs(t, len(g.requiredACLs(t)))
 	revoked := func(granted kadm.DescribedACL, check func(name string)) {
 		t.Helper()
-		binding := kadm.NewACLs().ResourcePatternType(granted.Pattern).Operations(granted.Operation).Allow(granted.Principal).AllowHosts(granted.Host)
+		binding := kadm.NewACLs().ResourcePatternType(granted.Pattern).Operations(granted.Operation).
+			Allow(granted.Principal).AllowHosts(granted.Host)
 		switch granted.Type {
 		case kmsg.ACLResourceTypeTopic:
 			binding.Topics(granted.Name)
@@ -55,15 +55,15 @@ func TestRightsAreEnough(t *testing.T) {
 		}
 		_, err := g.admin.DeleteACLs(t.Context(), binding)
 		require.NoError(t, err)
-		g.acls(t, len(acls)-1)
+		g.awaitACLs(t, len(acls)-1)
 		check(fmt.Sprintf("%s %s %s", granted.Type, granted.Name, granted.Operation))
 		_, err = g.admin.CreateACLs(t.Context(), binding)
 		require.NoError(t, err)
-		g.acls(t, len(acls))
+		g.awaitACLs(t, len(acls))
 	}
 	var useful []kadm.DescribedACL
 	for _, granted := range acls {
-		if slices.ContainsFunc(without, func(r acl.Right) bool { return r.Name == granted.Name && r.Operation == granted.Operation }) {
+		if slices.ContainsFunc(optional, func(r acl.Right) bool { return r.Name == granted.Name && r.Operation == granted.Operation }) {
 			useful = append(useful, granted)
 			continue
 		}
@@ -76,7 +76,7 @@ func TestRightsAreEnough(t *testing.T) {
 			require.Equal(t, granted.Operation, missing.Rights[0].Operation, name)
 		})
 	}
-	require.Len(t, useful, len(without))
+	require.Len(t, useful, len(optional))
 
 	g.click(t, "2024-05-01T10:00:00Z", "2024-05-01T10:00:30Z")
 	log, err := g.run(t)
@@ -91,13 +91,13 @@ func TestRightsAreEnough(t *testing.T) {
 			require.Equal(t, 1, strings.Count(log, "the app lacks a right and runs without it"), "%s\n%s", name, log)
 		})
 	}
-	g.inherit(t)
+	g.checkOrphanAbort(t)
 }
 
-// TestRightsOfCertificates is the same for an app that is known by its certificate.
-func TestRightsOfCertificates(t *testing.T) {
-	g := guardedByTLS(t)
-	g.topics(t)
+// The printed ACLs also work for an application that authenticates with a TLS client certificate.
+func TestACLsWithCertificatePrincipal(t *testing.T) {
+	g := startTLSBroker(t)
+	g.createTopics(t)
 	_, err := g.run(t)
 	require.ErrorContains(t, err, "Write on transactional id clickstream.one.0")
 	g.grant(t)
@@ -107,11 +107,11 @@ func TestRightsOfCertificates(t *testing.T) {
 	require.NotContains(t, log, "level=WARN")
 	require.Len(t, g.read(t, "page-views"), 1)
 
-	// Without transactions it needs no right on ids, nor on the cluster to be an idempotent producer.
+	// At-least-once needs no ACL on transactional IDs, and no cluster ACL for idempotent writes.
 	_, err = g.admin.DeleteACLs(t.Context(), kadm.NewACLs().ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kmsg.ACLOperationWrite).
 		Allow(g.principal).AllowHosts().TransactionalIDs("clickstream."))
 	require.NoError(t, err)
-	g.acls(t, len(g.needed(t))-1)
+	g.awaitACLs(t, len(g.requiredACLs(t))-1)
 	g.click(t, "2024-05-01T12:00:00Z")
 	log, err = g.run(t, func(c *stream.Config) { c.Guarantee = stream.AtLeastOnce })
 	require.NoError(t, err)
@@ -119,9 +119,9 @@ func TestRightsOfCertificates(t *testing.T) {
 	require.Len(t, g.read(t, "page-views"), 2)
 }
 
-// inherit sees an instance end the transaction that a dead one left open: without
-// the right to, it would wait for as long as that may take.
-func (g *guarded) inherit(t *testing.T) {
+// checkOrphanAbort checks that an instance aborts a transaction left open by a failed instance. Without the ACL for
+// that, it would wait for the transaction timeout.
+func (g *securedBroker) checkOrphanAbort(t *testing.T) {
 	t.Helper()
 	dead := kafkatest.NewClient(t, g.Addrs(), append(g.app[:len(g.app):len(g.app)], kgo.TransactionalID("clickstream.dead.0"),
 		kgo.TransactionTimeout(10*time.Minute))...)
@@ -133,8 +133,8 @@ func (g *guarded) inherit(t *testing.T) {
 	require.Contains(t, log, "clickstream.dead.0")
 }
 
-// topics creates those that the job does not make itself.
-func (g *guarded) topics(t *testing.T) {
+// createTopics creates the job's source, sink and dead-letter topics.
+func (g *securedBroker) createTopics(t *testing.T) {
 	t.Helper()
 	ever := "-1"
 	_, err := g.admin.CreateTopics(t.Context(), 1, 1, map[string]*string{"retention.ms": &ever},
@@ -142,18 +142,17 @@ func (g *guarded) topics(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// needed are the rights of the job.
-func (g *guarded) needed(t *testing.T) []acl.Right { return appOf(g.job(t)).Rights() }
+func (g *securedBroker) requiredACLs(t *testing.T) []acl.Right { return appOf(g.job(t)).Rights() }
 
-func (g *guarded) job(t *testing.T) *describe.Topology {
+func (g *securedBroker) job(t *testing.T) *describe.Topology {
 	t.Helper()
 	plan, err := hooks.PlanOf(clickstream.Topology(), "")
 	require.NoError(t, err)
 	return describe.Of(plan, stream.ExactlyOnce.String())
 }
 
-// grant does what is printed for the administrator.
-func (g *guarded) grant(t *testing.T) {
+// grant runs the script that describe --acls prints.
+func (g *securedBroker) grant(t *testing.T) {
 	t.Helper()
 	kafka, err := filepath.Abs("../../internal/test/kafkatest/kafka/kafka.sh")
 	require.NoError(t, err)
@@ -165,12 +164,12 @@ func (g *guarded) grant(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "sh")
 	cmd.Stdin = strings.NewReader(script.String())
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "BROKERS="+g.Addr(), "CONFIG="+g.config)
-	said, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s\n%s", script.String(), said)
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s\n%s", script.String(), output)
 }
 
-// acls waits until the broker goes by so many of the app's, and returns them.
-func (g *guarded) acls(t *testing.T, n int) (all []kadm.DescribedACL) {
+// awaitACLs waits until the broker reports n ACLs for the application, and returns them.
+func (g *securedBroker) awaitACLs(t *testing.T, n int) (all []kadm.DescribedACL) {
 	t.Helper()
 	kafkatest.Eventually(t, time.Minute, func() error {
 		found, err := g.admin.DescribeACLs(t.Context(),
@@ -183,14 +182,14 @@ func (g *guarded) acls(t *testing.T, n int) (all []kadm.DescribedACL) {
 			all = append(all, f.Described...)
 		}
 		if len(all) != n {
-			return fmt.Errorf("there are %d ACLs, and not %d", len(all), n)
+			return fmt.Errorf("got %d ACLs, want %d", len(all), n)
 		}
 		return nil
 	})
 	return all
 }
 
-func (g *guarded) click(t *testing.T, times ...string) {
+func (g *securedBroker) click(t *testing.T, times ...string) {
 	t.Helper()
 	for _, at := range times {
 		value := fmt.Sprintf(`{"id":%q,"visitor":"ann","page":"/","at":%q}`, at, at)
@@ -199,10 +198,10 @@ func (g *guarded) click(t *testing.T, times ...string) {
 	}
 }
 
-// run runs the job to the end of what there is, and returns its log.
-func (g *guarded) run(t *testing.T, more ...func(*stream.Config)) (string, error) {
+// run runs the job to the end of its input and returns its log.
+func (g *securedBroker) run(t *testing.T, more ...func(*stream.Config)) (string, error) {
 	t.Helper()
-	var log strings.Builder // read once the app has ended
+	var log strings.Builder // read only after the application exits
 	cfg := stream.Config{
 		Brokers: g.Addrs(), Client: g.app, Instance: "one", StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
@@ -217,8 +216,8 @@ func (g *guarded) run(t *testing.T, more ...func(*stream.Config)) (string, error
 	return log.String(), err
 }
 
-// read returns the values of a topic that are committed.
-func (g *guarded) read(t *testing.T, topic string) (values []string) {
+// read returns the committed values of a topic.
+func (g *securedBroker) read(t *testing.T, topic string) (values []string) {
 	t.Helper()
 	ends, err := g.admin.ListCommittedOffsets(t.Context(), topic)
 	require.NoError(t, err)

@@ -18,38 +18,40 @@ import (
 	"github.com/weirstream/weir/internal/job/program"
 )
 
-// platforms are those that jobs are built for.
+// platforms lists the supported build targets.
 var platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
 
 func buildCommand() *cobra.Command {
 	var out string
 	var chosen []string
-	here := runtime.GOOS + "/" + runtime.GOARCH
+	hostPlatform := runtime.GOOS + "/" + runtime.GOARCH
 	cmd := &cobra.Command{
 		Use:   "build PATH",
-		Short: "Pack a job into one file that streamrun run runs anywhere",
-		Long: `build makes a package of a job: one file with a static program for each platform, the topology and its
-names, the topics, the settings that it takes, versions and checksums. PATH is the directory or import path
-of a Go package: a main package that calls stream.Main, or one with a function Topology() *stream.Topology.`,
+		Short: "Build a job into a self-contained .job package",
+		Long: `build compiles a job into a package that streamrun run can execute. The package is a single file with a
+static binary for each platform, the topology and its names, topics, supported settings, versions and checksums.
+
+PATH is the directory or import path of a Go package: either a main package that calls stream.Main, or a package
+with a function Topology() *stream.Topology.`,
 		Example: `  streamrun build ./jobs/clickstream
   streamrun build ./jobs/clickstream -o clickstream.job --platform linux/amd64,linux/arm64
   streamrun run clickstream.job --brokers localhost:9092 --state-dir ./state`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return errors.New("which package? Give the directory or import path of one Go package")
+				return errors.New("expected one argument: the directory or import path of a Go package")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, p := range chosen {
 				if !slices.Contains(platforms, p) {
-					return fmt.Errorf("--platform %s: it must be %s", p, strings.Join(platforms, ", "))
+					return fmt.Errorf("unsupported --platform %s: must be one of %s", p, strings.Join(platforms, ", "))
 				}
 			}
 			if out != "" && !strings.HasSuffix(out, program.Extension) {
-				return fmt.Errorf("-o %s: the names of packages end in %s", out, program.Extension)
+				return fmt.Errorf("-o %s: the package file name must end in %s", out, program.Extension)
 			}
-			m, file, err := pack(cmd.Context(), args[0], out, chosen)
+			m, file, err := buildPackage(cmd.Context(), args[0], out, chosen)
 			if err != nil {
 				return cli.Failed(err)
 			}
@@ -63,17 +65,17 @@ of a Go package: a main package that calls stream.Main, or one with a function T
 			fmt.Fprintf(w, "  platforms  %s\n", strings.Join(m.Platforms(), ", "))
 			fmt.Fprintf(w, "  reads      %s\n", cli.List(t.With(describe.Source, describe.GlobalTable)))
 			fmt.Fprintf(w, "  writes     %s\n", cli.List(t.With(describe.Sink, describe.DeadLetter)))
-			fmt.Fprintf(w, "  makes      %s\n", cli.List(t.With(describe.Own...)))
+			fmt.Fprintf(w, "  creates    %s\n", cli.List(t.With(describe.Own...)))
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&out, "output", "o", "", "`file` to write (default: the app's name and .job, here)")
-	cmd.Flags().StringSliceVar(&chosen, "platform", []string{here}, "`platforms` to build for: "+strings.Join(platforms, ", "))
+	cmd.Flags().StringVarP(&out, "output", "o", "", "output `file` (default: APP.job in the current directory)")
+	cmd.Flags().StringSliceVar(&chosen, "platform", []string{hostPlatform}, "`platforms` to build for: "+strings.Join(platforms, ", "))
 	return cmd
 }
 
-// pack builds a job for the platforms and writes its package.
-func pack(ctx context.Context, target, out string, chosen []string) (m *program.Manifest, file string, err error) {
+// buildPackage compiles a job for the chosen platforms and writes its .job package.
+func buildPackage(ctx context.Context, target, out string, chosen []string) (m *program.Manifest, file string, err error) {
 	pkg, err := program.Find(ctx, target)
 	if err != nil {
 		return nil, "", err
@@ -91,15 +93,15 @@ func pack(ctx context.Context, target, out string, chosen []string) (m *program.
 			return nil, "", err
 		}
 	}
-	// What the job is, a program that runs here says.
-	asked, ok := binaries[runtime.GOOS+"/"+runtime.GOARCH]
+	// The job description comes from running the binary, which requires a build for the host platform.
+	native, ok := binaries[runtime.GOOS+"/"+runtime.GOARCH]
 	if !ok {
-		asked = filepath.Join(dir, "here")
-		if err := pkg.Build(ctx, asked); err != nil {
+		native = filepath.Join(dir, "here")
+		if err := pkg.Build(ctx, native); err != nil {
 			return nil, "", err
 		}
 	}
-	job, err := program.Ask(ctx, asked, target, nil)
+	job, err := program.Ask(ctx, native, target, nil)
 	if err != nil {
 		return nil, "", err
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// addCompletion tells a command and those below it what a shell may complete:
-// see streamrun completion. What a command takes, its usage says.
+// addCompletion registers shell completion for cmd and its subcommands. The argument type is derived from each
+// command's usage line.
 func addCompletion(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		addCompletion(sub)
@@ -33,12 +33,13 @@ func addCompletion(cmd *cobra.Command) {
 	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if choices := choicesOf(f.Name); len(choices) > 0 {
-			_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)) // once for each
+			// Registration fails only for duplicates.
+			_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp))
 		}
 	})
 }
 
-// choicesOf are the values that a flag may have, if they are few.
+// choicesOf returns the allowed values of an enumerated flag, or nil for other flags.
 func choicesOf(flag string) []string {
 	switch flag {
 	case "format":
@@ -50,19 +51,19 @@ func choicesOf(flag string) []string {
 	return s.Choices
 }
 
-// completeJobs completes names, packages of jobs and directories.
+// completeJobs completes the given names, .job files and directories.
 func completeJobs(names []string) cobra.CompletionFunc {
-	return func(_ *cobra.Command, args []string, begun string) (found []string, _ cobra.ShellCompDirective) {
+	return func(_ *cobra.Command, args []string, prefix string) (found []string, _ cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		for _, name := range names {
-			if strings.HasPrefix(name, begun) {
+			if strings.HasPrefix(name, prefix) {
 				found = append(found, name)
 			}
 		}
 		directive := cobra.ShellCompDirectiveNoFileComp
-		files, _ := filepath.Glob(begun + "*") // no pattern, no files
+		files, _ := filepath.Glob(prefix + "*") // an invalid pattern matches no files
 		for _, f := range files {
 			if info, err := os.Stat(f); err == nil && info.IsDir() {
 				found = append(found, f+string(filepath.Separator))
@@ -75,9 +76,8 @@ func completeJobs(names []string) cobra.CompletionFunc {
 	}
 }
 
-// completeTopics completes the names of topics, if the brokers are known and
-// answer at once.
-func completeTopics(cmd *cobra.Command, args []string, begun string) (found []string, _ cobra.ShellCompDirective) {
+// completeTopics completes topic names if brokers are configured and respond within two seconds.
+func completeTopics(cmd *cobra.Command, args []string, prefix string) (found []string, _ cobra.ShellCompDirective) {
 	v, _, err := cli.SettingsOf(cmd).Brokers()
 	if err != nil || len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -93,9 +93,9 @@ func completeTopics(cmd *cobra.Command, args []string, begun string) (found []st
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	topics, _ := kadm.NewClient(client).ListTopics(ctx) // none if nobody answers
+	topics, _ := kadm.NewClient(client).ListTopics(ctx) // empty on error
 	for _, name := range topics.Names() {
-		if strings.HasPrefix(name, begun) {
+		if strings.HasPrefix(name, prefix) {
 			found = append(found, name)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestCompletion asks for what a shell asks for at the press of Tab.
+// TestCompletion sends the requests that a shell sends when the user presses Tab.
 func TestCompletion(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "clicks-dead", 1, nil)
@@ -35,6 +35,6 @@ func TestCompletion(t *testing.T) {
 		args := append([]string{"__complete"}, strings.Split(typed, " ")...)
 		require.Zero(t, run(t.Context(), args, &out, io.Discard))
 		found := strings.Split(out.String(), "\n")
-		require.Equal(t, want, strings.Join(found[:len(found)-2], " "), typed) // without the directive and the end
+		require.Equal(t, want, strings.Join(found[:len(found)-2], " "), typed) // drop the directive and the trailing newline
 	}
 }

@@ -20,12 +20,11 @@ func describeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe JOB [flags] [-- the job's own flags]",
 		Short: "Show a job's topology: operators, stores, topics, names",
-		Long: `describe shows the topology of a job: its sub-topologies, stores and their windows, changelogs and
-repartition topics, every durable name, encodings, error policies and the guarantee. No broker is needed.
+		Long: `describe shows the topology of a job: sub-topologies, state stores and their windows, changelogs, repartition
+topics, all persistent names, encodings, error policies and the processing guarantee. It needs no broker.
 
-With --acls it prints the rights that the job needs on a cluster with an authorizer, as a script of commands
-for Kafka's kafka-acls.sh. Rights on what the app makes itself go by how its names begin: by APP- for topics,
-and by APP. for transactional ids.
+With --acls it prints the ACLs that the job needs, as a script of kafka-acls.sh commands. Internal topics and
+transactional IDs use prefixed ACLs: "APP-" for topics and "APP." for transactional IDs.
 
 ` + cli.JobHelp,
 		Example: `  streamrun describe ./jobs/clickstream
@@ -36,15 +35,15 @@ and by APP. for transactional ids.
 		RunE: func(cmd *cobra.Command, args []string) error {
 			render, ok := renderers[format]
 			if !ok {
-				return fmt.Errorf("--format is %q: it must be text, mermaid, svg or json", format)
+				return fmt.Errorf("invalid --format %q: must be text, mermaid, svg or json", format)
 			}
 			switch {
 			case acls && cmd.Flags().Changed("format"):
-				return errors.New("--acls prints commands: it does not go with --format")
+				return errors.New("--acls cannot be combined with --format")
 			case acls:
 				render = func(j *describe.Job, w io.Writer) error { return writeACLs(w, j.Topology, principal) }
 			case principal != "":
-				return errors.New("--principal goes with --acls")
+				return errors.New("--principal requires --acls")
 			}
 			p, err := program.Open(cmd.Context(), args[0], args[1:]...)
 			if err != nil {
@@ -61,11 +60,11 @@ and by APP. for transactional ids.
 			return cli.Failed(errors.Join(render(p.Job, f), f.Close()))
 		},
 	}
-	cmd.Flags().StringVarP(&format, "format", "f", "text", "`text`, mermaid, svg or json")
+	cmd.Flags().StringVarP(&format, "format", "f", "text", "output `format`: text, mermaid, svg or json")
 	cmd.Flags().StringVarP(&out, "output", "o", "", "write to `file` instead of standard output")
-	cmd.Flags().BoolVar(&acls, "acls", false, "print the rights that the job needs, as commands for kafka-acls.sh")
+	cmd.Flags().BoolVar(&acls, "acls", false, "print the ACLs that the job needs, as kafka-acls.sh commands")
 	cmd.Flags().StringVar(&principal, "principal", "",
-		"with --acls: whom the app logs in as, like `User:name`; if unset, the script asks for it")
+		"with --acls: the application's principal, as `User:name` (default: the script reads $PRINCIPAL)")
 	return cmd
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestGetTranscript asks two instances of a job that runs.
+// TestGetTranscript queries a job that runs as two instances.
 func TestGetTranscript(t *testing.T) {
 	addrs := kafkatest.Start(t).Addrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
@@ -26,7 +26,7 @@ func TestGetTranscript(t *testing.T) {
 	at := p.Says(t, &p.Err, `others_ask_at=(\S+)`)
 	kafkatest.Eventually(t, streamruntest.Patience, func() error {
 		if n := len(kafkatest.ReadAll(t, addrs, "counts", kgo.ReadCommitted())[0]); n < 5 {
-			return fmt.Errorf("%d words are counted", n)
+			return fmt.Errorf("only %d words counted so far", n)
 		}
 		return nil
 	})

@@ -11,8 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestHelpTranscript shows what each command says of itself, and that none is
-// left out.
+// TestHelpTranscript compares the help text with its golden file and checks that the file covers every command.
 func TestHelpTranscript(t *testing.T) {
 	streamruntest.Transcript(t, "help.txt", nil)
 	text, err := os.ReadFile("testdata/help.txt")

@@ -1,5 +1,4 @@
-// Command streamrun develops, packs, runs and repairs jobs made with Weir: on a
-// broker that it brings along, or on Kafka.
+// Command streamrun develops, builds, runs and operates Weir jobs, on an embedded broker or on a Kafka cluster.
 package main
 
 import (
@@ -23,15 +22,15 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // gives a second signal its usual meaning
+	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// rootCommand is streamrun with all its commands.
+// rootCommand returns streamrun's command tree.
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "streamrun",
-		Short:         "Develop, pack, run and repair stream-processing jobs made with Weir",
+		Short:         "Develop, build, run and operate Weir stream-processing jobs",
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -46,7 +45,7 @@ func rootCommand() *cobra.Command {
 	return root
 }
 
-// run is main without its process.
+// run executes a command line and returns its exit code.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root := rootCommand()
 	root.SetArgs(args)
@@ -57,7 +56,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	case err == nil:
 		return 0
 	case cli.IsFailure(err):
-		fmt.Fprintf(errOut, "\nerror: %v\n%s", err, lacking(cmd, err))
+		fmt.Fprintf(errOut, "\nerror: %v\n%s", err, missingACLHint(cmd, err))
 		return cli.ExitFailed
 	}
 	fmt.Fprintf(errOut, "error: %v\nSee \"%s --help\".\n", err, cmd.CommandPath())
@@ -67,13 +66,13 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of this program",
+		Short: "Print the streamrun version",
 		Args:  cobra.NoArgs,
 		Run:   func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), versionLine()) },
 	}
 }
 
-// versionLine is what a report of a mistake must say.
+// versionLine returns the Weir version, Go version and platform, for use in bug reports.
 func versionLine() string {
 	return fmt.Sprintf("streamrun %s, %s, %s/%s", version.Weir(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -22,8 +22,8 @@ func TestShareMemory(t *testing.T) {
 	}
 	require.Equal(t, "300000000", each("", 1_000_000_000, 3))
 	require.Equal(t, "16777216", each("", 1_000_000, 3))
-	require.Empty(t, each("", 1_000_000_000, 1), "the instance sees to it")
-	require.Empty(t, each("", 0, 3), "there is no limit")
+	require.Empty(t, each("", 1_000_000_000, 1), "a single instance reads the container limit itself")
+	require.Empty(t, each("", 0, 3), "the container has no limit")
 	require.Equal(t, "64MiB", each("64MiB", 1_000_000_000, 3))
 	t.Setenv("GOMEMLIMIT", "1GiB")
 	require.Empty(t, each("", 1_000_000_000, 3))

@@ -30,15 +30,15 @@ func resetCommand() *cobra.Command {
 	var dirs []string
 	cmd := &cobra.Command{
 		Use:   "reset JOB",
-		Short: "Forget all that an app has done, so that it begins anew",
-		Long: `reset deletes an app's committed offsets, its changelogs and repartition topics, and the state directories
-that are given. It only says what it would do, unless --execute is given. What belongs to the app is what its
-topology names, and what it has noted in Kafka of its former versions: no topic is chosen by how its name
-begins. Topics that the app reads or writes for others, dead letters among them, are left alone; what it has
-written there stays, and comes a second time when it runs again. So does what databases hold (Stream.Into):
-empty their tables.
+		Short: "Delete an application's offsets, internal topics and local state",
+		Long: `reset deletes an application's committed offsets, its changelog and repartition topics, and the state
+directories given by --dir. It is a dry run unless --execute is given. Stop all instances first.
 
-All instances must be stopped.
+Internal topics are identified from the topology and from the inventory topic, which also lists those of earlier
+versions of the job. Topics are never selected by name prefix.
+
+Source, sink and dead-letter topics are not changed, so the next run writes its output to them a second time.
+The same applies to database sinks (Stream.Into): empty their tables yourself.
 
 ` + cli.JobHelp,
 		Example: `  streamrun reset clickstream.job --brokers localhost:9092 --dir ./state
@@ -49,48 +49,48 @@ All instances must be stopped.
 				return err
 			}
 			defer a.Close()
-			r := reset{Connection: a, out: cmd.OutOrStdout(), says: cmd.ErrOrStderr(), execute: execute}
+			r := reset{Connection: a, out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), execute: execute}
 			return cli.Failed(r.run(cmd.Context(), dirs))
 		},
 	}
 	a = cli.AddConnection(cmd)
-	cmd.Flags().BoolVar(&execute, "execute", false, "do it, instead of saying what would be done")
-	cmd.Flags().StringSliceVar(&dirs, "dir", nil, "state `directories` of the app's instances on this machine, or what holds them")
+	cmd.Flags().BoolVar(&execute, "execute", false, "perform the reset instead of a dry run")
+	cmd.Flags().StringSliceVar(&dirs, "dir", nil, "local state `directories` to delete, or their parent directory")
 	return cmd
 }
 
-// A reset is one run of the command.
+// reset holds the options and outputs of one invocation of streamrun reset.
 type reset struct {
 	*cli.Connection
 	out     io.Writer
-	says    io.Writer // what is no result
+	errOut  io.Writer // progress messages
 	execute bool
 }
 
 func (r *reset) run(ctx context.Context, dirs []string) error {
-	states, err := r.states(dirs)
+	states, err := r.findStateDirs(dirs)
 	if err != nil {
 		return err
 	}
-	hasOffsets, err := r.idle(ctx)
+	hasOffsets, err := r.awaitEmptyGroup(ctx)
 	if err != nil {
 		return err
 	}
-	own, err := r.internal(ctx)
+	own, err := r.findInternalTopics(ctx)
 	if err != nil {
 		return err
 	}
-	defer r.hint(own)
+	defer r.printSimilarTopics(own)
 	if !hasOffsets && len(own.Topics)+len(states) == 0 && own.Inventory == "" {
-		fmt.Fprintf(r.out, "app %s has nothing to forget\n", r.App)
+		fmt.Fprintf(r.out, "application %s has nothing to reset\n", r.App)
 		return nil
 	}
 	verb := "would delete"
 	if r.execute {
 		verb = "deleted"
 	}
-	// Offsets go first: without them an app refuses to run on what an interrupted
-	// reset has left, while with them it would go on without its state.
+	// Delete the offsets first, in case the reset is interrupted. Without offsets, the application refuses to start on
+	// leftover internal topics. With offsets, it would resume without its state.
 	if hasOffsets {
 		if r.execute {
 			deleted, err := r.Admin.DeleteGroup(ctx, r.App)
@@ -103,7 +103,7 @@ func (r *reset) run(ctx context.Context, dirs []string) error {
 	for _, dir := range states {
 		if r.execute {
 			if err := os.RemoveAll(dir); err != nil {
-				return fmt.Errorf("state directory: %w", err)
+				return fmt.Errorf("cannot delete state directory: %w", err)
 			}
 		}
 		fmt.Fprintf(r.out, "%s state directory %s\n", verb, dir)
@@ -112,31 +112,33 @@ func (r *reset) run(ctx context.Context, dirs []string) error {
 		return err
 	}
 	if !r.execute {
-		fmt.Fprintln(r.out, "\nNothing was done. Give --execute to do it; it cannot be undone.")
+		fmt.Fprintln(r.out, "\nDry run: nothing was deleted. Add --execute to perform the reset; it cannot be undone.")
 	}
 	return nil
 }
 
-// A group keeps instances that were stopped while others ran for as long as their sessions last: 10 s, unless set otherwise.
+// An instance that stopped while others were running stays in the group until its session times out (10 s by default).
 const (
-	idlePatience = 12 * time.Second
-	idleAgain    = 500 * time.Millisecond
+	groupEmptyTimeout = 12 * time.Second
+	groupPollInterval = 500 * time.Millisecond
 )
 
-// How long brokers may tell of topics that were deleted.
+// Deleted topics can remain in broker metadata for a while.
 const (
-	gonePatience = 30 * time.Second
-	goneAgain    = 50 * time.Millisecond
+	deletionTimeout      = 30 * time.Second
+	deletionPollInterval = 50 * time.Millisecond
 )
 
-// idle reports whether the app has offsets, and fails if it runs.
-func (r *reset) idle(ctx context.Context) (hasOffsets bool, err error) {
+// awaitEmptyGroup waits for the consumer group to become empty and reports whether it has committed offsets. It returns
+// an error if the group still has members after groupEmptyTimeout.
+func (r *reset) awaitEmptyGroup(ctx context.Context) (hasOffsets bool, err error) {
 	g, err := inspect.Group(ctx, r.Admin, r.App)
-	for began := time.Now(); err == nil && len(g.Members) > 0 && time.Since(began) < idlePatience; {
-		if time.Since(began) < idleAgain {
-			fmt.Fprintf(r.says, "the group of app %s has %d workers: waiting whether they have only just been stopped ...\n", r.App, len(g.Members))
+	for began := time.Now(); err == nil && len(g.Members) > 0 && time.Since(began) < groupEmptyTimeout; {
+		if time.Since(began) < groupPollInterval {
+			fmt.Fprintf(r.errOut, "consumer group %s still has %d members; waiting for the sessions of stopped instances to expire ...\n",
+				r.App, len(g.Members))
 		}
-		if sleep.For(ctx, idleAgain) != nil {
+		if sleep.For(ctx, groupPollInterval) != nil {
 			return false, ctx.Err()
 		}
 		g, err = inspect.Group(ctx, r.Admin, r.App)
@@ -149,19 +151,18 @@ func (r *reset) idle(ctx context.Context) (hasOffsets bool, err error) {
 	case g.Err != nil:
 		return false, fmt.Errorf("cannot describe group %s: %w", r.App, g.Err)
 	case len(g.Members) > 0:
-		return false, fmt.Errorf("app %s runs: %d workers are in its group; stop all instances first (the group keeps one that is "+
-			"gone until its session times out, after 10 s unless set otherwise)", r.App, len(g.Members))
+		return false, fmt.Errorf("application %s is running: its consumer group has %d members; stop all instances first (a "+
+			"stopped instance stays in the group until its session times out, 10 s by default)", r.App, len(g.Members))
 	}
 	return !strings.EqualFold(g.State, "Dead"), nil
 }
 
-// internal finds the app's own topics.
-func (r *reset) internal(ctx context.Context) (*inventory.Own, error) {
+func (r *reset) findInternalTopics(ctx context.Context) (*inventory.Own, error) {
 	return inventory.Find(ctx, r.Admin, r.Client.Opts(), r.App, r.Topology.With(describe.Own...))
 }
 
-// deleteTopics deletes the app's topics, and last the one that says which they are:
-// a reset that was interrupted can be done again.
+// deleteTopics deletes the internal topics. The inventory topic, which lists them, is deleted last so that an
+// interrupted reset can be repeated.
 func (r *reset) deleteTopics(ctx context.Context, own *inventory.Own, verb string) error {
 	topics := own.Topics
 	if own.Inventory != "" {
@@ -198,13 +199,13 @@ func (r *reset) deleteAll(ctx context.Context, topics []string) error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	return r.awaitGone(ctx, topics)
+	return r.awaitDeletion(ctx, topics)
 }
 
-// awaitGone returns when no broker tells of the topics any more: each learns of a deletion in its own time, and an app that is
-// started before would take them for its own, and fail.
-func (r *reset) awaitGone(ctx context.Context, topics []string) error {
-	ctx, cancel := context.WithTimeout(ctx, gonePatience)
+// awaitDeletion waits until no broker lists the topics in its metadata. Deletions propagate asynchronously, and an
+// application that starts too early would try to use the deleted topics and fail.
+func (r *reset) awaitDeletion(ctx context.Context, topics []string) error {
+	ctx, cancel := context.WithTimeout(ctx, deletionTimeout)
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range topics {
@@ -212,41 +213,41 @@ func (r *reset) awaitGone(ctx context.Context, topics []string) error {
 		t.Topic = kmsg.StringPtr(name)
 		req.Topics = append(req.Topics, t)
 	}
-	there := func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != kerr.UnknownTopicOrPartition.Code }
+	exists := func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != kerr.UnknownTopicOrPartition.Code }
 	for _, b := range r.Client.DiscoveredBrokers() {
 		for {
 			resp, err := b.Request(ctx, req)
 			if ctx.Err() == nil && err != nil {
-				break // a broker that is away learns of the deletion before it answers again
+				break // an unavailable broker catches up on metadata before it serves requests again
 			}
-			if err == nil && !slices.ContainsFunc(resp.(*kmsg.MetadataResponse).Topics, there) {
+			if err == nil && !slices.ContainsFunc(resp.(*kmsg.MetadataResponse).Topics, exists) {
 				break
 			}
-			if sleep.For(ctx, goneAgain) != nil {
-				return fmt.Errorf("topics %s were deleted, but a broker still tells of them: reset again before the app starts", cli.List(topics))
+			if sleep.For(ctx, deletionPollInterval) != nil {
+				return fmt.Errorf("topics %s were deleted, but a broker still lists them; run reset again before starting the application",
+					cli.List(topics))
 			}
 		}
 	}
 	return nil
 }
 
-// hint names topics that may be of a former version of an app which has noted
-// nothing of those.
-func (r *reset) hint(own *inventory.Own) {
+// printSimilarTopics lists topics that are named like internal topics but are not in the topology or inventory. They
+// may belong to an earlier version of the application.
+func (r *reset) printSimilarTopics(own *inventory.Own) {
 	if len(own.Alike) == 0 {
 		return
 	}
-	fmt.Fprintf(r.out, "\nThese are named like topics of %s, and are not in its topology. If they are of a former version, "+
-		"delete them with\n"+
-		"kafka-topics.sh --delete; they may be of another app:\n", r.App)
+	fmt.Fprintf(r.out, "\nThe following topics are named like internal topics of %s but are not in its topology. They may belong\n"+
+		"to another application. If they are left over from an earlier version, delete them with kafka-topics.sh --delete:\n", r.App)
 	for _, name := range own.Alike {
 		fmt.Fprintf(r.out, "  %s\n", name)
 	}
 }
 
-// states finds the state directories in the given ones, and sees that each is
-// this app's and not in use.
-func (r *reset) states(dirs []string) (found []string, err error) {
+// findStateDirs returns the state directories among dirs and their direct children. It returns an error for any that
+// belongs to another application or is in use.
+func (r *reset) findStateDirs(dirs []string) (found []string, err error) {
 	var errs []error
 	for _, dir := range dirs {
 		candidates, err := filepath.Glob(filepath.Join(dir, "*", "instance.json"))
@@ -266,24 +267,24 @@ func (r *reset) states(dirs []string) (found []string, err error) {
 				continue
 			}
 			if record.App != r.App {
-				errs = append(errs, fmt.Errorf("%s belongs to app %q, not to %s", filepath.Dir(file), record.App, r.App))
+				errs = append(errs, fmt.Errorf("state directory %s belongs to application %q, not to %s", filepath.Dir(file), record.App, r.App))
 				continue
 			}
-			errs = append(errs, free(filepath.Dir(file)))
+			errs = append(errs, checkUnlocked(filepath.Dir(file)))
 			found = append(found, filepath.Dir(file))
 		}
 		if len(found) == n && len(errs) == 0 {
-			fmt.Fprintf(r.out, "%s holds no state\n", dir)
+			fmt.Fprintf(r.out, "no state directory found in %s\n", dir)
 		}
 	}
 	return found, errors.Join(errs...)
 }
 
-// free fails if a process uses a state directory.
-func free(dir string) error {
+// checkUnlocked returns an error if a process holds the lock of a state directory.
+func checkUnlocked(dir string) error {
 	lock, err := vfs.Default.Lock(filepath.Join(dir, "lock"))
 	if err != nil {
-		return fmt.Errorf("%s is in use: stop the instance first (%w)", dir, err)
+		return fmt.Errorf("state directory %s is in use: stop the instance first (%w)", dir, err)
 	}
 	return lock.Close()
 }

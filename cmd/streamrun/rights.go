@@ -11,11 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// commandRights are those that commands need on a cluster with authorisation, by the
-// command's path, in Kafka's words. What a job itself lacks, its own process says.
-var commandRights = map[string]string{
-	"streamrun dev": "Create, Describe, Read and Write on the job's topics and on those named after it; Read on its group; " +
-		"Write on its transactional ids",
+// commandACLs describes the ACLs that each command needs, by command path. A job reports its own missing ACLs.
+var commandACLs = map[string]string{
+	"streamrun dev": "Create, Describe, Read and Write on the job's topics and internal topics; Read on its consumer group; " +
+		"Write on its transactional IDs",
 	"streamrun status": "Describe on the app's group and its topics",
 	"streamrun lag":    "Describe on the app's group and its topics",
 	"streamrun tasks":  "Describe on the app's group and its topics",
@@ -25,19 +24,19 @@ var commandRights = map[string]string{
 	"streamrun txn list": "Describe on transactional ids; with --topic, Read on the topic and DescribeConfigs on the cluster",
 	"streamrun txn abort": "Describe and Write on the transactional id; with --topic, Read on the topic, and Alter and DescribeConfigs on " +
 		"the cluster",
-	"streamrun dlq list":    "Read on the topic of dead letters",
-	"streamrun dlq show":    "Read on the topic of dead letters",
-	"streamrun dlq edit":    redriveRights,
-	"streamrun dlq purge":   redriveRights,
-	"streamrun dlq redrive": redriveRights + "; Describe, DescribeConfigs and Write on the topics that letters came from",
+	"streamrun dlq list":    "Read on the dead-letter topic",
+	"streamrun dlq show":    "Read on the dead-letter topic",
+	"streamrun dlq edit":    redriveACLs,
+	"streamrun dlq purge":   redriveACLs,
+	"streamrun dlq redrive": redriveACLs + "; Describe, DescribeConfigs and Write on the original source topics",
 }
 
-const redriveRights = "Read, Write, Delete and DescribeConfigs on the topic of dead letters; Describe and Write on the transactional id " +
-	"streamrun-dlq-TOPIC"
+const redriveACLs = "Read, Write, Delete and DescribeConfigs on the dead-letter topic; Describe and Write on the " +
+	"transactional ID streamrun-dlq-TOPIC"
 
-// lacking says, of an error for want of a right, whose right on what kind of
-// resource is missing and what the command needs; nothing of other errors.
-func lacking(cmd *cobra.Command, err error) string {
+// missingACLHint explains an authorization error: the principal, the resource type and the ACLs that the command needs.
+// It returns "" for other errors.
+func missingACLHint(cmd *cobra.Command, err error) string {
 	var resources []string
 	for _, r := range []struct {
 		err  error
@@ -53,17 +52,16 @@ func lacking(cmd *cobra.Command, err error) string {
 	if len(resources) == 0 {
 		return ""
 	}
-	who := "the client, which does not log in (User:ANONYMOUS, or as its certificate says),"
-	if user := loginName(cmd); user != "" {
-		who = "User:" + user
+	principal := "The client (User:ANONYMOUS, or the principal of its TLS certificate)"
+	if user := saslUser(cmd); user != "" {
+		principal = "User:" + user
 	}
-	return fmt.Sprintf("\n%s lacks a right on %s. %q needs: %s.\nAn administrator grants rights with kafka-acls --add.\n",
-		who, strings.Join(resources, " and on "), cmd.CommandPath(), cmp.Or(commandRights[cmd.CommandPath()], "more than it has"))
+	return fmt.Sprintf("\n%s is missing an ACL on %s. %q needs: %s.\nAn administrator can grant ACLs with kafka-acls --add.\n",
+		principal, strings.Join(resources, " and on "), cmd.CommandPath(), cmp.Or(commandACLs[cmd.CommandPath()], "additional ACLs"))
 }
 
-// loginName is the name that a command logs in with, as far as flags and the
-// environment say it.
-func loginName(cmd *cobra.Command) string {
+// saslUser returns the SASL user name from the command's flags or the environment.
+func saslUser(cmd *cobra.Command) string {
 	if f := cmd.Flags().Lookup("sasl-user"); f != nil && f.Value.String() != "" {
 		return f.Value.String()
 	}

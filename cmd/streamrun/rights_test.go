@@ -13,9 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestMissingRights runs commands as somebody who may describe topics and no
-// more, and as somebody who may not even do that.
-func TestMissingRights(t *testing.T) {
+// User bob has only Describe on topics. User eve has no ACLs.
+func TestCommandsReportMissingACLs(t *testing.T) {
 	describe := kfake.ACL{
 		Resource: kmsg.ACLResourceTypeTopic, Name: "*", Pattern: kmsg.ACLResourcePatternTypeLiteral,
 		Operation: kmsg.ACLOperationDescribe, Allow: true,
@@ -26,10 +25,10 @@ func TestMissingRights(t *testing.T) {
 		user, want string
 		args       []string
 	}{
-		{"eve", "User:eve lacks a right on a topic", []string{"dlq", "list", "dead"}},
-		{"bob", "User:bob lacks a right on a transactional id", []string{"dlq", "redrive", "dead", "--all"}},
-		{"bob", "User:bob lacks a right on a consumer group", []string{"lag", "orders"}},
-		{"bob", "User:bob lacks a right on a consumer group", []string{"status", "orders"}},
+		{"eve", "User:eve is missing an ACL on a topic", []string{"dlq", "list", "dead"}},
+		{"bob", "User:bob is missing an ACL on a transactional id", []string{"dlq", "redrive", "dead", "--all"}},
+		{"bob", "User:bob is missing an ACL on a consumer group", []string{"lag", "orders"}},
+		{"bob", "User:bob is missing an ACL on a consumer group", []string{"status", "orders"}},
 	} {
 		var out, errOut strings.Builder
 		args := append(test.args, "--brokers", strings.Join(c.ListenAddrs(), ","),
@@ -40,8 +39,7 @@ func TestMissingRights(t *testing.T) {
 	}
 }
 
-// TestRightsAreOfCommands finds rights of commands that there are not.
-func TestRightsAreOfCommands(t *testing.T) {
+func TestCommandACLsNameExistingCommands(t *testing.T) {
 	known := map[string]bool{}
 	var each func(*cobra.Command)
 	each = func(c *cobra.Command) {
@@ -51,7 +49,7 @@ func TestRightsAreOfCommands(t *testing.T) {
 		}
 	}
 	each(rootCommand())
-	for path := range commandRights {
+	for path := range commandACLs {
 		require.True(t, known[path], path)
 	}
 }

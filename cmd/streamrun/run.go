@@ -27,14 +27,14 @@ func runCommand() *cobra.Command {
 	var flags *cli.Settings
 	cmd := &cobra.Command{
 		Use:   "run JOB [flags] [-- the job's own flags]",
-		Short: "Run a job, and start it again when it crashes",
-		Long: `run verifies a package and runs the job, as one or several processes. One that crashes is started again,
-after a pause that grows; one that goes on crashing, or whose settings are wrong, ends all. SIGTERM and Ctrl-C
-commit what is under way and stop.
+		Short: "Run a job and restart it if it crashes",
+		Long: `run verifies a job package and runs it as one or more processes. A crashed instance is restarted with
+exponential backoff. If an instance keeps crashing or has invalid settings, all instances are stopped. On SIGTERM
+or Ctrl-C, the instances commit and shut down.
 
-Settings come from flags, then the environment, then the file of --config, in which they are named like the
-flags; what is under "job:" there are flags of the job itself. With --instances, instance n has the state
-directory STATE-DIR/n and the ports of --http and --queries plus n-1.
+Flags take precedence over environment variables, which take precedence over the --config file. Keys in the file
+are named like the flags; keys under "job:" set the job's own flags. With --instances, instance n uses the state
+directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 
 ` + cli.JobHelp,
 		Example: `  streamrun run clickstream.job --brokers localhost:9092 --state-dir ./state --http :8080
@@ -46,7 +46,7 @@ directory STATE-DIR/n and the ports of --http and --queries plus n-1.
 			if err != nil {
 				return err
 			}
-			if err := checkRun(&s, count); err != nil {
+			if err := validateRunFlags(&s, count); err != nil {
 				return err
 			}
 			p, err := program.Open(cmd.Context(), args[0], args[1:]...)
@@ -75,32 +75,31 @@ directory STATE-DIR/n and the ports of --http and --queries plus n-1.
 	f := cmd.Flags()
 	f.IntVarP(&count, "instances", "n", 1, "`number` of processes on this machine")
 	f.IntVar(&s.MaxCrashes, "max-crashes", 5, "give up when an instance crashes more than this `number` of times within --crash-window")
-	f.DurationVar(&s.Window, "crash-window", 10*time.Minute, "how long a crash counts for --max-crashes")
+	f.DurationVar(&s.Window, "crash-window", 10*time.Minute, "period over which crashes count toward --max-crashes")
 	f.DurationVar(&s.Backoff, "backoff", time.Second,
-		"pause before a crashed instance is started again; it doubles with each crash, up to a minute")
-	f.DurationVar(&s.Patience, "stop-timeout", 30*time.Second, "how long a stop may take before instances are killed")
-	f.BoolVar(&once, "once", false, "process what the sources hold now, close all windows and end")
+		"delay before restarting a crashed instance; doubles after each crash, up to one minute")
+	f.DurationVar(&s.Patience, "stop-timeout", 30*time.Second, "time to wait for a graceful shutdown before killing instances")
+	f.BoolVar(&once, "once", false, "process the source topics up to their current end, close all windows and exit")
 	return cmd
 }
 
-// checkRun finds mistakes in the flags.
-func checkRun(s *supervise.Supervisor, count int) error {
+func validateRunFlags(s *supervise.Supervisor, count int) error {
 	var errs []error
 	if count < 1 || count > 1000 {
-		errs = append(errs, fmt.Errorf("--instances is %d: at least 1 is needed, and at most 1000 are possible", count))
+		errs = append(errs, fmt.Errorf("invalid --instances %d: must be between 1 and 1000", count))
 	}
 	if s.MaxCrashes < 0 {
-		errs = append(errs, fmt.Errorf("--max-crashes is %d: it must be 0 or more", s.MaxCrashes))
+		errs = append(errs, fmt.Errorf("invalid --max-crashes %d: must not be negative", s.MaxCrashes))
 	}
 	for name, d := range map[string]time.Duration{"crash-window": s.Window, "backoff": s.Backoff, "stop-timeout": s.Patience} {
 		if d <= 0 {
-			errs = append(errs, fmt.Errorf("--%s is %v: it must be positive", name, d))
+			errs = append(errs, fmt.Errorf("invalid --%s %v: must be positive", name, d))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// jobFlags turns what a file says of the job's own flags into arguments.
+// jobFlags converts the "job:" section of the configuration file to command-line arguments.
 func jobFlags(job *describe.Job, own settings.Values) (args []string, err error) {
 	var errs []error
 	for name, value := range own {
@@ -113,15 +112,15 @@ func jobFlags(job *describe.Job, own settings.Values) (args []string, err error)
 	return args, errors.Join(errs...)
 }
 
-// instances says how each instance is started.
+// instances returns the arguments and environment of each instance.
 func instances(p *program.Program, v settings.Values, count int, args []string) (list []*supervise.Instance, err error) {
 	dir := v.Text("state-dir")
 	if dir == "" && hasStores(p.Job.Topology) {
-		return nil, errors.New("the job keeps state: give --state-dir, a directory that outlives restarts")
+		return nil, errors.New("the job is stateful: set --state-dir to a directory that persists across restarts")
 	}
-	ports := map[string]numbered{}
+	ports := map[string]baseAddress{}
 	for _, name := range []string{"http", "queries", "queries-address"} {
-		if ports[name], err = numberedPort(v, name); err != nil {
+		if ports[name], err = parseBaseAddress(v, name); err != nil {
 			return nil, err
 		}
 	}
@@ -146,24 +145,24 @@ func instances(p *program.Program, v settings.Values, count int, args []string) 
 	return list, nil
 }
 
-// A numbered address has a port of its own for each instance: port for the first, and so on.
-type numbered struct {
+// A baseAddress is the address of the first instance. Instance n uses port+n-1.
+type baseAddress struct {
 	host string
-	port int // 0 if all have the address as it is
+	port int // 0 if all instances use the configured address unchanged
 }
 
-func numberedPort(v settings.Values, name string) (p numbered, err error) {
+func parseBaseAddress(v settings.Values, name string) (p baseAddress, err error) {
 	address := v.Text(name)
 	host, port, err := net.SplitHostPort(address)
 	switch {
-	case address == "" || name == "queries-address" && err != nil: // it needs no port
+	case address == "" || name == "queries-address" && err != nil: // the port of queries-address is optional
 		return p, nil
 	case err == nil:
 		p.host = host
 		p.port, err = strconv.Atoi(port)
 	}
 	if err != nil || p.port < 0 || p.port > 65535 {
-		return p, fmt.Errorf("%s: %s is %q: it must be host:port, as in 127.0.0.1:8080 or :8080", v[name].Origin, name, address)
+		return p, fmt.Errorf("%s: invalid %s %q: must be host:port, for example 127.0.0.1:8080 or :8080", v[name].Origin, name, address)
 	}
 	return p, nil
 }

@@ -27,8 +27,7 @@ func TestDescribeTranscript(t *testing.T) {
 	streamruntest.Transcript(t, "describe.txt", nil)
 }
 
-// TestBuildTranscript has a package for another machine, of which only the name
-// is right: to compile everything for one takes minutes.
+// The darwin package in this test is a relabeled host build, because cross-compiling takes minutes.
 func TestBuildTranscript(t *testing.T) {
 	tier.Integration(t, "links several programs")
 	job, err := streamruntest.Words()
@@ -41,15 +40,14 @@ func TestBuildTranscript(t *testing.T) {
 	streamruntest.Transcript(t, "build.txt", nil, mac)
 }
 
-// crashing is the program of a job that exits with status 1 as soon as it is
-// run.
-func crashing(t *testing.T) string {
+// buildCrashingJob builds a job that exits immediately with status 1, and returns the path of its binary.
+func buildCrashingJob(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.Abs("testdata/crashing")
 	require.NoError(t, err)
 	out := filepath.Join(t.TempDir(), "crashing")
-	said, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, dir).CombinedOutput()
-	require.NoError(t, err, string(said))
+	output, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, dir).CombinedOutput()
+	require.NoError(t, err, string(output))
 	return out
 }
 
@@ -63,12 +61,12 @@ func TestRunTranscript(t *testing.T) {
 	require.NoError(t, err)
 	defer taken.Close()
 	streamruntest.Transcript(t, "run.txt", map[string]string{
-		"BROKERS": strings.Join(addrs, ","), "TAKEN": taken.Addr().String(), "CRASHING": crashing(t),
+		"BROKERS": strings.Join(addrs, ","), "TAKEN": taken.Addr().String(), "CRASHING": buildCrashingJob(t),
 	})
 	require.NotEmpty(t, kafkatest.ReadAll(t, addrs, "counts", kgo.ReadCommitted())[0])
 }
 
-// freePorts returns the first of n ports in a row that are free now.
+// freePorts returns the first of n consecutive free ports.
 func freePorts(t *testing.T, n int) int {
 	t.Helper()
 	for range 100 {
@@ -92,8 +90,7 @@ func freePorts(t *testing.T, n int) int {
 	return 0
 }
 
-// TestRunInstances runs two instances, kills one, sees it come back and stops
-// both.
+// TestRunInstances runs two instances, kills one, waits for its restart and stops both.
 func TestRunInstances(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 4, nil)
@@ -122,22 +119,22 @@ func TestRunInstances(t *testing.T) {
 	awaitReady(port + 1)
 	pid := p.Says(t, &p.Err, `instance=2 pid=(\d+)`)
 	require.NoError(t, exec.Command("kill", "-9", pid).Run())
-	p.Says(t, &p.Err, `crashed and is started again" instance=2 status="signal: killed"`)
+	p.Says(t, &p.Err, `job crashed; restarting" instance=2 status="signal: killed"`)
 	again := p.Says(t, &p.Err, `(?s)signal: killed.*instance=2 pid=(\d+)`)
 	require.NotEqual(t, pid, again)
 	awaitReady(port + 1)
-	require.NoError(t, p.Stop(t, syscall.SIGTERM), "a stop that was asked for is no failure")
-	require.Regexp(t, regexp.MustCompile(`(?m)^\[1\] .*running`), p.Err.String(), "lines say whose they are")
+	require.NoError(t, p.Stop(t, syscall.SIGTERM), "a requested shutdown must exit with status 0")
+	require.Regexp(t, regexp.MustCompile(`(?m)^\[1\] .*running`), p.Err.String(), "log lines must be prefixed with the instance number")
 	for _, n := range []string{"1", "2"} {
 		require.FileExists(t, filepath.Join(p.Cmd.Dir, "state", n, "instance.json"))
 		require.Contains(t, p.Err.String(), "stopped instance="+n)
 	}
 }
 
-// TestRunKillsWhatDoesNotStop has a job that ignores SIGTERM.
-func TestRunKillsWhatDoesNotStop(t *testing.T) {
-	p := streamruntest.Start(t, "run", crashing(t), "--brokers", "localhost:1", "--stop-timeout", "200ms", "--", "-stubborn")
-	p.Says(t, &p.Err, `I do not stop`)
+// The job ignores SIGTERM.
+func TestRunKillsJobAfterStopTimeout(t *testing.T) {
+	p := streamruntest.Start(t, "run", buildCrashingJob(t), "--brokers", "localhost:1", "--stop-timeout", "200ms", "--", "-stubborn")
+	p.Says(t, &p.Err, `ignoring signals`)
 	require.Error(t, p.Stop(t, syscall.SIGINT))
 	require.Equal(t, cli.ExitFailed, p.Cmd.ProcessState.ExitCode())
 	require.Contains(t, p.Err.String(), "did not stop within 200ms and was killed")

@@ -24,26 +24,25 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A guarded broker lets nobody do anything without a right, except for its
-// administrator.
-type guarded struct {
+// A securedBroker requires ACLs of every principal except the administrator.
+type securedBroker struct {
 	*kafkatest.Broker
-	root      *kgo.Client  // of the administrator
-	admin     *kadm.Client // the same
-	config    string       // the file that Kafka's tools log in with as the administrator
-	app       []kgo.Opt    // by which an app logs in that has no rights
-	principal string       // whom it logs in as
+	root      *kgo.Client  // authenticated as the administrator
+	admin     *kadm.Client // wraps root
+	config    string       // administrator's properties file for Kafka's CLI tools
+	app       []kgo.Opt    // credentials of an application that initially has no ACLs
+	principal string       // the application's principal
 }
 
-// guard starts a real broker with an authorizer. Its one listener for clients has
-// the security protocol, and is named PLAINTEXT all the same.
-func guard(t *testing.T, protocol, superuser string, settings ...string) *kafkatest.Broker {
+// startSecuredBroker starts a real broker with an authorizer. Its client listener is named PLAINTEXT but uses the given
+// security protocol.
+func startSecuredBroker(t *testing.T, protocol, superuser string, settings ...string) *kafkatest.Broker {
 	t.Helper()
 	all := append([]string{
 		"listener.security.protocol.map=PLAINTEXT:" + protocol + ",CONTROLLER:PLAINTEXT",
 		"inter.broker.listener.name=PLAINTEXT",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-		"super.users=User:ANONYMOUS;" + superuser, // the first is what the controller's listener takes the broker for
+		"super.users=User:ANONYMOUS;" + superuser, // the broker is ANONYMOUS on the controller listener
 	}, settings...)
 	var opts []kafkatest.Option
 	for _, s := range all {
@@ -52,15 +51,15 @@ func guard(t *testing.T, protocol, superuser string, settings ...string) *kafkat
 	return kafkatest.Start(t, opts...)
 }
 
-// guardedBySCRAM is a broker whose app logs in with a password.
-func guardedBySCRAM(t *testing.T) *guarded {
+// startSCRAMBroker starts a broker to which the application authenticates with SASL/SCRAM.
+func startSCRAMBroker(t *testing.T) *securedBroker {
 	const login = "org.apache.kafka.common.security."
-	b := guard(t, "SASL_PLAINTEXT", "User:root",
+	b := startSecuredBroker(t, "SASL_PLAINTEXT", "User:root",
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol=PLAIN",
 		"listener.name.plaintext.plain.sasl.jaas.config="+login+
 			`plain.PlainLoginModule required username="root" password="root" user_root="root";`,
 		"listener.name.plaintext.scram-sha-256.sasl.jaas.config="+login+"scram.ScramLoginModule required;")
-	g := &guarded{Broker: b, principal: "User:clicks", config: filepath.Join(t.TempDir(), "admin.properties")}
+	g := &securedBroker{Broker: b, principal: "User:clicks", config: filepath.Join(t.TempDir(), "admin.properties")}
 	require.NoError(t, os.WriteFile(g.config, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="+login+
 		`plain.PlainLoginModule required username="root" password="root";`+"\n"), 0o600))
 	g.root = kafkatest.NewClient(t, b.Addrs(), kgo.SASL(plain.Auth{User: "root", Pass: "root"}.AsMechanism()))
@@ -73,13 +72,13 @@ func guardedBySCRAM(t *testing.T) *guarded {
 	return g
 }
 
-// guardedByTLS is a broker whose app is known by its certificate.
-func guardedByTLS(t *testing.T) *guarded {
+// startTLSBroker starts a broker to which the application authenticates with a client certificate.
+func startTLSBroker(t *testing.T) *securedBroker {
 	a := newAuthority(t)
-	b := guard(t, "SSL", "User:CN=root", "ssl.client.auth=required",
+	b := startSecuredBroker(t, "SSL", "User:CN=root", "ssl.client.auth=required",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+a.issue(pkix.Name{CommonName: "root"}),
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+a.file("ca", a.cert))
-	g := &guarded{Broker: b, principal: "User:CN=clicks,O=Weir", config: filepath.Join(a.dir, "admin.properties")}
+	g := &securedBroker{Broker: b, principal: "User:CN=clicks,O=Weir", config: filepath.Join(a.dir, "admin.properties")}
 	require.NoError(t, os.WriteFile(g.config, []byte("security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location="+
 		a.issue(pkix.Name{CommonName: "root"})+"\nssl.truststore.type=PEM\nssl.truststore.location="+a.file("ca", a.cert)+"\n"), 0o600))
 	g.root = kafkatest.NewClient(t, b.Addrs(), a.dial(pkix.Name{CommonName: "root"}))
@@ -88,7 +87,7 @@ func guardedByTLS(t *testing.T) *guarded {
 	return g
 }
 
-// An authority makes certificates for this machine.
+// An authority is a test CA that issues certificates for 127.0.0.1.
 type authority struct {
 	t    *testing.T
 	dir  string
@@ -103,7 +102,7 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-// sign completes a certificate, and makes its key.
+// sign generates a key and a signed certificate from the template c.
 func (a *authority) sign(c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(a.t, err)
@@ -121,7 +120,7 @@ func (a *authority) sign(c *x509.Certificate) (*x509.Certificate, *ecdsa.Private
 	return made, key
 }
 
-// issue writes a certificate with its key to a file, and returns its name.
+// issue writes a new certificate and its key to a PEM file and returns the path.
 func (a *authority) issue(name pkix.Name) string {
 	cert, key := a.sign(&x509.Certificate{Subject: name, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
@@ -146,7 +145,7 @@ func (a *authority) file(name string, certs ...*x509.Certificate) string {
 	return path
 }
 
-// dial lets a client log in with a certificate.
+// dial returns a client option that authenticates with a certificate for name.
 func (a *authority) dial(name pkix.Name) kgo.Opt {
 	file := a.issue(name)
 	pair, err := tls.LoadX509KeyPair(file, file)

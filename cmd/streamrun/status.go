@@ -22,9 +22,9 @@ import (
 func lagCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "lag APP|JOB",
-		Short: "Show how far an app is behind, partition by partition",
-		Long: `lag shows, of each partition that an app reads, what it has committed, where the partition ends, and the
-watermark: no record older than that is expected of it.
+		Short: "Show an application's consumer lag per partition",
+		Long: `lag shows the committed offset, end offset, lag and watermark of each partition that an application reads.
+The watermark is the event time before which no more records are expected.
 
 ` + cli.AppHelp,
 		Example: `  streamrun lag clickstream --brokers localhost:9092`,
@@ -33,21 +33,21 @@ watermark: no record older than that is expected of it.
 		for _, in := range app.Inputs {
 			t.Row(in.Topic, in.Partition, in.Committed, in.End, in.Lag, cli.EventTime(in.Meta.Partition))
 		}
-		return errors.Join(t.Flush(), sayTotal(w, app))
+		return errors.Join(t.Flush(), printTotalLag(w, app))
 	})
 }
 
-func sayTotal(w io.Writer, app *inspect.App) error {
-	_, err := fmt.Fprintf(w, "\n%d offsets behind in all. Offsets are records and the markers that end transactions.\n", app.Lag())
+func printTotalLag(w io.Writer, app *inspect.App) error {
+	_, err := fmt.Fprintf(w, "\nTotal lag: %d offsets (records and transaction markers).\n", app.Lag())
 	return err
 }
 
 func tasksCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "tasks JOB",
-		Short: "Show who runs which task, and how far it has come",
-		Long: `tasks shows each task of an app (sub-topology_partition), the instance that runs it, its lag and its
-watermark as last committed, and the input that holds it back.
+		Short: "Show the owner, lag and watermark of each task",
+		Long: `tasks lists the tasks of an application, named SUBTOPOLOGY_PARTITION. For each task it shows the instance that
+runs it, its lag, its last committed watermark, and the input partition that holds the watermark back.
 
 ` + cli.JobHelp,
 		Example: `  streamrun tasks clickstream.job --brokers localhost:9092`,
@@ -71,9 +71,9 @@ watermark as last committed, and the input that holds it back.
 func topicsCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "topics JOB",
-		Short: "Show the topics of an app, its own among them, and what they hold",
-		Long: `topics shows every topic that an app reads, writes or has made for itself: its role, partitions, offsets
-that it holds, encoding, and whether it exists.
+		Short: "Show an application's source, sink and internal topics",
+		Long: `topics lists the source, sink and internal topics of an application. For each topic it shows the role, partition
+count, number of retained offsets and encoding, or MISSING if the topic does not exist.
 
 ` + cli.JobHelp,
 		Example: `  streamrun topics clickstream.job --brokers localhost:9092`,
@@ -82,8 +82,8 @@ that it holds, encoding, and whether it exists.
 	})
 }
 
-// matching lists the topics of an app, with those that match in place of its patterns.
-func matching(ctx context.Context, a *cli.Connection) (topics []describe.Topic, err error) {
+// expandPatterns returns the application's topics, with each pattern replaced by the topics that match it.
+func expandPatterns(ctx context.Context, a *cli.Connection) (topics []describe.Topic, err error) {
 	var all kadm.TopicDetails
 	for _, t := range a.Topology.Topics {
 		if !t.Is(describe.Pattern) {
@@ -112,7 +112,7 @@ func matching(ctx context.Context, a *cli.Connection) (topics []describe.Topic, 
 
 func showTopics(a *cli.Connection, w io.Writer) error {
 	ctx := context.Background()
-	topics, err := matching(ctx, a)
+	topics, err := expandPatterns(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func showTopics(a *cli.Connection, w io.Writer) error {
 	starts, serr := a.Admin.ListStartOffsets(ctx, names...)
 	ends, eerr := a.Admin.ListEndOffsets(ctx, names...)
 	if err := errors.Join(serr, eerr); err != nil {
-		return fmt.Errorf("cannot tell what topics hold: %w", err)
+		return fmt.Errorf("cannot list topic offsets: %w", err)
 	}
 	t := cli.NewTable(w, "topic", "role", "partitions", "offsets", "keys -> values")
 	for _, topic := range topics {
@@ -140,12 +140,12 @@ func showTopics(a *cli.Connection, w io.Writer) error {
 			start, _ := starts.Lookup(topic.Name, p)
 			held += end.Offset - start.Offset
 		}
-		t.Row(topic.Name, strings.Join(topic.Roles, ", "), len(details[topic.Name].Partitions), held, encoded(topic))
+		t.Row(topic.Name, strings.Join(topic.Roles, ", "), len(details[topic.Name].Partitions), held, formatSerdes(topic))
 	}
 	return t.Flush()
 }
 
-func encoded(t describe.Topic) string {
+func formatSerdes(t describe.Topic) string {
 	if t.Key == "" && t.Value == "" {
 		return ""
 	}
@@ -155,10 +155,10 @@ func encoded(t describe.Topic) string {
 func statusCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "status APP|JOB",
-		Short: "Say whether an app is well; the exit code is 0 if it is",
-		Long: `status sums an app up: instances, tasks, lag and the lowest watermark. The exit code is 0 if it runs and
-every task has an owner, and 1 otherwise. It also warns of source partitions whose watermark is more than a day
-ahead of the clock; that does not change the exit code.
+		Short: "Check an application's health; exit with 0 if it is healthy",
+		Long: `status summarizes an application: instances, tasks, lag and the lowest watermark. The exit code is 0 if the
+application is running and every task is assigned, and 1 otherwise. It also warns about source partitions whose
+watermark is more than a day ahead of the wall clock; this does not affect the exit code.
 
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
@@ -167,27 +167,27 @@ ahead of the clock; that does not change the exit code.
 		fmt.Fprintf(w, "group      %s\n", strings.ToLower(cmp.Or(app.State, "unknown")))
 		fmt.Fprintf(w, "instances  %d%s\n", len(app.Instances()), inParens(app.Instances()))
 		tasks := fmt.Sprint(app.Tasks())
-		var without []string
+		var unassigned []string
 		if a.Topology != nil {
 			all := app.List(a.Topology)
-			tasks = fmt.Sprintf("%d of %d have an owner", app.Tasks(), len(all))
+			tasks = fmt.Sprintf("%d of %d assigned", app.Tasks(), len(all))
 			for _, t := range all {
 				if !t.IsOwned {
-					without = append(without, t.Task.String())
+					unassigned = append(unassigned, t.Task.String())
 				}
 			}
 		}
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
-		fmt.Fprintf(w, "watermark  %s (the lowest of all tasks, as committed)\n", cli.EventTime(app.Watermark()))
+		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
 		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {
 		case len(app.Members) == 0:
-			return errors.New("no instance runs: start one with streamrun run")
+			return errors.New("no instance is running: start one with streamrun run")
 		case !strings.EqualFold(app.State, "Stable"):
-			return errors.New("the group is rebalancing: look again in a few seconds")
-		case len(without) > 0:
-			return fmt.Errorf("nobody runs tasks %s: look again in a few seconds, then into the logs of the instances", strings.Join(without, ", "))
+			return errors.New("the consumer group is rebalancing: try again in a few seconds")
+		case len(unassigned) > 0:
+			return fmt.Errorf("tasks %s are unassigned: try again in a few seconds, then check the instance logs", strings.Join(unassigned, ", "))
 		}
 		return nil
 	})
@@ -211,13 +211,14 @@ func inParens(names []string) string {
 	return " (" + strings.Join(names, ", ") + ")"
 }
 
-// viewCommand completes a command that shows what the brokers know of an app.
+// viewCommand turns cmd into a read-only command that fetches an application's status from the brokers and prints it
+// with show, or as JSON.
 func viewCommand(
 	cmd *cobra.Command, args cobra.PositionalArgs, open func(*cli.Connection, context.Context, string, ...string) error,
 	show func(*cli.Connection, *inspect.App, io.Writer) error,
 ) *cobra.Command {
 	a := cli.AddConnection(cmd)
-	isJSON := cmd.Flags().Bool("json", false, "print what the brokers know as JSON")
+	isJSON := cmd.Flags().Bool("json", false, "print the application's status as JSON")
 	cmd.Args = args
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := open(a, cmd.Context(), args[0], args[1:]...); err != nil {
@@ -226,7 +227,7 @@ func viewCommand(
 		defer a.Close()
 		app, err := inspect.Look(cmd.Context(), a.Admin, a.App)
 		if errors.Is(err, inspect.ErrUnknown) && a.Topology != nil && cmd.Name() == "topics" {
-			err = nil // it has not run yet
+			err = nil // the application has never run
 		}
 		switch {
 		case err != nil:
@@ -241,7 +242,7 @@ func viewCommand(
 	return cmd
 }
 
-// topicsSet is the partitions of topics, all of them.
+// topicsSet returns all partitions of the given topics.
 func topicsSet(details kadm.TopicDetails) kadm.TopicsSet {
 	set := kadm.TopicsSet{}
 	for _, d := range details {

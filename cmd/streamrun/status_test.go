@@ -12,14 +12,14 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestAppTranscript shows what is told about an app, on a broker of its own:
-// other tests have transactions too.
+// TestAppTranscript covers the commands that inspect and reset an application. It uses a dedicated broker, so that txn
+// list does not show the transactions of other tests.
 func TestAppTranscript(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Start(t).Addrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "counts", 1, nil)
-	kafkatest.CreateTopic(t, addrs, "wordcount-mine-changelog", 1, nil) // not the app's, whatever it is called
+	kafkatest.CreateTopic(t, addrs, "wordcount-mine-changelog", 1, nil) // named like an internal topic, but is not one
 	kafkatest.Produce(t, addrs, &kgo.Record{
 		Topic: "lines", Value: []byte("the quick the lazy"), Timestamp: time.UnixMilli(1_700_000_000_000),
 	})

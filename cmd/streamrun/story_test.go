@@ -25,8 +25,8 @@ func clickTopics(t *testing.T, addrs []string, partitions int32) {
 	}
 }
 
-// shopModule makes a module of a user's own that holds the clickstream job, in
-// which old is replaced by new, and returns its directory.
+// shopModule creates a standalone Go module with the clickstream job, replacing old with new in its source. It returns
+// the module's directory.
 func shopModule(t *testing.T, old, new string) string {
 	t.Helper()
 	root, err := filepath.Abs("../..")
@@ -49,23 +49,20 @@ func shopModule(t *testing.T, old, new string) string {
 	return dir
 }
 
-// packShop builds a package of the job in a module.
+// packShop builds the job in dir into the package out.
 func packShop(t *testing.T, dir, out string) {
 	t.Helper()
 	streamrun, err := streamruntest.Build()
 	require.NoError(t, err)
 	cmd := exec.Command(streamrun, "build", ".", "-o", out)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOGC=400")
-	said, err := cmd.CombinedOutput()
-	require.NoError(t, err, string(said))
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, string(output))
 }
 
-// TestPackageStory is what a team does with a job in its first week: it builds
-// it, runs two instances of which one dies, stops them, and runs a version with
-// one operator more, which goes on from the state of the first. The results are
-// those of a computation over all clicks at once: none is lost, none counted
-// twice, and as many are dead letters as there should be.
-func TestPackageStory(t *testing.T) {
+// This test builds a job, runs two instances, kills one, stops both, and upgrades to a version with an additional
+// operator that reuses the state. The results and the dead letter count must equal those of a batch computation.
+func TestPackagedJobSurvivesCrashAndUpgrade(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Start(t).Addrs()
 	clickTopics(t, addrs, 3)
@@ -103,16 +100,17 @@ func TestPackageStory(t *testing.T) {
 	send(events[half:])
 	p = run(second, "--once")
 	require.NoError(t, p.Wait(t))
-	// Once an instance has come to its end and left, another has its tasks, and what it once had of their state may be too old.
+	// Check the log only up to the first exit. After that, the other instance takes over tasks for which its local
+	// state may be outdated.
 	beginning, _, _ := strings.Cut(p.Err.String(), `msg="stopped: committed`)
-	require.NotContains(t, beginning, "rebuilt", "the state of the first version is good for the second")
+	require.NotContains(t, beginning, "rebuilt", "the second version must reuse the state of the first")
 
 	want := clickstream.Answer(events)
 	require.NotZero(t, want.Dead)
 	require.Equal(t, want, clickResults(t, addrs))
 }
 
-// clickResults is what committed readers see of the job's results.
+// clickResults reads the job's output with read_committed isolation.
 func clickResults(t *testing.T, addrs []string) (a clickstream.Answers) {
 	t.Helper()
 	each := func(topic string, f func(*kgo.Record)) {

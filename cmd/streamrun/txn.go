@@ -19,15 +19,15 @@ import (
 func txnCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "txn",
-		Short: "Show and end open transactions, which make readers wait",
-		Long: `Readers of committed records wait for open transactions. Brokers end a transaction when its timeout has run
-out; one that they have lost sight of (KIP-664) stays open until it is aborted.`,
+		Short: "List and abort open transactions that block consumers",
+		Long: `An open transaction blocks read_committed consumers. Brokers abort a transaction when it times out, but a
+hanging transaction, which no coordinator tracks (KIP-664), stays open until it is aborted manually.`,
 	}
 	cmd.AddCommand(txnListCommand(), txnAbortCommand())
 	return cmd
 }
 
-// clusterTransactions are the commands about the transactions of a cluster.
+// clusterTransactions implements the txn subcommands.
 type clusterTransactions struct{ *cli.Connection }
 
 func txnListCommand() *cobra.Command {
@@ -36,10 +36,10 @@ func txnListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "list [APP]",
-		Short: "List open transactions, of one app or of all",
-		Long: `list shows the transactions that are open, how long they have been, and what they wait for. With --topic it
-also looks into the partitions of topics, for transactions that hang: older than any may be (the brokers'
-transaction.max.timeout.ms), and no coordinator is going to end them.`,
+		Short: "List the open transactions of one application or the whole cluster",
+		Long: `list shows open transactions with their state, age and partitions. With --topic it also searches the partitions
+of those topics for hanging transactions: those that no coordinator tracks and that are older than the brokers'
+transaction.max.timeout.ms.`,
 		Example: `  streamrun txn list clickstream --brokers localhost:9092
   streamrun txn list --brokers localhost:9092 --topic page-views`,
 		Args: cobra.MaximumNArgs(1),
@@ -53,7 +53,7 @@ transaction.max.timeout.ms), and no coordinator is going to end them.`,
 	}
 	a.Connection = cli.AddConnection(cmd)
 	cmd.Flags().StringSliceVar(&topics, "topic", nil, "look for hanging transactions in these `topics`")
-	cmd.Flags().BoolVar(&all, "all", false, "also list those that have ended")
+	cmd.Flags().BoolVar(&all, "all", false, "include completed transactions")
 	return cmd
 }
 
@@ -69,7 +69,7 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 		}
 	}
 	var described kadm.DescribedTransactions
-	if len(ids) > 0 { // without names, all would be described
+	if len(ids) > 0 { // an empty list would describe all transactions
 		if described, err = a.Admin.DescribeTransactions(ctx, ids...); err != nil {
 			return fmt.Errorf("cannot describe transactions: %w", err)
 		}
@@ -94,7 +94,7 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 			return err
 		}
 	} else {
-		fmt.Fprintln(w, "no transaction is open")
+		fmt.Fprintln(w, "no open transactions")
 	}
 	if len(topics) == 0 {
 		return nil
@@ -102,14 +102,14 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 	return a.listHanging(ctx, w, topics)
 }
 
-// listHanging looks into partitions for transactions that nobody will end.
+// listHanging prints the open transactions in topics that no coordinator tracks.
 func (a clusterTransactions) listHanging(ctx context.Context, w io.Writer, topics []string) error {
 	details, err := a.Admin.ListTopics(ctx, topics...)
 	if err == nil {
 		err = details.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("cannot look into the topics: %w", err)
+		return fmt.Errorf("cannot fetch topic metadata: %w", err)
 	}
 	found, err := txn.Find(ctx, a.Admin, topicsSet(details))
 	if err != nil {
@@ -122,16 +122,16 @@ func (a clusterTransactions) listHanging(ctx context.Context, w io.Writer, topic
 		}
 		switch {
 		case o.IsHanging:
-			fmt.Fprintf(w, "HANGING: topic %s, partition %d, from offset %d; end it with\n"+
+			fmt.Fprintf(w, "HANGING: topic %s, partition %d, from offset %d; abort it with\n"+
 				"  streamrun txn abort --topic %[1]s --partition %[2]d --producer %[4]d\n", o.Topic, o.Partition, o.From, o.Producer)
 		case o.IsLost:
-			fmt.Fprintf(w, "perhaps hanging: topic %s, partition %d, from offset %d, of producer %d: no coordinator is going to end it. "+
-				"Look again after %s, when no transaction can be as old\n", o.Topic, o.Partition, o.From, o.Producer,
+			fmt.Fprintf(w, "possibly hanging: topic %s, partition %d, from offset %d, producer %d: no coordinator tracks this "+
+				"transaction. Check again after %s, when it exceeds the maximum transaction timeout\n", o.Topic, o.Partition, o.From, o.Producer,
 				o.HangsBeyond.UTC().Format(time.RFC3339))
 		}
 	}
 	if n == 0 {
-		fmt.Fprintf(w, "no transaction hangs in %s\n", strings.Join(topics, ", "))
+		fmt.Fprintf(w, "no hanging transactions in %s\n", strings.Join(topics, ", "))
 	}
 	return nil
 }
@@ -153,15 +153,18 @@ func txnAbortCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abort [TRANSACTIONAL-ID]",
 		Short: "Abort an open transaction",
-		Long: `abort ends a transaction by its transactional id, as listed; whoever runs under the id is fenced, starts again
-and does its work once more. With --topic, --partition and --producer it ends one that hangs, and refuses others.`,
+		Long: `abort aborts the open transaction of a transactional ID shown by txn list. The worker that uses the ID is fenced,
+restarts and reprocesses its uncommitted records.
+
+With --topic, --partition and --producer it aborts a hanging transaction, and fails if the transaction is not hanging.`,
 		Example: `  streamrun txn abort clickstream.5b1f.0 --brokers localhost:9092
   streamrun txn abort --topic page-views --partition 3 --producer 4711 --brokers localhost:9092`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			hanging := cmd.Flags().Changed("topic")
 			if hanging == (len(args) == 1) || hanging && !(cmd.Flags().Changed("partition") && cmd.Flags().Changed("producer")) {
-				return errors.New("give a transactional id, or else --topic, --partition and --producer: both are what streamrun txn list shows")
+				return errors.New("specify either a transactional ID or all of --topic, --partition and --producer, as shown " +
+					"by streamrun txn list")
 			}
 			if hanging {
 				if _, err := a.Connect(cmd.Context()); err != nil {
@@ -178,10 +181,10 @@ and does its work once more. With --topic, --partition and --producer it ends on
 		},
 	}
 	a.Connection = cli.AddConnection(cmd)
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
-	cmd.Flags().StringVar(&topic, "topic", "", "`topic` in which a transaction hangs")
-	cmd.Flags().Int32Var(&partition, "partition", 0, "`partition` in which it hangs")
-	cmd.Flags().Int64Var(&producer, "producer", 0, "`id` of its producer")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().StringVar(&topic, "topic", "", "`topic` of the hanging transaction")
+	cmd.Flags().Int32Var(&partition, "partition", 0, "`partition` of the hanging transaction")
+	cmd.Flags().Int64Var(&producer, "producer", 0, "producer `id` of the hanging transaction")
 	return cmd
 }
 
@@ -193,9 +196,9 @@ func (a clusterTransactions) abort(cmd *cobra.Command, id string, yes bool) erro
 	d, ok := described[id]
 	switch {
 	case !ok || d.Err != nil:
-		return cli.Failed(fmt.Errorf("there is no transactional id %q; streamrun txn list --all shows those there are", id))
+		return cli.Failed(fmt.Errorf("transactional ID %q not found; list existing IDs with streamrun txn list --all", id))
 	case d.State != "Ongoing":
-		fmt.Fprintf(cmd.OutOrStdout(), "%s has no open transaction: it is %s\n", id, d.State)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s has no open transaction (state: %s)\n", id, d.State)
 		return nil
 	}
 	if err := cli.Confirm(cmd, yes, "Abort the transaction of %s, open since %s, and fence its producer?", id,
@@ -205,7 +208,7 @@ func (a clusterTransactions) abort(cmd *cobra.Command, id string, yes bool) erro
 	ctx, cancel := context.WithTimeout(cmd.Context(), time.Minute)
 	defer cancel()
 	if _, _, err := a.Client.ProducerID(ctx); err != nil {
-		return cli.Failed(fmt.Errorf("cannot take %s over: %w", id, err))
+		return cli.Failed(fmt.Errorf("cannot fence transactional ID %s: %w", id, err))
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "aborted the transaction of %s\n", id)
 	return nil
@@ -213,7 +216,7 @@ func (a clusterTransactions) abort(cmd *cobra.Command, id string, yes bool) erro
 
 func (a clusterTransactions) abortHanging(cmd *cobra.Command, topic string, partition int32, producer int64, yes bool) error {
 	ctx := cmd.Context()
-	o, err := a.hanging(ctx, topic, partition, producer)
+	o, err := a.findHanging(ctx, topic, partition, producer)
 	if err != nil {
 		return cli.Failed(err)
 	}
@@ -228,9 +231,9 @@ func (a clusterTransactions) abortHanging(cmd *cobra.Command, topic string, part
 	return nil
 }
 
-// hanging finds a producer's transaction in a partition, if it hangs. To end
-// another one would lose what it is about to commit.
-func (a clusterTransactions) hanging(ctx context.Context, topic string, partition int32, producer int64) (txn.Open, error) {
+// findHanging returns a producer's hanging transaction in a partition. It returns an error if the transaction may be
+// active, because aborting it would lose records that are about to be committed.
+func (a clusterTransactions) findHanging(ctx context.Context, topic string, partition int32, producer int64) (txn.Open, error) {
 	set := kadm.TopicsSet{}
 	set.Add(topic, partition)
 	found, err := txn.Find(ctx, a.Admin, set)
@@ -244,11 +247,11 @@ func (a clusterTransactions) hanging(ctx context.Context, topic string, partitio
 		case o.IsHanging:
 			return o, nil
 		case o.IsLost:
-			return o, fmt.Errorf("the transaction of producer %d in topic %s, partition %d, may still be alive: try again after %s, "+
-				"when no transaction can be as old", producer, topic, partition, o.HangsBeyond.UTC().Format(time.RFC3339))
+			return o, fmt.Errorf("the transaction of producer %d in topic %s, partition %d, may still be active: try again "+
+				"after %s, when it exceeds the maximum transaction timeout", producer, topic, partition, o.HangsBeyond.UTC().Format(time.RFC3339))
 		}
-		return o, fmt.Errorf("the transaction of producer %d in topic %s, partition %d, does not hang: it is that of %s, and ends with it. "+
-			"To end it now, and fence who runs under that id: streamrun txn abort %[4]s", producer, topic, partition, o.ID)
+		return o, fmt.Errorf("the transaction of producer %d in topic %s, partition %d, is not hanging: it belongs to "+
+			"transactional ID %s. To abort it now and fence its producer, run: streamrun txn abort %[4]s", producer, topic, partition, o.ID)
 	}
 	return txn.Open{}, fmt.Errorf("producer %d has no open transaction in topic %s, partition %d", producer, topic, partition)
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A transaction that no coordinator knows of is found in the partition that it holds up, and the command that is told for it
-// ends it.
+// txn list finds a transaction that no coordinator tracks, and the command that it suggests aborts the transaction.
 func TestHangingTransactions(t *testing.T) {
 	const producer, epoch, from = 4711, 9, 254
 	c := kafkatest.Fake(t)
@@ -23,10 +22,10 @@ func TestHangingTransactions(t *testing.T) {
 	c.ControlKey(int16(kmsg.DescribeProducers), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		resp := r.ResponseKind().(*kmsg.DescribeProducersResponse)
-		for _, asked := range r.(*kmsg.DescribeProducersRequest).Topics {
+		for _, requested := range r.(*kmsg.DescribeProducersRequest).Topics {
 			topic := kmsg.NewDescribeProducersResponseTopic()
-			topic.Topic = asked.Topic
-			for _, n := range asked.Partitions {
+			topic.Topic = requested.Topic
+			for _, n := range requested.Partitions {
 				p := kmsg.NewDescribeProducersResponseTopicPartition()
 				if p.Partition = n; n == 1 {
 					open := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
@@ -52,7 +51,7 @@ func TestHangingTransactions(t *testing.T) {
 		require.NoError(t, cmd.ExecuteContext(t.Context()))
 		return out.String()
 	}
-	require.Equal(t, "no transaction is open\nHANGING: topic out, partition 1, from offset 254; end it with\n"+
+	require.Equal(t, "no open transactions\nHANGING: topic out, partition 1, from offset 254; abort it with\n"+
 		"  streamrun txn abort --topic out --partition 1 --producer 4711\n", streamrun("txn", "list", "--topic", "out"))
 
 	streamrun("txn", "abort", "--topic", "out", "--partition", "1", "--producer", "4711", "--yes")
@@ -63,13 +62,13 @@ func TestHangingTransactions(t *testing.T) {
 	require.Equal(t, []int32{1}, marker.Topics[0].Partitions)
 }
 
-// The transaction of a producer that is at work is not called hanging, and not ended as if it were.
-func TestHealthyTransactionsAreLeftAlone(t *testing.T) {
+// An active producer's transaction is neither listed nor aborted as hanging.
+func TestActiveTransactionIsNotHanging(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "out", 1, nil)
 	client := kafkatest.NewClient(t, addrs, kgo.TransactionalID("app.1"))
 	require.NoError(t, client.BeginTransaction())
-	record := &kgo.Record{Topic: "out", Value: []byte("v"), Timestamp: time.UnixMilli(1)} // of long ago
+	record := &kgo.Record{Topic: "out", Value: []byte("v"), Timestamp: time.UnixMilli(1)} // older than any transaction timeout
 	require.NoError(t, client.ProduceSync(t.Context(), record).FirstErr())
 	producer, _, err := client.ProducerID(t.Context())
 	require.NoError(t, err)
@@ -79,10 +78,10 @@ func TestHealthyTransactionsAreLeftAlone(t *testing.T) {
 		return run(t.Context(), append([]string{"txn"}, append(args, "--brokers", addrs[0])...), &out, &errOut)
 	}
 	require.Zero(t, streamrun("list", "--topic", "out"))
-	require.Contains(t, out.String(), "no transaction hangs in out")
+	require.Contains(t, out.String(), "no hanging transactions in out")
 	require.NotContains(t, out.String(), "abort")
 	require.Equal(t, cli.ExitFailed, streamrun("abort", "--topic", "out", "--partition", "0", "--producer", fmt.Sprint(producer), "--yes"))
-	require.Contains(t, errOut.String(), "does not hang: it is that of app.1")
+	require.Contains(t, errOut.String(), "is not hanging: it belongs to transactional ID app.1")
 	require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 	require.Len(t, kafkatest.ReadAll(t, addrs, "out", kgo.ReadCommitted())[0], 1)
 }

@@ -12,14 +12,15 @@ import (
 	"github.com/weirstream/weir/internal/job/program"
 )
 
-// AppHelp says what a command takes as an app or a job.
-const AppHelp = "APP is the name of an app, which is that of its consumer group.\n" + JobHelp
+// AppHelp is the help text for an APP|JOB argument.
+const AppHelp = "APP is the application name, which is also its consumer group ID.\n" + JobHelp
 
-// JobHelp says what a command takes as a job.
-const JobHelp = `JOB is a package made by streamrun build (X.job), the program of a job, or the directory or import path of its
-Go package: a main package that calls stream.Main, or one with a function Topology() *stream.Topology.`
+// JobHelp is the help text for a JOB argument.
+const JobHelp = `JOB is a .job package from streamrun build, a job binary, or the directory or import path of a Go package:
+either a main package that calls stream.Main, or a package with a function Topology() *stream.Topology.`
 
-// IsJob tells a job from an app's name, which has neither path nor extension.
+// IsJob reports whether target refers to a job (a path, a .job package or an existing file) rather than an application
+// name.
 func IsJob(target string) bool {
 	if strings.HasSuffix(target, program.Extension) || strings.ContainsRune(target, filepath.Separator) || target == "." || target == ".." {
 		return true
@@ -28,10 +29,10 @@ func IsJob(target string) bool {
 	return err == nil
 }
 
-// OneApp checks the arguments of a command about one app.
+// OneApp validates the arguments of a command that takes one application name or job.
 func OneApp(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return errors.New("which app? Give its name, or a package, a program or the directory of a Go package")
+		return errors.New("missing argument: specify an application name, a .job package, a job binary or a Go package directory")
 	}
 	return OneJob(cmd, args)
 }
@@ -45,9 +46,9 @@ func OneJob(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case own == 0:
-		return errors.New("which job? Give a package, a program or the directory of a Go package")
+		return errors.New("missing JOB argument: specify a .job package, a job binary or a Go package directory")
 	case own > 1:
-		return fmt.Errorf("one job at a time, not %s; flags of the job itself go after --", strings.Join(args[:own], " and "))
+		return fmt.Errorf("expected one job, got %s; put the job's own flags after --", strings.Join(args[:own], " and "))
 	}
 	return nil
 }

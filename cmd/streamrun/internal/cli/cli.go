@@ -1,23 +1,22 @@
-// Package cli is what streamrun's commands have in common: how they end, which
-// settings they take, how they reach the brokers and the app that they are
-// about, and how they ask and answer.
+// Package cli contains the code shared by streamrun's commands: exit codes, settings flags, broker connections,
+// confirmation prompts and output formatting.
 package cli
 
 import "errors"
 
-// The statuses that streamrun exits with when not all went well.
+// Exit codes of streamrun.
 const (
-	ExitFailed = 1 // something went wrong while running
-	ExitUsage  = 2 // the command line was wrong
+	ExitFailed = 1 // runtime failure
+	ExitUsage  = 2 // invalid command line
 )
 
-// A failure is an error of running; others are of the command line.
+// failure wraps a runtime error. All other errors are treated as usage errors.
 type failure struct{ err error }
 
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
-// Failed marks an error, if there is one, as one of running.
+// Failed marks err as a runtime failure rather than a usage error. It returns nil if err is nil.
 func Failed(err error) error {
 	if err == nil {
 		return nil
@@ -25,7 +24,7 @@ func Failed(err error) error {
 	return &failure{err}
 }
 
-// IsFailure tells errors of running from those of the command line.
+// IsFailure reports whether err was marked as a runtime failure by Failed.
 func IsFailure(err error) bool {
 	var f *failure
 	return errors.As(err, &f)

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/term"
 )
 
-var errNotConfirmed = errors.New("nothing was done: it was not confirmed")
+var errNotConfirmed = errors.New("not confirmed; no changes were made")
 
-// Confirm asks before something that cannot be undone. Where nobody can answer,
-// --yes is needed.
+// Confirm prompts the user before an irreversible action, unless yes is set. It returns an error if the user declines,
+// or if standard input is neither a terminal nor a pipe.
 func Confirm(cmd *cobra.Command, yes bool, format string, args ...any) error {
 	if yes {
 		return nil
@@ -22,7 +22,7 @@ func Confirm(cmd *cobra.Command, yes bool, format string, args ...any) error {
 	in, ok := cmd.InOrStdin().(*os.File)
 	if ok && !term.IsTerminal(int(in.Fd())) && in == os.Stdin {
 		if info, err := in.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
-			return errors.New("this cannot be undone, and nobody is there to be asked: give --yes to do it")
+			return errors.New("this action cannot be undone and standard input is not a terminal: pass --yes to confirm")
 		}
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), format+" [y/N] ", args...)

@@ -19,22 +19,22 @@ import (
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
-// A Connection is what a command about an app on a cluster works with.
+// A Connection holds a command's Kafka clients and identifies the application that the command operates on.
 type Connection struct {
 	Client   *kgo.Client
 	Admin    *kadm.Client
-	App      string             // its name
+	App      string             // application name
 	Topology *describe.Topology // nil if only the name was given
 
 	flags *Settings
 }
 
-// AddConnection gives a command the flags of brokers.
+// AddConnection adds the broker connection flags to cmd and returns an unopened Connection that uses them.
 func AddConnection(cmd *cobra.Command) *Connection {
-	return &Connection{flags: AddSettings(cmd, append(connection, "id")...)}
+	return &Connection{flags: AddSettings(cmd, append(connectionSettings, "id")...)}
 }
 
-// Connect makes the client, and sees whether a broker answers.
+// Connect creates the Kafka clients and checks that a broker responds within 10 seconds.
 func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Values, error) {
 	v, _, err := c.flags.Brokers()
 	if err != nil {
@@ -57,16 +57,17 @@ func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Val
 	return v, nil
 }
 
-// Unreached says why no broker of a list was reached.
+// ConnectError adds the broker addresses to a connection error. A client.MismatchError is returned unchanged, because
+// it already names the cause.
 func Unreached(brokers string, err error) error {
 	var other *client.MismatchError
 	if errors.As(err, &other) {
 		return err
 	}
-	return fmt.Errorf("no broker answers at %s: is Kafka running there? (%w)", brokers, err)
+	return fmt.Errorf("cannot reach a broker at %s; check that Kafka is running there (%w)", brokers, err)
 }
 
-// ClientOptions are those of every client of streamrun.
+// ClientOptions returns the options shared by all of streamrun's Kafka clients.
 func ClientOptions(v settings.Values) ([]kgo.Opt, error) {
 	own, err := v.Client()
 	return append([]kgo.Opt{
@@ -82,8 +83,7 @@ func (c *Connection) Close() {
 	}
 }
 
-// Open is Connect, for a command about the app that target names: a job, or
-// else the name of an app.
+// Open connects to the brokers and resolves target, which is a job or an application name.
 func (c *Connection) Open(ctx context.Context, target string, args ...string) error {
 	v, err := c.Connect(ctx)
 	if err != nil {
@@ -96,7 +96,7 @@ func (c *Connection) Open(ctx context.Context, target string, args ...string) er
 	return c.describe(ctx, v, target, args)
 }
 
-// OpenJob is Open for a command that must know the topology.
+// OpenJob is like Open, but target must be a job, so Topology is always set.
 func (c *Connection) OpenJob(ctx context.Context, target string, args ...string) error {
 	v, err := c.Connect(ctx)
 	if err != nil {
@@ -107,7 +107,7 @@ func (c *Connection) OpenJob(ctx context.Context, target string, args ...string)
 
 func (c *Connection) describe(ctx context.Context, v settings.Values, target string, args []string) error {
 	if id := v.Text("id"); id != "" {
-		if err := os.Setenv("WEIR_ID", id); err != nil { // the job is asked under it
+		if err := os.Setenv("WEIR_ID", id); err != nil { // inherited by the job process that reports the topology
 			return err
 		}
 	}

@@ -11,24 +11,24 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// connection are the settings that it takes to talk to brokers.
-var connection = []string{"brokers", "tls", "tls-ca", "tls-cert", "tls-key", "sasl", "sasl-user", "sasl-password"}
+// connectionSettings names the settings needed to connect to brokers.
+var connectionSettings = []string{"brokers", "tls", "tls-ca", "tls-cert", "tls-key", "sasl", "sasl-user", "sasl-password"}
 
-// Settings are the flags of a command that are settings, and its file of them.
+// Settings reads a command's settings from flags, environment variables and the configuration file.
 type Settings struct {
 	flags  *pflag.FlagSet
 	config string
 	names  []string
 }
 
-// AddSettings adds flags for the settings of those names; for all without any.
+// AddSettings adds a flag to cmd for each named setting, or for every setting if names is empty.
 func AddSettings(cmd *cobra.Command, names ...string) *Settings {
 	s := &Settings{flags: cmd.Flags(), names: names}
 	for _, setting := range settings.All {
 		if len(names) > 0 && !slices.Contains(names, setting.Name) {
 			continue
 		}
-		help := setting.Help + "; or " + setting.Env()
+		help := setting.Help + "; env " + setting.Env()
 		if setting.Default != "" {
 			help += " (default " + setting.Default + ")"
 		}
@@ -39,11 +39,11 @@ func AddSettings(cmd *cobra.Command, names ...string) *Settings {
 		}
 		s.flags.String(setting.Name, "", help)
 	}
-	s.flags.StringVar(&s.config, "config", "", "YAML `file` with settings, named like flags; or WEIR_CONFIG")
+	s.flags.StringVar(&s.config, "config", "", "YAML configuration `file` whose keys are flag names; env WEIR_CONFIG")
 	return s
 }
 
-// SettingsOf are the settings of a command that AddSettings gave flags.
+// SettingsOf returns the Settings of a command whose flags were added by AddSettings.
 func SettingsOf(cmd *cobra.Command) *Settings {
 	s := &Settings{flags: cmd.Flags()}
 	if f := cmd.Flag("config"); f != nil {
@@ -52,8 +52,7 @@ func SettingsOf(cmd *cobra.Command) *Settings {
 	return s
 }
 
-// A switchFlag is true if it is given without a value. What its text must be is
-// for settings to say.
+// A switchFlag is a boolean flag that keeps its raw text, so that package settings can validate it.
 type switchFlag string
 
 func (s *switchFlag) String() string { return string(*s) }
@@ -63,8 +62,8 @@ func (s *switchFlag) Set(text string) error {
 	return nil
 }
 
-// Values reads the settings: flags go before the environment, and that before
-// the file. own are the job's own flags that the file sets.
+// Values reads the settings. Flags take precedence over the environment, which takes precedence over the configuration
+// file. own holds the job-specific flags set in the file.
 func (s *Settings) Values() (v, own settings.Values, err error) {
 	v = settings.Values{}
 	var errs []error
@@ -84,9 +83,9 @@ func (s *Settings) Values() (v, own settings.Values, err error) {
 	return v, own, errors.Join(errs...)
 }
 
-var errNoBrokers = errors.New("no brokers: give --brokers, as in --brokers localhost:9092, or set WEIR_BROKERS")
+var errNoBrokers = errors.New("no brokers configured: set --brokers (for example, localhost:9092) or WEIR_BROKERS")
 
-// Brokers is Values for commands that need brokers.
+// Brokers is like Values, but returns an error if no brokers are configured.
 func (s *Settings) Brokers() (v, own settings.Values, err error) {
 	v, own, err = s.Values()
 	if err == nil && len(v.List("brokers")) == 0 {

@@ -7,10 +7,10 @@ import (
 	"text/tabwriter"
 )
 
-// A Table is lines of columns.
+// A Table prints rows of text in aligned columns.
 type Table struct{ w *tabwriter.Writer }
 
-// NewTable begins a table with the names of its columns.
+// NewTable returns a Table with the given column headings.
 func NewTable(w io.Writer, columns ...string) *Table {
 	t := &Table{tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)}
 	upper := make([]any, len(columns))
@@ -21,7 +21,7 @@ func NewTable(w io.Writer, columns ...string) *Table {
 	return t
 }
 
-// Row adds a line.
+// Row adds a row. Empty cells are printed as "-".
 func (t *Table) Row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, c := range cells {
@@ -32,5 +32,5 @@ func (t *Table) Row(cells ...any) {
 	fmt.Fprintln(t.w, strings.Join(texts, "\t"))
 }
 
-// Flush writes the table: only now is it known how wide its columns are.
+// Flush computes the column widths and writes the buffered rows.
 func (t *Table) Flush() error { return t.w.Flush() }

@@ -11,19 +11,19 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// List is names in a sentence.
+// List joins names with commas. It returns "nothing" for an empty list.
 func List(names []string) string { return cmp.Or(strings.Join(names, ", "), "nothing") }
 
-// Indent moves all lines but the first n columns to the right.
+// Indent indents every line except the first by n spaces.
 func Indent(text string, n int) string {
 	return strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", n))
 }
 
-// Brief is the first line of a text, shortened.
-func Brief(text string, most int) string {
+// Brief returns the first line of text, truncated to limit runes. It appends "..." if anything was removed.
+func Brief(text string, limit int) string {
 	text, _, more := strings.Cut(text, "\n")
-	if utf8.RuneCountInString(text) > most {
-		text, more = string([]rune(text)[:most]), true
+	if utf8.RuneCountInString(text) > limit {
+		text, more = string([]rune(text)[:limit]), true
 	}
 	if more {
 		text += "..."
@@ -31,30 +31,31 @@ func Brief(text string, most int) string {
 	return text
 }
 
-// Printable is bytes as text if they are text, or else as numbers.
+// Printable returns b as text if it is printable UTF-8, and in hexadecimal otherwise.
 func Printable(b []byte) string {
 	switch {
 	case b == nil:
 		return "none"
 	case len(b) == 0:
 		return `""`
-	case utf8.Valid(b) && strings.IndexFunc(string(b), isOfNoText) < 0:
+	case utf8.Valid(b) && strings.IndexFunc(string(b), isUnprintable) < 0:
 		return string(b)
 	}
-	const most = 512
-	if len(b) > most {
-		return fmt.Sprintf("% x ... (%d bytes)", b[:most], len(b))
+	const limit = 512
+	if len(b) > limit {
+		return fmt.Sprintf("% x ... (%d bytes)", b[:limit], len(b))
 	}
 	return fmt.Sprintf("% x", b)
 }
 
-// isOfNoText says which characters could change a terminal instead of being shown on it. Joiners hold emoji together.
-func isOfNoText(r rune) bool {
+// isUnprintable reports whether r could act as a terminal control character. Zero-width joiners are allowed because
+// emoji sequences contain them.
+func isUnprintable(r rune) bool {
 	const nonJoiner, joiner = '\u200c', '\u200d'
 	return !unicode.IsPrint(r) && !unicode.IsSpace(r) && r != nonJoiner && r != joiner
 }
 
-// EventTime shows a watermark.
+// EventTime formats a watermark in Unix milliseconds as a UTC timestamp, "none" or "end".
 func EventTime(ms int64) string {
 	switch ms {
 	case watermark.None:

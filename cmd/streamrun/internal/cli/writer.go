@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 )
 
-// A Writer may be written to by several goroutines.
+// A Writer is an io.Writer that is safe for concurrent use.
 type Writer struct {
 	mu sync.Mutex
 	w  io.Writer
@@ -24,7 +24,7 @@ func (w *Writer) Write(b []byte) (int, error) {
 	return w.w.Write(b)
 }
 
-// Turn makes it write to another writer from now on, and returns the former.
+// Redirect replaces the underlying writer and returns the previous one.
 func (w *Writer) Turn(to io.Writer) io.Writer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -33,7 +33,7 @@ func (w *Writer) Turn(to io.Writer) io.Writer {
 	return from
 }
 
-// IsTerminal says whether somebody reads at a terminal what is written.
+// IsTerminal reports whether the underlying writer is a terminal.
 func (w *Writer) IsTerminal() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

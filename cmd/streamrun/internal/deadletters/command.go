@@ -1,5 +1,4 @@
-// Package deadletters is the commands of streamrun dlq, for people who look at
-// dead letters, mend them and send them back.
+// Package deadletters implements streamrun dlq, which lists, edits, redrives and purges dead letters.
 package deadletters
 
 import (
@@ -15,16 +14,17 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// topicHelp says what commands about dead letters take.
-const topicHelp = `TOPIC is a topic of dead letters, or a job that has one. A dead letter's ID is partition:offset.`
+// topicHelp is the help text for the TOPIC and ID arguments.
+const topicHelp = `TOPIC is a dead-letter topic, or a job that has one. The ID of a dead letter is partition:offset.`
 
-// Command is streamrun dlq with what is below it.
+// Command returns the streamrun dlq command and its subcommands.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dlq",
-		Short: "Look at dead letters, mend them and send them back",
-		Long: `A record that cannot be decoded, processed or written becomes a dead letter where the job says so
-(stream.DeadLetter): its bytes as they were, with what went wrong in headers, in the same transaction.
+		Short: "Inspect, edit, redrive and purge dead letters",
+		Long: `With the stream.DeadLetter error policy, a record that cannot be decoded, processed or produced is written to a
+dead-letter topic as part of the job's transaction. The dead letter has the original key and value, and its
+headers describe the error.
 
 ` + topicHelp,
 	}
@@ -32,7 +32,7 @@ func Command() *cobra.Command {
 	return cmd
 }
 
-// A target is the topic of dead letters that a command is about.
+// A target is the dead-letter topic that a command operates on.
 type target struct {
 	*cli.Connection
 	isJSON bool
@@ -40,9 +40,8 @@ type target struct {
 
 func newTarget(cmd *cobra.Command) target { return target{Connection: cli.AddConnection(cmd)} }
 
-// letters connects, and returns the name of the dead-letter topic that target
-// names.
-func (a target) letters(ctx context.Context, target string) (string, error) {
+// resolveTopic connects to the brokers and returns the dead-letter topic for target, which is a topic name or a job.
+func (a target) resolveTopic(ctx context.Context, target string) (string, error) {
 	if err := a.Open(ctx, target); err != nil {
 		return "", err
 	}
@@ -51,37 +50,37 @@ func (a target) letters(ctx context.Context, target string) (string, error) {
 	}
 	switch topics := a.Topology.With(describe.DeadLetter); len(topics) {
 	case 0:
-		return "", cli.Failed(fmt.Errorf("job %s has no topic of dead letters: no policy of it is stream.DeadLetter", target))
+		return "", cli.Failed(fmt.Errorf("job %s has no dead-letter topic: it does not use the stream.DeadLetter policy", target))
 	case 1:
 		a.App = topics[0]
 		return a.App, nil
 	default:
-		return "", cli.Failed(fmt.Errorf("job %s has several topics of dead letters: give one of %s", target, strings.Join(topics, ", ")))
+		return "", cli.Failed(fmt.Errorf("job %s has several dead-letter topics: specify one of %s", target, strings.Join(topics, ", ")))
 	}
 }
 
 func oneTopic(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return errors.New("which dead letters? Give their topic, or a job that has one")
+		return errors.New("expected one argument: a dead-letter topic, or a job that has one")
 	}
 	return nil
 }
 
 func topicAndID(cmd *cobra.Command, args []string) error {
 	if len(args) != 2 {
-		return errors.New("which dead letter? Give its topic, or a job that has one, and its id, as 0:17")
+		return errors.New("expected two arguments: a dead-letter topic (or a job that has one) and a dead letter ID such as 0:17")
 	}
 	_, err := dlq.ParseID(args[1])
 	return err
 }
 
-// letter reads the letter that the arguments of a command name.
-func (a target) letter(ctx context.Context, args []string) (*dlq.Letter, error) {
+// findLetter reads the dead letter identified by the TOPIC and ID arguments.
+func (a target) findLetter(ctx context.Context, args []string) (*dlq.Letter, error) {
 	id, err := dlq.ParseID(args[1])
 	if err != nil {
 		return nil, err
 	}
-	name, err := a.letters(ctx, args[0])
+	name, err := a.resolveTopic(ctx, args[0])
 	if err != nil {
 		return nil, err
 	}

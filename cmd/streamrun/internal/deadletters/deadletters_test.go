@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestMain makes the program of the tests the clickstream job's, if it is asked what it is.
+// TestMain makes the test binary act as the clickstream job when it is run with a describe request.
 func TestMain(m *testing.M) {
 	if os.Getenv(describe.Request) != "" {
 		stream.Main(clickstream.Topology)
@@ -27,8 +27,7 @@ func TestMain(m *testing.M) {
 	streamruntest.Main(m)
 }
 
-// TestDLQTranscript lets the clickstream job make dead letters, and treats them
-// as a user would.
+// TestDLQTranscript runs the dlq commands on dead letters from the clickstream job.
 func TestDLQTranscript(t *testing.T) {
 	addrs := kafkatest.Start(t).Addrs()
 	for _, name := range []string{"clicks", "page-views", "visits", "clicks-late", clickstream.Dead} {
@@ -50,9 +49,8 @@ func TestDLQTranscript(t *testing.T) {
 	streamruntest.Transcript(t, "transcript.txt", map[string]string{"BROKERS": strings.Join(addrs, ",")}, job)
 }
 
-// TestDLQAsksBeforeItActs has a dry run, and a purge that is not confirmed,
-// while somebody else redrives: he is not shut out.
-func TestDLQAsksBeforeItActs(t *testing.T) {
+// Neither a dry run nor an unconfirmed purge may fence a concurrent redrive.
+func TestDLQDryRunDoesNotFenceRedrive(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
 	kafkatest.CreateTopic(t, addrs, "dead", 1, nil)
@@ -75,7 +73,7 @@ func TestDLQAsksBeforeItActs(t *testing.T) {
 		return cmd.ExecuteContext(t.Context())
 	}
 	require.NoError(t, dlqCommand("redrive", "dead", "--all", "--dry-run"))
-	require.Equal(t, "would send 1 to topic in\n", out.String())
-	require.ErrorContains(t, dlqCommand("purge", "dead", "--all"), "this cannot be undone")
+	require.Equal(t, "would redrive 1 to topic in\n", out.String())
+	require.ErrorContains(t, dlqCommand("purge", "dead", "--all"), "this action cannot be undone")
 	require.NoError(t, a.Commit(t.Context()))
 }

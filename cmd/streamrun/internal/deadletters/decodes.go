@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// decodes returns an error if a letter gets a key or value which the job could not
-// decode when it is sent back. Without a job, nobody knows.
-func decodes(job *describe.Topology, l *dlq.Letter, key, value []byte) error {
+// validateEdit returns an error if the job could not decode the changed key or value of a dead letter. It accepts any
+// edit if job is nil.
+func validateEdit(job *describe.Topology, l *dlq.Letter, key, value []byte) error {
 	if job == nil || l.Origin == nil {
 		return nil
 	}
@@ -22,11 +22,11 @@ func decodes(job *describe.Topology, l *dlq.Letter, key, value []byte) error {
 	if !ok {
 		return nil
 	}
-	takes := topic.Takes
-	if takes == nil { // a program of an older version, which tells the encodings only
-		takes = &describe.Takes{}
+	types := topic.Takes
+	if types == nil { // older job binaries report only the encodings
+		types = &describe.Takes{}
 	}
-	hold := func(what, encoding string, shape *describe.Shape, before, now []byte) error {
+	check := func(what, encoding string, shape *describe.Shape, before, now []byte) error {
 		if flow.Same(before, now) {
 			return nil
 		}
@@ -34,16 +34,16 @@ func decodes(job *describe.Topology, l *dlq.Letter, key, value []byte) error {
 		if err == nil {
 			return nil
 		}
-		return fmt.Errorf("topic %s, partition %d, offset %d: the job could not decode the %s %s: %w; nothing was changed, "+
-			"and --force writes it all the same",
+		return fmt.Errorf("topic %s, partition %d, offset %d: the job could not decode the %s %s: %w; nothing was changed; use "+
+			"--force to write it anyway",
 			l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, what, cli.Brief(cli.Printable(now), 200), err)
 	}
-	return errors.Join(hold("key", topic.Key, takes.Key, l.Key, key), hold("value", topic.Value, takes.Value, l.Value, value))
+	return errors.Join(check("key", topic.Key, types.Key, l.Key, key), check("value", topic.Value, types.Value, l.Value, value))
 }
 
-// keep saves what somebody has typed in an editor and would have to type again. It
-// returns what to tell him.
-func keep(value []byte) error {
+// saveRejectedEdit writes a rejected value to a temporary file, so that the user does not have to retype it. It returns
+// an error that names the file.
+func saveRejectedEdit(value []byte) error {
 	f, err := os.CreateTemp("", "streamrun-edited-")
 	if err != nil {
 		return err
@@ -52,5 +52,5 @@ func keep(value []byte) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return fmt.Errorf("what was typed is kept: mend it, and give --value-file %s", f.Name())
+	return fmt.Errorf("your edit was saved; correct it and retry with --value-file %s", f.Name())
 }

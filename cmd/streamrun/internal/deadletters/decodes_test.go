@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestEditsThatTheJobCannotDecode mistypes a click for the job that reads it, and for nobody.
-func TestEditsThatTheJobCannotDecode(t *testing.T) {
+// Edits are validated if the target is a job, but not if it is a topic name.
+func TestEditRejectsUndecodableValue(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, clickstream.Dead, 1, nil)
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: clickstream.Dead, Value: []byte("{"), Headers: []kgo.RecordHeader{
@@ -25,7 +25,7 @@ func TestEditsThatTheJobCannotDecode(t *testing.T) {
 	}})
 	job, err := os.Executable() // see TestMain
 	require.NoError(t, err)
-	open := "0:0" // the letter that is not replaced yet
+	open := "0:0" // ID of the latest version of the dead letter
 	edit := func(target string, args ...string) error {
 		var out strings.Builder
 		cmd := Command()
@@ -39,23 +39,23 @@ func TestEditsThatTheJobCannotDecode(t *testing.T) {
 	}
 	written := func() (values []string) {
 		for _, r := range kafkatest.ReadAll(t, addrs, clickstream.Dead, kgo.ReadCommitted())[0] {
-			if r.Value != nil { // a mark has none
+			if r.Value != nil { // status markers have no value
 				values = append(values, string(r.Value))
 			}
 		}
 		return values
 	}
-	const says = "topic clicks, partition 2, offset 17: the job could not decode the value "
+	const wantText = "topic clicks, partition 2, offset 17: the job could not decode the value "
 	err = edit(job, "--value", `{"visitor":"ann"`)
-	require.ErrorContains(t, err, says+`{"visitor":"ann": `)
-	require.ErrorContains(t, err, "unexpected end of JSON input; nothing was changed, and --force writes it all the same")
+	require.ErrorContains(t, err, wantText+`{"visitor":"ann": `)
+	require.ErrorContains(t, err, "unexpected end of JSON input; nothing was changed; use --force to write it anyway")
 	err = edit(job, "--value", `{"visitor":7}`)
-	require.ErrorContains(t, err, says+`{"visitor":7}: visitor: it is a JSON number, and the job takes text there`)
+	require.ErrorContains(t, err, wantText+`{"visitor":7}: visitor: got a JSON number, but the job expects a string`)
 
 	t.Setenv("TMPDIR", t.TempDir())
 	t.Setenv("EDITOR", `f() { printf '{"visitor":8}' >"$1"; }; f`)
 	err = edit(job)
-	require.ErrorContains(t, err, says)
+	require.ErrorContains(t, err, wantText)
 	kept := regexp.MustCompile(`--value-file (\S+)`).FindStringSubmatch(err.Error())
 	require.Len(t, kept, 2, err)
 	require.Equal(t, os.Getenv("TMPDIR"), filepath.Dir(kept[1]))
@@ -67,9 +67,9 @@ func TestEditsThatTheJobCannotDecode(t *testing.T) {
 	err = edit(job, "--value", `{"visitor":9}`, "--force")
 	require.NoError(t, err)
 	err = edit(clickstream.Dead, "--value", `{"visitor":`)
-	require.NoError(t, err, "nobody knows what reads it")
+	require.NoError(t, err, "a topic name gives no type to validate against")
 	err = edit(job, "--key", "ann")
-	require.NoError(t, err, "the value is not changed")
+	require.NoError(t, err, "an unchanged value is not validated")
 	err = edit(job, "--value", `{"visitor":"ann"}`)
 	require.NoError(t, err)
 	require.Equal(t, []string{"{", `{"visitor":9}`, `{"visitor":`, `{"visitor":`, `{"visitor":"ann"}`}, written())

@@ -16,37 +16,36 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// edits are the flags of edit.
-type edits struct {
+type editFlags struct {
 	target
 	value, file, key string
 	force            bool
 }
 
 func editCommand() *cobra.Command {
-	var e edits
+	var e editFlags
 	cmd := &cobra.Command{
 		Use:   "edit TOPIC ID",
-		Short: "Change what a dead letter holds, before it is redriven",
-		Long: `edit replaces a dead letter by one with another value: that of --value, of a file, or what an editor ($EDITOR)
-makes of it. All else that is known of it stays. The new one has another id, which is printed.
+		Short: "Change a dead letter's key or value before redriving it",
+		Long: `edit replaces a dead letter with a copy that has a new key or value, and prints the ID of the copy. The value
+comes from --value, --value-file or $EDITOR. All metadata is preserved.
 
 ` + topicHelp + `
-Given the job, edit knows what it reads from the topic that the record came from, and refuses what it could not decode.`,
+If TOPIC is a job, edit rejects a key or value that the job could not decode.`,
 		Example: `  streamrun dlq edit clicks-dead 0:17 --value '{"id":"c1","visitor":"ann","page":"home"}' --brokers localhost:9092
   EDITOR=vi streamrun dlq edit clicks-dead 0:17 --brokers localhost:9092
   EDITOR=vi streamrun dlq edit clickstream.job 0:17 --brokers localhost:9092`,
 		Args: topicAndID,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("value") && e.file != "" {
-				return errors.New("give --value or --value-file, not both")
+				return errors.New("--value cannot be combined with --value-file")
 			}
-			l, err := e.letter(cmd.Context(), args)
+			l, err := e.findLetter(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
 			defer e.Close()
-			key, value, err := e.changed(cmd, l)
+			key, value, err := e.newContents(cmd, l)
 			if err == nil {
 				err = e.edit(cmd, l, key, value)
 			}
@@ -57,32 +56,32 @@ Given the job, edit knows what it reads from the topic that the record came from
 	cmd.Flags().StringVar(&e.value, "value", "", "the new `value`")
 	cmd.Flags().StringVar(&e.file, "value-file", "", "`file` with the new value")
 	cmd.Flags().StringVar(&e.key, "key", "", "the new `key`")
-	cmd.Flags().BoolVar(&e.force, "force", false, "write it though the job cannot decode it")
+	cmd.Flags().BoolVar(&e.force, "force", false, "write the edit even if the job cannot decode it")
 	return cmd
 }
 
-// changed returns what the letter is to hold, if the job can decode it.
-func (e *edits) changed(cmd *cobra.Command, l *dlq.Letter) (key, value []byte, err error) {
+// newContents returns the new key and value. Unless --force is set, it checks that the job can decode them.
+func (e *editFlags) newContents(cmd *cobra.Command, l *dlq.Letter) (key, value []byte, err error) {
 	key, value = l.Key, l.Value
 	if cmd.Flags().Changed("key") {
 		key = []byte(e.key)
 	}
-	isTyped := false
+	fromEditor := false
 	switch {
 	case cmd.Flags().Changed("value"):
 		value = []byte(e.value)
 	case e.file != "":
 		value, err = os.ReadFile(e.file)
 	case !cmd.Flags().Changed("key"):
-		isTyped = true
-		value, err = editor(cmd, l.Value)
+		fromEditor = true
+		value, err = runEditor(cmd, l.Value)
 	}
 	if err != nil || e.force {
 		return key, value, err
 	}
-	err = decodes(e.Topology, l, key, value)
-	if err != nil && isTyped {
-		err = errors.Join(err, keep(value))
+	err = validateEdit(e.Topology, l, key, value)
+	if err != nil && fromEditor {
+		err = errors.Join(err, saveRejectedEdit(value))
 	}
 	return key, value, err
 }
@@ -99,7 +98,7 @@ func (a target) edit(cmd *cobra.Command, l *dlq.Letter, key, value []byte) error
 		return err
 	}
 	defer actor.End()
-	now, err := actor.Find(ctx, l.ID) // it may have been closed meanwhile
+	now, err := actor.Find(ctx, l.ID) // another command may have redriven, purged or replaced it
 	if err != nil {
 		return err
 	}
@@ -117,11 +116,11 @@ func (a target) edit(cmd *cobra.Command, l *dlq.Letter, key, value []byte) error
 	return nil
 }
 
-// editor lets the user change a value in his editor. One that he leaves alone stays what it is: no value is no empty one.
-func editor(cmd *cobra.Command, value []byte) ([]byte, error) {
+// runEditor opens value in $EDITOR and returns the result. An unchanged nil value stays nil instead of becoming empty.
+func runEditor(cmd *cobra.Command, value []byte) ([]byte, error) {
 	name := os.Getenv("EDITOR")
 	if name == "" {
-		return nil, errors.New("give --value or --value-file, or set EDITOR to the editor to use")
+		return nil, errors.New("no new value: pass --value or --value-file, or set EDITOR")
 	}
 	dir, err := os.MkdirTemp("", "streamrun-edit-")
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestEmptyAndMissing shows, edits and redrives letters without key or value, and with empty ones: each stays what it is,
-// and one can be made the other.
-func TestEmptyAndMissing(t *testing.T) {
+// show, edit and redrive preserve the difference between null and empty keys and values, and edit can turn a null key
+// into an empty one.
+func TestNullAndEmptyKeysAndValues(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
 	kafkatest.CreateTopic(t, addrs, "dead", 1, nil)
@@ -32,8 +32,8 @@ func TestEmptyAndMissing(t *testing.T) {
 		return out.String()
 	}
 	for id, want := range map[string]string{"0:0": `""/""`, "0:1": `""/none`, "0:2": `none/""`, "0:3": "none/none"} {
-		says := regexp.MustCompile(`(?m)^(?:key|value) +(.*)$`).FindAllStringSubmatch(command("show", "dead", id), -1)
-		require.Equal(t, want, says[0][1]+"/"+says[1][1])
+		fields := regexp.MustCompile(`(?m)^(?:key|value) +(.*)$`).FindAllStringSubmatch(command("show", "dead", id), -1)
+		require.Equal(t, want, fields[0][1]+"/"+fields[1][1])
 	}
 	require.Contains(t, command("list", "dead", "--json"), `"Key":null,"Value":""`)
 

@@ -20,18 +20,18 @@ func listCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list TOPIC",
 		Short: "List dead letters",
-		Long: `list shows the dead letters that are open: neither redriven, nor purged, nor replaced by an edited one. Flags
-choose among them; a letter is shown if it agrees with all of them.
+		Long: `list shows open dead letters: those that have not been redriven, purged or replaced by an edit. If several
+filter flags are given, a dead letter must match all of them.
 
 ` + topicHelp,
 		Example: `  streamrun dlq list clicks-dead --brokers localhost:9092 --since 2h
   streamrun dlq list clickstream.job --brokers localhost:9092 --reason undecodable --json`,
 		Args: oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := d.read(); err != nil {
+			if err := d.parseFilter(); err != nil {
 				return err
 			}
-			name, err := d.letters(cmd.Context(), args[0])
+			name, err := d.resolveTopic(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
@@ -40,9 +40,9 @@ choose among them; a letter is shown if it agrees with all of them.
 		},
 	}
 	d = addFilter(cmd)
-	cmd.Flags().IntVar(&limit, "limit", 50, "list at most this `number`; 0 for all")
-	cmd.Flags().BoolVar(&d.filter.Closed, "all", false, "also those that were redriven, purged or replaced")
-	cmd.Flags().BoolVar(&d.isJSON, "json", false, "print each as a line of JSON")
+	cmd.Flags().IntVar(&limit, "limit", 50, "maximum `number` of dead letters to list; 0 for no limit")
+	cmd.Flags().BoolVar(&d.filter.Closed, "all", false, "include dead letters that were redriven, purged or replaced")
+	cmd.Flags().BoolVar(&d.isJSON, "json", false, "print one JSON object per dead letter")
 	return cmd
 }
 

@@ -14,33 +14,33 @@ func purgeCommand() *cobra.Command {
 	var all, yes bool
 	cmd := &cobra.Command{
 		Use:   "purge TOPIC",
-		Short: "Give dead letters up",
-		Long: `purge marks dead letters as purged, and deletes the head of the topic in which none is open. It asks first.
+		Short: "Discard dead letters permanently",
+		Long: `purge asks for confirmation and marks the selected dead letters as purged. It then deletes the records that
+precede the first open dead letter of each partition.
 
 ` + topicHelp,
 		Example: `  streamrun dlq purge clicks-dead --reason undecodable --until 720h --brokers localhost:9092`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.act(cmd, args[0], all, func(name string) error { return d.purge(cmd, name, yes) })
+			return d.withSelection(cmd, args[0], all, func(name string) error { return d.purge(cmd, name, yes) })
 		},
 	}
 	d = addFilter(cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "all that are open")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&all, "all", false, "purge all open dead letters")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
-// purge looks before it asks, and acts only then: whoever acts on the topic while
-// the user thinks is not disturbed. What came meanwhile was not asked about, and
-// stays.
+// purge starts its transaction only after confirmation, so that a pending prompt does not fence other dlq commands.
+// Dead letters that arrive during the prompt are not purged.
 func (d *selection) purge(cmd *cobra.Command, name string, yes bool) error {
 	ctx := cmd.Context()
-	asked, err := dlq.Open(ctx, d.Client, name)
+	snapshot, err := dlq.Open(ctx, d.Client, name)
 	if err != nil {
 		return err
 	}
 	n := 0
-	if err := asked.Each(ctx, func(l *dlq.Letter) error {
+	if err := snapshot.Each(ctx, func(l *dlq.Letter) error {
 		if d.filter.Match(l) {
 			n++
 		}
@@ -52,7 +52,7 @@ func (d *selection) purge(cmd *cobra.Command, name string, yes bool) error {
 		fmt.Fprintln(cmd.OutOrStdout(), "no dead letters")
 		return nil
 	}
-	if err := cli.Confirm(cmd, yes, "Give %s of topic %s up for good?", letters(n), name); err != nil {
+	if err := cli.Confirm(cmd, yes, "Permanently purge %s from topic %s?", formatCount(n), name); err != nil {
 		return err
 	}
 	a, err := dlq.Begin(ctx, d.Client, name, dlq.Purged)
@@ -61,7 +61,7 @@ func (d *selection) purge(cmd *cobra.Command, name string, yes bool) error {
 	}
 	defer a.End()
 	err = a.Each(ctx, func(l *dlq.Letter) error {
-		if !d.filter.Match(l) || !asked.Holds(l.ID) {
+		if !d.filter.Match(l) || !snapshot.Holds(l.ID) {
 			return nil
 		}
 		return a.Close(ctx, l)
@@ -69,7 +69,7 @@ func (d *selection) purge(cmd *cobra.Command, name string, yes bool) error {
 	if err == nil {
 		err = a.Commit(ctx)
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), were(a.Done), "purged")
+	fmt.Fprintln(cmd.OutOrStdout(), formatCountWithVerb(a.Done), "purged")
 	if err != nil {
 		return err
 	}

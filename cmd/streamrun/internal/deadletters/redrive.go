@@ -17,45 +17,47 @@ func redriveCommand() *cobra.Command {
 	var all, dry bool
 	cmd := &cobra.Command{
 		Use:   "redrive TOPIC",
-		Short: "Send dead letters back to where they came from",
-		Long: `redrive writes dead letters back to the topic and partition that they came from, as they were, and marks them
-as redriven in the same transaction: to do it again, or after an interruption, does nothing twice. Should one
-fail again, its dead letter counts the attempts on and keeps the time when it was first seen.
+		Short: "Send dead letters back to their source topic",
+		Long: `redrive writes dead letters back to their original topic and partition, and marks them as redriven in the same
+transaction. Repeating or resuming a redrive therefore creates no duplicates. If a record fails again, its new dead
+letter continues the attempt count and keeps the first-seen time.
 
-A redriven record passes the whole topology again: where a stream had gone several ways before the operator that
-failed, the others see it a second time. A letter stays, and is named, if it cannot go back: its topic is gone or
-takes no record of that size, or it is a result, which came from no topic.
+A redriven record goes through the whole topology again. If the stream branches upstream of the failed operator,
+the other branches process the record twice.
+
+A dead letter is skipped and reported if its source topic no longer exists, if it is too large for that topic, or
+if it is a computed result that has no source record.
 
 ` + topicHelp,
 		Example: `  streamrun dlq redrive clicks-dead --all --brokers localhost:9092
   streamrun dlq redrive clicks-dead --operator parse --since 2h --dry-run --brokers localhost:9092`,
 		Args: oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.act(cmd, args[0], all, func(name string) error {
+			return d.withSelection(cmd, args[0], all, func(name string) error {
 				if dry {
-					return d.rehearse(cmd, name)
+					return d.dryRun(cmd, name)
 				}
 				return d.redrive(cmd, name)
 			})
 		},
 	}
 	d = addFilter(cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "all that are open")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only say what would be done")
+	cmd.Flags().BoolVar(&all, "all", false, "redrive all open dead letters")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be redriven without writing anything")
 	return cmd
 }
 
-// eachRedriven calls f with the letters that were chosen, and the records that
-// send them back. It says which of them have to stay.
+// eachRedriven calls f with each selected dead letter and the record that redrives it. Dead letters that cannot be
+// redriven are reported on standard error.
 func (d *selection) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*dlq.Letter, *kgo.Record) error) error {
 	return topic.Each(cmd.Context(), func(l *dlq.Letter) error {
 		if !d.filter.Match(l) {
 			return nil
 		}
 		r, err := topic.Redrive(l)
-		var stays *dlq.StaysError
-		if errors.As(err, &stays) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "left: %v\n", err)
+		var skipped *dlq.StaysError
+		if errors.As(err, &skipped) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", err)
 			return nil
 		}
 		if err != nil {
@@ -65,9 +67,8 @@ func (d *selection) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*d
 	})
 }
 
-// rehearse says what redrive would do. It only reads, so that whoever redrives
-// meanwhile is not disturbed.
-func (d *selection) rehearse(cmd *cobra.Command, name string) error {
+// dryRun prints what redrive would do. It only reads, so it does not fence a concurrent redrive.
+func (d *selection) dryRun(cmd *cobra.Command, name string) error {
 	topic, err := dlq.Open(cmd.Context(), d.Client, name)
 	if err != nil {
 		return err
@@ -80,10 +81,10 @@ func (d *selection) rehearse(cmd *cobra.Command, name string) error {
 		return err
 	}
 	for _, topic := range slices.Sorted(maps.Keys(to)) {
-		fmt.Fprintf(cmd.OutOrStdout(), "would send %d to topic %s\n", to[topic], topic)
+		fmt.Fprintf(cmd.OutOrStdout(), "would redrive %d to topic %s\n", to[topic], topic)
 	}
 	if len(to) == 0 {
-		fmt.Fprintln(cmd.OutOrStdout(), "would send nothing")
+		fmt.Fprintln(cmd.OutOrStdout(), "no dead letters to redrive")
 	}
 	return nil
 }
@@ -99,15 +100,15 @@ func (d *selection) redrive(cmd *cobra.Command, name string) error {
 	if err == nil {
 		err = a.Commit(ctx)
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), were(a.Done), "sent back")
+	fmt.Fprintln(cmd.OutOrStdout(), formatCountWithVerb(a.Done), "redriven")
 	if err != nil || a.Done == 0 {
 		return err
 	}
 	return a.Trim(ctx)
 }
 
-// letters is n letters in words.
-func letters(n int) string {
+// formatCount returns a phrase such as "2 dead letters".
+func formatCount(n int) string {
 	switch n {
 	case 0:
 		return "no dead letter"
@@ -117,10 +118,10 @@ func letters(n int) string {
 	return fmt.Sprintf("%d dead letters", n)
 }
 
-// were begins a sentence about n letters.
-func were(n int) string {
+// formatCountWithVerb returns a phrase such as "2 dead letters were".
+func formatCountWithVerb(n int) string {
 	if n < 2 {
-		return letters(n) + " was"
+		return formatCount(n) + " was"
 	}
-	return letters(n) + " were"
+	return formatCount(n) + " were"
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// selection are the flags of commands about several dead letters.
+// selection holds the filter flags of list, redrive and purge.
 type selection struct {
 	target
 	filter       dlq.Filter
@@ -22,36 +22,36 @@ type selection struct {
 func addFilter(cmd *cobra.Command) *selection {
 	d := &selection{target: newTarget(cmd)}
 	f := cmd.Flags()
-	f.StringSliceVar(&d.ids, "letter", nil, "only those of these `ids`, partition:offset")
-	f.StringVar(&d.filter.Topic, "from", "", "only those that came from this `topic`")
-	f.StringVar(&d.filter.Operator, "operator", "", "only those that failed in this `operator`")
-	f.StringVar(&d.filter.Reason, "reason", "", "only those of this `reason`: undecodable, failed, too_large, future, past or no_time")
-	f.StringVar(&d.filter.Error, "error", "", "only those whose error contains this `text`, in any case")
-	f.StringVar(&d.filter.Correlation, "correlation-id", "", "only those of this correlation `id`")
-	f.StringVar(&d.since, "since", "", "only those first seen then or later: a `time`, as 2026-03-02T09:00:00Z, or an age, as 2h")
-	f.StringVar(&d.until, "until", "", "only those first seen before that `time` or age")
+	f.StringSliceVar(&d.ids, "letter", nil, "filter by dead letter `ids` (partition:offset)")
+	f.StringVar(&d.filter.Topic, "from", "", "filter by source `topic`")
+	f.StringVar(&d.filter.Operator, "operator", "", "filter by the `operator` that failed")
+	f.StringVar(&d.filter.Reason, "reason", "", "filter by `reason`: undecodable, failed, too_large, future, past or no_time")
+	f.StringVar(&d.filter.Error, "error", "", "filter by `text` in the error message (case-insensitive)")
+	f.StringVar(&d.filter.Correlation, "correlation-id", "", "filter by correlation `id`")
+	f.StringVar(&d.since, "since", "", "select dead letters first seen at or after this `time` (2026-03-02T09:00:00Z) or age (2h)")
+	f.StringVar(&d.until, "until", "", "select dead letters first seen before this `time` or age")
 	return d
 }
 
-// read completes the filter.
-func (d *selection) read() (err error) {
+// parseFilter parses --letter, --since and --until into d.filter.
+func (d *selection) parseFilter() (err error) {
 	var errs []error
 	for _, text := range d.ids {
 		id, err := dlq.ParseID(text)
 		errs = append(errs, err)
 		d.filter.IDs = append(d.filter.IDs, id)
 	}
-	if d.filter.Since, err = moment(d.since); err != nil {
+	if d.filter.Since, err = parseTimeOrAge(d.since); err != nil {
 		errs = append(errs, fmt.Errorf("--since: %w", err))
 	}
-	if d.filter.Until, err = moment(d.until); err != nil {
+	if d.filter.Until, err = parseTimeOrAge(d.until); err != nil {
 		errs = append(errs, fmt.Errorf("--until: %w", err))
 	}
 	return errors.Join(errs...)
 }
 
-// moment reads a time or an age.
-func moment(text string) (time.Time, error) {
+// parseTimeOrAge parses an RFC 3339 timestamp, or a duration that is subtracted from the current time.
+func parseTimeOrAge(text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -60,22 +60,22 @@ func moment(text string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return t, fmt.Errorf("%q is neither a time, as 2026-03-02T09:00:00Z, nor an age, as 2h30m", text)
+		return t, fmt.Errorf("invalid time %q: expected a timestamp such as 2026-03-02T09:00:00Z or an age such as 2h30m", text)
 	}
 	return t, nil
 }
 
-// act runs f with the name of a topic, if it is said which letters of it are
-// meant.
-func (d *selection) act(cmd *cobra.Command, target string, all bool, f func(name string) error) error {
-	if err := d.read(); err != nil {
+// withSelection checks that either --all or a filter is given, connects, and calls f with the name of the dead-letter
+// topic.
+func (d *selection) withSelection(cmd *cobra.Command, target string, all bool, f func(name string) error) error {
+	if err := d.parseFilter(); err != nil {
 		return err
 	}
 	if d.filter.IsZero() != all {
-		return errors.New("which ones? Give --all, or what chooses some: --letter, --from, --operator, --reason, --error, " +
+		return errors.New("specify either --all or at least one filter: --letter, --from, --operator, --reason, --error, " +
 			"--correlation-id, --since or --until")
 	}
-	name, err := d.letters(cmd.Context(), target)
+	name, err := d.resolveTopic(cmd.Context(), target)
 	if err != nil {
 		return err
 	}

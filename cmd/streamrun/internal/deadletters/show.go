@@ -17,13 +17,13 @@ func showCommand() *cobra.Command {
 	var a target
 	cmd := &cobra.Command{
 		Use:   "show TOPIC ID",
-		Short: "Show all that is known of a dead letter",
-		Long: "show shows a dead letter: where it came from, what went wrong, its headers, key and value, and the stack of a panic.\n\n" +
+		Short: "Show the details of a dead letter",
+		Long: "show prints a dead letter's origin, error, headers, key and value, and the stack trace if the job panicked.\n\n" +
 			topicHelp,
 		Example: `  streamrun dlq show clicks-dead 0:17 --brokers localhost:9092`,
 		Args:    topicAndID,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := a.letter(cmd.Context(), args)
+			l, err := a.findLetter(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -36,7 +36,7 @@ func showCommand() *cobra.Command {
 		},
 	}
 	a = newTarget(cmd)
-	cmd.Flags().BoolVar(&a.isJSON, "json", false, "print it as JSON, bytes in base64")
+	cmd.Flags().BoolVar(&a.isJSON, "json", false, "print JSON, with bytes in base64")
 	return cmd
 }
 
@@ -53,7 +53,7 @@ func showLetter(w io.Writer, l *dlq.Letter) {
 		line("from", "topic %s, partition %d, offset %d, %s", l.Origin.Topic, l.Origin.Partition, l.Origin.Offset,
 			l.Origin.Time.Format(time.RFC3339Nano))
 	} else {
-		line("from", "a result, which came from no topic")
+		line("from", "a computed result (no source record)")
 	}
 	if l.Window != "" {
 		line("window", "%s", l.Window)

@@ -26,18 +26,17 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// An order is a record for the job in testdata/orders, and what should come of
-// it, before the job is fixed and afterwards.
+// An order is an input record for the job in testdata/orders, with its expected outcome.
 type order struct {
 	id, account string
 	amount      int
 	record      *kgo.Record
 	reason      string // why it becomes a dead letter; empty if it does not
-	clean       []byte // the record's value in clean input
-	garbage     bool   // it is nothing that a fix can read: somebody must mend the value
+	clean       []byte // the valid form of the record's value
+	garbage     bool   // even the fixed job cannot decode the value, so it must be edited
 }
 
-// makeOrders makes n orders of some accounts, two in five of which are bad.
+// makeOrders generates n orders, of which about 40% are invalid.
 func makeOrders(from, n int) (list []*order) {
 	for i := from; i < from+n; i++ {
 		o := &order{id: fmt.Sprintf("o-%d", i), account: fmt.Sprintf("a-%d", i%13), amount: 1 + i*i%97}
@@ -72,8 +71,8 @@ func makeOrders(from, n int) (list []*order) {
 	return list
 }
 
-// A poisoned is the story of a job with bad input.
-type poisoned struct {
+// poisonScenario holds the state of a test that feeds poison pills to a job.
+type poisonScenario struct {
 	t     *testing.T
 	addrs []string
 	job   string
@@ -82,17 +81,16 @@ type poisoned struct {
 
 	orders  []*order
 	kills   int
-	written int64 // to the dead-letter topic, before the last kill
+	written int64 // sum of the dead-letter topic's end offsets at the last kill
 }
 
-// TestDLQStory gives a job bytes that it cannot decode, records on which its
-// function fails or panics, and some whose results are too large for their
-// topic, while its processes are killed again and again. Each becomes one dead
-// letter, as it was. Then the job is fixed and the letters are redriven, by a
-// command that is killed too, and the results are those of clean input.
-func TestDLQStory(t *testing.T) {
+// The job receives undecodable records, records that make its function fail or panic, and records with oversized
+// results, while its processes are killed repeatedly. Each must become exactly one dead letter with the original bytes.
+// The job is then fixed and the dead letters are redriven by commands that are also killed. The final results must
+// equal those of valid input.
+func TestDLQExactlyOnceUnderKills(t *testing.T) {
 	work := t.TempDir()
-	s := &poisoned{t: t, addrs: kafkatest.Start(t).Addrs(), state: filepath.Join(work, "state"), job: filepath.Join(work, "orders.job")}
+	s := &poisonScenario{t: t, addrs: kafkatest.Start(t).Addrs(), state: filepath.Join(work, "state"), job: filepath.Join(work, "orders.job")}
 	s.admin = kadm.NewClient(kafkatest.NewClient(t, s.addrs))
 	for topic, partitions := range map[string]int32{"orders": 3, "invoices": 3, "balances": 3, "orders-dead": 2} {
 		kafkatest.CreateTopic(t, s.addrs, topic, partitions, map[string]string{"retention.ms": "-1"})
@@ -108,68 +106,66 @@ func TestDLQStory(t *testing.T) {
 		switch batch {
 		case 0:
 			s.awaitCommitted()
-			s.limit("invoices", "5000") // what is larger was taken until now, and is not any more
+			s.setMaxMessageBytes("invoices", "5000") // lower the limit while the job is running
 		case 1:
 			s.awaitCommitted()
-			require.Contains(t, p.Err.String(), "MESSAGE_TOO_LARGE", "the job learns it from the broker")
+			require.Contains(t, p.Err.String(), "MESSAGE_TOO_LARGE", "the broker must have rejected a record")
 		default:
 			s.killInTransaction(p)
 		}
 	}
 	s.awaitCommitted()
-	require.GreaterOrEqual(t, s.kills, 6, "one in each transaction that was hit")
-	require.NotContains(t, p.Err.String(), "exit status", "it was killed, and nothing else")
+	require.GreaterOrEqual(t, s.kills, 6, "at least one kill per batch")
+	require.NotContains(t, p.Err.String(), "exit status", "instances must exit only by being killed")
 	first := s.checkLetters(began)
 	s.redriveTooEarly(first)
 	require.NoError(t, p.Stop(t, syscall.SIGTERM))
 
-	s.limit("invoices", "1000000")
-	s.mend()
-	s.redriveUnderFire()
+	s.setMaxMessageBytes("invoices", "1000000")
+	s.editGarbage()
+	s.redriveWithKills()
 	t.Setenv("ORDERS_FIXED", "1")
-	for range 2 { // the sums are of invoices that the first run writes
+	for range 2 { // the second run aggregates the invoices that the first writes
 		require.NoError(t, s.run("--once").Wait(t))
 	}
 	s.checkResults()
 	require.Contains(t, s.streamrun("dlq", "list", "orders-dead"), "no dead letters")
 }
 
-func (s *poisoned) run(more ...string) *streamruntest.Process {
+func (s *poisonScenario) run(more ...string) *streamruntest.Process {
 	return streamruntest.Start(s.t, append([]string{"run", s.job, "--brokers", strings.Join(s.addrs, ","), "--state-dir", s.state,
 		"--instances", "2", "--workers", "1"}, more...)...)
 }
 
-// streamrun runs a command to its end, and returns what it says.
-func (s *poisoned) streamrun(args ...string) string {
+// streamrun runs a command to completion and returns its standard output.
+func (s *poisonScenario) streamrun(args ...string) string {
 	s.t.Helper()
 	p := streamruntest.Start(s.t, append(args, "--brokers", strings.Join(s.addrs, ","))...)
 	require.NoError(s.t, p.Wait(s.t), p.Err.String())
 	return p.Out.String()
 }
 
-func (s *poisoned) send(n int) {
+func (s *poisonScenario) send(n int) {
 	s.t.Helper()
 	var records []*kgo.Record
 	for _, o := range makeOrders(len(s.orders), n) {
 		if len(s.orders) < 800 && o.reason == "too_large" {
-			o.reason = "" // the topic's limit comes later
+			o.reason = "" // the size limit is lowered only after the first batch
 		}
 		s.orders, records = append(s.orders, o), append(records, o.record)
 	}
 	kafkatest.Produce(s.t, s.addrs, records...)
 }
 
-// limit sets how large a topic's records may be.
-func (s *poisoned) limit(topic, bytes string) {
+func (s *poisonScenario) setMaxMessageBytes(topic, bytes string) {
 	s.t.Helper()
 	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: &bytes}}
 	_, err := s.admin.AlterTopicConfigs(s.t.Context(), set, topic)
 	require.NoError(s.t, err)
 }
 
-// ends returns the sum of a topic's ends: of all that was written, and of what
-// was committed.
-func (s *poisoned) ends(topic string) (written, committed int64) {
+// endOffsets returns the sums of a topic's high watermarks and of its last stable offsets.
+func (s *poisonScenario) endOffsets(topic string) (written, committed int64) {
 	s.t.Helper()
 	w, err := s.admin.ListEndOffsets(s.t.Context(), topic)
 	require.NoError(s.t, err)
@@ -180,17 +176,16 @@ func (s *poisoned) ends(topic string) (written, committed int64) {
 	return written, committed
 }
 
-func (s *poisoned) awaitCommitted() {
+func (s *poisonScenario) awaitCommitted() {
 	s.t.Helper()
 	streamruntest.AwaitCommitted(s.t, s.addrs, "orders", "orders", int64(len(s.orders)))
 }
 
-// killInTransaction kills both instances while dead letters are in a transaction
-// that has not ended.
-func (s *poisoned) killInTransaction(p *streamruntest.Process) {
+// killInTransaction kills both instances while an open transaction contains dead letters.
+func (s *poisonScenario) killInTransaction(p *streamruntest.Process) {
 	s.t.Helper()
 	kafkatest.Eventually(s.t, streamruntest.Patience, func() error {
-		written, committed := s.ends("orders-dead")
+		written, committed := s.endOffsets("orders-dead")
 		if written == committed || written <= s.written {
 			return fmt.Errorf("no new dead letter is in an open transaction: %d written, %d committed", written, committed)
 		}
@@ -208,8 +203,8 @@ func (s *poisoned) killInTransaction(p *streamruntest.Process) {
 	}
 }
 
-// letters are those in the dead-letter topic, by the offset that they came from.
-func (s *poisoned) letters(isolation kgo.IsolationLevel) map[string][]*kgo.Record {
+// letters returns the dead letters, keyed by source topic, partition and offset.
+func (s *poisonScenario) letters(isolation kgo.IsolationLevel) map[string][]*kgo.Record {
 	s.t.Helper()
 	all := map[string][]*kgo.Record{}
 	for _, part := range kafkatest.ReadAll(s.t, s.addrs, "orders-dead", isolation) {
@@ -230,9 +225,8 @@ func headersOf(r *kgo.Record) map[string]string {
 	return h
 }
 
-// checkLetters compares the dead letters with the bad records, and returns one
-// of a record on which the function panicked.
-func (s *poisoned) checkLetters(began time.Time) (panicked *kgo.Record) {
+// checkLetters compares the dead letters with the invalid input and returns one that was caused by a panic.
+func (s *poisonScenario) checkLetters(began time.Time) (panicked *kgo.Record) {
 	t := s.t
 	t.Helper()
 	letters, uncommitted := s.letters(kgo.ReadCommitted()), 0
@@ -248,7 +242,7 @@ func (s *poisoned) checkLetters(began time.Time) (panicked *kgo.Record) {
 		next[p]++
 	}
 	require.ElementsMatch(t, slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(letters)))
-	require.Greater(t, uncommitted, len(want), "no kill came while dead letters were in a transaction")
+	require.Greater(t, uncommitted, len(want), "no kill aborted a transaction that contained dead letters")
 	for from, o := range want {
 		require.Len(t, letters[from], 1, from)
 		r, h := letters[from][0], headersOf(letters[from][0])
@@ -260,34 +254,34 @@ func (s *poisoned) checkLetters(began time.Time) (panicked *kgo.Record) {
 		seen, err := strconv.ParseInt(h[flow.HeaderFirstSeen], 10, 64)
 		require.NoError(t, err)
 		require.WithinRange(t, time.UnixMilli(seen), began.Add(-time.Second), time.Now())
-		reason, operator, attempts, says, stack := "failed", "try-map-1", "2", "credit is not known", ""
+		reason, operator, attempts, wantText, stack := "failed", "try-map-1", "2", "credit is not supported", ""
 		switch o.reason {
 		case "undecodable":
-			reason, operator, attempts, says = o.reason, "orders", "1", "cannot decode the value"
+			reason, operator, attempts, wantText = o.reason, "orders", "1", "cannot decode the value"
 		case "too_large":
-			reason, operator, attempts, says = o.reason, "invoices", "1", "topic invoices takes at most 5000"
+			reason, operator, attempts, wantText = o.reason, "invoices", "1", "topic invoices takes at most 5000"
 		case "panic":
-			says, stack, panicked = "integer divide by zero", "main.invoice", r
+			wantText, stack, panicked = "integer divide by zero", "main.invoice", r
 		}
 		require.Equal(t, []string{reason, operator, attempts}, []string{h[flow.HeaderReason], h[flow.HeaderOperator], h[flow.HeaderAttempts]})
-		require.Contains(t, h[flow.HeaderError], says)
+		require.Contains(t, h[flow.HeaderError], wantText)
 		require.Contains(t, h[flow.HeaderStack], stack)
 		require.Equal(t, stack == "", h[flow.HeaderStack] == "")
 	}
 	return panicked
 }
 
-// redriveTooEarly redrives a letter before the job is fixed: it comes back, with
-// the attempts of both.
-func (s *poisoned) redriveTooEarly(r *kgo.Record) {
+// redriveTooEarly redrives a dead letter before the job is fixed. The record fails again, and its attempt count
+// accumulates.
+func (s *poisonScenario) redriveTooEarly(r *kgo.Record) {
 	t, h := s.t, headersOf(r)
 	t.Helper()
 	id := h[dlq.CorrelationHeader]
-	require.Equal(t, "1 dead letter was sent back\n", s.streamrun("dlq", "redrive", "orders-dead", "--correlation-id", id))
+	require.Equal(t, "1 dead letter was redriven\n", s.streamrun("dlq", "redrive", "orders-dead", "--correlation-id", id))
 	var again []dlq.Letter
 	kafkatest.Eventually(t, streamruntest.Patience, func() error {
 		if again = s.list("--correlation-id", id); len(again) != 1 {
-			return fmt.Errorf("%d open letters", len(again))
+			return fmt.Errorf("got %d open dead letters, want 1", len(again))
 		}
 		return nil
 	})
@@ -297,8 +291,8 @@ func (s *poisoned) redriveTooEarly(r *kgo.Record) {
 	require.NotEqual(t, dlq.ID{Partition: r.Partition, Offset: r.Offset}, again[0].ID)
 }
 
-// list returns the open letters that a filter chooses.
-func (s *poisoned) list(filter ...string) (letters []dlq.Letter) {
+// list returns the open dead letters that match the filter flags.
+func (s *poisonScenario) list(filter ...string) (letters []dlq.Letter) {
 	s.t.Helper()
 	for line := range strings.Lines(s.streamrun(append([]string{"dlq", "list", "orders-dead", "--json", "--limit", "0"}, filter...)...)) {
 		var l dlq.Letter
@@ -308,8 +302,8 @@ func (s *poisoned) list(filter ...string) (letters []dlq.Letter) {
 	return letters
 }
 
-// mend edits the letters whose bytes are nothing at all.
-func (s *poisoned) mend() {
+// editGarbage replaces the values that even the fixed job cannot decode.
+func (s *poisonScenario) editGarbage() {
 	file := filepath.Join(s.t.TempDir(), "value")
 	for _, o := range s.orders {
 		if o.garbage {
@@ -321,13 +315,13 @@ func (s *poisoned) mend() {
 	}
 }
 
-// redriveUnderFire redrives some and then all, by commands that are killed in
-// the middle of a transaction. Each goes on from what is committed.
-func (s *poisoned) redriveUnderFire() {
+// redriveWithKills redrives a subset and then all dead letters, killing the command mid-transaction several times. Each
+// run resumes from the last commit.
+func (s *poisonScenario) redriveWithKills() {
 	t := s.t
 	all := len(s.list())
-	require.Greater(t, all, 2000, "for several transactions")
-	s.limit("orders", "5000") // so that it takes many requests to write what is redriven
+	require.Greater(t, all, 2000, "the redrive must span several transactions")
+	s.setMaxMessageBytes("orders", "5000") // forces the redrive to use many produce requests
 	for _, which := range [][]string{{"--reason", "undecodable"}, {"--all"}} {
 		redrive := append([]string{"dlq", "redrive", "orders-dead"}, which...)
 		s.throttle(true)
@@ -337,7 +331,7 @@ func (s *poisoned) redriveUnderFire() {
 		s.throttle(false)
 		s.streamrun(redrive...)
 	}
-	require.Equal(t, "no dead letter was sent back\n", s.streamrun("dlq", "redrive", "orders-dead", "--all"))
+	require.Equal(t, "no dead letter was redriven\n", s.streamrun("dlq", "redrive", "orders-dead", "--all"))
 	count := func(isolation kgo.IsolationLevel) (n int) {
 		for _, part := range kafkatest.ReadAll(t, s.addrs, "orders", isolation) {
 			n += len(part)
@@ -345,13 +339,13 @@ func (s *poisoned) redriveUnderFire() {
 		return n
 	}
 	redriven := count(kgo.ReadCommitted()) - len(s.orders)
-	require.Equal(t, all+1, redriven, "each once, and one too early")
-	require.Greater(t, count(kgo.ReadUncommitted())-len(s.orders), redriven, "no kill came in a transaction")
+	require.Equal(t, all+1, redriven, "each dead letter once, plus the one from redriveTooEarly")
+	require.Greater(t, count(kgo.ReadUncommitted())-len(s.orders), redriven, "no kill aborted a redrive transaction")
 }
 
-// throttle lets streamrun write one request, and no other for a long time, so
-// that its transactions stay open.
-func (s *poisoned) throttle(on bool) {
+// throttle sets or removes a producer quota that stalls streamrun after its first request, keeping its transaction
+// open.
+func (s *poisonScenario) throttle(on bool) {
 	s.t.Helper()
 	client := "streamrun"
 	set, err := s.admin.AlterClientQuotas(s.t.Context(), []kadm.AlterClientQuotaEntry{{
@@ -362,29 +356,28 @@ func (s *poisoned) throttle(on bool) {
 	require.NoError(s.t, set[0].Err)
 }
 
-// killRedrive kills a command when it has written something.
-func (s *poisoned) killRedrive(redrive []string) {
+// killRedrive starts a redrive and kills it once it has produced a record.
+func (s *poisonScenario) killRedrive(redrive []string) {
 	s.t.Helper()
-	before, _ := s.ends("orders")
+	before, _ := s.endOffsets("orders")
 	p := streamruntest.Start(s.t, append(redrive, "--brokers", strings.Join(s.addrs, ","))...)
 	kafkatest.Eventually(s.t, streamruntest.Patience, func() error {
 		select {
 		case <-p.Ended:
-			s.t.Fatalf("it ended (%v) before it could be killed", p.Status)
+			s.t.Fatalf("redrive exited (%v) before it could be killed", p.Status)
 		default:
 		}
-		const markers = 3 // that end the transaction of the one before, in each partition
-		if written, _ := s.ends("orders"); written <= before+markers {
-			return errors.New("nothing is redriven")
+		const markers = 3 // the previous run's abort markers, one per partition
+		if written, _ := s.endOffsets("orders"); written <= before+markers {
+			return errors.New("no record redriven yet")
 		}
 		return nil
 	})
 	require.Error(s.t, p.Stop(s.t, syscall.SIGKILL))
 }
 
-// checkResults compares the results with those of clean input: an invoice for
-// each order, and the sums of all.
-func (s *poisoned) checkResults() {
+// checkResults expects one invoice per order and the correct balance for each account.
+func (s *poisonScenario) checkResults() {
 	t := s.t
 	t.Helper()
 	type invoice struct {

@@ -16,24 +16,23 @@ import (
 	"github.com/weirstream/weir/internal/kafka/embedded"
 )
 
-// startBroker starts an embedded broker with its log in dir, on a free port. It
-// does not force each write to the disk: what it has answered outlives this
-// process, but not the machine. It does not end transactions in one piece: a
-// kill of the process in the middle of that may leave one that is committed in
-// some partitions and not in others, as no Kafka does.
+// startBroker starts an embedded broker on a free port, with its log in dir.
+//
+// The broker has weaker guarantees than Kafka. It does not fsync, so acknowledged writes survive a process crash but
+// not a machine crash. Its commits are not atomic: killing the process during one can leave the transaction committed
+// in only some partitions.
 func startBroker(dir string, log *slog.Logger) (addrs []string, stop func(), err error) {
 	cluster, err := embedded.Start(kfake.DataDir(dir), kfake.WithLogger(brokerLog{log}))
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot start the embedded broker in %s: %w; remove the directory, or choose another --state-dir", dir, err)
 	}
-	cluster.ControlKey(int16(kmsg.DeleteRecords), keepLast)
+	cluster.ControlKey(int16(kmsg.DeleteRecords), retainLastRecord)
 	return cluster.ListenAddrs(), cluster.Close, nil
 }
 
-// keepLast lets a request delete one record less than it asks for. The embedded
-// broker tells from the last record of a partition where its log ends: it would
-// begin again at offset 0 after a restart if there were none.
-func keepLast(request kmsg.Request) (kmsg.Response, error, bool) {
+// retainLastRecord makes a DeleteRecords request delete one record fewer. On restart, the embedded broker derives a
+// partition's end offset from its last record, so an empty partition would restart at offset 0.
+func retainLastRecord(request kmsg.Request) (kmsg.Response, error, bool) {
 	for _, topic := range request.(*kmsg.DeleteRecordsRequest).Topics {
 		for i := range topic.Partitions {
 			if p := &topic.Partitions[i]; p.Offset > 0 {
@@ -44,7 +43,7 @@ func keepLast(request kmsg.Request) (kmsg.Response, error, bool) {
 	return nil, nil, false
 }
 
-// brokerLog hands the embedded broker's errors on.
+// brokerLog forwards the embedded broker's errors to a slog.Logger.
 type brokerLog struct{ log *slog.Logger }
 
 // Logf implements kfake.Logger.
@@ -54,8 +53,7 @@ func (l brokerLog) Logf(level kfake.LogLevel, format string, args ...any) {
 	}
 }
 
-// createTopics creates the topics that do not exist. The records of examples
-// keep old times: no broker may delete them for their age.
+// createTopics creates missing topics with unlimited retention, because example records have old timestamps.
 func createTopics(ctx context.Context, admin *kadm.Client, partitions int32, topics []string) error {
 	forever := "-1"
 	made, err := admin.CreateTopics(ctx, partitions, -1, map[string]*string{"retention.ms": &forever}, topics...)
@@ -70,7 +68,7 @@ func createTopics(ctx context.Context, admin *kadm.Client, partitions int32, top
 	return nil
 }
 
-// listTopics prints the topics of the job, the engine's own among them.
+// listTopics prints the job's topics, including internal ones.
 func (s *session) listTopics(ctx context.Context) error {
 	all, err := s.admin.ListTopics(ctx)
 	if err != nil {
@@ -86,7 +84,7 @@ func (s *session) listTopics(ctx context.Context) error {
 	starts, serr := s.admin.ListStartOffsets(ctx, names...)
 	ends, eerr := s.admin.ListEndOffsets(ctx, names...)
 	if err := errors.Join(serr, eerr); err != nil {
-		return fmt.Errorf("cannot tell what topics hold: %w", err)
+		return fmt.Errorf("cannot list topic offsets: %w", err)
 	}
 	fmt.Fprintln(s.out)
 	w := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -102,6 +100,6 @@ func (s *session) listTopics(ctx context.Context) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(s.out, "Offsets are records and the markers that end transactions; records that are not needed any more are deleted.")
+	fmt.Fprintln(s.out, "Offset counts include transaction markers and exclude records purged from internal topics.")
 	return nil
 }

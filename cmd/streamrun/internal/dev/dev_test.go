@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { streamruntest.Main(m) }
 
-// What the summary says of the month on one partition.
+// Expected summary lines for one month of flights on one partition.
 const (
 	monthHours    = `hours +26483 +1642 +331 +26152 +c975856e308fe5e5 +as expected`
 	monthSessions = `sessions +26483 +19853 +23 +26460 +b50d0ab8a16da09d +as expected`
@@ -41,25 +41,23 @@ func TestDevOnce(t *testing.T) {
 func TestDevOnceCountsWords(t *testing.T) {
 	p := streamruntest.Start(t, "dev", "wordcount", "--once")
 	require.NoError(t, p.Wait(t))
-	require.Contains(t, p.Out.String(), "16 lines, 151 different words: as counted without Weir")
+	require.Contains(t, p.Out.String(), "16 lines, 151 distinct words: matches a batch computation")
 }
 
-// TestDevGoesOn stops the program by Ctrl-C and by a kill, and lets another one
-// come to the end.
-func TestDevGoesOn(t *testing.T) {
+func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"dev", "--data", "month", "--partitions", "1", "--state-dir", dir}
 	p := streamruntest.Start(t, args...)
-	p.Says(t, &p.Err, `all records are processed`) // the broker dies too: of a transaction that is being ended it may keep a half
+	p.Says(t, &p.Err, `all records are processed`) // wait until idle: the embedded broker's commits are not crash-atomic
 	require.Error(t, p.Stop(t, syscall.SIGKILL))
 
 	p = streamruntest.Start(t, args...)
-	p.Says(t, &p.Out, `topic flights holds the records already`)
+	p.Says(t, &p.Out, `topic flights is already loaded`)
 	url := p.Says(t, &p.Out, `metrics +(http://\S+)/metrics`)
 	p.Says(t, &p.Err, `HEALTHY: all records are processed.*held by flights, partition 0`)
 	require.Equal(t, "ok\n", get(t, url+"/healthz"))
 	require.Equal(t, "ready\n", get(t, url+"/readyz"))
-	kafkatest.Eventually(t, streamruntest.Patience, func() error { // a commit brings the counter
+	kafkatest.Eventually(t, streamruntest.Patience, func() error { // the counter appears after the first commit
 		if !strings.Contains(get(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
 			return io.ErrNoProgress
 		}
@@ -85,7 +83,7 @@ func get(t *testing.T, url string) string {
 	return string(body)
 }
 
-func TestErrorsSayWhatToDo(t *testing.T) {
+func TestDevErrorMessages(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -94,24 +92,24 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	closed.Close()
 	for _, c := range []struct {
 		args      string
-		isFailure bool // of running, not of the command line
-		says      string
+		isFailure bool // runtime failure rather than usage error
+		wantText  string
 	}{
-		{"nojob", false, `there is no example "nojob"`},
-		{"--load lines=x.txt", false, "the examples bring their records along"},
-		{"../../../../examples/wordcount --load lines", false, "it must be topic=file"},
-		{"--columns a,b", false, "to a job of yours by --load"},
-		{"../../../../examples/wordcount --columns a,b", false, "no file that is loaded is a table"},
-		{"../../../../examples/wordcount --load lines=x.jsonl --columns a,b", false, "--columns a,b: no file that is loaded is a table"},
-		{"../../../../examples/wordcount --load lines=x.csv --columns a,,b", false, "the 2. name is empty: give the names of all columns"},
+		{"nojob", false, `no example, package or directory named "nojob"`},
+		{"--load lines=x.txt", false, "--load does not apply to the built-in examples"},
+		{"../../../../examples/wordcount --load lines", false, "expected topic=file"},
+		{"--columns a,b", false, "with --load for your own job"},
+		{"../../../../examples/wordcount --columns a,b", false, "none of the loaded files is CSV"},
+		{"../../../../examples/wordcount --load lines=x.jsonl --columns a,b", false, "--columns a,b: none of the loaded files is CSV"},
+		{"../../../../examples/wordcount --load lines=x.csv --columns a,,b", false, "column name 2 is empty: list all column names"},
 		{"--columns= --data x.csv", false, "--columns is empty"},
-		{"--speed 10 --once", false, "do not go together"},
-		{"--guarantee maybe", false, `--guarantee is "maybe": it must be exactly_once or at_least_once`},
-		{"--workers 0 --partitions 0 --commit-interval 0s", false, "--partitions is 0: at least one is needed"},
+		{"--speed 10 --once", false, "--speed cannot be combined with --once"},
+		{"--guarantee maybe", false, `invalid --guarantee "maybe": must be exactly_once or at_least_once`},
+		{"--workers 0 --partitions 0 --commit-interval 0s", false, "invalid --partitions 0: must be at least 1"},
 		{"--fast", false, "unknown flag: --fast"},
-		{"--data nothing.csv", true, `there are also "month" and "full"`},
+		{"--data nothing.csv", true, `the built-in data sets are "month" and "full"`},
 		{"--data month --metrics-addr " + taken.Addr().String(), true, "choose another --metrics-addr"},
-		{"--data month --brokers " + closed.Addr().String(), true, "is Kafka running there?"},
+		{"--data month --brokers " + closed.Addr().String(), true, "check that Kafka is running there"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			cmd := Command()
@@ -119,20 +117,20 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 			cmd.SetOut(io.Discard)
 			cmd.SetErr(io.Discard)
 			err := cmd.ExecuteContext(t.Context())
-			require.ErrorContains(t, err, c.says)
+			require.ErrorContains(t, err, c.wantText)
 			require.Equal(t, c.isFailure, cli.IsFailure(err))
 		})
 	}
 }
 
-func TestTwoInOneDirectory(t *testing.T) {
+func TestWorkDirIsLocked(t *testing.T) {
 	dir := t.TempDir()
-	_, done, err := openHome(&options{stateDir: dir})
+	_, done, err := openWorkDir(&options{stateDir: dir})
 	require.NoError(t, err)
-	_, _, err = openHome(&options{stateDir: dir})
+	_, _, err = openWorkDir(&options{stateDir: dir})
 	require.ErrorContains(t, err, "another streamrun may be running there")
 	require.NoError(t, done())
-	_, done, err = openHome(&options{stateDir: dir})
+	_, done, err = openWorkDir(&options{stateDir: dir})
 	require.NoError(t, err)
 	require.NoError(t, done())
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// loadFiles loads files as fast as possible, or returns their records if they
-// are to be paced. It looks at all of them before it writes anything.
-func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs []load.Spec) (n int, later []*kgo.Record, err error) {
+// loadFiles validates all files and then produces their records. With --speed, it returns the records for replay
+// instead.
+func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs []load.Spec) (n int, deferred []*kgo.Record, err error) {
 	loader := s.loader()
 	var sets []*load.Set
 	defer func() {
@@ -44,7 +44,7 @@ func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs [
 	for _, set := range sets {
 		if s.o.speed > 0 {
 			records, err := set.Records(ctx)
-			if later = append(later, records...); err != nil {
+			if deferred = append(deferred, records...); err != nil {
 				return n, nil, err
 			}
 			continue
@@ -54,11 +54,11 @@ func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs [
 			return n, nil, err
 		}
 	}
-	slices.SortStableFunc(later, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
-	return n, later, nil
+	slices.SortStableFunc(deferred, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
+	return n, deferred, nil
 }
 
-// loader tells the user what it finds out.
+// loader returns a Loader that prints notices and progress to standard error.
 func (s *session) loader() *load.Loader {
 	l := &load.Loader{Client: s.client, Say: func(format string, args ...any) { fmt.Fprintf(s.errOut, format+"\n", args...) }}
 	if !s.o.plain && s.errOut.IsTerminal() {
@@ -67,7 +67,7 @@ func (s *session) loader() *load.Loader {
 	return l
 }
 
-// byTopic puts together what goes to one topic, in the order of the command line.
+// byTopic groups specs by topic, in command-line order.
 func byTopic(specs []load.Spec) (list [][]load.Spec) {
 	for _, spec := range specs {
 		i := slices.IndexFunc(list, func(l []load.Spec) bool { return l[0].Topic == spec.Topic })
@@ -90,9 +90,8 @@ func (s *session) partitions(ctx context.Context, topic string) (int32, error) {
 	return int32(len(details[topic].Partitions)), nil
 }
 
-// pace writes records when their time has come: event time runs as fast as
-// --speed says.
-func (s *session) pace(ctx context.Context, records []*kgo.Record) {
+// replay produces records at the pace of their timestamps, accelerated by --speed.
+func (s *session) replay(ctx context.Context, records []*kgo.Record) {
 	began := time.Now()
 	for _, r := range records {
 		due := began.Add(time.Duration(float64(r.Timestamp.Sub(records[0].Timestamp)) / s.o.speed))
@@ -101,7 +100,7 @@ func (s *session) pace(ctx context.Context, records []*kgo.Record) {
 		}
 		s.client.Produce(ctx, r, func(_ *kgo.Record, err error) {
 			if err != nil && ctx.Err() == nil {
-				s.log.Error("a record could not be loaded", "error", err)
+				s.log.Error("cannot produce an input record", "error", err)
 			}
 		})
 	}

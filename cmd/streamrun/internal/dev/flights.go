@@ -17,18 +17,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// flightsJob shows the results of the flights example: one line a day, and the
-// greatest of all at the end.
+// flightsJob displays the results of the flights example: one line per day, then the busiest hours and aircraft.
 type flightsJob struct {
 	job        flights.Job
 	data       string
 	list       []flights.Flight
 	partitions int
-	days       *days
+	days       *dailyTotals
 
 	hours, sessions flights.Counter
-	busiest         top[flights.Hour]
-	longest         top[flights.Session]
+	busiest         topFive[flights.Hour]
+	longest         topFive[flights.Session]
 }
 
 func newFlightsJob(ctx context.Context, o *options, out io.Writer) (*flightsJob, error) {
@@ -44,7 +43,7 @@ func newFlightsJob(ctx context.Context, o *options, out io.Writer) (*flightsJob,
 		}
 	}
 	slices.Sort(origins)
-	j.days = newDays(out, origins)
+	j.days = newDailyTotals(out, origins)
 	j.busiest.compare = func(a, b flights.Hour) int {
 		return cmp.Or(cmp.Compare(a.Flights, b.Flights), b.Start.Compare(a.Start), cmp.Compare(b.Origin, a.Origin))
 	}
@@ -54,8 +53,7 @@ func newFlightsJob(ctx context.Context, o *options, out io.Writer) (*flightsJob,
 	return j, nil
 }
 
-// openFlights opens the example's data, or a table in a file. columns are its
-// columns' names, if it has no header.
+// openFlights reads a built-in data set or a CSV file. columns names the columns of a file without a header.
 func openFlights(ctx context.Context, data, columns string) ([]flights.Flight, error) {
 	if _, err := os.Stat(data); err != nil || data == "month" || data == "full" {
 		return flights.Open(data)
@@ -113,13 +111,13 @@ func (j *flightsJob) show(r *kgo.Record) error {
 	return nil
 }
 
-func (j *flightsJob) conclude(w io.Writer, ended bool) error {
+func (j *flightsJob) summarize(w io.Writer, ended bool) error {
 	j.days.flush()
 	fmt.Fprintln(w, "\nBusiest hours (UTC)")
 	for _, h := range j.busiest.list {
 		fmt.Fprintf(w, "  %s  %s  %4d flights\n", h.Origin, h.Start.Format("2006-01-02 15:04"), h.Flights)
 	}
-	fmt.Fprintf(w, "\nAircraft with most departures, never more than %v hours apart\n", j.job.Gap.Hours())
+	fmt.Fprintf(w, "\nAircraft sessions with the most departures (session gap: %v hours)\n", j.job.Gap.Hours())
 	for _, s := range j.longest.list {
 		const form = "2006-01-02 15:04"
 		fmt.Fprintf(w, "  %-6s  %s to %s  %4d flights\n", s.Aircraft, s.First.Format(form), s.Last.Format(form), s.Flights)
@@ -127,8 +125,8 @@ func (j *flightsJob) conclude(w io.Writer, ended bool) error {
 	fmt.Fprintf(w, "\n%10s %9s %9s %9s %9s  %s\n", "", "records", "finals", "late", "counted", "sha256 of the finals")
 	hours, sessions := j.hours.Tally(), j.sessions.Tally()
 	if !ended {
-		line(w, "hours", hours, "so far")
-		line(w, "sessions", sessions, "so far")
+		printTally(w, "hours", hours, "so far")
+		printTally(w, "sessions", sessions, "so far")
 		return nil
 	}
 	want, known := j.job.HoursAnswer(j.data, j.partitions)
@@ -141,41 +139,41 @@ func (j *flightsJob) conclude(w io.Writer, ended bool) error {
 	case err != nil:
 		return err
 	case hours.Records != n || sessions.Records != n:
-		return fmt.Errorf("there are %d records, but hours account for %d and sessions for %d", n, hours.Records, sessions.Records)
+		return fmt.Errorf("the input has %d records, but hourly windows account for %d and sessions for %d", n, hours.Records, sessions.Records)
 	}
 	if !known && j.partitions > 1 {
-		fmt.Fprintln(w, "\nAn aircraft's flights are on several partitions: which of them are late for a session depends on how the")
-		fmt.Fprintln(w, "partitions arrive between each other, so no reference exists. With --partitions 1 there is one.")
+		fmt.Fprintln(w, "\nSessions were not verified: an aircraft's flights span several partitions, so which records are late depends")
+		fmt.Fprintln(w, "on how the partitions interleave. Use --partitions 1 to compare sessions with the reference results.")
 	}
 	return nil
 }
 
-// compare prints a tally beside what is expected, if that is known.
+// compare prints got and, if the expected result is known, checks it against want.
 func compare(w io.Writer, name string, got, want flights.Tally, known bool) error {
 	switch {
 	case !known:
-		line(w, name, got, "no reference")
+		printTally(w, name, got, "no reference")
 	case got == want:
-		line(w, name, got, "as expected")
+		printTally(w, name, got, "as expected")
 	default:
-		line(w, name, got, "WRONG")
-		line(w, "expected", want, "")
-		return fmt.Errorf("the results of %s are not what examples/flights/testdata/answers.json says", name)
+		printTally(w, name, got, "WRONG")
+		printTally(w, "expected", want, "")
+		return fmt.Errorf("the %s results differ from examples/flights/testdata/answers.json", name)
 	}
 	return nil
 }
 
-func line(w io.Writer, name string, t flights.Tally, verdict string) {
+func printTally(w io.Writer, name string, t flights.Tally, verdict string) {
 	fmt.Fprintf(w, "%10s %9d %9d %9d %9d  %s  %s\n", name, t.Records, t.Finals, t.Late, t.Counted, t.SHA256[:16], verdict)
 }
 
-// A top keeps the five greatest.
-type top[T any] struct {
+// topFive keeps the five largest values, in descending order.
+type topFive[T any] struct {
 	list    []T
 	compare func(a, b T) int
 }
 
-func (t *top[T]) add(v T) {
+func (t *topFive[T]) add(v T) {
 	const most = 5
 	if len(t.list) == most && t.compare(v, t.list[most-1]) <= 0 {
 		return
@@ -185,43 +183,42 @@ func (t *top[T]) add(v T) {
 	t.list = t.list[:min(len(t.list), most)]
 }
 
-// days adds hours up to days, and prints a day when all airports have gone past
-// it.
-type days struct {
-	out     io.Writer
-	origins []string
-	at      map[string]time.Time           // by origin: the last day of which hours have come
-	counts  map[time.Time]map[string]int64 // by day and origin
+// dailyTotals sums hourly counts by day, and prints a day once every airport has reported a later one.
+type dailyTotals struct {
+	out       io.Writer
+	origins   []string
+	latestDay map[string]time.Time           // by origin
+	counts    map[time.Time]map[string]int64 // by day and origin
 }
 
-func newDays(out io.Writer, origins []string) *days {
-	return &days{out: out, origins: origins, at: map[string]time.Time{}, counts: map[time.Time]map[string]int64{}}
+func newDailyTotals(out io.Writer, origins []string) *dailyTotals {
+	return &dailyTotals{out: out, origins: origins, latestDay: map[string]time.Time{}, counts: map[time.Time]map[string]int64{}}
 }
 
-func (d *days) add(h flights.Hour) {
+func (d *dailyTotals) add(h flights.Hour) {
 	day := h.Start.Truncate(24 * time.Hour)
 	if d.counts[day] == nil {
 		d.counts[day] = map[string]int64{}
 	}
 	d.counts[day][h.Origin] += h.Flights
-	if !day.After(d.at[h.Origin]) {
+	if !day.After(d.latestDay[h.Origin]) {
 		return
 	}
-	d.at[h.Origin] = day
+	d.latestDay[h.Origin] = day
 	past := day
 	for _, origin := range d.origins {
-		if t := d.at[origin]; t.Before(past) {
+		if t := d.latestDay[origin]; t.Before(past) {
 			past = t
 		}
 	}
 	d.print(past)
 }
 
-// flush prints the days that are left.
-func (d *days) flush() { d.print(time.Unix(1<<40, 0)) }
+// flush prints all remaining days.
+func (d *dailyTotals) flush() { d.print(time.Unix(1<<40, 0)) }
 
 // print prints the days before past.
-func (d *days) print(past time.Time) {
+func (d *dailyTotals) print(past time.Time) {
 	var list []time.Time
 	for day := range d.counts {
 		if day.Before(past) {

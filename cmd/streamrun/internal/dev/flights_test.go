@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/examples/flights"
 )
 
-func TestDaysArePrintedWhenAllAirportsArePast(t *testing.T) {
+func TestDailyTotalsWaitForAllAirports(t *testing.T) {
 	var out bytes.Buffer
-	d := newDays(&out, []string{"EWR", "JFK"})
+	d := newDailyTotals(&out, []string{"EWR", "JFK"})
 	day := time.Date(2013, 1, 1, 0, 0, 0, 0, time.UTC)
 	hour := func(origin string, at time.Duration, n int64) {
 		d.add(flights.Hour{Origin: origin, Start: day.Add(at), Flights: n})
@@ -33,13 +33,13 @@ func TestWrongResultsAreAnError(t *testing.T) {
 	require.NoError(t, err)
 	j.partitions = 1
 	var out bytes.Buffer
-	require.NoError(t, j.conclude(&out, false), "results that are not complete are not compared")
-	require.ErrorContains(t, j.conclude(&out, true), "the results of hours are not what")
+	require.NoError(t, j.summarize(&out, false), "incomplete results are not verified")
+	require.ErrorContains(t, j.summarize(&out, true), "the hours results differ from")
 	require.Contains(t, out.String(), "WRONG")
 }
 
 func TestTopKeepsTheGreatest(t *testing.T) {
-	list := top[int]{compare: func(a, b int) int { return a - b }}
+	list := topFive[int]{compare: func(a, b int) int { return a - b }}
 	for _, n := range []int{3, 9, 1, 7, 8, 2, 9, 0} {
 		list.add(n)
 	}

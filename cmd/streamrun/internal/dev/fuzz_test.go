@@ -8,7 +8,7 @@ import (
 
 func FuzzDisplayedRecord(f *testing.F) {
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
-		if shown("msgpack-map", data) == "" {
+		if formatEncoded("msgpack-map", data) == "" {
 			t.Error("nothing is displayed")
 		}
 	}, []byte("\x81\xa1a\x92\x01\xa1b"), []byte("\xdd\xff\xff\xff\xff"))

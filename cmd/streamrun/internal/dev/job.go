@@ -10,24 +10,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A job is an example that dev can run. show is called from one goroutine, and
-// conclude when that is over or waits.
+// A job is a built-in example or user job that dev can run. The viewer goroutine calls show. summarize is called only
+// when the viewer has stopped or is idle.
 type job interface {
-	name() string     // of the app
-	describe() string // begins with the name
+	name() string     // application name
+	describe() string // one-line description, starting with the name
 	hasWindows() bool
 	topology() *stream.Topology
-	topics() []string // that a user must create: the source first, then those of results
+	topics() []string // the source topic, followed by the output topics
 
-	// records are the source's, spread over so many partitions; data names them.
+	// records returns the input records, distributed over the partitions, and the name of the data set.
 	records(partitions int32) (records []*kgo.Record, data string, err error)
 
-	// show takes one committed record of a topic of results.
+	// show displays one committed output record.
 	show(r *kgo.Record) error
 
-	// conclude sums up what was shown. ended says that all windows are closed, and
-	// so the results complete: those that are wrong are an error.
-	conclude(w io.Writer, ended bool) error
+	// summarize prints a summary of the results. If ended is true, all windows are closed, and it returns an error for
+	// incorrect results.
+	summarize(w io.Writer, ended bool) error
 }
 
 func newJob(ctx context.Context, name string, o *options, out io.Writer) (job, error) {
@@ -37,5 +37,5 @@ func newJob(ctx context.Context, name string, o *options, out io.Writer) (job, e
 	case "wordcount":
 		return newWordcountJob(ctx, o, out)
 	}
-	return nil, fmt.Errorf("there is no job %q", name)
+	return nil, fmt.Errorf("unknown example %q", name)
 }

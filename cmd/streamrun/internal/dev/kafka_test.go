@@ -12,20 +12,20 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestDevOnKafka runs an example on a Kafka that outlives it, twice, and then
-// without the rights that it and other commands need.
+// TestDevOnKafka runs an example twice on the same Kafka cluster, then checks how dev and other commands report missing
+// ACLs.
 func TestDevOnKafka(t *testing.T) {
 	addrs := kafkatest.Start(t, kafkatest.Set("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Set("allow.everyone.if.no.acl.found=true")).Addrs()
 	on := func(args ...string) *streamruntest.Process {
 		return streamruntest.Start(t, append(args, "--brokers", strings.Join(addrs, ","))...)
 	}
-	for _, says := range []string{"16 records loaded into topic lines", "topic lines holds the records already"} {
+	for _, wantText := range []string{"16 records loaded into topic lines", "topic lines is already loaded"} {
 		p := on("dev", "wordcount", "--once")
 		require.NoError(t, p.Wait(t))
 		require.Contains(t, p.Out.String(), addrs[0]+" (Kafka)")
-		require.Contains(t, p.Out.String(), says)
-		require.Contains(t, p.Out.String(), "16 lines, 151 different words: as counted without Weir")
+		require.Contains(t, p.Out.String(), wantText)
+		require.Contains(t, p.Out.String(), "16 lines, 151 distinct words: matches a batch computation")
 	}
 	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
 	for _, denied := range []*kadm.ACLBuilder{kadm.NewACLs().Topics("counts"), kadm.NewACLs().Groups("wordcount")} {
@@ -44,6 +44,6 @@ func TestDevOnKafka(t *testing.T) {
 		require.Error(t, p.Wait(t), command)
 		require.Equal(t, cli.ExitFailed, p.Cmd.ProcessState.ExitCode(), command)
 		require.Contains(t, p.Err.String(), "User:ANONYMOUS", command)
-		require.Contains(t, p.Err.String(), "lacks a right on "+lacks, command)
+		require.Contains(t, p.Err.String(), "is missing an ACL on "+lacks, command)
 	}
 }

@@ -29,21 +29,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// packagedJob is a job that dev runs as a process of its own. It prints each
-// result.
-type packagedJob struct {
+// userJob is a job that dev runs as a child process. It prints every result.
+type userJob struct {
 	top     *describe.Topology
 	out     io.Writer
 	results []string
 	counts  map[string]int
 }
 
-func (j *packagedJob) name() string { return j.top.App }
-func (j *packagedJob) describe() string {
+func (j *userJob) name() string { return j.top.App }
+func (j *userJob) describe() string {
 	results := append(j.top.With(describe.Sink), j.top.Databases()...)
-	return fmt.Sprintf("%s: makes %s from %s", j.top.App, cli.List(results), cli.List(j.top.With(describe.Source)))
+	return fmt.Sprintf("%s: produces %s from %s", j.top.App, cli.List(results), cli.List(j.top.With(describe.Source)))
 }
-func (j *packagedJob) hasWindows() bool {
+func (j *userJob) hasWindows() bool {
 	for _, sub := range j.top.Subs {
 		for _, o := range sub.Operators {
 			if o.Store != nil && o.Store.Window != "" {
@@ -53,33 +52,33 @@ func (j *packagedJob) hasWindows() bool {
 	}
 	return false
 }
-func (j *packagedJob) topology() *stream.Topology { return nil } // it is another process's
-func (j *packagedJob) topics() []string {
+func (j *userJob) topology() *stream.Topology { return nil } // exists only in the child process
+func (j *userJob) topics() []string {
 	return append(j.top.With(describe.Source)[:1:1], j.results...)
 }
 
-func (j *packagedJob) records(int32) ([]*kgo.Record, string, error) {
-	return nil, "", errors.New("a job has no records of its own")
+func (j *userJob) records(int32) ([]*kgo.Record, string, error) {
+	return nil, "", errors.New("only built-in examples include input records")
 }
 
-func (j *packagedJob) show(r *kgo.Record) error {
+func (j *userJob) show(r *kgo.Record) error {
 	j.counts[r.Topic]++
 	t, _ := j.top.Topic(r.Topic)
-	value := shown(t.Value, r.Value)
+	value := formatEncoded(t.Value, r.Value)
 	if r.Value == nil {
 		value = "deleted"
 	}
 	for _, h := range r.Headers {
 		if h.Key == flow.HeaderError {
-			value += "  because: " + string(h.Value)
+			value += "  error: " + string(h.Value)
 		}
 	}
 	at := r.Timestamp.UTC().Format("2006-01-02 15:04:05")
-	_, err := fmt.Fprintf(j.out, "%s  %s  %s  %s\n", r.Topic, at, shown(t.Key, r.Key), cli.Brief(value, 200))
+	_, err := fmt.Fprintf(j.out, "%s  %s  %s  %s\n", r.Topic, at, formatEncoded(t.Key, r.Key), cli.Brief(value, 200))
 	return err
 }
 
-func (j *packagedJob) conclude(w io.Writer, _ bool) error {
+func (j *userJob) summarize(w io.Writer, _ bool) error {
 	fmt.Fprintln(w)
 	for _, topic := range j.results {
 		fmt.Fprintf(w, "%8d results in %s\n", j.counts[topic], topic)
@@ -87,8 +86,8 @@ func (j *packagedJob) conclude(w io.Writer, _ bool) error {
 	return nil
 }
 
-// devJob runs the job that target names.
-func devJob(cmd *cobra.Command, target string, args []string, o *options) (err error) {
+// runUserJob builds or opens the job at target and runs it.
+func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (err error) {
 	loads, err := o.specs()
 	if err != nil {
 		return err
@@ -96,22 +95,22 @@ func devJob(cmd *cobra.Command, target string, args []string, o *options) (err e
 	ctx := cmd.Context()
 	p, err := program.Open(ctx, target, args...)
 	if err != nil {
-		return cli.Failed(stopped(ctx, err))
+		return cli.Failed(ignoreIfCanceled(ctx, err))
 	}
 	defer p.Close()
 	s := newSession(cmd, o)
 	var done func() error
-	if s.dir, done, err = openHome(o); err != nil {
+	if s.dir, done, err = openWorkDir(o); err != nil {
 		return cli.Failed(err)
 	}
 	defer func() { err = errors.Join(err, cli.Failed(done())) }()
-	j := &packagedJob{top: p.Job.Topology, out: s.out, counts: map[string]int{}}
+	j := &userJob{top: p.Job.Topology, out: s.out, counts: map[string]int{}}
 	j.results = j.top.With(describe.Sink, describe.DeadLetter)
 	s.job = j
 	return cli.Failed(s.runJob(ctx, p, args, loads))
 }
 
-// specs are what to load.
+// specs parses the --load and --columns flags.
 func (o *options) specs() (list []load.Spec, err error) {
 	var errs []error
 	for _, text := range o.loads {
@@ -128,7 +127,7 @@ func (o *options) specs() (list []load.Spec, err error) {
 	return list, nil
 }
 
-// runJob is run for a job that is another process.
+// runJob is the counterpart of run for a job in a child process.
 func (s *session) runJob(ctx context.Context, p *program.Program, args []string, loads []load.Spec) error {
 	stopBroker, err := s.openBrokers(ctx)
 	if err != nil {
@@ -141,18 +140,18 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	if err := createTopics(ctx, s.admin, s.o.partitions, needed); err != nil {
 		return err
 	}
-	loaded, later, err := s.loadFiles(ctx, top, loads)
+	loaded, deferred, err := s.loadFiles(ctx, top, loads)
 	if err != nil {
-		return stopped(ctx, err)
+		return ignoreIfCanceled(ctx, err)
 	}
-	l, err := net.Listen("tcp", s.o.metricsAddr) // to find a port that is free
+	l, err := net.Listen("tcp", s.o.metricsAddr) // finds a free port for the child
 	if err != nil {
-		return fmt.Errorf("cannot serve metrics on %s: choose another --metrics-addr, as 127.0.0.1:0 for any free port (%w)",
+		return fmt.Errorf("cannot serve metrics on %s: choose another --metrics-addr, or 127.0.0.1:0 for any free port (%w)",
 			s.o.metricsAddr, err)
 	}
 	address := l.Addr().String()
 	l.Close()
-	s.greetJob(top, loaded, address)
+	s.printJobBanner(top, loaded, address)
 	v, err := newViewer(s.brokers, s.job)
 	if err != nil {
 		return err
@@ -160,7 +159,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	defer v.close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go s.pace(ctx, later)
+	go s.replay(ctx, deferred)
 	unwatch := s.watch(ctx, "http://"+address+"/metrics")
 	own := settings.Values{
 		"brokers": {Text: strings.Join(s.brokers, ",")}, "state-dir": {Text: filepath.Join(s.dir, "state")},
@@ -171,7 +170,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 		args = append(slices.Clone(args), "-once")
 	}
 	last := filepath.Join(s.dir, "last-metrics")
-	_ = os.Remove(last) // that of a run that was killed, if there is one
+	_ = os.Remove(last) // may be left over from a killed run
 	i := &supervise.Instance{Number: 1, Args: args, Env: append(own.Environ(), describe.LastMetrics+"="+last)}
 	run := supervise.Supervisor{
 		Program: p, Instances: []*supervise.Instance{i}, MaxCrashes: 3, IsWatched: true, Window: 10 * time.Minute, Backoff: time.Second,
@@ -181,15 +180,14 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	if err != nil {
 		return err
 	}
-	if err := s.conclude(v); err != nil {
+	if err := s.summarize(v); err != nil {
 		return err
 	}
-	return s.sumUp(last)
+	return s.printFinalMetrics(last)
 }
 
-// sumUp says how a run went whose process has left its metrics in a file. Programs
-// of older versions do not.
-func (s *session) sumUp(last string) error {
+// printFinalMetrics summarizes the metrics file that the job wrote on exit. Older job binaries do not write one.
+func (s *session) printFinalMetrics(last string) error {
 	text, err := os.ReadFile(last)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -200,11 +198,11 @@ func (s *session) sumUp(last string) error {
 	return err
 }
 
-// greetJob says where everything is.
-func (s *session) greetJob(top *describe.Topology, loaded int, address string) {
+// printJobBanner prints the job's topics, broker, state directory and metrics URL.
+func (s *session) printJobBanner(top *describe.Topology, loaded int, address string) {
 	where := "Kafka"
 	if len(s.o.brokers) == 0 {
-		where = "embedded, its log is in " + filepath.Join(s.dir, "broker")
+		where = "embedded, data in " + filepath.Join(s.dir, "broker")
 	}
 	fmt.Fprintf(s.out, `%s
   reads    %s (%d records were loaded)

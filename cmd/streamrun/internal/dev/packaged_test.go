@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestDevRunsAJobFromFiles gives a packaged job a file, and its Ctrl-C.
+// A packaged job processes a file with --once, then resumes without reloading it and stops on SIGINT.
 func TestDevRunsAJobFromFiles(t *testing.T) {
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
@@ -27,19 +27,20 @@ func TestDevRunsAJobFromFiles(t *testing.T) {
 	require.Contains(t, out, "reads    lines (2 records were loaded)")
 	require.Regexp(t, `counts  \S+ \S+  the  2\n`, out)
 	require.Regexp(t, `results in counts`, out)
-	require.Regexp(t, `wordcount-word-counts-changelog`, out, "its topics are listed")
-	require.Regexp(t, `Read 2 records and wrote \d results, in \d+ commits; none failed`, out, "it is summed up, though the job has gone")
+	require.Regexp(t, `wordcount-word-counts-changelog`, out, "internal topics must be listed")
+	require.Regexp(t, `Read 2 records and wrote \d results, in \d+ commits; none aborted`, out,
+		"the summary must be printed after the job exits")
 
 	p = streamruntest.Start(t, args...)
 	p.Says(t, &p.Out, `lines \((0) records were loaded`)
-	p.Says(t, &p.Err, `HEALTHY: all records are processed; 2 of 2 tasks run`)
+	p.Says(t, &p.Err, `HEALTHY: all records are processed; 2 of 2 tasks running`)
 	require.NoError(t, p.Stop(t, syscall.SIGINT))
 }
 
-func TestDevMistakes(t *testing.T) {
+func TestDevRejectsInvalidLoad(t *testing.T) {
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"--load counts=x.txt": "the job does not read topic counts; it reads lines",
 		"--load lines=x.txt":  "open x.txt",
 		"--load lines=x.doc":  "x.doc",
@@ -47,6 +48,6 @@ func TestDevMistakes(t *testing.T) {
 		p := streamruntest.Start(t, append([]string{"dev", job, "--once"}, strings.Fields(args)...)...)
 		require.Error(t, p.Wait(t))
 		require.Equal(t, cli.ExitFailed, p.Cmd.ProcessState.ExitCode())
-		require.Contains(t, p.Err.String(), says)
+		require.Contains(t, p.Err.String(), wantText)
 	}
 }

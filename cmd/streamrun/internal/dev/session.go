@@ -57,7 +57,7 @@ func (s *session) run(ctx context.Context) error {
 	defer s.client.Close()
 	loaded, err := s.prepare(ctx)
 	if err != nil {
-		return stopped(ctx, err)
+		return ignoreIfCanceled(ctx, err)
 	}
 	app, registry, err := s.build()
 	if err != nil {
@@ -68,7 +68,7 @@ func (s *session) run(ctx context.Context) error {
 		return err
 	}
 	defer stopHTTP()
-	s.greet(loaded, url)
+	s.printBanner(loaded, url)
 
 	v, err := newViewer(s.brokers, s.job)
 	if err != nil {
@@ -87,14 +87,14 @@ func (s *session) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.conclude(v); err != nil {
+	if err := s.summarize(v); err != nil {
 		return err
 	}
 	registry.SumUp(s.out)
 	return nil
 }
 
-// watch shows how the job is that serves metrics at url, until end is called.
+// watch displays the job's health, based on the metrics at url, until end is called.
 func (s *session) watch(ctx context.Context, url string) (end func()) {
 	job := live.Subject{
 		Name: s.job.name(), About: s.job.describe(), HasWindows: s.job.hasWindows(), State: filepath.Join(s.dir, "state"), Metrics: url,
@@ -103,15 +103,15 @@ func (s *session) watch(ctx context.Context, url string) (end func()) {
 	return live.Watch(ctx, url, job, s.o.plain, s.out, s.errOut)
 }
 
-// stopped is nil for an error that is due to the user's Ctrl-C.
-func stopped(ctx context.Context, err error) error {
+// ignoreIfCanceled returns nil if ctx was canceled (by Ctrl-C), and err otherwise.
+func ignoreIfCanceled(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// openBrokers starts the embedded broker, or looks whether the others are there.
+// openBrokers starts the embedded broker unless --brokers is set, and connects.
 func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 	s.brokers, stop = s.o.brokers, func() {}
 	if len(s.brokers) == 0 {
@@ -131,13 +131,13 @@ func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 	if err := client.Reach(pctx, s.client); err != nil {
 		s.client.Close()
 		stop()
-		return nil, fmt.Errorf("%w; without --brokers, an embedded one is started", cli.Unreached(strings.Join(s.brokers, ","), err))
+		return nil, fmt.Errorf("%w; omit --brokers to use an embedded broker", cli.Unreached(strings.Join(s.brokers, ","), err))
 	}
 	return stop, nil
 }
 
-// prepare creates the job's topics and fills its source, unless that was done
-// before. It returns the number of records that it wrote.
+// prepare creates the job's topics and loads any input that the source topic does not have yet. It returns the number
+// of records written.
 func (s *session) prepare(ctx context.Context) (int, error) {
 	if err := createTopics(ctx, s.admin, s.o.partitions, s.job.topics()); err != nil {
 		return 0, err
@@ -161,10 +161,10 @@ func (s *session) prepare(ctx context.Context) (int, error) {
 func (s *session) build() (*stream.App, *live.LastLook, error) {
 	registry := &live.LastLook{Registry: prometheus.NewRegistry()}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	guarantee, _ := s.o.guaranteeOf()
+	guarantee, _ := s.o.parseGuarantee()
 	log := s.log
 	if !s.o.verbose {
-		log = newLog(s.errOut, slog.LevelWarn) // what is as it should be is of no interest here
+		log = newLog(s.errOut, slog.LevelWarn) // hide routine messages
 	}
 	app, err := s.job.topology().Build(stream.Config{
 		Brokers: s.brokers, StateDir: filepath.Join(s.dir, "state"), Guarantee: guarantee, CommitInterval: s.o.commitInterval,
@@ -177,28 +177,28 @@ func (s *session) build() (*stream.App, *live.LastLook, error) {
 func (s *session) serve(h http.Handler) (url string, stop func(), err error) {
 	l, err := net.Listen("tcp", s.o.metricsAddr)
 	if err != nil {
-		return "", nil, fmt.Errorf("cannot serve metrics on %s: choose another --metrics-addr, as 127.0.0.1:0 for any free port (%w)",
+		return "", nil, fmt.Errorf("cannot serve metrics on %s: choose another --metrics-addr, or 127.0.0.1:0 for any free port (%w)",
 			s.o.metricsAddr, err)
 	}
 	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			s.log.Error("metrics are not served any more", "error", err)
+			s.log.Error("metrics server failed", "error", err)
 		}
 	}()
 	return "http://" + l.Addr().String(), func() { _ = server.Close() }, nil
 }
 
-// greet says where everything is.
-func (s *session) greet(loaded int, url string) {
+// printBanner prints the broker, loaded input, state directory and metrics URL.
+func (s *session) printBanner(loaded int, url string) {
 	where := "Kafka"
 	if len(s.o.brokers) == 0 {
-		where = "embedded, its log is in " + filepath.Join(s.dir, "broker")
+		where = "embedded, data in " + filepath.Join(s.dir, "broker")
 	}
 	source := s.job.topics()[0]
 	records := fmt.Sprintf("%d records loaded into topic %s", loaded, source)
 	if loaded == 0 {
-		records = "topic " + source + " holds the records already"
+		records = "topic " + source + " is already loaded"
 	}
 	fmt.Fprintf(s.out, `%s
   broker   %s (%s)
@@ -209,8 +209,7 @@ func (s *session) greet(loaded int, url string) {
 `, s.job.describe(), strings.Join(s.brokers, ","), where, records, filepath.Join(s.dir, "state"), url)
 }
 
-// reportCaughtUp says, once, that all records are processed. It returns at once;
-// done is closed when it has ended.
+// reportCaughtUp starts a goroutine that logs once when the lag reaches zero. done is closed when the goroutine exits.
 func (s *session) reportCaughtUp(ctx context.Context) (done <-chan struct{}) {
 	ended := make(chan struct{})
 	go func() {
@@ -224,7 +223,7 @@ func (s *session) reportCaughtUp(ctx context.Context) (done <-chan struct{}) {
 			case <-t.C:
 			}
 			if lag, err := s.lag(ctx); err == nil && lag == 0 {
-				s.log.Info("all records are processed; the last windows wait for later ones. Ctrl-C stops")
+				s.log.Info("all records are processed; the latest windows stay open until newer records arrive. Press Ctrl-C to stop")
 				return
 			}
 		}
@@ -232,7 +231,7 @@ func (s *session) reportCaughtUp(ctx context.Context) (done <-chan struct{}) {
 	return ended
 }
 
-// lag is how many offsets the job has still to process.
+// lag returns the job's total consumer lag.
 func (s *session) lag(ctx context.Context) (int64, error) {
 	lags, err := s.admin.Lag(ctx, s.job.name())
 	if err == nil {
@@ -243,24 +242,24 @@ func (s *session) lag(ctx context.Context) (int64, error) {
 	}
 	group := lags[s.job.name()]
 	if len(group.Lag) == 0 {
-		return 0, errors.New("the group has no offsets yet")
+		return 0, errors.New("the consumer group has no committed offsets yet")
 	}
 	return group.Lag.Total(), nil
 }
 
-// conclude waits until all that is committed was shown, and sums up.
-func (s *session) conclude(v *viewer) error {
+// summarize waits until all committed results are displayed, then prints the summary.
+func (s *session) summarize(v *viewer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if err := v.finish(ctx, s.admin); err != nil {
 		return err
 	}
-	err := s.job.conclude(s.out, s.o.once)
+	err := s.job.summarize(s.out, s.o.once)
 	if terr := s.listTopics(ctx); terr != nil {
 		err = errors.Join(err, terr)
 	}
 	if s.o.stateDir == "" && s.o.keep {
-		fmt.Fprintf(s.out, "\nKept in %s: give it as --state-dir to go on.\n", s.dir)
+		fmt.Fprintf(s.out, "\nState was kept in %s; pass it as --state-dir to resume.\n", s.dir)
 	}
 	return err
 }

@@ -12,8 +12,8 @@ import (
 // untyped checks declared lengths and nesting before it decodes.
 var untyped = serde.MsgPack[any]()
 
-// shown is an encoded key or value as people read it.
-func shown(encoding string, b []byte) string {
+// formatEncoded formats an encoded key or value for display.
+func formatEncoded(encoding string, b []byte) string {
 	switch {
 	case b == nil:
 		return "none"

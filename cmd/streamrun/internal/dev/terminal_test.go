@@ -13,12 +13,11 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// TestDevAtATerminal has a terminal, on which somebody looks at the live view and
-// presses Ctrl-C.
-func TestDevAtATerminal(t *testing.T) {
+// The test opens the live view on a pseudo-terminal and presses Ctrl-C.
+func TestDevLiveViewOnTerminal(t *testing.T) {
 	tier.Integration(t, "needs script from util-linux")
 	if _, err := exec.LookPath("script"); err != nil {
-		kafkatest.Skip(t, "script, of util-linux, makes the terminal: %v", err)
+		kafkatest.Skip(t, "script from util-linux is needed to create a pseudo-terminal: %v", err)
 	}
 	streamrun, err := streamruntest.Build()
 	require.NoError(t, err)
@@ -31,7 +30,7 @@ func TestDevAtATerminal(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, p.Wait(t))
 	_, after, ok := strings.Cut(p.Out.String(), "\x1b[?1049l")
-	require.True(t, ok, "the terminal is as it was before")
+	require.True(t, ok, "the view must leave the alternate screen")
 	require.Contains(t, after, "Most frequent words")
 	require.Regexp(t, `Read 16 records and wrote \d+ results`, after)
 }

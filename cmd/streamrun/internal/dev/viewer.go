@@ -12,21 +12,20 @@ import (
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
-// A viewer reads the job's results as they are committed, from the topics'
-// start, and shows them in a goroutine of its own.
+// A viewer consumes the job's committed output from the earliest offset and displays it, in its own goroutine.
 type viewer struct {
-	job    job
-	client *kgo.Client
-	cancel context.CancelFunc
-	ended  chan struct{} // closed when the goroutine is over, because of err
-	err    error
-	moved  chan struct{} // told of every step
+	job        job
+	client     *kgo.Client
+	cancel     context.CancelFunc
+	ended      chan struct{} // closed when the goroutine exits; err is valid afterwards
+	err        error
+	progressed chan struct{} // signaled after each poll
 
-	mu sync.Mutex
-	at map[string]map[int32]int64 // the next offset
+	mu          sync.Mutex
+	nextOffsets map[string]map[int32]int64 // by topic and partition; guarded by mu
 }
 
-// newViewer starts to show the job's results.
+// newViewer starts displaying the job's results.
 func newViewer(brokers []string, j job) (*viewer, error) {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -35,15 +34,18 @@ func newViewer(brokers []string, j job) (*viewer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--brokers: %w", err)
 	}
-	v := &viewer{job: j, client: client, ended: make(chan struct{}), moved: make(chan struct{}, 1), at: map[string]map[int32]int64{}}
+	v := &viewer{
+		job: j, client: client, ended: make(chan struct{}), progressed: make(chan struct{}, 1),
+		nextOffsets: map[string]map[int32]int64{},
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	v.cancel = cancel
 	go func() {
 		defer close(v.ended)
 		for v.err == nil {
-			v.err = v.take(client.PollRecords(ctx, 10_000))
+			v.err = v.display(client.PollRecords(ctx, 10_000))
 			select {
-			case v.moved <- struct{}{}:
+			case v.progressed <- struct{}{}:
 			default:
 			}
 		}
@@ -57,8 +59,8 @@ func (v *viewer) close() {
 	v.client.Close()
 }
 
-// take shows what was fetched.
-func (v *viewer) take(fetches kgo.Fetches) error {
+// display shows the fetched records and advances nextOffsets.
+func (v *viewer) display(fetches kgo.Fetches) error {
 	if err := fetches.Err(); err != nil {
 		return fmt.Errorf("cannot read results: %w", err)
 	}
@@ -66,12 +68,12 @@ func (v *viewer) take(fetches kgo.Fetches) error {
 	defer v.mu.Unlock()
 	for it := fetches.RecordIter(); !it.Done(); {
 		r := it.Next()
-		if v.at[r.Topic] == nil {
-			v.at[r.Topic] = map[int32]int64{}
+		if v.nextOffsets[r.Topic] == nil {
+			v.nextOffsets[r.Topic] = map[int32]int64{}
 		}
-		v.at[r.Topic][r.Partition] = r.Offset + 1
+		v.nextOffsets[r.Topic][r.Partition] = r.Offset + 1
 		if r.Attrs.IsControl() {
-			continue // the end of a transaction
+			continue // transaction marker
 		}
 		if err := v.job.show(r); err != nil {
 			return fmt.Errorf("topic %s, partition %d, offset %d: %w", r.Topic, r.Partition, r.Offset, err)
@@ -80,12 +82,11 @@ func (v *viewer) take(fetches kgo.Fetches) error {
 	return nil
 }
 
-// finish returns when all that is committed now was shown. It goes by the topics'
-// ends: a broker answers a commit before the transaction's markers are written, so
-// the last stable offset may still be in front of what was committed.
+// finish waits until all currently committed results are displayed. It uses the high watermark: a broker acknowledges a
+// commit before writing the transaction markers, so the last stable offset can lag behind committed records.
 func (v *viewer) finish(ctx context.Context, admin *kadm.Client) error {
 	results := v.job.topics()[1:]
-	if len(results) == 0 { // as for a job that writes to a database; asked about none, brokers tell of all topics
+	if len(results) == 0 { // for example, a database sink; an empty list would request all topics
 		return nil
 	}
 	ends, err := admin.ListEndOffsets(ctx, results...)
@@ -93,15 +94,15 @@ func (v *viewer) finish(ctx context.Context, admin *kadm.Client) error {
 		err = ends.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("cannot tell where the results end: %w", err)
+		return fmt.Errorf("cannot list end offsets of the output topics: %w", err)
 	}
 	for !v.reached(ends) {
 		select {
-		case <-v.moved:
+		case <-v.progressed:
 		case <-v.ended:
 			return v.err
 		case <-ctx.Done():
-			return errors.Join(errors.New("the results could not be read to their end"), ctx.Err())
+			return errors.Join(errors.New("timed out reading the remaining results"), ctx.Err())
 		}
 	}
 	return nil
@@ -112,7 +113,7 @@ func (v *viewer) reached(ends kadm.ListedOffsets) bool {
 	defer v.mu.Unlock()
 	for topic, partitions := range ends {
 		for p, end := range partitions {
-			if v.at[topic][p] < end.Offset {
+			if v.nextOffsets[topic][p] < end.Offset {
 				return false
 			}
 		}

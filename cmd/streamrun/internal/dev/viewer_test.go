@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// Results whose transaction is still being ended when a run is over are shown too.
+// The viewer displays results whose transaction is still committing when the job exits.
 func TestViewerAwaitsTheLastTransaction(t *testing.T) {
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()
@@ -31,34 +31,33 @@ func TestViewerAwaitsTheLastTransaction(t *testing.T) {
 	v, err := newViewer(addrs, j)
 	require.NoError(t, err)
 	var once sync.Once
-	asked := make(chan struct{})
+	requested := make(chan struct{})
 	c.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		if r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == -1 { // for the end; the viewer's client asks for the start
-			once.Do(func() { close(asked) })
+		if r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == -1 { // -1 is the end offset; the viewer requests the start
+			once.Do(func() { close(requested) })
 		}
 		return nil, nil, false
 	})
 	done := make(chan error, 1)
 	go func() { done <- v.finish(t.Context(), kadm.NewClient(kafkatest.NewClient(t, addrs))) }()
-	<-asked
+	<-requested
 	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
 	require.NoError(t, <-done)
 	v.close()
 	require.Equal(t, map[string]int64{"word": 7}, j.counts)
 }
 
-// writesElsewhere is a job whose results go to no topic.
-type writesElsewhere struct{ job }
+type jobWithoutOutputTopics struct{ job }
 
-func (writesElsewhere) topics() []string { return []string{wordcount.Lines.Name} }
+func (jobWithoutOutputTopics) topics() []string { return []string{wordcount.Lines.Name} }
 
-func TestViewerOfAJobWithoutTopicsOfResults(t *testing.T) {
+func TestViewerWithoutOutputTopics(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, wordcount.Lines.Name, 1, nil)
 	client := kafkatest.NewClient(t, addrs)
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: wordcount.Lines.Name}).FirstErr())
-	v, err := newViewer(addrs, writesElsewhere{})
+	v, err := newViewer(addrs, jobWithoutOutputTopics{})
 	require.NoError(t, err)
 	defer v.close()
 	require.NoError(t, v.finish(t.Context(), kadm.NewClient(client)))

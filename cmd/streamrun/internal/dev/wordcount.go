@@ -17,8 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// wordcountJob shows the results of the word count: each new count, and the most
-// frequent words at the end.
+// wordcountJob displays the results of the wordcount example: each updated count, then the most frequent words.
 type wordcountJob struct {
 	out    io.Writer
 	data   string
@@ -44,7 +43,7 @@ func newWordcountJob(ctx context.Context, o *options, out io.Writer) (*wordcount
 }
 
 func (j *wordcountJob) name() string               { return "wordcount" }
-func (j *wordcountJob) describe() string           { return "wordcount: the words of a text" }
+func (j *wordcountJob) describe() string           { return "wordcount: counts the words of a text" }
 func (j *wordcountJob) hasWindows() bool           { return false }
 func (j *wordcountJob) topology() *stream.Topology { return wordcount.Topology() }
 func (j *wordcountJob) topics() []string {
@@ -71,7 +70,7 @@ func (j *wordcountJob) show(r *kgo.Record) error {
 	return nil
 }
 
-func (j *wordcountJob) conclude(w io.Writer, ended bool) error {
+func (j *wordcountJob) summarize(w io.Writer, ended bool) error {
 	words := slices.SortedFunc(maps.Keys(j.counts), func(a, b string) int {
 		return cmp.Or(cmp.Compare(j.counts[b], j.counts[a]), cmp.Compare(a, b))
 	})
@@ -89,8 +88,8 @@ func (j *wordcountJob) conclude(w io.Writer, ended bool) error {
 		}
 	}
 	if !maps.Equal(want, j.counts) {
-		return fmt.Errorf("the counts are wrong: there are %d different words, and %d were counted", len(want), len(j.counts))
+		return fmt.Errorf("word counts differ from a batch computation: expected %d distinct words, got %d", len(want), len(j.counts))
 	}
-	fmt.Fprintf(w, "\n%d lines, %d different words: as counted without Weir\n", len(j.lines), len(want))
+	fmt.Fprintf(w, "\n%d lines, %d distinct words: matches a batch computation\n", len(j.lines), len(want))
 	return nil
 }

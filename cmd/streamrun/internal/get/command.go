@@ -1,4 +1,4 @@
-// Package get is the command get, which asks a running app for rows of its state.
+// Package get implements streamrun get, which runs interactive queries against a running application.
 package get
 
 import (
@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 )
 
-// A wish is what the command line asks for.
-type wish struct {
-	target string   // an app or a job
-	own    []string // arguments of the job
-	store  string   // empty: which there are
-	key    string
-	hasKey bool
+// options holds the arguments and flags of get.
+type options struct {
+	target  string   // application name or job
+	jobArgs []string // arguments after --
+	store   string   // empty to list the stores
+	key     string
+	hasKey  bool
 
 	at         string
 	from, to   string
@@ -28,104 +28,106 @@ type wish struct {
 	stale      time.Duration
 	limit      int
 	isJSON     bool
-	given      func(flag string) bool
+	isSet      func(flag string) bool
 }
 
-// Command returns the command.
+// Command returns the streamrun get command.
 func Command() *cobra.Command {
-	var w wish
+	var o options
 	cmd := &cobra.Command{
 		Use:   "get APP|JOB [STORE [KEY]] [flags] [-- the job's own flags]",
-		Short: "Ask a running app for the value of a key, or for rows and windows of a store",
-		Long: `get asks a running app for its state, as last committed. With a key it prints the value, or the windows of the
-key; without one the rows of the store, or its windows; without a store the stores that there are. Text is
-written as it is, numbers in decimal, and keys of other types as JSON.
+		Short: "Query the state stores of a running application",
+		Long: `get runs an interactive query against the committed state of a running application. Without STORE it lists the
+state stores. With STORE it prints the store's rows or windows, and with KEY the value or windows of that key.
+Write string keys as is, numeric keys in decimal, and other keys as JSON.
 
-Of a versioned table, --as-of asks for the value that a key had at a time, and --start and --end for all that it had
-between two. Of a processor, --kept names a value, list or map that it keeps: for the key or, where all keys of a task
-share it, without one; --from and --to are then about the keys of the map.
+For a versioned table, --as-of returns the value that a key had at a given time, and --start and --end return its
+versions in a time range.
 
-The app's instances must answer questions: start them with --queries (see docs/queries.md). They are found
-through the brokers. With --at one is asked directly, as through kubectl port-forward, and no broker is.
+For processor state, --kept names the state variable (a value, list or map). Omit KEY if the variable is shared by
+all keys of a task. --from and --to then select a range of map keys.
+
+The instances must be started with --queries (see docs/guides/interactive-queries.md). get discovers them through
+the brokers. With --at it connects to one instance directly, for example through kubectl port-forward.
 
 ` + cli.AppHelp,
 		Example: `  streamrun get wordcount counts the --brokers localhost:9092
   streamrun get flights departures JFK --start 2013-01-01T05:00:00Z --brokers localhost:9092
   streamrun get wordcount counts --from a --to b --json --at localhost:8090`,
-		Args: arguments,
+		Args: validateArgs,
 	}
 	c := cli.AddConnection(cmd)
 	f := cmd.Flags()
-	f.StringVar(&w.at, "at", "", "ask the instance at `host:port`")
-	f.StringVar(&w.key, "key", "", "the `key`, where it begins with a hyphen")
-	f.StringVar(&w.from, "from", "", "rows whose keys are not before this `key`")
-	f.StringVar(&w.to, "to", "", "rows whose keys are before this `key`")
-	f.StringVar(&w.start, "start", "", "windows that begin at this `time` or later, as 2026-01-31T08:00:00Z")
-	f.StringVar(&w.end, "end", "", "windows that begin before this `time`")
-	f.StringVar(&w.asOf, "as-of", "", "of a versioned table: the value that the key had at this `time`")
-	f.StringVar(&w.kept, "kept", "", "of a processor: what it keeps under this `name`")
-	f.DurationVar(&w.stale, "stale", 0, "also take an answer of a copy of the state that is at most so old")
-	f.IntVar(&w.limit, "limit", 100, "most `rows` to print")
-	f.BoolVar(&w.isJSON, "json", false, "print each row as a line of JSON")
+	f.StringVar(&o.at, "at", "", "query the instance at `host:port` without contacting the brokers")
+	f.StringVar(&o.key, "key", "", "alternative to the KEY argument, for a `key` that starts with a hyphen")
+	f.StringVar(&o.from, "from", "", "first `key` of the range (inclusive)")
+	f.StringVar(&o.to, "to", "", "end `key` of the range (exclusive)")
+	f.StringVar(&o.start, "start", "", "select windows that start at or after this `time`, for example 2026-01-31T08:00:00Z")
+	f.StringVar(&o.end, "end", "", "select windows that start before this `time`")
+	f.StringVar(&o.asOf, "as-of", "", "for a versioned table, return the key's value at this `time`")
+	f.StringVar(&o.kept, "kept", "", "for processor state, the `name` of the state variable")
+	f.DurationVar(&o.stale, "stale", 0, "accept results from a standby replica that is at most this stale")
+	f.IntVar(&o.limit, "limit", 100, "maximum number of `rows` to print")
+	f.BoolVar(&o.isJSON, "json", false, "print each row as a line of JSON")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		own := len(args)
 		if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 			own = dash
 		}
-		w.given, w.own = cmd.Flags().Changed, args[own:]
-		if err := w.read(args[:own]); err != nil {
+		o.isSet, o.jobArgs = cmd.Flags().Changed, args[own:]
+		if err := o.parseArgs(args[:own]); err != nil {
 			return err
 		}
-		addresses, err := w.addresses(cmd.Context(), c)
+		addresses, err := o.addresses(cmd.Context(), c)
 		if err != nil {
 			return err
 		}
-		return cli.Failed(w.print(cmd.Context(), cmd.OutOrStdout(), newInstances(addresses)))
+		return cli.Failed(o.print(cmd.Context(), cmd.OutOrStdout(), newQueryClient(addresses)))
 	}
 	return cmd
 }
 
-func arguments(cmd *cobra.Command, args []string) error {
+func validateArgs(cmd *cobra.Command, args []string) error {
 	own := len(args)
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		own = dash
 	}
 	switch {
 	case own == 0:
-		return errors.New("which app? Give its name, or a package, a program or the directory of a Go package")
+		return errors.New("missing argument: specify an application name, a .job package, a job binary or a Go package directory")
 	case own > 3:
-		return fmt.Errorf("%q is one argument too many: quote a key that holds spaces; flags of the job itself go after --", args[3])
+		return fmt.Errorf("unexpected argument %q: quote keys that contain spaces, and put the job's own flags after --", args[3])
 	}
 	return nil
 }
 
-// read takes over arguments, and finds mistakes in flags.
-func (w *wish) read(args []string) error {
-	w.target = args[0]
+// parseArgs stores the positional arguments and validates the flags.
+func (o *options) parseArgs(args []string) error {
+	o.target = args[0]
 	if len(args) > 1 {
-		w.store = args[1]
+		o.store = args[1]
 	}
-	w.hasKey = len(args) > 2 || w.given("key")
+	o.hasKey = len(args) > 2 || o.isSet("key")
 	if len(args) > 2 {
-		if w.given("key") {
+		if o.isSet("key") {
 			return errors.New("the key is given twice: as an argument and as --key")
 		}
-		w.key = args[2]
+		o.key = args[2]
 	}
 	selects := []string{"key", "from", "to", "start", "end", "as-of", "kept"}
 	switch {
-	case w.store == "" && slices.ContainsFunc(selects, w.given):
-		return errors.New("of which store? Name it after the app; without a name, get lists those there are")
-	case w.hasKey && !w.given("kept") && (w.given("from") || w.given("to")):
-		return errors.New("--from and --to select keys: they do not go with a key")
-	case w.given("as-of") && !w.hasKey:
-		return errors.New("--as-of is for one key: name it after the store")
-	case w.given("as-of") && (w.given("start") || w.given("end")):
-		return errors.New("--as-of is one time, and --start and --end are a stretch: give one or the other")
-	case w.limit < 1:
-		return fmt.Errorf("--limit is %d: it must be 1 or more", w.limit)
-	case w.stale < 0:
-		return fmt.Errorf("--stale is %v: it must not be negative", w.stale)
+	case o.store == "" && slices.ContainsFunc(selects, o.isSet):
+		return errors.New("missing STORE argument: to list the stores, run get without query flags")
+	case o.hasKey && !o.isSet("kept") && (o.isSet("from") || o.isSet("to")):
+		return errors.New("--from and --to select a key range and cannot be combined with a single key")
+	case o.isSet("as-of") && !o.hasKey:
+		return errors.New("--as-of requires a KEY argument")
+	case o.isSet("as-of") && (o.isSet("start") || o.isSet("end")):
+		return errors.New("--as-of cannot be combined with --start or --end")
+	case o.limit < 1:
+		return fmt.Errorf("invalid --limit %d: must be at least 1", o.limit)
+	case o.stale < 0:
+		return fmt.Errorf("invalid --stale %v: must not be negative", o.stale)
 	}
 	return nil
 }

@@ -17,33 +17,33 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// addresses are those of the app's instances.
-func (w *wish) addresses(ctx context.Context, c *cli.Connection) ([]string, error) {
-	if w.at != "" {
-		if _, _, err := net.SplitHostPort(w.at); err != nil {
-			return nil, fmt.Errorf("--at is %q: it must be host:port, as in localhost:8090", w.at)
+// addresses returns the query addresses of the application's instances.
+func (o *options) addresses(ctx context.Context, c *cli.Connection) ([]string, error) {
+	if o.at != "" {
+		if _, _, err := net.SplitHostPort(o.at); err != nil {
+			return nil, fmt.Errorf("invalid --at %q: must be host:port, for example localhost:8090", o.at)
 		}
-		return []string{w.at}, nil
+		return []string{o.at}, nil
 	}
-	if err := c.Open(ctx, w.target, w.own...); err != nil {
+	if err := c.Open(ctx, o.target, o.jobArgs...); err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	var group *route.Group
-	for range tries { // while a group rebalances, brokers do not tell
+	for range maxAttempts { // member metadata is unavailable during a rebalance
 		described, err := inspect.Group(ctx, c.Admin, c.App)
 		switch {
 		case err != nil:
 			return nil, cli.Failed(err)
 		case described.Err != nil || len(described.Members) == 0:
-			return nil, cli.Failed(fmt.Errorf("no instance of app %s runs", c.App))
+			return nil, cli.Failed(fmt.Errorf("no instance of application %s is running", c.App))
 		}
-		if group = route.GroupOf(described); group != nil || sleep.For(ctx, again) != nil {
+		if group = route.GroupOf(described); group != nil || sleep.For(ctx, retryDelay) != nil {
 			break
 		}
 	}
 	if group == nil {
-		return nil, cli.Failed(fmt.Errorf("the instances of app %s are sharing out its tasks: ask again in a moment", c.App))
+		return nil, cli.Failed(fmt.Errorf("application %s is rebalancing: try again in a moment", c.App))
 	}
 	var list []string
 	for _, m := range group.Members() {
@@ -52,82 +52,86 @@ func (w *wish) addresses(ctx context.Context, c *cli.Connection) ([]string, erro
 		}
 	}
 	if len(list) == 0 {
-		return nil, cli.Failed(fmt.Errorf("no instance of app %s answers questions: start them with --queries, as in --queries :8090", c.App))
+		return nil, cli.Failed(fmt.Errorf("no instance of application %s serves queries: start the instances with --queries, "+
+			"for example --queries :8090", c.App))
 	}
 	return list, nil
 }
 
-// How often an app is asked again whose tasks are moving.
+// Retry policy for an application that is rebalancing.
 const (
-	tries = 10
-	again = time.Second
+	maxAttempts = 10
+	retryDelay  = time.Second
 )
 
 // maxResponseBytes bounds one page of JSON.
 const maxResponseBytes = 256 << 20
 
-// Instances are those that can be asked: any of them, for all.
-type instances struct {
+// queryClient sends HTTP queries to an application. Any instance can serve any query, because instances forward to each
+// other.
+type queryClient struct {
 	addresses []string
 	client    http.Client
 }
 
-func newInstances(addresses []string) *instances {
+func newQueryClient(addresses []string) *queryClient {
 	dial := net.Dialer{Timeout: 2 * time.Second}
-	return &instances{addresses, http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DialContext: dial.DialContext}}}
+	return &queryClient{addresses, http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DialContext: dial.DialContext}}}
 }
 
-// ask asks the first instance that answers.
-func (i *instances) ask(ctx context.Context, path string, parameters url.Values, into any) error {
+// query sends a request to the first reachable instance and retries transient errors.
+func (c *queryClient) query(ctx context.Context, path string, parameters url.Values, into any) error {
 	for n := 1; ; n++ {
-		why, err := i.askOnce(ctx, path, parameters, into)
-		if err == nil || !why.passes || n == tries || sleep.For(ctx, again) != nil {
+		failure, err := c.queryOnce(ctx, path, parameters, into)
+		if err == nil || !failure.transient || n == maxAttempts || sleep.For(ctx, retryDelay) != nil {
 			return err
 		}
 	}
 }
 
-// A refusal is what an instance says instead of an answer.
-type refusal struct {
-	Error  string
-	passes bool
+// errorResponse is the body of a failed query.
+type errorResponse struct {
+	Error     string
+	transient bool
 }
 
-func (i *instances) askOnce(ctx context.Context, path string, parameters url.Values, into any) (refusal, error) {
-	var away []error
-	for len(i.addresses) > 0 {
-		said, err := i.get(ctx, "http://"+i.addresses[0]+path+"?"+parameters.Encode(), into)
-		var unreached *url.Error
-		if !errors.As(err, &unreached) || ctx.Err() != nil {
-			return said, err
+func (c *queryClient) queryOnce(ctx context.Context, path string, parameters url.Values, into any) (errorResponse, error) {
+	var connectErrs []error
+	for len(c.addresses) > 0 {
+		failure, err := c.get(ctx, "http://"+c.addresses[0]+path+"?"+parameters.Encode(), into)
+		var urlErr *url.Error
+		if !errors.As(err, &urlErr) || ctx.Err() != nil {
+			return failure, err
 		}
-		away = append(away, fmt.Errorf("the instance at %s does not answer: %w", i.addresses[0], unreached.Err))
-		i.addresses = i.addresses[1:]
+		connectErrs = append(connectErrs, fmt.Errorf("cannot reach the instance at %s: %w", c.addresses[0], urlErr.Err))
+		c.addresses = c.addresses[1:]
 	}
-	return refusal{}, fmt.Errorf("%w\nIf this machine cannot reach the instances, let kubectl or ssh forward a port, and name it with --at",
-		errors.Join(away...))
+	return errorResponse{}, fmt.Errorf(
+		"%w\nIf this machine cannot reach the instances, forward a port with kubectl or ssh and pass it with --at",
+		errors.Join(connectErrs...))
 }
 
-func (i *instances) get(ctx context.Context, address string, into any) (said refusal, err error) {
+func (c *queryClient) get(ctx context.Context, address string, into any) (failure errorResponse, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return said, err
+		return failure, err
 	}
-	resp, err := i.client.Do(req)
+	resp, err := c.client.Do(req)
 	if err != nil {
-		return said, err
+		return failure, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, maxResponseBytes)).Decode(into); err != nil {
-			return said, fmt.Errorf("%s does not answer as an instance does: %w", req.URL.Host, err)
+			return failure, fmt.Errorf("invalid query response from %s: %w", req.URL.Host, err)
 		}
-		return said, nil
+		return failure, nil
 	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // as much as came says enough
-	if json.Unmarshal(text, &said) != nil || said.Error == "" {
-		return said, fmt.Errorf("%s answers %s, as no instance does", req.URL.Host, resp.Status)
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // a truncated body is reported below
+	if json.Unmarshal(text, &failure) != nil || failure.Error == "" {
+		return failure, fmt.Errorf("unexpected response from %s: %s; check that this is the query port of a Weir instance",
+			req.URL.Host, resp.Status)
 	}
-	said.passes = resp.StatusCode == http.StatusServiceUnavailable
-	return said, errors.New(said.Error)
+	failure.transient = resp.StatusCode == http.StatusServiceUnavailable
+	return failure, errors.New(failure.Error)
 }

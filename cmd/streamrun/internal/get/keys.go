@@ -14,7 +14,7 @@ const escapedKey = "weir:text:"
 
 // printedKey returns a listed key in a form that can be copied from the terminal and passed to get.
 func printedKey(key json.RawMessage) string {
-	text, printed := jsonview.Text(key), shown(key)
+	text, printed := jsonview.Text(key), formatJSON(key)
 	isCopyable := printed == text && text == strings.TrimSpace(text) && !strings.ContainsFunc(text, unicode.IsControl)
 	if text == "" || isCopyable && !strings.HasPrefix(text, escapedKey) {
 		return printed

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 )
 
-// A row is one as instances show it. Keys and values are JSON of any kind.
+// A row is one row of a query response. Keys and values can be any JSON value.
 type row struct {
 	Key        json.RawMessage `json:"key,omitempty"`
 	KeyDisplay json.RawMessage `json:"key_display,omitempty"`
@@ -30,7 +30,7 @@ func (r row) printedValue() string {
 	if r.Error != "" {
 		return "error: " + cli.Printable([]byte(r.Error))
 	}
-	return shown(r.Value)
+	return formatJSON(r.Value)
 }
 
 type store struct {
@@ -42,8 +42,8 @@ type store struct {
 
 func (s store) has(route string) bool { return slices.Contains(s.Routes, route) }
 
-// kept names what a processor keeps.
-func (s store) kept() (names []string) {
+// variables returns the names of a processor store's state variables.
+func (s store) variables() (names []string) {
 	for _, r := range s.Routes {
 		if name, ok := strings.CutPrefix(r, "kept/"); ok {
 			names = append(names, name)
@@ -52,51 +52,51 @@ func (s store) kept() (names []string) {
 	return names
 }
 
-func (w *wish) print(ctx context.Context, out io.Writer, i *instances) error {
+func (o *options) print(ctx context.Context, out io.Writer, client *queryClient) error {
 	var all struct{ Stores []store }
-	if err := i.ask(ctx, "/stores", nil, &all); err != nil {
+	if err := client.query(ctx, "/stores", nil, &all); err != nil {
 		return err
 	}
-	if w.store == "" {
-		return w.printStores(out, all.Stores)
+	if o.store == "" {
+		return o.printStores(out, all.Stores)
 	}
-	at := slices.IndexFunc(all.Stores, func(s store) bool { return s.Name == w.store })
+	at := slices.IndexFunc(all.Stores, func(s store) bool { return s.Name == o.store })
 	if at < 0 {
 		var names []string
 		for _, s := range all.Stores {
 			names = append(names, s.Name)
 		}
-		return fmt.Errorf("the app has no store %q: there are %s", w.store, cli.List(names))
+		return fmt.Errorf("state store %q not found; available stores: %s", o.store, cli.List(names))
 	}
 	s := all.Stores[at]
 	path := "/stores/" + url.PathEscape(s.Name)
 	switch {
 	case s.Refuses != "":
 		return errors.New(s.Refuses)
-	case len(s.kept()) > 0:
-		return w.printKept(ctx, out, i, s)
-	case w.given("kept"):
-		return fmt.Errorf("store %s is no processor's: --kept does not go with it", s.Name)
-	case s.has("row") && !s.has("versions") && (w.given("start") || w.given("end")):
-		return fmt.Errorf("store %s has no windows: --start and --end do not go with it", s.Name)
-	case !s.has("versions") && w.given("as-of"):
-		return fmt.Errorf("store %s keeps no versions of its rows: --as-of does not go with it", s.Name)
-	case s.has("versions") && !w.hasKey && (w.given("start") || w.given("end")):
-		return errors.New("the versions of which key? Name it after the store; without --start and --end, get lists the latest of all keys")
-	case s.has("windows") && (w.given("from") || w.given("to")):
-		return fmt.Errorf("store %s has windows: select them with a key, --start and --end", s.Name)
+	case len(s.variables()) > 0:
+		return o.printVariable(ctx, out, client, s)
+	case o.isSet("kept"):
+		return fmt.Errorf("store %s is not processor state, so --kept does not apply", s.Name)
+	case s.has("row") && !s.has("versions") && (o.isSet("start") || o.isSet("end")):
+		return fmt.Errorf("store %s is not windowed, so --start and --end do not apply", s.Name)
+	case !s.has("versions") && o.isSet("as-of"):
+		return fmt.Errorf("store %s is not versioned, so --as-of does not apply", s.Name)
+	case s.has("versions") && !o.hasKey && (o.isSet("start") || o.isSet("end")):
+		return errors.New("listing versions requires a KEY argument; omit --start and --end to list the latest value of every key")
+	case s.has("windows") && (o.isSet("from") || o.isSet("to")):
+		return fmt.Errorf("store %s is windowed: use KEY, --start and --end instead of --from and --to", s.Name)
 	case s.has("windows"):
-		return w.printRows(ctx, out, i, path+"/windows", true)
-	case w.given("start") || w.given("end"):
-		return w.printRows(ctx, out, i, path+"/versions", true)
-	case w.hasKey:
-		return w.printValue(ctx, out, i, path+"/row")
+		return o.printRows(ctx, out, client, path+"/windows", true)
+	case o.isSet("start") || o.isSet("end"):
+		return o.printRows(ctx, out, client, path+"/versions", true)
+	case o.hasKey:
+		return o.printValue(ctx, out, client, path+"/row")
 	}
-	return w.printRows(ctx, out, i, path+"/rows", false)
+	return o.printRows(ctx, out, client, path+"/rows", false)
 }
 
-func (w *wish) printStores(out io.Writer, all []store) error {
-	if w.isJSON {
+func (o *options) printStores(out io.Writer, all []store) error {
+	if o.isJSON {
 		for _, s := range all {
 			if err := encode(out, s); err != nil {
 				return err
@@ -104,100 +104,101 @@ func (w *wish) printStores(out io.Writer, all []store) error {
 		}
 		return nil
 	}
-	t := cli.NewTable(out, "store", "partitions", "asked for")
+	t := cli.NewTable(out, "store", "partitions", "queries")
 	for _, s := range all {
-		asked := "a key, or rows"
+		queries := "key, range"
 		switch {
 		case s.Refuses != "":
-			asked = "nothing: " + s.Refuses
+			queries = "none: " + s.Refuses
 		case s.has("windows"):
-			asked = "windows"
-		case len(s.kept()) > 0:
-			asked = "--kept " + strings.Join(s.kept(), ", --kept ")
+			queries = "windows"
+		case len(s.variables()) > 0:
+			queries = "--kept " + strings.Join(s.variables(), ", --kept ")
 		case s.has("versions"):
-			asked = "a key, as it is or was, or rows"
+			queries = "key, versions, range"
 		}
-		t.Row(s.Name, s.Partitions, asked)
+		t.Row(s.Name, s.Partitions, queries)
 	}
 	return t.Flush()
 }
 
-// parameters are what questions of all kinds say.
-func (w *wish) parameters() url.Values {
+// parameters returns the URL parameters common to all query types.
+func (o *options) parameters() url.Values {
 	p := url.Values{}
-	from, to := keyParameter(w.from), keyParameter(w.to)
-	for name, text := range map[string]string{"from": from, "to": to, "start": w.start, "end": w.end, "stale": w.stale.String()} {
-		if w.given(name) {
+	from, to := keyParameter(o.from), keyParameter(o.to)
+	for name, text := range map[string]string{"from": from, "to": to, "start": o.start, "end": o.end, "stale": o.stale.String()} {
+		if o.isSet(name) {
 			p.Set(name, text)
 		}
 	}
-	if w.given("as-of") {
-		p.Set("at", w.asOf)
+	if o.isSet("as-of") {
+		p.Set("at", o.asOf)
 	}
-	if w.hasKey {
-		p.Set("key", keyParameter(w.key))
+	if o.hasKey {
+		p.Set("key", keyParameter(o.key))
 	}
 	return p
 }
 
-func (w *wish) printValue(ctx context.Context, out io.Writer, i *instances, path string) error {
+func (o *options) printValue(ctx context.Context, out io.Writer, client *queryClient, path string) error {
 	var got struct {
 		Found bool
 		row
 	}
-	if err := i.ask(ctx, path, w.parameters(), &got); err != nil {
+	if err := client.query(ctx, path, o.parameters(), &got); err != nil {
 		return err
 	}
 	switch {
-	case !got.Found && w.given("as-of"):
-		return fmt.Errorf("key %q of store %s had no value at %s", w.key, w.store, w.asOf)
+	case !got.Found && o.isSet("as-of"):
+		return fmt.Errorf("key %q of store %s had no value at %s", o.key, o.store, o.asOf)
 	case !got.Found:
-		return fmt.Errorf("store %s has no key %q", w.store, w.key)
+		return fmt.Errorf("store %s has no key %q", o.store, o.key)
 	case got.Error != "":
-		return fmt.Errorf("key %q of store %s: %s", w.key, w.store, got.Error)
-	case w.isJSON:
+		return fmt.Errorf("key %q of store %s: %s", o.key, o.store, got.Error)
+	case o.isJSON:
 		return encode(out, got.row)
 	}
-	_, err := fmt.Fprintln(out, shown(got.Value))
+	_, err := fmt.Fprintln(out, formatJSON(got.Value))
 	return err
 }
 
-func (w *wish) printKept(ctx context.Context, out io.Writer, i *instances, s store) error {
+func (o *options) printVariable(ctx context.Context, out io.Writer, client *queryClient, s store) error {
 	switch {
-	case !slices.Contains(s.kept(), w.kept):
-		return fmt.Errorf("store %s is the state of a processor: say what of it with --kept; there are %s", s.Name, cli.List(s.kept()))
-	case w.given("start") || w.given("end") || w.given("as-of"):
-		return fmt.Errorf("store %s is the state of a processor: --start, --end and --as-of do not go with it", s.Name)
+	case !slices.Contains(s.variables(), o.kept):
+		return fmt.Errorf("store %s is processor state: select a state variable with --kept; available variables: %s",
+			s.Name, cli.List(s.variables()))
+	case o.isSet("start") || o.isSet("end") || o.isSet("as-of"):
+		return fmt.Errorf("store %s is processor state, so --start, --end and --as-of do not apply", s.Name)
 	}
-	return w.printRows(ctx, out, i, "/stores/"+url.PathEscape(s.Name)+"/kept/"+url.PathEscape(w.kept), false)
+	return o.printRows(ctx, out, client, "/stores/"+url.PathEscape(s.Name)+"/kept/"+url.PathEscape(o.kept), false)
 }
 
-// perPage is the most rows that an instance gives at a time.
+// perPage is the maximum number of rows in one query response.
 const perPage = 1000
 
-func (w *wish) printRows(ctx context.Context, out io.Writer, i *instances, path string, windows bool) error {
+func (o *options) printRows(ctx context.Context, out io.Writer, client *queryClient, path string, windows bool) error {
 	columns := []string{"key", "value"}
 	if windows {
 		columns = []string{"key", "start", "end", "value"}
 	}
-	t, p, more, none := cli.NewTable(out, columns...), w.parameters(), true, true
-	for left := w.limit; more && left > 0; {
+	t, p, more, none := cli.NewTable(out, columns...), o.parameters(), true, true
+	for left := o.limit; more && left > 0; {
 		p.Set("limit", strconv.Itoa(min(left, perPage)))
 		var page struct {
 			Rows []row
 			Next string
 		}
-		if err := i.ask(ctx, path, p, &page); err != nil {
+		if err := client.query(ctx, path, p, &page); err != nil {
 			return err
 		}
 		for _, r := range page.Rows {
 			none = false
 			switch {
-			case w.isJSON:
+			case o.isJSON:
 				if err := encode(out, r); err != nil {
 					return err
 				}
-			case len(r.Key) == 0: // what a processor keeps as one value
+			case len(r.Key) == 0: // a single-value state variable
 				_, err := fmt.Fprintln(out, r.printedValue())
 				return err
 			case windows:
@@ -211,15 +212,15 @@ func (w *wish) printRows(ctx context.Context, out io.Writer, i *instances, path 
 		p.Set("page", page.Next)
 	}
 	switch {
-	case none && w.given("kept") && w.hasKey:
-		return fmt.Errorf("store %s keeps nothing as %s for key %q", w.store, w.kept, w.key)
-	case w.isJSON:
+	case none && o.isSet("kept") && o.hasKey:
+		return fmt.Errorf("store %s has no value in state variable %s for key %q", o.store, o.kept, o.key)
+	case o.isJSON:
 		return nil
 	}
 	if err := t.Flush(); err != nil || !more {
 		return err
 	}
-	_, err := fmt.Fprintf(out, "\nThere are more than %d: see --limit.\n", w.limit)
+	_, err := fmt.Fprintf(out, "\nShowing the first %d rows; raise --limit to see more.\n", o.limit)
 	return err
 }
 
@@ -230,8 +231,8 @@ func encode(out io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// shown is text as it is, and all else as JSON.
-func shown(value json.RawMessage) string {
+// formatJSON returns a JSON string without its quotes, and any other value as JSON.
+func formatJSON(value json.RawMessage) string {
 	var text string
 	if !bytes.HasPrefix(value, []byte{'"'}) || json.Unmarshal(value, &text) != nil {
 		return string(value)

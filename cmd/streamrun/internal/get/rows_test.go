@@ -18,26 +18,27 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An app has a versioned table and a global one.
-type app struct{}
+// fakeApp has a versioned table, a processor store and a global table.
+type fakeApp struct{}
 
-func (app) Stores() ([]query.Store, error) {
+func (fakeApp) Stores() ([]query.Store, error) {
 	return []query.Store{
-		{Name: "prices", Partitions: 4, Kinds: []query.Kind{query.Get, query.Versions, query.Range}, Codec: plain{}},
-		{Name: "carts", Partitions: 4, Kinds: []query.Kind{query.Entries, query.TaskEntries}, Codec: plain{}, Pieces: map[string]query.Piece{
-			"items": {Codec: plain{}}, "owner": {Codec: single{}}, "all": {Codec: plain{}, OfTask: true},
-		}},
-		{Name: "names", Partitions: 1, Kinds: []query.Kind{query.Get, query.Range}, Codec: plain{}},
+		{Name: "prices", Partitions: 4, Kinds: []query.Kind{query.Get, query.Versions, query.Range}, Codec: stringCodec{}},
+		{Name: "carts", Partitions: 4, Kinds: []query.Kind{query.Entries, query.TaskEntries}, Codec: stringCodec{},
+			Pieces: map[string]query.Piece{
+				"items": {Codec: stringCodec{}}, "owner": {Codec: single{}}, "all": {Codec: stringCodec{}, OfTask: true},
+			}},
+		{Name: "names", Partitions: 1, Kinds: []query.Kind{query.Get, query.Range}, Codec: stringCodec{}},
 	}, nil
 }
 
-func (a app) Store(name string) (query.Store, error) {
+func (a fakeApp) Store(name string) (query.Store, error) {
 	all, _ := a.Stores()
 	return all[map[string]int{"prices": 0, "carts": 1, "names": 2}[name]], nil
 }
 
-// Ask answers with what it was asked.
-func (app) Ask(_ context.Context, r query.Request) (query.Answer, error) {
+// The result echoes fields of the request.
+func (fakeApp) Ask(_ context.Context, r query.Request) (query.Answer, error) {
 	row := query.Row{Key: r.Key, Value: []byte("10"), Time: state.NoTime}
 	if r.Kind == query.Versions {
 		row.Window = window.Millis(max(r.Start, 0), math.MaxInt64)
@@ -54,20 +55,20 @@ func (app) Ask(_ context.Context, r query.Request) (query.Answer, error) {
 	return query.Answer{Rows: []query.Row{row}, AsOf: time.UnixMilli(0)}, nil
 }
 
-type plain struct{}
+type stringCodec struct{}
 
-func (plain) ParseKey(text string) ([]byte, error) { return []byte(text), nil }
-func (plain) Key(key []byte) (any, error)          { return string(key), nil }
-func (plain) KeyOrder() query.KeyOrder             { return query.KeyOrder{} }
-func (plain) Value(value []byte) (any, error)      { return string(value), nil }
+func (stringCodec) ParseKey(text string) ([]byte, error) { return []byte(text), nil }
+func (stringCodec) Key(key []byte) (any, error)          { return string(key), nil }
+func (stringCodec) KeyOrder() query.KeyOrder             { return query.KeyOrder{} }
+func (stringCodec) Value(value []byte) (any, error)      { return string(value), nil }
 
-// single is the codec of what is kept as one value.
-type single struct{ plain }
+// single is the codec of a single-value state variable.
+type single struct{ stringCodec }
 
 func (single) Key([]byte) (any, error) { return nil, nil }
 
 func TestGet(t *testing.T) {
-	server := httptest.NewServer(web.Handler{Stores: app{}, Router: app{}, AtATime: 4}.Mux())
+	server := httptest.NewServer(web.Handler{Stores: fakeApp{}, Router: fakeApp{}, AtATime: 4}.Mux())
 	t.Cleanup(server.Close)
 	for args, want := range map[string]string{
 		"shop names pen": "10\n",
@@ -77,22 +78,22 @@ func TestGet(t *testing.T) {
 		"shop prices pen --as-of 5":                           "10\n",
 		"shop prices pen --start 5": "KEY   START                      END   VALUE\n" +
 			"pen   1970-01-01T00:00:00.005Z   -     10\n",
-		"shop prices --start 5":             "the versions of which key?",
-		"shop names pen --as-of 5":          "store names keeps no versions of its rows",
-		"shop names pen --start 5":          "store names has no windows",
-		"shop prices --as-of 5":             "--as-of is for one key",
-		"shop prices pen --as-of 5 --end 7": "--as-of is one time",
-		"shop": "STORE    PARTITIONS   ASKED FOR\nprices   4            a key, as it is or was, or rows\n" +
+		"shop prices --start 5":             "listing versions requires a KEY argument",
+		"shop names pen --as-of 5":          "store names is not versioned",
+		"shop names pen --start 5":          "store names is not windowed",
+		"shop prices --as-of 5":             "--as-of requires a KEY argument",
+		"shop prices pen --as-of 5 --end 7": "--as-of cannot be combined with --start or --end",
+		"shop": "STORE    PARTITIONS   QUERIES\nprices   4            key, versions, range\n" +
 			"carts    4            --kept all, --kept items, --kept owner\n" +
-			"names    1            a key, or rows\n",
+			"names    1            key, range\n",
 		"shop carts ann --kept items --from pen": "VALUE\nitems of ann from pen   10\n",
 		"shop carts ann --kept owner":            "10\n",
 		"shop carts --kept all":                  "\nweir:text:all+of++from+ ",
-		"shop carts nobody --kept items":         `store carts keeps nothing as items for key "nobody"`,
+		"shop carts nobody --kept items":         `store carts has no value in state variable items for key "nobody"`,
 		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task: ask for its entries without a key",
 		"shop carts --kept items":                "items of store carts is kept for each key: say which",
-		"shop carts ann":                         "say what of it with --kept; there are all, items, owner",
-		"shop names pen --kept items":            "store names is no processor's",
+		"shop carts ann":                         "select a state variable with --kept; available variables: all, items, owner",
+		"shop names pen --kept items":            "store names is not processor state",
 	} {
 		var out bytes.Buffer
 		c := Command()

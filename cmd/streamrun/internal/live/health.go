@@ -7,43 +7,42 @@ import (
 	"time"
 )
 
-// A health is what has been seen of a job so far. It is a value: see makes the
-// next one.
+// health tracks a job's condition across metric samples. It is immutable: update returns a new value.
 type health struct {
-	now, before vitals
-	isSeen      bool
-	answered    time.Time // when the job told last how it is
-	moved       time.Time // when a record was processed last, or none waited
-	ready       time.Time // when all tasks ran last, or were being restored
-	timed       time.Time // when event time reached all tasks last, or none had any
-	crashed     time.Time // when another process answered in its place, or zero
+	now, before     sample
+	hasSample       bool
+	lastScrape      time.Time // last successful scrape
+	lastProgress    time.Time // last time a record was processed or the lag was zero
+	lastReady       time.Time // last time all tasks were running or restoring
+	lastWatermarked time.Time // last time no empty partition was stalling the watermark
+	crashed         time.Time // last time a process restart was detected, or zero
 }
 
-// see takes in what the job said.
-func (h health) see(v vitals) health {
-	isLess := v.in < h.now.in || v.commits < h.now.commits
-	if isLess && v.process == h.now.process && v.process != 0 {
-		return h // it is stopping, and has begun to take its metrics away
+// update returns h with the sample v applied.
+func (h health) update(v sample) health {
+	countersReset := v.in < h.now.in || v.commits < h.now.commits
+	if countersReset && v.processStart == h.now.processStart && v.processStart != 0 {
+		return h // the job is shutting down and has started to unregister its metrics
 	}
-	first := !h.isSeen
+	first := !h.hasSample
 	if first || v.in > h.now.in || v.lag() == 0 {
-		h.moved = v.at
+		h.lastProgress = v.at
 	}
-	if first || v.running == v.assigned || v.left > 0 {
-		h.ready = v.at
+	if first || v.running == v.assigned || v.restoreRemaining > 0 {
+		h.lastReady = v.at
 	}
-	if first || len(v.silent()) == 0 {
-		h.timed = v.at
+	if first || len(v.emptyInputs()) == 0 {
+		h.lastWatermarked = v.at
 	}
-	if isLess || !first && v.process != h.now.process {
-		h.crashed, h.moved, h.ready, h.now = v.at, v.at, v.at, vitals{at: v.at}
+	if countersReset || !first && v.processStart != h.now.processStart {
+		h.crashed, h.lastProgress, h.lastReady, h.now = v.at, v.at, v.at, sample{at: v.at}
 	}
-	h.before, h.now, h.answered, h.isSeen = h.now, v, v.at, true
+	h.before, h.now, h.lastScrape, h.hasSample = h.now, v, v.at, true
 	return h
 }
 
-// rate is how many there are a second of what of counts.
-func (h health) rate(of func(vitals) int64) float64 {
+// rate returns the per-second increase of a counter between the last two samples.
+func (h health) rate(of func(sample) int64) float64 {
 	took := h.now.at.Sub(h.before.at).Seconds()
 	if h.before.at.IsZero() || took <= 0 {
 		return 0
@@ -51,133 +50,134 @@ func (h health) rate(of func(vitals) int64) float64 {
 	return max(float64(of(h.now)-of(h.before)), 0) / took
 }
 
-// How long something must last to be a problem.
+// A condition is reported as a problem once it has lasted for problemThreshold.
 const (
-	tooLong = 10 * time.Second
-	recent  = time.Minute // and how long it is told of afterwards
+	problemThreshold    = 10 * time.Second
+	crashNoticeDuration = time.Minute // how long a crash stays on display
 )
 
-// A problem is what is wrong, and what to do.
-type problem struct{ what, do string }
+// A problem is a symptom with a suggested remedy.
+type problem struct{ symptom, remedy string }
 
-// A Subject is what the view must know of a job besides its vitals.
+// A Subject holds the static information about the job being displayed.
 type Subject struct {
-	Name, About string // About begins with the name
+	Name, About string // About is a one-line description that starts with Name
 	Brokers     string
-	IsEmbedded  bool   // the broker is part of streamrun
+	IsEmbedded  bool   // the broker runs inside streamrun
 	State       string // directory
 	Metrics     string // URL
 	HasWindows  bool
 }
 
-// problems are in the order of their weight.
+// problems returns the job's current problems, most severe first.
 func (h health) problems(s Subject, now time.Time) (list []problem) {
-	add := func(do, what string, args ...any) { list = append(list, problem{fmt.Sprintf(what, args...), do}) }
+	add := func(remedy, format string, args ...any) {
+		list = append(list, problem{fmt.Sprintf(format, args...), remedy})
+	}
 	v := h.now
-	if !h.isSeen {
+	if !h.hasSample {
 		return nil
 	}
-	if silent := now.Sub(h.answered); silent > tooLong {
-		add("The log says what happened last.", "The job has not answered for %s.", seconds(silent))
+	if silent := now.Sub(h.lastScrape); silent > problemThreshold {
+		add("Check the log for its last activity.", "The job has not responded for %s.", seconds(silent))
 		return list
 	}
-	if !h.crashed.IsZero() && now.Sub(h.crashed) < recent {
-		add("The log says why. Nothing is lost: it goes on from its last commit.", "The job crashed %s ago and was started again.",
+	if !h.crashed.IsZero() && now.Sub(h.crashed) < crashNoticeDuration {
+		add("See the log for the cause. No data is lost: the job resumes from its last commit.", "The job crashed %s ago and was restarted.",
 			seconds(now.Sub(h.crashed)))
 	}
-	transactions := "Somebody's open transaction may be in the way: streamrun txn list --brokers " + s.Brokers
-	if late := now.Sub(h.ready); late > tooLong {
+	transactions := "An open transaction may be blocking the job: streamrun txn list --brokers " + s.Brokers
+	if late := now.Sub(h.lastReady); late > problemThreshold {
 		add(transactions, "%d of %d tasks have not run for %s.", v.assigned-v.running, v.assigned, seconds(late))
-	} else if late := now.Sub(h.moved); late > tooLong {
-		add(transactions, "Nothing was processed for %s, though %s.", seconds(late), waiting(v.lag()))
+	} else if late := now.Sub(h.lastProgress); late > problemThreshold {
+		add(transactions, "No progress for %s, with %s.", seconds(late), formatLag(v.lag()))
 	}
-	for _, l := range v.letters {
-		add(fmt.Sprintf("See why: streamrun dlq list %s --brokers %s", l.who, s.Brokers),
-			"%s could not be processed and went to topic %s.", records(l.n), l.who)
+	for _, l := range v.deadLetters {
+		add(fmt.Sprintf("For details, run: streamrun dlq list %s --brokers %s", l.name, s.Brokers),
+			"%s could not be processed and went to topic %s.", records(l.n), l.name)
 	}
 	for _, d := range v.drops {
-		if r, ok := reasons[d.reason]; ok && r.do != "" && len(v.letters) == 0 {
-			add(r.do, "%s left out at %s: %s.", records(d.n), d.who, r.what)
+		if r, ok := dropReasons[d.reason]; ok && r.remedy != "" && len(v.deadLetters) == 0 {
+			add(r.remedy, "%s dropped at %s: %s.", records(d.n), d.name, r.symptom)
 		}
 	}
-	if s.HasWindows && now.Sub(h.timed) > tooLong {
-		add("Send it records, or leave silent partitions out: watermark.Bounded(...).Idle(30*time.Second).",
-			"Windows cannot close: %s had no record yet.", strings.Join(v.silent(), "; "))
+	if s.HasWindows && now.Sub(h.lastWatermarked) > problemThreshold {
+		add("Produce records to it, or set an idle timeout: watermark.Bounded(...).Idle(30*time.Second).",
+			"Windows cannot close: no records received yet from %s.", strings.Join(v.emptyInputs(), "; "))
 	}
 	return list
 }
 
-// silent are the partitions without a record because of which tasks have no event
-// time, though others have records.
-func (v vitals) silent() (list []string) {
+// emptyInputs returns the source partitions that have no records yet and therefore stall the watermark of downstream
+// tasks, while other partitions do have records.
+func (v sample) emptyInputs() (list []string) {
 	isWaiting := false
 	for _, i := range v.inputs {
-		isWaiting = isWaiting || i.internal() && i.at.IsZero() && !i.isIdle
-		if i.at.IsZero() && !i.internal() && !i.isIdle {
+		isWaiting = isWaiting || i.internal() && i.watermark.IsZero() && !i.isIdle
+		if i.watermark.IsZero() && !i.internal() && !i.isIdle {
 			list = append(list, i.String())
 		}
 	}
-	if !isWaiting || v.time().IsZero() {
+	if !isWaiting || v.watermark().IsZero() {
 		return nil
 	}
 	return list
 }
 
-// reasons are those for which records are left out, in words. What is no mistake
-// has nothing to do.
-var reasons = map[string]struct{ what, do string }{
-	"late":        {"too late, their windows were closed", ""},
-	"duplicate":   {"seen before", ""},
-	"older":       {"older than what is known", ""},
-	"null_key":    {"they have no key", "Give them a key (SelectKey), or filter them out."},
-	"null_value":  {"they have no value", "Filter them out if that is right."},
-	"undecodable": {"their bytes are not what the topic's serde expects", "Compare the topic's serde with what writes it."},
-	"failed":      {"a function of the job failed", "Send them to a dead-letter topic to see why: stream.DeadLetter."},
-	"too_large":   {"the topic takes no record of their size", "Raise the topic's max.message.bytes."},
-	"future":      {"their time is too far ahead of the clock", "Look at the clocks of those who write them."},
-	"past":        {"their time is further behind the clock than the topic takes", "Raise its message.timestamp.before.max.ms."},
-	"no_time":     {"their value gives no event time", "Look at the function given to Timestamps."},
+// dropReasons explains each reason for dropping records. Reasons that are part of normal operation have no remedy.
+var dropReasons = map[string]struct{ symptom, remedy string }{
+	"late":        {"arrived after the window closed", ""},
+	"duplicate":   {"duplicate record", ""},
+	"older":       {"older than the stored value", ""},
+	"null_key":    {"null key", "Assign a key with SelectKey, or filter these records out."},
+	"null_value":  {"null value", "If null values are expected, filter them out."},
+	"undecodable": {"deserialization failed", "Check that the topic's serde matches the producer's format."},
+	"failed":      {"a user function failed", "Use stream.DeadLetter to capture the failed records and their errors."},
+	"too_large":   {"record exceeds the topic's size limit", "Raise the topic's max.message.bytes."},
+	"future":      {"timestamp is too far in the future", "Check the producers' clocks."},
+	"past":        {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
+	"no_time":     {"no event time could be extracted", "Check the function passed to Timestamps."},
 }
 
-// state says in a word how the job is, and in a sentence what it does.
-func (h health) state(s Subject, now time.Time) (word, says string) {
+// state returns a one-word status and a short explanation.
+func (h health) state(s Subject, now time.Time) (word, detail string) {
 	v := h.now
 	switch problems := h.problems(s, now); {
-	case !h.isSeen || v.assigned == 0 && len(problems) == 0:
-		return "STARTING", "tasks are being given out"
+	case !h.hasSample || v.assigned == 0 && len(problems) == 0:
+		return "STARTING", "waiting for task assignment"
 	case len(problems) > 0:
-		return "PROBLEM", "what to do is written below it"
-	case v.left > 0:
-		return "RESTORING", "the state of a former run is read back"
+		return "PROBLEM", "see details below"
+	case v.restoreRemaining > 0:
+		return "RESTORING", "restoring state from changelogs"
 	case v.running < v.assigned:
-		return "STARTING", "tasks are being opened"
+		return "STARTING", "opening tasks"
 	case v.lag() > 0:
-		return "HEALTHY", "it is catching up, " + waiting(v.lag())
+		return "HEALTHY", "catching up, " + formatLag(v.lag())
 	case s.HasWindows:
-		return "HEALTHY", "all records are processed; the newest windows wait for later ones"
+		return "HEALTHY", "all records are processed; open windows wait for newer records"
 	}
 	return "HEALTHY", "all records are processed"
 }
 
-func waiting(n int64) string {
+func formatLag(n int64) string {
 	if n == 1 {
-		return "1 record waits"
+		return "1 record pending"
 	}
-	return grouped(n) + " records wait"
+	return formatCount(n) + " records pending"
 }
 
 func records(n int64) string {
 	if n == 1 {
 		return "1 record"
 	}
-	return grouped(n) + " records"
+	return formatCount(n) + " records"
 }
 
-// seconds is a duration for people.
+// seconds formats d, rounded to whole seconds.
 func seconds(d time.Duration) string { return d.Round(time.Second).String() }
 
-// grouped writes thousands apart.
-func grouped(n int64) string {
+// formatCount formats n with thousands separators.
+func formatCount(n int64) string {
 	digits := []byte(fmt.Sprint(n))
 	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
 		digits = slices.Insert(digits, i, ',')

@@ -14,34 +14,34 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 )
 
-// A live is the view of a terminal. While it is open, what the session prints
-// goes to its panes.
-type live struct {
+// terminalView is the full-screen live view. While it is open, standard output and standard error are redirected to its
+// panes.
+type terminalView struct {
 	program *tea.Program
 	ended   chan struct{}
 	restore func()
 }
 
-// refresh is how often the view is drawn anew.
-const refresh = 250 * time.Millisecond
+// refreshInterval is the time between redraws.
+const refreshInterval = 250 * time.Millisecond
 
-func openLive(about Subject, out, errOut *cli.Writer) *live {
+func openTerminalView(about Subject, out, errOut *cli.Writer) *terminalView {
 	now := time.Now()
-	m := &liveModel{scene: scene{Subject: about, began: now, at: now}, out: &feed{}, err: &feed{}}
-	l := &live{program: tea.NewProgram(m, tea.WithoutSignalHandler()), ended: make(chan struct{})}
+	m := &liveModel{viewState: viewState{Subject: about, began: now, at: now}, out: &tailBuffer{}, err: &tailBuffer{}}
+	l := &terminalView{program: tea.NewProgram(m, tea.WithoutSignalHandler()), ended: make(chan struct{})}
 	oldOut, oldErr := out.Turn(m.out), errOut.Turn(m.err)
 	l.restore = sync.OnceFunc(func() {
 		out.Turn(oldOut)
 		errOut.Turn(oldErr)
-		for _, line := range m.err.last() { // they would be lost with the view
+		for _, line := range m.err.last() { // reprint the log, which disappears with the view
 			_, _ = errOut.Write([]byte(line + "\n"))
 		}
 	})
 	go func() {
 		defer close(l.ended)
-		defer l.restore() // should it end by itself, plain lines go on
+		defer l.restore() // fall back to plain output if the view exits early
 		if _, err := l.program.Run(); err != nil {
-			fmt.Fprintln(m.err, "the live view ended:", err)
+			fmt.Fprintln(m.err, "live view failed:", err)
 		}
 		if m.isForced {
 			interrupt()
@@ -50,25 +50,27 @@ func openLive(about Subject, out, errOut *cli.Writer) *live {
 	return l
 }
 
-func (l *live) show(h health, _ time.Time) { l.program.Send(h) }
+func (l *terminalView) show(h health, _ time.Time) { l.program.Send(h) }
 
-// close gives the terminal back, as it was before.
-func (l *live) close() {
+// close exits the view and restores the terminal.
+func (l *terminalView) close() {
 	l.program.Quit()
 	<-l.ended
 }
 
-// A liveModel is the state of the view, as bubbletea wants it.
+// liveModel is the Bubble Tea model of the view.
 type liveModel struct {
-	scene
-	out, err      *feed
+	viewState
+	out, err      *tailBuffer
 	width, height int
-	isForced      bool // the user does not want to wait for the job to stop
+	isForced      bool // Ctrl-C was pressed twice: exit without waiting for the job
 }
 
 type tick time.Time
 
-func nextTick() tea.Cmd { return tea.Tick(refresh, func(t time.Time) tea.Msg { return tick(t) }) }
+func nextTick() tea.Cmd {
+	return tea.Tick(refreshInterval, func(t time.Time) tea.Msg { return tick(t) })
+}
 
 // Init implements tea.Model.
 func (m *liveModel) Init() tea.Cmd { return nextTick() }
@@ -89,7 +91,7 @@ func (m *liveModel) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		}
 		if m.isStopping {
 			m.isForced = true
-			return m, tea.Quit // first the terminal must be as it was
+			return m, tea.Quit // restore the terminal before exiting
 		}
 		m.isStopping = true
 		interrupt()
@@ -120,48 +122,48 @@ func (m *liveModel) View() tea.View {
 	return v
 }
 
-// interrupt does what Ctrl-C does on a terminal that no view has taken over: the
-// first stops the job, the second ends the process.
+// interrupt sends SIGINT to this process, because Ctrl-C raises no signal in raw mode. The first signal stops the job
+// and the second terminates the process.
 func interrupt() {
 	if self, err := os.FindProcess(os.Getpid()); err == nil {
 		_ = self.Signal(os.Interrupt)
 	}
 }
 
-// A feed keeps the last lines that were written to it.
-type feed struct {
+// A tailBuffer keeps the most recent lines written to it. It is safe for concurrent use.
+type tailBuffer struct {
 	mu    sync.Mutex
 	part  string
 	lines []string
 }
 
-const feedLines = 200
+const tailLines = 200
 
 // Write implements io.Writer.
-func (f *feed) Write(b []byte) (int, error) {
+func (f *tailBuffer) Write(b []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	lines := strings.Split(f.part+string(b), "\n")
 	f.part = lines[len(lines)-1]
 	for _, l := range lines[:len(lines)-1] {
-		if l = harmless(l); strings.TrimSpace(l) != "" {
+		if l = stripControls(l); strings.TrimSpace(l) != "" {
 			f.lines = append(f.lines, l)
 		}
 	}
-	if over := len(f.lines) - feedLines; over > feedLines {
+	if over := len(f.lines) - tailLines; over > tailLines {
 		f.lines = append([]string(nil), f.lines[over:]...)
 	}
 	return len(b), nil
 }
 
-func (f *feed) last() []string {
+func (f *tailBuffer) last() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.lines[max(len(f.lines)-feedLines, 0):len(f.lines):len(f.lines)]
+	return f.lines[max(len(f.lines)-tailLines, 0):len(f.lines):len(f.lines)]
 }
 
-// harmless takes out of a line what would move the cursor: it may be a record's.
-func harmless(line string) string {
+// stripControls removes escape sequences and control characters, which record data may contain.
+func stripControls(line string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\t':

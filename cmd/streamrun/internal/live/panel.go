@@ -9,16 +9,16 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// A scene is all that the live view shows, and at the end what is left of it.
-type scene struct {
+// viewState holds everything that the live view displays.
+type viewState struct {
 	Subject
 	health
 	began, at     time.Time
 	isStopping    bool
-	results, logs []string // the latest last
+	results, logs []string // oldest first
 }
 
-// A tone is how a line looks where there are colors.
+// A tone selects the color and weight of a line.
 type tone int
 
 const (
@@ -36,13 +36,13 @@ type row struct {
 	tone tone
 }
 
-// panel draws the scene in so many columns and lines: what matters most first,
-// and the rest as far as there is room.
-func (s scene) panel(width, height int) []row {
-	top := s.head()
-	foot := row{"Ctrl-C stops it: what is under way is committed first.", faint}
+// panel renders the view in width columns and height lines. Sections are added in order of importance while there is
+// room.
+func (s viewState) panel(width, height int) []row {
+	top := s.headerRows()
+	foot := row{"Ctrl-C commits and stops the job.", faint}
 	if s.isStopping {
-		foot = row{"Stopping: what is under way is being committed. Ctrl-C again ends it at once.", busy}
+		foot = row{"Stopping: committing pending work. Press Ctrl-C again to exit immediately.", busy}
 	}
 	room := height - len(top) - 1
 	isSmall := height < 16
@@ -66,8 +66,8 @@ func (s scene) panel(width, height int) []row {
 		rows = rows[:min(len(rows), room-need)]
 		top, room = append(top, rows...), room-need-len(rows)
 	}
-	add("", s.troubles(width))
-	add("", append(s.facts(), s.places()...))
+	add("", s.problemRows(width))
+	add("", append(s.statRows(), s.locationRows()...))
 	logs := latest(s.logs, max(room/3-2, 3))
 	results := latest(s.results, room-2-len(logs)-min(len(logs), 1)*2)
 	add("LATEST RESULTS", results)
@@ -85,7 +85,7 @@ func (s scene) panel(width, height int) []row {
 	return top
 }
 
-// latest are the last n lines, as far as there are so many.
+// latest returns up to n of the last lines as rows.
 func latest(lines []string, n int) (rows []row) {
 	for _, l := range lines[len(lines)-min(max(n, 0), len(lines)):] {
 		rows = append(rows, row{text: l})
@@ -93,69 +93,70 @@ func latest(lines []string, n int) (rows []row) {
 	return rows
 }
 
-func (s scene) head() []row {
-	word, says := s.state(s.Subject, s.at)
-	look := map[string]tone{"HEALTHY": good, "PROBLEM": bad}[word]
-	if look == normal {
-		look = busy
+func (s viewState) headerRows() []row {
+	word, detail := s.state(s.Subject, s.at)
+	statusTone := map[string]tone{"HEALTHY": good, "PROBLEM": bad}[word]
+	if statusTone == normal {
+		statusTone = busy
 	}
 	return []row{
 		{s.About, strong},
-		{fmt.Sprintf("%s after %s: %s", word, seconds(s.at.Sub(s.began)), says), look},
+		{fmt.Sprintf("%s after %s: %s", word, seconds(s.at.Sub(s.began)), detail), statusTone},
 	}
 }
 
-// troubles are the problems, each with what to do.
-func (s scene) troubles(width int) (rows []row) {
+// problemRows renders each problem with its remedy.
+func (s viewState) problemRows(width int) (rows []row) {
 	add := func(mark, text string, t tone) {
 		for line := range strings.SplitSeq(ansi.Wordwrap(text, max(width-2, 20), ""), "\n") {
 			rows, mark = append(rows, row{mark + line, t}), "  "
 		}
 	}
 	for _, p := range s.problems(s.Subject, s.at) {
-		add("! ", p.what, bad)
-		add("  ", p.do, normal)
+		add("! ", p.symptom, bad)
+		add("  ", p.remedy, normal)
 	}
 	return rows
 }
 
-// facts are numbers that anybody can read, the most telling first.
-func (s scene) facts() (rows []row) {
-	fact := func(name, format string, args ...any) {
+// statRows renders the job's statistics, most important first.
+func (s viewState) statRows() (rows []row) {
+	stat := func(name, format string, args ...any) {
 		rows = append(rows, row{text: fmt.Sprintf("%-12s", name) + fmt.Sprintf(format, args...)})
 	}
 	v := s.now
 	if v.assigned == 0 && v.in == 0 {
-		return nil // it is starting
+		return nil // the job is still starting
 	}
-	if v.left > 0 {
-		fact("Restored", "%s %s of %s", bar(v.restored, v.restored+v.left), grouped(v.restored), records(v.restored+v.left))
+	if v.restoreRemaining > 0 {
+		total := v.restored + v.restoreRemaining
+		stat("Restored", "%s %s of %s", bar(v.restored, total), formatCount(v.restored), records(total))
 	}
-	isWorking := v.left == 0 || v.in > 0
+	isWorking := v.restoreRemaining == 0 || v.in > 0
 	if isWorking {
-		fact("Read", "%s, %s a second; %s", records(v.read), perSecond(s.rate(func(v vitals) int64 { return v.read })), s.lagging())
-		fact("Results", "%s, %s a second", records(v.out), perSecond(s.rate(func(v vitals) int64 { return v.out })))
+		stat("Read", "%s, %s/s; %s", records(v.read), perSecond(s.rate(func(v sample) int64 { return v.read })), s.lagSummary())
+		stat("Results", "%s, %s/s", records(v.out), perSecond(s.rate(func(v sample) int64 { return v.out })))
 	}
-	fact("Tasks", "%d of %d run", v.running, v.assigned)
-	if holder, ok := v.holder(); ok {
-		fact("Event time", "%s (the watermark), held by %v", v.time().Format("2006-01-02 15:04:05"), holder)
+	stat("Tasks", "%d of %d running", v.running, v.assigned)
+	if holder, ok := v.slowestSource(); ok {
+		stat("Event time", "%s (the watermark), held by %v", v.watermark().Format("2006-01-02 15:04:05"), holder)
 	}
-	if late := left(v.drops, true); late != "" {
-		fact("Too late", "%s: the windows were closed", late)
+	if late := formatDrops(v.drops, true); late != "" {
+		stat("Too late", "%s (window already closed)", late)
 	}
-	if out := left(v.drops, false); out != "" {
-		fact("Left out", "%s", out)
+	if out := formatDrops(v.drops, false); out != "" {
+		stat("Dropped", "%s", out)
 	}
 	if !isWorking {
 		return rows
 	}
-	fact("Commits", "%s, %s a second; %s",
-		grouped(v.commits), perSecond(s.rate(func(v vitals) int64 { return v.commits })), repeated(v.aborts))
+	stat("Commits", "%s, %s/s; %s",
+		formatCount(v.commits), perSecond(s.rate(func(v sample) int64 { return v.commits })), formatAborts(v.aborts))
 	return rows
 }
 
-// places are where everything is, for whoever wants to look for himself.
-func (s scene) places() (rows []row) {
+// locationRows renders the broker address, state directory and metrics URL.
+func (s viewState) locationRows() (rows []row) {
 	if s.State == "" {
 		return nil
 	}
@@ -169,8 +170,8 @@ func (s scene) places() (rows []row) {
 	return rows
 }
 
-// lagging says how many records wait, and where most of them are.
-func (s scene) lagging() string {
+// lagSummary describes the total lag and names the partition with the highest lag.
+func (s viewState) lagSummary() string {
 	var most input
 	for _, i := range s.now.inputs {
 		if i.lag > most.lag {
@@ -178,60 +179,61 @@ func (s scene) lagging() string {
 		}
 	}
 	if most.lag == 0 {
-		return "none waits"
+		return "no lag"
 	}
 	if most.lag == s.now.lag() {
-		return fmt.Sprintf("%s in %v", waiting(most.lag), most)
+		return fmt.Sprintf("%s in %v", formatLag(most.lag), most)
 	}
-	return fmt.Sprintf("%s, most of them in %v", waiting(s.now.lag()), most)
+	return fmt.Sprintf("%s, most of them in %v", formatLag(s.now.lag()), most)
 }
 
-// left sums up what was left out, for being late or for all other reasons.
-func left(drops []tally, isLate bool) string {
+// formatDrops summarizes dropped records: late ones if isLate is set, and all others otherwise.
+func formatDrops(drops []tally, isLate bool) string {
 	var parts []string
 	for _, d := range drops {
 		switch {
 		case (d.reason == "late") != isLate:
 		case isLate:
-			parts = append(parts, grouped(d.n)+" for "+d.who)
+			parts = append(parts, formatCount(d.n)+" for "+d.name)
 		default:
-			parts = append(parts, fmt.Sprintf("%s at %s (%s)", grouped(d.n), d.who, strings.ReplaceAll(d.reason, "_", " ")))
+			parts = append(parts, fmt.Sprintf("%s at %s (%s)", formatCount(d.n), d.name, strings.ReplaceAll(d.reason, "_", " ")))
 		}
 	}
 	return strings.Join(parts, ", ")
 }
 
-func repeated(aborts int64) string {
+func formatAborts(aborts int64) string {
 	if aborts == 0 {
-		return "none failed"
+		return "none aborted"
 	}
-	return grouped(aborts) + " failed, and what was in them was done again"
+	return formatCount(aborts) + " aborted and reprocessed"
 }
 
 func perSecond(rate float64) string {
 	if rate > 0 && rate < 10 {
 		return fmt.Sprintf("%.1f", rate)
 	}
-	return grouped(int64(rate + 0.5))
+	return formatCount(int64(rate + 0.5))
 }
 
-// bar shows how much of all is done.
+// bar renders a progress bar for the fraction done/all.
 func bar(done, all int64) string {
 	const width = 20
 	n := int(done * width / max(all, 1))
 	return "[" + strings.Repeat("#", n) + strings.Repeat("-", width-n) + "]"
 }
 
-// SumUp says how a run went that has ended.
-func (l *LastLook) SumUp(w io.Writer) { l.final.sumUp(w) }
+// PrintSummary writes the record, commit and drop counts of a finished run to w.
+func (l *LastLook) SumUp(w io.Writer) { l.final.printSummary(w) }
 
-func (v vitals) sumUp(w io.Writer) {
-	fmt.Fprintf(w, "\nRead %s and wrote %s, in %s commits; %s.\n", records(v.read), results(v.out), grouped(v.commits), repeated(v.aborts))
-	if late := left(v.drops, true); late != "" {
-		fmt.Fprintf(w, "Too late, as their windows were closed: %s.\n", late)
+func (v sample) printSummary(w io.Writer) {
+	fmt.Fprintf(w, "\nRead %s and wrote %s, in %s commits; %s.\n",
+		records(v.read), results(v.out), formatCount(v.commits), formatAborts(v.aborts))
+	if late := formatDrops(v.drops, true); late != "" {
+		fmt.Fprintf(w, "Late records (window already closed): %s.\n", late)
 	}
-	if out := left(v.drops, false); out != "" {
-		fmt.Fprintf(w, "Left out: %s.\n", out)
+	if out := formatDrops(v.drops, false); out != "" {
+		fmt.Fprintf(w, "Dropped records: %s.\n", out)
 	}
 }
 
@@ -239,5 +241,5 @@ func results(n int64) string {
 	if n == 1 {
 		return "1 result"
 	}
-	return grouped(n) + " results"
+	return formatCount(n) + " results"
 }

@@ -12,11 +12,10 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestPanel shows the live view, and the plain lines, of what a job's metrics
-// say. Times are since the start.
+// TestPanel renders the live view and the plain output from sample metrics. Times are relative to the job's start.
 func TestPanel(t *testing.T) {
 	began := time.Date(2026, 3, 2, 9, 0, 0, 0, time.UTC)
-	var s scene
+	var s viewState
 	var lines streamruntest.Output
 	datadriven.RunTest(t, "testdata/panel.txt", func(t *testing.T, d *datadriven.TestData) string {
 		var at time.Duration
@@ -31,14 +30,14 @@ func TestPanel(t *testing.T) {
 		switch d.Cmd {
 		case "job":
 			about, _, _ := strings.Cut(d.Input, "\n")
-			s = scene{began: began, at: began, Subject: Subject{About: about, Brokers: "127.0.0.1:9092", HasWindows: d.HasArg("windows")}}
+			s = viewState{began: began, at: began, Subject: Subject{About: about, Brokers: "127.0.0.1:9092", HasWindows: d.HasArg("windows")}}
 		case "places":
 			s.IsEmbedded, s.State, s.Metrics = true, "demo/state", "http://127.0.0.1:8080/metrics"
 		case "metrics":
 			text := regexp.MustCompile(`(?m)^\w`).ReplaceAllString(d.Input, "weir_$0") + "\n"
-			v, err := readVitals(strings.NewReader(text), s.at)
+			v, err := parseSample(strings.NewReader(text), s.at)
 			require.NoError(t, err)
-			s.health = s.see(v)
+			s.health = s.update(v)
 		case "results":
 			s.results = strings.Split(d.Input, "\n")
 		case "log":
@@ -51,17 +50,17 @@ func TestPanel(t *testing.T) {
 			d.ScanArgs(t, "height", &height)
 			return framed(t, s.panel(width, height), width, height)
 		case "plain":
-			p := &plain{Subject: s.Subject, w: &lines}
+			p := &plainDisplay{Subject: s.Subject, w: &lines}
 			p.show(s.health, s.at)
 			return lines.Take()
 		default:
-			d.Fatalf(t, "there is no command %s", d.Cmd)
+			d.Fatalf(t, "unknown command %s", d.Cmd)
 		}
 		return ""
 	})
 }
 
-// framed is the view with a border, so that its size can be seen.
+// framed draws a border around the view to make its size visible.
 func framed(t *testing.T, rows []row, width, height int) string {
 	require.Len(t, rows, height)
 	var b strings.Builder

@@ -18,136 +18,136 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// vitals are what a job's metrics say of it at one moment.
-type vitals struct {
-	at                time.Time
-	process           float64 // when it began, in seconds since 1970; 0 if that is not known
-	in, read, out     int64   // records, committed: all that were processed, those of sources, and results
-	commits, aborts   int64
-	assigned, running int // tasks
-	restored, left    int64
-	inputs            []input
-	drops             []tally // by operator and reason
-	letters           []tally // by topic
+// A sample is a snapshot of a job's metrics.
+type sample struct {
+	at                         time.Time
+	processStart               float64 // Unix seconds; 0 if unknown
+	in, read, out              int64   // committed records: processed in total, read from sources, written to sinks
+	commits, aborts            int64
+	assigned, running          int // tasks
+	restored, restoreRemaining int64
+	inputs                     []input
+	drops                      []tally // by operator and reason
+	deadLetters                []tally // by topic
 }
 
 // An input is a partition that the job reads.
 type input struct {
 	topic, partition string
 	lag              int64
-	at               time.Time // its watermark; zero while it has none
-	isIdle           bool      // and holds nothing back
+	watermark        time.Time // zero if the partition has none yet
+	isIdle           bool      // idle partitions do not hold back the watermark
 }
 
 func (i input) String() string { return i.topic + ", partition " + i.partition }
 
-// internal says that the job writes the topic itself.
+// internal reports whether the partition belongs to a repartition topic.
 func (i input) internal() bool { return strings.HasSuffix(i.topic, "-repartition") }
 
-// A tally is how many records there are of a kind.
+// A tally is a record count for one operator or topic and one reason.
 type tally struct {
-	who, reason string
-	n           int64
+	name, reason string
+	n            int64
 }
 
-// lag is how many records wait.
-func (v vitals) lag() (sum int64) {
+// lag returns the total lag of all inputs.
+func (v sample) lag() (sum int64) {
 	for _, i := range v.inputs {
 		sum += i.lag
 	}
 	return sum
 }
 
-// time is that of the job: no older record is expected of any input.
-func (v vitals) time() (at time.Time) {
+// watermark returns the minimum watermark of all non-idle inputs.
+func (v sample) watermark() (at time.Time) {
 	for _, i := range v.inputs {
-		if !i.isIdle && !i.at.IsZero() && (at.IsZero() || i.at.Before(at)) {
-			at = i.at
+		if !i.isIdle && !i.watermark.IsZero() && (at.IsZero() || i.watermark.Before(at)) {
+			at = i.watermark
 		}
 	}
 	return at
 }
 
-// holder is the input on which the job's time waits: of those that others write,
-// since what the job writes itself follows them.
-func (v vitals) holder() (holder input, ok bool) {
+// slowestSource returns the source partition that holds back the watermark. Repartition topics are ignored because
+// their watermarks derive from the sources.
+func (v sample) slowestSource() (holder input, ok bool) {
 	for _, i := range v.inputs {
-		if !i.isIdle && !i.at.IsZero() && !i.internal() && (!ok || i.at.Before(holder.at)) {
+		if !i.isIdle && !i.watermark.IsZero() && !i.internal() && (!ok || i.watermark.Before(holder.watermark)) {
 			holder, ok = i, true
 		}
 	}
 	return holder, ok
 }
 
-// measure asks the job that serves metrics at url.
-func measure(ctx context.Context, url string) (vitals, error) {
+// scrape fetches a sample from the metrics endpoint at url.
+func scrape(ctx context.Context, url string) (sample, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return vitals{}, err
+		return sample{}, err
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return vitals{}, err
+		return sample{}, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return vitals{}, fmt.Errorf("%s: %s", url, resp.Status)
+		return sample{}, fmt.Errorf("%s: %s", url, resp.Status)
 	}
-	return readVitals(resp.Body, time.Now())
+	return parseSample(resp.Body, time.Now())
 }
 
-// readVitals reads metrics in Prometheus' text format.
-func readVitals(text io.Reader, now time.Time) (vitals, error) {
+// parseSample parses metrics in the Prometheus text format.
+func parseSample(text io.Reader, now time.Time) (sample, error) {
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	families, err := parser.TextToMetricFamilies(text)
 	if err != nil {
-		return vitals{}, err
+		return sample{}, err
 	}
-	return metrics(families).vitals(now), nil
+	return metrics(families).sample(now), nil
 }
 
-// SumUpText sums up metrics that a job has left behind in Prometheus' text format.
+// PrintSummaryFromText writes a run summary to w, given the job's final metrics in the Prometheus text format.
 func SumUpText(w io.Writer, text io.Reader) error {
-	v, err := readVitals(text, time.Now())
+	v, err := parseSample(text, time.Now())
 	if err == nil {
-		v.sumUp(w)
+		v.printSummary(w)
 	}
 	return err
 }
 
-// A LastLook reads the metrics of an app that ends, before it takes them out of
-// the registry: only then are they complete.
+// A SnapshotRegistry is a Prometheus registry that captures an application's final metrics just before the application
+// unregisters them on shutdown.
 type LastLook struct {
 	*prometheus.Registry
 	once  sync.Once
-	final vitals
+	final sample
 }
 
 // Unregister implements prometheus.Registerer.
 func (l *LastLook) Unregister(c prometheus.Collector) bool {
 	l.once.Do(func() {
-		families, _ := l.Gather() // what could be read is there
+		families, _ := l.Gather() // partial results are good enough
 		m := metrics{}
 		for _, f := range families {
 			m[f.GetName()] = f
 		}
-		l.final = m.vitals(time.Now())
+		l.final = m.sample(time.Now())
 	})
 	return l.Registry.Unregister(c)
 }
 
-func (m metrics) vitals(now time.Time) vitals {
-	read, out := m.outside("records_in_total"), m.outside("records_out_total")-m.sum("dead_letters_total")
-	v := vitals{
+func (m metrics) sample(now time.Time) sample {
+	read, out := m.sumExternal("records_in_total"), m.sumExternal("records_out_total")-m.sum("dead_letters_total")
+	v := sample{
 		at: now, in: m.sum("records_in_total"), read: read, out: out,
 		commits: m.sum("commits_total"), aborts: m.sum("aborts_total"),
-		restored: m.sum("restored_records"), left: m.sum("restore_remaining_records"),
-		inputs:  m.inputs(),
-		drops:   m.tallies("records_dropped_total", "operator"),
-		letters: m.tallies("dead_letters_total", "topic"),
+		restored: m.sum("restored_records"), restoreRemaining: m.sum("restore_remaining_records"),
+		inputs:      m.inputs(),
+		drops:       m.tallies("records_dropped_total", "operator"),
+		deadLetters: m.tallies("dead_letters_total", "topic"),
 	}
 	for _, metric := range m["process_start_time_seconds"].GetMetric() {
-		v.process = metric.GetGauge().GetValue() + metric.GetUntyped().GetValue()
+		v.processStart = metric.GetGauge().GetValue() + metric.GetUntyped().GetValue()
 	}
 	m.each("tasks", func(labels map[string]string, n float64) {
 		switch labels["state"] {
@@ -160,7 +160,7 @@ func (m metrics) vitals(now time.Time) vitals {
 	return v
 }
 
-// metrics are those of a job, by name.
+// metrics holds a job's metric families by name.
 type metrics map[string]*dto.MetricFamily
 
 func (m metrics) each(name string, f func(labels map[string]string, value float64)) {
@@ -178,8 +178,8 @@ func (m metrics) sum(name string) (total int64) {
 	return total
 }
 
-// outside sums up over the topics that are not the job's own.
-func (m metrics) outside(name string) (total int64) {
+// sumExternal sums a metric over all topics except repartition and changelog topics.
+func (m metrics) sumExternal(name string) (total int64) {
 	m.each(name, func(labels map[string]string, n float64) {
 		if t := labels["topic"]; !strings.HasSuffix(t, "-repartition") && !strings.HasSuffix(t, "-changelog") {
 			total += int64(n)
@@ -188,7 +188,7 @@ func (m metrics) outside(name string) (total int64) {
 	return total
 }
 
-// inputs are in the order of topics and partitions.
+// inputs returns the input partitions, sorted by topic and partition.
 func (m metrics) inputs() []input {
 	all := map[string]*input{}
 	get := func(topic, partition string) *input {
@@ -202,11 +202,11 @@ func (m metrics) inputs() []input {
 		get(labels["topic"], labels["partition"]).lag = int64(n)
 	})
 	ofTask := func(labels map[string]string) *input {
-		_, partition, _ := strings.Cut(labels["task"], "_") // a task is named after its sub-topology and partition
+		_, partition, _ := strings.Cut(labels["task"], "_") // task names are SUBTOPOLOGY_PARTITION
 		return get(labels["topic"], partition)
 	}
 	m.each("input_watermark_seconds", func(labels map[string]string, seconds float64) {
-		ofTask(labels).at = time.UnixMilli(int64(seconds * 1000)).UTC()
+		ofTask(labels).watermark = time.UnixMilli(int64(seconds * 1000)).UTC()
 	})
 	m.each("input_idle", func(labels map[string]string, idle float64) { ofTask(labels).isIdle = idle > 0 })
 	var list []input
@@ -216,15 +216,15 @@ func (m metrics) inputs() []input {
 	return list
 }
 
-// tallies begin with the greatest.
-func (m metrics) tallies(name, who string) (list []tally) {
+// tallies returns the nonzero series of a counter, largest first.
+func (m metrics) tallies(name, label string) (list []tally) {
 	m.each(name, func(labels map[string]string, n float64) {
 		if n > 0 {
-			list = append(list, tally{who: labels[who], reason: labels["reason"], n: int64(n)})
+			list = append(list, tally{name: labels[label], reason: labels["reason"], n: int64(n)})
 		}
 	})
 	slices.SortFunc(list, func(a, b tally) int {
-		return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.who, b.who), cmp.Compare(a.reason, b.reason))
+		return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.name, b.name), cmp.Compare(a.reason, b.reason))
 	})
 	return list
 }

@@ -1,5 +1,5 @@
-// Package live shows people how a job is, by what its metrics say: at a terminal
-// in a view that goes on, elsewhere in lines.
+// Package live displays a job's health and progress from its metrics, as a full-screen view on a terminal or as plain
+// lines.
 package live
 
 import (
@@ -15,22 +15,21 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 )
 
-// A display shows how the job is.
+// A display renders a job's health.
 type display interface {
 	show(h health, now time.Time)
 	close()
 }
 
-// Watch shows how the job is that serves metrics at url, until end is called:
-// also while it stops. Where somebody looks at a terminal it opens a view, unless
-// plain lines are wanted.
+// Watch displays the health of the job that serves metrics at url until end is called. It keeps running after ctx is
+// canceled, so that the shutdown is visible. It uses the full-screen view on a terminal unless isPlain is set.
 func Watch(ctx context.Context, url string, job Subject, isPlain bool, out, errOut *cli.Writer) (end func()) {
 	var d display
 	every := 2 * time.Second
 	if !isPlain && out.IsTerminal() && errOut.IsTerminal() && term.IsTerminal(int(os.Stdin.Fd())) {
-		d, every = openLive(job, out, errOut), time.Second
+		d, every = openTerminalView(job, out, errOut), time.Second
 	} else {
-		d = &plain{Subject: job, w: errOut}
+		d = &plainDisplay{Subject: job, w: errOut}
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
@@ -45,8 +44,7 @@ func Watch(ctx context.Context, url string, job Subject, isPlain bool, out, errO
 	}
 }
 
-// watch asks the job that serves metrics at url how it is, again and again, and
-// shows it, until the context ends.
+// watch periodically scrapes url and updates d until ctx is canceled.
 func watch(ctx context.Context, url string, every time.Duration, d display) {
 	var h health
 	t := time.NewTicker(every)
@@ -57,57 +55,56 @@ func watch(ctx context.Context, url string, every time.Duration, d display) {
 			return
 		case <-t.C:
 		}
-		if v, err := measure(ctx, url); err == nil { // else it is starting or stopping
-			h = h.see(v)
+		if v, err := scrape(ctx, url); err == nil { // fails while the job is starting or stopping
+			h = h.update(v)
 		}
 		d.show(h, time.Now())
 	}
 }
 
-// plain shows a line whenever something has changed, and each problem when it
-// comes up.
-type plain struct {
+// plainDisplay prints a status line whenever the status changes, and each problem when it first appears.
+type plainDisplay struct {
 	Subject
-	w    io.Writer
-	said string
-	told map[string]bool
+	w        io.Writer
+	lastLine string
+	reported map[string]bool
 }
 
-func (p *plain) close() {}
+func (p *plainDisplay) close() {}
 
-func (p *plain) show(h health, now time.Time) {
-	if !h.isSeen {
+func (p *plainDisplay) show(h health, now time.Time) {
+	if !h.hasSample {
 		return
 	}
-	if line := summary(p.Subject, h, now); line != p.said {
+	if line := summary(p.Subject, h, now); line != p.lastLine {
 		fmt.Fprintf(p.w, "%s  %s\n", now.Format(time.TimeOnly), line)
-		p.said = line
+		p.lastLine = line
 	}
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, t := range h.problems(p.Subject, now) {
-		if told[t.do] = true; !p.told[t.do] {
-			fmt.Fprintf(p.w, "%s  ! %s %s\n", now.Format(time.TimeOnly), t.what, t.do)
+		if reported[t.remedy] = true; !p.reported[t.remedy] {
+			fmt.Fprintf(p.w, "%s  ! %s %s\n", now.Format(time.TimeOnly), t.symptom, t.remedy)
 		}
 	}
-	p.told = told
+	p.reported = reported
 }
 
-// summary is how a job is, in one line.
+// summary returns the job's status as one line.
 func summary(s Subject, h health, now time.Time) string {
-	word, says := h.state(s, now)
+	word, detail := h.state(s, now)
 	v := h.now
 	parts := []string{
-		fmt.Sprintf("%s: %s", word, says), fmt.Sprintf("%d of %d tasks run", v.running, v.assigned),
-		fmt.Sprintf("%s read (%s a second)", records(v.read), perSecond(h.rate(func(v vitals) int64 { return v.read }))),
+		fmt.Sprintf("%s: %s", word, detail), fmt.Sprintf("%d of %d tasks running", v.running, v.assigned),
+		fmt.Sprintf("%s read (%s/s)", records(v.read), perSecond(h.rate(func(v sample) int64 { return v.read }))),
 	}
-	if holder, ok := v.holder(); ok {
-		parts = append(parts, fmt.Sprintf("event time %s held by %v", v.time().Format(time.DateTime), holder))
+	if holder, ok := v.slowestSource(); ok {
+		parts = append(parts, fmt.Sprintf("event time %s held by %v", v.watermark().Format(time.DateTime), holder))
 	}
-	if late := left(v.drops, true); late != "" {
+	if late := formatDrops(v.drops, true); late != "" {
 		parts = append(parts, "too late: "+late)
 	}
-	if out := left(v.drops, false); out != "" {
-		parts = append(parts, "left out: "+out)
+	if out := formatDrops(v.drops, false); out != "" {
+		parts = append(parts, "dropped: "+out)
 	}
 	return strings.Join(parts, "; ")
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BenchmarkFiles makes records of a file, without a broker.
+// BenchmarkFiles measures converting a file to records, without a broker.
 func BenchmarkFiles(b *testing.B) {
 	const rows = 20_000
 	for name, row := range map[string]string{
@@ -18,7 +18,7 @@ func BenchmarkFiles(b *testing.B) {
 			if name == "s.csv" {
 				text = "code,at,name,units,price\n" + text
 			}
-			spec, err := Parse("in=" + written(b, name, text) + "?key=code&time=at")
+			spec, err := Parse("in=" + writeTempFile(b, name, text) + "?key=code&time=at")
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -28,7 +28,7 @@ func BenchmarkFiles(b *testing.B) {
 				l := &Loader{Say: func(string, ...any) {}}
 				s, err := l.open(b.Context(), sales("json"), 4, []Spec{spec})
 				if err == nil {
-					err = s.look(b.Context(), func() {}, func(*kgo.Record) error { return nil })
+					err = s.validate(b.Context(), func() {}, func(*kgo.Record) error { return nil })
 				}
 				if err != nil {
 					b.Fatal(err)

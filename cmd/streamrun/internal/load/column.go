@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// A column is what is known of the cells below one name, where the job does not
-// say what they are. They are numbers only if all are.
+// A column tracks the inferred type of a CSV column whose type the job does not declare. It is numeric only if all its
+// cells are.
 type column struct {
 	isText, isNumber bool
-	empty            bool // some were, before the first number
-	asked            bool // the user has said it
-	odd              place
+	empty            bool // an empty cell preceded the first number
+	explicit         bool // the type was set with ?text= or ?number=
+	ambiguous        occurrence
 }
 
-// take reads a cell, or leaves it out.
-func (c *column) take(text string, line int, isNumeral func(string) bool) (v any, ok bool, err error) {
+// parse converts a cell and updates the inferred type. ok is false if the cell must be omitted.
+func (c *column) parse(text string, line int, isNumeral func(string) bool) (v any, ok bool, err error) {
 	switch {
 	case c.isText:
 		return text, true, nil
@@ -26,42 +26,42 @@ func (c *column) take(text string, line int, isNumeral func(string) bool) (v any
 		c.empty = true
 		return text, true, nil
 	case isNumeral(text):
-		if !isPlain(text) {
-			c.odd = first(c.odd, place{line, text})
+		if !isCanonical(text) {
+			c.ambiguous = first(c.ambiguous, occurrence{line, text})
 		}
 		if !c.isNumber {
 			if c.isNumber = true; c.empty {
-				return nil, false, errAgain
+				return nil, false, errRescan
 			}
 		}
 		return json.Number(text), true, nil
 	}
 	if looksNumeric(text) {
-		c.odd = first(c.odd, place{line, text})
+		c.ambiguous = first(c.ambiguous, occurrence{line, text})
 	}
 	c.isText = true
 	if c.isNumber {
-		return nil, false, errAgain
+		return nil, false, errRescan
 	}
 	return text, true, nil
 }
 
-// looksNumeric is what JSON would take for a number.
+// looksNumeric reports whether text is a valid JSON number.
 func looksNumeric(text string) bool {
 	return strings.Trim(text, "-.0123456789eE") == "" && json.Valid([]byte(text))
 }
 
-// columnsOf are the columns of a file, by name.
-type columnsOf map[string]*column
+// columnTypes holds the inferred column types by name.
+type columnTypes map[string]*column
 
-func (c columnsOf) of(name string, s Spec) *column {
+func (c columnTypes) of(name string, s Spec) *column {
 	col := c[name]
 	if col == nil {
 		isIn := func(list []string) bool {
-			return slices.ContainsFunc(list, func(l string) bool { return same(l, name) })
+			return slices.ContainsFunc(list, func(l string) bool { return sameName(l, name) })
 		}
 		col = &column{isText: isIn(s.Text), isNumber: isIn(s.Number)}
-		col.asked = col.isText || col.isNumber
+		col.explicit = col.isText || col.isNumber
 		c[name] = col
 	}
 	return col

@@ -16,78 +16,77 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Decodes returns why a job cannot decode bytes. encoding is the name of their serde,
-// and shape what the job makes of them, nil if that is not known. What only the job
-// itself can read is taken for right.
+// CheckDecodable returns an error if a job could not decode b. encoding is the serde name, and shape describes the
+// target type, or is nil if unknown. Custom encodings cannot be checked and are always accepted.
 func Decodes(encoding string, shape *describe.Shape, b []byte) error {
 	switch encoding {
 	case "json":
-		return decodesJSON(shape, b)
+		return checkJSON(shape, b)
 	case "int64", "uint64", "time-ms":
-		return decodesScalar(serde.Int64, encoding, b)
+		return checkScalar(serde.Int64, encoding, b)
 	case "int32", "uint32":
-		return decodesScalar(serde.Int32, encoding, b)
+		return checkScalar(serde.Int32, encoding, b)
 	case "float64":
-		return decodesScalar(serde.Float64, encoding, b)
+		return checkScalar(serde.Float64, encoding, b)
 	case "bool":
-		return decodesScalar(serde.Bool, encoding, b)
+		return checkScalar(serde.Bool, encoding, b)
 	case "uuid":
-		return decodesScalar(serde.UUID, encoding, b)
+		return checkScalar(serde.UUID, encoding, b)
 	}
 	if strings.HasPrefix(encoding, "msgpack") && encoding != "msgpack-own" {
-		return decodesMsgpack(shape, b)
+		return checkMsgpack(shape, b)
 	}
 	return nil
 }
 
-// decodesScalar helps who has typed a number: its digits are not its bytes.
-func decodesScalar[T any](s serde.Serde[T], encoding string, b []byte) error {
+// checkScalar validates a binary scalar. If b is the scalar's text form, the error shows how to write the binary form.
+func checkScalar[T any](s serde.Serde[T], encoding string, b []byte) error {
 	_, err := s.Decode(b)
 	if err == nil {
 		return nil
 	}
-	if right, serr := scalar(encoding, string(b)); serr == nil {
+	if right, serr := encodeScalar(encoding, string(b)); serr == nil {
 		var octal strings.Builder
 		for _, c := range right {
 			fmt.Fprintf(&octal, `\%03o`, c)
 		}
-		return fmt.Errorf("%w; as %s, %s is what printf '%s' writes to a file", err, encoding, bytes.TrimSpace(b), &octal)
+		return fmt.Errorf("%w; to write the %s encoding of %s to a file, use printf '%s'", err, encoding, bytes.TrimSpace(b), &octal)
 	}
 	return err
 }
 
-func decodesJSON(shape *describe.Shape, b []byte) error {
+func checkJSON(shape *describe.Shape, b []byte) error {
 	err := json.Unmarshal(b, reflect.New(typeOf(shape, false)).Interface())
-	var misfit *json.UnmarshalTypeError
-	if !errors.As(err, &misfit) {
+	var typeErr *json.UnmarshalTypeError
+	if !errors.As(err, &typeErr) {
 		return err
 	}
 	where := ""
-	if misfit.Field != "" {
-		where = misfit.Field + ": "
+	if typeErr.Field != "" {
+		where = typeErr.Field + ": "
 	}
-	return fmt.Errorf("%sit is a JSON %s, and the job takes %s there", where, misfit.Value, nameOf(misfit.Type))
+	return fmt.Errorf("%sgot a JSON %s, but the job expects %s", where, typeErr.Value, nameOf(typeErr.Type))
 }
 
-func decodesMsgpack(shape *describe.Shape, b []byte) error {
+func checkMsgpack(shape *describe.Shape, b []byte) error {
 	in := bytes.NewReader(b)
 	err := msgpack.NewDecoder(in).DecodeValue(reflect.New(typeOf(shape, true)).Elem())
 	if err == nil && in.Len() > 0 {
-		err = fmt.Errorf("%d bytes follow the value", in.Len())
+		err = fmt.Errorf("%d trailing bytes after the value", in.Len())
 	}
 	if err != nil {
-		return fmt.Errorf("it is not the MessagePack that the job takes: %w", err)
+		return fmt.Errorf("invalid MessagePack for the job's type: %w", err)
 	}
 	return nil
 }
 
-// nameOf is what a type is called that typeOf has made.
+// nameOf describes a type returned by typeOf, for error messages.
 func nameOf(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.String:
-		return "text"
+		return "a string"
 	case reflect.Int64:
-		return "a whole number"
+		return "an integer"
 	case reflect.Float64:
 		return "a number"
 	case reflect.Bool:
@@ -96,16 +95,16 @@ func nameOf(t reflect.Type) string {
 		return "a list"
 	}
 	if t == reflect.TypeFor[time.Time]() {
-		return "a time"
+		return "a timestamp"
 	}
 	return "an object"
 }
 
-// typeOf makes a Go type of a shape, which takes what the job's own type does, or
-// more: the shape does not say how large numbers may be.
-func typeOf(s *describe.Shape, isPacked bool) reflect.Type {
+// typeOf builds a Go type from a shape. The type can accept more values than the job's own, because shapes do not
+// record integer widths.
+func typeOf(s *describe.Shape, isMsgpack bool) reflect.Type {
 	anything := reflect.TypeFor[json.RawMessage]()
-	if isPacked {
+	if isMsgpack {
 		anything = reflect.TypeFor[skipped]()
 	}
 	if s == nil {
@@ -123,18 +122,18 @@ func typeOf(s *describe.Shape, isPacked bool) reflect.Type {
 	case describe.Time:
 		return reflect.TypeFor[time.Time]()
 	case describe.List:
-		return reflect.SliceOf(typeOf(s.Items, isPacked))
+		return reflect.SliceOf(typeOf(s.Items, isMsgpack))
 	case describe.Map:
-		if isPacked { // its keys may be anything
+		if isMsgpack { // MessagePack map keys can have any type
 			return anything
 		}
-		return reflect.MapOf(reflect.TypeFor[string](), typeOf(s.Items, isPacked))
+		return reflect.MapOf(reflect.TypeFor[string](), typeOf(s.Items, isMsgpack))
 	case describe.Object:
 		fields := make([]reflect.StructField, len(s.Fields))
 		for i, f := range s.Fields {
 			name := strconv.Quote(f.Name + ",")
 			fields[i] = reflect.StructField{
-				Name: "F" + strconv.Itoa(i), Type: typeOf(f.Shape, isPacked), Tag: reflect.StructTag("json:" + name + " msgpack:" + name),
+				Name: "F" + strconv.Itoa(i), Type: typeOf(f.Shape, isMsgpack), Tag: reflect.StructTag("json:" + name + " msgpack:" + name),
 			}
 		}
 		return reflect.StructOf(fields)
@@ -142,7 +141,7 @@ func typeOf(s *describe.Shape, isPacked bool) reflect.Type {
 	return anything
 }
 
-// skipped takes any value of MessagePack.
+// skipped accepts and discards any MessagePack value.
 type skipped struct{}
 
 // DecodeMsgpack implements msgpack.CustomDecoder.

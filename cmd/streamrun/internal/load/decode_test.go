@@ -26,8 +26,7 @@ type parcel struct {
 	Any    any
 }
 
-// TestDecodesAsTheJobDoes compares with the serdes themselves.
-func TestDecodesAsTheJobDoes(t *testing.T) {
+func TestCheckDecodableAgreesWithSerdes(t *testing.T) {
 	price := 1.5
 	whole := parcel{
 		ID: "a", Units: 3, Price: &price, Paid: true, At: time.Now().UTC(), Tags: []string{"x"}, Counts: map[int]int{1: 2},
@@ -44,47 +43,47 @@ func TestDecodesAsTheJobDoes(t *testing.T) {
 	require.NoError(t, err)
 	asArray, err := serde.MsgPack[parcel](serde.AsArray()).Append(nil, whole)
 	require.NoError(t, err)
-	for _, c := range []struct{ text, says string }{
+	for _, c := range []struct{ text, wantText string }{
 		{string(asJSON), ""},
 		{`{}`, ""},
 		{` {"id":"b","other":{},"price":null,"counts":{"7":1}} `, ""},
 		{`null`, ""},
 		{``, "unexpected end of JSON input"},
 		{`{"units":`, "unexpected end of JSON input"},
-		{`{"units":"3"}`, "units: it is a JSON string, and the job takes a whole number there"},
-		{`{"units":3.5}`, "units: it is a JSON number 3.5, and the job takes a whole number there"},
-		{`{"price":true}`, "price: it is a JSON bool, and the job takes a number there"},
-		{`{"paid":1}`, "paid: it is a JSON number, and the job takes true or false there"},
-		{`{"inner":{"N":"x"}}`, "inner.N: it is a JSON string"},
-		{`{"tags":"x"}`, "tags: it is a JSON string, and the job takes a list there"},
+		{`{"units":"3"}`, "units: got a JSON string, but the job expects an integer"},
+		{`{"units":3.5}`, "units: got a JSON number 3.5, but the job expects an integer"},
+		{`{"price":true}`, "price: got a JSON bool, but the job expects a number"},
+		{`{"paid":1}`, "paid: got a JSON number, but the job expects true or false"},
+		{`{"inner":{"N":"x"}}`, "inner.N: got a JSON string"},
+		{`{"tags":"x"}`, "tags: got a JSON string, but the job expects a list"},
 		{`{"at":"soon"}`, "soon"},
-		{`[1]`, "it is a JSON array, and the job takes an object there"},
+		{`[1]`, "got a JSON array, but the job expects an object"},
 	} {
 		_, real := serde.JSON[parcel]().Decode([]byte(c.text))
-		require.Equal(t, c.says == "", real == nil, "%s: %v", c.text, real)
-		check(t, c.says, Decodes("json", describe.ShapeOf(reflect.TypeFor[parcel](), "json"), []byte(c.text)), c.text)
+		require.Equal(t, c.wantText == "", real == nil, "%s: %v", c.text, real)
+		check(t, c.wantText, Decodes("json", describe.ShapeOf(reflect.TypeFor[parcel](), "json"), []byte(c.text)), c.text)
 	}
-	for _, c := range []struct{ bytes, says string }{
+	for _, c := range []struct{ bytes, wantText string }{
 		{string(asMsgpack), ""},
 		{string(asArray), ""},
 		{packed(map[string]any{"units": 3, "other": []int{1}}), ""},
-		{`{"units":3}`, "it is not the MessagePack that the job takes"},
-		{string(asMsgpack) + "\x01", "1 bytes follow the value"},
-		{packed(map[string]any{"units": "x"}), "it is not the MessagePack that the job takes"},
-		{packed(map[string]any{"ID": 7}), "it is not the MessagePack that the job takes"},
-		{"", "it is not the MessagePack that the job takes"},
+		{`{"units":3}`, "invalid MessagePack for the job's type"},
+		{string(asMsgpack) + "\x01", "1 trailing bytes after the value"},
+		{packed(map[string]any{"units": "x"}), "invalid MessagePack for the job's type"},
+		{packed(map[string]any{"ID": 7}), "invalid MessagePack for the job's type"},
+		{"", "invalid MessagePack for the job's type"},
 	} {
 		_, real := serde.MsgPack[parcel]().Decode([]byte(c.bytes))
-		require.Equal(t, c.says == "", real == nil, "%q: %v", c.bytes, real)
-		check(t, c.says, Decodes("msgpack-map", describe.ShapeOf(reflect.TypeFor[parcel](), "msgpack-map"), []byte(c.bytes)), c.bytes)
+		require.Equal(t, c.wantText == "", real == nil, "%q: %v", c.bytes, real)
+		check(t, c.wantText, Decodes("msgpack-map", describe.ShapeOf(reflect.TypeFor[parcel](), "msgpack-map"), []byte(c.bytes)), c.bytes)
 	}
 }
 
-func TestDecodesScalars(t *testing.T) {
-	for _, c := range []struct{ encoding, bytes, says string }{
+func TestCheckDecodableScalars(t *testing.T) {
+	for _, c := range []struct{ encoding, bytes, wantText string }{
 		{"int64", "\x00\x00\x00\x00\x00\x00\x00\x2a", ""},
-		{"int64", "42", `as int64, 42 is what printf '\000\000\000\000\000\000\000\052' writes to a file`},
-		{"uint32", "42", `as uint32, 42 is what printf '\000\000\000\052' writes`},
+		{"int64", "42", `to write the int64 encoding of 42 to a file, use printf '\000\000\000\000\000\000\000\052'`},
+		{"uint32", "42", `the uint32 encoding of 42 to a file, use printf '\000\000\000\052'`},
 		{"float64", "x", "float64"},
 		{"bool", "true", `printf '\001'`},
 		{"uuid", "x", "UUID"},
@@ -94,15 +93,15 @@ func TestDecodesScalars(t *testing.T) {
 		{"json", "42", ""},
 		{"json", "x", "invalid character 'x'"},
 	} {
-		check(t, c.says, Decodes(c.encoding, nil, []byte(c.bytes)), c.encoding+" "+c.bytes)
+		check(t, c.wantText, Decodes(c.encoding, nil, []byte(c.bytes)), c.encoding+" "+c.bytes)
 	}
 }
 
-func check(t *testing.T, says string, err error, of string) {
+func check(t *testing.T, wantText string, err error, of string) {
 	t.Helper()
-	if says == "" {
+	if wantText == "" {
 		require.NoError(t, err, of)
 		return
 	}
-	require.ErrorContains(t, err, says, of)
+	require.ErrorContains(t, err, wantText, of)
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// encode writes a value as the serde of that name does. raw is how it stands in the
-// file, if that is still right.
-func encode(encoding string, v any, raw []byte, isPacked bool) ([]byte, error) {
+// encode serializes v like the serde named by encoding. raw holds the original bytes from the file, or is nil if v was
+// modified.
+func encode(encoding string, v any, raw []byte, isMsgpack bool) ([]byte, error) {
 	switch {
-	case raw != nil && (encoding == "json" && !isPacked || strings.HasPrefix(encoding, "msgpack") && isPacked):
+	case raw != nil && (encoding == "json" && !isMsgpack || strings.HasPrefix(encoding, "msgpack") && isMsgpack):
 		return raw, nil
 	case encoding == "json":
 		return appendJSON(nil, v)
@@ -25,18 +25,18 @@ func encode(encoding string, v any, raw []byte, isPacked bool) ([]byte, error) {
 		if text, ok := v.(string); ok {
 			return []byte(text), nil
 		}
-		if raw != nil && !isPacked {
+		if raw != nil && !isMsgpack {
 			return raw, nil
 		}
 		return json.Marshal(v)
 	case strings.HasPrefix(encoding, "msgpack"):
-		return msgpack.Marshal(packable(v))
+		return msgpack.Marshal(toMsgpack(v))
 	}
-	return scalar(encoding, text(v))
+	return encodeScalar(encoding, formatValue(v))
 }
 
-// text is a value as people write it.
-func text(v any) string {
+// formatValue returns v as plain text.
+func formatValue(v any) string {
 	switch v := v.(type) {
 	case cell:
 		return string(v)
@@ -51,15 +51,15 @@ func text(v any) string {
 	return fmt.Sprint(v)
 }
 
-// scalar writes what is one number or word.
-func scalar(encoding, text string) ([]byte, error) {
+// encodeScalar parses text and serializes it as a number, bool or UUID.
+func encodeScalar(encoding, text string) ([]byte, error) {
 	text = strings.TrimSpace(text)
 	switch encoding {
 	case "int64", "int32", "uint64", "uint32":
 		size, _ := strconv.Atoi(encoding[len(encoding)-2:])
-		n, ok := numeral(text, '.')
+		n, ok := normalizeNumber(text, '.')
 		if ok = ok && plain.MatchString(text); ok {
-			n, ok = whole(n)
+			n, ok = toInteger(n)
 		}
 		var v int64
 		var err error
@@ -71,21 +71,21 @@ func scalar(encoding, text string) ([]byte, error) {
 			v, err = strconv.ParseInt(string(n), 10, size)
 		}
 		if !ok || err != nil {
-			return nil, fmt.Errorf("%s is no whole number, or too large for %s", text, encoding)
+			return nil, fmt.Errorf("%s is not an integer or is out of range for %s", text, encoding)
 		}
 		if size == 32 {
 			return serde.Int32.Append(nil, int32(v))
 		}
 		return serde.Int64.Append(nil, v)
 	case "float64":
-		n, ok := numeral(text, '.')
+		n, ok := normalizeNumber(text, '.')
 		v, err := n.Float64()
 		if !ok || err != nil || !plain.MatchString(text) {
-			return nil, fmt.Errorf("%s is no number", text)
+			return nil, fmt.Errorf("%s is not a number", text)
 		}
 		return serde.Float64.Append(nil, v)
 	case "bool":
-		v, ok := truths[strings.ToLower(text)]
+		v, ok := boolWords[strings.ToLower(text)]
 		if !ok {
 			return nil, fmt.Errorf("%s is neither true nor false", text)
 		}
@@ -93,23 +93,23 @@ func scalar(encoding, text string) ([]byte, error) {
 	case "uuid":
 		v, err := uuid.Parse(text)
 		if err != nil {
-			return nil, fmt.Errorf("%s is no UUID", text)
+			return nil, fmt.Errorf("%s is not a valid UUID", text)
 		}
 		return serde.UUID.Append(nil, v)
 	}
-	return nil, errForeign{encoding}
+	return nil, unsupportedEncodingError{encoding}
 }
 
-// errForeign says that only the job can write its records.
-type errForeign struct{ encoding string }
+// unsupportedEncodingError reports an encoding that only the job's own serde can produce.
+type unsupportedEncodingError struct{ encoding string }
 
-func (e errForeign) Error() string {
-	return fmt.Sprintf("the topic's are encoded as %s, which cannot be made from a file; json, msgpack, string, numbers, bool and uuid can",
+func (e unsupportedEncodingError) Error() string {
+	return fmt.Sprintf("cannot load a file into encoding %s; supported encodings are json, msgpack, string, numbers, bool and uuid",
 		e.encoding)
 }
 
-// packable is a value as MessagePack has it.
-func packable(v any) any {
+// toMsgpack converts the JSON numbers in v to Go numbers for MessagePack encoding.
+func toMsgpack(v any) any {
 	switch v := v.(type) {
 	case json.Number:
 		if n, err := strconv.ParseInt(string(v), 10, 64); err == nil {
@@ -118,12 +118,12 @@ func packable(v any) any {
 		if n, err := strconv.ParseUint(string(v), 10, 64); err == nil {
 			return n
 		}
-		n, _ := v.Float64() // it is one, or infinite
+		n, _ := v.Float64() // fails only on overflow, which yields infinity
 		return n
 	case []any:
 		list := make([]any, len(v))
 		for i := range v {
-			list[i] = packable(v[i])
+			list[i] = toMsgpack(v[i])
 		}
 		return list
 	}
@@ -139,7 +139,7 @@ func (o object) EncodeMsgpack(e *msgpack.Encoder) error {
 		if err := e.EncodeString(m.name); err != nil {
 			return err
 		}
-		if err := e.Encode(packable(m.value)); err != nil {
+		if err := e.Encode(toMsgpack(m.value)); err != nil {
 			return err
 		}
 	}

@@ -15,54 +15,54 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// A file is one --load: records for a topic.
+// A file converts the input of one --load flag to records.
 type file struct {
-	spec  Spec
-	topic describe.Topic
-	in    *input
-	fit   *fitter
-	say   func(format string, args ...any)
-	read  func(n int) // told of bytes that were read
+	spec    Spec
+	topic   describe.Topic
+	in      *input
+	coercer *coercer
+	notify  func(format string, args ...any)
+	onRead  func(n int) // called with the number of bytes read
 
-	isPacked bool
-	missing  int      // records without the column that is to be the key
-	names    []string // of the columns of the first record
-	odd      int      // records that are loaded as they are, though they are not what the job takes
-	oddFirst error
-	count    int
+	isMsgpack    bool
+	missing      int      // records without the key column
+	names        []string // column names of the first record
+	invalid      int      // records that the job cannot decode, which are loaded unchanged
+	firstInvalid error
+	count        int
 }
 
-// formats are what files are, by their extension.
+// formats maps file extensions to formats.
 var formats = map[string]string{
 	".jsonl": "json", ".ndjson": "json", ".json": "json", ".csv": "csv", ".tsv": "csv", ".tab": "csv",
 	".msgpack": "msgpack", ".mp": "msgpack", ".txt": "text",
 }
 
-// takes is what the topic's values must be, nil if that is not known.
-func (f *file) takes() *describe.Shape {
+// valueShape returns the shape of the topic's value type, or nil if it is unknown.
+func (f *file) valueShape() *describe.Shape {
 	if f.topic.Takes == nil {
 		return nil
 	}
 	return f.topic.Takes.Value
 }
 
-// open looks at the head of the file, and returns its rows.
-func (f *file) open(r io.Reader) (rows, error) {
+// open determines the file's format and returns a reader for its rows.
+func (f *file) open(r io.Reader) (rowReader, error) {
 	format := f.spec.Format
 	if format == "" {
 		format = formats[extension(f.spec.File)]
 	}
-	f.isPacked = format == "msgpack"
-	if f.isPacked {
-		return &packed{d: msgpack.NewDecoder(bufio.NewReader(r))}, nil
+	f.isMsgpack = format == "msgpack"
+	if f.isMsgpack {
+		return &msgpackRows{d: msgpack.NewDecoder(bufio.NewReader(r))}, nil
 	}
 	if format == "text" && f.topic.Value == "bytes" && f.spec.Encoding == "" {
-		return &textLines{lineReader{in: bufio.NewReader(r)}}, nil // whatever they are
+		return &textLines{lineReader{in: bufio.NewReader(r)}}, nil // raw bytes need no charset conversion
 	}
-	text := bufio.NewReaderSize(plainText(r, f.spec.Encoding), headSize)
+	text := bufio.NewReaderSize(toUTF8(r, f.spec.Encoding), headSize)
 	if format == "" {
 		var err error
-		if format, err = f.guess(text); err != nil {
+		if format, err = f.detectFormat(text); err != nil {
 			return nil, err
 		}
 	}
@@ -70,26 +70,26 @@ func (f *file) open(r io.Reader) (rows, error) {
 	case "json":
 		var scan *scanner
 		if f.topic.Value == "json" {
-			scan = &scanner{spec: f.spec, takes: f.takes()}
+			scan = &scanner{spec: f.spec, shape: f.valueShape()}
 		}
-		return openJSON(text, scan, f.takes(), f.say)
+		return openJSON(text, scan, f.valueShape(), f.notify)
 	case "csv":
 		var known []string
-		if t := f.takes(); t != nil {
+		if t := f.valueShape(); t != nil {
 			for _, field := range t.Fields {
 				known = append(known, field.Name)
 			}
 		}
-		return openTable(text, f.spec, known, f.say)
+		return openCSV(text, f.spec, known, f.notify)
 	}
 	return &textLines{lineReader{in: text}}, nil
 }
 
-// guess tells the format of standard input, which has no name, from how it begins.
-func (f *file) guess(text *bufio.Reader) (string, error) {
+// detectFormat infers the format of standard input from its first bytes.
+func (f *file) detectFormat(text *bufio.Reader) (string, error) {
 	if f.spec.File != Stdin {
-		return "", fmt.Errorf("what is in a %q file is not known; .csv, .tsv, .jsonl, .json, .msgpack and .txt are: say ?format=csv, "+
-			"json, msgpack or text", extension(f.spec.File))
+		return "", fmt.Errorf("unknown file extension %q (supported: .csv, .tsv, .jsonl, .json, .msgpack, .txt): set "+
+			"?format=csv, json, msgpack or text", extension(f.spec.File))
 	}
 	head, _ := text.Peek(headSize)
 	i := slices.IndexFunc(head, func(c byte) bool { return !isSpace(c) })
@@ -100,21 +100,21 @@ func (f *file) guess(text *bufio.Reader) (string, error) {
 	case f.topic.Value != "json" && (len(f.topic.Value) < 7 || f.topic.Value[:7] != "msgpack"):
 		format = "text"
 	}
-	f.say("it is taken for %s; ?format= says otherwise", format)
+	f.notify("detected format %s; override with ?format=", format)
 	return format, nil
 }
 
-// each makes a record of each row. It may end with errAgain.
+// each converts every row to a record and passes it to use. It may return errRescan.
 func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
-	in, err := f.in.read(f.read)
+	in, err := f.in.read(f.onRead)
 	if err != nil {
-		return f.named(0, err)
+		return f.wrapError(0, err)
 	}
 	defer in.Close()
-	f.count, f.missing, f.odd, f.oddFirst = 0, 0, 0, nil
+	f.count, f.missing, f.invalid, f.firstInvalid = 0, 0, 0, nil
 	list, err := f.open(in)
 	if err != nil {
-		return f.named(0, err)
+		return f.wrapError(0, err)
 	}
 	var last kgo.Record
 	for {
@@ -123,13 +123,13 @@ func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
 			return nil
 		}
 		if err != nil {
-			return f.named(0, err)
+			return f.wrapError(0, err)
 		}
 		record, err := f.record(r)
 		if err != nil {
-			return f.named(r.line, err)
+			return f.wrapError(r.line, err)
 		}
-		if r.wrong != nil {
+		if r.parseErr != nil {
 			record.Timestamp = last.Timestamp
 		}
 		last.Timestamp = record.Timestamp
@@ -143,56 +143,56 @@ func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
 	}
 }
 
-// named says in which file an error is, and on which line if it does not itself.
-func (f *file) named(line int, err error) error {
+// wrapError adds the file name to err, and the line number unless it is 0.
+func (f *file) wrapError(line int, err error) error {
 	switch {
-	case errors.Is(err, errAgain) || errors.Is(err, context.Canceled):
+	case errors.Is(err, errRescan) || errors.Is(err, context.Canceled):
 		return err
 	case line == 0:
 		return fmt.Errorf("--load %s: %w", f.in.name, err)
-	case f.isPacked:
+	case f.isMsgpack:
 		return fmt.Errorf("--load %s: value %d: %w", f.in.name, line, err)
 	}
 	return fmt.Errorf("--load %s: line %d: %w", f.in.name, line, err)
 }
 
-// settled is an error if the file, read to its end, leaves something open.
-func (f *file) settled() error {
-	err := f.fit.settled()
+// validate returns an error if the fully read file is ambiguous, empty or lacks the key column.
+func (f *file) validate() error {
+	err := f.coercer.checkUnambiguous()
 	switch {
 	case err != nil:
 	case f.count == 0:
-		err = errors.New("there is nothing to load: it holds no records")
+		err = errors.New("the file contains no records")
 	case f.spec.Key != "" && f.missing == f.count:
-		err = fmt.Errorf("there is no column %q, but %s", f.spec.Key, listing(f.names))
+		err = fmt.Errorf("column %q not found; available columns: %s", f.spec.Key, formatNames(f.names))
 	default:
 		return nil
 	}
-	return f.named(0, err)
+	return f.wrapError(0, err)
 }
 
-// notes are what was found out, and may be meant otherwise.
+// notes returns notices about invalid records and about inferences that the user may want to override.
 func (f *file) notes() (list []string) {
 	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
-	if f.odd > 0 {
-		add("%d of %d records are not what the job reads, and are loaded as they are: %v", f.odd, f.count, f.oddFirst)
+	if f.invalid > 0 {
+		add("%d of %d records do not match the job's input type and are loaded unchanged: %v", f.invalid, f.count, f.firstInvalid)
 	}
-	if missing := f.missing - f.odd; f.spec.Key != "" && missing > 0 {
-		add("%d of %d records have no %s, and so no key", missing, f.count, f.spec.Key)
+	if missing := f.missing - f.invalid; f.spec.Key != "" && missing > 0 {
+		add("%d of %d records have no %s field and get a null key", missing, f.count, f.spec.Key)
 	}
-	if n := f.fit.numbers; n.decimal == ',' && n.since.line > 0 {
-		add("numbers have a decimal comma, as %s on line %d; ?decimal=point says otherwise", n.since.text, n.since.line)
+	if n := f.coercer.numbers; n.decimal == ',' && n.inferredFrom.line > 0 {
+		add("detected a decimal comma from %s on line %d; override with ?decimal=point", n.inferredFrom.text, n.inferredFrom.line)
 	}
-	if q := f.fit.quoted; q.line > 0 {
-		add("text is taken for the number that the job wants, as %q on line %d", q.text, q.line)
+	if q := f.coercer.quoted; q.line > 0 {
+		add("converting strings to numbers where the job expects numbers, such as %q on line %d", q.text, q.line)
 	}
-	for _, name := range slices.Sorted(maps.Keys(f.fit.columns)) {
-		switch c := f.fit.columns[name]; {
-		case c.asked || c.odd.line == 0:
+	for _, name := range slices.Sorted(maps.Keys(f.coercer.columns)) {
+		switch c := f.coercer.columns[name]; {
+		case c.explicit || c.ambiguous.line == 0:
 		case c.isText:
-			add("column %s stays text, as %s on line %d; ?number=%s makes numbers of it", name, c.odd.text, c.odd.line, name)
+			add("column %s is loaded as text because of %s on line %d; override with ?number=%s", name, c.ambiguous.text, c.ambiguous.line, name)
 		default:
-			add("column %s holds numbers, as %s on line %d; ?text=%s keeps it as it is", name, c.odd.text, c.odd.line, name)
+			add("column %s is loaded as numbers, including %s on line %d; override with ?text=%s", name, c.ambiguous.text, c.ambiguous.line, name)
 		}
 	}
 	return list

@@ -14,19 +14,17 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// written makes a file.
-func written(t testing.TB, name, text string) string {
+func writeTempFile(t testing.TB, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
-// loaded reads a file, given with its options, as a topic's, and returns the
-// records and what was said.
-func loaded(t *testing.T, topic describe.Topic, files ...string) (records []*kgo.Record, said string, err error) {
+// loadRecords converts files (paths with options) for a topic, and returns the records and the loader's notices.
+func loadRecords(t *testing.T, topic describe.Topic, files ...string) (records []*kgo.Record, notices string, err error) {
 	t.Helper()
-	l := &Loader{Say: func(format string, args ...any) { said += fmt.Sprintf(format+"\n", args...) }}
+	l := &Loader{Say: func(format string, args ...any) { notices += fmt.Sprintf(format+"\n", args...) }}
 	var specs []Spec
 	for _, f := range files {
 		spec, err := Parse("in=" + f)
@@ -37,14 +35,14 @@ func loaded(t *testing.T, topic describe.Topic, files ...string) (records []*kgo
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	var seen []string
-	err = s.look(t.Context(), func() { seen = nil }, func(r *kgo.Record) error { seen = append(seen, string(r.Value)); return nil })
+	err = s.validate(t.Context(), func() { seen = nil }, func(r *kgo.Record) error { seen = append(seen, string(r.Value)); return nil })
 	if err != nil {
-		return nil, said, err
+		return nil, notices, err
 	}
 	records, err = s.Records(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, values(records), seen, "what is looked at is what is loaded")
-	return records, said, nil
+	require.Equal(t, values(records), seen, "the validation and load passes must yield the same records")
+	return records, notices, nil
 }
 
 func values(records []*kgo.Record) (list []string) {
@@ -56,9 +54,9 @@ func values(records []*kgo.Record) (list []string) {
 
 // TestLoadFiles reads records from each kind of file into each encoding.
 func TestLoadFiles(t *testing.T) {
-	jsonl := written(t, "x.jsonl", `{"who":"ann","at":"2026-03-02T09:00:00Z","n":12345678901234567}`+"\n\nnot json\n")
-	csv := written(t, "x.csv", "who,at,n\nann,2026-03-02 09:00:00,7\n\"b,b\",2026-03-02 09:01:00,8\n")
-	packed := written(t, "x.msgpack", "\x81\xa3who\xa3ann\x81\xa3who\xa3bob")
+	jsonl := writeTempFile(t, "x.jsonl", `{"who":"ann","at":"2026-03-02T09:00:00Z","n":12345678901234567}`+"\n\nnot json\n")
+	csv := writeTempFile(t, "x.csv", "who,at,n\nann,2026-03-02 09:00:00,7\n\"b,b\",2026-03-02 09:01:00,8\n")
+	packed := writeTempFile(t, "x.msgpack", "\x81\xa3who\xa3ann\x81\xa3who\xa3bob")
 	for _, c := range []struct {
 		load, encoding string
 		values         []string
@@ -69,10 +67,10 @@ func TestLoadFiles(t *testing.T) {
 		}},
 		{packed, "msgpack-map", []string{"\x81\xa3who\xa3ann", "\x81\xa3who\xa3bob"}},
 		{packed, "json", []string{`{"who":"ann"}`, `{"who":"bob"}`}},
-		{written(t, "x.txt", "a b\n\nc\r\n"), "string", []string{"a b", "", "c"}},
-		{written(t, "n.txt", "7\n"), "int64", []string{"\x00\x00\x00\x00\x00\x00\x00\x07"}},
+		{writeTempFile(t, "x.txt", "a b\n\nc\r\n"), "string", []string{"a b", "", "c"}},
+		{writeTempFile(t, "n.txt", "7\n"), "int64", []string{"\x00\x00\x00\x00\x00\x00\x00\x07"}},
 	} {
-		records, _, err := loaded(t, describe.Topic{Name: "in", Key: "string", Value: c.encoding}, c.load)
+		records, _, err := loadRecords(t, describe.Topic{Name: "in", Key: "string", Value: c.encoding}, c.load)
 		require.NoError(t, err, c.load)
 		require.Equal(t, c.values, values(records), c.load)
 		if strings.Contains(c.load, "key=") {
@@ -82,9 +80,9 @@ func TestLoadFiles(t *testing.T) {
 	}
 }
 
-func TestMistypedLoads(t *testing.T) {
+func TestParseRejectsInvalidSpecs(t *testing.T) {
 	for _, bad := range []string{"x", "in=", "in=x.csv?colour=red", "in=x.csv?encoding=klingon", "in=x.csv?separator=dot"} {
 		_, err := Parse(bad)
-		require.ErrorContains(t, err, "it must be topic=file", bad)
+		require.ErrorContains(t, err, "expected topic=file", bad)
 	}
 }

@@ -11,28 +11,30 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// A fitter makes values what the job takes, as far as they mean the same: "3" for a
-// number is 3.
-type fitter struct {
-	spec    Spec
-	isOld   bool // the job does not tell what it takes
-	numbers numbers
-	columns columnsOf
-	clocks  map[string]*clock
-	line    int   // of the row
-	changed bool  // something is not as it stands in the file
-	quoted  place // the first number that was text in the file
+// A coercer converts values to the types that the job expects where that preserves their meaning, for example "3" to 3.
+type coercer struct {
+	spec        Spec
+	legacyJob   bool // the job binary is too old to report its input types
+	numbers     numberParser
+	columns     columnTypes
+	timeParsers map[string]*timeParser
+	line        int        // line of the current row
+	changed     bool       // the current row was modified
+	quoted      occurrence // first string that was converted to a number
 }
 
-func newFitter(s Spec, isOld bool) *fitter {
-	return &fitter{spec: s, isOld: isOld, numbers: numbers{decimal: s.Decimal}, columns: columnsOf{}, clocks: map[string]*clock{}}
+func newCoercer(s Spec, legacyJob bool) *coercer {
+	return &coercer{
+		spec: s, legacyJob: legacyJob, numbers: numberParser{decimal: s.Decimal}, columns: columnTypes{},
+		timeParsers: map[string]*timeParser{},
+	}
 }
 
-// absent is what is left out of an object.
+// absent marks a field that is omitted from its object.
 type absent struct{}
 
-// fit returns v as a shape wants it. name is that of the column.
-func (f *fitter) fit(v any, s *describe.Shape, name string) (any, error) {
+// coerce converts v, a value of the named column, to shape s.
+func (f *coercer) coerce(v any, s *describe.Shape, name string) (any, error) {
 	if c, ok := v.(cell); ok {
 		f.changed = true
 		return f.cell(string(c), s, name)
@@ -47,7 +49,7 @@ func (f *fitter) fit(v any, s *describe.Shape, name string) (any, error) {
 		if s.Kind == describe.List {
 			for i := range v {
 				var err error
-				if v[i], err = f.fit(v[i], s.Items, name); err != nil {
+				if v[i], err = f.coerce(v[i], s.Items, name); err != nil {
 					return nil, err
 				}
 			}
@@ -62,33 +64,33 @@ func (f *fitter) fit(v any, s *describe.Shape, name string) (any, error) {
 			return v, nil
 		}
 	default:
-		return v, nil // MessagePack's own
+		return v, nil // MessagePack-specific type
 	}
-	return nil, errUnfit(v, s)
+	return nil, typeMismatchError(v, s)
 }
 
-// errOpen is a question that the user must answer.
-type errOpen struct{ text string }
+// ambiguityError reports an ambiguity that the user must resolve with a load option.
+type ambiguityError struct{ text string }
 
-func (e *errOpen) Error() string { return e.text }
+func (e *ambiguityError) Error() string { return e.text }
 
-func errUnfit(v any, s *describe.Shape) error {
+func typeMismatchError(v any, s *describe.Shape) error {
 	text, _ := json.Marshal(v)
-	return fmt.Errorf("%.60s is no %s, as the job wants it", text, s.Kind)
+	return fmt.Errorf("value %.60s does not match the type that the job expects (%s)", text, s.Kind)
 }
 
-// object fits each member, and gives it the name that the job has for it.
-func (f *fitter) object(o object, s *describe.Shape, name string) (any, error) {
+// object coerces each member of o and renames it to the job's spelling of the field.
+func (f *coercer) object(o object, s *describe.Shape, name string) (any, error) {
 	isCells := name == "" && len(o) > 0 && isCell(o[0].value)
 	if !isCells && s.Kind != describe.Object && s.Kind != describe.Map {
-		return nil, errUnfit(o, s)
+		return nil, typeMismatchError(o, s)
 	}
-	fitted := make(object, 0, len(o))
+	coerced := make(object, 0, len(o))
 	for _, m := range o {
 		shape := s.Items
 		if s.Kind == describe.Object {
 			shape = nil
-			if i := field(s, m.name); i >= 0 {
+			if i := fieldIndex(s, m.name); i >= 0 {
 				m.name, shape = s.Fields[i].Name, s.Fields[i].Shape
 			}
 		}
@@ -96,29 +98,30 @@ func (f *fitter) object(o object, s *describe.Shape, name string) (any, error) {
 		if name != "" {
 			column = name + "." + m.name
 		}
-		v, err := f.fit(m.value, shape, column)
+		v, err := f.coerce(m.value, shape, column)
 		if err != nil {
-			return nil, within(m.name, err)
+			return nil, columnError(m.name, err)
 		}
 		if v != (absent{}) {
-			fitted = append(fitted, member{m.name, v})
+			coerced = append(coerced, member{m.name, v})
 		}
 	}
-	return fitted, nil
+	return coerced, nil
 }
 
 func isCell(v any) bool { _, ok := v.(cell); return ok }
 
-// field finds the one of that name, also if only capitals and spaces differ.
-func field(s *describe.Shape, name string) int {
+// fieldIndex returns the index of the named field, or -1. If there is no exact match, it ignores case and surrounding
+// spaces.
+func fieldIndex(s *describe.Shape, name string) int {
 	if i := slices.IndexFunc(s.Fields, func(f describe.Field) bool { return f.Name == name }); i >= 0 {
 		return i
 	}
-	return slices.IndexFunc(s.Fields, func(f describe.Field) bool { return same(f.Name, name) })
+	return slices.IndexFunc(s.Fields, func(f describe.Field) bool { return sameName(f.Name, name) })
 }
 
-// cell reads what stands in a table.
-func (f *fitter) cell(text string, s *describe.Shape, name string) (any, error) {
+// cell converts a CSV cell to shape s.
+func (f *coercer) cell(text string, s *describe.Shape, name string) (any, error) {
 	if slices.Contains(f.spec.None, text) {
 		return absent{}, nil
 	}
@@ -142,46 +145,46 @@ func (f *fitter) cell(text string, s *describe.Shape, name string) (any, error) 
 		var p parser
 		v, err := p.parse([]byte(text))
 		if err != nil {
-			return nil, fmt.Errorf("%q is no %s: in a table it must be written as JSON", text, s.Kind)
+			return nil, fmt.Errorf("%q is not a valid %s: nested values in CSV must be written as JSON", text, s.Kind)
 		}
-		return f.fit(v, s, name)
+		return f.coerce(v, s, name)
 	}
 	return f.text(text, s, name)
 }
 
-// untyped reads a cell of which the job does not say what it is.
-func (f *fitter) untyped(text, name string) (any, error) {
+// untyped converts a CSV cell whose type the job does not declare.
+func (f *coercer) untyped(text, name string) (any, error) {
 	c := f.columns.of(name, f.spec)
-	if c.asked && c.isNumber {
+	if c.explicit && c.isNumber {
 		if text == "" {
 			return absent{}, nil
 		}
 		return f.numbers.parse(text, f.line)
 	}
-	isNumeral := isPlain
-	if f.isOld {
+	isNumeral := isCanonical
+	if f.legacyJob {
 		isNumeral = looksNumeric
 	}
-	v, ok, err := c.take(text, f.line, isNumeral)
+	v, ok, err := c.parse(text, f.line, isNumeral)
 	if err == nil && !ok {
 		return absent{}, nil
 	}
 	return v, err
 }
 
-func (f *fitter) text(v string, s *describe.Shape, name string) (any, error) {
+func (f *coercer) text(v string, s *describe.Shape, name string) (any, error) {
 	trimmed := strings.TrimSpace(v)
 	switch s.Kind {
 	case describe.Text:
 		return v, nil
 	case describe.Integer, describe.Number:
-		if n, ok := numeral(trimmed, '.'); ok && !strings.ContainsAny(trimmed, ", '") {
+		if n, ok := normalizeNumber(trimmed, '.'); ok && !strings.ContainsAny(trimmed, ", '") {
 			f.changed = true
-			f.quoted = first(f.quoted, place{f.line, v})
+			f.quoted = first(f.quoted, occurrence{f.line, v})
 			return f.number(n, s, name)
 		}
 	case describe.Boolean:
-		if b, ok := truths[strings.ToLower(trimmed)]; ok {
+		if b, ok := boolWords[strings.ToLower(trimmed)]; ok {
 			f.changed = true
 			return b, nil
 		}
@@ -189,67 +192,67 @@ func (f *fitter) text(v string, s *describe.Shape, name string) (any, error) {
 		at, err := time.Parse(time.RFC3339Nano, v)
 		if err != nil {
 			f.changed = true
-			at, err = f.clock(name).parse(v, f.line)
+			at, err = f.timeParser(name).parse(v, f.line)
 		}
 		return at, err
 	}
-	return nil, errUnfit(v, s)
+	return nil, typeMismatchError(v, s)
 }
 
-var truths = map[string]bool{
+var boolWords = map[string]bool{
 	"true": true, "false": false, "yes": true, "no": false, "t": true, "f": false, "y": true, "n": false, "1": true, "0": false,
 }
 
-func (f *fitter) number(v json.Number, s *describe.Shape, name string) (any, error) {
+func (f *coercer) number(v json.Number, s *describe.Shape, name string) (any, error) {
 	switch s.Kind {
 	case describe.Number:
 		return v, nil
 	case describe.Integer:
-		n, ok := whole(v)
+		n, ok := toInteger(v)
 		if !ok {
-			return nil, fmt.Errorf("%s is no whole number, as the job wants it", v)
+			return nil, fmt.Errorf("%s is not an integer, but the job expects one", v)
 		}
 		f.changed = f.changed || n != v
 		return n, nil
 	case describe.Text:
-		if !slices.ContainsFunc(f.spec.Text, func(t string) bool { return same(t, name) }) {
-			return nil, &errOpen{fmt.Sprintf("%s is a number, and the job takes text: zeros may have been lost before it. "+
-				"?text=%s takes numbers as they are", v, name)}
+		if !slices.ContainsFunc(f.spec.Text, func(t string) bool { return sameName(t, name) }) {
+			return nil, &ambiguityError{fmt.Sprintf("%s is a number, but the job expects a string, and leading zeros may have been "+
+				"lost; set ?text=%s to convert it anyway", v, name)}
 		}
 		f.changed = true
 		return string(v), nil
 	case describe.Time:
 		f.changed = true
-		return f.clock(name).parse(string(v), f.line)
+		return f.timeParser(name).parse(string(v), f.line)
 	}
-	return nil, errUnfit(v, s)
+	return nil, typeMismatchError(v, s)
 }
 
-// clock is that of a column.
-func (f *fitter) clock(name string) *clock {
-	c := f.clocks[name]
+// timeParser returns the parser for the named column, creating it if needed.
+func (f *coercer) timeParser(name string) *timeParser {
+	c := f.timeParsers[name]
 	if c == nil {
-		c = newClock(f.spec)
-		f.clocks[name] = c
+		c = newTimeParser(f.spec)
+		f.timeParsers[name] = c
 	}
 	return c
 }
 
-// within names the column of an error.
-func within(name string, err error) error {
-	if errors.Is(err, errAgain) {
+// columnError adds the column name to err.
+func columnError(name string, err error) error {
+	if errors.Is(err, errRescan) {
 		return err
 	}
 	return fmt.Errorf("column %s: %w", name, err)
 }
 
-// settled is an error if the file, read to its end, leaves something open.
-func (f *fitter) settled() error {
-	if err := f.numbers.settled(); err != nil {
+// checkUnambiguous returns an error if a number or date format is still ambiguous after the whole file was read.
+func (f *coercer) checkUnambiguous() error {
+	if err := f.numbers.checkUnambiguous(); err != nil {
 		return err
 	}
-	for _, c := range f.clocks {
-		if err := c.settled(); err != nil {
+	for _, c := range f.timeParsers {
+		if err := c.checkUnambiguous(); err != nil {
 			return err
 		}
 	}

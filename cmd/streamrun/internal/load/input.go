@@ -15,31 +15,31 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Stdin is the name of standard input.
+// Stdin is the file name that selects standard input.
 const Stdin = "-"
 
 // An input is a file that can be read several times.
 type input struct {
-	name string // the user's
-	path string
-	size int64
-	kept bool // standard input, in a file of ours
+	name   string // name shown in messages
+	path   string
+	size   int64
+	isTemp bool // path is a temporary copy of standard input or a pipe
 }
 
-// openInput looks at the file. Standard input is written to a temporary file
-// first: nothing of it is loaded before all of it was looked at.
+// openInput prepares a file for reading. Standard input and pipes are copied to a temporary file, because the input is
+// validated in full before it is loaded.
 func openInput(ctx context.Context, name string) (*input, error) {
 	in := &input{name: name, path: name}
 	if name == Stdin {
-		in.name, in.kept = "standard input", true
+		in.name, in.isTemp = "standard input", true
 		var err error
-		if in.path, err = keep(ctx, os.Stdin); err != nil {
+		if in.path, err = spool(ctx, os.Stdin); err != nil {
 			return in, err
 		}
 	}
 	info, err := os.Stat(in.path)
 	if err == nil && info.IsDir() {
-		err = errors.New("it is a directory: give its files one by one, each with --load")
+		err = errors.New("path is a directory: pass each file with its own --load")
 	}
 	if err != nil {
 		var p *os.PathError
@@ -49,21 +49,21 @@ func openInput(ctx context.Context, name string) (*input, error) {
 		return in, err
 	}
 	in.size = info.Size()
-	if !info.Mode().IsRegular() { // a pipe, as of <(...), is read once only
+	if !info.Mode().IsRegular() { // a pipe, such as <(...), can be read only once
 		f, err := os.Open(in.path)
 		if err != nil {
 			return in, err
 		}
-		in.kept = true
-		if in.path, err = keep(ctx, f); err != nil {
+		in.isTemp = true
+		if in.path, err = spool(ctx, f); err != nil {
 			return in, err
 		}
 	}
 	return in, nil
 }
 
-// keep copies what can be read once only into a temporary file.
-func keep(ctx context.Context, from *os.File) (path string, err error) {
+// spool copies a stream to a temporary file and returns its path.
+func spool(ctx context.Context, from *os.File) (path string, err error) {
 	to, err := os.CreateTemp("", "streamrun-input-")
 	if err != nil {
 		return "", err
@@ -75,7 +75,7 @@ func keep(ctx context.Context, from *os.File) (path string, err error) {
 	}()
 	select {
 	case err = <-copied:
-	case <-ctx.Done(): // nobody may write any more
+	case <-ctx.Done(): // the copy may block forever
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -85,20 +85,20 @@ func keep(ctx context.Context, from *os.File) (path string, err error) {
 }
 
 func (in *input) close() error {
-	if in.kept && in.path != "" {
+	if in.isTemp && in.path != "" {
 		return os.Remove(in.path)
 	}
 	return nil
 }
 
-// read opens the file from its beginning, unpacked. passed is told how much of it
-// was read.
-func (in *input) read(passed func(n int)) (io.ReadCloser, error) {
+// read returns the decompressed contents from the start. onRead receives the number of bytes of each read from the
+// file.
+func (in *input) read(onRead func(n int)) (io.ReadCloser, error) {
 	f, err := os.Open(in.path)
 	if err != nil {
 		return nil, err
 	}
-	r, err := unpacked(bufio.NewReaderSize(&counted{f, passed}, 64<<10))
+	r, err := decompress(bufio.NewReaderSize(&countingReader{f, onRead}, 64<<10))
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -108,19 +108,19 @@ func (in *input) read(passed func(n int)) (io.ReadCloser, error) {
 	}{r, f}, nil
 }
 
-type counted struct {
+type countingReader struct {
 	io.Reader
-	passed func(n int)
+	onRead func(n int)
 }
 
-func (c *counted) Read(b []byte) (int, error) {
+func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
-	c.passed(n)
+	c.onRead(n)
 	return n, err
 }
 
-// packings begin with these bytes, whatever the file is called.
-var packings = []struct {
+// magicNumbers identifies compressed and unsupported files by their first bytes, regardless of the extension.
+var magicNumbers = []struct {
 	magic string
 	open  func(io.Reader) (io.Reader, error)
 }{
@@ -129,20 +129,20 @@ var packings = []struct {
 		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true))
 	}},
 	{"BZh", func(r io.Reader) (io.Reader, error) { return bzip2.NewReader(r), nil }},
-	{"PK\x03\x04", refused("it is a ZIP archive or a workbook: unpack it, or save the sheet as CSV")},
-	{"\xd0\xcf\x11\xe0", refused("it is an old workbook: save the sheet as CSV")},
-	{"\xfd7zXZ\x00", refused("it is packed with xz: unpack it, or pack it with gzip or zstd")},
-	{"PAR1", refused("it is Parquet: export it as CSV or JSON")},
-	{"%PDF", refused("it is a PDF")},
+	{"PK\x03\x04", unsupported("ZIP archives and Excel workbooks are not supported: extract the file, or save the sheet as CSV")},
+	{"\xd0\xcf\x11\xe0", unsupported("Excel .xls workbooks are not supported: save the sheet as CSV")},
+	{"\xfd7zXZ\x00", unsupported("xz compression is not supported: decompress the file, or use gzip or zstd")},
+	{"PAR1", unsupported("files in Parquet format are not supported: export the data as CSV or JSON")},
+	{"%PDF", unsupported("PDF files are not supported")},
 }
 
-func refused(why string) func(io.Reader) (io.Reader, error) {
+func unsupported(why string) func(io.Reader) (io.Reader, error) {
 	return func(io.Reader) (io.Reader, error) { return nil, errors.New(why) }
 }
 
-func unpacked(r *bufio.Reader) (io.Reader, error) {
-	head, _ := r.Peek(8) // less of a short file
-	for _, p := range packings {
+func decompress(r *bufio.Reader) (io.Reader, error) {
+	head, _ := r.Peek(8) // a short file yields fewer bytes
+	for _, p := range magicNumbers {
 		if bytes.HasPrefix(head, []byte(p.magic)) {
 			return p.open(r)
 		}
@@ -150,11 +150,11 @@ func unpacked(r *bufio.Reader) (io.Reader, error) {
 	return r, nil
 }
 
-// extension is that of what was packed, in small letters.
+// extension returns the lowercase file extension, ignoring any compression suffix.
 func extension(file string) string {
 	file = strings.ToLower(file)
-	for _, packed := range []string{".gz", ".zst", ".zstd", ".bz2"} {
-		file = strings.TrimSuffix(file, packed)
+	for _, suffix := range []string{".gz", ".zst", ".zstd", ".bz2"} {
+		file = strings.TrimSuffix(file, suffix)
 	}
 	return filepath.Ext(file)
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// openJSON finds out whether each line is a record, or records go over several
-// lines, or all are in one array.
-func openJSON(text io.Reader, scan *scanner, takes *describe.Shape, say func(string, ...any)) (rows, error) {
+// openJSON returns a reader for JSON Lines, a sequence of multi-line values, or a single array of records, whichever
+// the input contains.
+func openJSON(text io.Reader, scan *scanner, shape *describe.Shape, notify func(string, ...any)) (rowReader, error) {
 	in := bufio.NewReaderSize(text, headSize)
 	above := 0
-	for { // blank lines
+	for { // skip leading whitespace
 		c, err := in.ReadByte()
 		if errors.Is(err, io.EOF) {
 			return &jsonLines{lineReader: lineReader{in: in}}, nil
@@ -39,18 +39,18 @@ func openJSON(text io.Reader, scan *scanner, takes *describe.Shape, say func(str
 	head, _ := in.Peek(headSize)
 	first, rest, _ := bytes.Cut(head, []byte("\n"))
 	if strings.IndexByte(`{["-0123456789tfn`, head[0]) < 0 {
-		return nil, fmt.Errorf("line %d: %q is no JSON", above+1, first[:min(len(first), 40)])
+		return nil, fmt.Errorf("line %d: %q is not valid JSON", above+1, first[:min(len(first), 40)])
 	}
-	mayBeList := takes != nil && takes.Kind == describe.List
+	mayBeList := shape != nil && shape.Kind == describe.List
 	if jsontext.Value(first).IsValid(lenient...) && (head[0] != '[' || len(bytes.TrimSpace(rest)) > 0 || mayBeList) {
-		return &jsonLines{lineReader: lineReader{in: in, line: above}, reading: reading{scan: scan}}, nil
+		return &jsonLines{lineReader: lineReader{in: in, line: above}, rowDecoder: rowDecoder{scan: scan}}, nil
 	}
-	v := &jsonValues{in: &lineCounter{Reader: in, line: above + 1}, isArray: head[0] == '[', reading: reading{scan: scan}}
+	v := &jsonValues{in: &lineCounter{Reader: in, line: above + 1}, isArray: head[0] == '[', rowDecoder: rowDecoder{scan: scan}}
 	v.values = jsontext.NewDecoder(v.in, lenient...)
 	if v.isArray {
-		say("it is one JSON array, and what is in it are the records")
+		notify("the file is a JSON array; loading each element as a record")
 		if _, err := v.values.ReadToken(); err != nil {
-			return nil, v.located(err)
+			return nil, v.withLine(err)
 		}
 	}
 	return v, nil
@@ -58,31 +58,30 @@ func openJSON(text io.Reader, scan *scanner, takes *describe.Shape, say func(str
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
-// lenient are the rules by which package encoding/json reads, and so jobs do.
+// lenient matches the behavior of encoding/json, which jobs use for decoding.
 var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
-// jsonLines reads a value from each line. A line that is none is loaded as it is:
-// what the job does about it may be what one wants to see.
+// jsonLines reads one value per line. Invalid lines are loaded unchanged, so that users can test the job's error
+// handling.
 type jsonLines struct {
 	lineReader
-	reading
+	rowDecoder
 }
 
-// reading is how values become rows. Where nothing is to be changed, scan is not
-// nil.
-type reading struct {
+// rowDecoder converts JSON values to rows. scan is non-nil if values can be passed through without re-encoding.
+type rowDecoder struct {
 	parser
 	scan *scanner
 	n    int
 }
 
-// fill looks for the key and the time only, if the value is right as it stands. The
-// first row always has all its columns: messages name them.
-func (j *reading) fill(r *row) (ok bool) {
+// tryFastPath extracts only the key and timestamp if the value needs no coercion. The first row is always parsed in
+// full, because error messages list its columns.
+func (j *rowDecoder) tryFastPath(r *row) (ok bool) {
 	if j.n++; j.n > 1 && j.scan != nil {
-		r.value, r.isRight = j.scan.scan(r.raw)
+		r.value, r.passThrough = j.scan.scan(r.raw)
 	}
-	return r.isRight
+	return r.passThrough
 }
 
 func (j *jsonLines) next() (row, error) {
@@ -95,60 +94,60 @@ func (j *jsonLines) next() (row, error) {
 			continue
 		}
 		r := row{line: j.line, raw: bytes.Clone(line)}
-		if j.fill(&r) {
+		if j.tryFastPath(&r) {
 			return r, nil
 		}
 		if r.value, err = j.parse(r.raw); err != nil {
-			r.value, r.wrong = nil, fmt.Errorf("it is no JSON: %w", cause(err))
+			r.value, r.parseErr = nil, fmt.Errorf("invalid JSON: %w", cause(err))
 		}
 		return r, nil
 	}
 }
 
-// jsonValues reads one value behind the other.
+// jsonValues reads consecutive JSON values or the elements of an array.
 type jsonValues struct {
 	in      *lineCounter
 	values  *jsontext.Decoder
 	isArray bool
-	reading
+	rowDecoder
 }
 
 func (j *jsonValues) next() (row, error) {
 	if j.isArray && j.values.PeekKind() == ']' {
 		if _, err := j.values.ReadToken(); err != nil {
-			return row{}, j.located(err)
+			return row{}, j.withLine(err)
 		}
 		if _, err := j.values.ReadToken(); !errors.Is(err, io.EOF) {
-			return row{}, fmt.Errorf("line %d: something follows the array", j.in.at(j.values.InputOffset()))
+			return row{}, fmt.Errorf("line %d: unexpected data after the JSON array", j.in.at(j.values.InputOffset()))
 		}
 		return row{}, io.EOF
 	}
 	raw, err := j.values.ReadValue()
 	if err != nil {
-		return row{}, j.located(err)
+		return row{}, j.withLine(err)
 	}
 	r := row{line: j.in.at(j.values.InputOffset() - int64(len(raw))), raw: bytes.Clone(raw)}
-	if !j.fill(&r) {
+	if !j.tryFastPath(&r) {
 		r.value, err = j.parse(r.raw)
 	}
 	return r, err
 }
 
-func (j *jsonValues) located(err error) error {
+func (j *jsonValues) withLine(err error) error {
 	var s *jsontext.SyntacticError
-	var e *errEncoding
+	var e *invalidUTF8Error
 	switch {
 	case errors.As(err, &e):
 		return e
 	case errors.As(err, &s):
-		return fmt.Errorf("line %d: it is no JSON: %w", j.in.at(s.ByteOffset), cause(err))
+		return fmt.Errorf("line %d: invalid JSON: %w", j.in.at(s.ByteOffset), cause(err))
 	case errors.Is(err, io.EOF) && j.isArray:
-		return fmt.Errorf("line %d: the array does not end: is this all of the file?", j.in.at(j.values.InputOffset()))
+		return fmt.Errorf("line %d: unterminated JSON array; the file may be truncated", j.in.at(j.values.InputOffset()))
 	}
 	return err
 }
 
-// cause is what is wrong, without where in the value.
+// cause strips the position from a JSON syntax error.
 func cause(err error) error {
 	var s *jsontext.SyntacticError
 	if errors.As(err, &s) && s.Err != nil {
@@ -157,37 +156,37 @@ func cause(err error) error {
 	return err
 }
 
-// A lineCounter knows on which line a byte is that was read a short time ago.
+// A lineCounter maps recently read byte offsets to line numbers.
 type lineCounter struct {
 	io.Reader
-	read int64
-	line int     // that of the last byte that was asked for
-	ends []int64 // of lines behind it
+	read     int64
+	line     int     // line of the offset last passed to at
+	newlines []int64 // offsets of the newlines after that offset
 }
 
 func (l *lineCounter) Read(b []byte) (int, error) {
 	n, err := l.Reader.Read(b)
 	for i, c := range b[:n] {
 		if c == '\n' {
-			l.ends = append(l.ends, l.read+int64(i))
+			l.newlines = append(l.newlines, l.read+int64(i))
 		}
 	}
 	l.read += int64(n)
 	return n, err
 }
 
-// at may be asked for one byte after the other only.
+// at returns the line number of offset. Offsets must not decrease between calls.
 func (l *lineCounter) at(offset int64) int {
 	passed := 0
-	for passed < len(l.ends) && l.ends[passed] < offset {
+	for passed < len(l.newlines) && l.newlines[passed] < offset {
 		passed++
 	}
 	l.line += passed
-	l.ends = append(l.ends[:0], l.ends[passed:]...)
+	l.newlines = append(l.newlines[:0], l.newlines[passed:]...)
 	return l.line
 }
 
-// A parser makes values of JSON.
+// A parser decodes JSON into row values, preserving member order.
 type parser struct {
 	d  *jsontext.Decoder
 	in bytes.Buffer
@@ -206,7 +205,7 @@ func (p *parser) parse(raw []byte) (any, error) {
 	v, err := p.value()
 	if err == nil {
 		if _, more := p.d.ReadToken(); !errors.Is(more, io.EOF) {
-			err = errors.New("something follows the value")
+			err = errors.New("unexpected data after the JSON value")
 		}
 	}
 	return v, err

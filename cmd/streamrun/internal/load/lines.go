@@ -11,17 +11,17 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// longestLine is how long a record may be.
-const longestLine = 64 << 20
+// maxLineBytes limits the size of one input record.
+const maxLineBytes = 64 << 20
 
-// A lineReader reads lines, without their ends.
+// A lineReader reads lines and strips their terminators.
 type lineReader struct {
 	in   *bufio.Reader
 	line int
 	buf  []byte
 }
 
-// read returns a line that is good until the next call.
+// read returns the next line, which is valid until the next call.
 func (l *lineReader) read() ([]byte, error) {
 	l.buf = l.buf[:0]
 	l.line++
@@ -29,8 +29,8 @@ func (l *lineReader) read() ([]byte, error) {
 		part, err := l.in.ReadSlice('\n')
 		l.buf = append(l.buf, part...)
 		switch {
-		case len(l.buf) > longestLine:
-			return nil, fmt.Errorf("line %d: it is longer than %d MB: no record may be", l.line, longestLine>>20)
+		case len(l.buf) > maxLineBytes:
+			return nil, fmt.Errorf("line %d exceeds the record size limit of %d MB", l.line, maxLineBytes>>20)
 		case errors.Is(err, bufio.ErrBufferFull):
 			continue
 		case err != nil && (!errors.Is(err, io.EOF) || len(l.buf) == 0):
@@ -47,7 +47,7 @@ func (l *lineReader) read() ([]byte, error) {
 	}
 }
 
-// textLines are records themselves, also empty ones.
+// textLines yields each line as a row, including empty lines.
 type textLines struct{ lineReader }
 
 func (t *textLines) next() (row, error) {
@@ -55,13 +55,13 @@ func (t *textLines) next() (row, error) {
 	return row{line: t.line, value: string(line)}, err
 }
 
-// packed reads MessagePack, one value behind the other.
-type packed struct {
+// msgpackRows reads consecutive MessagePack values.
+type msgpackRows struct {
 	d *msgpack.Decoder
 	n int
 }
 
-func (p *packed) next() (row, error) {
+func (p *msgpackRows) next() (row, error) {
 	raw, err := p.d.DecodeRaw()
 	if errors.Is(err, io.EOF) {
 		return row{}, io.EOF
@@ -72,7 +72,7 @@ func (p *packed) next() (row, error) {
 		err = msgpack.Unmarshal(raw, &value)
 	}
 	if err != nil {
-		return row{}, fmt.Errorf("value %d: it is no MessagePack, or not all of it: %w", p.n, err)
+		return row{}, fmt.Errorf("value %d: invalid or truncated MessagePack: %w", p.n, err)
 	}
 	if m, ok := value.(map[string]any); ok {
 		o := object{}

@@ -1,10 +1,8 @@
-// Package load writes the records of files to topics: of files as people save
-// them. The same content gives the same records however it was saved, or an error
-// that names file, line and cause.
+// Package load produces records to Kafka from CSV, JSON, MessagePack and text files. Equivalent content yields the same
+// records regardless of charset, separator or compression. Errors name the file, line and cause.
 //
-// Each file is read twice. First all of it is looked at, and nothing is written
-// before all files are found to be right; then it is written as it is read, so that
-// its size does not matter.
+// Each file is read at least twice. The first pass validates all files before anything is written. The second streams
+// the records to Kafka, so file size is not limited by memory.
 package load
 
 import (
@@ -22,25 +20,24 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// A Loader loads files.
+// A Loader validates files and produces their records to Kafka.
 type Loader struct {
-	Client *kgo.Client                      // with a ManualPartitioner
-	Say    func(format string, args ...any) // what was found out about a file, and its user may see otherwise
+	Client *kgo.Client                      // must use kgo.ManualPartitioner
+	Say    func(format string, args ...any) // receives notices about inferred formats that the user may want to override
 	Bar    io.Writer                        // a terminal for a progress bar, or nil
 }
 
-// A Set is the files of one topic: their records follow each other.
+// A Set holds the validated files for one topic. They are loaded in order.
 type Set struct {
 	loader     *Loader
 	topic      describe.Topic
 	partitions int32
 	files      []*file
-	filling    *filling
+	writer     *topicWriter
 	bar        progress
 }
 
-// Check reads files for a topic from beginning to end, and writes nothing. The Set
-// must be closed, unless there is an error.
+// Check validates the files for a topic without writing anything. On success, the caller must close the returned Set.
 func (l *Loader) Check(ctx context.Context, topic describe.Topic, partitions int32, specs []Spec) (*Set, error) {
 	s, err := l.open(ctx, topic, partitions, specs)
 	if err == nil {
@@ -58,35 +55,35 @@ func (s *Set) check(ctx context.Context, specs []Spec) (err error) {
 	for _, spec := range specs {
 		names = append(names, spec.File)
 	}
-	if s.filling, err = newFilling(ctx, s.loader.Client, s.topic.Name, strings.Join(names, ",")); err != nil {
+	if s.writer, err = newTopicWriter(ctx, s.loader.Client, s.topic.Name, strings.Join(names, ",")); err != nil {
 		return err
 	}
-	return s.filling.check(func(begin func(), use func(*kgo.Record) error) error { return s.look(ctx, begin, use) })
+	return s.writer.check(func(begin func(), use func(*kgo.Record) error) error { return s.validate(ctx, begin, use) })
 }
 
 func (l *Loader) open(ctx context.Context, topic describe.Topic, partitions int32, specs []Spec) (*Set, error) {
 	s := &Set{loader: l, topic: topic, partitions: partitions, bar: progress{w: l.Bar}}
 	if topic.Takes != nil && topic.Takes.Partitioner == "own" && partitions > 1 {
-		return s, fmt.Errorf("topic %s is placed by a function of the job's program (PartitionBy), which is not known here: write to it with "+
-			"that program, or give the topic one partition", topic.Name)
+		return s, fmt.Errorf("topic %s uses a custom partitioner (PartitionBy) that streamrun cannot call: produce the input "+
+			"from your own program, or use a single partition", topic.Name)
 	}
-	columns := columnsOf{} // the same in all files
+	columns := columnTypes{} // shared by all files
 	for _, spec := range specs {
 		in, err := openInput(ctx, spec.File)
-		f := &file{spec: spec, topic: topic, in: in, fit: newFitter(spec, topic.Takes == nil), read: s.bar.add}
-		f.fit.columns = columns
-		f.say = func(format string, args ...any) {
+		f := &file{spec: spec, topic: topic, in: in, coercer: newCoercer(spec, topic.Takes == nil), onRead: s.bar.add}
+		f.coercer.columns = columns
+		f.notify = func(format string, args ...any) {
 			s.bar.clear()
 			l.Say("%s: %s", in.name, fmt.Sprintf(format, args...))
 		}
 		if s.files = append(s.files, f); err != nil {
-			return s, f.named(0, err)
+			return s, f.wrapError(0, err)
 		}
 	}
 	return s, nil
 }
 
-// Close removes what Check made.
+// Close removes the temporary files that Check created.
 func (s *Set) Close() error {
 	var errs []error
 	for _, f := range s.files {
@@ -95,24 +92,24 @@ func (s *Set) Close() error {
 	return errors.Join(errs...)
 }
 
-// look reads all files until nothing is open: what a column holds may be seen from
-// its last row only. use is then told of each record, behind the last begin.
-func (s *Set) look(ctx context.Context, begin func(), use func(*kgo.Record) error) error {
+// validate reads all files, and starts over whenever a later row changes an inferred type or format. It calls begin
+// before each pass and use for each record.
+func (s *Set) validate(ctx context.Context, begin func(), use func(*kgo.Record) error) error {
 	for {
 		begin()
-		err := s.each(ctx, "looking at", use)
+		err := s.each(ctx, "validating", use)
 		for _, f := range s.files {
-			f.say = func(string, ...any) {} // it was said
+			f.notify = func(string, ...any) {} // do not repeat notices in later passes
 		}
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, errAgain) {
+		if !errors.Is(err, errRescan) {
 			return err
 		}
 	}
 	for _, f := range s.files {
-		if err := f.settled(); err != nil {
+		if err := f.validate(); err != nil {
 			return err
 		}
 		for _, note := range f.notes() {
@@ -123,8 +120,8 @@ func (s *Set) look(ctx context.Context, begin func(), use func(*kgo.Record) erro
 	return nil
 }
 
-// placing gives each record its partition.
-func (s *Set) placing(use func(*kgo.Record) error) func(*kgo.Record) error {
+// withPartitioning wraps use so that each record is first assigned a partition.
+func (s *Set) withPartitioning(use func(*kgo.Record) error) func(*kgo.Record) error {
 	partitioner, window, n := flow.Murmur2, 0, 0
 	if s.topic.Takes != nil && s.topic.Takes.Partitioner == "crc32" {
 		partitioner = flow.CRC32
@@ -142,11 +139,11 @@ func (s *Set) placing(use func(*kgo.Record) error) func(*kgo.Record) error {
 	}
 }
 
-func (s *Set) each(ctx context.Context, doing string, use func(*kgo.Record) error) error {
+func (s *Set) each(ctx context.Context, activity string, use func(*kgo.Record) error) error {
 	defer s.bar.clear()
-	place := s.placing(use)
+	place := s.withPartitioning(use)
 	for _, f := range s.files {
-		s.bar.start(doing+" "+f.in.name, f.in.size)
+		s.bar.start(activity+" "+f.in.name, f.in.size)
 		if err := f.each(ctx, place); err != nil {
 			return err
 		}
@@ -154,17 +151,16 @@ func (s *Set) each(ctx context.Context, doing string, use func(*kgo.Record) erro
 	return nil
 }
 
-// Write writes the records that the topic does not hold yet, and returns their
-// number.
+// Write produces the records that are not yet in the topic and returns their count.
 func (s *Set) Write(ctx context.Context) (int, error) {
-	n, err := s.filling.write(ctx, func(use func(*kgo.Record) error) error { return s.each(ctx, "loading", use) })
-	if errors.Is(err, errAgain) {
-		err = fmt.Errorf("--load %s was changed while it was read: load it again, with another --state-dir", s.filling.data)
+	n, err := s.writer.write(ctx, func(use func(*kgo.Record) error) error { return s.each(ctx, "loading", use) })
+	if errors.Is(err, errRescan) {
+		err = fmt.Errorf("--load %s changed while it was being read: load it again with a new --state-dir", s.writer.data)
 	}
 	return n, err
 }
 
-// Records returns all records, for who wants to write them at his own pace.
+// Records returns all records without producing them, for callers that control the pace themselves.
 func (s *Set) Records(ctx context.Context) (list []*kgo.Record, err error) {
 	err = s.each(ctx, "loading", func(r *kgo.Record) error {
 		if r.Timestamp.IsZero() {

@@ -9,21 +9,19 @@ import (
 	"strings"
 )
 
-// errAgain says that something further down has shown how the rows above are to be
-// read, and that they were read otherwise.
-var errAgain = errors.New("the file must be read again")
+// errRescan signals that a row changed an inferred type or format, so that earlier rows must be parsed again.
+var errRescan = errors.New("the file must be read again")
 
-// numbers knows how numbers are written in a file: with a decimal point or with a
-// decimal comma. Which it is may only be seen further down.
-type numbers struct {
-	decimal rune // 0 while nothing has told
-	since   place
-	pointed place // of a number like 1.234, that a comma further down would make a whole one
-	open    place // of a number like 1,234
+// A numberParser parses the numbers of one file and infers whether they use a decimal point or a decimal comma.
+type numberParser struct {
+	decimal        rune // 0 until known
+	inferredFrom   occurrence
+	ambiguousPoint occurrence // first number like 1.234, which is an integer if the file uses decimal commas
+	ambiguousComma occurrence // first number like 1,234
 }
 
-// A place is a value and its line.
-type place struct {
+// An occurrence is a value and its line number.
+type occurrence struct {
 	line int
 	text string
 }
@@ -36,32 +34,32 @@ var (
 	groupedComma = regexp.MustCompile(`^[-+]?\d{1,3}([.'\x{a0}\x{2009}\x{202f} ]\d{3})+(,\d+)?$`)
 )
 
-func (n *numbers) parse(text string, line int) (json.Number, error) {
+func (n *numberParser) parse(text string, line int) (json.Number, error) {
 	text = strings.TrimSpace(text)
-	here := place{line, text}
-	if strings.IndexByte(text, ',') < 0 && isPlain(text) && (n.decimal == '.' || strings.IndexByte(text, '.') < 0) {
-		return json.Number(text), nil // most are
+	here := occurrence{line, text}
+	if strings.IndexByte(text, ',') < 0 && isCanonical(text) && (n.decimal == '.' || strings.IndexByte(text, '.') < 0) {
+		return json.Number(text), nil // common case
 	}
-	byPoint, isPoint := numeral(text, '.')
-	byComma, isComma := numeral(text, ',')
+	byPoint, isPoint := normalizeNumber(text, '.')
+	byComma, isComma := normalizeNumber(text, ',')
 	switch {
 	case !isPoint && !isComma:
-		return "", fmt.Errorf("%q is no number", text)
+		return "", fmt.Errorf("%q is not a number", text)
 	case isPoint && isComma && byPoint == byComma:
 		return byPoint, nil
-	case n.decimal == 0 && isPoint && isComma: // it has three digits behind its point or comma
+	case n.decimal == 0 && isPoint && isComma: // ambiguous: three digits follow the point or comma
 		if strings.Contains(text, ",") {
-			n.open = first(n.open, here)
+			n.ambiguousComma = first(n.ambiguousComma, here)
 		} else {
-			n.pointed = first(n.pointed, here)
+			n.ambiguousPoint = first(n.ambiguousPoint, here)
 		}
 		return byPoint, nil
 	case n.decimal == 0:
-		n.since = here
+		n.inferredFrom = here
 		if n.decimal = '.'; isComma {
 			n.decimal = ','
-			if n.pointed.line+n.open.line > 0 {
-				return "", errAgain
+			if n.ambiguousPoint.line+n.ambiguousComma.line > 0 {
+				return "", errRescan
 			}
 		}
 	}
@@ -71,31 +69,31 @@ func (n *numbers) parse(text string, line int) (json.Number, error) {
 	if n.decimal == '.' && isPoint {
 		return byPoint, nil
 	}
-	if n.since.line == 0 {
-		return "", fmt.Errorf("%q is no number, as ?decimal= says they are written", text)
+	if n.inferredFrom.line == 0 {
+		return "", fmt.Errorf("%q is not a valid number with the separator set by ?decimal=", text)
 	}
-	return "", fmt.Errorf("one of %q here and %q on line %d has a decimal comma, and the other a decimal point",
-		text, n.since.text, n.since.line)
+	return "", fmt.Errorf("inconsistent decimal separators: %q here, but %q on line %d",
+		text, n.inferredFrom.text, n.inferredFrom.line)
 }
 
-// settled is an error if all of the file did not tell what a comma is.
-func (n *numbers) settled() error {
-	if n.decimal == 0 && n.open.line > 0 {
-		return fmt.Errorf("line %d: the comma in %q may be a decimal comma, or one between thousands: say ?decimal=comma or ?decimal=point",
-			n.open.line, n.open.text)
+// checkUnambiguous returns an error if the meaning of a comma is still unknown after the whole file was read.
+func (n *numberParser) checkUnambiguous() error {
+	if n.decimal == 0 && n.ambiguousComma.line > 0 {
+		return fmt.Errorf("line %d: the comma in %q may be a decimal comma or a thousands separator: set ?decimal=comma or ?decimal=point",
+			n.ambiguousComma.line, n.ambiguousComma.text)
 	}
 	return nil
 }
 
-func first(a, b place) place {
+func first(a, b occurrence) occurrence {
 	if a.line > 0 {
 		return a
 	}
 	return b
 }
 
-// numeral is a number as JSON writes it, if text is one with that decimal sign.
-func numeral(text string, decimal rune) (json.Number, bool) {
+// normalizeNumber converts text with the given decimal separator to a JSON number, and reports whether it is valid.
+func normalizeNumber(text string, decimal rune) (json.Number, bool) {
 	if decimal == '.' && isSimple(text) {
 		return json.Number(text), true
 	}
@@ -117,7 +115,7 @@ func numeral(text string, decimal rune) (json.Number, bool) {
 	}
 	text = strings.TrimPrefix(strings.Map(func(r rune) rune {
 		if r != '.' && r != '+' && r != '-' && (r < '0' || r > '9') && r != 'e' && r != 'E' {
-			return -1 // it stands between thousands
+			return -1 // drop thousands separators
 		}
 		return r
 	}, text), "+")
@@ -139,8 +137,7 @@ func numeral(text string, decimal rune) (json.Number, bool) {
 	return json.Number(sign + whole + rest), true
 }
 
-// isSimple says that a number is digits, with others behind a point if there is one:
-// most are, and JSON writes them so.
+// isSimple reports whether text is an unsigned decimal without an exponent that is already valid JSON.
 func isSimple(text string) bool {
 	points := 0
 	for i := range len(text) {
@@ -154,8 +151,8 @@ func isSimple(text string) bool {
 	return text != "" && points < 2 && (text[0] != '0' || len(text) == 1 || text[1] == '.')
 }
 
-// whole is a number without decimals: 3.0 and 3e2 are some.
-func whole(n json.Number) (json.Number, bool) {
+// toInteger returns n in integer notation if its value is integral, as with 3.0 or 3e2.
+func toInteger(n json.Number) (json.Number, bool) {
 	if _, err := strconv.ParseInt(string(n), 10, 64); err == nil {
 		return n, true
 	}
@@ -163,7 +160,7 @@ func whole(n json.Number) (json.Number, bool) {
 		return n, true
 	}
 	if head, rest, _ := strings.Cut(string(n), "."); rest != "" && strings.Trim(rest, "0") == "" {
-		return whole(json.Number(head))
+		return toInteger(json.Number(head))
 	}
 	f, err := n.Float64()
 	if err != nil || !strings.ContainsAny(string(n), "eE") || f != float64(int64(f)) || f > 1<<53 || f < -1<<53 {
@@ -172,10 +169,10 @@ func whole(n json.Number) (json.Number, bool) {
 	return json.Number(strconv.FormatInt(int64(f), 10)), true
 }
 
-// isPlain says that a number would be written just like this: as text and as a
-// number it is the same. 1.10 and 2E10 are not, and may be codes.
-func isPlain(text string) bool {
-	if text == "" || text[len(text)-1] > '9' { // also NaN and Inf
+// isCanonical reports whether parsing and formatting text as a number leaves it unchanged. Values such as 1.10 and 2E10
+// are not canonical and may be identifiers.
+func isCanonical(text string) bool {
+	if text == "" || text[len(text)-1] > '9' { // also rejects NaN and Inf
 		return false
 	}
 	f, err := strconv.ParseFloat(text, 64)

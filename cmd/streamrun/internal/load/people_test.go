@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// sales is a topic of which the job says what it takes.
+// sales returns a topic with a declared value type.
 func sales(encoding string) describe.Topic {
 	return describe.Topic{Name: "in", Key: "string", Value: encoding, Takes: &describe.Takes{Value: &describe.Shape{
 		Kind: describe.Object, Fields: []describe.Field{
@@ -33,10 +33,10 @@ const salesJSON = `{"code":"00417","at":"2025-12-21T10:00:00Z","name":"Zoë","un
 {"code":"2E10","at":"2025-12-21T10:01:00Z","name":"José","units":12,"price":1234.5}
 `
 
-// sold are the sales of a file as a job reads them.
-func sold(t *testing.T, file string) (list []string, said string, err error) {
+// loadSales loads a file into the sales topic and formats each record as a string.
+func loadSales(t *testing.T, file string) (list []string, notices string, err error) {
 	t.Helper()
-	records, said, err := loaded(t, sales("json"), file)
+	records, notices, err := loadRecords(t, sales("json"), file)
 	for _, r := range records {
 		v, err := new(parser).parse(r.Value)
 		require.NoError(t, err)
@@ -44,10 +44,10 @@ func sold(t *testing.T, file string) (list []string, said string, err error) {
 		list = append(list, fmt.Sprintf("%s %s %v %v %v %v",
 			r.Key, r.Timestamp.UTC().Format(time.TimeOnly), at("code"), at("name"), at("units"), at("price")))
 	}
-	return list, said, err
+	return list, notices, err
 }
 
-func packedBy(t *testing.T, pack func(*bytes.Buffer) interface {
+func compress(t *testing.T, pack func(*bytes.Buffer) interface {
 	Write([]byte) (int, error)
 	Close() error
 }, text string) string {
@@ -59,9 +59,8 @@ func packedBy(t *testing.T, pack func(*bytes.Buffer) interface {
 	return b.String()
 }
 
-// TestTheSameHoweverItWasSaved writes two sales in the ways in which people and
-// programs save them.
-func TestTheSameHoweverItWasSaved(t *testing.T) {
+// The same two sales are saved in many charsets, CSV dialects and formats.
+func TestEquivalentFilesYieldSameRecords(t *testing.T) {
 	with := strings.NewReplacer
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(salesCSV)
 	require.NoError(t, err)
@@ -76,13 +75,13 @@ func TestTheSameHoweverItWasSaved(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(salesJSON), "\n")
 	for _, c := range []struct{ name, file, text, options string }{
-		{"as it is", "s.csv", salesCSV, ""},
+		{"standard CSV", "s.csv", salesCSV, ""},
 		{"byte-order mark and Windows", "s.csv", "\ufeff" + strings.ReplaceAll(salesCSV, "\n", "\r\n"), ""},
 		{"old Mac", "s.csv", strings.ReplaceAll(salesCSV, "\n", "\r"), ""},
 		{"UTF-16", "s.csv", utf16, ""},
-		{"UTF-16 without a mark", "s.csv", unmarked, ""},
+		{"UTF-16 without BOM", "s.csv", unmarked, ""},
 		{"Latin-1", "s.csv", latin, "&encoding=latin1"},
-		{"accents apart", "s.csv", with("ë", "e\u0308", "é", "e\u0301").Replace(salesCSV), ""},
+		{"decomposed accents", "s.csv", with("ë", "e\u0308", "é", "e\u0301").Replace(salesCSV), ""},
 		{"semicolons", "s.csv", semicolons, ""},
 		{"tabs", "s.tsv", strings.ReplaceAll(salesCSV, ",", "\t"), ""},
 		{"for Excel", "s.csv", "sep=;\n" + semicolons, ""},
@@ -97,63 +96,65 @@ func TestTheSameHoweverItWasSaved(t *testing.T) {
 		{"decimal commas", "s.csv", with("1.10", "1,10", "1234.5", "1.234,5").Replace(semicolons), ""},
 		{"thousands", "s.csv", with("1234.5", `"1,234.5"`).Replace(salesCSV), ""},
 		{"12.0", "s.csv", with(",3,", ",3.0,", "12,", "1.2e1,").Replace(salesCSV), ""},
-		{"gzip", "s.csv.gz", packedBy(t, func(b *bytes.Buffer) closer { return gzip.NewWriter(b) }, salesCSV), ""},
-		{"zstd", "s.jsonl.zst", packedBy(t, func(b *bytes.Buffer) closer { w, _ := zstd.NewWriter(b); return w }, salesJSON), ""},
+		{"gzip", "s.csv.gz", compress(t, func(b *bytes.Buffer) closer { return gzip.NewWriter(b) }, salesCSV), ""},
+		{"zstd", "s.jsonl.zst", compress(t, func(b *bytes.Buffer) closer { w, _ := zstd.NewWriter(b); return w }, salesJSON), ""},
 		{"JSON lines", "s.jsonl", salesJSON, ""},
-		{"JSON lines of Windows", "s.jsonl", "\ufeff" + strings.ReplaceAll(strings.TrimSpace(salesJSON), "\n", "\r\n\r\n"), ""},
+		{"JSON lines with CRLF", "s.jsonl", "\ufeff" + strings.ReplaceAll(strings.TrimSpace(salesJSON), "\n", "\r\n\r\n"), ""},
 		{"JSON array", "s.json", "[" + strings.Join(lines, ",") + "]", ""},
-		{"JSON array over lines", "s.json", "\n[\n" + strings.Join(lines, ",\n") + "\n]\n", ""},
-		{"JSON over lines", "s.json", strings.ReplaceAll(strings.ReplaceAll(salesJSON, ",", ",\n"), "{", "{\n"), ""},
+		{"multi-line JSON array", "s.json", "\n[\n" + strings.Join(lines, ",\n") + "\n]\n", ""},
+		{"multi-line JSON values", "s.json", strings.ReplaceAll(strings.ReplaceAll(salesJSON, ",", ",\n"), "{", "{\n"), ""},
 		{"numeric ids", "s.jsonl", with(`"2E10"`, "2E10", `"00417"`, `"00417"`).Replace(salesJSON), "&text=code"},
 		{"JSON numbers as text", "s.jsonl", with(":3,", `:"3",`, ":1.10", `:"1.10"`).Replace(salesJSON), ""},
 		{"no extension", "s", salesCSV, "&format=csv"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, _, err := sold(t, written(t, c.file, c.text)+"?key=code&time=at"+c.options)
+			got, _, err := loadSales(t, writeTempFile(t, c.file, c.text)+"?key=code&time=at"+c.options)
 			require.NoError(t, err)
 			for i := range got {
-				got[i] = strings.TrimSuffix(got[i], "0") // 1.10 and 1.1 are one number
+				got[i] = strings.TrimSuffix(got[i], "0") // 1.10 equals 1.1
 			}
 			require.Equal(t, []string{"00417 10:00:00 00417 Zoë 3 1.1", "2E10 10:01:00 2E10 José 12 1234.5"}, got)
 		})
 	}
 }
 
-// TestWhatIsAmbiguousOrWrongIsSaid asks for messages that name the file, the line
-// and the cause.
-func TestWhatIsAmbiguousOrWrongIsSaid(t *testing.T) {
+// Errors must name the file, line and cause.
+func TestInvalidAndAmbiguousFileErrors(t *testing.T) {
 	with := func(old, new string) string { return strings.Replace(salesCSV, old, new, 1) }
-	for _, c := range []struct{ name, file, text, options, says string }{
+	for _, c := range []struct{ name, file, text, options, wantText string }{
 		{"code page", "s.csv", with("Zoë", "Zo\xeb"), "",
-			`line 2: "Zo\xeb" is not UTF-8: say which encoding the file has, as ?encoding=windows-1252, by which this is "Zoë"`},
+			`line 2: "Zo\xeb" is not UTF-8: set the file's encoding, for example ?encoding=windows-1252, which decodes it as "Zoë"`},
 		{"code page in JSON", "s.json", "[\n{\"code\":\"Zo\xeb\"}]", "", `s.json: line 2: "Zo\xeb" is not UTF-8`},
-		{"mistyped key", "s.csv", salesCSV, "&key=codes", "line 1: there is no column \"codes\", but code, at, name, units, price"},
-		{"mistyped time", "s.jsonl", salesJSON, "&time=when", "line 1: there is no column \"when\", but code, at, name, units, price"},
-		{"mistyped key in JSON", "s.jsonl", salesJSON, "&key=codes", "there is no column \"codes\", but code, at, name, units, price"},
-		{"no header", "s.csv", strings.SplitN(salesCSV, "\n", 2)[1], "", "if the file has no header, give its columns: ?columns="},
-		{"two columns of one name", "s.csv", with("price", "units"), "", "line 1: two columns are called units"},
-		{"names for a file that has some", "s.csv", "\n" + salesCSV, "&columns=code,at,name,units,price",
-			"line 2: it is a header, which holds the names that are given for the columns, code, at, name, units, price: leave it out by ?skip=2"},
-		{"one name too few", "s.csv", salesCSV, "&columns=code,at,name,units", "there are 4 columns: code, at, name, units; give each field"},
-		{"a name twice", "s.csv", salesCSV, "&columns=code,at,name,units,units", "two columns are given the name units, the 4. and the 5."},
+		{"mistyped key", "s.csv", salesCSV, "&key=codes", "line 1: column \"codes\" not found; available columns: code, at, " +
+			"name, units, price"},
+		{"mistyped time", "s.jsonl", salesJSON, "&time=when", "line 1: column \"when\" not found; available columns: code, at, " +
+			"name, units, price"},
+		{"mistyped key in JSON", "s.jsonl", salesJSON, "&key=codes", "column \"codes\" not found; available columns: code, at, " +
+			"name, units, price"},
+		{"no header", "s.csv", strings.SplitN(salesCSV, "\n", 2)[1], "", "if the file has no header, name its columns: ?columns="},
+		{"duplicate header name", "s.csv", with("price", "units"), "", "line 1: duplicate column name units"},
+		{"columns option with header", "s.csv", "\n" + salesCSV, "&columns=code,at,name,units,price",
+			"line 2 is a header that repeats the given column names (code, at, name, units, price): skip it with ?skip=2"},
+		{"one name too few", "s.csv", salesCSV, "&columns=code,at,name,units", "expected 4 columns: code, at, name, units; name every field"},
+		{"a name twice", "s.csv", salesCSV, "&columns=code,at,name,units,units", "duplicate column name units at positions 4 and 5"},
 		{"comma", "s.csv", "code,at,price\na,2025-12-21,\"1,105\"\n", "", `the comma in "1,105" may be a decimal comma`},
-		{"both", "s.csv", with("1.10", `"1,10"`), "", "has a decimal comma, and the other a decimal point"},
-		{"no number", "s.csv", with("1.10", "n/a"), "", `line 2: column price: "n/a" is no number`},
-		{"not whole", "s.csv", with(",3,", ",3.5,"), "", `line 2: column units: 3.5 is no whole number`},
-		{"short row", "s.csv", salesCSV + "total,16\n", "", "line 4: it has 2 fields, and there are 5 columns"},
-		{"no time", "s.csv", with("2025-12-21T10:00:00Z", "soon"), "", `line 2: column at: "soon" is no time`},
-		{"day or month", "s.csv", "code,at\na,01/02/2025\n", "", "say ?dates=dmy or ?dates=mdy"},
+		{"both", "s.csv", with("1.10", `"1,10"`), "", "inconsistent decimal separators"},
+		{"no number", "s.csv", with("1.10", "n/a"), "", `line 2: column price: "n/a" is not a number`},
+		{"not whole", "s.csv", with(",3,", ",3.5,"), "", `line 2: column units: 3.5 is not an integer`},
+		{"short row", "s.csv", salesCSV + "total,16\n", "", "line 4: got 2 fields, expected 5 columns"},
+		{"no time", "s.csv", with("2025-12-21T10:00:00Z", "soon"), "", `line 2: column at: "soon" is not a valid timestamp`},
+		{"day or month", "s.csv", "code,at\na,01/02/2025\n", "", "set ?dates=dmy or ?dates=mdy"},
 		{"two units", "s.csv", "code,at\na,1766311200\nb,1766311200000\n", "",
-			"line 3: column at: 1766311200000 would be in milliseconds, and 1766311200 on line 2 in seconds"},
-		{"quote", "s.csv", with("Zoë", `Zo"ë`), "", `line 2: there is a " in a field`},
-		{"nothing", "s.csv", "code,at\n", "", "it holds no records"},
-		{"nothing at all", "s.jsonl", "", "", "it holds no records"},
-		{"comment", "s.jsonl", "// sales\n" + salesJSON, "", `line 1: "// sales" is no JSON`},
+			"line 3: column at: timestamp 1766311200000 appears to be in milliseconds, but 1766311200 on line 2 in seconds"},
+		{"quote", "s.csv", with("Zoë", `Zo"ë`), "", `line 2: bare " in an unquoted field`},
+		{"nothing", "s.csv", "code,at\n", "", "the file contains no records"},
+		{"empty file", "s.jsonl", "", "", "the file contains no records"},
+		{"comment", "s.jsonl", "// sales\n" + salesJSON, "", `line 1: "// sales" is not valid JSON`},
 		{"cut off", "s.json", "[" + strings.Split(salesJSON, "\n")[0], "", "line 1: "},
-		{"broken array", "s.json", "[\n" + strings.Split(salesJSON, "\n")[0] + ",\n]", "", "line 2: it is no JSON"},
-		{"numeric id", "s.jsonl", `{"code":417,"at":"2025-12-21"}`, "", "line 1: column code: 417 is a number, and the job takes text"},
+		{"broken array", "s.json", "[\n" + strings.Split(salesJSON, "\n")[0] + ",\n]", "", "line 2: invalid JSON"},
+		{"numeric id", "s.jsonl", `{"code":417,"at":"2025-12-21"}`, "", "line 1: column code: 417 is a number, but the job expects a string"},
 		{"workbook", "s.xlsx", "PK\x03\x04....", "", "save the sheet as CSV"},
-		{"unknown", "s.doc", salesCSV, "", "say ?format=csv"},
+		{"unknown", "s.doc", salesCSV, "", "set ?format=csv"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			options := "?key=code&time=at"
@@ -162,9 +163,9 @@ func TestWhatIsAmbiguousOrWrongIsSaid(t *testing.T) {
 			} else if name != "" {
 				options = strings.Replace(options, name[1:]+"="+map[string]string{"&key": "code", "&time": "at"}[name], c.options[1:], 1)
 			}
-			file := written(t, c.file, c.text)
-			_, _, err := sold(t, file+options)
-			require.ErrorContains(t, err, c.says)
+			file := writeTempFile(t, c.file, c.text)
+			_, _, err := loadSales(t, file+options)
+			require.ErrorContains(t, err, c.wantText)
 			require.ErrorContains(t, err, file)
 		})
 	}
@@ -194,34 +195,35 @@ func TestTimes(t *testing.T) {
 		{"12/21/2025 10:00 AM", "", want},
 		{"01/02/2025", "&dates=dmy", time.Date(2025, 2, 1, 0, 0, 0, 0, time.UTC)},
 	} {
-		file := written(t, "t.csv", "at\n\""+c.text+"\"\n")
-		records, _, err := loaded(t, describe.Topic{Name: "in", Value: "json"}, file+"?time=at"+c.options)
+		file := writeTempFile(t, "t.csv", "at\n\""+c.text+"\"\n")
+		records, _, err := loadRecords(t, describe.Topic{Name: "in", Value: "json"}, file+"?time=at"+c.options)
 		require.NoError(t, err, c.text)
 		require.Equal(t, c.want, records[0].Timestamp.UTC(), c.text)
 	}
-	// The last date shows what the first is.
-	records, _, err := loaded(t, describe.Topic{Name: "in", Value: "json"}, written(t, "t.csv", "at\n01/02/2025\n31/01/2025\n")+"?time=at")
+	// The second date determines the day/month order of the first.
+	records, _, err := loadRecords(t, describe.Topic{Name: "in", Value: "json"},
+		writeTempFile(t, "t.csv", "at\n01/02/2025\n31/01/2025\n")+"?time=at")
 	require.NoError(t, err)
 	require.Equal(t, time.Date(2025, 2, 1, 0, 0, 0, 0, time.UTC), records[0].Timestamp.UTC())
 }
 
-// TestColumnsWithoutATypeAreNumbersIfNothingIsLost has a job that takes anything,
-// and one of an older version, which does not say what it takes.
-func TestColumnsWithoutATypeAreNumbersIfNothingIsLost(t *testing.T) {
-	file := written(t, "s.csv", "code,n,v,w\n7,7,1.10,\n00417,0.5,1.20,3\n")
+// The cases cover a job that accepts any type and an older job binary that does not report its types.
+func TestUntypedColumnInference(t *testing.T) {
+	file := writeTempFile(t, "s.csv", "code,n,v,w\n7,7,1.10,\n00417,0.5,1.20,3\n")
 	for _, c := range []struct {
 		takes         *describe.Takes
 		options, want string
-		says          string
+		wantText      string
 	}{
-		{&describe.Takes{}, "", `{"code":"7","n":7,"v":"1.10"}`, "column v stays text, as 1.10 on line 2; ?number=v makes numbers of it"},
+		{&describe.Takes{}, "", `{"code":"7","n":7,"v":"1.10"}`, "column v is loaded as text because of 1.10 on line 2; " +
+			"override with ?number=v"},
 		{&describe.Takes{}, "?number=v&text=n", `{"code":"7","n":"7","v":1.10}`, ""},
-		{nil, "", `{"code":"7","n":7,"v":1.10}`, "column v holds numbers, as 1.10 on line 2; ?text=v keeps it as it is"},
+		{nil, "", `{"code":"7","n":7,"v":1.10}`, "column v is loaded as numbers, including 1.10 on line 2; override with ?text=v"},
 	} {
-		records, said, err := loaded(t, describe.Topic{Name: "in", Value: "json", Takes: c.takes}, file+c.options)
+		records, notices, err := loadRecords(t, describe.Topic{Name: "in", Value: "json", Takes: c.takes}, file+c.options)
 		require.NoError(t, err)
 		require.Equal(t, c.want, string(records[0].Value))
-		require.Contains(t, said, c.says)
+		require.Contains(t, notices, c.wantText)
 	}
 }
 
@@ -234,33 +236,32 @@ func TestKeys(t *testing.T) {
 		{"json", `"ann"`, `"ann"`},
 	} {
 		topic := describe.Topic{Name: "in", Key: c.encoding, Value: "json"}
-		records, _, err := loaded(t, topic, written(t, "k.jsonl", `{"id":`+c.json+`}`)+"?key=id")
+		records, _, err := loadRecords(t, topic, writeTempFile(t, "k.jsonl", `{"id":`+c.json+`}`)+"?key=id")
 		require.NoError(t, err)
 		require.Equal(t, c.want, string(records[0].Key))
 	}
-	file := written(t, "k.jsonl", `{"id":null}{"id":""}{}`)
-	records, said, err := loaded(t, describe.Topic{Name: "in", Key: "string", Value: "json"}, file+"?key=id")
+	file := writeTempFile(t, "k.jsonl", `{"id":null}{"id":""}{}`)
+	records, notices, err := loadRecords(t, describe.Topic{Name: "in", Key: "string", Value: "json"}, file+"?key=id")
 	require.NoError(t, err)
 	require.Nil(t, records[0].Key)
-	require.Equal(t, []byte{}, records[1].Key, "an empty key is one")
-	require.Contains(t, said, "1 of 3 records have no id, and so no key")
+	require.Equal(t, []byte{}, records[1].Key, "an empty key must not become null")
+	require.Contains(t, notices, "1 of 3 records have no id field and get a null key")
 }
 
-// TestMessagePack has numbers of the kinds that the job's fields are, also for a job
-// that does not say what it takes.
+// Integers and floats get the right MessagePack types, even if the job does not report its field types.
 func TestMessagePack(t *testing.T) {
-	csv, jsonl := written(t, "s.csv", salesCSV), written(t, "s.jsonl", salesJSON)
+	csv, jsonl := writeTempFile(t, "s.csv", salesCSV), writeTempFile(t, "s.jsonl", salesJSON)
 	old := describe.Topic{Name: "in", Value: "msgpack-map"}
 	for _, c := range []struct {
 		topic describe.Topic
 		file  string
 	}{{sales("msgpack-map"), csv}, {sales("msgpack-map"), jsonl}, {old, csv}, {old, jsonl}} {
-		records, _, err := loaded(t, c.topic, c.file)
+		records, _, err := loadRecords(t, c.topic, c.file)
 		require.NoError(t, err)
-		r, err := (&packed{d: msgpack.NewDecoder(bytes.NewReader(records[0].Value))}).next()
+		r, err := (&msgpackRows{d: msgpack.NewDecoder(bytes.NewReader(records[0].Value))}).next()
 		require.NoError(t, err)
 		var got []string
-		for _, m := range r.value.(object) { // by name
+		for _, m := range r.value.(object) { // sorted by name
 			got = append(got, fmt.Sprintf("%s %T %v", m.name, m.value, m.value))
 		}
 		require.Equal(t, []string{
@@ -270,14 +271,14 @@ func TestMessagePack(t *testing.T) {
 }
 
 func TestSeveralFilesOfATopic(t *testing.T) {
-	records, _, err := loaded(t, describe.Topic{Name: "in", Value: "json"},
-		written(t, "a.csv", "code\n1\n2\n"), written(t, "b.jsonl", `{"code":"x"}`), written(t, "c.csv", "code\nx\n"))
+	records, _, err := loadRecords(t, describe.Topic{Name: "in", Value: "json"},
+		writeTempFile(t, "a.csv", "code\n1\n2\n"), writeTempFile(t, "b.jsonl", `{"code":"x"}`), writeTempFile(t, "c.csv", "code\nx\n"))
 	require.NoError(t, err)
 	require.Equal(t, []string{`{"code":"1"}`, `{"code":"2"}`, `{"code":"x"}`, `{"code":"x"}`}, values(records))
 }
 
-// TestColumnsOfAllFiles has one file whose columns are named behind it, and one that is no table.
-func TestColumnsOfAllFiles(t *testing.T) {
+// NameColumns skips files that have their own ?columns= option or are not CSV.
+func TestNameColumns(t *testing.T) {
 	var specs []Spec
 	for _, file := range []string{"a.csv", "b.csv?columns=at,code", "c.jsonl", "-"} {
 		spec, err := Parse("in=" + file)
@@ -287,17 +288,17 @@ func TestColumnsOfAllFiles(t *testing.T) {
 	require.NoError(t, NameColumns(specs, "code, at"))
 	require.Equal(t, [][]string{{"code", "at"}, {"at", "code"}, nil, {"code", "at"}},
 		[][]string{specs[0].Columns, specs[1].Columns, specs[2].Columns, specs[3].Columns})
-	require.ErrorContains(t, NameColumns(specs[2:3], "code,at"), "no file that is loaded is a table")
+	require.ErrorContains(t, NameColumns(specs[2:3], "code,at"), "none of the loaded files is CSV")
 }
 
 func TestTableAndText(t *testing.T) {
-	table, err := Table(t.Context(), written(t, "t.csv", "\ufeffSales\n\nB;A\n1;\"2,5\"\n\n3;4\n"), []string{"a", "b"}, "")
+	table, err := Table(t.Context(), writeTempFile(t, "t.csv", "\ufeffSales\n\nB;A\n1;\"2,5\"\n\n3;4\n"), []string{"a", "b"}, "")
 	require.NoError(t, err)
 	require.Equal(t, "b,a\n\n\n1,\"2,5\"\n\n3,4\n", string(table))
-	table, err = Table(t.Context(), written(t, "t.csv", "1;2\n3;4\n"), []string{"a", "b"}, "b,a")
+	table, err = Table(t.Context(), writeTempFile(t, "t.csv", "1;2\n3;4\n"), []string{"a", "b"}, "b,a")
 	require.NoError(t, err)
 	require.Equal(t, "b,a\n1,2\n3,4\n", string(table))
-	text, err := Text(t.Context(), written(t, "t.txt", "\xff\xfeh\x00i\x00"))
+	text, err := Text(t.Context(), writeTempFile(t, "t.txt", "\xff\xfeh\x00i\x00"))
 	require.NoError(t, err)
 	require.Equal(t, "hi", text)
 }

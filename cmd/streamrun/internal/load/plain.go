@@ -12,19 +12,19 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// Text returns the text of a file, unpacked and in UTF-8.
+// Text returns the contents of a file, decompressed and converted to UTF-8.
 func Text(ctx context.Context, path string) (text string, err error) {
 	err = readFile(ctx, path, func(r io.Reader) error {
-		b, err := io.ReadAll(plainText(r, ""))
+		b, err := io.ReadAll(toUTF8(r, ""))
 		text = string(b)
 		return err
 	})
 	return text, err
 }
 
-// Table returns the table in a file as CSV is defined: in UTF-8, with commas, and
-// the columns that are asked for under these very names. Each row is on the line
-// where it is in the file. named are the names of all columns, if there is no header.
+// Table converts a delimited file to comma-separated UTF-8. Header names that match columns are respelled exactly as
+// given, and rows keep their line numbers. For a file without a header, named is the comma-separated list of all column
+// names.
 func Table(ctx context.Context, path string, columns []string, named string) (table []byte, err error) {
 	specs := []Spec{{File: path, Format: "csv"}}
 	if named != "" {
@@ -38,7 +38,7 @@ func Table(ctx context.Context, path string, columns []string, named string) (ta
 	}
 	var out bytes.Buffer
 	err = readFile(ctx, path, func(r io.Reader) error {
-		t, err := openTable(plainText(r, ""), specs[0], columns, func(string, ...any) {})
+		t, err := openCSV(toUTF8(r, ""), specs[0], columns, func(string, ...any) {})
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func Table(ctx context.Context, path string, columns []string, named string) (ta
 		}
 		names := slices.Clone(t.columns)
 		for i, name := range names {
-			if f := field(shape, name); f >= 0 {
+			if f := fieldIndex(shape, name); f >= 0 {
 				names[i] = shape.Fields[f].Name
 			}
 		}
@@ -84,7 +84,7 @@ func Table(ctx context.Context, path string, columns []string, named string) (ta
 	return out.Bytes(), err
 }
 
-// readFile opens a file for read, and names it in errors.
+// readFile calls read with the decompressed contents of a file and adds the file name to any error.
 func readFile(ctx context.Context, path string, read func(io.Reader) error) error {
 	in, err := openInput(ctx, path)
 	if err != nil {

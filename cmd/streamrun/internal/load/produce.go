@@ -13,46 +13,44 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Headers of the first record of each partition: what was loaded, and how many
-// records that were, with a sum over them.
+// Headers on the first record of each partition. They hold the data set's name, and its record count and checksum.
 const (
 	originHeader = "loaded-from"
 	sumHeader    = "loaded-sum"
 )
 
-// A filling writes data to a topic: all of it, or what a former one did not come
-// to.
-type filling struct {
-	client *kgo.Client
-	topic  string
-	data   string // its name
-	ends   map[int32]int64
-	begun  map[int32]origin // of partitions that hold records
+// A topicWriter produces a data set to a topic, resuming an interrupted load if there was one.
+type topicWriter struct {
+	client     *kgo.Client
+	topic      string
+	data       string // data set name
+	endOffsets map[int32]int64
+	origins    map[int32]origin // only for non-empty partitions
 
 	count int
-	sum   string // of all records
+	sum   string // checksum of all records
 }
 
-// An origin is what the first record of a partition says.
+// An origin holds the load headers of a partition's first record.
 type origin struct {
 	data  string
 	count int
 	sum   string
 }
 
-// newFilling looks at what the topic holds.
-func newFilling(ctx context.Context, client *kgo.Client, topic, data string) (*filling, error) {
-	f := &filling{client: client, topic: topic, data: data, ends: map[int32]int64{}, begun: map[int32]origin{}}
+// newTopicWriter reads the topic's end offsets and the headers of any earlier load.
+func newTopicWriter(ctx context.Context, client *kgo.Client, topic, data string) (*topicWriter, error) {
+	f := &topicWriter{client: client, topic: topic, data: data, endOffsets: map[int32]int64{}, origins: map[int32]origin{}}
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	if err == nil {
 		err = ends.Error()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("topic %s: cannot tell what it holds: %w", topic, err)
+		return nil, fmt.Errorf("topic %s: cannot list end offsets: %w", topic, err)
 	}
 	for p, end := range ends[topic] {
-		if f.ends[p] = end.Offset; end.Offset > 0 {
-			if f.begun[p], err = originOf(ctx, client, topic, p); err != nil {
+		if f.endOffsets[p] = end.Offset; end.Offset > 0 {
+			if f.origins[p], err = originOf(ctx, client, topic, p); err != nil {
 				return nil, err
 			}
 		}
@@ -78,28 +76,28 @@ func originOf(ctx context.Context, client *kgo.Client, topic string, partition i
 			case originHeader:
 				o.data = string(h.Value)
 			case sumHeader:
-				_, _ = fmt.Sscan(string(h.Value), &o.count, &o.sum) // else nothing is known
+				_, _ = fmt.Sscan(string(h.Value), &o.count, &o.sum) // a malformed header is treated as absent
 			}
 		}
 	}
 	return o, nil
 }
 
-// each passes records on, in their order, until use fails.
-type each func(use func(*kgo.Record) error) error
+// A recordSource calls use for each record in order, and stops at the first error.
+type recordSource func(use func(*kgo.Record) error) error
 
-// check finds out whether the records are those that were loaded before, as far as
-// that came: others may only follow them. begin is called before records come anew.
-func (f *filling) check(look func(begin func(), use func(*kgo.Record) error) error) error {
+// check verifies that any previously loaded data set is a prefix of the current one. scan must call begin before each
+// pass over the records.
+func (f *topicWriter) check(scan func(begin func(), use func(*kgo.Record) error) error) error {
 	var before origin
-	for _, o := range f.begun {
+	for _, o := range f.origins {
 		if o.data == f.data && o.count > before.count {
 			before = o
 		}
 	}
-	var s summer
+	var s checksum
 	sum := ""
-	err := look(func() { s, f.count = summer{h: sha256.New()}, 0 }, func(r *kgo.Record) error {
+	err := scan(func() { s, f.count = checksum{h: sha256.New()}, 0 }, func(r *kgo.Record) error {
 		s.add(r)
 		if f.count++; f.count == before.count {
 			sum = s.String()
@@ -111,15 +109,15 @@ func (f *filling) check(look func(begin func(), use func(*kgo.Record) error) err
 	}
 	f.sum = s.String()
 	if before.count > f.count || sum != before.sum {
-		return fmt.Errorf("topic %s was filled from %s, which has changed since, or is read in another way: give another --state-dir, or "+
-			"remove that one, to load it anew (on Kafka: delete the topics)", f.topic, f.data)
+		return fmt.Errorf("topic %s was loaded from %s, whose contents or load options have changed: to reload it, remove the "+
+			"state directory or use another --state-dir (with --brokers, delete the topics)", f.topic, f.data)
 	}
 	return nil
 }
 
-type summer struct{ h hash.Hash }
+type checksum struct{ h hash.Hash }
 
-func (s summer) add(r *kgo.Record) {
+func (s checksum) add(r *kgo.Record) {
 	var b [20]byte
 	binary.BigEndian.PutUint32(b[:], uint32(len(r.Key)))
 	binary.BigEndian.PutUint32(b[4:], uint32(len(r.Value)))
@@ -132,33 +130,32 @@ func (s summer) add(r *kgo.Record) {
 	s.h.Write(r.Value)
 }
 
-func (s summer) String() string { return fmt.Sprintf("%x", s.h.Sum(nil)[:16]) }
+func (s checksum) String() string { return fmt.Sprintf("%x", s.h.Sum(nil)[:16]) }
 
-// inFlight is how many bytes may wait for the broker.
-const inFlight = 16 << 20
+// maxBufferedBytes is the amount of data produced between flushes.
+const maxBufferedBytes = 16 << 20
 
-// write writes what the topic does not hold yet, and returns how many records that
-// were.
-func (f *filling) write(ctx context.Context, records each) (int, error) {
-	seen := map[int32]int64{} // records of each partition
+// write produces the records that are not yet in the topic and returns their count.
+func (f *topicWriter) write(ctx context.Context, records recordSource) (int, error) {
+	seen := map[int32]int64{} // record count by partition
 	written, waiting := 0, 0
 	var failed atomic.Pointer[error]
 	err := records(func(r *kgo.Record) error {
 		n := seen[r.Partition]
 		seen[r.Partition]++
 		if n == 0 {
-			if o, held := f.begun[r.Partition]; held && o.data != f.data {
-				return fmt.Errorf("topic %s holds other records than %s: give the same --data as before, or another --state-dir "+
-					"(on Kafka: delete the topics)", f.topic, f.data)
+			if o, held := f.origins[r.Partition]; held && o.data != f.data {
+				return fmt.Errorf("topic %s contains records that are not from %s: use the same --data as before, or another "+
+					"--state-dir (with --brokers, delete the topics)", f.topic, f.data)
 			}
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: originHeader, Value: []byte(f.data)},
 				kgo.RecordHeader{Key: sumHeader, Value: fmt.Appendf(nil, "%d %s", f.count, f.sum)})
 		}
-		if n < f.ends[r.Partition] {
+		if n < f.endOffsets[r.Partition] {
 			return nil
 		}
 		written++
-		if waiting += len(r.Key) + len(r.Value) + 100; waiting > inFlight {
+		if waiting += len(r.Key) + len(r.Value) + 100; waiting > maxBufferedBytes {
 			waiting = 0
 			if err := f.client.Flush(ctx); err != nil {
 				return err
@@ -184,16 +181,14 @@ func (f *filling) write(ctx context.Context, records each) (int, error) {
 	return written, nil
 }
 
-// Write writes records of one topic, in their order and each to the partition
-// that it names, and returns how many it wrote. It goes on where a former load
-// of the same data was interrupted, and does nothing if none was: the number of
-// a partition's records says how far that one came. data names the data; others
-// in the topic are an error.
+// Write produces records of one topic, in order and to their assigned partitions, and returns the number written. It is
+// idempotent: it uses each partition's end offset to skip records that an earlier load wrote. data names the data set.
+// Write fails if the topic contains a different one.
 func Write(ctx context.Context, client *kgo.Client, records []*kgo.Record, data string) (int, error) {
 	if len(records) == 0 {
-		return 0, errors.New("there is nothing to load")
+		return 0, errors.New("no records to load")
 	}
-	f, err := newFilling(ctx, client, records[0].Topic, data)
+	f, err := newTopicWriter(ctx, client, records[0].Topic, data)
 	if err != nil {
 		return 0, err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-func TestLoadGoesOnWhereItWasInterrupted(t *testing.T) {
+func TestInterruptedLoadResumes(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "source", 3, nil)
 	client := kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -41,12 +41,11 @@ func TestLoadGoesOnWhereItWasInterrupted(t *testing.T) {
 	require.Equal(t, want, got)
 
 	_, err := Write(t.Context(), client, records(), "letters")
-	require.ErrorContains(t, err, "topic source holds other records than letters")
+	require.ErrorContains(t, err, "topic source contains records that are not from letters")
 }
 
-// TestAChangedFileIsSaid fills a topic from a file, which then grows, is saved in
-// another way, and changes.
-func TestAChangedFileIsSaid(t *testing.T) {
+// Appending to a loaded file or changing its separator is allowed. Changing loaded records is an error.
+func TestReloadDetectsChangedFile(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 2, nil)
 	l := &Loader{
@@ -75,6 +74,6 @@ func TestAChangedFileIsSaid(t *testing.T) {
 	}
 	for _, text := range []string{strings.Replace(more, "1.10", "1.20", 1), strings.SplitAfterN(more, "\n", 3)[0] + "a,2025-12-21,b,1,1\n"} {
 		_, err := load(text)
-		require.ErrorContains(t, err, "topic in was filled from "+file+", which has changed since")
+		require.ErrorContains(t, err, "topic in was loaded from "+file+", whose contents or load options have changed")
 	}
 }

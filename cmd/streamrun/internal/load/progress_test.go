@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProgressIsALineThatGoesAway(t *testing.T) {
+func TestProgressBarDrawsAndClears(t *testing.T) {
 	var out bytes.Buffer
 	p := progress{w: &out}
 	p.start("loading s.csv", 200)
 	p.add(50)
 	require.Equal(t, "\r[#######-----------------------]  25%  loading s.csv\x1b[K", out.String())
 	p.add(50)
-	require.NotContains(t, out.String(), "50%", "it is drawn ten times a second")
-	p.shown = p.shown.Add(-time.Second)
+	require.NotContains(t, out.String(), "50%", "redraws are limited to ten per second")
+	p.lastDrawn = p.lastDrawn.Add(-time.Second)
 	p.add(50)
 	require.Contains(t, out.String(), " 75%")
 	out.Reset()

@@ -11,18 +11,17 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// record makes a record of a row. Its timestamp is zero if no column has it: it is
-// then the time at which it is written.
+// record converts a row to a Kafka record. Without a time column the timestamp is zero, and the producer sets it.
 func (f *file) record(r row) (*kgo.Record, error) {
-	f.fit.line, f.fit.changed = r.line, false
+	f.coercer.line, f.coercer.changed = r.line, false
 	record := &kgo.Record{Topic: f.topic.Name}
 	encoding := f.topic.Value
-	if r.wrong != nil {
+	if r.parseErr != nil {
 		if encoding != "json" && encoding != "string" && encoding != "bytes" {
-			return nil, r.wrong
+			return nil, r.parseErr
 		}
 		record.Value = r.raw
-		f.asItIs(r.line, r.wrong)
+		f.countInvalid(r.line, r.parseErr)
 		f.missing++
 		return record, nil
 	}
@@ -31,55 +30,55 @@ func (f *file) record(r row) (*kgo.Record, error) {
 		f.names = columns.names()
 	}
 	if err := f.setKey(record, columns); err != nil {
-		return nil, within(f.spec.Key, err)
+		return nil, columnError(f.spec.Key, err)
 	}
 	if f.spec.Time != "" {
 		v, ok := columns.find(f.spec.Time)
 		if !ok {
-			return nil, fmt.Errorf("there is no column %q, but %s", f.spec.Time, listing(columns.names()))
+			return nil, fmt.Errorf("column %q not found; available columns: %s", f.spec.Time, formatNames(columns.names()))
 		}
 		var err error
 		if record.Timestamp, err = f.time(v); err != nil {
-			return nil, within(f.spec.Time, err)
+			return nil, columnError(f.spec.Time, err)
 		}
 	}
-	if r.isRight {
+	if r.passThrough {
 		record.Value = r.raw
 		return record, nil
 	}
-	shape := f.takes()
+	shape := f.valueShape()
 	if shape == nil && len(columns) > 0 && isCell(columns[0].value) {
-		shape = anything
+		shape = anyObject
 	}
-	v, err := f.fit.fit(r.value, shape, "")
+	v, err := f.coercer.coerce(r.value, shape, "")
 	if err != nil {
-		var open *errOpen
-		if errors.Is(err, errAgain) || errors.As(err, &open) || r.raw == nil {
+		var ambiguity *ambiguityError
+		if errors.Is(err, errRescan) || errors.As(err, &ambiguity) || r.raw == nil {
 			return nil, err
 		}
-		f.asItIs(r.line, err)
-		v, f.fit.changed = r.value, false
+		f.countInvalid(r.line, err)
+		v, f.coercer.changed = r.value, false
 	}
 	raw := r.raw
-	if f.fit.changed {
+	if f.coercer.changed {
 		raw = nil
 	}
-	record.Value, err = encode(encoding, v, raw, f.isPacked)
-	var foreign errForeign
-	if errors.As(err, &foreign) {
-		err = fmt.Errorf("values: %w", err)
+	record.Value, err = encode(encoding, v, raw, f.isMsgpack)
+	var encodingErr unsupportedEncodingError
+	if errors.As(err, &encodingErr) {
+		err = fmt.Errorf("record value: %w", err)
 	}
 	return record, err
 }
 
-// anything is an object of which nothing is known.
-var anything = &describe.Shape{Kind: describe.Map}
+// anyObject is the shape of an object with unknown fields.
+var anyObject = &describe.Shape{Kind: describe.Map}
 
-// asItIs notes that a record is loaded that the job cannot read: what it does about
-// it may be what one wants to see.
-func (f *file) asItIs(line int, why error) {
-	if f.odd++; f.odd == 1 {
-		f.oddFirst = fmt.Errorf("line %d: %w", line, why)
+// countInvalid counts a record that the job cannot decode. Such records are loaded anyway, so that users can test the
+// job's error handling.
+func (f *file) countInvalid(line int, why error) {
+	if f.invalid++; f.invalid == 1 {
+		f.firstInvalid = fmt.Errorf("line %d: %w", line, why)
 	}
 }
 
@@ -93,7 +92,7 @@ func (f *file) setKey(record *kgo.Record, columns object) error {
 		return nil
 	}
 	if v == nil {
-		return nil // no key
+		return nil // null key
 	}
 	encoding := f.topic.Key
 	var err error
@@ -102,25 +101,25 @@ func (f *file) setKey(record *kgo.Record, columns object) error {
 		if f.topic.Takes != nil {
 			shape = f.topic.Takes.Key
 		}
-		if v, err = f.fit.fit(v, shape, f.spec.Key); err == nil {
-			record.Key, err = encode(encoding, v, nil, f.isPacked)
+		if v, err = f.coercer.coerce(v, shape, f.spec.Key); err == nil {
+			record.Key, err = encode(encoding, v, nil, f.isMsgpack)
 		}
 		return err
 	}
-	record.Key, err = scalar(encoding, text(v))
-	var foreign errForeign
-	if errors.As(err, &foreign) { // string and bytes, or a serde of the job's, which may read text
-		record.Key, err = []byte(text(v)), nil
+	record.Key, err = encodeScalar(encoding, formatValue(v))
+	var encodingErr unsupportedEncodingError
+	if errors.As(err, &encodingErr) { // string, bytes, or a custom serde that may accept text
+		record.Key, err = []byte(formatValue(v)), nil
 	}
 	return err
 }
 
 func (f *file) time(v any) (time.Time, error) {
 	switch v := v.(type) {
-	case time.Time: // MessagePack's
+	case time.Time: // MessagePack timestamp
 		return v, nil
 	case nil:
-		return time.Time{}, errNoTime("")
+		return time.Time{}, invalidTimeError("")
 	}
-	return f.fit.clock("?time").parse(text(v), f.fit.line)
+	return f.coercer.timeParser("?time").parse(formatValue(v), f.coercer.line)
 }

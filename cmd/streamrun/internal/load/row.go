@@ -7,19 +7,18 @@ import (
 	"strings"
 )
 
-// A row is what becomes one record. Its value is one of what JSON knows (nil,
-// bool, string, json.Number, []any, object), a cell, or anything that MessagePack
-// gives.
+// A row is the parsed input for one record. Its value is a JSON value (nil, bool, string, json.Number, []any, object),
+// a cell, or a decoded MessagePack value.
 type row struct {
-	line  int
-	value any
-	raw   []byte // as it stands in the file, if that could be a record's value
-	wrong error  // why it is no value; it is loaded as it is
+	line     int
+	value    any
+	raw      []byte // original bytes, if usable as a record value
+	parseErr error  // if set, raw is loaded unchanged
 
-	isRight bool // raw is what the job takes, and value has the key and the time only
+	passThrough bool // raw already matches the job's type; value holds only the key and timestamp
 }
 
-// An object keeps the order of the file.
+// An object is a list of named values in file order.
 type object []member
 
 type member struct {
@@ -27,17 +26,15 @@ type member struct {
 	value any
 }
 
-// A cell is text that may stand for a number, a time or nothing.
+// A cell is the text of a CSV field whose type is not yet determined.
 type cell string
 
-// A rows reads the records of a file one by one. After the last it returns
-// io.EOF.
-type rows interface {
+// A rowReader iterates over the rows of a file. next returns io.EOF after the last row.
+type rowReader interface {
 	next() (row, error)
 }
 
-// find returns the last member of that name, or else one that differs in capitals
-// and spaces alone.
+// find returns the last member with the given name. If there is no exact match, it ignores case and surrounding spaces.
 func (o object) find(name string) (any, bool) {
 	for _, m := range slices.Backward(o) {
 		if m.name == name {
@@ -45,14 +42,14 @@ func (o object) find(name string) (any, bool) {
 		}
 	}
 	for _, m := range slices.Backward(o) {
-		if same(m.name, name) {
+		if sameName(m.name, name) {
 			return m.value, true
 		}
 	}
 	return nil, false
 }
 
-func same(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
+func sameName(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
 
 func (o object) names() (list []string) {
 	for _, m := range o {
@@ -81,7 +78,7 @@ func (o object) appendJSON(b []byte) ([]byte, error) {
 	return append(b, '}'), nil
 }
 
-// appendJSON is json.Marshal, faster for what most cells are.
+// appendJSON appends the JSON encoding of v, with fast paths for simple strings and numbers.
 func appendJSON(b []byte, v any) ([]byte, error) {
 	switch v := v.(type) {
 	case object:
@@ -99,8 +96,8 @@ func appendJSON(b []byte, v any) ([]byte, error) {
 	return append(b, text...), err
 }
 
-// listing names columns in a message, as far as there is room.
-func listing(names []string) string {
+// formatNames joins up to 30 column names for a message.
+func formatNames(names []string) string {
 	const most = 30
 	if len(names) == 0 {
 		return "none"

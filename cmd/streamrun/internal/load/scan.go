@@ -10,28 +10,28 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// A scanner finds out without making values of it that a JSON object is what the
-// job takes, as it stands: most are. It returns the key and the time.
+// A scanner is the fast path for JSON input. It checks that an object already matches the job's type, and decodes only
+// the key and timestamp.
 type scanner struct {
 	parser
-	part  parser // for the key and the time
+	part  parser // parses the key and timestamp
 	spec  Spec
-	takes *describe.Shape // an object's, or nil for anything
-	names map[string]wanted
+	shape *describe.Shape // nil accepts any object
+	names map[string]memberInfo
 }
 
-// wanted is what is known of the top-level members of one name.
-type wanted struct {
-	column string // key or time, or empty
-	shape  *describe.Shape
-	isOdd  bool // the job has another spelling
+// memberInfo describes how to handle a top-level member name.
+type memberInfo struct {
+	column         string // name of the key or time column, or empty for other members
+	shape          *describe.Shape
+	needsFullParse bool // the name is invalid or differs in spelling from the load option
 }
 
-// mostNames is for how many names it is remembered what they mean.
-const mostNames = 1000
+// maxCachedNames limits the size of scanner.names.
+const maxCachedNames = 1000
 
 func (s *scanner) scan(raw []byte) (columns object, ok bool) {
-	if s.takes != nil && s.takes.Kind != describe.Object {
+	if s.shape != nil && s.shape.Kind != describe.Object {
 		return nil, false
 	}
 	s.reset(raw)
@@ -45,13 +45,13 @@ func (s *scanner) scan(raw []byte) (columns object, ok bool) {
 		}
 		w, known := s.names[string(name)]
 		if !known {
-			w = s.wanted(name)
+			w = s.lookup(name)
 		}
-		if w.isOdd {
+		if w.needsFullParse {
 			return nil, false
 		}
 		if w.column == "" {
-			if !s.fits(w.shape) {
+			if !s.matches(w.shape) {
 				return nil, false
 			}
 			continue
@@ -62,7 +62,7 @@ func (s *scanner) scan(raw []byte) (columns object, ok bool) {
 		}
 		v, err := s.part.parse(value)
 		s.part.reset(value)
-		if err != nil || !s.part.fits(w.shape) {
+		if err != nil || !s.part.matches(w.shape) {
 			return nil, false
 		}
 		columns = append(columns, member{w.column, v})
@@ -75,32 +75,32 @@ func (s *scanner) scan(raw []byte) (columns object, ok bool) {
 	return columns, errors.Is(err, io.EOF) && (isTimed || s.spec.Time == "")
 }
 
-// wanted looks a name up, as it stands in the file.
-func (s *scanner) wanted(raw []byte) (w wanted) {
+// lookup resolves and caches a quoted member name.
+func (s *scanner) lookup(raw []byte) (w memberInfo) {
 	name, err := jsontext.AppendUnquote(nil, raw)
-	w.isOdd = err != nil
-	for _, column := range given(s.spec.Key, s.spec.Time) {
-		if same(column, string(name)) {
+	w.needsFullParse = err != nil
+	for _, column := range nonEmpty(s.spec.Key, s.spec.Time) {
+		if sameName(column, string(name)) {
 			w.column = column
-			w.isOdd = w.isOdd || column != string(name)
+			w.needsFullParse = w.needsFullParse || column != string(name)
 		}
 	}
-	if s.takes != nil {
-		if i := field(s.takes, string(name)); i >= 0 {
-			w.shape = s.takes.Fields[i].Shape
+	if s.shape != nil {
+		if i := fieldIndex(s.shape, string(name)); i >= 0 {
+			w.shape = s.shape.Fields[i].Shape
 		}
 	}
 	if s.names == nil {
-		s.names = map[string]wanted{}
+		s.names = map[string]memberInfo{}
 	}
-	if len(s.names) < mostNames {
+	if len(s.names) < maxCachedNames {
 		s.names[string(raw)] = w
 	}
 	return w
 }
 
-// fits passes over the next value, and says whether it is of a shape.
-func (p *parser) fits(s *describe.Shape) bool {
+// matches consumes the next value and reports whether it has shape s.
+func (p *parser) matches(s *describe.Shape) bool {
 	kind := p.d.PeekKind()
 	if s == nil || kind == 'n' {
 		return p.d.SkipValue() == nil
@@ -123,24 +123,24 @@ func (p *parser) fits(s *describe.Shape) bool {
 		}
 		return false
 	case describe.List:
-		return kind == '[' && p.within(func() bool { return p.fits(s.Items) })
+		return kind == '[' && p.allElements(func() bool { return p.matches(s.Items) })
 	case describe.Map:
-		return kind == '{' && p.within(func() bool { return p.d.SkipValue() == nil && p.fits(s.Items) })
+		return kind == '{' && p.allElements(func() bool { return p.d.SkipValue() == nil && p.matches(s.Items) })
 	}
-	return kind == '{' && p.within(func() bool {
+	return kind == '{' && p.allElements(func() bool {
 		name, err := p.d.ReadToken()
 		if err != nil {
 			return false
 		}
-		if i := field(s, name.String()); i >= 0 {
-			return p.fits(s.Fields[i].Shape)
+		if i := fieldIndex(s, name.String()); i >= 0 {
+			return p.matches(s.Fields[i].Shape)
 		}
 		return p.d.SkipValue() == nil
 	})
 }
 
-// within passes over a list or an object whose parts are as part says.
-func (p *parser) within(part func() bool) bool {
+// allElements consumes an array or object and reports whether part accepted every element.
+func (p *parser) allElements(part func() bool) bool {
 	if _, err := p.d.ReadToken(); err != nil {
 		return false
 	}

@@ -11,43 +11,43 @@ import (
 	"strings"
 )
 
-// A table reads rows of cells, one to a line, below a line of column names.
-type table struct {
-	csv     *csv.Reader
-	above   int // lines that were left out
-	columns []string
-	isGiven bool  // the columns are named by the user
-	order   []int // of the columns by name, as records have them
-	before  int64 // where the row began, or a blank line above it
+// A csvReader reads the rows of a delimited text file.
+type csvReader struct {
+	csv             *csv.Reader
+	skippedLines    int // lines before the CSV data
+	columns         []string
+	explicitColumns bool  // the user supplied the column names
+	order           []int // column indexes sorted by name, which is the field order in records
+	rowOffset       int64 // byte offset of the current row, including preceding blank lines
 }
 
-// openTable finds out from the head of the text how the table is laid out.
-func openTable(text io.Reader, s Spec, known []string, say func(string, ...any)) (*table, error) {
+// openCSV detects the layout from the start of text and reads the header.
+func openCSV(text io.Reader, s Spec, known []string, notify func(string, ...any)) (*csvReader, error) {
 	in := bufio.NewReaderSize(text, headSize)
 	for range s.Skip {
 		if _, err := in.ReadString('\n'); err != nil {
-			return nil, fmt.Errorf("it has no more than %d lines, which ?skip leaves out", s.Skip)
+			return nil, fmt.Errorf("?skip=%d skips the entire file", s.Skip)
 		}
 	}
 	head, err := in.Peek(headSize)
 	if err != nil && !errors.Is(err, io.EOF) && len(head) == 0 {
 		return nil, err
 	}
-	l := layoutOf(string(head), err != nil, s, known)
-	t := &table{above: s.Skip + l.above, columns: s.Columns, isGiven: s.Columns != nil}
+	l := detectLayout(string(head), err != nil, s, known)
+	t := &csvReader{skippedLines: s.Skip + l.above, columns: s.Columns, explicitColumns: s.Columns != nil}
 	for range l.above {
 		if _, err := in.ReadString('\n'); err != nil {
 			return nil, err
 		}
 	}
 	if l.above > 0 && l.title != "" {
-		say("the table begins on line %d, below %q", t.above+1, l.title)
+		notify("CSV data starts on line %d; skipping the title %q", t.skippedLines+1, l.title)
 	}
 	t.csv = csv.NewReader(in)
 	t.csv.Comma, t.csv.FieldsPerRecord, t.csv.ReuseRecord = l.separator, -1, true
 	t.csv.TrimLeadingSpace = l.separator != '\t' && strings.Contains(string(head), string(l.separator)+` "`)
-	if t.isGiven {
-		err = t.named(s, known, l.header)
+	if t.explicitColumns {
+		err = t.checkExplicitColumns(s, known, l.header)
 	} else {
 		err = t.header(s, known)
 	}
@@ -58,105 +58,106 @@ func openTable(text io.Reader, s Spec, known []string, say func(string, ...any))
 		t.order = append(t.order, i)
 	}
 	missing := slices.DeleteFunc(slices.Clone(known), func(k string) bool {
-		return slices.ContainsFunc(t.columns, func(c string) bool { return same(c, k) })
+		return slices.ContainsFunc(t.columns, func(c string) bool { return sameName(c, k) })
 	})
 	if len(missing) > 0 && len(t.columns) > 0 {
-		say("the job reads %s too, and there is no such column", listing(missing))
+		notify("the file has no column for these fields of the job's input type: %s", formatNames(missing))
 	}
 	slices.SortStableFunc(t.order, func(a, b int) int { return cmp.Compare(t.columns[a], t.columns[b]) })
 	return t, nil
 }
 
 // header reads the names of the columns.
-func (t *table) header(s Spec, known []string) error {
+func (t *csvReader) header(s Spec, known []string) error {
 	names, err := t.csv.Read()
 	if errors.Is(err, io.EOF) {
-		return nil // there is nothing at all
+		return nil // empty file
 	}
 	if err != nil {
-		return t.located(err)
+		return t.withLine(err)
 	}
 	line, _ := t.csv.FieldPos(0)
-	line += t.above
+	line += t.skippedLines
 	for _, name := range names {
 		t.columns = append(t.columns, strings.TrimSpace(name))
 	}
-	const headless = "if the file has no header, give its columns: ?columns=%s"
-	ask := cmp.Or(strings.Join(given(s.Key, s.Time), ","), "id,at,name")
-	for _, wanted := range slices.Concat(given(s.Key, s.Time), s.Text, s.Number) {
-		if !slices.ContainsFunc(t.columns, func(c string) bool { return same(c, wanted) }) {
-			return fmt.Errorf("line %d: there is no column %q, but %s; "+headless, line, wanted, listing(t.columns), ask)
+	const noHeaderHint = "if the file has no header, name its columns: ?columns=%s"
+	suggested := cmp.Or(strings.Join(nonEmpty(s.Key, s.Time), ","), "id,at,name")
+	for _, wanted := range slices.Concat(nonEmpty(s.Key, s.Time), s.Text, s.Number) {
+		if !slices.ContainsFunc(t.columns, func(c string) bool { return sameName(c, wanted) }) {
+			return fmt.Errorf("line %d: column %q not found; available columns: %s; "+noHeaderHint, line, wanted, formatNames(t.columns), suggested)
 		}
 	}
-	isRead := reads(s, known)
+	isRead := usedColumns(s, known)
 	if len(known) > 0 && !slices.ContainsFunc(t.columns, isRead) {
-		return fmt.Errorf("line %d: the columns are %s, and the job reads none of them, but %s; "+headless,
-			line, listing(t.columns), listing(known), ask)
+		return fmt.Errorf("line %d: none of the columns (%s) matches a field of the job's input type (%s); "+noHeaderHint,
+			line, formatNames(t.columns), formatNames(known), suggested)
 	}
-	if i, j := t.twins(isRead, len(known) == 0); j > 0 {
-		return fmt.Errorf("line %d: two columns are called %s, the %d. and the %d.: rename one, or name all by ?columns=...&skip=%d",
+	if i, j := t.findDuplicate(isRead, len(known) == 0); j > 0 {
+		return fmt.Errorf("line %d: duplicate column name %s at positions %d and %d: rename one, or replace the header with "+
+			"?columns=...&skip=%d",
 			line, t.columns[j], i+1, j+1, line)
 	}
 	return nil
 }
 
-// named checks names that the user has given. They may be meant for several files,
-// some of which have a header.
-func (t *table) named(s Spec, known []string, header int) error {
+// checkExplicitColumns validates user-supplied column names. --columns applies to all files, some of which may have a
+// header.
+func (t *csvReader) checkExplicitColumns(s Spec, known []string, header int) error {
 	if header > 0 {
-		header += t.above
-		return fmt.Errorf("line %d: it is a header, which holds the names that are given for the columns, %s: leave it out by ?skip=%d",
-			header, listing(t.columns), header)
+		header += t.skippedLines
+		return fmt.Errorf("line %d is a header that repeats the given column names (%s): skip it with ?skip=%d",
+			header, formatNames(t.columns), header)
 	}
-	if i, j := t.twins(reads(s, known), len(known) == 0); j > 0 {
-		return fmt.Errorf("two columns are given the name %s, the %d. and the %d.: give one of them another", t.columns[j], i+1, j+1)
+	if i, j := t.findDuplicate(usedColumns(s, known), len(known) == 0); j > 0 {
+		return fmt.Errorf("duplicate column name %s at positions %d and %d: rename one", t.columns[j], i+1, j+1)
 	}
 	return nil
 }
 
-// reads tells the columns that somebody reads.
-func reads(s Spec, known []string) func(name string) bool {
+// usedColumns returns a predicate for the columns that the job reads or that supply the key or timestamp.
+func usedColumns(s Spec, known []string) func(name string) bool {
 	return func(name string) bool {
-		return slices.ContainsFunc(slices.Concat(known, given(s.Key, s.Time)), func(k string) bool { return same(k, name) })
+		return slices.ContainsFunc(slices.Concat(known, nonEmpty(s.Key, s.Time)), func(k string) bool { return sameName(k, name) })
 	}
 }
 
-// twins finds two columns of one name, if it matters: where not all are read, those
-// that are. The second is 0 if there are none.
-func (t *table) twins(isRead func(string) bool, all bool) (first, second int) {
+// findDuplicate returns the indexes of two columns with the same name, or 0, 0. Unless all is set, it ignores unused
+// columns.
+func (t *csvReader) findDuplicate(isRead func(string) bool, all bool) (first, second int) {
 	for i, name := range t.columns {
-		twin := slices.IndexFunc(t.columns[:i], func(c string) bool { return c == name || isRead(name) && same(c, name) })
-		if twin >= 0 && name != "" && (all || isRead(name)) {
-			return twin, i
+		duplicate := slices.IndexFunc(t.columns[:i], func(c string) bool { return c == name || isRead(name) && sameName(c, name) })
+		if duplicate >= 0 && name != "" && (all || isRead(name)) {
+			return duplicate, i
 		}
 	}
 	return 0, 0
 }
 
-// given are those names that are not empty.
-func given(names ...string) []string {
+// nonEmpty returns names without the empty strings.
+func nonEmpty(names ...string) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return n == "" })
 }
 
-func (t *table) next() (row, error) {
+func (t *csvReader) next() (row, error) {
 	for {
-		t.before = t.csv.InputOffset()
+		t.rowOffset = t.csv.InputOffset()
 		cells, err := t.csv.Read()
 		if err != nil {
-			return row{}, t.located(err)
+			return row{}, t.withLine(err)
 		}
 		if !slices.ContainsFunc(cells, func(c string) bool { return strings.TrimSpace(c) != "" }) {
 			continue
 		}
 		line, _ := t.csv.FieldPos(0)
-		line += t.above
+		line += t.skippedLines
 		if len(cells) < len(t.columns) || slices.ContainsFunc(cells[len(t.columns):], func(c string) bool { return strings.TrimSpace(c) != "" }) {
 			advice := ""
-			if t.isGiven {
-				advice = "; give each field of the file a name, by ?columns= or, for all files, --columns"
+			if t.explicitColumns {
+				advice = "; name every field with ?columns= or, for all files, --columns"
 			}
-			return row{}, fmt.Errorf("line %d: it has %d fields, and there are %d columns: %s%s",
-				line, len(cells), len(t.columns), listing(t.columns), advice)
+			return row{}, fmt.Errorf("line %d: got %d fields, expected %d columns: %s%s",
+				line, len(cells), len(t.columns), formatNames(t.columns), advice)
 		}
 		values := make(object, 0, len(t.columns))
 		for _, i := range t.order {
@@ -172,9 +173,9 @@ func (t *table) next() (row, error) {
 	}
 }
 
-// isQuoted says whether a field of the last row stands in quotes: it is then
-// wider in the file than what is in it. Spaces around other fields are layout.
-func (t *table) isQuoted(cells []string, i int) bool {
+// isQuoted reports whether field i of the current row was quoted, which makes it wider in the file than its content.
+// Only unquoted fields are trimmed.
+func (t *csvReader) isQuoted(cells []string, i int) bool {
 	line, column := t.csv.FieldPos(i)
 	if i+1 < len(cells) {
 		below, next := t.csv.FieldPos(i + 1)
@@ -182,11 +183,11 @@ func (t *table) isQuoted(cells []string, i int) bool {
 	}
 	first, _ := t.csv.FieldPos(0)
 	lineEnd := 2
-	return line > first || t.csv.InputOffset()-t.before > int64(column-1+len(cells[i])+lineEnd)
+	return line > first || t.csv.InputOffset()-t.rowOffset > int64(column-1+len(cells[i])+lineEnd)
 }
 
-// located says on which line of the file the reader found a mistake.
-func (t *table) located(err error) error {
+// withLine rewrites a CSV parse error with its line number in the file.
+func (t *csvReader) withLine(err error) error {
 	var p *csv.ParseError
 	if !errors.As(err, &p) {
 		return err
@@ -194,9 +195,9 @@ func (t *table) located(err error) error {
 	why := p.Err.Error()
 	switch {
 	case errors.Is(err, csv.ErrBareQuote):
-		why = `there is a " in a field that does not begin with one; a field with quotes is written "so ""quoted"" in it"`
+		why = `bare " in an unquoted field; quote the field and double the inner quotes, as in "a ""quoted"" word"`
 	case errors.Is(err, csv.ErrQuote):
-		why = `a field that begins with a " does not end with one`
+		why = `quoted field does not end with a closing "`
 	}
-	return fmt.Errorf("line %d: %s", p.StartLine+t.above, why)
+	return fmt.Errorf("line %d: %s", p.StartLine+t.skippedLines, why)
 }

@@ -17,8 +17,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// marks begin files of text that say how they are encoded.
-var marks = []struct {
+var byteOrderMarks = []struct {
 	mark string
 	as   encoding.Encoding
 }{
@@ -32,51 +31,50 @@ var marks = []struct {
 func decoderOf(name string) (encoding.Encoding, error) {
 	e, err := htmlindex.Get(name)
 	if err != nil {
-		return nil, fmt.Errorf("no such encoding is known: there are utf-8, utf-16le, windows-1252, latin1, shift_jis, gbk and others")
+		return nil, fmt.Errorf("unknown character encoding; supported encodings include utf-8, utf-16le, windows-1252, latin1, " +
+			"shift_jis and gbk")
 	}
 	return e, nil
 }
 
-// plainText is the text of r in UTF-8, with letters and their accents in one
-// piece. Other bytes are an error that names their line.
-func plainText(r io.Reader, as string) io.Reader {
+// toUTF8 converts r to NFC-normalized UTF-8. Invalid bytes cause an error that includes the line number.
+func toUTF8(r io.Reader, as string) io.Reader {
 	in := bufio.NewReaderSize(r, 64<<10)
 	head, _ := in.Peek(4 << 10)
-	return norm.NFC.Reader(newlines(decoded(in, head, as)))
+	return norm.NFC.Reader(normalizeNewlines(decodeCharset(in, head, as)))
 }
 
-func decoded(in io.Reader, head []byte, as string) io.Reader {
-	for _, m := range marks {
+func decodeCharset(in io.Reader, head []byte, as string) io.Reader {
+	for _, m := range byteOrderMarks {
 		if bytes.HasPrefix(head, []byte(m.mark)) {
 			in = transform.NewReader(in, m.as.NewDecoder())
-			return transform.NewReader(in, &checked{line: 1})
+			return transform.NewReader(in, &utf8Validator{line: 1})
 		}
 	}
-	switch e, _ := decoderOf(as); { // it was found before
+	switch e, _ := decoderOf(as); { // already validated by Parse
 	case as != "" && e != unicode.UTF8:
 		return transform.NewReader(in, e.NewDecoder())
-	case len(head) > 1 && head[0] != 0 && head[1] == 0: // text begins with ASCII: these are halves of UTF-16
+	case len(head) > 1 && head[0] != 0 && head[1] == 0: // an ASCII character in UTF-16 without a BOM
 		return transform.NewReader(in, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder())
 	case len(head) > 1 && head[0] == 0 && head[1] != 0:
 		return transform.NewReader(in, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder())
 	}
-	return transform.NewReader(in, &checked{line: 1})
+	return transform.NewReader(in, &utf8Validator{line: 1})
 }
 
-// newlines makes the line ends of old Macs ours. Readers of lines know those of
-// Windows.
-func newlines(r io.Reader) io.Reader {
+// normalizeNewlines converts CR-only line endings to LF. The line readers handle CRLF themselves.
+func normalizeNewlines(r io.Reader) io.Reader {
 	in := bufio.NewReaderSize(r, 64<<10)
 	head, _ := in.Peek(64 << 10)
 	if bytes.IndexByte(head, '\r') < 0 || bytes.IndexByte(head, '\n') >= 0 {
 		return in
 	}
-	return &replaced{in}
+	return &crToLFReader{in}
 }
 
-type replaced struct{ io.Reader }
+type crToLFReader struct{ io.Reader }
 
-func (r *replaced) Read(b []byte) (int, error) {
+func (r *crToLFReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	for i, c := range b[:n] {
 		if c == '\r' {
@@ -86,14 +84,14 @@ func (r *replaced) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// checked lets UTF-8 pass.
-type checked struct{ line int }
+// utf8Validator is a transformer that copies valid UTF-8 and fails on anything else.
+type utf8Validator struct{ line int }
 
 // Reset implements transform.Transformer.
-func (c *checked) Reset() { c.line = 1 }
+func (c *utf8Validator) Reset() { c.line = 1 }
 
 // Transform implements transform.Transformer.
-func (c *checked) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+func (c *utf8Validator) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
 	n := min(len(dst), len(src))
 	good := src[:n]
 	if !utf8.Valid(good) {
@@ -108,14 +106,14 @@ func (c *checked) Transform(dst, src []byte, atEOF bool) (written, read int, err
 	case r != utf8.RuneError || size > 1:
 		err = transform.ErrShortDst
 	case atEOF || utf8.FullRune(rest):
-		err = &errEncoding{line: c.line, word: wordAt(src, len(good))}
+		err = &invalidUTF8Error{line: c.line, word: wordAt(src, len(good))}
 	default:
 		err = transform.ErrShortSrc
 	}
 	return len(good), len(good), err
 }
 
-// validPrefix is how many bytes come before the first that is no UTF-8.
+// validPrefix returns the length of the longest valid UTF-8 prefix of b.
 func validPrefix(b []byte) (n int) {
 	for n < len(b) {
 		r, size := utf8.DecodeRune(b[n:])
@@ -127,7 +125,7 @@ func validPrefix(b []byte) (n int) {
 	return n
 }
 
-// wordAt is what stands around a byte.
+// wordAt returns the field around text[at], for error messages.
 func wordAt(text []byte, at int) []byte {
 	const around, ends = 20, ",;\t|\r\n\"{}[]"
 	from, to := max(at-around, 0), min(at+around, len(text))
@@ -143,13 +141,13 @@ func wordAt(text []byte, at int) []byte {
 	return bytes.Clone(text[from:to])
 }
 
-type errEncoding struct {
+type invalidUTF8Error struct {
 	line int
 	word []byte
 }
 
-func (e *errEncoding) Error() string {
+func (e *invalidUTF8Error) Error() string {
 	western, _ := charmap.Windows1252.NewDecoder().Bytes(e.word)
-	return fmt.Sprintf("line %d: %q is not UTF-8: say which encoding the file has, as ?encoding=windows-1252, by which this is %q",
+	return fmt.Sprintf("line %d: %q is not UTF-8: set the file's encoding, for example ?encoding=windows-1252, which decodes it as %q",
 		e.line, e.word, western)
 }

@@ -1,5 +1,5 @@
-// Package schema is the command streamrun schema: jobs and schema registries. The
-// job's own program does the work, since it alone has serdes that know of one.
+// Package schema implements streamrun schema, which checks a job against a schema registry. The check runs in the job's
+// binary, because only its serdes have a registry client.
 package schema
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/job/program"
 )
 
-// Command is streamrun schema with its subcommands.
+// Command returns the streamrun schema command and its subcommands.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{Use: "schema", Short: "Check a job's schemas against a schema registry"}
 	cmd.AddCommand(checkCommand())
@@ -23,13 +23,12 @@ func Command() *cobra.Command {
 func checkCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "check JOB [flags] [-- the job's own flags]",
-		Short: "Say whether the registry takes the schemas of a job's topics",
-		Long: `check finds out whether a job could start with the schemas that its program has: whether those of the topics
-that it writes are registered or compatible with what is, and whether it can read what is written to the others.
-It registers nothing, and needs no broker. The exit code is 0 if all is well, which is for a build server to see
-before a release.
+		Short: "Check that a job's schemas are compatible with the registry",
+		Long: `check verifies that a job could start with its current schemas. The schemas of its output topics must be
+registered or compatible with the registered ones, and it must be able to read the schemas of its input topics.
+It registers nothing and needs no broker. The exit code is 0 if the check passes, so CI can run it before a deployment.
 
-The job talks to the registry that its program opens. A flag or a variable of the job's own says which that is.
+The job connects to the registry itself, so set the registry address with the job's own flag or environment variable.
 
 ` + cli.JobHelp,
 		Example: `  streamrun schema check ./jobs/payments -- -registry http://registry:8081`,
@@ -47,9 +46,9 @@ The job talks to the registry that its program opens. A flag or a variable of th
 			case found.Problem != "":
 				return cli.Failed(errors.New(found.Problem))
 			case len(found.Topics) == 0:
-				return cli.Failed(fmt.Errorf("no topic of %s has a schema in a registry: there is nothing to check", p.Job.Topology.App))
+				return cli.Failed(fmt.Errorf("nothing to check: no topic of %s uses a schema registry", p.Job.Topology.App))
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "the schemas fit: %s\n", strings.Join(found.Topics, ", "))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "schemas are compatible: %s\n", strings.Join(found.Topics, ", "))
 			return cli.Failed(err)
 		},
 	}

@@ -15,33 +15,33 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestMain makes the program of the tests a job, if it is asked what it is.
+// TestMain makes the test binary act as a job when it is run with a describe request.
 func TestMain(m *testing.M) {
 	if os.Getenv(describe.Request) == "" {
 		os.Exit(m.Run())
 	}
 	flag.CommandLine = flag.NewFlagSet("payments", flag.ContinueOnError)
-	says := flag.String("registry", "", "what the registry says")
+	errText := flag.String("registry", "", "error that the fake registry returns")
 	stream.Main(func() *stream.Topology {
 		top := stream.New("payments")
 		top.Stream(stream.NewTopic("in", serde.String, serde.String)).
-			To(stream.NewTopic("out", serde.String, serde.Serde[string](registered{serde.String, *says})))
+			To(stream.NewTopic("out", serde.String, serde.Serde[string](fakeRegistrySerde{serde.String, *errText})))
 		return top
 	})
 }
 
-// A registered serde stands for one with a schema.
-type registered struct {
+// fakeRegistrySerde simulates a serde that uses a schema registry.
+type fakeRegistrySerde struct {
 	serde.Serde[string]
-	says string
+	errText string
 }
 
-func (r registered) Prepare(_ context.Context, u serde.Use) error {
+func (r fakeRegistrySerde) Prepare(_ context.Context, u serde.Use) error {
 	switch {
 	case !u.Dry:
 		return errors.New("a check must not change anything")
-	case r.says != "":
-		return errors.New(r.says)
+	case r.errText != "":
+		return errors.New(r.errText)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func TestCheck(t *testing.T) {
 	}
 	out, err := run()
 	require.NoError(t, err)
-	require.Equal(t, "the schemas fit: out\n", out)
+	require.Equal(t, "schemas are compatible: out\n", out)
 	_, err = run("--", "-registry", "the field total has no default")
 	require.ErrorContains(t, err, "sink out: the field total has no default")
 }

@@ -8,50 +8,50 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// goStatus is what Go's runtime ends a program with that panics, and package flag
-// one whose flags are wrong. Jobs made with older versions of Weir end with it for
-// all that is wrong with their settings or topology.
-const goStatus = 2
+// goExitStatus is the exit status of a Go program that panics or has invalid flags. Jobs built with older versions of
+// Weir also use it for invalid settings and topologies.
+const goExitStatus = 2
 
-// fault is how the last words begin of a program that Go's runtime ends.
-var fault = regexp.MustCompile(`^(panic: |fatal error: |SIG[A-Z]+: )`)
+// runtimeFault matches the first line that the Go runtime prints when it terminates a program.
+var runtimeFault = regexp.MustCompile(`^(panic: |fatal error: |SIG[A-Z]+: )`)
 
-// An ending is what a process said before it ended.
-type ending struct {
-	last  string // line
-	fault string // line in which Go's runtime says why it ends the program, if it does
+// exitCause holds the lines of a process's output that explain why it exited.
+type exitCause struct {
+	last  string // last non-empty line
+	fault string // first line that matches runtimeFault, if any
 }
 
-func (e *ending) hear(line string) {
+func (e *exitCause) observe(line string) {
 	text := strings.TrimSpace(line)
 	if text == "" {
 		return
 	}
 	e.last = text
-	if e.fault == "" && fault.MatchString(line) {
+	if e.fault == "" && runtimeFault.MatchString(line) {
 		e.fault = text
 	}
 }
 
-// isWrong says whether a process ended with a status because of its settings or
-// topology, so that another one would end as well.
-func (e *ending) isWrong(status int) bool {
-	return status == describe.WrongSettings || status == goStatus && e.fault == ""
+// isConfigError reports whether the process exited because of invalid settings or an invalid topology, in which case a
+// restart would fail too.
+func (e *exitCause) isConfigError(status int) bool {
+	return status == describe.WrongSettings || status == goExitStatus && e.fault == ""
 }
 
-// why is the cause of the end, as far as the process said it.
-func (e *ending) why() string {
+// reason returns the runtime fault, the logged error or the last line of output, in that order of preference.
+func (e *exitCause) reason() string {
 	if e.fault != "" {
 		return e.fault
 	}
-	if text, ok := stopped(e.last); ok {
+	if text, ok := parseStoppedLine(e.last); ok {
 		return text
 	}
 	return e.last
 }
 
-// stopped returns the error that a job logs as its last words.
-func stopped(line string) (text string, ok bool) {
+// parseStoppedLine extracts the error from the last line that a failing job logs. The format must stay compatible with
+// job binaries built with older versions of Weir.
+func parseStoppedLine(line string) (text string, ok bool) {
 	_, text, ok = strings.Cut(strings.TrimSpace(line), " level=ERROR msg=stopped error=")
 	if plain, err := strconv.Unquote(text); err == nil {
 		text = plain

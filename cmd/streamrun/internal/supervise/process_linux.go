@@ -2,8 +2,8 @@ package supervise
 
 import "syscall"
 
-// apart keeps a child out of this process's group, so that Ctrl-C reaches it
-// once only, through its supervisor, and stops it when that is killed.
-func apart() *syscall.SysProcAttr {
+// childProcAttr puts the child in its own process group, so that Ctrl-C reaches it only through the supervisor. The
+// child receives SIGTERM if the supervisor dies.
+func childProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

@@ -4,6 +4,5 @@ package supervise
 
 import "syscall"
 
-// apart keeps a child out of this process's group, so that Ctrl-C reaches it
-// once only, through its supervisor.
-func apart() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// childProcAttr puts the child in its own process group, so that Ctrl-C reaches it only through the supervisor.
+func childProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,5 +1,4 @@
-// Package supervise runs the instances of a job as processes, and starts again
-// those that crash.
+// Package supervise runs the instances of a job as child processes and restarts them when they crash.
 package supervise
 
 import (
@@ -27,77 +26,76 @@ type Supervisor struct {
 	Program   *program.Program
 	Instances []*Instance
 
-	MaxCrashes int           // how many crashes of an instance within Window are too many
-	Window     time.Duration // how long a crash counts
-	Backoff    time.Duration // the pause before the first start after a crash; it doubles
-	Patience   time.Duration // how long a stop may take
-	IsWatched  bool          // somebody waits to see what is wrong: only what was killed is started again
+	MaxCrashes int           // Run fails if an instance crashes more often than this within Window
+	Window     time.Duration // period over which crashes are counted
+	Backoff    time.Duration // initial restart delay; doubles after each crash
+	Patience   time.Duration // time between SIGTERM and SIGKILL
+	IsWatched  bool          // report failures immediately; restart only processes killed by a signal
 
-	Out, ErrOut io.Writer // what the instances say; several write at once
+	Out, ErrOut io.Writer // receive the instances' output; must be safe for concurrent use
 	Log         *slog.Logger
 }
 
-// An Instance is one process, or one after the other.
+// An Instance describes one supervised process of a job, across restarts.
 type Instance struct {
-	Number int // from 1
+	Number int // 1-based
 	Args   []string
 	Env    []string
 
-	crashes []time.Time // those within the window
+	crashes []time.Time // crash times within Window; owned by the instance's goroutine
 }
 
-// steady is how long an instance must have run for its next pause to be short
-// again.
-const steady = time.Minute
+// backoffResetAfter is the uptime after which an instance's restart delay is reset.
+const backoffResetAfter = time.Minute
 
-// Run runs all instances until the context ends or one cannot go on.
+// Run runs all instances until ctx is canceled, they all finish, or one fails permanently.
 func (s *Supervisor) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, i := range s.Instances {
-		g.Go(func() error { return s.keep(ctx, i) })
+		g.Go(func() error { return s.supervise(ctx, i) })
 	}
 	return g.Wait()
 }
 
-// keep starts an instance again and again.
-func (s *Supervisor) keep(ctx context.Context, i *Instance) error {
-	pause := s.Backoff
+// supervise runs an instance and restarts it after crashes.
+func (s *Supervisor) supervise(ctx context.Context, i *Instance) error {
+	backoff := s.Backoff
 	for ctx.Err() == nil {
 		began := time.Now()
-		said, err := s.start(ctx, i)
+		cause, err := s.runProcess(ctx, i)
 		var exit *exec.ExitError
 		switch {
 		case ctx.Err() != nil:
 			return err
 		case err == nil:
-			return nil // it came to its end
+			return nil // the job finished
 		case !errors.As(err, &exit):
-			return fmt.Errorf("instance %d cannot be started: %w", i.Number, err)
-		case said.isWrong(exit.ExitCode()):
-			return fmt.Errorf("instance %d ended because of its settings or topology:\n  %s", i.Number, cli.Indent(said.why(), 2))
+			return fmt.Errorf("cannot start instance %d: %w", i.Number, err)
+		case cause.isConfigError(exit.ExitCode()):
+			return fmt.Errorf("instance %d exited because its settings or topology are invalid:\n  %s", i.Number, cli.Indent(cause.reason(), 2))
 		case s.IsWatched && exit.Exited():
-			return fmt.Errorf("the job stopped:\n  %s", cli.Indent(said.why(), 2))
+			return fmt.Errorf("the job stopped:\n  %s", cli.Indent(cause.reason(), 2))
 		}
-		if time.Since(began) >= steady {
-			pause = s.Backoff
+		if time.Since(began) >= backoffResetAfter {
+			backoff = s.Backoff
 		}
-		if s.crashed(i) > s.MaxCrashes {
-			return fmt.Errorf("instance %d crashed %d times within %v, the last time with:\n  %s",
-				i.Number, len(i.crashes), s.Window, cli.Indent(said.why(), 2))
+		if s.recordCrash(i) > s.MaxCrashes {
+			return fmt.Errorf("instance %d crashed %d times within %v; last error:\n  %s",
+				i.Number, len(i.crashes), s.Window, cli.Indent(cause.reason(), 2))
 		}
-		wait := pause/2 + rand.N(pause/2+1)
-		s.Log.Warn("the job crashed and is started again", "instance", i.Number, "status", exit.String(), "in", wait.Round(time.Millisecond))
+		wait := backoff/2 + rand.N(backoff/2+1)
+		s.Log.Warn("job crashed; restarting", "instance", i.Number, "status", exit.String(), "in", wait.Round(time.Millisecond))
 		select {
 		case <-ctx.Done():
 		case <-time.After(wait):
 		}
-		pause = min(2*pause, time.Minute)
+		backoff = min(2*backoff, time.Minute)
 	}
 	return nil
 }
 
-// crashed counts a crash, and returns how many there were within the window.
-func (s *Supervisor) crashed(i *Instance) int {
+// recordCrash records a crash and returns the number of crashes within Window.
+func (s *Supervisor) recordCrash(i *Instance) int {
 	now := time.Now()
 	i.crashes = append(i.crashes, now)
 	for now.Sub(i.crashes[0]) > s.Window {
@@ -106,20 +104,19 @@ func (s *Supervisor) crashed(i *Instance) int {
 	return len(i.crashes)
 }
 
-// start runs a process to its end. When the context ends it is asked to stop,
-// and killed if it takes too long.
-func (s *Supervisor) start(ctx context.Context, i *Instance) (said ending, err error) {
-	// What dies with its parent dies with the parent's thread.
+// runProcess starts a process and waits for it to exit. If ctx is canceled, it stops the process.
+func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCause, err error) {
+	// Pdeathsig fires when the parent thread exits, so keep this thread alive while the child runs.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command(s.Program.Path, i.Args...)
 	cmd.Env = append(os.Environ(), i.Env...)
-	cmd.SysProcAttr = apart()
-	errOut := &lines{w: s.ErrOut, prefix: s.label(i), isWatched: s.IsWatched}
-	cmd.Stdout, cmd.Stderr = &lines{w: s.Out, prefix: s.label(i)}, errOut
+	cmd.SysProcAttr = childProcAttr()
+	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.IsWatched}
+	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
-		return said, err
+		return cause, err
 	}
 	s.Log.Info("started", "app", s.Program.Job.Topology.App, "instance", i.Number, "pid", cmd.Process.Pid)
 	ended := make(chan struct{})
@@ -130,19 +127,19 @@ func (s *Supervisor) start(ctx context.Context, i *Instance) (said ending, err e
 	errOut.flush()
 	switch killed := <-stopped; {
 	case ctx.Err() == nil:
-		return errOut.ending, err
+		return errOut.exitCause, err
 	case killed:
-		return said, fmt.Errorf("instance %d did not stop within %v and was killed; what it had not committed will be done again",
+		return cause, fmt.Errorf("instance %d did not stop within %v and was killed; uncommitted records will be reprocessed",
 			i.Number, s.Patience)
 	case err != nil && !isTerminated(err):
-		return said, fmt.Errorf("instance %d did not stop cleanly: %w", i.Number, err)
+		return cause, fmt.Errorf("instance %d did not stop cleanly: %w", i.Number, err)
 	}
 	s.Log.Info("stopped", "instance", i.Number)
-	return said, nil
+	return cause, nil
 }
 
-// isTerminated says that a process ended by the signal that asks it to: it came
-// before the process listened for it, and so before it did anything.
+// isTerminated reports whether the process was killed by SIGTERM. That happens only before it installs its signal
+// handler, when it has done no work yet.
 func isTerminated(err error) bool {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
@@ -152,15 +149,14 @@ func isTerminated(err error) bool {
 	return ok && status.Signaled() && status.Signal() == syscall.SIGTERM
 }
 
-// stop waits for the context's end and then stops a process, unless it ends by
-// itself.
+// stop sends SIGTERM to p when ctx is canceled, and kills p after StopTimeout. It returns early if p exits.
 func (s *Supervisor) stop(ctx context.Context, p *os.Process, ended <-chan struct{}) (killed bool) {
 	select {
 	case <-ended:
 		return false
 	case <-ctx.Done():
 	}
-	_ = p.Signal(syscall.SIGTERM) // it may have ended just now
+	_ = p.Signal(syscall.SIGTERM) // the process may have just exited
 	select {
 	case <-ended:
 		return false
@@ -169,33 +165,32 @@ func (s *Supervisor) stop(ctx context.Context, p *os.Process, ended <-chan struc
 	}
 }
 
-// lines hands whole lines on, with a prefix, and remembers what they say of the
-// end.
-type lines struct {
-	w         io.Writer
-	prefix    string
-	isWatched bool // the job's last words are for whoever says how it ended
-	part      []byte
-	ending
+// lineWriter forwards complete lines with a prefix and tracks the lines that explain the process's exit.
+type lineWriter struct {
+	w           io.Writer
+	prefix      string
+	hideStopped bool // omit the job's final error line, which the supervisor reports itself
+	partial     []byte
+	exitCause
 }
 
-// longestLine is how much of a line without an end is kept.
-const longestLine = 64 << 10
+// maxLineBytes is the buffer size at which an unterminated line is forwarded.
+const maxLineBytes = 64 << 10
 
-func (l *lines) Write(b []byte) (int, error) {
-	l.part = append(l.part, b...)
+func (l *lineWriter) Write(b []byte) (int, error) {
+	l.partial = append(l.partial, b...)
 	for {
-		end := bytes.IndexByte(l.part, '\n')
-		if end < 0 && len(l.part) < longestLine {
+		end := bytes.IndexByte(l.partial, '\n')
+		if end < 0 && len(l.partial) < maxLineBytes {
 			return len(b), nil
 		}
 		if end < 0 {
-			end = len(l.part) - 1
+			end = len(l.partial) - 1
 		}
-		line := string(l.part[:end+1])
-		l.hear(line)
-		l.part = l.part[end+1:]
-		if _, ok := stopped(line); ok && l.isWatched {
+		line := string(l.partial[:end+1])
+		l.observe(line)
+		l.partial = l.partial[end+1:]
+		if _, ok := parseStoppedLine(line); ok && l.hideStopped {
 			continue
 		}
 		if _, err := io.WriteString(l.w, l.prefix+line); err != nil {
@@ -204,14 +199,14 @@ func (l *lines) Write(b []byte) (int, error) {
 	}
 }
 
-// flush hands the rest on.
-func (l *lines) flush() {
-	if len(l.part) > 0 {
+// flush forwards any unterminated last line.
+func (l *lineWriter) flush() {
+	if len(l.partial) > 0 {
 		_, _ = l.Write([]byte("\n"))
 	}
 }
 
-// label is what an instance's lines begin with, if there are several.
+// label returns the prefix of an instance's output lines, or "" if there is only one instance.
 func (s *Supervisor) label(i *Instance) string {
 	if len(s.Instances) == 1 {
 		return ""

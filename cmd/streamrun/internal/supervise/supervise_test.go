@@ -21,7 +21,8 @@ import (
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
 
-// TestMain is the job too, which does what it is told the first time that it is started in a directory, and runs from then on.
+// TestMain acts as the job when JOB_DIR is set. The first process started with that directory exits as JOB_ENDS
+// specifies; later processes run until SIGTERM.
 func TestMain(m *testing.M) {
 	dir := os.Getenv("JOB_DIR")
 	if dir == "" {
@@ -46,24 +47,24 @@ func TestMain(m *testing.M) {
 	<-stop
 }
 
-// supervised are three instances of which the first ends in a way.
-func supervised(t *testing.T, ends string) (s *Supervisor, out, errOut *streamruntest.Output) {
+// newSupervisor returns a supervisor of three instances. The first to start exits as exitMode specifies.
+func newSupervisor(t *testing.T, exitMode string) (s *Supervisor, out, errOut *streamruntest.Output) {
 	out, errOut = new(streamruntest.Output), new(streamruntest.Output)
 	s = &Supervisor{
 		Program:    &program.Program{Path: os.Args[0], Job: &describe.Job{Topology: &describe.Topology{App: "job"}}},
 		MaxCrashes: 3, Window: time.Minute, Backoff: time.Millisecond, Patience: streamruntest.Patience,
 		Out: out, ErrOut: errOut, Log: slog.New(slog.NewTextHandler(errOut, nil)),
 	}
-	env := []string{"JOB_DIR=" + t.TempDir(), "JOB_ENDS=" + ends}
+	env := []string{"JOB_DIR=" + t.TempDir(), "JOB_ENDS=" + exitMode}
 	for n := range 3 {
 		s.Instances = append(s.Instances, &Instance{Number: n + 1, Env: env})
 	}
 	return s, out, errOut
 }
 
-// One instance that panics is started again, and the others run on.
-func TestPanicIsACrash(t *testing.T) {
-	s, out, errOut := supervised(t, "by panic")
+// The other instances keep running during the restart.
+func TestPanickedInstanceIsRestarted(t *testing.T) {
+	s, out, errOut := newSupervisor(t, "by panic")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -77,19 +78,19 @@ func TestPanicIsACrash(t *testing.T) {
 	cancel()
 	require.NoError(t, <-ended)
 	require.Equal(t, 4, strings.Count(out.String(), "started"), out.String())
-	require.Equal(t, 1, strings.Count(errOut.String(), "the job crashed and is started again"), errOut.String())
+	require.Equal(t, 1, strings.Count(errOut.String(), "job crashed; restarting"), errOut.String())
 }
 
-// One whose settings are wrong ends all: the others have the same.
-func TestWrongSettingsEndAll(t *testing.T) {
-	s, _, errOut := supervised(t, "for its settings")
-	require.ErrorContains(t, s.Run(t.Context()), "ended because of its settings or topology")
-	require.NotContains(t, errOut.String(), "started again")
+// All instances share the same settings, so none is restarted.
+func TestInvalidSettingsStopAllInstances(t *testing.T) {
+	s, _, errOut := newSupervisor(t, "for its settings")
+	require.ErrorContains(t, s.Run(t.Context()), "exited because its settings or topology are invalid")
+	require.NotContains(t, errOut.String(), "restarting")
 }
 
-// Somebody who waits for a job sees at once, and once, why it stopped.
-func TestWatchedJobStops(t *testing.T) {
-	s, out, errOut := supervised(t, "by failure")
+// The error is reported immediately and only once.
+func TestInteractiveModeDoesNotRestartFailedJob(t *testing.T) {
+	s, out, errOut := newSupervisor(t, "by failure")
 	s.IsWatched, s.Instances = true, s.Instances[:1]
 	require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  lines, partition 0, offset 3: cannot decode \"x\"")
 	require.Equal(t, 1, strings.Count(out.String(), "started"))

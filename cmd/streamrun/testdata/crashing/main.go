@@ -1,5 +1,4 @@
-// Command crashing is a job for tests: when it is run, it fails, or it does not
-// stop.
+// Command crashing is a test job that fails immediately or, with -stubborn, ignores termination signals.
 package main
 
 import (
@@ -28,8 +27,8 @@ func main() {
 	flag.Parse()
 	if *stubborn {
 		signal.Ignore(os.Interrupt, syscall.SIGTERM)
-		fmt.Fprintln(os.Stderr, "I do not stop")
-		<-time.After(time.Hour) // a select without cases would be a deadlock, which ends the process
+		fmt.Fprintln(os.Stderr, "ignoring signals")
+		<-time.After(time.Hour) // an empty select would trigger the deadlock detector
 	}
 	fmt.Fprintln(os.Stderr, "the disk is full")
 	os.Exit(1)

@@ -1,7 +1,5 @@
-// Command orders is a job for tests: it turns orders into invoices, and sums
-// them up by account. Some orders are written in a format that it does not read,
-// some make its function fail or panic, and some make invoices that are too
-// large for their topic, until it is fixed.
+// Command orders is a test job that turns orders into invoices and sums them by account. Until it is fixed, some orders
+// are undecodable, make its function fail or panic, or produce invoices that are too large for their topic.
 package main
 
 import (
@@ -17,20 +15,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// fixed is set in the environment of the version that has been mended.
+// fixed selects the corrected version of the job.
 var fixed = os.Getenv("ORDERS_FIXED") == "1"
 
-// Order is what a customer wants.
+// Order is the input record.
 type Order struct {
 	ID      string `json:"id"`
 	Account string `json:"account"`
 	Amount  int    `json:"amount"`
-	Parts   int    `json:"parts"` // in which it is paid
-	Lines   int    `json:"lines"` // of the invoice
+	Parts   int    `json:"parts"` // number of installments
+	Lines   int    `json:"lines"` // number of invoice lines
 	Mode    string `json:"mode"`
 }
 
-// Invoice is what he gets.
+// Invoice is the output record.
 type Invoice struct {
 	ID      string `json:"id"`
 	Account string `json:"account"`
@@ -41,8 +39,7 @@ type Invoice struct {
 
 func (i Invoice) account() string { return i.Account }
 
-// orderSerde reads JSON and, once fixed, what an older shop writes:
-// "id;account;amount".
+// orderSerde decodes JSON. The fixed version also decodes the legacy format "id;account;amount".
 type orderSerde struct{ serde.Serde[Order] }
 
 func (s orderSerde) Decode(src []byte) (o Order, err error) {
@@ -58,7 +55,7 @@ func (s orderSerde) Decode(src []byte) (o Order, err error) {
 
 func invoice(o Order) (Invoice, error) {
 	if o.Mode == "credit" && !fixed {
-		return Invoice{}, errors.New("credit is not known")
+		return Invoice{}, errors.New("credit is not supported")
 	}
 	if o.Parts == 0 && fixed {
 		o.Parts = 1
