@@ -7,26 +7,26 @@ import (
 )
 
 var (
-	errNone  = errors.New("All is given no aggregate")
-	errField = errors.New("two aggregates write to one field")
+	errNoAggregates = errors.New("aggregate.All requires at least one aggregate")
+	errSameField    = errors.New("two aggregates write to the same field")
 )
 
-// Into lets an aggregate work on a part of an S: field returns a pointer to it.
+// Into stores an aggregate in one field of the struct S, for use with [All]. field returns a pointer to that field.
 func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 	if field == nil {
-		return failed[V, S](errNil)
+		return invalid[V, S](errNil)
 	}
 	if err := a.Err(); err != nil {
-		return failed[V, S](err)
+		return invalid[V, S](err)
 	}
 	g := Aggregate[V, S]{
-		open:  func() step[V, S] { return &within[V, S, A]{field: field, of: a.open()} },
+		open:  func() step[V, S] { return &fieldStep[V, S, A]{field: field, inner: a.open()} },
 		merge: func(into *S, other S) { a.merge(field(into), *field(&other)) },
-		places: func(s *S) []any {
-			if a.places == nil {
+		fields: func(s *S) []any {
+			if a.fields == nil {
 				return []any{field(s)}
 			}
-			return a.places(field(s))
+			return a.fields(field(s))
 		},
 		inverse: a.inverse,
 	}
@@ -36,25 +36,25 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 			return s
 		}
 	}
-	return made(g)
+	return withPool(g)
 }
 
-// within is the step of an aggregate of a part.
-type within[V, S, A any] struct {
+// fieldStep applies a step to one field of a struct.
+type fieldStep[V, S, A any] struct {
 	field func(*S) *A
-	of    step[V, A]
+	inner step[V, A]
 	outer terms[S]
 }
 
-func (w *within[V, S, A]) take(s *S, v V, ms int64) { w.of.take(w.field(s), v, ms) }
-func (w *within[V, S, A]) takeOut(s *S, v V)        { w.of.takeOut(w.field(s), v) }
-func (w *within[V, S, A]) put(s *S)                 { w.of.put(w.field(s)) }
+func (w *fieldStep[V, S, A]) take(s *S, v V, ms int64) { w.inner.take(w.field(s), v, ms) }
+func (w *fieldStep[V, S, A]) takeOut(s *S, v V)        { w.inner.takeOut(w.field(s), v) }
+func (w *fieldStep[V, S, A]) put(s *S)                 { w.inner.put(w.field(s)) }
 
-// All lets several aggregates, each made by Into, fill one S. A value goes into all
-// of them or, if a function fails, into none.
+// All combines several aggregates, each wrapped by [Into], into one struct accumulator. Updates are atomic: if any
+// aggregate fails for a value, no field changes.
 func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
-	if err := fitting(parts); err != nil {
-		return failed[V, S](err)
+	if err := validateParts(parts); err != nil {
+		return invalid[V, S](err)
 	}
 	g := Aggregate[V, S]{inverse: true}
 	for _, p := range parts {
@@ -80,31 +80,31 @@ func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
 		}
 		return s
 	}
-	g.places = func(s *S) (all []any) {
+	g.fields = func(s *S) (all []any) {
 		for _, p := range parts {
-			all = append(all, p.written(s)...)
+			all = append(all, p.writtenFields(s)...)
 		}
 		return all
 	}
-	return made(g)
+	return withPool(g)
 }
 
-// written is what an aggregate writes of s.
-func (g Aggregate[V, A]) written(a *A) []any {
-	if g.places == nil {
+// writtenFields returns pointers to the fields of a that g writes.
+func (g Aggregate[V, A]) writtenFields(a *A) []any {
+	if g.fields == nil {
 		return []any{a}
 	}
-	return g.places(a)
+	return g.fields(a)
 }
 
-// fitting returns why parts do not go together, or nil.
-func fitting[V, S any](parts []Aggregate[V, S]) (err error) {
+// validateParts checks that all parts are valid and write to distinct fields.
+func validateParts[V, S any](parts []Aggregate[V, S]) (err error) {
 	if len(parts) == 0 {
-		return errNone
+		return errNoAggregates
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("the field of an empty %v is not there: %v", reflect.TypeFor[S](), p)
+			err = fmt.Errorf("the field function passed to Into panicked on a zero %v: %v", reflect.TypeFor[S](), p)
 		}
 	}()
 	s, seen := new(S), map[uintptr]bool{}
@@ -112,10 +112,10 @@ func fitting[V, S any](parts []Aggregate[V, S]) (err error) {
 		if err := p.Err(); err != nil {
 			return err
 		}
-		for _, place := range p.written(s) {
+		for _, place := range p.writtenFields(s) {
 			at := reflect.ValueOf(place).Pointer()
 			if seen[at] {
-				return errField
+				return errSameField
 			}
 			seen[at] = true
 		}
@@ -123,7 +123,7 @@ func fitting[V, S any](parts []Aggregate[V, S]) (err error) {
 	return nil
 }
 
-// steps are those of several aggregates.
+// steps runs the steps of several aggregates as one.
 type steps[V, S any] []step[V, S]
 
 func (all steps[V, S]) take(s *S, v V, ms int64) {

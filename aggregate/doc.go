@@ -1,10 +1,9 @@
-// Package aggregate has ready aggregates for Summarize: counts, sums, averages,
-// extremes, the first and the last, the greatest few, and lists. Package sketch has
-// those that estimate.
+// Package aggregate provides built-in aggregate functions for Summarize: count, sum, average, minimum, maximum, first,
+// last, top N and bounded lists. Package sketch provides approximate aggregates.
 //
 //	orders.GroupByKey().Summarize("revenue", aggregate.Sum(Order.Amount))
 //
-// Several go into one struct, and so into one store:
+// [All] computes several aggregates in one struct, and therefore in one state store:
 //
 //	type Customer struct {
 //		Orders  int64
@@ -18,10 +17,9 @@
 //		aggregate.Into(func(c *Customer) *aggregate.Pick[int64] { return &c.Largest }, aggregate.Max(Order.Amount)),
 //	)
 //
-// A field may be added later: its aggregate begins empty in the rows that there are.
+// A field may be added in a later version; it starts empty in existing rows. If a function fails or a sum overflows,
+// the value changes none of the fields.
 //
-// A value whose function fails, or that does not fit, changes nothing, in any of the
-// fields. All aggregates can be merged, and so serve windows that overlap, and
-// sessions. Those that can take a value out again serve tables that are grouped:
-// Count, Sum and Average.
+// All aggregates can be merged, so they work with overlapping windows and sessions. Grouped tables also need to remove
+// values, which [Count], [Sum] and [Average] support.
 package aggregate

@@ -5,53 +5,52 @@ import (
 	"time"
 )
 
-// A Pick is one of the values that went into an aggregate.
+// Pick is the value selected by [First], [Last], [Min] or [Max], with its event time.
 type Pick[T any] struct {
 	Value T
-	Time  time.Time // the event time of the record that it is from; zero if there is none
+	Time  time.Time // event time of the selected record; zero if none was selected
 }
 
-// Found reports whether there was anything to pick.
+// Found reports whether a value has been selected.
 func (p Pick[T]) Found() bool { return !p.Time.IsZero() }
 
-// Get returns the value; the zero one if there is none.
+// Get returns the selected value, or the zero value if there is none.
 func (p Pick[T]) Get() T { return p.Value }
 
-// First picks what f makes of the value with the earliest event time; of equal times,
-// of the one that came first.
+// First returns an aggregate that keeps the result of f for the record with the earliest event time. On a tie, the
+// first to arrive wins.
 func First[V, T any](f func(V) T) Aggregate[V, Pick[T]] {
-	return picking(f, nil, func(old, p Pick[T]) bool { return p.Time.Before(old.Time) })
+	return pickBy(f, nil, func(old, p Pick[T]) bool { return p.Time.Before(old.Time) })
 }
 
-// Last picks what f makes of the value with the latest event time; of equal times, of
-// the one that came last.
+// Last returns an aggregate that keeps the result of f for the record with the latest event time. On a tie, the last to
+// arrive wins.
 func Last[V, T any](f func(V) T) Aggregate[V, Pick[T]] {
-	return picking(f, nil, func(old, p Pick[T]) bool { return !p.Time.Before(old.Time) })
+	return pickBy(f, nil, func(old, p Pick[T]) bool { return !p.Time.Before(old.Time) })
 }
 
-// Min picks the least that f makes of a value; of equal ones the earliest. NaN is left
-// out: if there is nothing else, there is no pick.
+// Min returns an aggregate that keeps the smallest result of f. On a tie, the earliest event time wins. NaN is ignored,
+// so Found is false if all results are NaN.
 func Min[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return picking(f, isNaN[N], func(old, p Pick[N]) bool {
+	return pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value < old.Value || p.Value == old.Value && p.Time.Before(old.Time)
 	})
 }
 
-// Max picks the greatest that f makes of a value; of equal ones the earliest. NaN is
-// left out, as by Min.
+// Max returns an aggregate that keeps the largest result of f. On a tie, the earliest event time wins. NaN is ignored.
 func Max[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return picking(f, isNaN[N], func(old, p Pick[N]) bool {
+	return pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value > old.Value || p.Value == old.Value && p.Time.Before(old.Time)
 	})
 }
 
 func isNaN[N cmp.Ordered](n N) bool { return n != n }
 
-// picking keeps one of what f makes of values. ignores says what does not count, and
-// better whether a pick takes the place of another, which came before.
-func picking[V, T any](f func(V) T, ignores func(T) bool, better func(old, p Pick[T]) bool) Aggregate[V, Pick[T]] {
+// pickBy returns an aggregate that keeps one result of f. The optional ignores excludes results, and better reports
+// whether the candidate p replaces old.
+func pickBy[V, T any](f func(V) T, ignores func(T) bool, better func(old, p Pick[T]) bool) Aggregate[V, Pick[T]] {
 	if f == nil {
-		return failed[V, Pick[T]](errNil)
+		return invalid[V, Pick[T]](errNil)
 	}
 	put := func(old *Pick[T], p Pick[T]) {
 		if p.Found() && (!old.Found() || better(*old, p)) {

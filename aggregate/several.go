@@ -6,18 +6,17 @@ import (
 	"slices"
 )
 
-// A List is the first of the values that went into an aggregate, as many as it may
-// hold.
+// List is the accumulator of [Collect]: the first values, up to a limit.
 type List[T any] struct {
 	Values  []T
-	Dropped int64 // how many came after them
+	Dropped int64 // number of values beyond the limit
 }
 
-// Collect keeps what f makes of the first n values, in the order in which they came,
-// and counts those that follow.
+// Collect returns an aggregate that keeps the results of f for the first n values, in arrival order, and counts the
+// rest.
 func Collect[V, T any](n int, f func(V) T) Aggregate[V, List[T]] {
-	if err := bounded(n, f == nil); err != nil {
-		return failed[V, List[T]](err)
+	if err := validateLimit(n, f == nil); err != nil {
+		return invalid[V, List[T]](err)
 	}
 	return New(Definition[V, T, List[T]]{
 		Take: func(_ *List[T], v V, _ int64) T { return f(v) },
@@ -45,33 +44,33 @@ func truncate[T any](values *[]T, dropped *int64, n int) {
 	}
 }
 
-func bounded(n int, isNil bool) error {
+func validateLimit(n int, isNil bool) error {
 	if isNil {
 		return errNil
 	}
 	if n < 1 {
-		return fmt.Errorf("the aggregate may hold %d values: it must be 1 or more", n)
+		return fmt.Errorf("invalid aggregate size limit %d: must be at least 1", n)
 	}
 	return nil
 }
 
-// A Ranking is the values with the greatest scores, as many as it may hold.
+// Ranking is the accumulator of [Top]: the highest-scoring values, up to a limit.
 type Ranking[T any, N cmp.Ordered] struct {
-	Places  []Place[T, N] // the greatest first
-	Dropped int64         // how many others there were
+	Places  []Place[T, N] // highest score first
+	Dropped int64         // number of values that are not in Places
 }
 
-// A Place is one of a Ranking.
+// Place is one entry of a [Ranking].
 type Place[T any, N cmp.Ordered] struct {
 	Value T
 	Score N
 }
 
-// Top keeps what f makes of the n values with the greatest scores, and counts the
-// others. Of equal scores, the one that came first is greater; NaN is the least.
+// Top returns an aggregate that keeps the results of f for the n highest-scoring values, and counts the rest. On a tie,
+// the first to arrive ranks higher. NaN ranks lowest.
 func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate[V, Ranking[T, N]] {
-	if err := bounded(n, f == nil || score == nil); err != nil {
-		return failed[V, Ranking[T, N]](err)
+	if err := validateLimit(n, f == nil || score == nil); err != nil {
+		return invalid[V, Ranking[T, N]](err)
 	}
 	put := func(r *Ranking[T, N], p Place[T, N]) {
 		truncate(&r.Places, &r.Dropped, n)
@@ -87,7 +86,7 @@ func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate
 		if i == n {
 			return
 		}
-		// Others may hold the places that there were: they are left alone.
+		// Copy on write, because other accumulators may share the slice.
 		places := make([]Place[T, N], 0, min(len(r.Places)+1, n))
 		places = append(append(places, r.Places[:i]...), p)
 		r.Places = append(places, r.Places[i:min(len(r.Places), n-1)]...)

@@ -57,12 +57,12 @@ func (c *call[V, A]) term(i int) *A {
 	return &c.extra[i]
 }
 
-func (w *within[V, S, A]) hasTerms() bool { return w.outer.hasTerms() }
-func (w *within[V, S, A]) term(i int) *A  { return w.field(w.outer.term(i)) }
+func (w *fieldStep[V, S, A]) hasTerms() bool { return w.outer.hasTerms() }
+func (w *fieldStep[V, S, A]) term(i int) *A  { return w.field(w.outer.term(i)) }
 
-func (w *within[V, S, A]) update(s *S, t terms[S], ch *rowChange[V]) bool {
+func (w *fieldStep[V, S, A]) update(s *S, t terms[S], ch *rowChange[V]) bool {
 	w.outer = t
-	return w.of.update(w.field(s), w, ch)
+	return w.inner.update(w.field(s), w, ch)
 }
 
 func (all steps[V, S]) update(s *S, t terms[S], ch *rowChange[V]) (needsTerms bool) {
@@ -72,7 +72,7 @@ func (all steps[V, S]) update(s *S, t terms[S], ch *rowChange[V]) (needsTerms bo
 	return needsTerms
 }
 
-func (s *defined[V, X, A]) update(a *A, t terms[A], ch *rowChange[V]) bool {
+func (s *definitionStep[V, X, A]) update(a *A, t terms[A], ch *rowChange[V]) bool {
 	if s.updater != nil {
 		return s.updater(a, t, ch)
 	}
@@ -99,9 +99,9 @@ func sumUpdater[V any, N Number](f func(V) N) updater[V, N] {
 		case isFloat:
 			return updateFloat(sum, t, whole, removed, added)
 		case (*sum-removed > *sum) == (removed < 0):
-			*sum = plus(*sum-removed, added)
+			*sum = checkedAdd(*sum-removed, added)
 		default: // subtracting first overflows; if the final sum fits, adding first does not
-			*sum = minus(plus(*sum, added), removed)
+			*sum = checkedSub(checkedAdd(*sum, added), removed)
 		}
 		return false
 	}
@@ -152,7 +152,8 @@ func updateFloat[A any, N Number](a *A, t terms[A], field func(*A) *N, removed, 
 	return !s.isOrdinary()
 }
 
-// A floatSum keeps apart the values that would destroy the rest of a sum.
+// floatSum tracks NaN, infinities and huge values separately, so that removing them restores the sum of the other
+// values.
 type floatSum [termCount]float64
 
 func (s *floatSum) isOrdinary() bool {

@@ -6,36 +6,31 @@ import (
 	"fmt"
 )
 
-// A Participant is a task, as the protocol sees it.
+// Participant is a task that takes part in a commit.
 type Participant interface {
-	// Flush turns what changed into changelog records and updates.
+	// Flush emits the task's dirty rows as changelog records and table updates.
 	Flush(commit int64) error
 	// Offsets returns the offsets to commit: none if the task did nothing since
 	// the last commit.
 	Offsets() ([]Offset, error)
-	// Committed tells that the interval is final, and was at wall, ms since the
-	// epoch.
+	// Committed notifies the task that the commit succeeded at time wall, in Unix milliseconds.
 	Committed(commit, wall int64)
 }
 
-// A Log is what is written to: a Kafka client with one transaction at a time,
-// or what stands for it in a test.
+// Log is the target of a commit: a Kafka client with at most one open transaction, or a test fake.
 type Log interface {
-	// Flush waits until everything that was written is acknowledged, and returns
-	// the first failure.
+	// Flush waits until all produced records are acknowledged, and returns the first error.
 	Flush(ctx context.Context) error
-	// CommitOffsets adds offsets to the transaction; without one, it commits
-	// them at once.
+	// CommitOffsets adds offsets to the open transaction, or commits them immediately if there is none.
 	CommitOffsets(ctx context.Context, offsets []Offset) error
-	// End commits the transaction, if there is one. After an error its outcome
-	// is not known.
+	// End commits the open transaction, if any. After an error, the outcome is unknown.
 	End(ctx context.Context) error
 }
 
-// A Point is a place in the protocol at which a process may die.
+// Point names a step of the commit protocol at which tests can inject a crash.
 type Point string
 
-// The points, in order.
+// Crash injection points, in protocol order.
 const (
 	AfterPoll      Point = "after poll"
 	AfterProcess   Point = "after process"
@@ -49,11 +44,10 @@ const (
 	BetweenClosing Point = "between two steps of a closing"
 )
 
-// A Hook is called at each point. An error stops the worker dead, as a crash
-// would; only tests have one.
+// Hook is a test callback that runs at each [Point]. Returning an error simulates a crash of the worker.
 type Hook func(Point) error
 
-// Reach calls the hook, if there is one.
+// Reach calls h, unless it is nil, and wraps any error in a [CrashError].
 func (h Hook) Reach(p Point) error {
 	if h == nil {
 		return nil
@@ -64,7 +58,7 @@ func (h Hook) Reach(p Point) error {
 	return nil
 }
 
-// A CrashError stops a worker dead at a point: a test asked for it.
+// CrashError is a simulated crash, injected by a test [Hook]. The worker stops without cleaning up.
 type CrashError struct {
 	Point Point
 	Err   error
@@ -73,35 +67,35 @@ type CrashError struct {
 func (e *CrashError) Error() string { return fmt.Sprintf("crash %s: %v", e.Point, e.Err) }
 func (e *CrashError) Unwrap() error { return e.Err }
 
-// A NotCommittedError says that an interval was not committed, or that it is
-// not known whether it was. The tasks must be opened anew from what Kafka says.
+// NotCommittedError reports that a commit failed or that its outcome is unknown. The tasks must be reopened from the
+// offsets committed in Kafka.
 type NotCommittedError struct {
-	Doubt bool // the transaction's end was asked for, and not answered by success
+	Doubt bool // the outcome is unknown: the commit was requested but not confirmed
 	Err   error
 }
 
 func (e *NotCommittedError) Error() string {
 	if e.Doubt {
-		return fmt.Sprintf("the outcome of a commit is in doubt: %v", e.Err)
+		return fmt.Sprintf("commit outcome is unknown: %v", e.Err)
 	}
-	return fmt.Sprintf("a commit failed: %v", e.Err)
+	return fmt.Sprintf("commit failed: %v", e.Err)
 }
 
 func (e *NotCommittedError) Unwrap() error { return e.Err }
 
-// An Interval is what one commit covers.
+// Interval is the work of all tasks of a worker between two commits, which is committed as one transaction.
 type Interval struct {
 	Number   int64
 	Tasks    []Participant
 	Log      Log
-	Controls func() error // writes watermark control records
+	Controls func() error // writes the watermark records
 	Wall     func() int64
 	Hook     Hook
 }
 
-// Commit runs the protocol. It returns a *NotCommittedError when the interval
-// was not, or may not have been, committed; any other error is the tasks' own,
-// and nothing was committed. It reports whether there was anything to commit.
+// Commit runs the commit protocol and reports whether there were offsets to commit. It returns a [*NotCommittedError]
+// if the commit failed in Kafka or its outcome is unknown. Any other error comes from a task, and means that nothing
+// was committed.
 func (i *Interval) Commit(ctx context.Context) (bool, error) {
 	for _, t := range i.Tasks {
 		if err := t.Flush(i.Number); err != nil {
@@ -131,14 +125,14 @@ func (i *Interval) Commit(ctx context.Context) (bool, error) {
 
 func (i *Interval) end(ctx context.Context, offsets []Offset) error {
 	if err := i.Log.Flush(ctx); err != nil {
-		return &NotCommittedError{Err: fmt.Errorf("not everything could be written: %w", err)}
+		return &NotCommittedError{Err: fmt.Errorf("cannot produce all records: %w", err)}
 	}
 	if err := errors.Join(i.Hook.Reach(AfterFlush), i.Hook.Reach(BeforeOffsets)); err != nil {
 		return err
 	}
 	if len(offsets) > 0 {
 		if err := i.Log.CommitOffsets(ctx, offsets); err != nil {
-			return &NotCommittedError{Err: fmt.Errorf("the offsets were not accepted: %w", err)}
+			return &NotCommittedError{Err: fmt.Errorf("cannot commit offsets: %w", err)}
 		}
 	}
 	if err := errors.Join(i.Hook.Reach(AfterOffsets), i.Hook.Reach(BeforeEnd)); err != nil {

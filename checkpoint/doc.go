@@ -1,17 +1,16 @@
-// Package checkpoint is the commit protocol: outputs, changelog, offsets and
-// state become final together, in one Kafka transaction, or not at all.
+// Package checkpoint implements the commit protocol, which commits output records, state changelogs and input offsets
+// atomically in one Kafka transaction. It is used by the engine; applications do not need it.
 //
-// A commit ends an interval of a worker, for all of its tasks:
+// A worker commits all of its tasks together, in this order:
 //
-//  1. The tasks flush: dirty rows become changelog records and updates.
-//  2. Watermark control records are written behind them.
-//  3. The producer is flushed. Any error: the interval is dropped.
-//  4. The offsets of what was processed are added to the transaction, with the
-//     tasks' watermarks as their metadata; the group's generation fences them.
-//  5. The transaction is ended.
-//  6. Only now are the interval's values committed, and may reach Pebble.
+//  1. The tasks flush their dirty rows as changelog records and table updates.
+//  2. Watermark records are written after the data.
+//  3. The producer is flushed. Any error aborts the transaction.
+//  4. The processed offsets are added to the transaction, with the tasks' watermarks as metadata. The group
+//     generation fences zombies.
+//  5. The transaction is committed.
+//  6. The tasks mark their rows as committed. Only then may the rows be written to Pebble.
 //
-// An interval that was not committed, for whatever reason, leaves no trace: its
-// tasks are opened anew from what Kafka says was committed. So is one whose end
-// is in doubt, after the doubt has been settled.
+// After a failed commit, the tasks discard their uncommitted state and reopen from the offsets committed in Kafka. If
+// the outcome is unknown, they do the same once the transaction has been resolved.
 package checkpoint

@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// A Frontier records how far a state store has closed, as the watermark that would have had the same effect with no grace
-// period. Unlike the task's watermark, it keeps its meaning when the grace period or the operators upstream change.
+// Frontier is the event time up to which a state store has closed its windows, expressed as the equivalent watermark
+// with no grace period. Unlike the task's watermark, it stays valid when the grace period or upstream operators change.
 // Used by the engine; applications do not need it.
 type Frontier struct {
 	Store  uint64 // FNV-1a hash of the store's name, so that long names cannot overflow the metadata
 	Closed int64  // everything up to here has been emitted
-	Target int64  // where an interrupted closing ends; equal to Closed if there is none
+	Target int64  // goal of a partly finished pass of closing windows; equal to Closed if there is none
 }
 
-// MaxFrontiers is the number of frontiers that always fit into MaxMeta between two closings.
+// MaxFrontiers is the number of frontiers that is guaranteed to fit in [MaxMeta] bytes while Meta.Stores is empty.
 const MaxFrontiers = 150
 
 // Frontiers are encoded as an extra entry of Meta.Stores, under a name that no store can have. Readers of format 1 reject

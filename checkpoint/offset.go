@@ -9,62 +9,58 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An Offset is what a commit says of one input partition of a task.
+// Offset is the committed position of one input partition of a task.
 type Offset struct {
 	Topic     string
 	Partition int32
-	Offset    int64 // of the next record to process; -1 if nothing was committed
+	Offset    int64 // next offset to process; -1 if none is committed
 	Meta      Meta
-	// Epoch is that of the partition's leader when the record before Offset was
-	// written, or -1 if that is not known: it tells whether the log still holds what
-	// was processed.
+	// Epoch is the leader epoch of the record before Offset, or -1 if unknown. It is used to detect log truncation.
 	Epoch int32
 }
 
-// Meta is kept as the metadata of a committed offset. Watermarks are ms since
-// the epoch, or watermark.None.
+// Meta is the metadata stored with a committed offset. Watermarks are in Unix milliseconds, or watermark.None.
 type Meta struct {
 	Partition int64 // the input partition's watermark
 	Task      int64 // the task's watermark
-	Fired     int64 // everything due at this watermark has been closed
-	Idle      bool  // the input partition was idle, and held nothing back; for those who look on
-	// Stores says how far each store had closed, if a closing was interrupted:
-	// Fired is then behind Task.
+	Fired     int64 // all windows and timers due at this watermark have fired
+	Idle      bool  // the input partition was idle; used only for monitoring
+	// Stores holds the progress of each state store if the commit happened while windows were being closed. Fired is
+	// then less than Task.
 	Stores []StoreProgress
-	// Topic is the id of the input's topic: one that is deleted and made again has
-	// another.
+	// Topic is the Kafka topic ID, used to detect a deleted and recreated topic.
 	Topic [16]byte `json:"-"`
-	// Partitions is how many the topic had when this one was first read; 0 if that
-	// is not known. Those that were added later are read from their beginning.
+	// Partitions is the topic's partition count when this partition was first read, or 0 if unknown. Partitions added
+	// later are read from their earliest offset.
 	Partitions int32 `json:"-"`
-	// Frontiers records how far each store that closes by time has closed.
+	// Frontiers holds the event time up to which each time-based state store has closed its windows.
 	Frontiers []Frontier `json:"-"`
 }
 
-// A StoreProgress is how far the closings of a store had come.
+// StoreProgress records how far a state store had got in closing windows at a commit, so that it can resume without
+// emitting duplicates.
 type StoreProgress struct {
 	Store  string
 	Closed int64
-	After  string // the last row that was emitted of what closes later
+	After  string // last row emitted from the windows that close after Closed
 }
 
-// NoMeta is the metadata of a partition that nothing was committed for.
+// NoMeta is the metadata of a partition without a committed offset.
 var NoMeta = Meta{Partition: watermark.None, Task: watermark.None, Fired: watermark.None}
 
-// MaxMeta is the most bytes of metadata that brokers accept, by default
-// (offset.metadata.max.bytes).
+// MaxMeta is the maximum size of offset metadata in bytes: the broker default of offset.metadata.max.bytes.
 const MaxMeta = 4096
 
-// Versions of the metadata. The first said neither what is idle nor which topic it was.
+// Metadata format versions. Version 1 lacks Idle, Topic and Partitions.
 const (
 	metaVersion      = 2
 	metaVersionFirst = 1
 )
 
-// ErrMetaTooLong is returned for metadata that brokers would not accept.
-var ErrMetaTooLong = errors.New("the position of an interrupted closing does not fit into offset metadata")
+// ErrMetaTooLong is returned by [Meta.Encode] if the result would exceed [MaxMeta].
+var ErrMetaTooLong = errors.New("window closing progress exceeds the size limit of offset metadata")
 
-// Encode returns the metadata as text.
+// Encode returns the base64 string that is committed with the offset.
 func (m Meta) Encode() (string, error) {
 	b := []byte{metaVersion}
 	for _, w := range []int64{m.Partition, m.Task, m.Fired} {
@@ -95,15 +91,15 @@ func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// DecodeMeta reads what Encode wrote. Empty text, as other programs commit it,
-// is NoMeta.
+// DecodeMeta parses the output of [Meta.Encode]. An empty string, which other Kafka clients commit, decodes to
+// [NoMeta].
 func DecodeMeta(text string) (Meta, error) {
 	if text == "" {
 		return NoMeta, nil
 	}
 	b, err := base64.RawStdEncoding.DecodeString(text)
 	if err != nil {
-		return NoMeta, fmt.Errorf("offset metadata %.40q is not Weir's: %w", text, err)
+		return NoMeta, fmt.Errorf("offset metadata %.40q was not written by Weir: %w", text, err)
 	}
 	d := reader{b: b}
 	version := d.take(1)[0]
@@ -124,7 +120,7 @@ func DecodeMeta(text string) (Meta, error) {
 		}
 	}
 	if d.err == nil && len(d.b) > 0 {
-		d.err = errors.New("bytes are left over")
+		d.err = errors.New("unexpected trailing bytes")
 	}
 	if d.err != nil {
 		return NoMeta, fmt.Errorf("offset metadata %.40q: %w", text, d.err)
@@ -132,7 +128,7 @@ func DecodeMeta(text string) (Meta, error) {
 	return m, nil
 }
 
-// A reader takes bytes apart and remembers the first error.
+// reader decodes fields from a byte slice and keeps the first error.
 type reader struct {
 	b   []byte
 	err error
@@ -141,7 +137,7 @@ type reader struct {
 func (r *reader) take(n uint64) []byte {
 	if n > uint64(len(r.b)) {
 		if r.err == nil {
-			r.err = errors.New("it is cut short")
+			r.err = errors.New("data is truncated")
 		}
 		r.b = nil
 		return make([]byte, min(n, 1))

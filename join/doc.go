@@ -1,3 +1,3 @@
-// Package join says how far apart in event time two records of one key may be and still meet, how long each waits for the
-// other, and which of them leave alone. It is pure: it holds no records and reads no clock.
+// Package join defines the windows of stream-stream joins: which records match, how long they are buffered, and when
+// unmatched records are emitted. It is pure: it stores no records and reads no clock.
 package join

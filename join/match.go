@@ -1,17 +1,18 @@
 package join
 
-// A Row is what is looked at of a record: its side, its event time, and the watermark that it carried, both in ms.
+// Row is the join metadata of a record: its side, its event time and its carried watermark (the watermark of its source
+// partition when it was read). Times are in Unix milliseconds.
 type Row struct {
 	Side          Side
 	Time, Carried int64
 }
 
-// Late reports whether a record comes too late to wait: the watermark that it carries says that its wait is over.
+// Late reports whether r is late: its carried watermark has already reached its expiry time, [Window.OverAt].
 func (w Window) Late(r Row) bool { return w.OverAt(r.Side, r.Time) <= r.Carried }
 
-// Meet reports whether two records of different sides, neither of them late, meet: their times match, and neither's wait
-// was over by the watermark that the other carried. Which of the two came first makes no difference, so that schedules of
-// the same input agree. Records that are no further behind their watermark than the grace always meet if they match.
+// Meet reports whether two records from opposite sides, neither of them late, are joined: their timestamps match, and
+// neither had expired at the other's carried watermark. The result is independent of arrival order. Matching records
+// that lag their watermarks by at most the grace period are always joined.
 func (w Window) Meet(a, b Row) bool {
 	if a.Side == Right {
 		a, b = b, a
@@ -19,25 +20,26 @@ func (w Window) Meet(a, b Row) bool {
 	return w.Matches(a.Time, b.Time) && w.OverAt(Left, a.Time) > b.Carried && w.OverAt(Right, b.Time) > a.Carried
 }
 
-// A Kind says which records leave a join alone, having met none by the end of their wait.
+// Kind is the join type. It determines which unmatched records are emitted when they expire.
 type Kind byte
 
-// The kinds of joins.
+// Join types.
 const (
-	Inner     Kind = iota // none
-	LeftOuter             // those of the left side
-	FullOuter             // those of both sides
+	Inner     Kind = iota // emits no unmatched records
+	LeftOuter             // emits unmatched left records
+	FullOuter             // emits unmatched records of both sides
 )
 
-// Keeps reports whether a record of side s that met none leaves alone.
+// Keeps reports whether the join emits unmatched records of side s.
 func (k Kind) Keeps(s Side) bool { return k == FullOuter || k == LeftOuter && s == Left }
 
-// String names the kind: inner, left or outer.
+// String returns "inner", "left" or "outer".
 func (k Kind) String() string { return [...]string{"inner", "left", "outer"}[k] }
 
-// HoldMs returns how far the output of a join of kind k is behind its input, in ms: the grace, and the longest wait of a
-// side whose records may leave alone, at their own time. A result of records no further behind their watermarks than the
-// grace is then never late downstream. The wait of the side given to [Window.KeepTime] counts too.
+// HoldMs returns how far the output watermark of a join of kind k lags its input watermark, in milliseconds. It is the
+// grace period plus the largest [Window.ReachMs] of any side whose timestamps are kept in delayed output: outer sides,
+// and the side passed to [Window.KeepTime]. This ensures that results of records within the grace period are not late
+// downstream.
 func (w Window) HoldMs(k Kind) int64 {
 	reach := int64(0)
 	for s := Left; s <= Right; s++ {
@@ -48,8 +50,8 @@ func (w Window) HoldMs(k Kind) int64 {
 	return reach + w.grace
 }
 
-// Pair returns the time of what a join makes of two records, the later of theirs, and the watermark that it carries: the
-// higher of theirs, held back by hold.
+// Pair returns the event time and carried watermark of a join result: the later of the two timestamps, and the higher
+// of the two watermarks minus hold.
 func Pair(a, b Row, hold int64) (time, carried int64) {
 	return max(a.Time, b.Time), heldBack(max(a.Carried, b.Carried), hold)
 }
@@ -66,11 +68,11 @@ func (w Window) PairTime(a, b Row) int64 {
 	return b.Time
 }
 
-// Alone returns the watermark that a record carries which leaves alone: the last at which it still waited, held back by
-// hold. Its time stays what it was.
+// Alone returns the carried watermark for an unmatched record that an outer join emits: the last watermark before the
+// record expired, minus hold. The record keeps its timestamp.
 func (w Window) Alone(s Side, time, hold int64) (carried int64) {
 	return heldBack(w.OverAt(s, time)-1, hold)
 }
 
-// heldBack is a watermark less hold. Before all time there is no further back.
-func heldBack(watermark, hold int64) int64 { return add(watermark, -hold) }
+// heldBack returns watermark - hold, saturating at math.MinInt64.
+func heldBack(watermark, hold int64) int64 { return satAdd(watermark, -hold) }

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// A Side is one of the two inputs of a join.
+// Side identifies one of the two inputs of a join.
 type Side byte
 
-// The sides. Left is the stream whose method makes the join.
+// Join sides. Left is the stream on which the join method is called.
 const (
 	Left Side = iota
 	Right
@@ -19,30 +19,31 @@ const (
 // Other returns the opposite side.
 func (s Side) Other() Side { return 1 - s }
 
-// A Window bounds how far apart in event time a left and a right record may be: they match if -before <= right - left <=
-// after, both ends included. Make one with [Within] or [Between]; the zero Window matches equal times only, as Within(0)
-// does. A Window is a small immutable value, comparable with == and safe for concurrent use.
+// Window is the time window of a stream-stream join. Two records match if their timestamps satisfy -before <= right -
+// left <= after. Create one with [Within] or [Between]; the zero value equals Within(0). A Window is immutable,
+// comparable with == and safe for concurrent use.
 type Window struct {
 	before, after, grace int64 // ms
-	cut                  bool  // a duration was not a whole number of milliseconds
+	fractional           bool  // a duration was not a whole number of milliseconds
 	keepsTime            bool  // pairs have the event time of timeSide
 	timeSide             Side
 }
 
-// Within matches records at most d apart, in either order. d is a number of whole milliseconds, not negative.
+// Within returns a window that matches records at most d apart, in either order. d must be a non-negative whole number
+// of milliseconds.
 func Within(d time.Duration) Window { return Between(d, d) }
 
-// Between matches a left record with right records from before earlier to after later, in whole milliseconds. Either may
-// be negative, as long as something is left between them: Between(-time.Second, time.Minute) matches right records that
-// are at least a second and at most a minute later.
+// Between returns a window that matches a left record at time t with right records in [t-before, t+after]. Both bounds
+// must be whole milliseconds. Either may be negative if the range is not empty: Between(-time.Second, time.Minute)
+// matches right records from one second to one minute later.
 func Between(before, after time.Duration) Window {
-	return Window{before: before.Milliseconds(), after: after.Milliseconds(), cut: fraction(before) || fraction(after)}
+	return Window{before: before.Milliseconds(), after: after.Milliseconds(), fractional: isFractional(before) || isFractional(after)}
 }
 
-// Grace keeps both sides d longer, in whole milliseconds, for records that are behind the watermark. It is zero unless
-// said.
+// Grace sets the grace period: both sides are buffered for d longer, to match records that arrive behind the watermark.
+// d must be whole milliseconds. The default is zero.
 func (w Window) Grace(d time.Duration) Window {
-	w.grace, w.cut = d.Milliseconds(), w.cut || fraction(d)
+	w.grace, w.fractional = d.Milliseconds(), w.fractional || isFractional(d)
 	return w
 }
 
@@ -53,13 +54,13 @@ func (w Window) KeepTime(s Side) Window {
 	return w
 }
 
-func fraction(d time.Duration) bool { return d%time.Millisecond != 0 }
+func isFractional(d time.Duration) bool { return d%time.Millisecond != 0 }
 
-// GraceMs returns the grace in milliseconds.
+// GraceMs returns the grace period in milliseconds.
 func (w Window) GraceMs() int64 { return w.grace }
 
-// ReachMs returns how much later than a record of a side one of the other side may be and still match it, in
-// milliseconds; zero if none may be later.
+// ReachMs returns how many milliseconds the window extends past the timestamp of a record of side s, or zero if only
+// earlier records can match.
 func (w Window) ReachMs(s Side) int64 {
 	if s == Left {
 		return max(w.after, 0)
@@ -67,29 +68,29 @@ func (w Window) ReachMs(s Side) int64 {
 	return max(w.before, 0)
 }
 
-// Matches reports whether the times of a left and a right record, in ms, are close enough.
+// Matches reports whether a left and a right timestamp, in milliseconds, are within the window.
 func (w Window) Matches(left, right int64) bool {
 	lo, hi := w.Range(Left, left)
 	return lo <= right && right <= hi
 }
 
-// Range returns the times, both included, of the records of the other side that one of side s at ms matches.
+// Range returns the inclusive range of timestamps on the other side that match a record of side s with timestamp ms.
 func (w Window) Range(s Side, ms int64) (lo, hi int64) {
 	before, after := w.before, w.after
 	if s == Right {
 		before, after = after, before
 	}
-	return add(ms, -before), add(ms, after)
+	return satAdd(ms, -before), satAdd(ms, after)
 }
 
-// OverAt returns the watermark at which the wait of a record of side s at ms is over: no record of the other side that
-// matches it is expected any more, and the grace has passed. It is ms + ReachMs + GraceMs + 1.
+// OverAt returns the watermark at which a record of side s with timestamp ms expires, because no more matches are
+// expected and the grace period has passed: ms + ReachMs + GraceMs + 1.
 func (w Window) OverAt(s Side, ms int64) int64 {
-	return add(add(ms, w.ReachMs(s)+w.grace), 1)
+	return satAdd(satAdd(ms, w.ReachMs(s)+w.grace), 1)
 }
 
-// add returns a+b, or the end of time that lies beyond it.
-func add(a, b int64) int64 {
+// satAdd returns a+b, saturating at the limits of int64.
+func satAdd(a, b int64) int64 {
 	switch sum := a + b; {
 	case b >= 0 && sum < a:
 		return math.MaxInt64
@@ -100,26 +101,26 @@ func add(a, b int64) int64 {
 	}
 }
 
-// Validate returns what is wrong with the description, joined, or nil. A Window that it refuses must not be used.
+// Validate returns all problems with the window as one joined error, or nil. An invalid Window must not be used.
 func (w Window) Validate() error {
 	var errs []error
 	if w.before+w.after < 0 {
-		errs = append(errs, fmt.Errorf("join: nothing lies between %v before and %v after", ms(w.before), ms(w.after)))
+		errs = append(errs, fmt.Errorf("join: the window from %v before to %v after is empty", ms(w.before), ms(w.after)))
 	}
 	if w.grace < 0 {
 		errs = append(errs, fmt.Errorf("join: grace %v is negative", ms(w.grace)))
 	}
 	if w.timeSide > Right {
-		errs = append(errs, fmt.Errorf("join: KeepTime of side %d: use join.Left or join.Right", w.timeSide))
+		errs = append(errs, fmt.Errorf("join: invalid KeepTime side %d: use join.Left or join.Right", w.timeSide))
 	}
-	if w.cut {
+	if w.fractional {
 		errs = append(errs, errors.New("join: before, after or grace is not a whole number of milliseconds"))
 	}
 	return errors.Join(errs...)
 }
 
-// String describes the window, as in "join before 10s after 5s grace 1m0s". Equal descriptions mean equal windows, and the
-// form is stable: it is recorded beside the state that was built with it.
+// String returns a description such as "join before 10s after 5s grace 1m0s". Equal descriptions mean equal windows.
+// The format is stable because it is stored with the state.
 func (w Window) String() string {
 	text := fmt.Sprintf("join before %v after %v", ms(w.before), ms(w.after))
 	switch {

@@ -5,7 +5,7 @@ import (
 	"reflect"
 )
 
-// An appender is a writer to the end of a byte slice.
+// appender is an io.Writer that appends to a byte slice.
 type appender struct{ buf []byte }
 
 func (a *appender) Write(p []byte) (int, error) {
@@ -18,13 +18,14 @@ func (a *appender) WriteByte(c byte) error {
 	return nil
 }
 
-// decodeError is the error of bytes that are no value of type t in the given format.
+// decodeError wraps a decoding failure with the format, input size and target type.
 func decodeError(format string, t reflect.Type, size int, err error) error {
-	return fmt.Errorf("serde: %s of %d bytes is no %v: %w", format, size, t, err)
+	return fmt.Errorf("serde: cannot decode %s of %d bytes as %v: %w", format, size, t, err)
 }
 
-// recovered, when deferred, turns a panic in a type's own decoding method into an error: bad input must not stop the program.
-func recovered(err *error, format string, t reflect.Type, size int) {
+// recoverDecode, when deferred, converts a panic in a custom decoding method to an error, so that bad input cannot
+// crash the program.
+func recoverDecode(err *error, format string, t reflect.Type, size int) {
 	if r := recover(); r != nil {
 		*err = decodeError(format, t, size, fmt.Errorf("panic: %v", r))
 	}

@@ -4,8 +4,7 @@ import (
 	"fmt"
 )
 
-// String is the serde of strings: their bytes as they are, Kafka's String serde. Bytes that are not UTF-8 pass unchanged, where
-// Java would replace them.
+// String encodes a string as its raw bytes, like Kafka's String serde. Unlike Java, it preserves invalid UTF-8.
 var String stringSerde
 
 type stringSerde struct{}
@@ -16,7 +15,7 @@ func (stringSerde) Describe() string                            { return "string
 func (stringSerde) canonical() bool                             { return true }
 func (stringSerde) total() bool                                 { return true }
 
-// Bytes is the serde of byte slices: the bytes as they are, Kafka's ByteArray serde. A nil slice comes back empty.
+// Bytes passes byte slices through unchanged, like Kafka's ByteArray serde. A nil slice decodes as an empty slice.
 var Bytes bytesSerde
 
 type bytesSerde struct{}
@@ -29,7 +28,7 @@ func (bytesSerde) Describe() string { return "bytes" }
 func (bytesSerde) canonical() bool  { return true }
 func (bytesSerde) total() bool      { return true }
 
-// Bool is the serde of booleans: one byte, 0 or 1, Kafka's Boolean serde.
+// Bool encodes a bool as one byte, 0 or 1, like Kafka's Boolean serde.
 var Bool boolSerde
 
 type boolSerde struct{}
@@ -46,7 +45,7 @@ func (boolSerde) Decode(src []byte) (bool, error) {
 		return false, sizeError("bool", len(src), 1)
 	}
 	if src[0] > 1 {
-		return false, fmt.Errorf("serde: bool of byte 0x%02x, want 0 or 1", src[0])
+		return false, fmt.Errorf("serde: invalid bool byte 0x%02x, want 0 or 1", src[0])
 	}
 	return src[0] == 1, nil
 }

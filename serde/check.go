@@ -9,32 +9,32 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A finding is a reason why some value of a type would not come back whole from msgpack.
+// finding is one reason why a type would not round-trip through msgpack.
 type finding struct {
-	path  string // from the type that was checked, such as "main.Order.Lines[].price"
-	why   string
-	fatal bool // encoding such a type would stop the program, so it must not be tried
+	path   string // path from the checked type, such as "main.Order.Lines[].price"
+	reason string
+	fatal  bool // encoding the type would crash the program, so it must not be attempted
 }
 
-// A checker walks a type as msgpack does and collects what would be lost.
+// checker traverses a type the way msgpack does and collects the data that would be lost.
 type checker struct {
-	findings  []finding
-	unordered string                // the path of the first map written in no fixed order
-	recursive bool                  // a value may contain values of its own type
-	parts     map[reflect.Type]bool // types that msgpack takes apart: not basic ones, nor those that encode themselves
-	times     map[reflect.Type]bool // types in which a time.Time may be; nil if there is none
-	visited   map[visit]bool
-	open      map[reflect.Type]int // how often a type is on the way from the root to here
+	findings   []finding
+	unordered  string                // path of the first map that is encoded in nondeterministic order
+	recursive  bool                  // a value may contain values of its own type
+	composites map[reflect.Type]bool // types that msgpack traverses; excludes basic types and types with custom codecs
+	times      map[reflect.Type]bool // types that may contain a time.Time; nil if there are none
+	visited    map[visit]bool
+	open       map[reflect.Type]int // occurrences of each type on the current path, to detect recursion
 }
 
-// A place is where in a value a type was met.
-type place struct {
+// location is a position within the checked type.
+type location struct {
 	path        string
-	addressable bool // msgpack can take the address: nothing under a map's keys and values can be
-	key         bool // it is in a map's key
+	addressable bool // msgpack can take the value's address; false inside map keys and values
+	key         bool // inside a map key
 }
 
-func (p place) at(suffix string) place { p.path += suffix; return p }
+func (p location) at(suffix string) location { p.path += suffix; return p }
 
 type visit struct {
 	typ              reflect.Type
@@ -46,25 +46,25 @@ var spanType = reflect.TypeFor[window.Span]()
 // checked caches the read-only results of check, because every task looks up its serdes when it opens.
 var checked sync.Map // reflect.Type to *checker
 
-// check walks t.
+// check analyzes t. The result is cached and must not be modified.
 func check(t reflect.Type) *checker {
 	if c, ok := checked.Load(t); ok {
 		return c.(*checker)
 	}
-	c := &checker{parts: map[reflect.Type]bool{}, visited: map[visit]bool{}, open: map[reflect.Type]int{}}
-	c.walk(t, place{path: t.String(), addressable: true})
-	if holders := holdersOfTime(t); holders[t] {
+	c := &checker{composites: map[reflect.Type]bool{}, visited: map[visit]bool{}, open: map[reflect.Type]int{}}
+	c.walk(t, location{path: t.String(), addressable: true})
+	if holders := typesContainingTime(t); holders[t] {
 		c.times = holders
 	}
 	checked.Store(t, c)
 	return c
 }
 
-// fatal returns an error if msgpack must not be tried on the type at all.
+// fatal returns an error if encoding the type with msgpack would crash.
 func (c *checker) fatal() error {
 	for _, f := range c.findings {
 		if f.fatal {
-			return fmt.Errorf("serde: MessagePack: %s: %s", f.path, f.why)
+			return fmt.Errorf("serde: MessagePack: %s: %s", f.path, f.reason)
 		}
 	}
 	return nil
@@ -74,16 +74,16 @@ func (c *checker) fatal() error {
 func (c *checker) err() error {
 	var errs []error
 	for _, f := range c.findings {
-		errs = append(errs, fmt.Errorf("\t%s: %s", f.path, f.why))
+		errs = append(errs, fmt.Errorf("\t%s: %s", f.path, f.reason))
 	}
 	return errors.Join(errs...)
 }
 
-func (c *checker) find(p place, format string, args ...any) {
-	c.findings = append(c.findings, finding{path: p.path, why: fmt.Sprintf(format, args...)})
+func (c *checker) report(p location, format string, args ...any) {
+	c.findings = append(c.findings, finding{path: p.path, reason: fmt.Sprintf(format, args...)})
 }
 
-func (c *checker) walk(t reflect.Type, p place) {
+func (c *checker) walk(t reflect.Type, p location) {
 	if c.open[t] > 0 && t.Kind() != reflect.Pointer {
 		c.recursive = true
 	}
@@ -98,57 +98,57 @@ func (c *checker) walk(t reflect.Type, p place) {
 	switch {
 	case t == timeType:
 		if p.key {
-			c.find(p, "a time.Time in a map's key comes back in another zone, as another key; use UnixMilli")
+			c.report(p, "a time.Time in a map key decodes with a different location and becomes a different key; use UnixMilli")
 		}
 	case t == spanType:
-		c.find(p, "a window.Span has unexported fields; for keys with a window use serde.Windowed or serde.TimeWindowed")
+		c.report(p, "a window.Span has unexported fields; for keys with a window use serde.Windowed or serde.TimeWindowed")
 	case t.Kind() == reflect.Pointer:
 		c.pointer(t, p)
 	case t.Kind() == reflect.Interface:
-		c.find(p, "it is an interface (%v), and the type of its value is not written", t)
-	case codecOf(t).own():
-		c.own(t, p)
+		c.report(p, "the dynamic type of an interface (%v) is not encoded", t)
+	case codecOf(t).isCustom():
+		c.customCodec(t, p)
 	default:
 		c.kind(t, p)
 	}
 }
 
-func (c *checker) pointer(t reflect.Type, p place) {
-	c.parts[t] = true
+func (c *checker) pointer(t reflect.Type, p location) {
+	c.composites[t] = true
 	elem := t.Elem()
 	for seen := map[reflect.Type]bool{t: true}; elem.Kind() == reflect.Pointer; elem = elem.Elem() {
 		if seen[elem] {
-			c.findings = append(c.findings, finding{p.path, "it points to pointers without end", true})
+			c.findings = append(c.findings, finding{p.path, "the pointer type is infinitely recursive", true})
 			return
 		}
 		seen[elem] = true
 	}
 	switch elem = t.Elem(); {
 	case p.key:
-		c.find(p, "a pointer in a map's key comes back as another pointer, another key")
+		c.report(p, "a pointer in a map key decodes to a new address and becomes a different key")
 		return
 	case elem.Kind() == reflect.Pointer || elem.Kind() == reflect.Slice || elem.Kind() == reflect.Map:
-		c.find(p, "it points to a %v, and a nil pointer cannot be told from a pointer to nil", elem.Kind())
+		c.report(p, "for a pointer to a %v, a nil pointer and a pointer to nil have the same encoding", elem.Kind())
 	}
 	p.addressable = true
 	c.walk(elem, p)
 }
 
-// own checks a type that encodes itself.
-func (c *checker) own(t reflect.Type, p place) {
+// customCodec checks a type that has its own encoding methods.
+func (c *checker) customCodec(t reflect.Type, p location) {
 	use := codecOf(t)
-	if why := use.fault(t); why != "" {
-		c.find(p, "%s", why)
+	if why := use.problem(t); why != "" {
+		c.report(p, "%s", why)
 		return
 	}
 	if use.byPtr && !p.addressable {
-		c.find(p, "%s are methods of *%v, which msgpack cannot call on a part of a map; give them value receivers or store pointers",
+		c.report(p, "%s are methods of *%v, which msgpack cannot call on map keys or values; use value receivers or store pointers",
 			codecPairs[use.enc].name, t)
 	}
 }
 
-func (c *checker) kind(t reflect.Type, p place) {
-	c.parts[t] = !isFlat(t)
+func (c *checker) kind(t reflect.Type, p location) {
+	c.composites[t] = !isFlat(t)
 	switch t.Kind() {
 	case reflect.Struct:
 		c.structure(t, p)
@@ -161,7 +161,7 @@ func (c *checker) kind(t reflect.Type, p place) {
 		if t.Elem().Kind() != reflect.Uint8 {
 			c.walk(t.Elem(), p.at("[]"))
 		} else if !p.addressable && t.Elem() != reflect.TypeFor[byte]() {
-			c.find(p, "msgpack cannot copy an array of %v out of a map", t.Elem())
+			c.report(p, "msgpack cannot encode an array of %v inside a map", t.Elem())
 		}
 	case reflect.Map:
 		if t.Key() != reflect.TypeFor[string]() || t.Elem() != reflect.TypeFor[string]() && t.Elem() != reflect.TypeFor[bool]() {
@@ -174,13 +174,13 @@ func (c *checker) kind(t reflect.Type, p place) {
 		p.key = true
 		c.walk(t.Key(), p.at("[key]"))
 	case reflect.Uintptr:
-		c.findings = append(c.findings, finding{p.path, "msgpack has no encoding of uintptr", true})
+		c.findings = append(c.findings, finding{p.path, "msgpack cannot encode uintptr", true})
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Complex64, reflect.Complex128:
-		c.find(p, "it is a %v, which cannot be encoded", t.Kind())
+		c.report(p, "a %v cannot be encoded", t.Kind())
 	}
 }
 
-func (c *checker) structure(t reflect.Type, p place) {
+func (c *checker) structure(t reflect.Type, p location) {
 	l := layoutOf(t)
 	for _, f := range l.findings {
 		f.path = p.path + f.path
@@ -195,15 +195,15 @@ func (c *checker) structure(t reflect.Type, p place) {
 	}
 }
 
-// omitEmpty checks that what msgpack takes for empty in a type is the value that a missing field has.
-func (c *checker) omitEmpty(t reflect.Type, p place) {
+// omitEmpty checks that every value that msgpack omits as empty equals the zero value that a missing field decodes to.
+func (c *checker) omitEmpty(t reflect.Type, p location) {
 	zeroer := t.Implements(zeroerType)
 	switch {
 	case t.Kind() == reflect.Pointer && zeroer:
-		c.find(p, "with omitempty msgpack does not write a pointer to something that IsZero, and it comes back nil")
-	case t.Kind() == reflect.Struct && codecOf(t).own() && !zeroer:
-		// msgpack looks at the exported fields for emptiness, and a type with methods of its own usually has none.
-		c.find(p, "with omitempty msgpack never writes it, because %v has no method IsZero", t)
+		c.report(p, "with omitempty, a non-nil pointer whose IsZero returns true is omitted and decodes as nil")
+	case t.Kind() == reflect.Struct && codecOf(t).isCustom() && !zeroer:
+		// msgpack decides emptiness from exported fields, and a type with a custom codec usually has none.
+		c.report(p, "with omitempty, the field is always omitted because %v has no method IsZero", t)
 	}
 }
 

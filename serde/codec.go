@@ -12,11 +12,11 @@ import (
 
 var timeType = reflect.TypeFor[time.Time]()
 
-// A methodOf finds one method of a type. Its name is a constant in each, or the linker could no longer drop unused methods from
-// the whole program.
+// methodOf looks up one method of a type. Each implementation passes a constant name to MethodByName, because a
+// variable name would disable the linker's dead method elimination for the whole program.
 type methodOf func(reflect.Type) (reflect.Method, bool)
 
-// A codecPair is a pair of methods by which a type takes over its encoding inside msgpack.
+// codecPair is a pair of custom encoding and decoding methods that msgpack recognizes.
 type codecPair struct {
 	name     string
 	enc, dec reflect.Type
@@ -58,17 +58,17 @@ var codecPairs = [...]codecPair{
 func marshalMsgOf(t reflect.Type) (reflect.Method, bool)   { return t.MethodByName("MarshalMsg") }
 func unmarshalMsgOf(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("UnmarshalMsg") }
 
-// A codecUse is how msgpack encodes and decodes a type that is not a pointer, an interface or time.Time.
+// codecUse describes which methods msgpack uses for a type other than a pointer, an interface or time.Time.
 type codecUse struct {
-	enc, dec int  // the pairs of codecPairs that it takes, or -1
+	enc, dec int  // indexes into codecPairs, or -1
 	byPtr    bool // the encoder needs the value's address
-	mixed    bool // a pointer to the type is treated otherwise than the type
+	mixed    bool // msgpack picks different methods for T and *T
 }
 
-// own reports whether the type's own methods encode and decode it.
-func (u codecUse) own() bool { return u.enc >= 0 || u.dec >= 0 }
+// isCustom reports whether msgpack uses the type's own encoding or decoding methods.
+func (u codecUse) isCustom() bool { return u.enc >= 0 || u.dec >= 0 }
 
-// codecOf returns how msgpack treats t: methods of t go before those of *t.
+// codecOf returns the methods that msgpack uses for t. Methods of t take precedence over those of *t.
 func codecOf(t reflect.Type) codecUse {
 	use := codecUse{enc: -1, dec: -1}
 	for i := len(codecPairs) - 1; i >= 0; i-- {
@@ -92,17 +92,17 @@ func codecOf(t reflect.Type) codecUse {
 	return use
 }
 
-// fault says why the methods would not bring a value of t back whole, or returns "".
-func (u codecUse) fault(t reflect.Type) string {
+// problem explains why the custom methods would not round-trip a value of type t, or returns "".
+func (u codecUse) problem(t reflect.Type) string {
 	if u.enc != u.dec {
-		return fmt.Sprintf("msgpack would encode it %s but decode it %s", codecName(u.enc, 0), codecName(u.dec, 1))
+		return fmt.Sprintf("msgpack would encode the type %s but decode it %s", codecName(u.enc, 0), codecName(u.dec, 1))
 	}
 	pair := codecPairs[u.enc]
 	if u.mixed {
-		return fmt.Sprintf("it has %s, but *%v has other methods that msgpack prefers, so it may be encoded in two ways", pair.name, t)
+		return fmt.Sprintf("the type has %s, but *%v has other methods that msgpack prefers, so it may be encoded in two ways", pair.name, t)
 	}
 	if promoted(t, pair.methods[0]) || promoted(t, pair.methods[1]) {
-		return fmt.Sprintf("it has %s from an embedded field, which would be encoded alone; give the field a name", pair.name)
+		return fmt.Sprintf("the type inherits %s from an embedded field, so its other fields would be lost; give the field a name", pair.name)
 	}
 	return ""
 }
@@ -118,8 +118,8 @@ func codecName(pair, half int) string {
 	return names[pair][half]
 }
 
-// promoted reports whether the struct type t has the method only because a field is embedded, while it has other fields too: the
-// method then encodes one field of several.
+// promoted reports whether struct type t inherits the method from an embedded field and has other fields, which that
+// method would not encode.
 func promoted(t reflect.Type, method methodOf) bool {
 	if t.Kind() != reflect.Struct || !embedsBesideOthers(t) {
 		return false
@@ -131,7 +131,7 @@ func promoted(t reflect.Type, method methodOf) bool {
 	if !ok {
 		return false
 	}
-	// Reflection does not tell promoted methods from declared ones, but their code is written by the compiler, in no file.
+	// Reflection does not distinguish promoted methods, but their compiler-generated wrappers have no source file.
 	fn := runtime.FuncForPC(m.Func.Pointer())
 	if fn == nil {
 		return false

@@ -7,18 +7,19 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// Default returns the serde of a type that nobody chose one for: what state and internal topics use.
+// Default returns the serde that state stores and internal topics use for T unless the application chooses another:
 //
-//   - string, []byte, bool, int32, int64, float64, uuid.UUID, and other types of those kinds, also int, uint32 and uint64: the
-//     built-in of that kind
+//   - string, []byte, bool, int, int32, int64, uint32, uint64, float64, uuid.UUID and named types of those kinds:
+//     the matching built-in serde
 //   - protocol buffer messages: [Protobuf]
-//   - all else: [MsgPack]
+//   - all other types: [MsgPack]
 //
-// State is written and read back at moments that the engine chooses, so a value must come back whole, or results would depend
-// on those moments. Default therefore refuses types that MessagePack would lose a part of, with an error that names each part:
-// unexported fields and fields with the tag "-", interfaces, functions, channels, embedded pointers, pointers to pointers, and
-// the like. A type whose own methods encode it (see [MsgPack]) is taken at its word. Times come back as the same instant in UTC;
-// for values, the engine adds [Lossless], which keeps their location.
+// The engine may encode and decode state at any time, so a lossy encoding would make results nondeterministic. Default
+// therefore returns an error that lists every part of T that MessagePack would lose, such as unexported fields, fields
+// tagged "-", interfaces, functions, channels, embedded pointers and pointers to pointers. Types with their own
+// encoding methods (see [MsgPack]) are trusted.
+//
+// Times decode as the same instant in UTC. For values, the engine adds [Lossless], which preserves their location.
 func Default[T any]() (Serde[T], error) {
 	t := reflect.TypeFor[T]()
 	for _, s := range [...]any{String, Bytes, Bool, Int32, Int64, Float64, UUID} {
@@ -32,30 +33,29 @@ func Default[T any]() (Serde[T], error) {
 	if s := ofKind[T](); s != nil && !encodesAsMsgpack(t) {
 		return s, nil
 	}
-	if hasOwnMsgpack(t) {
+	if hasMsgpMethods(t) {
 		return MsgPack[T](), nil
 	}
-	if err := refusal(t); err != nil {
+	if err := checkDefault(t); err != nil {
 		return nil, err
 	}
 	return MsgPack[T](), nil
 }
 
-// encodesAsMsgpack reports whether t has methods that are about MessagePack alone.
+// encodesAsMsgpack reports whether t has MessagePack-specific encoding methods.
 func encodesAsMsgpack(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
-	return hasOwnMsgpack(t) || p.Implements(reflect.TypeFor[msgpack.CustomEncoder]()) || p.Implements(reflect.TypeFor[msgpack.Marshaler]())
+	return hasMsgpMethods(t) || p.Implements(reflect.TypeFor[msgpack.CustomEncoder]()) || p.Implements(reflect.TypeFor[msgpack.Marshaler]())
 }
 
-// refusal returns why t has no default serde, or nil.
-func refusal(t reflect.Type) error {
+// checkDefault returns an error if MessagePack is not a safe default for t.
+func checkDefault(t reflect.Type) error {
 	if t.Kind() == reflect.Struct && reflect.PointerTo(t).Implements(messageType) {
 		return fmt.Errorf("serde: no default for %v: it is a protocol buffer message, which must not be copied; use *%v", t, t)
 	}
 	if err := check(t).err(); err != nil {
-		return fmt.Errorf("serde: no default for %v, because it would not come back whole:\n%w\n"+
-			"Change the type, as by exporting its fields, give it methods EncodeMsgpack and DecodeMsgpack, or choose a serde for it "+
-			"with Topology.Use", t, err)
+		return fmt.Errorf("serde: no default for %v, because encoding would lose data:\n%w\nChange the type (for example, export "+
+			"its fields), implement EncodeMsgpack and DecodeMsgpack, or register a serde with Topology.Use", t, err)
 	}
 	return nil
 }

@@ -5,12 +5,11 @@ import (
 	"reflect"
 )
 
-// checkDepth returns an error if v is nested deeper than what Decode accepts, as a value that points to itself is: the encoder
-// would follow it until the program's stack is used up. It is called for types that contain themselves only, and follows the
-// types in parts.
+// checkDepth returns an error if v is nested deeper than Decode accepts. This catches cyclic values, which would
+// overflow the encoder's stack. It is called only for recursive types, and descends only into the types in parts.
 func checkDepth(v reflect.Value, parts map[reflect.Type]bool, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf("it is nested deeper than %d, or contains itself", maxDepth)
+		return fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
 	}
 	if !parts[v.Type()] {
 		return nil
@@ -48,5 +47,5 @@ func checkDepth(v reflect.Value, parts map[reflect.Type]bool, depth int) error {
 	return nil
 }
 
-// isFlat reports whether values of type t hold no others.
+// isFlat reports whether t is a boolean, numeric or string type.
 func isFlat(t reflect.Type) bool { return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String }

@@ -1,20 +1,20 @@
-// Package serde turns typed keys and values into bytes and back.
+// Package serde provides serializers and deserializers (serdes) for keys and values.
 //
-// A topic names a serde for its keys and one for its values; state and internal topics use [Default] unless the program chose
-// another. The built-ins write what Kafka's own serializers write, so that Java clients can read the topics:
+// Each topic has a key serde and a value serde. State stores and internal topics use [Default] unless the application
+// chooses another. The built-in serdes are compatible with Kafka's Java serializers:
 //
 //	String, Bytes, Bool, Int32, Int64, Float64, UUID   Kafka's String, ByteArray, Boolean, Integer, Long, Double, UUID
 //	Time                                               a Long of milliseconds since the epoch
 //	TimeWindowed, Windowed                             Kafka Streams' time-windowed and session-windowed keys
 //	StoreWindowed                                      keys in the changelogs of Kafka Streams' window stores
 //
-// Structs travel as [MsgPack] by default, or as [JSON] or [Protobuf].
+// Structs are encoded with [MsgPack] (the default), [JSON] or [Protobuf].
 //
-// # What a serde promises
+// # Guarantees
 //
-// Decode refuses bytes that are not exactly one value: missing and trailing bytes are errors that name the type and the sizes.
-// It does not panic and keeps no part of what it was given. Append adds to the slice it is given and touches nothing before
-// its end; when it fails it returns the slice as it was. All serdes here may be used by several goroutines at once.
+// Decode accepts exactly one value: missing or trailing bytes cause an error that names the type and the sizes. It
+// never panics or retains its input. Append leaves the existing contents of its slice unchanged, and returns the
+// original slice on failure. All serdes in this package are safe for concurrent use.
 //
-// Null is not a serde's business: a record without a value is a tombstone and never reaches Decode.
+// Serdes do not handle null: a record with a null value is a tombstone and never reaches Decode.
 package serde

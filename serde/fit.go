@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// The decoder cuts a number down to its Go type without a word: 300 becomes 44 in an int8. So the numbers of a record are
-// compared with the types that they go to before it is decoded. That takes a walk through the record along its type, which most
-// are spared: the scan notes how large numbers are encoded, and a type knows which of those it may be too small for.
+// The msgpack decoder silently truncates integers: 300 becomes 44 in an int8. This file range-checks the numbers of a
+// record against their target types before decoding. Most records skip the check, because the scanner records which
+// integer widths occur, and only widths that could overflow a target type require it.
 
-// A class is a set of encodings of integers.
+// class is a bit set of MessagePack integer encodings.
 type class uint16
 
 const (
 	class8 class = 1 << iota // unsigned
 	class16
 	class32
-	class64     // up to the greatest int64
-	classHuge   // beyond it
+	class64     // up to math.MaxInt64
+	classHuge   // above math.MaxInt64
 	classBelow0 // -32 to -1, in one byte
 	classInt8
 	classInt16
@@ -28,52 +28,52 @@ const (
 	classInt64
 )
 
-// ranges are the least and the greatest number of each class.
+// ranges holds the value range of each class.
 var ranges = map[class]bounds{
 	class8: {0, math.MaxUint8}, class16: {0, math.MaxUint16}, class32: {0, math.MaxUint32}, class64: {0, math.MaxInt64},
 	classHuge: {0, math.MaxUint64}, classBelow0: {-32, 0}, classInt8: {math.MinInt8, math.MaxInt8},
 	classInt16: {math.MinInt16, math.MaxInt16}, classInt32: {math.MinInt32, math.MaxInt32}, classInt64: {math.MinInt64, math.MaxInt64},
 }
 
-// bounds are the least and the greatest integer of a type.
+// bounds is an inclusive integer range.
 type bounds struct {
 	min int64
 	max uint64
 }
 
-// beyond are the classes that hold numbers out of bounds.
-func (b bounds) beyond() (c class) {
-	for is, r := range ranges {
+// overflowClasses returns the classes that can represent numbers outside b.
+func (b bounds) overflowClasses() (c class) {
+	for bit, r := range ranges {
 		if r.min < b.min || r.max > b.max {
-			c |= is
+			c |= bit
 		}
 	}
 	return c
 }
 
-// A target is a type that numbers of a record go to, or that is made of such types. It is nil for all others.
+// target describes a numeric or container type that input is decoded into. Other types have a nil target.
 type target struct {
 	typ       reflect.Type
-	bounds    // of a number
+	bounds    // for numeric types
 	key, elem *target
-	fields    map[string]*target // of a struct, by their names in the encoding
-	list      []*target          // of a struct, in order
+	fields    map[string]*target // struct fields by encoded name
+	list      []*target          // struct fields in order
 }
 
-// targets makes the targets of a type and of those that it is made of.
+// targets builds and caches the targets of a type and its component types.
 type targets struct {
-	made   map[reflect.Type]*target
-	beyond class // of any of them
+	byType      map[reflect.Type]*target
+	mayOverflow class // classes that could overflow any of the types
 }
 
 func (ts *targets) of(t reflect.Type) *target {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if to, ok := ts.made[t]; ok {
+	if to, ok := ts.byType[t]; ok {
 		return to
 	}
-	if t == timeType || t.Kind() == reflect.Interface || codecOf(t).own() {
+	if t == timeType || t.Kind() == reflect.Interface || codecOf(t).isCustom() {
 		return nil
 	}
 	to := &target{typ: t}
@@ -83,34 +83,34 @@ func (ts *targets) of(t reflect.Type) *target {
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		to.bounds = bounds{0, math.MaxUint64 >> (64 - t.Bits())}
 	case reflect.Float32, reflect.Float64:
-		to.bounds = bounds{math.MinInt64, math.MaxInt64} // the decoder takes integers for floats, but greater ones for negative
+		to.bounds = bounds{math.MinInt64, math.MaxInt64} // the decoder accepts integers for floats, but reads larger ones as negative
 	case reflect.Slice, reflect.Array:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return nil
 		}
-		ts.made[t] = to
+		ts.byType[t] = to
 		to.elem = ts.of(t.Elem())
 		return to
 	case reflect.Map:
-		ts.made[t] = to
+		ts.byType[t] = to
 		to.key, to.elem = ts.of(t.Key()), ts.of(t.Elem())
 		return to
 	case reflect.Struct:
-		ts.made[t] = to
+		ts.byType[t] = to
 		ts.structure(to)
 		return to
 	default:
 		return nil
 	}
-	ts.made[t] = to
-	ts.beyond |= to.beyond()
+	ts.byType[t] = to
+	ts.mayOverflow |= to.overflowClasses()
 	return to
 }
 
-// structure finds the fields of a struct. Where two have one name, the decoder's choice is not second-guessed.
+// structure fills in the field targets of a struct. Structs with duplicate field names are not checked.
 func (ts *targets) structure(to *target) {
 	l := layoutOf(to.typ)
-	if l.doubled {
+	if l.duplicateNames {
 		return
 	}
 	to.fields = map[string]*target{}
@@ -121,7 +121,7 @@ func (ts *targets) structure(to *target) {
 	}
 	for name, path := range l.names {
 		field, ok := at[path]
-		if !ok { // an embedded struct, which may also be written as a whole
+		if !ok { // an embedded struct, which may also be encoded as a nested value
 			f, _ := to.typ.FieldByName(strings.TrimPrefix(path, "."))
 			field = ts.of(f.Type)
 		}
@@ -129,18 +129,18 @@ func (ts *targets) structure(to *target) {
 	}
 }
 
-// A fitter walks through bytes that a scanner has passed.
-type fitter struct{ scanner }
+// rangeChecker traverses input that a scanner has already validated, and checks it against the target type.
+type rangeChecker struct{ scanner }
 
-// check returns an error that names the first number that does not fit where it goes.
-func (f *fitter) check(src []byte, to *target) error {
+// check returns an error for the first number that overflows its target type.
+func (f *rangeChecker) check(src []byte, to *target) error {
 	f.src, f.off = src, 0
 	err := f.value(to)
 	f.src = nil
 	return err
 }
 
-func (f *fitter) value(to *target) error {
+func (f *rangeChecker) value(to *target) error {
 	c := codes[f.src[f.off]]
 	switch {
 	case to == nil:
@@ -148,37 +148,37 @@ func (f *fitter) value(to *target) error {
 		return f.number(to, int(c.size))
 	case to.typ.Kind() == reflect.Map && c.kind == kindMap:
 		for range f.enter(c) {
-			if err := within("[key]", f.value(to.key)); err != nil {
+			if err := prependPath("[key]", f.value(to.key)); err != nil {
 				return err
 			}
-			if err := within("[value]", f.value(to.elem)); err != nil {
+			if err := prependPath("[value]", f.value(to.elem)); err != nil {
 				return err
 			}
 		}
 		return nil
 	case to.typ.Kind() == reflect.Struct && c.kind == kindMap:
-		return f.named(to, f.enter(c))
+		return f.mapFields(to, f.enter(c))
 	case to.typ.Kind() != reflect.Map && c.kind == kindArray:
-		return f.listed(to, f.enter(c))
+		return f.arrayElements(to, f.enter(c))
 	}
-	return f.skip() // if it does not belong there, the decoder says so
+	return f.skip() // the decoder reports type mismatches
 }
 
-// enter passes over a header, and returns how many values follow.
-func (f *fitter) enter(c code) int {
+// enter consumes a container header and returns its length.
+func (f *rangeChecker) enter(c code) int {
 	start := f.off
 	f.off += int(c.size)
 	return f.length(start, c)
 }
 
-// skip passes over a value.
-func (f *fitter) skip() error {
+// skip consumes one value.
+func (f *rangeChecker) skip() error {
 	f.exts = f.exts[:0]
 	return f.values(1, 0)
 }
 
-// named checks the fields of a struct that is written as a map.
-func (f *fitter) named(to *target, n int) error {
+// mapFields checks the fields of a struct encoded as a map.
+func (f *rangeChecker) mapFields(to *target, n int) error {
 	for range n {
 		start := f.off
 		if c := codes[f.src[start]]; c.kind == kindString {
@@ -189,34 +189,34 @@ func (f *fitter) named(to *target, n int) error {
 		}
 		name := f.src[start:f.off]
 		if err := f.value(to.fields[string(name)]); err != nil {
-			return within("."+string(name), err)
+			return prependPath("."+string(name), err)
 		}
 	}
 	return nil
 }
 
-// listed checks the elements of a list, or the fields of a struct that is written as one.
-func (f *fitter) listed(to *target, n int) error {
+// arrayElements checks the elements of a list, or the fields of a struct encoded as an array.
+func (f *rangeChecker) arrayElements(to *target, n int) error {
 	for i := range n {
 		elem := to.elem
 		if i < len(to.list) {
 			elem = to.list[i]
 		}
 		if err := f.value(elem); err != nil {
-			return within(fmt.Sprintf("[%d]", i), err)
+			return prependPath(fmt.Sprintf("[%d]", i), err)
 		}
 	}
 	return nil
 }
 
-// number compares a value of so many bytes with the type that it goes to.
-func (f *fitter) number(to *target, size int) error {
+// number checks one fixed-size value of size bytes against its target type.
+func (f *rangeChecker) number(to *target, size int) error {
 	first, b := f.src[f.off], f.src[f.off+1:f.off+size]
 	f.off += size
 	var wide [8]byte
 	copy(wide[8-len(b):], b)
 	n := binary.BigEndian.Uint64(wide[:])
-	isWhole := to.typ.Kind() < reflect.Float32
+	isInteger := to.typ.Kind() < reflect.Float32
 	switch {
 	case first < 0x80 || first >= 0xe0:
 		return to.signed(int64(int8(first)))
@@ -224,30 +224,30 @@ func (f *fitter) number(to *target, size int) error {
 		shift := 64 - 8*len(b)
 		return to.signed(int64(n<<shift) >> shift)
 	case first >= 0xcc && first <= 0xcf && n > to.max:
-		return &misfitError{value: n, typ: to.typ}
-	case first == 0xca && isWhole:
-		return &misfitError{value: math.Float32frombits(uint32(n)), typ: to.typ}
-	case first == 0xcb && (isWhole || to.typ.Kind() == reflect.Float32):
-		return &misfitError{value: math.Float64frombits(n), typ: to.typ}
+		return &overflowError{value: n, typ: to.typ}
+	case first == 0xca && isInteger:
+		return &overflowError{value: math.Float32frombits(uint32(n)), typ: to.typ}
+	case first == 0xcb && (isInteger || to.typ.Kind() == reflect.Float32):
+		return &overflowError{value: math.Float64frombits(n), typ: to.typ}
 	}
 	return nil
 }
 
 func (to *target) signed(n int64) error {
 	if n < to.min || n > 0 && uint64(n) > to.max {
-		return &misfitError{value: n, typ: to.typ}
+		return &overflowError{value: n, typ: to.typ}
 	}
 	return nil
 }
 
-// A misfitError is about a number that its Go type cannot hold.
-type misfitError struct {
+// overflowError reports a number that its Go type cannot represent.
+type overflowError struct {
 	path  string
 	value any
 	typ   reflect.Type
 }
 
-func (e *misfitError) Error() string {
+func (e *overflowError) Error() string {
 	text := fmt.Sprintf("the number %v does not fit into %v", e.value, e.typ)
 	if e.path == "" {
 		return text
@@ -255,9 +255,9 @@ func (e *misfitError) Error() string {
 	return strings.TrimPrefix(e.path, ".") + ": " + text
 }
 
-// within says where in a value an error was.
-func within(step string, err error) error {
-	if e, ok := err.(*misfitError); ok {
+// prependPath adds step to the front of the field path if err is an overflowError.
+func prependPath(step string, err error) error {
+	if e, ok := err.(*overflowError); ok {
 		e.path = step + e.path
 	}
 	return err

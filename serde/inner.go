@@ -1,7 +1,8 @@
 package serde
 
-// WindowBytes returns how many bytes at the end of each encoded key say its window: 8 for [TimeWindowed], 16 for [Windowed], and
-// 0 for all serdes whose keys have none. Kafka Streams places windowed keys on partitions by what stands before them.
+// WindowBytes returns the length of the window suffix in keys encoded by s: 8 for [TimeWindowed], 12 for
+// [StoreWindowed], 16 for [Windowed] and 0 for other serdes. Kafka Streams partitions windowed keys by the bytes before
+// this suffix.
 func WindowBytes(s any) int {
 	if w, ok := s.(interface{ windowBytes() int }); ok {
 		return w.windowBytes()

@@ -8,22 +8,22 @@ import (
 	"sync"
 )
 
-// JSON returns a serde that writes and reads what encoding/json's Marshal and Unmarshal do, with the same struct tags. Decode
-// ignores object members that T has no field for. Unexported fields and values behind interfaces do not come back as they were.
+// JSON returns a serde that is compatible with Marshal and Unmarshal of encoding/json, including struct tags. Decode
+// ignores unknown fields. Unexported fields and the dynamic types of interface values are not preserved.
 func JSON[T any]() Serde[T] {
 	return &jsonSerde[T]{slots: sync.Pool{New: func() any { return new(jsonSlot[T]) }}}
 }
 
 type jsonSerde[T any] struct{ slots sync.Pool }
 
-// A jsonSlot is where a value stays while it is encoded or decoded. The encoder takes a pointer, and a pointer to a parameter or
-// result would cost an allocation each time.
+// jsonSlot is pooled storage for a value being encoded or decoded. Taking the address of a parameter or result instead
+// would allocate on every call.
 type jsonSlot[T any] struct {
 	value T
 	out   appender
 }
 
-// jsonLikeV1 makes json/v2, which can write into a buffer of ours, write the bytes of encoding/json's Marshal.
+// jsonLikeV1 makes json/v2, which can write to our buffer, produce the same output as encoding/json.
 var jsonLikeV1 = json.DefaultOptionsV1()
 
 func (s *jsonSerde[T]) Append(dst []byte, v T) ([]byte, error) {
@@ -33,13 +33,13 @@ func (s *jsonSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	out := slot.out.buf
 	s.release(slot)
 	if err != nil {
-		return dst, fmt.Errorf("serde: JSON of %v: %w", reflect.TypeFor[T](), err)
+		return dst, fmt.Errorf("serde: cannot encode %v as JSON: %w", reflect.TypeFor[T](), err)
 	}
 	return out, nil
 }
 
 func (s *jsonSerde[T]) Decode(src []byte) (v T, err error) {
-	defer recovered(&err, "JSON", reflect.TypeFor[T](), len(src))
+	defer recoverDecode(&err, "JSON", reflect.TypeFor[T](), len(src))
 	slot := s.slots.Get().(*jsonSlot[T])
 	defer s.release(slot)
 	if err := json.Unmarshal(src, &slot.value); err != nil {
@@ -48,7 +48,7 @@ func (s *jsonSerde[T]) Decode(src []byte) (v T, err error) {
 	return slot.value, nil
 }
 
-// release empties the slot, so that the pool keeps nothing of its user's alive, and gives it back.
+// release clears the slot, so that it retains no caller data, and returns it to the pool.
 func (s *jsonSerde[T]) release(slot *jsonSlot[T]) {
 	*slot = jsonSlot[T]{}
 	s.slots.Put(slot)

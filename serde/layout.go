@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// A layout is how msgpack sees a struct: its fields with those of embedded structs between them.
+// layout lists the fields of a struct as msgpack encodes them, with embedded structs inlined.
 type layout struct {
-	fields   []layoutField
-	asArray  bool // the struct asks to be an array, by a field _msgpack
-	findings []finding
-	doubled  bool              // two fields have one name
-	names    map[string]string // the name of each field in the encoding, and the path of the one that has it
+	fields         []layoutField
+	asArray        bool // a _msgpack field requests array encoding
+	findings       []finding
+	duplicateNames bool              // two fields have the same encoded name
+	names          map[string]string // field path by encoded name
 }
 
 type layoutField struct {
-	name      string // in the encoding
-	path      string // from the struct, with a leading dot
+	name      string // encoded name
+	path      string // relative to the struct, with a leading dot
 	typ       reflect.Type
 	omitEmpty bool
 }
@@ -44,11 +44,11 @@ func layoutWithin(t reflect.Type, outer []reflect.Type) *layout {
 		}
 		switch {
 		case tag.name == "-":
-			l.lose(path, `it has the tag "-", so it is not written`)
+			l.reportLoss(path, `the field has the tag "-" and is not encoded`)
 		case f.PkgPath != "" && !f.Anonymous:
-			l.lose(path, "it is unexported, so it is not written")
+			l.reportLoss(path, "the field is unexported and is not encoded")
 		case tag.has("intern"):
-			l.findings = append(l.findings, finding{path, "interned strings need a stream, but each record is read alone", true})
+			l.findings = append(l.findings, finding{path, "interned strings are not supported, because each record is decoded independently", true})
 		default:
 			l.add(f, tag, omitAll || tag.has("omitempty"), outer)
 		}
@@ -56,8 +56,8 @@ func layoutWithin(t reflect.Type, outer []reflect.Type) *layout {
 	return l
 }
 
-func (l *layout) lose(path, why string) {
-	l.findings = append(l.findings, finding{path: path, why: why})
+func (l *layout) reportLoss(path, reason string) {
+	l.findings = append(l.findings, finding{path: path, reason: reason})
 }
 
 // add adds a field that msgpack writes, or the fields of an embedded struct in its place.
@@ -67,16 +67,16 @@ func (l *layout) add(f reflect.StructField, tag fieldTag, omitEmpty bool, outer 
 		name = f.Name
 	}
 	if f.Anonymous && !tag.has("noinline") && l.inline(f, tag, outer) {
-		l.take(name, path)
+		l.claimName(name, path)
 		return
 	}
 	if f.PkgPath != "" {
-		l.lose(path, "it is of an unexported type and embedded, and msgpack cannot set it")
+		l.reportLoss(path, "msgpack cannot set an embedded field of an unexported type")
 		return
 	}
-	l.take(name, path)
+	l.claimName(name, path)
 	if alias := tag.value("alias"); alias != "" {
-		l.take(alias, path)
+		l.claimName(alias, path)
 	}
 	l.fields = append(l.fields, layoutField{name, path, f.Type, omitEmpty})
 }
@@ -87,11 +87,11 @@ func (l *layout) inline(f reflect.StructField, tag fieldTag, outer []reflect.Typ
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if t.Kind() != reflect.Struct || t == timeType || codecOf(t).own() {
+	if t.Kind() != reflect.Struct || t == timeType || codecOf(t).isCustom() {
 		return false
 	}
 	if slices.Contains(outer, t) {
-		l.findings = append(l.findings, finding{path, "it embeds a type in itself, which msgpack follows without end", true})
+		l.findings = append(l.findings, finding{path, "the type embeds itself, which makes msgpack recurse infinitely", true})
 		return true
 	}
 	inner := layoutWithin(t, outer)
@@ -101,24 +101,25 @@ func (l *layout) inline(f reflect.StructField, tag fieldTag, outer []reflect.Typ
 		}
 	}
 	if t != f.Type {
-		l.lose(path, "it is an embedded pointer, and a nil one comes back set; embed the struct or give the field a name")
+		l.reportLoss(path, "a nil embedded pointer decodes as non-nil; embed the struct or give the field a name")
 	}
 	for _, in := range inner.findings {
-		l.findings = append(l.findings, finding{path + in.path, in.why, in.fatal})
+		l.findings = append(l.findings, finding{path + in.path, in.reason, in.fatal})
 	}
-	l.doubled = l.doubled || inner.doubled
+	l.duplicateNames = l.duplicateNames || inner.duplicateNames
 	for _, in := range inner.fields {
-		l.take(in.name, path+in.path)
+		l.claimName(in.name, path+in.path)
 		l.fields = append(l.fields, layoutField{in.name, path + in.path, in.typ, in.omitEmpty})
 	}
 	return true
 }
 
-// take gives a name to the field at path. msgpack lets a later field take a name over, and the earlier one is lost.
-func (l *layout) take(name, path string) {
+// claimName assigns an encoded name to the field at path. It reports duplicates, because msgpack silently loses the
+// earlier field.
+func (l *layout) claimName(name, path string) {
 	if other, taken := l.names[name]; taken {
-		l.doubled = true
-		l.lose(path, fmt.Sprintf("it and %s are both written under the name %q", strings.TrimPrefix(other, "."), name))
+		l.duplicateNames = true
+		l.reportLoss(path, fmt.Sprintf("this field and %s are both encoded under the name %q", strings.TrimPrefix(other, "."), name))
 	}
 	l.names[name] = path
 }

@@ -58,7 +58,7 @@ func (s *losslessSerde[T]) Append(dst []byte, v T) (out []byte, err error) {
 	}
 	if s.unsorted != nil {
 		if err := slot.sorter.sort(out[len(dst):], s.unsorted); err != nil {
-			return dst, fmt.Errorf("serde: MessagePack of %v: %w", s.plan.typ, err)
+			return dst, fmt.Errorf("serde: cannot encode %v as MessagePack: %w", s.plan.typ, err)
 		}
 	}
 	if len(slot.annotation) == 0 {
@@ -74,7 +74,7 @@ func (s *losslessSerde[T]) Decode(src []byte) (v T, err error) {
 	}
 	slot := s.slots.Get().(*losslessSlot[T])
 	defer s.release(slot)
-	defer recovered(&err, "annotated value", s.plan.typ, len(src))
+	defer recoverDecode(&err, "annotated value", s.plan.typ, len(src))
 	var annotation []byte
 	if annotation, slot.body, err = s.split(slot.body[:0], src); err != nil {
 		return v, decodeError("annotated value", s.plan.typ, len(src), err)

@@ -27,7 +27,7 @@ const (
 
 var (
 	errCorruptAnnotation = errors.New("the annotation is corrupt or was written by a newer version of Weir")
-	errTooDeep           = fmt.Errorf("it is nested deeper than %d, or contains itself", maxDepth)
+	errTooDeep           = fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
 )
 
 // annotate appends the annotation of v, which must be addressable. It appends nothing if v needs none.

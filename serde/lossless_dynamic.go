@@ -55,8 +55,8 @@ func (p *plan) annotateDynamic(dst []byte, v reflect.Value, depth int) ([]byte, 
 		return dst, nil
 	}
 	c := d.coders.Get().(*msgpackCoder)
-	c.place.Set(v)
-	annotation, err := planOf(v.Type(), p.tags).annotate(nil, c.place, depth) // first, because it detects cycles
+	c.storage.Set(v)
+	annotation, err := planOf(v.Type(), p.tags).annotate(nil, c.storage, depth) // first, because it detects cycles
 	if err != nil {
 		return dst, err
 	}
@@ -67,7 +67,7 @@ func (p *plan) annotateDynamic(dst []byte, v reflect.Value, depth int) ([]byte, 
 	if err != nil {
 		return dst, err
 	}
-	c.place.SetZero()
+	c.storage.SetZero()
 	d.coders.Put(c)
 	return append(appendSized(append(dst, tagDynamic, d.id), body), annotation...), nil
 }
@@ -95,9 +95,9 @@ func (r restorer) restoreDynamic(p *plan, v reflect.Value, annotation []byte) er
 	if err := c.decode(body); err != nil {
 		return err
 	}
-	err = r.restore(planOf(d.format.typ, p.tags), c.place, rest)
-	v.Set(c.place)
-	c.place.SetZero()
+	err = r.restore(planOf(d.format.typ, p.tags), c.storage, rest)
+	v.Set(c.storage)
+	c.storage.SetZero()
 	d.coders.Put(c)
 	return err
 }

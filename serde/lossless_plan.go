@@ -132,7 +132,7 @@ func (p *plan) field(name []byte) *planField {
 
 func encodesItself(t reflect.Type, tags string) bool {
 	if tags == msgpackTags {
-		return codecOf(t).own()
+		return codecOf(t).isCustom()
 	}
 	return slices.ContainsFunc([]reflect.Type{
 		reflect.TypeFor[json.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),

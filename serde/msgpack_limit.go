@@ -15,7 +15,7 @@ const (
 // uncheckedBytes returns the size up to which no input can exceed the limit for these types.
 func (ts *targets) uncheckedBytes() int {
 	largest := uintptr(1)
-	for t := range ts.made {
+	for t := range ts.byType {
 		largest = max(largest, t.Size(), elementSize(t))
 	}
 	return int(baseMemory / (2 * largest))
@@ -32,18 +32,18 @@ func elementSize(t reflect.Type) uintptr {
 }
 
 // checkMemory estimates what decoding the scanned bytes would allocate.
-func (f *fitter) checkMemory(src []byte, to *target) error {
+func (f *rangeChecker) checkMemory(src []byte, to *target) error {
 	f.src, f.off = src, 0
 	need, limit := f.memory(to), baseMemory+memoryPerByte*uint64(len(src))
 	f.src = nil
 	if need > limit {
-		return fmt.Errorf("it would take %d MiB of memory, and the limit for its size is %d MiB", need>>20, limit>>20)
+		return fmt.Errorf("decoding would take %d MiB of memory, and the limit for input of this size is %d MiB", need>>20, limit>>20)
 	}
 	return nil
 }
 
 // memory counts a struct both in its container and by itself, because targets do not record pointers.
-func (f *fitter) memory(to *target) uint64 {
+func (f *rangeChecker) memory(to *target) uint64 {
 	c := codes[f.src[f.off]]
 	if to == nil || c.kind != kindMap && c.kind != kindArray {
 		_ = f.skip() // the bytes have been scanned

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// The methods by which a type encodes itself, as tinylib/msgp generates them.
+// The encoding methods that tinylib/msgp generates.
 type (
 	msgMarshaler   interface{ MarshalMsg([]byte) ([]byte, error) }
 	msgUnmarshaler interface{ UnmarshalMsg([]byte) ([]byte, error) }
@@ -17,13 +17,13 @@ var (
 	msgUnmarshalerType = reflect.TypeFor[msgUnmarshaler]()
 )
 
-// ownMsgpack returns the serde of a type that encodes itself, or nil.
-func ownMsgpack[T any]() Serde[T] {
+// newMsgpSerde returns a serde that calls MarshalMsg and UnmarshalMsg, or nil if T lacks them.
+func newMsgpSerde[T any]() Serde[T] {
 	t := reflect.TypeFor[T]()
-	if !hasOwnMsgpack(t) {
+	if !hasMsgpMethods(t) {
 		return nil
 	}
-	s := &ownMsgpackSerde[T]{typ: t, scan: writesContainer(t)}
+	s := &msgpSerde[T]{typ: t, scan: writesContainer(t)}
 	if t.Kind() == reflect.Pointer {
 		s.elem = t.Elem()
 	}
@@ -31,8 +31,8 @@ func ownMsgpack[T any]() Serde[T] {
 	return s
 }
 
-// hasOwnMsgpack reports whether t, or a pointer to it, encodes itself.
-func hasOwnMsgpack(t reflect.Type) bool {
+// hasMsgpMethods reports whether t or *t declares MarshalMsg and UnmarshalMsg.
+func hasMsgpMethods(t reflect.Type) bool {
 	if t.Kind() == reflect.Interface {
 		return false
 	}
@@ -46,17 +46,17 @@ func hasOwnMsgpack(t reflect.Type) bool {
 		!promoted(elem, marshalMsgOf) && !promoted(elem, unmarshalMsgOf)
 }
 
-type ownMsgpackSerde[T any] struct {
+type msgpSerde[T any] struct {
 	typ   reflect.Type
-	elem  reflect.Type // what T points to, or nil
+	elem  reflect.Type // element type if T is a pointer, otherwise nil
 	slots sync.Pool    // of *T, zero
 	scan  bool         // input is validated before UnmarshalMsg sees it
 }
 
-// msgpackNil is how a nil pointer is written.
+// msgpackNil is the encoding of a nil pointer.
 const msgpackNil = 0xc0
 
-func (s *ownMsgpackSerde[T]) Append(dst []byte, v T) ([]byte, error) {
+func (s *msgpSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	var out []byte
 	var err error
 	if s.elem != nil {
@@ -76,8 +76,8 @@ func (s *ownMsgpackSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	return out, nil
 }
 
-func (s *ownMsgpackSerde[T]) Decode(src []byte) (v T, err error) {
-	defer recovered(&err, "MessagePack", s.typ, len(src))
+func (s *msgpSerde[T]) Decode(src []byte) (v T, err error) {
+	defer recoverDecode(&err, "MessagePack", s.typ, len(src))
 	if s.elem != nil {
 		if len(src) == 1 && src[0] == msgpackNil {
 			return v, nil
@@ -96,7 +96,7 @@ func (s *ownMsgpackSerde[T]) Decode(src []byte) (v T, err error) {
 	return *slot, nil
 }
 
-func (s *ownMsgpackSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
+func (s *msgpSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
 	if s.scan {
 		check := scanner{src: src, ignoreExts: true}
 		if err := check.values(1, 0); err != nil {
@@ -105,7 +105,7 @@ func (s *ownMsgpackSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
 	}
 	rest, err := u.UnmarshalMsg(src)
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%d bytes trail it", len(rest))
+		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}
 	if err != nil {
 		return decodeError("MessagePack", s.typ, len(src), err)
@@ -113,10 +113,10 @@ func (s *ownMsgpackSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
 	return nil
 }
 
-func (s *ownMsgpackSerde[T]) release(slot *T) {
+func (s *msgpSerde[T]) release(slot *T) {
 	var zero T
 	*slot = zero
 	s.slots.Put(slot)
 }
 
-func (s *ownMsgpackSerde[T]) Describe() string { return "msgpack-own" }
+func (s *msgpSerde[T]) Describe() string { return "msgpack-own" }

@@ -9,7 +9,7 @@ import (
 // A mapSorter sorts the entries of Go maps in encoded MessagePack, in place. The encoder writes most maps in random order, but the
 // engine compares values by their bytes. The sorter follows the Go type, because custom decoders may depend on their own order.
 type mapSorter struct {
-	fitter
+	rangeChecker
 	entries []extent // a stack: those of all enclosing maps
 	sorted  []byte
 }

@@ -5,17 +5,16 @@ import (
 	"unsafe"
 )
 
-// named is the serde of a type T that has the same representation in memory as
-// a type of ours. It is one type for all of ours: everything that is generic
-// here is compiled for each of a user's record types.
+// named encodes a type T that has the same memory representation as the type of a built-in serde. One type handles all
+// kinds, because each generic type here is compiled for every record type of the application.
 type named[T any] struct {
-	as   reflect.Kind // String, Bool, Int32, Int64, Float64, or Slice of bytes
+	kind reflect.Kind // String, Bool, Int32, Int64, Float64, or Slice of bytes
 	desc string
 }
 
 func (s *named[T]) Append(dst []byte, v T) ([]byte, error) {
 	p := unsafe.Pointer(&v)
-	switch s.as {
+	switch s.kind {
 	case reflect.String:
 		return String.Append(dst, *(*string)(p))
 	case reflect.Bool:
@@ -33,7 +32,7 @@ func (s *named[T]) Append(dst []byte, v T) ([]byte, error) {
 
 func (s *named[T]) Decode(src []byte) (v T, err error) {
 	p := unsafe.Pointer(&v)
-	switch s.as {
+	switch s.kind {
 	case reflect.String:
 		*(*string)(p), err = String.Decode(src)
 	case reflect.Bool:
@@ -51,8 +50,8 @@ func (s *named[T]) Decode(src []byte) (v T, err error) {
 }
 
 func (s *named[T]) Describe() string { return s.desc }
-func (s *named[T]) canonical() bool  { return s.as != reflect.Float64 }
-func (s *named[T]) total() bool      { return s.as == reflect.String || s.as == reflect.Slice }
+func (s *named[T]) canonical() bool  { return s.kind != reflect.Float64 }
+func (s *named[T]) total() bool      { return s.kind == reflect.String || s.kind == reflect.Slice }
 
 // ofKind returns the built-in serde for the kind of T, such as that of string for type UserID string, or nil.
 func ofKind[T any]() Serde[T] {
@@ -62,8 +61,8 @@ func ofKind[T any]() Serde[T] {
 	return nil
 }
 
-// kindOf says which of our types a type is the same as in memory, and what that
-// is called; nothing if there is none.
+// kindOf returns the built-in kind with the same memory representation as t, and its stored description. desc is empty
+// if there is none.
 func kindOf(t reflect.Type) (as reflect.Kind, desc string) {
 	switch k := t.Kind(); k {
 	case reflect.String, reflect.Bool, reflect.Int32, reflect.Int64, reflect.Float64:

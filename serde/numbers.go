@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// Int32 is the serde of int32: four bytes, big-endian, Kafka's Integer serde.
+// Int32 encodes an int32 as four big-endian bytes, like Kafka's Integer serde.
 var Int32 int32Serde
 
 type int32Serde struct{}
@@ -24,8 +24,8 @@ func (int32Serde) Decode(src []byte) (int32, error) {
 func (int32Serde) Describe() string { return "int32" }
 func (int32Serde) canonical() bool  { return true }
 
-// Int64 is the serde of int64: eight bytes, big-endian, Kafka's Long serde. Its order of bytes is the order of the numbers only
-// among numbers of one sign.
+// Int64 encodes an int64 as eight big-endian bytes, like Kafka's Long serde. In byte order, negative numbers sort after
+// positive ones.
 var Int64 int64Serde
 
 type int64Serde struct{}
@@ -44,8 +44,8 @@ func (int64Serde) Decode(src []byte) (int64, error) {
 func (int64Serde) Describe() string { return "int64" }
 func (int64Serde) canonical() bool  { return true }
 
-// Float64 is the serde of float64: eight bytes of IEEE 754, big-endian, Kafka's Double serde. All NaNs are written as the one
-// that Java writes. As keys, 0 and -0 are two keys.
+// Float64 encodes a float64 as eight big-endian IEEE 754 bytes, like Kafka's Double serde. Every NaN is written as
+// Java's canonical NaN. 0 and -0 are distinct keys.
 var Float64 float64Serde
 
 type float64Serde struct{}

@@ -2,28 +2,26 @@ package serde
 
 import "context"
 
-// A Use is what a topology uses a serde for: the keys or the values of a topic.
+// Use tells a [Preparer] which topic it is used for, and how.
 type Use struct {
 	Topic string
-	Key   bool // its keys; else its values
-	Write bool // the app writes them; else it reads them
-	Dry   bool // nothing may be changed: it is only asked whether Prepare would succeed
+	Key   bool // true for keys, false for values
+	Write bool // true if the app writes the topic, false if it reads it
+	Dry   bool // dry run: check that Prepare would succeed, without side effects
 }
 
-// A Preparer is a serde that has to find out or to announce something before a topic is used, as those of a schema registry
-// do. An app calls Prepare for all topics that it reads and writes before it touches a record, and does not start if one of
-// them returns an error; for up to a minute it tries again after a [Temporary] one. For a topic that Stream.Route chooses,
-// Prepare is called before the first record that goes there.
+// Preparer is a serde that needs per-topic setup, such as looking up or registering a schema. At startup, the app calls
+// Prepare for every topic that it reads or writes. [Temporary] errors are retried for up to a minute, and any other
+// error fails startup. For topics chosen by Stream.Route, Prepare is called before the first record is written.
 //
-// Such a serde is for topics only. State and internal topics must be readable whatever became of them, so Topology.Use
-// refuses it.
+// Topology.Use rejects a Preparer, because state stores and internal topics must be readable without external services.
 type Preparer interface {
-	// Prepare returns nil when the serde can be used for u. It may be called by several goroutines, and again.
+	// Prepare sets the serde up for u. It may be called repeatedly and concurrently.
 	Prepare(ctx context.Context, u Use) error
 }
 
-// PreparerOf returns what must be prepared before s is used: s itself, or a serde that s is made of, as the keys' of [Windowed].
-// It is nil for most serdes, which need nothing.
+// PreparerOf returns s, or a serde that s wraps (such as the key serde of [Windowed]), if it is a [Preparer]. Otherwise
+// it returns nil.
 func PreparerOf(s any) Preparer {
 	for {
 		if p, ok := s.(Preparer); ok {

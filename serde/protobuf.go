@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Protobuf returns a serde of the protocol buffer message T, a pointer type such as *orderpb.Order. Fields that T does not know
-// are kept, and a number that does not fit into its field is an error of Decode. Map fields are written in order of their keys, so
-// that equal messages have equal bytes within one version of a program. A nil message is refused: a record without a value is a tombstone.
+// Protobuf returns a serde for the protocol buffer message T, a pointer type such as *orderpb.Order. Unknown fields are
+// preserved, and Decode fails if a number overflows its field. Map fields are sorted by key, so equal messages have
+// equal bytes within one build of a program. Encoding a nil message is an error; emit a tombstone instead.
 func Protobuf[T proto.Message]() Serde[T] { return newProtobuf[T]() }
 
 var messageType = reflect.TypeFor[proto.Message]()
@@ -23,14 +23,14 @@ func newProtobuf[T any]() Serde[T] {
 		s.empty, _ = reflect.New(t.Elem()).Interface().(proto.Message)
 	}
 	if s.empty != nil {
-		s.narrow = narrowOf(s.empty.ProtoReflect().Descriptor(), map[protoreflect.FullName]narrow{})
+		s.narrow = narrowFieldsOf(s.empty.ProtoReflect().Descriptor(), map[protoreflect.FullName]narrowFields{})
 	}
 	return s
 }
 
 type protobufSerde[T any] struct {
-	empty  proto.Message // nil if T is no concrete message
-	narrow narrow
+	empty  proto.Message // nil if T is not a concrete message type
+	narrow narrowFields
 }
 
 var (
@@ -41,20 +41,20 @@ var (
 func (s *protobufSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	m, ok := any(v).(proto.Message)
 	if !ok || !m.ProtoReflect().IsValid() {
-		return dst, fmt.Errorf("serde: protobuf of %v: %w", reflect.TypeFor[T](), errNilMessage)
+		return dst, fmt.Errorf("serde: cannot encode %v as protobuf: %w", reflect.TypeFor[T](), errNilMessage)
 	}
 	out, err := writeProto.MarshalAppend(dst, m)
 	if err != nil {
-		return dst, fmt.Errorf("serde: protobuf of %v: %w", reflect.TypeFor[T](), err)
+		return dst, fmt.Errorf("serde: cannot encode %v as protobuf: %w", reflect.TypeFor[T](), err)
 	}
 	return out, nil
 }
 
 func (s *protobufSerde[T]) Decode(src []byte) (v T, err error) {
 	if s.empty == nil {
-		return v, fmt.Errorf("serde: protobuf of %v: decoding needs a generated message type", reflect.TypeFor[T]())
+		return v, fmt.Errorf("serde: cannot decode protobuf as %v: a generated message type is required", reflect.TypeFor[T]())
 	}
-	defer recovered(&err, "protobuf", reflect.TypeFor[T](), len(src))
+	defer recoverDecode(&err, "protobuf", reflect.TypeFor[T](), len(src))
 	m := s.empty.ProtoReflect().New().Interface()
 	if err := proto.Unmarshal(src, m); err != nil {
 		return v, decodeError("protobuf", reflect.TypeFor[T](), len(src), err)

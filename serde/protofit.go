@@ -8,44 +8,46 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Protocol buffers write 32-bit numbers as they do 64-bit ones. Of one that is too large, as when the writer's field has
-// become an int64, the decoder keeps the lower half without a word. So numbers are looked at once more.
+// Protobuf uses the same varint encoding for 32-bit and 64-bit integers. If a value is too large, for example after the
+// producer changed a field to int64, the decoder silently keeps the low 32 bits. This file detects that in a second
+// pass.
 
-// A narrow message is one in which such numbers are, by the numbers of their fields.
-type narrow map[protowire.Number]*narrowField
+// narrowFields holds, by field number, the fields of a message that are or contain 32-bit varints.
+type narrowFields map[protowire.Number]*narrowField
 
 type narrowField struct {
-	desc protoreflect.FieldDescriptor
-	in   narrow // of a message
+	desc   protoreflect.FieldDescriptor
+	nested narrowFields // set for message fields
 }
 
-// narrowOf returns nil if no field of a message, or of those in it, has 32 bits. made are those that were begun.
-func narrowOf(m protoreflect.MessageDescriptor, made map[protoreflect.FullName]narrow) narrow {
-	if n, ok := made[m.FullName()]; ok {
+// narrowFieldsOf returns the 32-bit varint fields of m and its nested messages, or nil if there are none. visited
+// handles recursive messages.
+func narrowFieldsOf(m protoreflect.MessageDescriptor, visited map[protoreflect.FullName]narrowFields) narrowFields {
+	if n, ok := visited[m.FullName()]; ok {
 		return n
 	}
-	n := narrow{}
-	made[m.FullName()] = n
+	n := narrowFields{}
+	visited[m.FullName()] = n
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
 		switch f.Kind() {
 		case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Uint32Kind, protoreflect.EnumKind:
 			n[f.Number()] = &narrowField{desc: f}
 		case protoreflect.MessageKind:
-			if in := narrowOf(f.Message(), made); in != nil {
+			if in := narrowFieldsOf(f.Message(), visited); in != nil {
 				n[f.Number()] = &narrowField{f, in}
 			}
 		}
 	}
 	if len(n) == 0 {
-		made[m.FullName()] = nil
+		visited[m.FullName()] = nil
 		return nil
 	}
 	return n
 }
 
-// check returns an error that names the first number that does not fit its field. The decoder has passed b.
-func (n narrow) check(b []byte) error {
+// check returns an error for the first number that overflows its field. b must already have been decoded successfully.
+func (n narrowFields) check(b []byte) error {
 	for len(b) > 0 && n != nil {
 		number, typ, size := protowire.ConsumeTag(b)
 		if size < 0 {
@@ -57,7 +59,7 @@ func (n narrow) check(b []byte) error {
 		}
 		if f := n[number]; f != nil {
 			if err := f.check(typ, b[:size]); err != nil {
-				return within("."+string(f.desc.Name()), err)
+				return prependPath("."+string(f.desc.Name()), err)
 			}
 		}
 		b = b[size:]
@@ -67,15 +69,15 @@ func (n narrow) check(b []byte) error {
 
 func (f *narrowField) check(typ protowire.Type, b []byte) error {
 	switch {
-	case typ == protowire.VarintType && f.in == nil:
+	case typ == protowire.VarintType && f.nested == nil:
 		v, _ := protowire.ConsumeVarint(b)
 		return f.fits(v)
 	case typ != protowire.BytesType:
 		return nil
 	}
 	b, _ = protowire.ConsumeBytes(b)
-	if f.in != nil {
-		return f.in.check(b)
+	if f.nested != nil {
+		return f.nested.check(b)
 	}
 	for len(b) > 0 { // packed
 		v, size := protowire.ConsumeVarint(b)
@@ -93,7 +95,7 @@ func (f *narrowField) check(typ protowire.Type, b []byte) error {
 func (f *narrowField) fits(v uint64) error {
 	if f.desc.Kind() == protoreflect.Uint32Kind {
 		if v > math.MaxUint32 {
-			return &misfitError{value: v, typ: reflect.TypeFor[uint32]()}
+			return &overflowError{value: v, typ: reflect.TypeFor[uint32]()}
 		}
 		return nil
 	}
@@ -102,7 +104,7 @@ func (f *narrowField) fits(v uint64) error {
 		n = protowire.DecodeZigZag(v)
 	}
 	if n != int64(int32(n)) {
-		return &misfitError{value: n, typ: reflect.TypeFor[int32]()}
+		return &overflowError{value: n, typ: reflect.TypeFor[int32]()}
 	}
 	return nil
 }

@@ -7,26 +7,26 @@ import (
 	"math"
 )
 
-// maxDepth is how deep values may be nested in each other. The decoder works by recursion, and Go ends the program when a
-// stack outgrows its limit, so depth must be bounded before decoding. encoding/json has the same bound.
+// maxDepth is the maximum nesting depth, the same as in encoding/json. It is checked before decoding, because the
+// decoder is recursive and a stack overflow is fatal in Go.
 const maxDepth = 10_000
 
 // An extent is a range of bytes, [from, to).
 type extent struct{ from, to int }
 
-// A scanner checks that bytes are exactly one well-formed MessagePack value. The decoder trusts what it reads: it allocates what
-// a length announces before looking for the bytes, and follows any nesting. After the scan every length is covered by bytes that
-// are there.
+// scanner validates that its input is exactly one well-formed MessagePack value. This is needed because the decoder
+// allocates declared lengths before it reads the data, and does not limit nesting. After a successful scan, no declared
+// length exceeds the input.
 type scanner struct {
 	src  []byte
 	off  int
-	exts []extent // the bodies of extension values met, in order
-	seen class    // of integers met
+	exts []extent // bodies of the extension values, in input order
+	seen class    // integer encodings found
 
 	ignoreExts bool // exts is not needed, which saves an allocation
 }
 
-var errEmpty = errors.New("there is nothing to read")
+var errEmpty = errors.New("the input is empty")
 
 // scan checks src and collects its extension bodies.
 func (s *scanner) scan(src []byte) error {
@@ -38,25 +38,25 @@ func (s *scanner) scan(src []byte) error {
 		return err
 	}
 	if s.off < len(src) {
-		return fmt.Errorf("the value ends at byte %d, %d bytes trail it", s.off, len(src)-s.off)
+		return fmt.Errorf("the value ends at byte %d, followed by %d trailing bytes", s.off, len(src)-s.off)
 	}
 	return nil
 }
 
-// values passes over n values, each with all that it contains.
+// values consumes n values, including nested ones.
 func (s *scanner) values(n, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("byte %d: nested deeper than %d", s.off, maxDepth)
 	}
 	for ; n > 0; n-- {
 		if s.off >= len(s.src) {
-			return fmt.Errorf("%d bytes are too few: %d more values must follow", len(s.src), n)
+			return fmt.Errorf("input is truncated after %d bytes: expected %d more values", len(s.src), n)
 		}
 		start := s.off
 		c := codes[s.src[start]]
 		size := c.size
 		if len(s.src)-start < int(size) {
-			return s.short(start, int(size))
+			return s.truncatedError(start, int(size))
 		}
 		s.off += int(size)
 		switch c.kind {
@@ -65,7 +65,7 @@ func (s *scanner) values(n, depth int) error {
 				s.seen |= classHuge
 			}
 		case kindInvalid:
-			return fmt.Errorf("byte %d: 0x%02x begins no MessagePack value", start, s.src[start])
+			return fmt.Errorf("byte %d: 0x%02x is not a valid MessagePack type", start, s.src[start])
 		case kindString, kindExt:
 			if err := s.body(start, c); err != nil {
 				return err
@@ -76,7 +76,7 @@ func (s *scanner) values(n, depth int) error {
 				count *= 2
 			}
 			if count > len(s.src)-s.off {
-				return fmt.Errorf("byte %d: 0x%02x holds %d values, but only %d bytes follow", start, s.src[start], count, len(s.src)-s.off)
+				return fmt.Errorf("byte %d: type 0x%02x declares %d values, but only %d bytes follow", start, s.src[start], count, len(s.src)-s.off)
 			}
 			if err := s.values(count, depth+1); err != nil {
 				return err
@@ -86,11 +86,11 @@ func (s *scanner) values(n, depth int) error {
 	return nil
 }
 
-// body passes over the bytes of a string, binary or extension, whose header begins at start and has been passed.
+// body consumes the payload of a string, binary or extension value. Its header begins at start and is already consumed.
 func (s *scanner) body(start int, c code) error {
 	n := s.length(start, c)
 	if n > len(s.src)-s.off {
-		return s.short(start, s.off-start+n)
+		return s.truncatedError(start, s.off-start+n)
 	}
 	if c.kind == kindExt && !s.ignoreExts {
 		s.exts = append(s.exts, extent{s.off, s.off + n})
@@ -107,23 +107,24 @@ func (s *scanner) length(start int, c code) int {
 	case 2:
 		return int(binary.BigEndian.Uint16(b))
 	case 4:
-		// Where int has 32 bits, a length it cannot hold is longer than any input; halved, it may be doubled for a map.
+		// Clamp for 32-bit platforms, leaving room to double the length of a map. The clamped length still exceeds any
+		// input.
 		return int(min(uint64(binary.BigEndian.Uint32(b)), math.MaxInt/2))
 	}
 	return int(c.fixed)
 }
 
-func (s *scanner) short(start, want int) error {
-	return fmt.Errorf("byte %d: 0x%02x needs %d bytes, but %d are left", start, s.src[start], want, len(s.src)-start)
+func (s *scanner) truncatedError(start, want int) error {
+	return fmt.Errorf("byte %d: type 0x%02x needs %d bytes, but %d are left", start, s.src[start], want, len(s.src)-start)
 }
 
-// A code says how to pass over a value that begins with some byte.
+// code describes the layout of values that start with a given type byte.
 type code struct {
 	kind  kind
-	size  uint8 // bytes of the header; of the whole value if kindFixed
-	width uint8 // bytes of the length in the header, after its first byte
+	size  uint8 // header size, or total size for kindFixed
+	width uint8 // size of the length field after the type byte
 	fixed uint8 // the length, if it is in the first byte
-	class class // of an integer, unless it fits every type
+	class class // integer class; zero if the value fits every integer type
 }
 
 type kind uint8
@@ -137,7 +138,7 @@ const (
 	kindMap
 )
 
-// codes is MessagePack's table of first bytes.
+// codes maps each MessagePack type byte to its layout.
 var codes = func() (t [256]code) {
 	for i := range 256 {
 		switch {

@@ -6,19 +6,19 @@ import (
 	"math"
 )
 
-// A scannedReader reads bytes that a scanner has passed, for the MessagePack decoder.
+// scannedReader feeds validated input to the MessagePack decoder.
 //
-// Where the decoder expects a map and finds an extension, it takes the extension's body for the map, and lengths there were not
-// scanned. The decoder reads the first byte of each value by ReadByte and the bodies of extensions by Read, so the reader refuses
-// ReadByte inside a body.
+// If the decoder expects a map and finds an extension, it parses the extension's body as the map, although the scanner
+// has not validated it. The decoder reads type bytes with ReadByte and extension bodies with Read, so rejecting
+// ReadByte inside a body closes this hole.
 type scannedReader struct {
 	src  []byte
 	off  int
-	exts []extent // bodies not yet passed
+	exts []extent // remaining extension bodies
 	next int      // where the first of exts begins
 }
 
-var errInsideExt = errors.New("an extension where another value belongs (decoders of extensions must read the body with ReadFull)")
+var errInsideExt = errors.New("unexpected MessagePack extension (custom extension decoders must read the body with ReadFull)")
 
 func (r *scannedReader) reset(src []byte, exts []extent) {
 	r.src, r.off, r.exts = src, 0, exts

@@ -2,40 +2,39 @@ package serde
 
 import "fmt"
 
-// A Serde encodes and decodes values of type T. Equal values must encode to equal bytes when the serde is used for keys. It
-// is called from several goroutines at once.
+// Serde encodes and decodes values of type T. It must be safe for concurrent use. A key serde must encode equal values
+// to equal bytes.
 //
-// A serde of your own may have a method Describe() string, which [Describe] returns.
+// A custom serde may implement Describe() string to identify its format; see [Describe].
 type Serde[T any] interface {
-	// Append appends the encoding of v to dst and returns the longer slice. After an error it returns dst.
+	// Append appends the encoding of v to dst and returns the extended slice. On error, it returns dst.
 	Append(dst []byte, v T) ([]byte, error)
-	// Decode decodes src, all of it. It must not keep or change src, which is reused after the call.
+	// Decode decodes all of src. It must not modify or retain src, which is reused after the call.
 	Decode(src []byte) (T, error)
 }
 
-// Canonical reports whether s writes every value in exactly one way and reads no other, so that the bytes that Decode accepted
-// are the bytes that Append would write. The engine then takes a record's key as it came instead of encoding it again. It is
-// true for String, Bytes, Bool, Int32, Int64, UUID, Time and windowed keys of those, and false for all else: JSON, MessagePack
-// and protobuf have many ways to write a value, and Float64 has many NaNs.
+// Canonical reports whether each value has exactly one encoding that s accepts, so that the engine can reuse a record's
+// key bytes instead of re-encoding the key. It is true only for String, Bytes, Bool, Int32, Int64, UUID, Time and
+// windowed keys of those. JSON, MessagePack and protobuf allow several encodings of a value, and Float64 has many NaNs.
 func Canonical(s any) bool {
 	c, ok := s.(interface{ canonical() bool })
 	return ok && c.canonical()
 }
 
-// Total reports whether any bytes are a value to s, so that Decode never fails. It is true for String and Bytes. Where nobody
-// looks at such values, the engine does not decode them.
+// Total reports whether s can decode any input without error, as String and Bytes can. The engine skips decoding such
+// values if no operator reads them.
 func Total(s any) bool {
 	t, ok := s.(interface{ total() bool })
 	return ok && t.total()
 }
 
-// Describe returns a short text that stays the same while s can read what was written before, for example "int64",
-// "msgpack-map" or "msgpack-array:2(string,int)". It is kept beside stored state, so that a program whose encoding has changed
-// can be told before it reads old bytes.
+// Describe returns a short identifier of the format of s, such as "int64", "msgpack-map" or
+// "msgpack-array:2(string,int)". It is stored with each state store, so that an incompatible serde change is detected
+// before old data is read.
 //
-// A struct in MessagePack maps, JSON or protobuf may gain fields, so the text names the format only. In arrays the fields have
-// no names, so the text holds their kinds and order. A serde of your own is described by its method Describe() string or else
-// by the name of its Go type.
+// Structs encoded as MessagePack maps, JSON or protobuf may gain fields, so their fields are not listed. For
+// MessagePack arrays, the identifier includes the field kinds in order. A custom serde is identified by its Describe()
+// string method, or else by its Go type name.
 func Describe(s any) string {
 	if d, ok := s.(interface{ Describe() string }); ok {
 		return d.Describe()
@@ -43,8 +42,9 @@ func Describe(s any) string {
 	return fmt.Sprintf("%T", s)
 }
 
-// CheckKey says why s cannot be used for keys, or returns nil. Equal keys must have equal bytes, or records with one key
-// end up in several groups; MessagePack writes Go maps other than map[string]string and map[string]bool in no fixed order.
+// CheckKey returns an error if s cannot be used for keys. Equal keys must encode to equal bytes, or their records would
+// be split across groups. For example, MessagePack encodes maps other than map[string]string and map[string]bool in
+// nondeterministic order.
 func CheckKey(s any) error {
 	if c, ok := s.(interface{ checkKey() error }); ok {
 		return c.checkKey()
@@ -52,7 +52,7 @@ func CheckKey(s any) error {
 	return nil
 }
 
-// sizeError is the error of a fixed-width value of another width.
+// sizeError reports input of the wrong length for a fixed-width type.
 func sizeError(name string, got, want int) error {
-	return fmt.Errorf("serde: %s of %d bytes, want %d", name, got, want)
+	return fmt.Errorf("serde: cannot decode %s of %d bytes, want %d", name, got, want)
 }

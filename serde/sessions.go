@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Windowed returns the serde of keys with windows of any size: the key, then the window's last millisecond, then its first, each
-// as eight bytes, big-endian. It is what Kafka Streams' SessionWindowedSerializer writes. Kafka's end of a session is its last
-// timestamp, which belongs to the session; a [window.Span] ends one millisecond later, and the serde converts. Append refuses
-// empty windows, which have no last millisecond.
+// Windowed returns a serde for windowed keys with any window size, compatible with Kafka Streams'
+// SessionWindowedSerializer. The encoding is the key, the window's last millisecond and its first millisecond, with
+// each timestamp as eight big-endian bytes. The serde converts between Kafka's inclusive end and the exclusive end of a
+// [window.Span]. Append rejects empty windows.
 func Windowed[K any](key Serde[K]) Serde[window.Key[K]] { return &windowed[K]{key: key} }
 
 type windowed[K any] struct{ key Serde[K] }
@@ -19,11 +19,11 @@ type windowed[K any] struct{ key Serde[K] }
 func (s *windowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 	first, end := v.Span.StartMs(), v.Span.EndMs()
 	if end <= first {
-		return dst, fmt.Errorf("serde: windowed key with the empty window [%d, %d) ms", first, end)
+		return dst, fmt.Errorf("serde: cannot encode a windowed key with the empty window [%d, %d) ms", first, end)
 	}
 	out, err := s.key.Append(dst, v.Key)
 	if err != nil {
-		return dst, fmt.Errorf("serde: key of a window: %w", err)
+		return dst, fmt.Errorf("serde: cannot encode the inner key of a windowed key: %w", err)
 	}
 	out = binary.BigEndian.AppendUint64(out, uint64(end-1))
 	return binary.BigEndian.AppendUint64(out, uint64(first)), nil
@@ -32,16 +32,16 @@ func (s *windowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 func (s *windowed[K]) Decode(src []byte) (window.Key[K], error) {
 	n := len(src) - 16
 	if n < 0 {
-		return window.Key[K]{}, fmt.Errorf("serde: windowed key of %d bytes, want the key and 16 bytes", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: windowed key of %d bytes is too short for its 16-byte window suffix", len(src))
 	}
 	key, err := s.key.Decode(src[:n:n])
 	if err != nil {
-		return window.Key[K]{}, fmt.Errorf("serde: key of a window, %d of %d bytes: %w", n, len(src), err)
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the inner key of a windowed key (%d of %d bytes): %w", n, len(src), err)
 	}
 	last := int64(binary.BigEndian.Uint64(src[n:]))
 	first := int64(binary.BigEndian.Uint64(src[n+8:]))
 	if last < first || last == math.MaxInt64 {
-		return window.Key[K]{}, fmt.Errorf("serde: windowed key with a window from %d to %d ms, which is no window", first, last)
+		return window.Key[K]{}, fmt.Errorf("serde: windowed key has an invalid window from %d to %d ms", first, last)
 	}
 	return window.Key[K]{Key: key, Span: window.Millis(first, last+1)}, nil
 }

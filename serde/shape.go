@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// shape describes what msgpack writes for t, for Describe. Structs written as maps are not looked into, since they may change.
+// shape returns the description of t's MessagePack encoding for Describe. It omits the fields of structs encoded as
+// maps, because those may change compatibly. The result is stored and must stay stable.
 func shape(t reflect.Type, asArray bool) string {
 	return shapeWithin(t, asArray, map[reflect.Type]bool{})
 }
@@ -24,7 +25,7 @@ func shapeWithin(t reflect.Type, asArray bool, open map[reflect.Type]bool) strin
 		open[t] = true
 		defer delete(open, t)
 		return shapeWithin(t.Elem(), asArray, open)
-	case codecOf(t).own():
+	case codecOf(t).isCustom():
 		return "own"
 	}
 	switch t.Kind() {
@@ -32,7 +33,7 @@ func shapeWithin(t reflect.Type, asArray bool, open map[reflect.Type]bool) strin
 		return t.Kind().String()
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return "int" // written in as few bytes as the number needs, whatever its type
+		return "int" // the compact encoding is the same for all integer types
 	case reflect.Slice, reflect.Array:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return "bytes"
@@ -49,7 +50,7 @@ func shapeWithin(t reflect.Type, asArray bool, open map[reflect.Type]bool) strin
 	return shapeOfParts(t, asArray, open)
 }
 
-// shapeOfParts describes the types that contain others.
+// shapeOfParts describes a slice, array, map or struct type.
 func shapeOfParts(t reflect.Type, asArray bool, open map[reflect.Type]bool) string {
 	switch t.Kind() {
 	case reflect.Slice, reflect.Array:

@@ -8,12 +8,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// StoreWindowed returns the serde of keys in the changelogs of Kafka Streams' window stores, which hold what it aggregates in
-// windows of one size: the key, then the window's start in milliseconds as eight bytes, then a sequence number of four bytes, all
-// big-endian. Aggregates have the number 0; rows that joins of streams keep have others, and are refused.
+// StoreWindowed returns a serde for the changelog keys of a Kafka Streams window store with the given window size. The
+// encoding is the key, the window start in milliseconds (eight bytes) and a sequence number (four bytes), big-endian.
+// Aggregations use sequence number 0. Decode rejects other numbers, which come from stream-stream join stores.
 //
-// The values there are encoded as elsewhere, and the time of a row is that of its record. Changelogs of session stores have the
-// keys of [Windowed], and those of key-value stores the keys alone.
+// Values in these changelogs use the ordinary value serde, and a row's timestamp is the record timestamp. Session store
+// changelogs use [Windowed] keys, and key-value store changelogs use plain keys.
 func StoreWindowed[K any](key Serde[K], size time.Duration) Serde[window.Key[K]] {
 	return &storeWindowed[K]{TimeWindowed(key, size).(*timeWindowed[K])}
 }
@@ -31,11 +31,11 @@ func (s *storeWindowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 func (s *storeWindowed[K]) Decode(src []byte) (window.Key[K], error) {
 	n := len(src) - 4
 	if n < 8 {
-		return window.Key[K]{}, fmt.Errorf("serde: key of a window store of %d bytes, want the key and 12 bytes", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: window store key of %d bytes is too short for its 12-byte suffix", len(src))
 	}
 	if number := binary.BigEndian.Uint32(src[n:]); number != 0 {
-		return window.Key[K]{}, fmt.Errorf("serde: key of a window store with the sequence number %d: it is a row of a join, "+
-			"and no aggregate", number)
+		return window.Key[K]{}, fmt.Errorf("serde: window store key has sequence number %d, so it belongs to a join store; "+
+			"only aggregation stores are supported", number)
 	}
 	return s.timeWindowed.Decode(src[:n:n])
 }

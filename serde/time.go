@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// Time is the serde of times: milliseconds since the epoch as eight bytes, big-endian, the same as Int64 of v.UnixMilli(). What
-// is finer than a millisecond is cut off, towards the past, and times come back in UTC. Use MsgPack[time.Time] to keep
-// nanoseconds.
+// Time encodes a time.Time as Unix milliseconds in the format of [Int64]. Times are rounded down to the millisecond and
+// decode in UTC. Use MsgPack[time.Time] to keep nanoseconds.
 var Time timeSerde
 
 type timeSerde struct{}
@@ -17,7 +16,7 @@ type timeSerde struct{}
 func (timeSerde) Append(dst []byte, v time.Time) ([]byte, error) {
 	// UnixMilli overflows silently some 292 million years away.
 	if s := v.Unix(); s >= math.MaxInt64/1000 || s <= math.MinInt64/1000 {
-		return dst, fmt.Errorf("serde: time with second %d since the epoch does not fit into 64 bits of milliseconds", s)
+		return dst, fmt.Errorf("serde: time of %d seconds since the epoch does not fit into 64 bits of milliseconds", s)
 	}
 	return binary.BigEndian.AppendUint64(dst, uint64(v.UnixMilli())), nil
 }

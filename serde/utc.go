@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// msgpack brings times back in the zone of the machine, so the same bytes would print differently on two instances. After
-// decoding, toUTC moves them to UTC.
+// msgpack decodes times in the local time zone, so the same bytes could give different results on different instances.
+// toUTC normalizes them after decoding.
 
-// holdersOfTime returns, for t and the types that it is made of, whether a time.Time may be inside. Types that encode themselves
-// look after their own times.
-func holdersOfTime(t reflect.Type) map[reflect.Type]bool {
+// typesContainingTime reports which of t and its component types may contain a time.Time. Types with custom codecs are
+// not inspected.
+func typesContainingTime(t reflect.Type) map[reflect.Type]bool {
 	holders := map[reflect.Type]bool{}
-	// A type that contains itself is first taken to hold none; each round corrects that until nothing changes.
+	// Iterate to a fixed point to handle recursive types.
 	for size := -1; size != countTrue(holders); {
 		size = countTrue(holders)
-		holdsTime(t, holders, map[reflect.Type]bool{})
+		containsTime(t, holders, map[reflect.Type]bool{})
 	}
 	return holders
 }
@@ -29,13 +29,13 @@ func countTrue(m map[reflect.Type]bool) (n int) {
 	return n
 }
 
-func holdsTime(t reflect.Type, holders, seen map[reflect.Type]bool) bool {
+func containsTime(t reflect.Type, holders, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return holders[t]
 	}
 	seen[t] = true
-	for _, part := range partsOf(t) {
-		if holdsTime(part, holders, seen) {
+	for _, part := range componentTypes(t) {
+		if containsTime(part, holders, seen) {
 			holders[t] = true
 		}
 	}
@@ -45,10 +45,10 @@ func holdsTime(t reflect.Type, holders, seen map[reflect.Type]bool) bool {
 	return holders[t]
 }
 
-// partsOf returns the types that a value of type t directly contains, as far as msgpack itself decodes them. Times in keys of
-// maps are left alone: a map cannot be changed under its keys.
-func partsOf(t reflect.Type) (parts []reflect.Type) {
-	if t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface && codecOf(t).own() {
+// componentTypes returns the element or field types of t that msgpack decodes itself. Map keys are excluded because
+// they cannot be modified in place.
+func componentTypes(t reflect.Type) (parts []reflect.Type) {
+	if t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface && codecOf(t).isCustom() {
 		return nil
 	}
 	switch t.Kind() {
@@ -64,7 +64,7 @@ func partsOf(t reflect.Type) (parts []reflect.Type) {
 	return parts
 }
 
-// toUTC moves all times in v, which must be addressable, to UTC.
+// toUTC converts all times in v, which must be addressable, to UTC.
 func toUTC(v reflect.Value, holders map[reflect.Type]bool) {
 	t := v.Type()
 	if !holders[t] {
@@ -88,7 +88,7 @@ func toUTC(v reflect.Value, holders map[reflect.Type]bool) {
 		if v.IsNil() {
 			return
 		}
-		// Into a map of its own: setting a key that is not a number in the map itself would add it once more, without end.
+		// Build a new map: assigning to a NaN key in place would insert a new entry, and the loop might never end.
 		moved := reflect.MakeMapWithSize(t, v.Len())
 		for it := v.MapRange(); it.Next(); {
 			elem := reflect.New(t.Elem()).Elem()

@@ -7,8 +7,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// UUID is the serde of UUIDs: the 36 characters of their lower-case text, Kafka's UUID serde. Decode accepts that form only, not
-// upper case, braces or the short forms that Java's UUID.fromString lets pass, so that a UUID has one encoding.
+// UUID encodes a UUID as 36 characters of lowercase text, like Kafka's UUID serde. To keep the encoding unique, Decode
+// rejects uppercase, braces and the short forms that Java's UUID.fromString accepts.
 var UUID uuidSerde
 
 type uuidSerde struct{}

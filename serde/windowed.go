@@ -9,16 +9,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TimeWindowed returns the serde of keys of windows that all have one size: the key, then the window's start in milliseconds as
-// eight bytes, big-endian. It is what Kafka Streams' TimeWindowedSerializer writes. The end is not written but computed, so
-// Append refuses a window of another size; for windows of differing sizes, such as sessions and calendar months, use
-// [Windowed]. As in Kafka Streams, a window that would end after the greatest time ends there.
+// TimeWindowed returns a serde for windowed keys with a fixed window size, compatible with Kafka Streams'
+// TimeWindowedSerializer. The encoding is the key followed by the window start in milliseconds, as eight big-endian
+// bytes. The end is computed from size and capped at math.MaxInt64, so Append rejects windows of any other size. Use
+// [Windowed] for sessions and calendar windows.
 //
-// The size must be a positive number of whole milliseconds, or every call returns an error that says so.
+// size must be a positive whole number of milliseconds; otherwise every call returns an error.
 func TimeWindowed[K any](key Serde[K], size time.Duration) Serde[window.Key[K]] {
 	s := &timeWindowed[K]{key: key, size: size.Milliseconds()}
 	if size <= 0 || size%time.Millisecond != 0 {
-		s.invalid = fmt.Errorf("serde: TimeWindowed with windows of %v: the size must be a positive number of whole milliseconds", size)
+		s.invalid = fmt.Errorf("serde: invalid TimeWindowed size %v: must be a positive whole number of milliseconds", size)
 	}
 	return s
 }
@@ -26,7 +26,7 @@ func TimeWindowed[K any](key Serde[K], size time.Duration) Serde[window.Key[K]] 
 type timeWindowed[K any] struct {
 	key     Serde[K]
 	size    int64 // ms
-	invalid error // why size cannot be used
+	invalid error // set if size is invalid
 }
 
 // end returns the end of the window that begins at start.
@@ -43,12 +43,13 @@ func (s *timeWindowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 	}
 	start := v.Span.StartMs()
 	if v.Span.EndMs() != s.end(start) {
-		return dst, fmt.Errorf("serde: window %v in a TimeWindowed serde for windows of %d ms: its end would be lost; use serde.Windowed",
+		return dst, fmt.Errorf("serde: window %v does not match the TimeWindowed size of %d ms, so its end would be lost; use "+
+			"serde.Windowed",
 			v.Span, s.size)
 	}
 	out, err := s.key.Append(dst, v.Key)
 	if err != nil {
-		return dst, fmt.Errorf("serde: key of a time window: %w", err)
+		return dst, fmt.Errorf("serde: cannot encode the inner key of a time-windowed key: %w", err)
 	}
 	return binary.BigEndian.AppendUint64(out, uint64(start)), nil
 }
@@ -59,11 +60,11 @@ func (s *timeWindowed[K]) Decode(src []byte) (window.Key[K], error) {
 	}
 	n := len(src) - 8
 	if n < 0 {
-		return window.Key[K]{}, fmt.Errorf("serde: time-windowed key of %d bytes, want the key and 8 bytes", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: time-windowed key of %d bytes is too short for its 8-byte window suffix", len(src))
 	}
 	key, err := s.key.Decode(src[:n:n])
 	if err != nil {
-		return window.Key[K]{}, fmt.Errorf("serde: key of a time window, %d of %d bytes: %w", n, len(src), err)
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the inner key of a time-windowed key (%d of %d bytes): %w", n, len(src), err)
 	}
 	start := int64(binary.BigEndian.Uint64(src[n:]))
 	return window.Key[K]{Key: key, Span: window.Millis(start, s.end(start))}, nil

@@ -21,21 +21,21 @@ import (
 	"github.com/weirstream/weir/internal/sys/version"
 )
 
-// An App is a runnable topology. It runs once. Ready may be called from any
-// goroutine.
+// App is a runnable instance of a topology, created by [Topology.Build]. It can be run only once. Ready may be called
+// from any goroutine.
 type App struct {
-	engine hooks.Runtime
-	router query.Router // of questions about state
-	log    *slog.Logger
-	name   string
-	top    *Topology
-	plan   *graph.Plan
-	ran    atomic.Bool
+	engine  hooks.Runtime
+	router  query.Router // routes interactive queries
+	log     *slog.Logger
+	name    string
+	top     *Topology
+	plan    *graph.Plan
+	started atomic.Bool
 }
 
-// Build checks the description and the configuration, and readies them to run.
-// It opens nothing, and reports every mistake, joined, each with the place in
-// the code that made it.
+// Build validates the topology and the configuration and returns an App that is ready to run. It opens no connections
+// or files. The returned error joins all problems found; topology errors include the file and line of the call that
+// caused them.
 func (top *Topology) Build(cfg Config) (*App, error) {
 	name := cfg.ID
 	if name == "" {
@@ -48,21 +48,21 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	if plan.HasState() && cfg.StateDir == "" {
 		return nil, errNoStateDir
 	}
-	cfg.fill()
-	queries, _ := cfg.queries() // checked
+	cfg.applyDefaults()
+	queries, _ := cfg.queryAddress() // already validated by check
 	e := engine.New(engine.Config{
 		Plan: plan, Brokers: cfg.Brokers, Client: cfg.Client, Instance: cfg.Instance, StateDir: cfg.StateDir,
 		ExactlyOnce: cfg.Guarantee == ExactlyOnce, CommitInterval: cfg.CommitInterval, CheckpointAge: cfg.CheckpointAge,
 		SessionTimeout: cfg.SessionTimeout, TransactionTimeout: cfg.TransactionTimeout, StateRetention: cfg.StateRetention,
 		Standbys: cfg.Standbys, Zone: cfg.Zone, StandbyRate: cfg.StandbyRate,
 		Workers: cfg.Workers, MemoryLimit: cfg.MemoryLimit, FetchMaxBytes: cfg.FetchMaxBytes, Replication: int16(cfg.Replication),
-		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.replaced,
+		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
 		Queries: queries,
 	})
 	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router()}, nil
 }
 
-// check returns what is wrong with the configuration, joined.
+// check validates the configuration and returns all problems as one joined error.
 func (c *Config) check() error {
 	var errs []error
 	bad := func(wrong bool, format string, args ...any) {
@@ -70,26 +70,27 @@ func (c *Config) check() error {
 			errs = append(errs, fmt.Errorf("Config."+format, args...))
 		}
 	}
-	bad(len(c.Brokers) == 0, "Brokers is empty: give at least one host:port")
-	bad(c.Guarantee != ExactlyOnce && c.Guarantee != AtLeastOnce, "Guarantee is %d", c.Guarantee)
-	bad(c.CommitInterval < 0, "CommitInterval is %v", c.CommitInterval)
-	bad(c.Workers < 0, "Workers is %d", c.Workers)
-	bad(c.MemoryLimit < 0 || c.MemoryLimit > 0 && c.MemoryLimit < minMemory, "MemoryLimit is %d bytes: at least %d are needed",
+	bad(len(c.Brokers) == 0, "Brokers is empty: set at least one host:port")
+	bad(c.Guarantee != ExactlyOnce && c.Guarantee != AtLeastOnce, "Guarantee is %d: must be ExactlyOnce or AtLeastOnce", c.Guarantee)
+	bad(c.CommitInterval < 0, "CommitInterval is %v: must not be negative", c.CommitInterval)
+	bad(c.Workers < 0, "Workers is %d: must not be negative", c.Workers)
+	bad(c.MemoryLimit < 0 || c.MemoryLimit > 0 && c.MemoryLimit < minMemory, "MemoryLimit is %d bytes: must be at least %d",
 		c.MemoryLimit, minMemory)
-	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d", c.Replication)
-	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0, "a timeout is negative")
-	bad(c.Standbys < 0, "Standbys is %d", c.Standbys)
-	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second", c.StandbyRate)
-	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d", c.FetchMaxBytes)
-	bad(strings.ContainsAny(c.Instance, " \t\n/"), "Instance %q holds a space or a slash", c.Instance)
-	if _, err := c.queries(); err != nil {
+	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d: must be between 0 and 100", c.Replication)
+	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0, "SessionTimeout, TransactionTimeout, CheckpointAge "+
+		"and StateRetention must not be negative")
+	bad(c.Standbys < 0, "Standbys is %d: must not be negative", c.Standbys)
+	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second: must not be negative", c.StandbyRate)
+	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)
+	bad(strings.ContainsAny(c.Instance, " \t\n/"), "Instance %q must not contain whitespace or a slash", c.Instance)
+	if _, err := c.queryAddress(); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, ownOptions(c.Client))...)
+	return errors.Join(append(errs, checkClientOptions(c.Client))...)
 }
 
-// queries is where questions are answered; nil for nowhere.
-func (c *Config) queries() (*route.Address, error) {
+// queryAddress parses the address of the interactive query endpoint. It returns nil if the endpoint is disabled.
+func (c *Config) queryAddress() (*route.Address, error) {
 	if c.Queries == "" {
 		if c.QueriesAddress != "" {
 			return nil, errors.New("Config.QueriesAddress has no effect without Config.Queries")
@@ -98,18 +99,18 @@ func (c *Config) queries() (*route.Address, error) {
 	}
 	a, err := route.ParseAddress(c.Queries, c.QueriesAddress)
 	if err != nil {
-		return nil, fmt.Errorf("Config.Queries is %q, Config.QueriesAddress %q: %w", c.Queries, c.QueriesAddress, err)
+		return nil, fmt.Errorf("invalid Config.Queries %q or Config.QueriesAddress %q: %w", c.Queries, c.QueriesAddress, err)
 	}
 	return &a, nil
 }
 
 const (
-	minMemory     = cgroup.Least // of MemoryLimit, in bytes
-	defaultMemory = 512 << 20    // where none is set
+	minMemory     = cgroup.Least // smallest valid MemoryLimit, in bytes
+	defaultMemory = 512 << 20    // default MemoryLimit, in bytes
 )
 
-// reserved are the client options that Weir sets itself.
-var reserved = []string{
+// reservedClientOptions lists the kgo options that Weir sets itself.
+var reservedClientOptions = []string{
 	"SeedBrokers", "ConsumerGroup", "InstanceID", "TransactionalID", "TransactionTimeout", "ConsumeTopics",
 	"ConsumePartitions", "ConsumeRegex",
 	"Balancers", "SessionTimeout", "RebalanceTimeout", "HeartbeatInterval", "RecordPartitioner", "FetchIsolationLevel",
@@ -117,11 +118,9 @@ var reserved = []string{
 	"RequiredAcks", "DisableIdempotentWrite", "AutoCommitMarks", "GreedyAutoCommit", "ShareGroup",
 }
 
-// ownOptions refuses options that Weir sets itself: they would break its
-// guarantees.
-func ownOptions(opts []kgo.Opt) error {
-	// These defaults are made anew for each client: to be compared they must be
-	// given.
+// checkClientOptions rejects reserved kgo options, because overriding them would break the processing guarantees.
+func checkClientOptions(opts []kgo.Opt) error {
+	// kgo allocates these defaults per client, so they only compare equal if both clients are given the same values.
 	base := []kgo.Opt{kgo.Balancers(kgo.CooperativeStickyBalancer()), kgo.RecordPartitioner(kgo.ManualPartitioner())}
 	plain, err := kgo.NewClient(base...)
 	if err != nil {
@@ -135,9 +134,9 @@ func ownOptions(opts []kgo.Opt) error {
 			errs = append(errs, fmt.Errorf("Config.Client: %w", err))
 			continue
 		}
-		for _, name := range reserved {
+		for _, name := range reservedClientOptions {
 			if fmt.Sprint(plain.OptValues(name)) != fmt.Sprint(probe.OptValues(name)) {
-				errs = append(errs, fmt.Errorf("Config.Client has kgo.%s, which Weir sets itself", name))
+				errs = append(errs, fmt.Errorf("Config.Client must not contain kgo.%s: Weir sets this option itself", name))
 			}
 		}
 		probe.Close()
@@ -145,28 +144,28 @@ func ownOptions(opts []kgo.Opt) error {
 	return errors.Join(errs...)
 }
 
-// fill puts defaults where nothing was set.
-func (c *Config) fill() {
-	set(&c.CommitInterval, 100*time.Millisecond)
-	set(&c.CheckpointAge, 10*time.Second)
-	set(&c.SessionTimeout, 10*time.Second)
-	set(&c.TransactionTimeout, 30*time.Second)
-	set(&c.StateRetention, time.Hour)
+// applyDefaults sets every unset field to its default.
+func (c *Config) applyDefaults() {
+	setDefault(&c.CommitInterval, 100*time.Millisecond)
+	setDefault(&c.CheckpointAge, 10*time.Second)
+	setDefault(&c.SessionTimeout, 10*time.Second)
+	setDefault(&c.TransactionTimeout, 30*time.Second)
+	setDefault(&c.StateRetention, time.Hour)
 	if c.MemoryLimit == 0 {
-		c.MemoryLimit = memoryFor(false)
+		c.MemoryLimit = defaultMemoryLimit(false)
 	}
-	set(&c.FetchMaxBytes, 1<<20)
-	set(&c.Workers, runtime.GOMAXPROCS(0))
+	setDefault(&c.FetchMaxBytes, 1<<20)
+	setDefault(&c.Workers, runtime.GOMAXPROCS(0))
 	if c.Replication == 0 {
 		c.Replication = -1 // the brokers' default
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
-	tellOfMemory(c.Logger, c.MemoryLimit)
+	logMemoryBudget(c.Logger, c.MemoryLimit)
 }
 
-func set[T comparable](at *T, value T) {
+func setDefault[T comparable](at *T, value T) {
 	var zero T
 	if *at == zero {
 		*at = value
@@ -174,36 +173,38 @@ func set[T comparable](at *T, value T) {
 }
 
 var (
-	errNoStateDir = errors.New("Config.StateDir is needed: the topology keeps state")
-	errRanBefore  = errors.New("the app has run before: build another")
+	errNoStateDir = errors.New("Config.StateDir is required because the topology has state stores")
+	errAlreadyRun = errors.New("an App can be run only once: call Build again to create a new one")
 )
 
-// Run checks the topology against the brokers and processes until ctx is done;
-// then it commits and returns nil. If the instance has a name that lasts (set as
-// Config.Instance, or kept in a state directory that it has come back to before),
-// the group keeps its tasks for it as long as its session lasts, so that a restart
-// moves nothing; otherwise, as the last instance, and after Leave, it leaves the
-// group. It returns an error when
-// it cannot go on: what stopped it, and what to do. At the start it waits for a
-// broker to answer, and gives up after a minute; later on it waits as long as it
-// takes.
+// Run validates the topology against the brokers and processes records until ctx is canceled. It then commits and
+// returns nil. On an unrecoverable failure it returns an error that gives the cause and the remedy.
+//
+// At startup, Run waits up to one minute for a broker to respond. After that it waits indefinitely for unavailable
+// brokers.
+//
+// An instance with a stable ID (Config.Instance, or an ID in a state directory that has already survived a restart)
+// stays in the consumer group on shutdown. Its tasks are reserved until the session timeout, so a restart moves no
+// tasks. The instance leaves the group if it has no stable ID, if it is the last instance, or if [App.Leave] was
+// called.
 func (a *App) Run(ctx context.Context) error {
 	return a.run(ctx, false)
 }
 
-// RunUntilEnd processes what the sources hold now, closes every window, commits
-// and returns. Records that arrive meanwhile are left for a later run; they
-// cannot go into windows that this run has closed. That includes what the app
-// writes to its own sources, so a cycle of topics advances by one hop per run.
-// Wall-clock timers that are not due yet stay pending. Both are logged.
+// RunUntilEnd performs a bounded run: it processes the source topics up to their current end offsets, closes all
+// windows, commits and returns.
+//
+// Records that arrive during the run are left for a later run, and cannot enter the windows that this run closed. This
+// includes records that the app writes to its own source topics, so a cycle of topics advances by one hop per run.
+// Wall-clock timers that are not yet due stay pending. Both cases are logged.
 func (a *App) RunUntilEnd(ctx context.Context) error {
 	return a.run(ctx, true)
 }
 
-// run says first which Weir it is: whoever reports a mistake has the log.
+// run implements Run and RunUntilEnd. It logs the Weir version first, so that logs attached to bug reports include it.
 func (a *App) run(ctx context.Context, toEnd bool) error {
-	if !a.ran.CompareAndSwap(false, true) {
-		return errRanBefore
+	if !a.started.CompareAndSwap(false, true) {
+		return errAlreadyRun
 	}
 	a.log.Info("starting", "app", a.name, "weir", version.Weir())
 	if err := prepareSerdes(ctx, a.plan, a.log); err != nil {
@@ -212,10 +213,10 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 	return a.engine.Run(ctx, toEnd)
 }
 
-// Leave says that the instance will not come back: when it stops, others have its
-// tasks at once, and do not wait for it. It may be called at any time before that.
+// Leave makes the instance leave the consumer group when it shuts down, so that its tasks are reassigned immediately
+// instead of after the session timeout. Use it when scaling in. It may be called at any time before shutdown.
 func (a *App) Leave() { a.engine.Leave() }
 
-// Ready returns nil while every task of this instance runs, else an error that
-// says what is waited for.
+// Ready returns nil if all tasks of this instance are running. Otherwise the error describes what the instance is
+// waiting for.
 func (a *App) Ready() error { return a.engine.Ready() }

@@ -11,49 +11,48 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// MapAsync is TryMap for a function that waits, as for another service: in each
-// task up to n calls run at once, in goroutines of their own, those of one key one
-// after the other. Results leave in the order of the records, so that slow calls
-// hold back those behind them, of which up to 4n wait; all that follows is as if
-// TryMap stood there.
+// MapAsync is like [Stream.TryMap] for a function that blocks, such as a call to an external service. Each task runs up
+// to n calls concurrently, in separate goroutines; calls for the same key run sequentially. Results are emitted in
+// input order, so downstream operators see the same output as with TryMap. A slow call delays the records after it, of
+// which up to 4n are buffered.
 //
-// Records of other topics that get to where results go, as in a join or an
-// aggregate behind Merge, wait until the calls before them have ended. Calls are
-// made one at a time if results meet there what was made of the same records, as
-// after Split and Merge. A Repartition between lets both run free.
+// If records from another topic reach the same downstream operator (a join, or an aggregation after Merge), they wait
+// for all earlier calls to finish. If the results rejoin another branch of the same input (Split followed by Merge),
+// calls run one at a time. A Repartition after MapAsync removes both restrictions.
 //
-// A commit waits for all calls. All that is called for in an interval should
-// therefore take less than the transaction timeout. ctx ends when the task must; a
-// call that fails then counts for nothing. After a crash, calls whose results were
-// not committed are made again.
+// A commit waits for all pending calls, so the calls of one commit interval should finish within the transaction
+// timeout. ctx is canceled when the task stops, and errors returned after that are ignored. After a crash, calls whose
+// results were not committed are repeated; see [IdempotencyKey].
 //
-// A chain may end here: what a call does elsewhere is then all that comes of it.
+// The returned stream needs no sink if f is called only for its side effects.
 func (s Stream[K, V]) MapAsync[U any](n int, f func(ctx context.Context, v V) (U, error)) Stream[K, U] {
 	return Stream[K, U]{mapAsync(s.h, n, f, func(ctx context.Context, _ *flow.Context, _ K, v V) (U, error) { return f(ctx, v) })}
 }
 
-// MapAsyncRecord is MapAsync with sight of the record. Tombstones pass it by.
+// MapAsyncRecord is like [Stream.MapAsync], but f receives the whole record. Tombstones are forwarded without calling
+// f.
 func (s Stream[K, V]) MapAsyncRecord[U any](n int, f func(ctx context.Context, r Record[K, V]) (U, error)) Stream[K, U] {
 	g := func(ctx context.Context, c *flow.Context, k K, v V) (U, error) { return f(ctx, recordOf(c, k, v)) }
-	return Stream[K, U]{mapAsync(s.h, n, f, g).looked()}
+	return Stream[K, U]{mapAsync(s.h, n, f, g).markWindowSeen()}
 }
 
-// mapAsync adds the operator of n calls at once; user is the function that call calls.
+// mapAsync adds an operator that runs up to n calls concurrently. user is the function that call wraps, and is checked
+// for nil.
 func mapAsync[K, V, U any](
 	s handle[K, V], n int, user any, call func(ctx context.Context, c *flow.Context, k K, v V) (U, error),
 ) handle[K, U] {
 	top := s.top
 	node := top.graph.Add(graph.Stateless, "map-async", "", s.at.node)
-	given(top, node, user)
+	requireFuncs(top, node, user)
 	node.HoldsBack = true
-	node.Use() // a call may be all that is wanted
+	node.Use() // no sink is required, since the call may exist only for its side effects
 	node.Check = func(*graph.Node) error {
 		key, err := serdeOf[K](top)
 		if err == nil {
 			err = serde.CheckKey(key)
 		}
 		if n < 1 || n > maxAsync {
-			err = errors.Join(err, fmt.Errorf("%d calls at once: it must be 1 to %d", n, maxAsync))
+			err = errors.Join(err, fmt.Errorf("invalid concurrency %d: must be between 1 and %d", n, maxAsync))
 		}
 		return err
 	}
@@ -67,11 +66,13 @@ func mapAsync[K, V, U any](
 		naming := t.Naming(node.ID)
 		return operator.MapAsync[K, V, U]{
 			Node: int32(node.ID), Policy: node.Policy, Key: key, Calls: n, Next: next,
-			Call: func(c *flow.Context, k K, v V) (U, error) { return call(named(t.Life, c, naming), c, k, v) },
+			Call: func(c *flow.Context, k K, v V) (U, error) {
+				return call(withIdempotencyKey(t.Life, c, naming), c, k, v)
+			},
 		}.Open(t), err
 	})
 	return handle[K, U]{top: top, at: out}
 }
 
-// maxAsync bounds the calls of a task that run at once.
+// maxAsync is the maximum number of concurrent MapAsync calls per task.
 const maxAsync = 10_000

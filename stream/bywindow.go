@@ -15,30 +15,29 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// ByWindow is the table of every key and window: a windowed table with all that
-// tables have, as Filter, Map, joins by key and window, and GroupBy. It hears of
-// each change at once. Where only final results are wanted, use t.Final instead.
+// ByWindow converts a windowed table to a [Table] keyed by key and window, which supports Filter, Map, joins and
+// GroupBy. The table reflects every change immediately. If you need only final results, use [WindowedTable.Final]
+// instead.
 //
-// A row leaves the table when its window closes, without a tombstone: what was made
-// of it stays as it is then, since nothing can change it any more. Who looks into the
-// table finds the rows of open windows; with [KeepRows], also those that have closed.
+// When a window closes, its rows are removed without tombstones, so results derived from them keep their final values.
+// Lookups find only rows of open windows, unless [KeepRows] extends the retention.
 //
-// Rows are where the key without its window is placed, so that tables of one key can
-// be joined without a repartition topic. State encodes keys with serde.Windowed,
-// unless Topology.Use says otherwise. (It is a function since Go lets no method of a
-// type return that type with another one made of its parameters.)
+// Rows stay partitioned by the key without its window, so tables with the same key can be joined without a repartition
+// topic. State stores encode the keys with serde.Windowed unless [Topology.Use] overrides it.
+//
+// ByWindow is a function because, as a method, it would create a generic instantiation cycle.
 func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.Key[K], V] {
-	top, rows, stay := t.h.top, t.out, t.hold
-	rows.looked = true
+	top, rows, retention := t.h.top, t.out, t.hold
+	rows.rowsAccessed = true
 	for _, o := range opts {
 		rows = keepRows(t, rows, o)
-		stay += o.keep.Milliseconds()
+		retention += o.keep.Milliseconds()
 	}
 	n := top.graph.Add(graph.Stateless, "by-window", "", rows.node)
 	n.InnerKey = true
-	n.Unused = "nothing reads the table: follow it with Updates, and To"
+	n.Unused = "the table is never used: add Updates and To to write it to a topic"
 	if len(opts) > 1 {
-		top.graph.Fail(n, errors.New("rows are kept in one store: give KeepRows once"))
+		top.graph.Fail(n, errors.New("KeepRows may be passed only once"))
 	}
 	top.windowKeys[reflect.TypeFor[window.Key[K]]()] = func() (any, error) {
 		key, err := serdeOf[K](top)
@@ -46,10 +45,10 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 	}
 	out := &tableOutlets[window.Key[K], V]{
 		node: n, changes: &outlet[window.Key[K], operator.Change[V]]{node: n}, roots: []*graph.Node{t.out.node},
-		stay: func() int64 { return stay + behind(t.out.node) },
-		open: func() int64 { return t.cut.longest() + t.hold + behind(t.out.node) },
+		retention:  func() int64 { return retention + watermarkDelay(t.out.node) },
+		mutableFor: func() int64 { return t.windows.maxLength() + t.hold + watermarkDelay(t.out.node) },
 		view: func(task *flow.Task, s operator.Sight) operator.View[window.Key[K], V] {
-			key, _ := serdeOf[K](top) // the store has checked it
+			key, _ := serdeOf[K](top) // already validated for the store
 			return operator.ByWindowView[K, V](task, rows.node.ID, key, s)
 		},
 	}
@@ -62,30 +61,30 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 	return Table[window.Key[K], V]{h: handle[window.Key[K], V]{top: top}, out: out}
 }
 
-// A RowsOption says for how long the rows of windows stay in a table.
+// RowsOption configures how long [ByWindow] retains the rows of closed windows.
 type RowsOption struct {
 	name string
 	keep time.Duration
 }
 
-// KeepRows keeps the rows of a table of windows for d after their windows have
-// closed, in the store called name, for joins that come later. The store knows those
-// that have changed since it was added. d is whole milliseconds.
+// KeepRows retains rows for d after their window closes, so that later joins still find them. The rows are kept in the
+// state store called name, which contains only rows that changed after the option was added. d must be a whole number
+// of milliseconds.
 func KeepRows(name string, d time.Duration) RowsOption { return RowsOption{name, d} }
 
-// keepRows adds the store of KeepRows below a windowed table.
+// keepRows adds the KeepRows state store downstream of a windowed table.
 func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsOption) *tableOutlets[K, V] {
 	top := t.h.top
-	whole, longer := t.cut.grace(0), t.cut.grace(o.keep)
-	n := stateful[K, V](top, "keep-rows", o.name, from.node.Store.Kind, whole.String(), from.node, nil)
+	whole, longer := t.windows.grace(0), t.windows.grace(o.keep)
+	n := addStateful[K, V](top, "keep-rows", o.name, from.node.Store.Kind, whole.String(), from.node, nil)
 	n.Row, n.Codec, n.Window, n.Layout = reflect.TypeFor[V](), codecOf[K, V](top), longer.String(), longer.layout()
 	n.Grace = longer.graceMs()
 	if o.keep < time.Millisecond || o.keep%time.Millisecond != 0 {
-		top.graph.Fail(n, fmt.Errorf("rows are kept for %v: it must be a positive number of whole milliseconds", o.keep))
+		top.graph.Fail(n, fmt.Errorf("invalid KeepRows retention %v: must be a positive whole number of milliseconds", o.keep))
 	}
 	out := &tableOutlets[K, V]{node: n, changes: &outlet[K, operator.Change[V]]{node: n}}
 	attach(from.changes, n, func(task *flow.Task) (flow.Push[K, operator.Change[V]], error) {
-		s, err := spec[K, V, V](top, task, n, operator.Fold[V, V]{})
+		s, err := operatorSpec[K, V, V](top, task, n, operator.Fold[V, V]{})
 		if err != nil {
 			return nil, err
 		}
@@ -102,15 +101,14 @@ func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsO
 	return out
 }
 
-// A cut is what a windowed table's windows are: either is set.
-type cut struct {
+// windowSpec is the window definition of a windowed table. Only one field is set.
+type windowSpec struct {
 	fixed   *window.Fixed
 	session *window.Session
 }
 
-// grace returns the windows with d more grace than they have or, if d is 0, without
-// any.
-func (c cut) grace(d time.Duration) cut {
+// grace returns a copy with the grace period extended by d, or with no grace period if d is 0.
+func (c windowSpec) grace(d time.Duration) windowSpec {
 	ms := func(own int64) time.Duration {
 		if d == 0 {
 			return 0
@@ -119,43 +117,43 @@ func (c cut) grace(d time.Duration) cut {
 	}
 	if c.session != nil {
 		w := c.session.Grace(ms(c.session.GraceMs()))
-		return cut{session: &w}
+		return windowSpec{session: &w}
 	}
 	w := c.fixed.Grace(ms(c.fixed.GraceMs()))
-	return cut{fixed: &w}
+	return windowSpec{fixed: &w}
 }
 
-func (c cut) graceMs() int64 {
+func (c windowSpec) graceMs() int64 {
 	if c.session != nil {
 		return c.session.GraceMs()
 	}
 	return c.fixed.GraceMs()
 }
 
-// String describes the windows.
-func (c cut) String() string {
+// String returns the description of the window definition.
+func (c windowSpec) String() string {
 	if c.session != nil {
 		return c.session.String()
 	}
 	return c.fixed.String()
 }
 
-// layout is how a store has the windows' rows.
-func (c cut) layout() state.Layout {
+// layout returns the state store layout for this kind of window.
+func (c windowSpec) layout() state.Layout {
 	if c.session != nil {
 		return state.RowsBySession(*c.session)
 	}
 	return state.RowsByWindow(*c.fixed)
 }
 
-// longest is for how long windows go on after the time of a row of theirs, ms.
-// Calendar windows are of several lengths.
-func (c cut) longest() (ms int64) {
+// maxLength returns the maximum time from a row's timestamp to the end of its window. It samples many windows because
+// calendar windows vary in length.
+func (c windowSpec) maxLength() (ms int64) {
 	switch {
 	case c.session != nil:
-		return 1 // it is the time of the last record
+		return 1 // a session row has the timestamp of its last record
 	case c.fixed == nil:
-		return 0 // refused
+		return 0 // invalid topology, which Build rejects
 	}
 	start := c.fixed.First(0)
 	for range 800 {
@@ -165,8 +163,8 @@ func (c cut) longest() (ms int64) {
 	return ms
 }
 
-// behind is how far the watermark of a node's input is behind its task's, ms.
-func behind(n *graph.Node) int64 {
+// watermarkDelay returns how far the input watermark of n lags the task watermark, in milliseconds.
+func watermarkDelay(n *graph.Node) int64 {
 	seen := map[*graph.Node]int64{}
 	var visit func(n *graph.Node) int64
 	visit = func(n *graph.Node) int64 {
@@ -183,19 +181,21 @@ func behind(n *graph.Node) int64 {
 	return visit(n)
 }
 
-// forever is the stay of rows that leave with a tombstone only.
-const forever = math.MaxInt64
+// retainForever is the retention of rows that are removed only by tombstones.
+const retainForever = math.MaxInt64
 
-// stays is for how long after its window's end a row is in a table, ms.
-func (o *tableOutlets[K, V]) stays() int64 {
-	if o.stay == nil {
-		return forever
+// retentionMs returns how long a row stays in the table after its window ends.
+func (o *tableOutlets[K, V]) retentionMs() int64 {
+	if o.retention == nil {
+		return retainForever
 	}
-	return o.stay()
+	return o.retention()
 }
 
-var errRowsGone = errors.New("rows of windows leave one table without a tombstone while the other one can still change, and what was " +
-	"told of both could then not be taken back: keep them for as long (stream.KeepRows), or in a table of their own (Updates and ToTable)")
+var errRetentionMismatch = errors.New("one windowed table expires its rows while the other can still change, so earlier join results " +
+	"could not be retracted: retain both for equally long (stream.KeepRows), or materialize the rows with Updates " +
+	"and ToTable")
 
-var errWindowsForeign = errors.New("rows of windows leave without a tombstone, and what is kept of them for the join never would: " +
-	"let the table go through one of its own first, as by Updates().ToTable(name, state.TTL(d))")
+var errWindowedForeignKeyJoin = errors.New("a foreign-key join cannot use a windowed table, because its rows expire without tombstones " +
+	"and the join state would never be deleted: materialize it first, for example with Updates().ToTable(name, " +
+	"state.TTL(d))")

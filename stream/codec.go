@@ -17,8 +17,9 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A codec shows the rows of a store to those who do not have its types. It is made of functions of one type each, so that
-// programs have one for every type, and not for every pair of them.
+// codec implements query.Codec, which lets untyped callers such as the HTTP API read a state store. Each function
+// depends on only the key type or the value type, so the compiler instantiates code per type rather than per pair of
+// types.
 type codec struct {
 	parse      func(text string) ([]byte, error)
 	key, value func([]byte) (any, error)
@@ -26,24 +27,24 @@ type codec struct {
 }
 
 func codecOf[K, V any](top *Topology) query.Codec {
-	return codecFrom(chosen[K](top), lazyValueSerde[V](top))
+	return codecFrom(lazySerde[K](top), lazyValueSerde[V](top))
 }
 
-// codecWith is the codec of rows that are encoded as a topic is.
+// codecWith returns a codec that uses the given topic serdes.
 func codecWith[K, V any](key serde.Serde[K], value serde.Serde[V]) query.Codec {
-	return codecFrom(always(key), always(value))
+	return codecFrom(fixedSerde(key), fixedSerde(value))
 }
 
 func codecFrom[K, V any](key func() (serde.Serde[K], error), value func() (serde.Serde[V], error)) query.Codec {
-	return codec{parse: parses(key), key: decodes(key), value: decodes(value), order: orders(key)}
+	return codec{parse: parseFunc(key), key: decodeFunc(key), value: decodeFunc(value), order: keyOrderFunc(key)}
 }
 
-// chosen finds a type's serde when it is needed: Use may come after the table.
-func chosen[T any](top *Topology) func() (serde.Serde[T], error) {
+// lazySerde defers serdeOf, because Topology.Use may be called after a table is declared.
+func lazySerde[T any](top *Topology) func() (serde.Serde[T], error) {
 	return func() (serde.Serde[T], error) { return serdeOf[T](top) }
 }
 
-func always[T any](s serde.Serde[T]) func() (serde.Serde[T], error) {
+func fixedSerde[T any](s serde.Serde[T]) func() (serde.Serde[T], error) {
 	return func() (serde.Serde[T], error) { return s, nil }
 }
 
@@ -51,10 +52,10 @@ func always[T any](s serde.Serde[T]) func() (serde.Serde[T], error) {
 func (c codec) ParseKey(text string) ([]byte, error) { return c.parse(text) }
 
 // Key implements query.Codec.
-func (c codec) Key(b []byte) (any, error) { return readable(c.key(b)) }
+func (c codec) Key(b []byte) (any, error) { return forJSON(c.key(b)) }
 
 // Value implements query.Codec.
-func (c codec) Value(b []byte) (any, error) { return readable(c.value(b)) }
+func (c codec) Value(b []byte) (any, error) { return forJSON(c.value(b)) }
 
 // KeyOrder implements query.Codec.
 func (c codec) KeyOrder() query.KeyOrder {
@@ -64,9 +65,9 @@ func (c codec) KeyOrder() query.KeyOrder {
 	return c.order()
 }
 
-func orders[T any](of func() (serde.Serde[T], error)) func() query.KeyOrder {
+func keyOrderFunc[T any](getSerde func() (serde.Serde[T], error)) func() query.KeyOrder {
 	return func() query.KeyOrder {
-		s, err := of()
+		s, err := getSerde()
 		if err != nil {
 			return query.KeyOrder{}
 		}
@@ -78,9 +79,9 @@ func keyOrderOf[K any](s serde.Serde[K]) query.KeyOrder {
 	return query.NewKeyOrder(reflect.TypeFor[K](), s, func(b []byte) (any, error) { return s.Decode(b) })
 }
 
-func decodes[T any](of func() (serde.Serde[T], error)) func([]byte) (any, error) {
+func decodeFunc[T any](getSerde func() (serde.Serde[T], error)) func([]byte) (any, error) {
 	return func(b []byte) (any, error) {
-		s, err := of()
+		s, err := getSerde()
 		if err != nil {
 			return nil, err
 		}
@@ -88,9 +89,9 @@ func decodes[T any](of func() (serde.Serde[T], error)) func([]byte) (any, error)
 	}
 }
 
-func parses[T any](of func() (serde.Serde[T], error)) func(string) ([]byte, error) {
+func parseFunc[T any](getSerde func() (serde.Serde[T], error)) func(string) ([]byte, error) {
 	return func(text string) ([]byte, error) {
-		s, err := of()
+		s, err := getSerde()
 		if err != nil {
 			return nil, err
 		}
@@ -102,28 +103,28 @@ func parses[T any](of func() (serde.Serde[T], error)) func(string) ([]byte, erro
 	}
 }
 
-// What a processor keeps as a value has no keys that could be asked for.
-func keyless(string) ([]byte, error) {
-	return nil, errors.New("only the entries of maps and lists have keys")
+// parseNoKey is the key parser for Value state, which has no entry keys.
+func parseNoKey(string) ([]byte, error) {
+	return nil, errors.New("an entry key is only valid for map and list state")
 }
 
-func unkeyed([]byte) (any, error) { return nil, nil }
+func decodeNoKey([]byte) (any, error) { return nil, nil }
 
-// parsePosition is the inverse of numbered.
+// parsePosition encodes a decimal list position in the format that decodePosition reads.
 func parsePosition(text string) ([]byte, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	return binary.BigEndian.AppendUint64(nil, n), err
 }
 
-// numbered shows the place of an element in its list.
-func numbered(b []byte) (any, error) {
+// decodePosition decodes the position of a list element.
+func decodePosition(b []byte) (any, error) {
 	if len(b) != 8 {
-		return nil, fmt.Errorf("%q is no place in a list", b)
+		return nil, fmt.Errorf("invalid list position %q", b)
 	}
 	return binary.BigEndian.Uint64(b), nil
 }
 
-// parse reads what people write: text as it is, numbers in decimal, all else as JSON.
+// parse parses a key typed by a user: strings verbatim, numbers in decimal, and other types as JSON.
 func parse(text string, into any) error {
 	if b, ok := into.(*[]byte); ok {
 		*b = []byte(text)
@@ -144,13 +145,13 @@ func parse(text string, into any) error {
 		}
 	}
 	if err := jsonview.UnmarshalText(text, into); err != nil {
-		return fmt.Errorf("%q is no %v in JSON: %w", text, v.Type(), err)
+		return fmt.Errorf("cannot parse %q as JSON for type %v: %w", text, v.Type(), err)
 	}
 	return nil
 }
 
-// readable makes of a value one that JSON shows as people would write it.
-func readable(v any, err error) (any, error) {
+// forJSON prepares v for JSON output: UTF-8 bytes become a string, and protobuf messages use their JSON mapping.
+func forJSON(v any, err error) (any, error) {
 	switch t := v.(type) {
 	case []byte:
 		if utf8.Valid(t) {

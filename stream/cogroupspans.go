@@ -8,104 +8,97 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A CogroupedSliding is several grouped streams that windows slide over.
+// CogroupedSliding is a cogroup with sliding windows, ready to be aggregated.
 type CogroupedSliding[K, A any] struct {
-	of Cogrouped[K, A]
-	s  Sliding[K, operator.Share[A]]
+	cogroup Cogrouped[K, A]
+	s       Sliding[K, operator.Share[A]]
 }
 
-// Aggregate folds the values of every key and window, in the order of time, into an A
-// that starts as zero(). The values are kept, and so are which streams they are of: one
-// more or less of those makes another store. See Sliding.Aggregate for what it costs;
-// where an aggregate can be merged, AggregateMerged costs far less.
+// Aggregate folds the values of each key and window in event-time order, starting from zero(). Each value is stored
+// with the index of its input stream, so adding or removing an input makes the state store incompatible. See
+// [Sliding.Aggregate] for the cost; AggregateMerged is much cheaper if aggregates can be merged.
 func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
-	t := inSlidingValues(c.s, name, sharedFold(zero, nil), c.of.kept, opts)
-	given(c.s.h.top, t.out.node, zero)
+	t := aggregateSlidingValues(c.s, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
+	requireFuncs(c.s.h.top, t.out.node, zero)
 	return t
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged: see
-// Sliding.AggregateMerged.
+// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Sliding.AggregateMerged].
 func (c CogroupedSliding[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inParts(c.s.parts, "aggregate", name, sharedFold(zero, merge), operator.Sliding[K, operator.Share[A], A], opts)
-	given(c.s.h.top, t.out.node, zero, merge)
+	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Sliding[K, operator.Share[A], A], opts)
+	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
 }
 
-// Late is the stream of one input's records that came too late for all windows that
-// could hold them: g is what Cogroup or With was given.
+// Late returns the records of input g that arrived after all their windows had closed. g must be a stream that was used
+// with Cogroup or With.
 func (c CogroupedSliding[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
-	return lateOf(c.of, lateStream(c.s.h, c.s.late), g)
+	return lateOf(c.cogroup, lateStream(c.s.h, c.s.late), g)
 }
 
-// A CogroupedCumulative is several grouped streams cut into windows that grow step by
-// step.
+// CogroupedCumulative is a cogroup with cumulative windows, ready to be aggregated.
 type CogroupedCumulative[K, A any] struct {
-	of Cogrouped[K, A]
-	w  Cumulative[K, operator.Share[A]]
+	cogroup Cogrouped[K, A]
+	w       Cumulative[K, operator.Share[A]]
 }
 
-// Aggregate folds the values of every key and window into an A that starts as zero().
-// Some values wait in state, with which streams they are of: one more or less of those
-// makes another store. See Cumulative.Aggregate.
+// Aggregate folds the values of each key and window, starting from zero(). Some values are buffered with the index of
+// their input stream, so adding or removing an input makes the state store incompatible. See [Cumulative.Aggregate].
 func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
-	t := inGrowingValues(c.w, name, sharedFold(zero, nil), c.of.kept, opts)
-	given(c.w.h.top, t.out.node, zero)
+	t := aggregateCumulativeValues(c.w, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
+	requireFuncs(c.w.h.top, t.out.node, zero)
 	return t
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged: see
-// Cumulative.AggregateMerged.
+// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Cumulative.AggregateMerged].
 func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inParts(c.w.parts, "aggregate", name, sharedFold(zero, merge), operator.Growing[K, operator.Share[A], A], opts)
-	given(c.w.h.top, t.out.node, zero, merge)
+	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Growing[K, operator.Share[A], A], opts)
+	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }
 
-// Late is the stream of one input's records that came after the whole window had
-// closed: g is what Cogroup or With was given.
+// Late returns the records of input g that arrived after the last window of their period had closed. g must be a stream
+// that was used with Cogroup or With.
 func (c CogroupedCumulative[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
-	return lateOf(c.of, lateStream(c.w.h, c.w.late), g)
+	return lateOf(c.cogroup, lateStream(c.w.h, c.w.late), g)
 }
 
-// kept encodes what records of all streams add, for windows that keep values.
-func (c Cogrouped[K, A]) kept() (serde.Serde[operator.Share[A]], error) {
+// storedSerde returns a serde for values of any input stream, for window types that store input values.
+func (c Cogrouped[K, A]) storedSerde() (serde.Serde[operator.Share[A]], error) {
 	var streams []serde.Serde[operator.Share[A]]
 	var errs []error
 	for i, in := range c.inputs {
-		s, err := in.keep(i)
+		s, err := in.storedSerde(i)
 		streams, errs = append(streams, s), append(errs, err)
 	}
 	return operator.Shares(streams), errors.Join(errs...)
 }
 
-// A CogroupedForever is several grouped streams in one window for each key that never
-// closes.
+// CogroupedForever is a cogroup with one global window per key, which never closes.
 type CogroupedForever[K, A any] struct{ f Forever[K, operator.Share[A]] }
 
-// Afresh lets each key begin anew after a result: see Forever.Afresh.
+// Afresh resets the aggregate of a key after each result; see [Forever.Afresh].
 func (c CogroupedForever[K, A]) Afresh() CogroupedForever[K, A] {
 	c.f.afresh = true
 	return c
 }
 
-// Aggregate folds the values of every key into an A that starts as zero().
+// Aggregate folds the values of each key, starting from zero(), and emits the aggregate when a trigger fires.
 func (c CogroupedForever[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) Stream[K, A] {
-	s := triggered(c.f, name, sharedFold(zero, nil), opts)
-	given(s.h.top, s.h.at.node, zero)
+	s := aggregateForever(c.f, name, cogroupFold(zero, nil), opts)
+	requireFuncs(s.h.top, s.h.at.node, zero)
 	return s
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged: see
-// Forever.AggregateMerged.
+// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Forever.AggregateMerged].
 func (c CogroupedForever[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) Stream[K, A] {
-	s := triggeredMerged(c.f, name, sharedFold(zero, merge), opts)
-	given(s.h.top, s.h.at.node, zero, merge)
+	s := aggregateForeverMerged(c.f, name, cogroupFold(zero, merge), opts)
+	requireFuncs(s.h.top, s.h.at.node, zero, merge)
 	return s
 }

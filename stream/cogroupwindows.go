@@ -6,60 +6,57 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A CogroupedWindows is several grouped streams cut into fixed windows.
+// CogroupedWindows is a cogroup with tumbling, hopping or calendar windows, ready to be aggregated.
 type CogroupedWindows[K, A any] struct {
-	of Cogrouped[K, A]
-	w  Windowed[K, operator.Share[A]]
+	cogroup Cogrouped[K, A]
+	w       Windowed[K, operator.Share[A]]
 }
 
-// Aggregate folds the values of every key and window into an A that starts as
-// zero().
+// Aggregate folds the values of each key and window, starting from zero(), in the state store called name.
 func (c CogroupedWindows[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
-	t := inWindows(c.w, "aggregate", name, sharedFold(zero, nil), nil, opts)
-	given(c.w.h.top, t.out.node, zero)
+	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, nil), nil, opts)
+	requireFuncs(c.w.h.top, t.out.node, zero)
 	return t
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged: see
-// Windowed.AggregateMerged.
+// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Windowed.AggregateMerged].
 func (c CogroupedWindows[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inWindows(c.w, "aggregate", name, sharedFold(zero, merge), operator.Sliced[K, operator.Share[A], A], opts)
-	given(c.w.h.top, t.out.node, zero, merge)
+	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, merge), operator.Sliced[K, operator.Share[A], A], opts)
+	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }
 
-// Late is the stream of one input's records that arrived after all their windows
-// closed: g is what Cogroup or With was given.
+// Late returns the records of input g that arrived after all their windows had closed. g must be a stream that was used
+// with Cogroup or With.
 func (c CogroupedWindows[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
-	return lateOf(c.of, lateStream(c.w.h, c.w.late), g)
+	return lateOf(c.cogroup, lateStream(c.w.h, c.w.late), g)
 }
 
-// A CogroupedSessions is several grouped streams cut into sessions.
+// CogroupedSessions is a cogroup with session windows, ready to be aggregated.
 type CogroupedSessions[K, A any] struct {
-	of Cogrouped[K, A]
-	s  Sessions[K, operator.Share[A]]
+	cogroup Cogrouped[K, A]
+	s       Sessions[K, operator.Share[A]]
 }
 
-// Aggregate folds the values of every session into an A that starts as zero();
-// merge joins two sessions that a record has bridged, the earlier one first.
-// All functions may change their arguments.
+// Aggregate folds the values of each session, starting from zero(). When a record bridges two sessions, merge combines
+// their aggregates, with the earlier session as its first argument. All functions may modify their arguments.
 func (c CogroupedSessions[K, A]) Aggregate[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inSessions(c.s, "aggregate", name, sharedFold(zero, merge), opts)
-	given(c.s.h.top, t.out.node, zero, merge)
+	t := aggregateSessions(c.s, "aggregate", name, cogroupFold(zero, merge), opts)
+	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
 }
 
-// Late is the stream of one input's records that arrived after their session
-// closed: g is what Cogroup or With was given.
+// Late returns the records of input g that arrived after their session had closed. g must be a stream that was used
+// with Cogroup or With.
 func (c CogroupedSessions[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
-	return lateOf(c.of, lateStream(c.s.h, c.s.late), g)
+	return lateOf(c.cogroup, lateStream(c.s.h, c.s.late), g)
 }
 
-// lateOf is the part of the late records that came from one input.
+// lateOf filters the late records of a cogroup down to those from input g.
 func lateOf[K, V, A any](c Cogrouped[K, A], late Stream[K, operator.Share[A]], g Grouped[K, V]) Stream[K, V] {
 	input := -1
 	for i, in := range c.inputs {
@@ -67,7 +64,7 @@ func lateOf[K, V, A any](c Cogrouped[K, A], late Stream[K, operator.Share[A]], g
 			input = i
 		}
 	}
-	h := derive(late.h, "late-of", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Share[A]] {
+	h := addStateless(late.h, "late-of", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Share[A]] {
 		return operator.Contributed[K, V, A](input, next)
 	})
 	if input < 0 {

@@ -11,59 +11,61 @@ import (
 	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
-// A Config says where and how a topology runs. Fields may be added.
+// Config configures an instance of an app. Use keyed fields in literals, because fields may be added.
 type Config struct {
-	Brokers        []string              // host:port
-	Client         []kgo.Opt             // TLS, SASL, ...; Build refuses those Weir sets itself
-	ID             string                // instead of the topology's name, where two run on one cluster
-	Instance       string                // stable and unique, as a pod's name; made up and kept in StateDir unless set
-	StateDir       string                // this instance's state, locked while it runs; needed if there is any
-	Guarantee      Guarantee             // ExactlyOnce unless set
-	CommitInterval time.Duration         // 100 ms unless set
-	Workers        int                   // GOMAXPROCS unless set
-	MemoryLimit    int64                 // bytes, over caches, stores and fetch buffers; 512 MiB unless set, less in a small container
-	Replication    int                   // of internal topics; the brokers' default unless set
-	OnError        ErrorPolicy           // Fail unless set
-	Logger         *slog.Logger          // slog.Default unless set
-	Metrics        prometheus.Registerer // none unless set; several apps may share one
-	Tracer         trace.TracerProvider  // of spans, for records that carry a W3C trace context; none unless set
+	Brokers        []string              // bootstrap brokers, as host:port
+	Client         []kgo.Opt             // extra client options, such as TLS and SASL; Build rejects options that Weir sets itself
+	ID             string                // application ID, unique per cluster; default: the topology name
+	Instance       string                // stable, unique instance ID, such as a pod name; default: generated and saved in StateDir
+	StateDir       string                // local state directory, locked while the app runs; required for stateful topologies
+	Guarantee      Guarantee             // processing guarantee; default: ExactlyOnce
+	CommitInterval time.Duration         // time between commits; default: 100 ms
+	Workers        int                   // number of worker goroutines (stream threads); default: GOMAXPROCS
+	MemoryLimit    int64                 // bytes for caches, stores and fetch buffers; default: 512 MiB, less in a small container
+	Replication    int                   // replication factor of internal topics; default: the broker setting
+	OnError        ErrorPolicy           // policy for records that fail; default: Fail
+	Logger         *slog.Logger          // default: slog.Default()
+	Metrics        prometheus.Registerer // optional metrics registry; several apps may share one
+	Tracer         trace.TracerProvider  // optional; creates spans for records that carry a W3C trace context
 
-	SessionTimeout     time.Duration // of the consumer group; 10 s unless set
-	TransactionTimeout time.Duration // 30 s unless set
-	CheckpointAge      time.Duration // how old a committed change may be that a crash makes replay; 10 s unless set
-	FetchMaxBytes      int32         // of one fetch and partition, bytes; 1 MiB unless set
-	StateRetention     time.Duration // how long the state of a task that moved away is kept; 1 h unless set
+	SessionTimeout     time.Duration // consumer group session timeout; default: 10 s
+	TransactionTimeout time.Duration // Kafka transaction timeout; default: 30 s
+	CheckpointAge      time.Duration // maximum age of committed changes that must be replayed after a crash; default: 10 s
+	FetchMaxBytes      int32         // maximum bytes per partition in one fetch; default: 1 MiB
+	StateRetention     time.Duration // how long local state is kept after its task moves to another instance; default: 1 h
 
-	// Standbys is how many other instances keep a copy of each task's state, so that the task goes on at once where its own is gone.
-	// Without any, a task that moves to an instance which is there still waits for its state to be copied, and works meanwhile.
+	// Standbys is the number of standby replicas of each task's state on other instances, which allow failover without
+	// a restore. Even with 0, a task that is moved between live instances keeps running until a warm-up replica has
+	// caught up.
 	Standbys    int
-	Zone        string // where the instance is, as an availability zone; copies are kept in other zones where there are some
-	StandbyRate int64  // most bytes per second that copies are read with; no limit unless set
+	Zone        string // availability zone (rack) of the instance; standby replicas are placed in other zones if possible
+	StandbyRate int64  // maximum bytes per second read for standby and warm-up replicas; default: unlimited
 
-	// Queries is the host:port where the instance answers questions about its state: those of programs in any language, as JSON, and
-	// those of other instances. Without a host, as in ":8090", it is reached from this machine only. Nothing is answered unless it is
-	// set. Whoever reaches it can read all state: see docs/queries.md.
+	// Queries is the host:port on which the instance serves interactive queries, both to other instances and to HTTP
+	// clients as JSON. If it is empty, no port is opened. Without a host, as in ":8090", it listens on localhost only.
+	// The endpoint is unauthenticated: anyone who can reach it can read all state. See
+	// docs/guides/interactive-queries.md.
 	Queries string
-	// QueriesAddress is the host, or host:port, at which other instances reach Queries, as a pod's IP; the same unless set.
+	// QueriesAddress is the host or host:port advertised to other instances, such as the pod IP. It defaults to
+	// Queries.
 	QueriesAddress string
 
-	replaced hooks.Replacements // by tests
+	testHooks hooks.Replacements // set only by tests
 }
 
-// A Guarantee is what happens to a record's effects when something fails.
+// Guarantee is the processing guarantee: how often a record takes effect when failures occur.
 type Guarantee int
 
-// The guarantees.
+// Processing guarantees.
 const (
 	// ExactlyOnce commits outputs, state and offsets in one transaction.
 	ExactlyOnce Guarantee = iota
-	// AtLeastOnce may process records again, and apply them again, after a
-	// failure. A process that was paused for long may overwrite newer changes of
-	// the task's next owner.
+	// AtLeastOnce commits without transactions. After a failure, records may be reprocessed and applied to state twice.
+	// A process that resumes after a long pause may overwrite newer changes made by the task's new owner.
 	AtLeastOnce
 )
 
-// String is the guarantee as configurations spell it.
+// String returns the value used in settings: "exactly_once" or "at_least_once".
 func (g Guarantee) String() string {
 	if g == AtLeastOnce {
 		return "at_least_once"

@@ -13,55 +13,56 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-// A Context is what a Processor may do while it handles one record or timer. As
-// a context.Context it ends when the task must. It must not be kept.
+// Context lets a [Processor] emit records and read the time while it handles one record or timer. The embedded
+// context.Context is canceled when the task stops. A Context must not be retained after the call returns.
 type Context[V any] struct {
 	context.Context
 	call  *operator.Call[V]
 	key   any
-	sides map[string]any // what takes what is sent to a tag: a *sideOutput[U]
-	where *graph.Node
+	sides map[string]any // *sideOutput[U] by tag name
+	node  *graph.Node
 
 	copyValue deepcopy.Func[V]
 
-	naming *flow.Naming // once it was asked for
+	naming *flow.Naming // created on the first call of IdempotencyKey
 }
 
 // Value implements context.Context.
 func (c *Context[V]) Value(key any) any {
 	if key == (callKey{}) {
-		return c.name
+		return c.idempotencyKey
 	}
 	return c.Context.Value(key)
 }
 
-// name is the name of the record that is processed.
-func (c *Context[V]) name() (string, error) {
-	of := c.call.Context
+// idempotencyKey returns the idempotency key of the current record.
+func (c *Context[V]) idempotencyKey() (string, error) {
+	fc := c.call.Context
 	if c.naming == nil {
-		c.naming = of.Task.Naming(c.where.ID)
+		c.naming = fc.Task.Naming(c.node.ID)
 	}
-	return of.Name(c.naming)
+	return fc.Name(c.naming)
 }
 
-// at notes the present key, for side outputs.
-func (c *Context[V]) at(key any) {
+// setKey saves the current key for side outputs.
+func (c *Context[V]) setKey(key any) {
 	if len(c.sides) > 0 {
 		c.key = key
 	}
 }
 
-// Emit sends a copy of v downstream under the present key, with the present event time:
-// the record's, or the time that the timer rings for. See also SetTime.
+// Emit sends a copy of v downstream with the current key. Its event time is that of the current record or timer, unless
+// [Context.SetTime] overrides it.
 func (c *Context[V]) Emit(v V) { c.call.Send(c.copyValue.Of(v), false) }
 
-// Delete sends a tombstone for the present key downstream.
+// Delete sends a tombstone for the current key downstream.
 func (c *Context[V]) Delete() {
 	var zero V
 	c.call.Send(zero, true)
 }
 
-// EmitTo sends a copy of v to the side output of that tag, if there is one.
+// EmitTo sends a copy of v to the side output t. The value is discarded if the topology does not read t with
+// [Stream.Side].
 func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	send, ok := c.sides[t.name]
 	if !ok {
@@ -69,24 +70,25 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	}
 	typed, ok := send.(*sideOutput[U])
 	if !ok {
-		c.call.Refuse(fmt.Errorf("tag %s is read as another type than %T", t.name, v))
+		c.call.Refuse(fmt.Errorf("side output %s is declared with a type other than %T", t.name, v))
 		return
 	}
 	key, own := c.key, typed.copyValue.Of(v)
 	c.call.SendAside(func(fc *flow.Context) { typed.push(fc, key, own) })
 }
 
-// Headers are the headers that Emit, EmitTo and Delete send: those of the record,
-// unless others were set; a timer has the correlation-id, traceparent and tracestate
-// that Headers returned when it was last set.
+// Headers returns the headers that Emit, EmitTo and Delete attach: those of the current record, unless SetHeaders
+// replaced them. In a timer callback, they are the correlation-id, traceparent and tracestate headers captured when the
+// timer was last set.
 func (c *Context[V]) Headers() Headers { return c.call.Headers }
 
-// SetHeaders replaces the headers of what this call sends from now on.
+// SetHeaders replaces the headers of the records emitted during the rest of this call.
 func (c *Context[V]) SetHeaders(h Headers) { c.call.Headers = h }
 
-// SetTime sets the event time, in whole milliseconds, of what this call sends from now on. It affects neither state, timers
-// nor the watermark: output that is older than the watermark may be late downstream. A wall-clock timer uses
-// SetTime(ctx.Now()) to stamp its output with the clock. The zero time, or one outside the years 1 to 9999, fails the call.
+// SetTime sets the event time, truncated to milliseconds, of the records emitted during the rest of this call. It does
+// not affect state, timers or the watermark, so output older than the watermark may be late downstream. In a wall-clock
+// timer, SetTime(ctx.Now()) stamps the output with the current time. The zero time, or a time outside the years 1 to
+// 9999, fails the call.
 func (c *Context[V]) SetTime(t time.Time) {
 	if year := t.UTC().Year(); t.IsZero() || year < 1 || year > 9999 {
 		c.call.Refuse(fmt.Errorf("SetTime(%v): an event time must be non-zero and within the years 1 to 9999", t))
@@ -95,9 +97,8 @@ func (c *Context[V]) SetTime(t time.Time) {
 	c.call.Time = t.UnixMilli()
 }
 
-// Watermark is the present event-time progress: no record older than it is
-// expected. It is the zero time before anything is known, and at the end of a
-// bounded run later than all.
+// Watermark returns the current watermark: no older record is expected. It is the zero time until a watermark is known,
+// and later than any event time at the end of a bounded run ([App.RunUntilEnd]).
 func (c *Context[V]) Watermark() time.Time {
 	if c.call.Watermark == math.MinInt64 {
 		return time.Time{}
@@ -105,12 +106,11 @@ func (c *Context[V]) Watermark() time.Time {
 	return time.UnixMilli(c.call.Watermark).UTC()
 }
 
-// Now is the present time of the engine's clock, which tests control.
+// Now returns the current wall-clock time. Prefer it to time.Now, because tests can control this clock.
 func (c *Context[V]) Now() time.Time { return time.UnixMilli(c.call.Context.Task.Now()).UTC() }
 
-// Logger logs with the names of operator and task, and says which record is
-// processed.
+// Logger returns a logger with attributes that identify the operator, the task and the current record.
 func (c *Context[V]) Logger() *slog.Logger {
 	t := c.call.Context.Task
-	return t.Log.With("operator", c.where.Name, "task", fmt.Sprintf("%d_%d", t.Sub, t.Partition), "record", c.call.Context.Where())
+	return t.Log.With("operator", c.node.Name, "task", fmt.Sprintf("%d_%d", t.Sub, t.Partition), "record", c.call.Context.Where())
 }

@@ -7,66 +7,66 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Cumulative is a grouped stream cut into windows that grow step by step, as a
-// day's total so far does each hour. A key with a record in one of them has a result
-// for it, and for each that follows within the whole.
+// Cumulative is a grouped stream with cumulative windows, which share a start and grow by a fixed step, such as a
+// day-to-date total reported every hour. A key has a result for the first window that contains one of its records, and
+// for every later window of the same period.
 //
-// A record costs one fold, however many windows hold it. Updates are more work: a
-// record changes all windows that hold it, and each of them is told at the commit.
-type Cumulative[K, V any] struct{ parts[K, V, window.Growing] }
-
-func cumulativeOver[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] {
-	return Cumulative[K, V]{parts[K, V, window.Growing]{h, w, &lateOutlet[K, V]{}, state.GrowingKind}}
+// Each record is folded once, regardless of how many windows contain it. Updates costs more than Final, because every
+// window that contains a new record is emitted at the next commit.
+type Cumulative[K, V any] struct {
+	partialWindows[K, V, window.Growing]
 }
 
-// Count counts the records of every key and window.
+func newCumulative[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] {
+	return Cumulative[K, V]{partialWindows[K, V, window.Growing]{h, w, &lateOutlet[K, V]{}, state.GrowingKind}}
+}
+
+// Count counts the records of each key and window in the state store called name.
 func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return inParts(w.parts, "count", name, countOf[V](), operator.Growing[K, V, int64], opts)
+	return aggregatePartials(w.partialWindows, "count", name, countOf[V](), operator.Growing[K, V, int64], opts)
 }
 
-// Reduce combines the values of every key and window. f must be associative: what
-// came in different steps is combined step by step first.
+// Reduce combines the values of each key and window with f. f must be associative, because values are reduced within
+// each step before the steps are combined.
 func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := inParts(w.parts, "reduce", name, reduceOf(f), operator.Growing[K, V, V], opts)
-	given(w.h.top, t.out.node, f)
+	t := aggregatePartials(w.partialWindows, "reduce", name, reduceOf(f), operator.Growing[K, V, V], opts)
+	requireFuncs(w.h.top, t.out.node, f)
 	return t
 }
 
-// Aggregate folds the values of every key and window into an A that starts as
-// zero(). add may change its first argument and return it.
+// Aggregate folds the values of each key and window with add, starting from zero(). add may modify and return its first
+// argument.
 //
-// Values that come while windows that end earlier are open wait in state until those
-// close: where an aggregate can be merged, AggregateMerged keeps less. So that a value
-// for which add fails is known by then, add is called for it once when it comes, with
-// a zero() of its own.
+// A value that arrives while earlier windows are still open is buffered in state until they close; AggregateMerged
+// needs less state. To detect failures early, add is also called once with a fresh zero() when such a value arrives.
 func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
-	t := inGrowingValues(w, name, aggregateOf(zero, add, nil), lazyValueSerde[V](w.h.top), opts)
-	given(w.h.top, t.out.node, zero, add)
+	t := aggregateCumulativeValues(w, name, aggregateOf(zero, add, nil), lazyValueSerde[V](w.h.top), opts)
+	requireFuncs(w.h.top, t.out.node, zero, add)
 	return t
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged. merge joins what
-// was folded from two stretches of a window, the earlier one first; merging with
-// zero() must change nothing. It may change and return either argument.
+// AggregateMerged is like Aggregate, but stores one partial aggregate per step instead of buffering values. merge
+// combines two partial aggregates, the earlier one first, and may modify and return either argument. zero() must be the
+// identity of merge.
 func (w Cumulative[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inParts(w.parts, "aggregate", name, aggregateOf(zero, add, merge), operator.Growing[K, V, A], opts)
-	given(w.h.top, t.out.node, zero, add, merge)
+	t := aggregatePartials(w.partialWindows, "aggregate", name, aggregateOf(zero, add, merge), operator.Growing[K, V, A], opts)
+	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }
 
-// Late is the stream of records that came after the whole window had closed, under
-// the grouping's key.
+// Late returns the records that arrived after the last window of their period had closed, keyed by the grouping key.
 func (w Cumulative[K, V]) Late[_ OnDemand]() Stream[K, V] { return lateStream(w.h, w.late) }
 
-// inGrowingValues adds an aggregation that cannot be merged: values may have to wait, as value encodes them.
-func inGrowingValues[K, V, A any](
+// aggregateCumulativeValues adds a cumulative aggregation without a merge function. value supplies the serde for
+// buffered values.
+func aggregateCumulativeValues[K, V, A any](
 	w Cumulative[K, V], name string, fold operator.Fold[V, A], value func() (serde.Serde[V], error), opts []state.Option,
 ) WindowedTable[K, A] {
 	describe := func(value serde.Serde[V]) string {
-		total, _ := valueSerdeOf[A](w.h.top) // there is one: that was checked first
+		total, _ := valueSerdeOf[A](w.h.top) // already validated
 		return operator.DescribeUnfolded(operator.List(value), total)
 	}
-	return inPartsOfValues(w.parts, name, fold, value, operator.GrowingValues[K, V, A], describe, opts)
+	return aggregateStoredValues(w.partialWindows, name, fold, value, operator.GrowingValues[K, V, A], describe, opts)
 }

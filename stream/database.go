@@ -6,40 +6,40 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// ErrFenced is what a [Database] says to a claim that another has followed.
+// ErrFenced is returned by [Database.Apply] when a newer claim on the same log has superseded the caller's claim.
 var ErrFenced = flow.ErrFenced
 
-// A Database keeps what a stream says, and in the same transaction how far it has got in the stream's log. So what it holds is
-// the log up to a position, at every moment and after every crash: each record counts once.
+// Database is an external sink with exactly-once delivery; see [Stream.Into]. It writes records, and the offset that it
+// has reached in their Kafka log, in one database transaction. Its contents therefore always match a prefix of the log,
+// even after a crash.
 //
-// Its methods are called by several goroutines, for different logs. An error that is neither ErrFenced nor [Permanent] is a
-// trouble that passes: it is tried again, for as long as it takes. What an Apply that failed has done is never guessed: the log
-// is claimed anew, and goes on behind the position that the claim tells. A call has two minutes, after which its context ends; records
-// that fail together come in smaller batches.
+// Methods are called concurrently for different logs. The context of each call times out after two minutes. Any error
+// other than [ErrFenced] or a [Permanent] error is treated as transient and retried indefinitely. After a failed Apply,
+// Weir claims the log again and resumes after the returned position. Batches that fail are retried in smaller batches.
 type Database[K, V any] interface {
-	// Check says what is missing for records to be written, such as a table or a column: a Permanent error, which ends the run.
-	// It is called before anything is done, and again before a record is blamed for what Apply refuses.
+	// Check verifies that records can be written, for example that the table and its columns exist. A Permanent error
+	// stops the app. Check is called at startup, and again before an Apply failure is attributed to a record.
 	Check(ctx context.Context) error
 
-	// Claim makes the caller the only one that can write what log says, until the next claim, and tells how far that stands.
+	// Claim makes the caller the exclusive writer for log, fencing earlier claims, and returns the stored position.
 	Claim(ctx context.Context, log Log) (Claim, error)
 
-	// Apply writes records and position in one transaction: all, or nothing. It fails with ErrFenced once another has claimed
-	// the log, and with a [Permanent] error only if it refuses what a record says: that record then meets the stream's error
-	// policy, once it was tried alone. There may be no records, only a position.
+	// Apply atomically writes records and position. records may be empty. It must return ErrFenced if the log has been
+	// claimed again, and a [Permanent] error only if the content of a record is rejected. That record is retried on its
+	// own and then handled by the stream's error policy.
 	Apply(ctx context.Context, claim Claim, records []Record[K, V], position int64) error
 }
 
-// Log names the log of which a [Database] holds a part: one partition of a topic.
+// Log identifies the Kafka topic partition from which records are written to a [Database].
 type Log struct {
 	Topic     string
-	ID        string // of the topic: a topic that is deleted and made again has another one, and begins anew
+	ID        string // Kafka topic ID; a recreated topic has a new ID and counts as a new log
 	Partition int32
 }
 
-// Claim is the right to write what a log says.
+// Claim is a fencing token that makes its holder the only writer of a [Log] to a [Database].
 type Claim struct {
 	Log      Log
 	Epoch    int64 // greater than that of every earlier claim of this log
-	Position int64 // offset of the last record that the database holds; -1 before the first
+	Position int64 // offset of the last record written to the database, or -1 if there is none
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// describeJob writes what streamrun wants to know of the job.
+// describeJob writes the JSON description of the job that streamrun reads.
 func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag) error {
 	name := cfg.ID
 	if name == "" {
@@ -34,7 +34,7 @@ func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag) erro
 			}
 		}
 	}
-	top.takes(job.Topology)
+	top.describeSourceTypes(job.Topology)
 	if os.Getenv(describe.CheckSchemas) != "" {
 		job.Schemas = checkSchemas(plan)
 	}

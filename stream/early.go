@@ -12,108 +12,108 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// early is the processor of a Forever.
-type early[K, V, A any] struct {
+// triggerProcessor implements the aggregations of a Forever (global) window. Each task has its own.
+type triggerProcessor[K, V, A any] struct {
 	add     func(a A, v V, ms int64, existed bool) A
-	merge   func(before, since A) A // nil unless what has come since the last result is kept apart
+	merge   func(before, delta A) A // nil unless the delta is stored separately from the total
 	records int
 	period  time.Duration
 	afresh  bool
 
-	total, since *state.Value[A] // the same one, unless since is kept apart
-	course       *state.Value[course]
+	total, delta *state.Value[A] // delta covers the records since the last result; it aliases total if merge is nil
+	trigger      *state.Value[triggerState]
 	tick, end    *Timer
 
 	keys   serde.Serde[K]
 	values serde.Serde[A]
-	guard  *operator.Guard[V, A] // of since
+	guard  *operator.Guard[V, A] // rolls back delta when a user function fails
 	opened bool
 }
 
-// A course is where a key is between its results.
-type course struct {
-	Records int   // since the last one that came of their number
-	Last    int64 // time of the latest record, ms
-	Changed bool  // since the last result
-	Ticks   bool  // the timer of the period is set
-	Ends    bool  // that for the end of a bounded run is
-	Headers Headers
+// triggerState is the per-key state of the triggers. The tags are part of the stored format and must not change.
+type triggerState struct {
+	Records int     `msgpack:"Records"` // records since the count trigger last fired
+	Last    int64   `msgpack:"Last"`    // latest event time, in Unix milliseconds
+	Changed bool    `msgpack:"Changed"` // the aggregate changed since the last result
+	Ticks   bool    `msgpack:"Ticks"`   // the periodic timer is set
+	Ends    bool    `msgpack:"Ends"`    // the end-of-run timer is set
+	Headers Headers `msgpack:"Headers"`
 }
 
-// endOfRuns is a time that only a bounded run reaches, at its end.
-var endOfRuns = time.UnixMilli(math.MaxInt64 / 2)
+// endOfRun is an event time that the watermark reaches only at the end of a bounded run.
+var endOfRun = time.UnixMilli(math.MaxInt64 / 2)
 
 // Process implements Processor.
-func (p *early[K, V, A]) Process(ctx *Context[A], r Record[K, V]) error {
+func (p *triggerProcessor[K, V, A]) Process(ctx *Context[A], r Record[K, V]) error {
 	if r.Deleted {
-		ctx.call.Context.Drop(int32(ctx.where.ID), flow.NullValue)
+		ctx.call.Context.Drop(int32(ctx.node.ID), flow.NullValue)
 		return nil
 	}
 	p.open(ctx)
 	var none A
-	stored := state.Borrow(p.since)
-	some := stored != nil
-	if !some {
+	stored := state.Borrow(p.delta)
+	found := stored != nil
+	if !found {
 		stored = &none
 	}
-	known := some || p.merge != nil && state.Borrow(p.total) != nil
+	known := found || p.merge != nil && state.Borrow(p.total) != nil
 	if p.guard == nil {
-		return p.added(ctx, r, p.add(*stored, r.Value, r.Time.UnixMilli(), some), known)
+		return p.storeAndTrigger(ctx, r, p.add(*stored, r.Value, r.Time.UnixMilli(), found), known)
 	}
 	key, err := p.keys.Append(nil, r.Key)
 	if err != nil {
 		return fmt.Errorf("cannot encode the key: %w", err)
 	}
 	c, row := ctx.call.Context, string(key)
-	since, failed := p.guard.Add(c, row, stored, p.add, r.Value, some), true
+	delta, failed := p.guard.Add(c, row, stored, p.add, r.Value, found), true
 	defer func() {
-		if failed { // in merge
+		if failed { // merge failed
 			p.guard.Undo(c, row, stored)
 		}
 	}()
-	err = p.added(ctx, r, since, known)
+	err = p.storeAndTrigger(ctx, r, delta, known)
 	failed = err != nil
 	return err
 }
 
 // open creates the guard at the first call, when the error policy is known.
-func (p *early[K, V, A]) open(ctx *Context[A]) {
+func (p *triggerProcessor[K, V, A]) open(ctx *Context[A]) {
 	if p.opened {
 		return
 	}
 	p.opened = true
 	if deepcopy.ForStored[A](p.values) != nil { // the processor itself copies the input for retries
-		p.guard = operator.NewGuard[V](ctx.where.Policy, p.values, false)
+		p.guard = operator.NewGuard[V](ctx.node.Policy, p.values, false)
 		ctx.call.OnFlush = p.guard.Reset
 	}
 }
 
-// added stores the aggregate that includes r, and emits it if a result is due.
-func (p *early[K, V, A]) added(ctx *Context[A], r Record[K, V], since A, known bool) error {
-	at, _ := borrow(p.course)
-	if ms := r.Time.UnixMilli(); !known || ms >= at.Last {
-		at.Last, at.Headers = ms, r.Headers
+// storeAndTrigger stores the aggregate that includes r, and emits it if the count trigger fires.
+func (p *triggerProcessor[K, V, A]) storeAndTrigger(ctx *Context[A], r Record[K, V], delta A, known bool) error {
+	st, _ := borrow(p.trigger)
+	if ms := r.Time.UnixMilli(); !known || ms >= st.Last {
+		st.Last, st.Headers = ms, r.Headers
 	}
-	at.Records, at.Changed = at.Records+1, true
-	if at.Records == p.records {
-		at.Records = 0
-		return p.emit(ctx, since, at)
+	st.Records, st.Changed = st.Records+1, true
+	if st.Records == p.records {
+		st.Records = 0
+		return p.emit(ctx, delta, st)
 	}
-	if !at.Ends {
-		p.end.Set(endOfRuns)
-		at.Ends = true
+	if !st.Ends {
+		p.end.Set(endOfRun)
+		st.Ends = true
 	}
-	if p.period > 0 && !at.Ticks {
-		p.tick.Set(p.next(ctx, r.Time))
-		at.Ticks = true
+	if p.period > 0 && !st.Ticks {
+		p.tick.Set(p.nextTick(ctx, r.Time))
+		st.Ticks = true
 	}
-	state.Adopt(p.since, since)
-	state.Adopt(p.course, at)
+	state.Adopt(p.delta, delta)
+	state.Adopt(p.trigger, st)
 	return nil
 }
 
-// next is when the period is over in which a record is.
-func (p *early[K, V, A]) next(ctx *Context[A], from time.Time) time.Time {
+// nextTick returns the first multiple of the period after both from and the watermark.
+func (p *triggerProcessor[K, V, A]) nextTick(ctx *Context[A], from time.Time) time.Time {
 	if w := ctx.Watermark(); w.After(from) {
 		from = w
 	}
@@ -121,61 +121,60 @@ func (p *early[K, V, A]) next(ctx *Context[A], from time.Time) time.Time {
 	return time.UnixMilli(ms - (ms%period+period)%period + period)
 }
 
-// emit sends a result: what has come since the last one, with what came before where
-// that is kept apart.
-func (p *early[K, V, A]) emit(ctx *Context[A], total A, at course) error {
+// emit sends a result downstream. If merge is set, the argument is the delta and is first merged into the stored total.
+func (p *triggerProcessor[K, V, A]) emit(ctx *Context[A], total A, st triggerState) error {
 	if p.merge != nil {
-		if before, some := borrow(p.total); some {
+		if before, found := borrow(p.total); found {
 			total = p.merge(p.guard.Writable(before), p.guard.Writable(total))
 		}
-		p.since.Clear()
+		p.delta.Clear()
 	}
 	if p.afresh {
 		ctx.Emit(total)
 		p.total.Clear()
-		p.course.Clear()
+		p.trigger.Clear()
 		p.tick.Cancel()
 		p.end.Cancel()
 		return nil
 	}
 	ctx.Emit(total)
-	at.Changed = false
+	st.Changed = false
 	state.Adopt(p.total, total)
-	state.Adopt(p.course, at)
+	state.Adopt(p.trigger, st)
 	return nil
 }
 
-// ring is called when a period is over.
-func (p *early[K, V, A]) ring(ctx *Context[A], _ K, _ time.Time) error {
-	at, _ := borrow(p.course)
-	at.Ticks = false
-	return p.timed(ctx, at)
+// onTick is the callback of the periodic timer.
+func (p *triggerProcessor[K, V, A]) onTick(ctx *Context[A], _ K, _ time.Time) error {
+	st, _ := borrow(p.trigger)
+	st.Ticks = false
+	return p.emitIfChanged(ctx, st)
 }
 
-// finish is called at the end of a bounded run.
-func (p *early[K, V, A]) finish(ctx *Context[A], _ K, _ time.Time) error {
-	at, _ := borrow(p.course)
-	at.Ends = false
-	return p.timed(ctx, at)
+// onEndOfRun is the timer callback for the end of a bounded run.
+func (p *triggerProcessor[K, V, A]) onEndOfRun(ctx *Context[A], _ K, _ time.Time) error {
+	st, _ := borrow(p.trigger)
+	st.Ends = false
+	return p.emitIfChanged(ctx, st)
 }
 
-// timed sends a result if there is news. At the end of a bounded run no time has
-// come for it: it has that of the latest record, as an update of a table has.
-func (p *early[K, V, A]) timed(ctx *Context[A], at course) error {
+// emitIfChanged emits the aggregate if it changed since the last result. At the end of a bounded run the timer's time
+// is meaningless, so the result gets the timestamp of the latest record, like a table update.
+func (p *triggerProcessor[K, V, A]) emitIfChanged(ctx *Context[A], st triggerState) error {
 	p.open(ctx)
-	since, some := borrow(p.since)
-	if !some && p.merge == nil { // the key was forgotten
-		p.course.Clear()
+	delta, found := borrow(p.delta)
+	if !found && p.merge == nil { // the aggregate has expired
+		p.trigger.Clear()
 		return nil
 	}
-	if !at.Changed {
-		state.Adopt(p.course, at)
+	if !st.Changed {
+		state.Adopt(p.trigger, st)
 		return nil
 	}
 	if ctx.call.Watermark == math.MaxInt64 {
 		c := ctx.call.Context
-		ctx.call.Time, c.Carried = at.Last, min(c.Carried, at.Last)
+		ctx.call.Time, c.Carried = st.Last, min(c.Carried, st.Last)
 	}
-	ctx.SetHeaders(at.Headers)
-	return p.emit(ctx, since, at)
+	ctx.SetHeaders(st.Headers)
+	return p.emit(ctx, delta, st)
 }

@@ -7,58 +7,60 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// An UpdateOption says which updates of a table leave.
+// UpdateOption configures which changes [Table.Updates] emits.
 type UpdateOption struct {
 	name  string
 	every time.Duration
 }
 
-// Every lets the latest change of each row out at most once per d of event time.
-// The first change leaves at once; when the watermark has passed on by d, the last
-// of those that have come meanwhile, if any, at the time at which it leaves. What
-// waits is kept in the store called name, so that neither a crash nor a stop loses
-// it; at the end of a bounded run it leaves. Rows wait for as long as event time
-// stands still. d is whole milliseconds.
+// Every rate-limits table updates to one per key per d of event time. The first change is emitted immediately. Later
+// changes are suppressed until the watermark has advanced by d; the latest of them is then emitted, timestamped with
+// the end of the interval.
+//
+// Suppressed updates are kept in the state store called name, so they survive crashes and restarts. They stay there
+// while the watermark is stalled, and are flushed at the end of a bounded run. d must be a whole number of
+// milliseconds.
 func Every(name string, d time.Duration) UpdateOption { return UpdateOption{name, d} }
 
-// limited is a stream of updates with no more of them than the option lets out.
-func limited[K, V any](s Stream[K, V], o UpdateOption) Stream[K, V] {
+// rateLimit applies the Every option o to a stream of table updates.
+func rateLimit[K, V any](s Stream[K, V], o UpdateOption) Stream[K, V] {
 	top := s.h.top
 	out := s.Process(o.name, func(op *Operator) *limiter[K, V] {
-		l := &limiter[K, V]{every: o.every, value: op.Value[V]("value"), open: op.Value[interval]("open")}
-		l.end = op.Timer("end", l.ring)
+		l := &limiter[K, V]{every: o.every, value: op.Value[V]("value"), interval: op.Value[limiterState]("open")}
+		l.end = op.Timer("end", l.onIntervalEnd)
 		return l
 	})
 	if o.every < time.Millisecond || o.every%time.Millisecond != 0 {
-		top.graph.Fail(out.h.at.node, fmt.Errorf("updates every %v: it must be a positive number of whole milliseconds", o.every))
+		top.graph.Fail(out.h.at.node, fmt.Errorf("invalid update interval %v: must be a positive whole number of milliseconds", o.every))
 	}
 	return out
 }
 
-// A limiter is the processor of Every.
+// limiter is the processor that implements Every.
 type limiter[K, V any] struct {
-	every time.Duration
-	open  *state.Value[interval] // there while no update of the key may leave
-	value *state.Value[V]        // of the update that waits
-	end   *Timer
+	every    time.Duration
+	interval *state.Value[limiterState] // present while updates of the key are suppressed
+	value    *state.Value[V]            // value of the suppressed update
+	end      *Timer
 }
 
-// An interval is the time after an update, and what waits in it, less its value.
-type interval struct {
-	End     int64 // ms
-	Waits   bool
-	Deleted bool
-	Headers Headers
+// limiterState describes the current suppression interval of a key and its pending update, if Waits is set. The tags
+// are part of the stored format and must not change.
+type limiterState struct {
+	End     int64   `msgpack:"End"` // Unix milliseconds
+	Waits   bool    `msgpack:"Waits"`
+	Deleted bool    `msgpack:"Deleted"`
+	Headers Headers `msgpack:"Headers"`
 }
 
 // Process implements Processor.
 func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
-	if i, ok := borrow(l.open); ok && r.Time.UnixMilli() < i.End {
-		state.Adopt(l.open, interval{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
+	if i, ok := borrow(l.interval); ok && r.Time.UnixMilli() < i.End {
+		state.Adopt(l.interval, limiterState{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
 		state.Adopt(l.value, r.Value)
 		return nil
 	}
-	// Else the interval is over: what has waited in it is not the last any more.
+	// The interval has ended, and this record supersedes any pending update.
 	l.value.Clear()
 	from := r.Time
 	if w := ctx.Watermark(); w.After(from) {
@@ -68,7 +70,7 @@ func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
 	return nil
 }
 
-// emit lets an update out, and opens the interval after it.
+// emit sends an update downstream and starts a new suppression interval at from.
 func (l *limiter[K, V]) emit(ctx *Context[V], v V, deleted bool, from time.Time) {
 	if deleted {
 		ctx.Delete()
@@ -76,19 +78,19 @@ func (l *limiter[K, V]) emit(ctx *Context[V], v V, deleted bool, from time.Time)
 		ctx.Emit(v)
 	}
 	end := from.Add(l.every)
-	state.Adopt(l.open, interval{End: end.UnixMilli()})
+	state.Adopt(l.interval, limiterState{End: end.UnixMilli()})
 	l.end.Set(end)
 }
 
-// ring lets out what has waited.
-func (l *limiter[K, V]) ring(ctx *Context[V], _ K, at time.Time) error {
-	waiting, _ := borrow(l.open)
-	if l.open.Clear(); !waiting.Waits {
+// onIntervalEnd emits the pending update, if there is one.
+func (l *limiter[K, V]) onIntervalEnd(ctx *Context[V], _ K, at time.Time) error {
+	pending, _ := borrow(l.interval)
+	if l.interval.Clear(); !pending.Waits {
 		return nil
 	}
 	v, _ := borrow(l.value)
 	l.value.Clear()
-	ctx.SetHeaders(waiting.Headers)
-	l.emit(ctx, v, waiting.Deleted, at)
+	ctx.SetHeaders(pending.Headers)
+	l.emit(ctx, v, pending.Deleted, at)
 	return nil
 }

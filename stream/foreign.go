@@ -10,67 +10,64 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A ForeignKey says which row of another table a row refers to. One with a second
-// result returns false for rows that refer to none.
+// ForeignKey is a function that extracts the key of another table from a value. The two-result form returns false if
+// the value has no foreign key.
 type ForeignKey[V, K2 any] interface {
 	func(V) K2 | func(V) (K2, bool)
 }
 
-// JoinForeign pairs each row with the row of other that its foreign key fk points
-// at. The result has t's keys; it has a row where the row that is referred to is
-// there. Its time is the later of theirs, its headers are t's row's. fk and f must
-// give the same result for the same row.
+// JoinForeign is an inner foreign-key join: it joins each row of t with the row of other whose key fk returns. A result
+// has the key and headers of the row of t, and the later timestamp of the two rows. fk and f must be deterministic.
+// other may be t itself.
 //
-// The tables need not be partitioned alike: rows of t are sent through the topic
-// called name-right to the tasks of other, and from there through name-answers to
-// the task that keeps the result, which is told by name-left of rows that refer
-// elsewhere or have gone. The result is kept in the store called name; name-sent,
-// name-subscribers and name-seen are stores as well. A row that is changed to refer
-// to another stays in the result as it was until the other has answered, and then
-// changes once. other may be t itself. The result may not be joined by
-// primary key with t: let one go through a topic of its own first (Updates,
-// Repartition, ToTable).
+// The tables need not be co-partitioned. The join uses three repartition topics: name-right sends rows of t to the
+// tasks of other, name-answers carries the responses to the task that stores the result, and name-left notifies that
+// task of changed foreign keys and deleted rows. The result is kept in the state store called name; name-sent,
+// name-subscribers and name-seen are auxiliary stores.
 //
-// A change of other changes all rows that refer to it, in one step: a row that is
-// referred to by very many should change seldom.
+// When the foreign key of a row changes, the old result remains until the response arrives, and is then updated once. A
+// change to a row of other updates all rows that reference it in one step, so heavily referenced rows should change
+// rarely.
+//
+// To join the result with t by primary key, first pass one of them through a topic with Updates, Repartition and
+// ToTable.
 func (t Table[K, V]) JoinForeign[K2, V2, R any, F ForeignKey[V, K2]](name string, other Table[K2, V2], fk F, f func(V, V2) R) Table[K, R] {
 	pair := func(l operator.KeyedEntry[K, V], r V2) R { return f(l.Value, r) }
 	joiner := operator.Joiner[operator.KeyedEntry[K, V], V2, R]{Pair: pair}
-	return joinForeign(t, other, "join-foreign", name, fk, f, refersByValue[K, V, K2](fk), joiner)
+	return joinForeign(t, other, "join-foreign", name, fk, f, foreignKeyOfValue[K, V, K2](fk), joiner)
 }
 
-// LeftJoinForeign is JoinForeign that keeps rows which refer to none, or to one
-// that is not there, with nil.
+// LeftJoinForeign is like [Table.JoinForeign], but keeps rows that have no foreign key or no matching row. f receives
+// nil for them.
 func (t Table[K, V]) LeftJoinForeign[K2, V2, R any, F ForeignKey[V, K2]](
 	name string, other Table[K2, V2], fk F, f func(V, *V2) R,
 ) Table[K, R] {
 	pair := func(l operator.KeyedEntry[K, V], r *V2) R { return f(l.Value, r) }
-	return joinForeign(t, other, "left-join-foreign", name, fk, f, refersByValue[K, V, K2](fk), leftJoiner(pair))
+	return joinForeign(t, other, "left-join-foreign", name, fk, f, foreignKeyOfValue[K, V, K2](fk), leftJoiner(pair))
 }
 
-// refers is a ForeignKey as operators call it.
-func refers[V, K2 any](fk any) func(V) (K2, bool) {
+// foreignKeyFunc converts either form of ForeignKey to the two-result form.
+func foreignKeyFunc[V, K2 any](fk any) func(V) (K2, bool) {
 	if f, ok := fk.(func(V) K2); ok {
 		return func(v V) (K2, bool) { return f(v), true }
 	}
 	return fk.(func(V) (K2, bool))
 }
 
-// refersByValue is what rows refer to, by a ForeignKey of their values.
-func refersByValue[K, V, K2 any](fk any) func(operator.KeyedEntry[K, V]) (K2, bool) {
-	f := refers[V, K2](fk)
+// foreignKeyOfValue adapts a ForeignKey over values to table rows.
+func foreignKeyOfValue[K, V, K2 any](fk any) func(operator.KeyedEntry[K, V]) (K2, bool) {
+	f := foreignKeyFunc[V, K2](fk)
 	return func(r operator.KeyedEntry[K, V]) (K2, bool) { return f(r.Value) }
 }
 
-// A foreignJoin is the description of a join by a foreign key: three operators,
-// and the topics between them.
+// foreignJoin builds a foreign-key join: three operators (left, right and result) connected by repartition topics.
 type foreignJoin[K, V, K2, V2, O any] struct {
-	top    *Topology
-	name   string
-	left   Table[K, V]
-	right  Table[K2, V2]
-	refers func(operator.KeyedEntry[K, V]) (K2, bool)
-	joiner operator.Joiner[operator.KeyedEntry[K, V], V2, O]
+	top        *Topology
+	name       string
+	left       Table[K, V]
+	right      Table[K2, V2]
+	foreignKey func(operator.KeyedEntry[K, V]) (K2, bool)
+	joiner     operator.Joiner[operator.KeyedEntry[K, V], V2, O]
 
 	sent, subscribers, seen, result *graph.Node
 	out                             *tableOutlets[K, O]
@@ -78,17 +75,17 @@ type foreignJoin[K, V, K2, V2, O any] struct {
 
 func joinForeign[K, V, K2, V2, O any](
 	left Table[K, V], right Table[K2, V2], op, name string, fk, user any,
-	refers func(operator.KeyedEntry[K, V]) (K2, bool), joiner operator.Joiner[operator.KeyedEntry[K, V], V2, O],
+	foreignKey func(operator.KeyedEntry[K, V]) (K2, bool), joiner operator.Joiner[operator.KeyedEntry[K, V], V2, O],
 ) Table[K, O] {
 	top := left.h.top
-	j := &foreignJoin[K, V, K2, V2, O]{top: top, name: name, left: left, right: right, refers: refers, joiner: joiner}
-	j.sent = stateful[K, int64](top, op, name+"-sent", keyValue, "", left.out.node, nil)
-	given(top, j.sent, fk, user)
+	j := &foreignJoin[K, V, K2, V2, O]{top: top, name: name, left: left, right: right, foreignKey: foreignKey, joiner: joiner}
+	j.sent = addStateful[K, int64](top, op, name+"-sent", keyValueKind, "", left.out.node, nil)
+	requireFuncs(top, j.sent, fk, user)
 	if name == "" {
 		top.graph.Fail(j.sent, graph.ValidName(name))
 	}
-	if left.out.stay != nil || right.out.stay != nil {
-		top.graph.Fail(j.sent, errWindowsForeign)
+	if left.out.retention != nil || right.out.retention != nil {
+		top.graph.Fail(j.sent, errWindowedForeignKeyJoin)
 	}
 	toRight := &outlet[K2, operator.Subscription[V]]{node: j.sent}
 	toResult := &outlet[K, operator.Report[O]]{node: j.sent}
@@ -96,39 +93,39 @@ func joinForeign[K, V, K2, V2, O any](
 	if right.h.top != top {
 		top.graph.Fail(j.sent, errOtherTopology)
 		j.sent.Use()
-		return Table[K, O]{h: handle[K, O]{top: top}, out: stored[K, O](top, j.sent)}
+		return Table[K, O]{h: handle[K, O]{top: top}, out: storedOutlets[K, O](top, j.sent)}
 	}
 
 	subscriptions := repartitionAs(handle[K2, operator.Subscription[V]]{top: top, at: toRight}, name+"-right", nil, j.subscriptionSerde)
 	in := subscriptions.at.node
-	placeAs(in, right.out.node)
-	placeAs(in.Twin, right.out.node)
-	j.subscribers = stateful[K2, V](top, op+"-subscribers", name+"-subscribers", state.Processing, "", in, nil)
-	meets(j.subscribers, right.out.node)
+	copartitionWith(in, right.out.node)
+	copartitionWith(in.Twin, right.out.node)
+	j.subscribers = addStateful[K2, V](top, op+"-subscribers", name+"-subscribers", state.Processing, "", in, nil)
+	addParent(j.subscribers, right.out.node)
 	answers := &outlet[K, operator.Report[O]]{node: j.subscribers}
 	j.attachRight(subscriptions.at, answers)
 
-	told := repartitionAs(handle[K, operator.Report[O]]{top: top, at: toResult}, name+"-left", nil, j.reportSerde)
-	answered := repartitionAs(handle[K, operator.Report[O]]{top: top, at: answers}, name+"-answers", nil, j.reportSerde)
-	place(answered.at.node, told.at.node.Partitioner)
-	j.seen = stateful[K, int64](top, op+"-seen", name+"-seen", keyValue, "", told.at.node, nil)
-	j.result = stateful[K, O](top, op+"-result", name, keyValue, "", j.seen, nil)
-	meets(j.result, answered.at.node)
-	j.result.Unused = "nothing reads the table: follow it with Updates, and To"
+	leftUpdates := repartitionAs(handle[K, operator.Report[O]]{top: top, at: toResult}, name+"-left", nil, j.reportSerde)
+	responses := repartitionAs(handle[K, operator.Report[O]]{top: top, at: answers}, name+"-answers", nil, j.reportSerde)
+	setPartitioner(responses.at.node, leftUpdates.at.node.Partitioner)
+	j.seen = addStateful[K, int64](top, op+"-seen", name+"-seen", keyValueKind, "", leftUpdates.at.node, nil)
+	j.result = addStateful[K, O](top, op+"-result", name, keyValueKind, "", j.seen, nil)
+	addParent(j.result, responses.at.node)
+	j.result.Unused = "the table is never used: add Updates and To to write it to a topic"
 	j.result.Shown = operator.ResultIn
-	j.out = stored[K, O](top, j.result)
-	j.attachResult(told.at, answered.at)
+	j.out = storedOutlets[K, O](top, j.result)
+	j.attachResult(leftUpdates.at, responses.at)
 	return Table[K, O]{h: handle[K, O]{top: top}, out: j.out}
 }
 
-// meets lets what comes out of another node come into n as well.
-func meets(n, other *graph.Node) {
+// addParent makes other an additional input of n.
+func addParent(n, other *graph.Node) {
 	n.Parents = append(n.Parents, other)
 	other.Use()
 }
 
-// placeAs places the keys of a topic as those of a table.
-func placeAs(n, table *graph.Node) {
+// copartitionWith gives the repartition node n the partitioner of the table's source topic.
+func copartitionWith(n, table *graph.Node) {
 	n.InnerKey = table.InnerKey
 	for len(table.Parents) > 0 {
 		table = table.Parents[0]
@@ -151,32 +148,31 @@ func (j *foreignJoin[K, V, K2, V2, O]) reportSerde() (serde.Serde[operator.Repor
 	return operator.ReportSerde[O]{Value: value}, err
 }
 
-// attachLeft lets the operator of left rows hear of them.
+// attachLeft connects the left operator to the changes of the left table.
 func (j *foreignJoin[K, V, K2, V2, O]) attachLeft(
 	toRight *outlet[K2, operator.Subscription[V]], toResult *outlet[K, operator.Report[O]],
 ) {
-	attach(j.left.out.listen(), j.sent, func(t *flow.Task) (flow.Push[K, operator.Change[V]], error) {
+	attach(j.left.out.subscribe(), j.sent, func(t *flow.Task) (flow.Push[K, operator.Change[V]], error) {
 		subscribe, err := toRight.build(t)
 		if err != nil {
 			return nil, err
 		}
-		tell, err := toResult.build(t)
+		notify, err := toResult.build(t)
 		if err != nil {
 			return nil, err
 		}
-		s, err := spec[K, V, int64](j.top, t, j.sent, operator.Fold[V, int64]{})
+		s, err := operatorSpec[K, V, int64](j.top, t, j.sent, operator.Fold[V, int64]{})
 		foreign, kerr := serdeOf[K2](j.top)
 		if err := errors.Join(err, kerr); err != nil {
 			return nil, err
 		}
 		return operator.ForeignLeft[K, V, K2, O]{
-			Spec: s, Foreign: foreign, Refers: j.refers, Alone: j.joiner.Left, Subscribe: subscribe, Tell: tell,
+			Spec: s, Foreign: foreign, Refers: j.foreignKey, Alone: j.joiner.Left, Subscribe: subscribe, Tell: notify,
 		}.Open(t)
 	})
 }
 
-// attachRight lets the operator of right rows hear of them, and of those that refer
-// to them.
+// attachRight connects the right operator to the changes of the right table and to the subscriptions of left rows.
 func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 	subscriptions *outlet[K2, operator.Subscription[V]], answers *outlet[K, operator.Report[O]],
 ) {
@@ -215,14 +211,13 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 	attachInput(subscriptions, n, build, func(op *operator.ForeignRight[K, V, K2, V2, O]) flow.Push[K2, operator.Subscription[V]] {
 		return op.PushLeft
 	})
-	attachInput(right.listen(), n, build, func(op *operator.ForeignRight[K, V, K2, V2, O]) flow.Push[K2, operator.Change[V2]] {
+	attachInput(right.subscribe(), n, build, func(op *operator.ForeignRight[K, V, K2, V2, O]) flow.Push[K2, operator.Change[V2]] {
 		return op.PushRight
 	})
 }
 
-// attachResult lets the operator that keeps results hear of left rows, and of
-// answers.
-func (j *foreignJoin[K, V, K2, V2, O]) attachResult(told, answered *outlet[K, operator.Report[O]]) {
+// attachResult connects the result operator to the left operator's notifications and the right operator's responses.
+func (j *foreignJoin[K, V, K2, V2, O]) attachResult(leftUpdates, responses *outlet[K, operator.Report[O]]) {
 	n := j.result
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
@@ -233,7 +228,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(told, answered *outlet[K, op
 		return err
 	}
 	build := func(t *flow.Task) (*operator.ForeignResult[K, O], error) {
-		s, err := spec[K, O, O](j.top, t, n, operator.Fold[O, O]{})
+		s, err := operatorSpec[K, O, O](j.top, t, n, operator.Fold[O, O]{})
 		if err != nil {
 			return nil, err
 		}
@@ -242,6 +237,6 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(told, answered *outlet[K, op
 		}
 		return operator.NewForeignResult(t, s, j.seen.ID, *j.seen.Store)
 	}
-	attachInput(told, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushLeft })
-	attachInput(answered, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushAnswer })
+	attachInput(leftUpdates, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushLeft })
+	attachInput(responses, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushAnswer })
 }

@@ -12,28 +12,27 @@ import (
 	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
-// contained is the memory limit of the process's container; tests replace it.
-var contained = cgroup.Memory
+// containerMemory returns the cgroup memory limit. Tests replace it.
+var containerMemory = cgroup.Memory
 
-// memoryFor returns the MemoryLimit of an app that was given none: the default, or
-// what its container leaves it. An app that has its process for itself gets all of
-// that; others get no more than the default. Whoever limits Go's memory has planned
-// with the default.
-func memoryFor(alone bool) int64 {
-	limit, _ := contained()
+// defaultMemoryLimit derives MemoryLimit from the container's limit. An app that owns the process gets the full
+// available share; otherwise the share is capped at defaultMemory. If a Go memory limit is set, the result is
+// defaultMemory, on the assumption that the user sized that limit for it.
+func defaultMemoryLimit(ownsProcess bool) int64 {
+	limit, _ := containerMemory()
 	if limit == 0 || debug.SetMemoryLimit(-1) != math.MaxInt64 {
 		return defaultMemory
 	}
 	share := cgroup.ForApp(limit, 1)
-	if alone {
+	if ownsProcess {
 		return share
 	}
 	return min(share, defaultMemory)
 }
 
-// tellOfMemory says what follows from the container's limit, if MemoryLimit does.
-func tellOfMemory(log *slog.Logger, memoryLimit int64) {
-	limit, file := contained()
+// logMemoryBudget logs how memory is divided, if memoryLimit was derived from the container's limit.
+func logMemoryBudget(log *slog.Logger, memoryLimit int64) {
+	limit, file := containerMemory()
 	if limit == 0 || memoryLimit != cgroup.ForApp(limit, 1) {
 		return
 	}
@@ -43,19 +42,16 @@ func tellOfMemory(log *slog.Logger, memoryLimit int64) {
 	if heap := debug.SetMemoryLimit(-1); heap != math.MaxInt64 {
 		attrs = append(attrs, "go_memory_limit", mib(heap))
 	}
-	log.Info("memory is planned by the container's limit, since neither memory-limit nor GOMEMLIMIT is set", attrs...)
+	log.Info("memory budget derived from the container limit because neither memory-limit nor GOMEMLIMIT is set", attrs...)
 }
 
-// gcPercent is how much garbage may lie about, in percent of what is alive. At
-// Go's default of 100 the collector takes a fifth of the CPU time of a job with
-// little state; there is memory to spare then. Where there is not, the memory
-// limit makes it work harder.
+// gcPercent is the GOGC value that Main uses. At Go's default of 100, garbage collection takes a fifth of the CPU time
+// of a job with little state. When memory is scarce, the Go memory limit triggers collections earlier.
 const gcPercent = 200
 
-// limitMemory sets the garbage collector for an app with that MemoryLimit, 0 for
-// the default, unless the environment does, and returns what undoes it. It is
-// for processes that do nothing else.
-func limitMemory(limit int64) (undo func()) {
+// configureGC tunes the garbage collector for the given MemoryLimit (0 for the default), unless GOGC or GOMEMLIMIT is
+// set. The settings are process-wide, so use it only if the app owns the process. undo restores them.
+func configureGC(limit int64) (undo func()) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return func() {}
 	}

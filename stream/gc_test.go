@@ -21,7 +21,7 @@ func TestLimitMemory(t *testing.T) {
 	percent, limit := read()
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
-	undo := limitMemory(480 << 20)
+	undo := configureGC(480 << 20)
 	set, most := read()
 	require.Equal(t, gcPercent, set)
 	require.Equal(t, engine.GoLimit(480<<20), most)
@@ -31,31 +31,31 @@ func TestLimitMemory(t *testing.T) {
 	require.Equal(t, limit, most)
 
 	t.Setenv("GOGC", "50")
-	defer limitMemory(0)()
+	defer configureGC(0)()
 	_, most = read()
 	require.Equal(t, limit, most, "what the environment says is left alone")
 }
 
 // What a container has decides, unless the user has decided.
 func TestMemoryOfContainers(t *testing.T) {
-	was := contained
-	defer func() { contained = was }()
+	was := containerMemory
+	defer func() { containerMemory = was }()
 	for _, test := range []struct{ container, alone, part int64 }{
 		{0, defaultMemory, defaultMemory},
 		{10 << 30, 9 << 30, defaultMemory},
 		{100 << 20, 90 << 20, 90 << 20},
 		{1 << 20, minMemory, minMemory},
 	} {
-		contained = func() (int64, string) { return test.container, "memory.max" }
-		require.Equal(t, test.alone, memoryFor(true), "%+v", test)
-		require.Equal(t, test.part, memoryFor(false), "%+v", test)
+		containerMemory = func() (int64, string) { return test.container, "memory.max" }
+		require.Equal(t, test.alone, defaultMemoryLimit(true), "%+v", test)
+		require.Equal(t, test.part, defaultMemoryLimit(false), "%+v", test)
 		cfg, err := FromEnv()
 		require.NoError(t, err)
 		require.Equal(t, test.part, cfg.MemoryLimit, "%+v", test)
 	}
-	contained = func() (int64, string) { return 100 << 20, "memory.max" }
-	undo := limitMemory(1 << 30)
-	require.EqualValues(t, defaultMemory, memoryFor(true), "Go's limit is set")
+	containerMemory = func() (int64, string) { return 100 << 20, "memory.max" }
+	undo := configureGC(1 << 30)
+	require.EqualValues(t, defaultMemory, defaultMemoryLimit(true), "Go's limit is set")
 	undo()
 
 	addrs := fakeWithLines(t)

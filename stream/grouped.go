@@ -13,68 +13,66 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Grouped is a stream ready to be aggregated key by key.
+// Grouped is a stream that is partitioned by key and ready to be aggregated.
 type Grouped[K, V any] struct{ from handle[K, V] }
 
-// GroupByKey groups by the present key.
+// GroupByKey groups records by their current key, without repartitioning.
 func (s Stream[K, V]) GroupByKey[_ OnDemand]() Grouped[K, V] { return groupedBy(s.h) }
 
 func groupedBy[K, V any](h handle[K, V]) Grouped[K, V] {
-	h.at.node.Unused = "nothing is aggregated: follow the grouping with Count, Reduce or Aggregate"
+	h.at.node.Unused = "the grouped stream is never aggregated: add Count, Reduce or Aggregate"
 	return Grouped[K, V]{h}
 }
 
-// GroupBy groups by a key computed from the value, through the repartition
-// topic called name.
+// GroupBy groups records by a key computed from the value. It sends them through the repartition topic called name.
 func (s Stream[K, V]) GroupBy[K2 any](name string, key func(V) K2, opts ...TopicOption) Grouped[K2, V] {
 	return groupedBy(repartition(selectKey(s.h, key, false, func(_ *flow.Context, _ K, v V) K2 { return key(v) }), name, opts))
 }
 
-// GroupByRecord is GroupBy with sight of the record. Tombstones are dropped and
-// counted, as there.
+// GroupByRecord is like [Stream.GroupBy], but key receives the whole record. Both drop and count tombstones.
 func (s Stream[K, V]) GroupByRecord[K2 any](name string, key func(Record[K, V]) K2, opts ...TopicOption) Grouped[K2, V] {
 	f := func(c *flow.Context, k K, v V) K2 { return key(recordOf(c, k, v)) }
-	return groupedBy(repartition(selectKey(s.h, key, false, f).looked(), name, opts))
+	return groupedBy(repartition(selectKey(s.h, key, false, f).markWindowSeen(), name, opts))
 }
 
-// Count counts the records of every key. Records without key or value are
-// dropped and counted as such.
+// Count counts the records of each key in the state store called name. Records with a null key or value are dropped and
+// reported in metrics.
 func (g Grouped[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Table[K, int64] {
-	return aggregated(g.from, "count", name, countOf[V](), opts)
+	return aggregateByKey(g.from, "count", name, countOf[V](), opts)
 }
 
-// Reduce combines the values of every key: f is given what came before and the
-// new value.
+// Reduce combines the values of each key in the state store called name. f receives the current aggregate and the new
+// value.
 func (g Grouped[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) Table[K, V] {
-	t := aggregated(g.from, "reduce", name, reduceOf(f), opts)
-	given(g.from.top, t.out.node, f)
+	t := aggregateByKey(g.from, "reduce", name, reduceOf(f), opts)
+	requireFuncs(g.from.top, t.out.node, f)
 	return t
 }
 
-// Aggregate folds the values of every key into an A that starts as zero(). add
-// may change its argument and return it.
+// Aggregate folds the values of each key with add, starting from zero(), in the state store called name. add may modify
+// and return its first argument.
 func (g Grouped[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) Table[K, A] {
-	t := aggregated(g.from, "aggregate", name, aggregateOf(zero, add, nil), opts)
-	given(g.from.top, t.out.node, zero, add)
+	t := aggregateByKey(g.from, "aggregate", name, aggregateOf(zero, add, nil), opts)
+	requireFuncs(g.from.top, t.out.node, zero, add)
 	return t
 }
 
-// Windowed cuts every key's records into windows.
+// Windowed assigns the records of each key to tumbling, hopping or calendar windows.
 func (g Grouped[K, V]) Windowed[_ OnDemand](w window.Fixed) Windowed[K, V] {
 	return Windowed[K, V]{h: g.from, w: w, late: &lateOutlet[K, V]{}}
 }
 
-// Cumulative cuts every key's records into windows that grow step by step.
+// Cumulative assigns the records of each key to cumulative windows, which share a start and grow by a fixed step.
 func (g Grouped[K, V]) Cumulative[_ OnDemand](w window.Growing) Cumulative[K, V] {
-	return cumulativeOver(g.from, w)
+	return newCumulative(g.from, w)
 }
 
-// Sliding lets windows slide over every key's records.
+// Sliding assigns the records of each key to sliding windows, whose bounds follow the record timestamps.
 func (g Grouped[K, V]) Sliding[_ OnDemand](w window.Slide) Sliding[K, V] {
-	return slidingOver(g.from, w)
+	return newSliding(g.from, w)
 }
 
-// Sessions cuts every key's records into sessions.
+// Sessions assigns the records of each key to session windows, which are separated by gaps of inactivity.
 func (g Grouped[K, V]) Sessions[_ OnDemand](w window.Session) Sessions[K, V] {
 	return Sessions[K, V]{h: g.from, w: w, late: &lateOutlet[K, V]{}}
 }
@@ -119,14 +117,13 @@ func aggregateOf[V, A any](zero func() A, add func(A, V) A, merge func(A, A) A) 
 	return fold
 }
 
-// keyValue is the kind of a store of one row per key.
-const keyValue = "key-value"
+// keyValueKind is the descriptor kind of a state store with one row per key. The string is stored.
+const keyValueKind = "key-value"
 
-var errWindowTTL = errors.New("windows and sessions end by themselves, and take no TTL")
+var errWindowTTL = errors.New("window and session stores do not support a TTL: their rows are deleted when the window closes")
 
-// stateful adds an operator with a store called name. kind, describe and opts
-// end up in the store's descriptor.
-func stateful[K, A any](top *Topology, op, name, kind, describe string, parent *graph.Node, opts []state.Option) *graph.Node {
+// addStateful adds a node with a state store called name. kind, describe and opts go into the store descriptor.
+func addStateful[K, A any](top *Topology, op, name, kind, describe string, parent *graph.Node, opts []state.Option) *graph.Node {
 	n := top.graph.Add(graph.Stateful, op, name, parent)
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
@@ -135,7 +132,7 @@ func stateful[K, A any](top *Topology, op, name, kind, describe string, parent *
 	if err := settings.Validate(); err != nil {
 		top.graph.Fail(n, err)
 	}
-	if settings.TTL > 0 && kind != keyValue {
+	if settings.TTL > 0 && kind != keyValueKind {
 		top.graph.Fail(n, errWindowTTL)
 	}
 	n.Store = &state.Descriptor{Name: name, Kind: kind, Window: describe, TTL: settings.TTL.Milliseconds()}
@@ -149,13 +146,13 @@ func stateful[K, A any](top *Topology, op, name, kind, describe string, parent *
 			n.Store.Key, n.Store.Value = serde.Describe(key), serde.Describe(value)
 			n.WindowBytes = serde.WindowBytes(key)
 		}
-		return errors.Join(keysTogether(n), kerr, verr)
+		return errors.Join(checkPartitionedByKey(n), kerr, verr)
 	}
 	return n
 }
 
-// spec is what the operator of a node with a store is made of.
-func spec[K, V, A any](top *Topology, t *flow.Task, n *graph.Node, fold operator.Fold[V, A]) (operator.Spec[K, V, A], error) {
+// operatorSpec returns the parameters for creating the operator of the stateful node n in task t.
+func operatorSpec[K, V, A any](top *Topology, t *flow.Task, n *graph.Node, fold operator.Fold[V, A]) (operator.Spec[K, V, A], error) {
 	key, kerr := serdeOf[K](top)
 	value, verr := valueSerdeOf[A](top)
 	return operator.Spec[K, V, A]{
@@ -163,14 +160,14 @@ func spec[K, V, A any](top *Topology, t *flow.Task, n *graph.Node, fold operator
 	}, errors.Join(kerr, verr)
 }
 
-func aggregated[K, V, A any](h handle[K, V], op, name string, fold operator.Fold[V, A], opts []state.Option) Table[K, A] {
+func aggregateByKey[K, V, A any](h handle[K, V], op, name string, fold operator.Fold[V, A], opts []state.Option) Table[K, A] {
 	top := h.top
-	n := stateful[K, A](top, op, name, keyValue, "", h.at.node, opts)
+	n := addStateful[K, A](top, op, name, keyValueKind, "", h.at.node, opts)
 	n.Row = reflect.TypeFor[A]()
-	n.Unused = "nothing reads the table: follow it with Updates, and To"
-	out := stored[K, A](top, n)
+	n.Unused = "the table is never used: add Updates and To to write it to a topic"
+	out := storedOutlets[K, A](top, n)
 	attach(h.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
-		s, err := spec[K, V, A](top, t, n, fold)
+		s, err := operatorSpec[K, V, A](top, t, n, fold)
 		if err != nil {
 			return nil, err
 		}

@@ -10,28 +10,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-var errNilFunction = errors.New("the function is nil")
+var errNilFunction = errors.New("a function argument is nil")
 
-// A handle points at one outlet of a topology. Its empty array of functions
-// costs nothing and makes handles of different types different to the compiler,
-// so that no conversion can turn one stream into another.
+// handle refers to one outlet of a topology. The zero-size array field gives each instantiation a distinct underlying
+// type, so that streams of different types cannot be converted to each other.
 type handle[K, V any] struct {
 	_   [0]func(K, V)
 	top *Topology
 	at  *outlet[K, V]
 }
 
-// An outlet is where records leave an operator. Operators downstream hang
-// themselves on it; when a task is made, it is asked for what they become.
+// outlet is a typed output of an operator. Downstream operators register constructors on it, which run when a task is
+// created.
 type outlet[K, V any] struct {
 	node *graph.Node
 	next []func(*flow.Task) (flow.Push[K, V], error)
 
 	consumers map[int]*graph.Node     // by index in next
-	borrowed  func() deepcopy.Func[V] // returns the copier of values that the producer still uses; nil if it hands them over
+	borrowed  func() deepcopy.Func[V] // returns the copier for values that the producer retains; nil if it transfers ownership
 }
 
-// build makes the operators downstream for a task.
+// build creates the downstream operators for task t and returns a function that pushes to all of them.
 func (o *outlet[K, V]) build(t *flow.Task) (flow.Push[K, V], error) {
 	pushes := make([]flow.Push[K, V], 0, len(o.next))
 	for _, next := range o.next {
@@ -45,23 +44,21 @@ func (o *outlet[K, V]) build(t *flow.Task) (flow.Push[K, V], error) {
 	return operator.FanOut(pushes), nil
 }
 
-// buildOr is build, or nil for an outlet that nobody asked for.
-func buildOr[K, V any](o *outlet[K, V], t *flow.Task) (flow.Push[K, V], error) {
+// buildIfUsed calls o.build, or returns nil if o is nil.
+func buildIfUsed[K, V any](o *outlet[K, V], t *flow.Task) (flow.Push[K, V], error) {
 	if o == nil {
 		return nil, nil
 	}
 	return o.build(t)
 }
 
-// attach hangs the operator of a node on an outlet: build makes it, once per
-// task.
+// attach connects node n to outlet o. build creates the node's operator, once per task.
 func attach[K, V any](o *outlet[K, V], n *graph.Node, build func(t *flow.Task) (flow.Push[K, V], error)) {
 	attachInput(o, n, build, func(push flow.Push[K, V]) flow.Push[K, V] { return push })
 }
 
-// attachInput hangs one of several inputs of a node's operator on an outlet: build
-// makes the operator, once per task and for all of them; push is what takes this
-// input.
+// attachInput connects outlet o to one input of a multi-input node. build creates the operator once per task for all
+// inputs, and push selects the entry point for this input.
 func attachInput[K, V, Op any](
 	o *outlet[K, V], n *graph.Node, build func(t *flow.Task) (Op, error), push func(Op) flow.Push[K, V],
 ) {
@@ -78,13 +75,13 @@ func attachInput[K, V, Op any](
 	})
 }
 
-// derive adds a stateless operator below s, which calls the function f of the
-// user's. make makes it out of what is downstream.
-func derive[K, V, K2, V2 any](
+// addStateless adds a stateless node downstream of s. f is the user function, which is checked for nil. make creates
+// the operator, given its downstream.
+func addStateless[K, V, K2, V2 any](
 	s handle[K, V], op string, f any, make func(n int32, p *flow.Policy, next flow.Push[K2, V2]) flow.Push[K, V],
 ) handle[K2, V2] {
 	n := s.top.graph.Add(graph.Stateless, op, "", s.at.node)
-	given(s.top, n, f)
+	requireFuncs(s.top, n, f)
 	out := &outlet[K2, V2]{node: n}
 	attach(s.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
 		next, err := out.build(t)
@@ -93,8 +90,8 @@ func derive[K, V, K2, V2 any](
 	return handle[K2, V2]{top: s.top, at: out}
 }
 
-// given notes it as a mistake if one of the functions of an operator is nil.
-func given(top *Topology, n *graph.Node, functions ...any) {
+// requireFuncs records a build error on n if any of the functions is nil.
+func requireFuncs(top *Topology, n *graph.Node, functions ...any) {
 	for _, f := range functions {
 		if v := reflect.ValueOf(f); v.Kind() == reflect.Func && v.IsNil() {
 			top.graph.Fail(n, errNilFunction)
@@ -102,8 +99,9 @@ func given(top *Topology, n *graph.Node, functions ...any) {
 	}
 }
 
-// looked marks the stream's windows as seen by a function of the user's.
-func (h handle[K, V]) looked() handle[K, V] {
+// markWindowSeen records that a user function had access to Record.Window, so Build no longer reports the window as
+// lost.
+func (h handle[K, V]) markWindowSeen() handle[K, V] {
 	h.at.node.WindowLost = false
 	return h
 }

@@ -7,45 +7,41 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler serves what operators and Kubernetes ask of an app. It may be used
-// before Run and after it.
+// Handler returns an HTTP handler for health checks and metrics. It may be used before, during and after Run.
 //
-//   - /healthz is for liveness probes. It answers 200 while the app can go on by
-//     itself, whatever it waits for, and 503 with the cause once only another
-//     process can: the disk has failed that state is on, Run has returned an error
-//     or does not come to its end, or a worker has been busy with one thing for
-//     half an hour, as with a function that does not return.
-//   - /readyz is for readiness probes. It answers 200 while every task of this
-//     instance runs, and else 503 with what is waited for: how much there is left
-//     to restore, or which task cannot start, since when and why.
-//   - /metrics serves what gather holds, for Prometheus.
+//   - /healthz is the liveness probe. It returns 200 as long as the app can recover by itself, and 503 with the
+//     cause if a restart is needed: the state disk has failed, Run has returned an error or hangs during shutdown, or
+//     a worker has been stuck for 30 minutes, for example in a user function.
+//   - /readyz is the readiness probe. It returns 200 if all tasks of this instance are running. Otherwise it
+//     returns 503 with the restore progress, or with the task that cannot start, since when and why.
+//   - /metrics serves the Prometheus metrics from gather.
 func (a *App) Handler(gather prometheus.Gatherer) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := a.engine.Healthy(); err != nil {
-			answer(w, http.StatusServiceUnavailable, err.Error())
+			writeText(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}
-		answer(w, http.StatusOK, "ok")
+		writeText(w, http.StatusOK, "ok")
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := a.Ready(); err != nil {
-			answer(w, http.StatusServiceUnavailable, err.Error())
+			writeText(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}
-		answer(w, http.StatusOK, "ready")
+		writeText(w, http.StatusOK, "ready")
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(gather, promhttp.HandlerOpts{}))
 	return mux
 }
 
-func answer(w http.ResponseWriter, status int, text string) {
+func writeText(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write([]byte(text + "\n")) // the client may be gone
+	_, _ = w.Write([]byte(text + "\n")) // the client may have disconnected
 }
 
-// QueryHandler answers questions about the app's state in JSON, whichever instance has
-// it, for programs that bring their own server: with a login, say. Config.Queries
-// needs none. docs/queries.md has the routes.
+// QueryHandler returns the HTTP handler of the JSON API for interactive queries. It forwards each query to the instance
+// that has the state. Use it to mount the API in your own server, for example behind authentication; Config.Queries
+// serves the API without it. See docs/guides/interactive-queries.md for the routes.
 func (a *App) QueryHandler() http.Handler { return a.engine.Answers() }

@@ -6,20 +6,20 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// IdempotencyKey names what a function calls another service for: the record that it was called with, at its operator, of its
-// app. ctx is the function's own, in [Stream.MapAsync], [Stream.MapAsyncRecord] and [Processor], or one made from it. The key
-// is the same in every attempt, after crashes, in other instances, and when a dead letter is redriven, and it is different
-// for all else. A service that executes each key once therefore executes each record once. It is a UUID.
+// IdempotencyKey returns a UUID that identifies the current record, operator and app. It stays the same across retries,
+// crashes, instances and dead-letter redrives, so an external service that deduplicates by this key handles each record
+// exactly once. A function that makes several requests for one record should append a distinct suffix for each.
 //
-// A function that makes several calls for one record adds to the key what tells them apart.
+// ctx must be, or derive from, the context passed by [Stream.MapAsync] or [Stream.MapAsyncRecord] or to a [Processor].
+// IdempotencyKey panics on any other context.
 //
-// Where no such key can be had, as for timers and updates of tables, the app stops, whatever its error policy says, and the
-// error tells why: a Repartition in front of the call helps, since its topic gives each record a place. IdempotencyKey panics
-// if it is given any other context.
+// Some records, such as timer output and table updates, have no stable identity. For those the app stops with an
+// explanatory error, regardless of the error policy. Add a Repartition upstream to give each record an offset.
 func IdempotencyKey(ctx context.Context) string {
 	name, ok := ctx.Value(callKey{}).(func() (string, error))
 	if !ok {
-		panic(&flow.MisuseError{Text: "IdempotencyKey needs the context that a function of a topology was called with, or one made from it"})
+		panic(&flow.MisuseError{Text: "IdempotencyKey requires the context passed to a MapAsync function or Processor, or one " +
+			"derived from it"})
 	}
 	key, err := name()
 	if err != nil {
@@ -28,18 +28,19 @@ func IdempotencyKey(ctx context.Context) string {
 	return key
 }
 
-// callKey is where a context has the func() (string, error) that names the record at hand.
+// callKey is the context key of the func() (string, error) that returns the current record's idempotency key.
 type callKey struct{}
 
-// named is a context that names a record.
-func named(ctx context.Context, c *flow.Context, n *flow.Naming) context.Context {
+// withIdempotencyKey returns a context from which IdempotencyKey can derive the key of the record in c.
+func withIdempotencyKey(ctx context.Context, c *flow.Context, n *flow.Naming) context.Context {
 	return context.WithValue(ctx, callKey{}, func() (string, error) { return c.Name(n) })
 }
 
-// EventID lets [IdempotencyKey] know the records of a source by the ids that they have in a header, and not by where they
-// stand: an event that was written to the topic twice is then called for under one key. No two events may have one id; what
-// passes headers on, as Weir does, gives all that it makes of one event the same. Records without the header are known by
-// where they stand.
+// EventID makes [IdempotencyKey] identify source records by the given header instead of by offset, so that an event
+// produced twice gets the same key. Records without the header are still identified by offset.
+//
+// IDs must be unique per event. Note that an upstream app that propagates headers, as Weir does, gives the same ID to
+// all records derived from one event.
 func EventID(header string) SourceOption {
 	return func(o *sourceSettings) { o.id = header }
 }

@@ -12,27 +12,25 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Deduplicate drops and counts a value whose id has passed under its key at an
-// event time less than d from its own, before or after. A record that comes when
-// the watermark is at its time + d or later cannot be judged: it is late, and
-// dropped and counted as that. So no two values of a key and id that pass are
-// within d of each other, whatever comes again, and when.
+// Deduplicate drops a record if one with the same key and ID was already emitted with an event time less than d before
+// or after its own. A record that arrives once the watermark has reached its timestamp + d can no longer be checked,
+// and is dropped as late. Two emitted records with the same key and ID are therefore always at least d apart.
 //
-// Ids are kept for twice d after their records' times, which bounds the state;
-// records without key or value are dropped and counted.
+// IDs are kept in the state store called name until 2*d after their timestamp. Records with a null key or value are
+// dropped. All drops are counted in metrics.
 //
-// Run warns when a topic that leads here, or its dead letters, can be replayed from
-// longer ago than d: what comes so late is dropped, whether it was seen or not.
+// Run logs a warning if an upstream topic or its dead-letter topic retains records for longer than d, because replayed
+// records of that age are dropped even if they are not duplicates.
 func (s Stream[K, V]) Deduplicate[ID comparable](name string, id func(V) ID, d time.Duration, opts ...state.Option) Stream[K, V] {
 	top := s.h.top
-	n := stateful[K, operator.Seen](top, "deduplicate", name, keyValue, "", s.h.at.node, opts)
-	given(top, n, id)
+	n := addStateful[K, operator.Seen](top, "deduplicate", name, keyValueKind, "", s.h.at.node, opts)
+	requireFuncs(top, n, id)
 	n.Store.Value = serde.Describe(operator.SeenSerde{})
 	if n.Store.TTL > 0 {
-		top.graph.Fail(n, errors.New("its ids have a time to live already: leave TTL out"))
+		top.graph.Fail(n, errors.New("a TTL is not supported, because Deduplicate expires IDs itself: remove the TTL option"))
 	}
 	if d < time.Millisecond {
-		top.graph.Fail(n, fmt.Errorf("duplicates within %v: it must be at least a millisecond", d))
+		top.graph.Fail(n, fmt.Errorf("invalid deduplication interval %v: must be at least 1ms", d))
 	}
 	n.Store.TTL, n.Horizon = 2*d.Milliseconds(), d.Milliseconds()
 	n.Check = func(n *graph.Node) error {
@@ -65,30 +63,30 @@ func (s Stream[K, V]) Deduplicate[ID comparable](name string, id func(V) ID, d t
 	return Stream[K, V]{handle[K, V]{top: top, at: out}}
 }
 
-// checkKeyed checks that an operator finds equal keys in one place, and can
-// encode them.
+// checkKeyed verifies that the input of n is partitioned by key and that K has a valid key serde, which it returns.
 func checkKeyed[K any](top *Topology, n *graph.Node) (serde.Serde[K], error) {
 	key, err := serdeOf[K](top)
 	if err == nil {
 		err = serde.CheckKey(key)
 	}
-	return key, errors.Join(keysTogether(n), err)
+	return key, errors.Join(checkPartitionedByKey(n), err)
 }
 
-// LatestVersion parts the values whose version is greater than that of all before
-// them under their key from the stale ones, which are not newer. Records without
-// key or value are dropped and counted. With a TTL, a version is forgotten that
-// long after it was last raised; without, it is kept for ever.
+// LatestVersion splits the stream by version number. A record goes to newer if its version is greater than all earlier
+// versions of its key, and to stale otherwise. Records with a null key or value are dropped and counted.
+//
+// The highest version of each key is kept in the state store called name: indefinitely, or with state.TTL for that long
+// after it last increased.
 func (s Stream[K, V]) LatestVersion[_ OnDemand](name string, version func(V) int64, opts ...state.Option) (newer, stale Stream[K, V]) {
 	top := s.h.top
-	n := stateful[K, int64](top, "latest-version", name, keyValue, "", s.h.at.node, opts)
-	given(top, n, version)
+	n := addStateful[K, int64](top, "latest-version", name, keyValueKind, "", s.h.at.node, opts)
+	requireFuncs(top, n, version)
 	fresh := &outlet[K, V]{node: top.graph.Add(graph.Output, "newer", "", n)}
 	old := &outlet[K, V]{node: top.graph.Add(graph.Output, "stale", "", n)}
-	fresh.node.Use() // either side may go nowhere
+	fresh.node.Use() // either output may be left unused
 	old.node.Use()
 	attach(s.h.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
-		sp, err := spec[K, V](top, t, n, operator.Fold[V, int64]{})
+		sp, err := operatorSpec[K, V](top, t, n, operator.Fold[V, int64]{})
 		if err != nil {
 			return nil, err
 		}

@@ -12,47 +12,47 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Partitioner places keys on partitions. Topics that meet in one task must
-// agree in theirs.
+// Partitioner selects the hash function that maps keys to partitions. Topics that are processed by the same task, as in
+// a join, must use the same partitioner.
 type Partitioner int
 
-// The partitioners.
+// Built-in partitioners.
 const (
-	Murmur2 Partitioner = iota // Java clients and franz-go
-	CRC32                      // librdkafka and the clients built on it
-	// InnerKey is Kafka Streams' for windowed keys: Murmur2 of the key without its
-	// window, so that all windows of a key are on one partition, that of the key.
+	Murmur2 Partitioner = iota // default of the Java client and franz-go
+	CRC32                      // default of librdkafka and the clients built on it
+	// InnerKey is the Kafka Streams partitioner for windowed keys. It applies Murmur2 to the key without its window, so
+	// all windows of a key share that key's partition.
 	InnerKey
 )
 
 func (p Partitioner) flow() flow.Partitioner { return flow.Partitioner(p) }
 
-// PlacedBy says how all writers of the topic place keys. Topics with windowed keys
-// that Kafka Streams writes, or is to read as tables, are placed by [InnerKey].
+// PlacedBy declares the partitioner that all producers of the topic use. Use [InnerKey] for topics with windowed keys
+// that Kafka Streams writes, or reads as tables.
 func (t Topic[K, V]) PlacedBy(p Partitioner) Topic[K, V] { t.Partitioner = p; return t }
 
-// PlacedBy places the keys of a repartition topic as those of the topics that it is
-// to meet are, instead of by Murmur2.
+// PlacedBy sets the partitioner of a repartition topic, so that it is co-partitioned with topics that do not use the
+// default, Murmur2.
 func PlacedBy(p Partitioner) TopicOption {
-	return func(s *topicSettings) { by := p.flow(); s.placed = &by }
+	return func(s *topicSettings) { by := p.flow(); s.partitioner = &by }
 }
 
-// placedBy is how a repartition topic below n places keys of type K: windowed keys
-// stay where their inner keys are.
-func placedBy[K any](n *graph.Node, o topicSettings) flow.Partitioner {
+// repartitionPartitioner chooses the partitioner of a repartition topic downstream of n. Windowed keys that are
+// partitioned by InnerKey stay that way.
+func repartitionPartitioner[K any](n *graph.Node, o topicSettings) flow.Partitioner {
 	switch {
-	case o.own != nil:
-		return flow.Murmur2 // the user's function places them
-	case o.placed != nil:
-		return *o.placed
+	case o.custom != nil:
+		return flow.Murmur2 // unused: the custom partitioner takes precedence
+	case o.partitioner != nil:
+		return *o.partitioner
 	case n.InnerKey && isWindowed[K]():
 		return flow.InnerKey
 	}
 	return flow.Murmur2
 }
 
-// place lets both ends of a repartition topic place keys by p.
-func place(in *graph.Node, p flow.Partitioner) {
+// setPartitioner sets p on the source and sink nodes of a repartition topic.
+func setPartitioner(in *graph.Node, p flow.Partitioner) {
 	for _, n := range []*graph.Node{in, in.Twin} {
 		n.Partitioner, n.InnerKey = p, p.IsInner()
 	}
@@ -64,14 +64,14 @@ func isWindowed[K any]() bool {
 	return t.PkgPath() == reflect.TypeFor[window.Span]().PkgPath() && strings.HasPrefix(t.Name(), "Key[")
 }
 
-var errPlacedWhole = errors.New("the rows are where their keys are placed without the window, and the topic places them by key and " +
-	"window, so that neither Weir nor Kafka Streams could join what they read from it: describe the topic with " +
-	"PlacedBy(stream.InnerKey), or, if it has to stay as it is, let SelectKeyRecord return each record's key")
+var errNeedsInnerKey = errors.New("the rows are partitioned by key without the window, but the topic is partitioned by key and " +
+	"window, so neither Weir nor Kafka Streams could join it: declare the topic with PlacedBy(stream.InnerKey), or " +
+	"keep its partitioning by adding a SelectKeyRecord that returns each record's key")
 
-// checkPlaces says why keys cannot be placed by p.
-func checkPlaces(p flow.Partitioner, key any) error {
+// checkInnerKey returns an error if p is InnerKey and key is not a serde for windowed keys.
+func checkInnerKey(p flow.Partitioner, key any) error {
 	if p.IsInner() && serde.WindowBytes(key) == 0 {
-		return fmt.Errorf("keys encoded as %s cannot be placed by stream.InnerKey: it is for those of serde.TimeWindowed and serde.Windowed",
+		return fmt.Errorf("key serde %s cannot be used with stream.InnerKey, which requires serde.TimeWindowed or serde.Windowed",
 			serde.Describe(key))
 	}
 	return nil

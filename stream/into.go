@@ -14,16 +14,16 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Into lets a database hold the stream: each record counts there exactly once, whatever crashes, is paused or is away.
+// Into writes the stream to an external database exactly once, across crashes, process pauses and database outages.
 //
-// Records are written to a log in Kafka, called name, in the transaction that also commits what they were made of. From there,
-// and a moment later, they are written to the database in batches, each with its position in the log in one transaction of the
-// database's. So the database never holds what was not committed, and a crash leaves nothing in doubt: its position tells
-// where to go on. While the database is away, processing goes on until much waits in the log.
+// Records are first written to an internal Kafka topic (the log) identified by name, in the transaction that commits
+// their input. Committed records are then written to db in batches, each in one database transaction together with its
+// log position. The database therefore never contains uncommitted data, and recovery resumes from its stored position.
+// While the database is unavailable, processing continues until the backlog in the log triggers backpressure.
 //
-// What the database refuses (see [Database]) is tried alone, and then meets the stream's error policy, whose Retry holds up the
-// records behind it. A dead letter is written before the database passes its record: it may come twice, and never not at all.
-// With AtLeastOnce, records may count more than once in the database too.
+// A record that the database rejects (see [Database]) is retried on its own and then handled by the stream's error
+// policy; retries block subsequent records. Its dead letter is written before the position advances, so it may be
+// duplicated but is never lost. With [AtLeastOnce], the database may receive duplicates too.
 func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...IntoOption) {
 	top := s.h.top
 	n := top.graph.Add(graph.Database, "into", name, s.h.at.node)
@@ -43,19 +43,19 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			err = errors.Join(err, errors.New("the database is nil"))
 		}
 		if o.keep < 0 {
-			err = errors.Join(err, fmt.Errorf("KeepLog is %v", o.keep))
+			err = errors.Join(err, fmt.Errorf("KeepLog is %v: must not be negative", o.keep))
 		}
 		if err != nil {
 			return err
 		}
 		n.Key, n.Value = serde.Describe(key), serde.Describe(value)
-		n.Database = &flow.Database{Check: db.Check, Claim: holder[K, V]{n, db, key, value}.claim}
+		n.Database = &flow.Database{Check: db.Check, Claim: databaseAdapter[K, V]{n, db, key, value}.claim}
 		return nil
 	}
 	attach(s.h.at, n, func(task *flow.Task) (flow.Push[K, V], error) {
 		topic, err := task.Out.Topic(task.App + "-" + name + "-changelog")
 		if err != nil {
-			return nil, fmt.Errorf("into %s: %w", name, err)
+			return nil, fmt.Errorf("database sink %s: %w", name, err)
 		}
 		key, _ := serdeOf[K](top)
 		value, _ := valueSerdeOf[V](top)
@@ -64,25 +64,25 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 	})
 }
 
-// An IntoOption configures Into.
+// IntoOption configures [Stream.Into].
 type IntoOption func(*intoSettings)
 
 type intoSettings struct{ keep time.Duration }
 
-// KeepLog keeps records in the log for d after they were written, though the database holds them: a database that is set back
-// to a backup of that time is then brought up to date again. Otherwise they are deleted, and the app refuses to go on with a
-// database that lacks some.
+// KeepLog retains records in the Kafka log of a database sink for d after they were written, so that a database
+// restored from a backup up to d old can catch up. By default, records are deleted once the database has them, and the
+// app stops with an error if the database later lacks deleted records.
 func KeepLog(d time.Duration) IntoOption { return func(o *intoSettings) { o.keep = d } }
 
-// A holder hands a log to the database that holds it.
-type holder[K, V any] struct {
+// databaseAdapter decodes log records and passes them to a typed Database.
+type databaseAdapter[K, V any] struct {
 	node  *graph.Node
 	db    Database[K, V]
 	key   serde.Serde[K]
 	value serde.Serde[V]
 }
 
-func (h holder[K, V]) claim(ctx context.Context, topic, id string, partition int32) (*flow.Claim, error) {
+func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, partition int32) (*flow.Claim, error) {
 	claim, err := h.db.Claim(ctx, Log{Topic: topic, ID: id, Partition: partition})
 	if err != nil {
 		return nil, err
@@ -101,8 +101,8 @@ func (h holder[K, V]) claim(ctx context.Context, topic, id string, partition int
 	}}, nil
 }
 
-// decode returns a record as it was when it was written to the log.
-func (h holder[K, V]) decode(rec *kgo.Record) (r Record[K, V], err error) {
+// decode reconstructs the original record from a log entry.
+func (h databaseAdapter[K, V]) decode(rec *kgo.Record) (r Record[K, V], err error) {
 	var c flow.Context
 	if err := c.ReadEntry(rec); err != nil {
 		return r, err

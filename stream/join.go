@@ -11,45 +11,44 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Join pairs each record with the records of other under the same key that are
-// near it in time, in the store called name. A pair is made once, as soon as the
-// second of the two has come; its Time is the later of theirs, its Headers are the
-// left record's. A record with several partners makes several pairs, in the order
-// of their times.
+// Join is a windowed inner join of two streams. It matches records with the same key whose timestamps are within w of
+// each other, and buffers both sides in the state store called name. Each pair is emitted once, when its second record
+// arrives, with the later of the two timestamps and the headers of the left record. Several matches for one record are
+// emitted in timestamp order.
 //
-// Records without key, tombstones, and records whose wait is over by the watermark
-// that they carry are dropped and counted, in all kinds of joins.
+// All stream joins drop and count records without a key, tombstones and late records. A record is late if its carried
+// watermark is past its join window and grace period.
 //
-// Both streams must be partitioned alike. Run checks that their topics have equal
-// numbers of partitions, and names each topic's number if they do not. A stream
-// may be joined with itself; each record is then kept once.
+// The streams must be co-partitioned; Run fails and reports the partition counts if they differ. A stream may be joined
+// with itself, in which case each record is stored only once.
 func (s Stream[K, V]) Join[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, V2) R) Stream[K, R] {
-	return joined(s.h, other.h, name, join.Inner, w, f, operator.Joiner[V, V2, R]{Pair: f})
+	return joinStreams(s.h, other.h, name, join.Inner, w, f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
-// LeftJoin is Join that also emits a record of s that met none, with nil, at its
-// own time: once, when the watermark has passed its time + after + grace.
+// LeftJoin is like [Stream.Join], but also calls f with nil for each unmatched record of s. That result keeps the
+// record's timestamp and is emitted once, when the watermark passes the timestamp plus the window's after bound and
+// grace period.
 func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, *V2) R) Stream[K, R] {
-	return joined(s.h, other.h, name, join.LeftOuter, w, f, operator.Joiner[V, V2, R]{
+	return joinStreams(s.h, other.h, name, join.LeftOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
 		Left: func(l V) R { return f(l, nil) },
 	})
 }
 
-// OuterJoin is LeftJoin on both sides: a record of other that met none is emitted
-// when the watermark has passed its time + before + grace.
+// OuterJoin is like [Stream.LeftJoin], but also emits each unmatched record of other, when the watermark passes its
+// timestamp plus the window's before bound and grace period.
 func (s Stream[K, V]) OuterJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(*V, *V2) R) Stream[K, R] {
-	return joined(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
+	return joinStreams(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },
 		Left:  func(l V) R { return f(&l, nil) },
 		Right: func(r V2) R { return f(nil, &r) },
 	})
 }
 
-var errWindowsJoined = errors.New("the results of windows are joined without their windows: put the window in the key " +
-	"(SelectKeyRecord(stream.WindowKey)) or in the value (MapRecord) first")
+var errWindowsJoined = errors.New("windowed results would lose their window in the join: first put the window in the key " +
+	"(SelectKeyRecord(stream.WindowKey)) or in the value (MapRecord)")
 
-func joined[K, L, R, O any](
+func joinStreams[K, L, R, O any](
 	left handle[K, L], right handle[K, R], name string, kind join.Kind, w join.Window, user any, f operator.Joiner[L, R, O],
 ) Stream[K, O] {
 	top := left.top
@@ -60,7 +59,7 @@ func joined[K, L, R, O any](
 		return Stream[K, O]{handle[K, O]{top: top, at: &outlet[K, O]{node: n}}}
 	}
 	n := joinNode(top, left.at.node, right.at.node, name, kind, w)
-	given(top, n, user)
+	requireFuncs(top, n, user)
 	check := n.Check
 	n.Check = func(n *graph.Node) error { return errors.Join(check(n), describeJoin[K, L, R](top, n)) }
 	out := &outlet[K, O]{node: n}
@@ -96,7 +95,7 @@ func joined[K, L, R, O any](
 	return Stream[K, O]{handle[K, O]{top: top, at: out}}
 }
 
-// joinNode adds the node of a join, and what does not depend on its types.
+// joinNode adds the node of a stream-stream join and sets the fields that do not depend on the record types.
 func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kind, w join.Window) *graph.Node {
 	op := map[join.Kind]string{join.Inner: "join", join.LeftOuter: "left-join", join.FullOuter: "outer-join"}[kind]
 	n := top.graph.Add(graph.Stateful, op, name, left, right)
@@ -117,7 +116,7 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 		if changed {
 			errs = append(errs, errKeyChanged)
 		} else {
-			errs = append(errs, keysGathered(n))
+			errs = append(errs, checkUpstreamPartitioning(n))
 		}
 		if lost {
 			errs = append(errs, errWindowsJoined)
@@ -127,7 +126,7 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 	return n
 }
 
-// describeJoin completes the description of a join's store.
+// describeJoin validates the serdes of a join and records them in its store descriptor.
 func describeJoin[K, L, R any](top *Topology, n *graph.Node) error {
 	key, kerr := serdeOf[K](top)
 	l, lerr := valueSerdeOf[L](top)

@@ -9,38 +9,39 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// placesKeys returns what finds the partition of a row's key: where the writers of the topic that the source n reads have put its
-// records. The key is encoded as state has it, which the topic need not do. A nil serde stands for that of state.
-func placesKeys[K any](top *Topology, n *graph.Node, topic serde.Serde[K]) func(key []byte, partitions int32) (int32, error) {
-	isSame := sync.OnceValue(func() bool { return topic == nil || sameBytes(top, topic) })
-	return func(key []byte, partitions int32) (at int32, err error) {
+// partitionLocator returns a function that maps a state store key to its partition in the topic that source n reads.
+// The key is re-encoded if the topic's key serde differs from the store's. A nil topic serde means that they are the
+// same.
+func partitionLocator[K any](top *Topology, n *graph.Node, topic serde.Serde[K]) func(key []byte, partitions int32) (int32, error) {
+	isSame := sync.OnceValue(func() bool { return topic == nil || matchesStateEncoding(top, topic) })
+	return func(key []byte, partitions int32) (partition int32, err error) {
 		if n.Own == nil && isSame() {
-			own, _ := serdeOf[K](top)
-			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(own)), partitions), nil
+			stateSerde, _ := serdeOf[K](top)
+			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(stateSerde)), partitions), nil
 		}
 		defer func() {
 			if r := recover(); r != nil {
-				err = fmt.Errorf("the partitioner of topic %s: %w", n.Topic, flow.Recovered(r))
+				err = fmt.Errorf("partitioner of topic %s failed: %w", n.Topic, flow.Recovered(r))
 			}
 		}()
-		own, err := serdeOf[K](top)
+		stateSerde, err := serdeOf[K](top)
 		if err != nil {
 			return 0, err
 		}
-		k, err := own.Decode(key)
+		k, err := stateSerde.Decode(key)
 		if err != nil {
-			return 0, fmt.Errorf("cannot decode it: %w", err)
+			return 0, fmt.Errorf("cannot decode the key: %w", err)
 		}
 		if n.Own != nil {
-			at := n.Own.By.(func(K, int) int)(k, int(partitions)) // Build refuses others in front of a store
-			if at < 0 || at >= int(partitions) {
-				return 0, fmt.Errorf("the partitioner of topic %s places it on partition %d of %d", n.Topic, at, partitions)
+			partition := n.Own.By.(func(K, int) int)(k, int(partitions)) // Build rejects record partitioners upstream of a store
+			if partition < 0 || partition >= int(partitions) {
+				return 0, fmt.Errorf("partitioner of topic %s returned partition %d, but the topic has %d partitions", n.Topic, partition, partitions)
 			}
-			return int32(at), nil
+			return int32(partition), nil
 		}
 		written, err := topic.Append(nil, k)
 		if err != nil {
-			return 0, fmt.Errorf("cannot encode it as topic %s does: %w", n.Topic, err)
+			return 0, fmt.Errorf("cannot encode the key with the serde of topic %s: %w", n.Topic, err)
 		}
 		return n.Partitioner.Place(n.Partitioner.Part(written, serde.WindowBytes(topic)), partitions), nil
 	}

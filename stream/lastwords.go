@@ -6,18 +6,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// lastWords is a registry that writes what an app's metrics say to a file, if one
-// is wanted, before the app takes them away: only then are they complete.
-type lastWords struct {
+// finalMetricsRegistry writes all metrics to file, if it is set, just before the app unregisters them on shutdown. Only
+// then do they have their final values.
+type finalMetricsRegistry struct {
 	*prometheus.Registry
 	file string
 	once sync.Once
 }
 
 // Unregister implements prometheus.Registerer.
-func (l *lastWords) Unregister(c prometheus.Collector) bool {
+func (l *finalMetricsRegistry) Unregister(c prometheus.Collector) bool {
 	if l.file != "" {
-		l.once.Do(func() { _ = prometheus.WriteToTextfile(l.file, l.Registry) }) // the run is as good without
+		l.once.Do(func() { _ = prometheus.WriteToTextfile(l.file, l.Registry) }) // best effort
 	}
 	return l.Registry.Unregister(c)
 }

@@ -2,5 +2,5 @@
 
 package stream
 
-// onLeave has no signal to wait for on other systems.
+// onLeave does nothing on systems without SIGUSR1.
 func onLeave(func()) (stop func()) { return func() {} }

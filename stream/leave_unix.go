@@ -8,16 +8,16 @@ import (
 	"syscall"
 )
 
-// onLeave calls f when the process gets SIGUSR1, until the function that it returns is called.
+// onLeave calls f when the process receives SIGUSR1. stop removes the handler.
 func onLeave(f func()) (stop func()) {
-	told, done := make(chan os.Signal, 1), make(chan struct{})
-	signal.Notify(told, syscall.SIGUSR1)
+	signals, done := make(chan os.Signal, 1), make(chan struct{})
+	signal.Notify(signals, syscall.SIGUSR1)
 	go func() {
 		select {
-		case <-told:
+		case <-signals:
 			f()
 		case <-done:
 		}
 	}()
-	return func() { signal.Stop(told); close(done) }
+	return func() { signal.Stop(signals); close(done) }
 }

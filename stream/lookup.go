@@ -8,28 +8,25 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-// JoinTable looks each record's key up in t, as t is when the record is processed;
-// a record that finds no row goes nowhere. Results have the record's key, time,
-// headers and window. Records without key and tombstones are dropped and counted,
-// as in all joins. A change of t emits nothing.
+// JoinTable is an inner stream-table join. It looks up the key of each record in the current contents of t. A record
+// without a matching row produces no output, and neither does a change to t. Results keep the key, timestamp, headers
+// and window of the record. Tombstones and records without a key are dropped and counted.
 //
-// Stream and table must be partitioned alike; Run checks that their topics have
-// equal numbers of partitions, and names each topic's number if they do not. Of
-// the records that are there to be read, those with earlier event times are read
-// first, so that a record meets the rows that are not newer than it. Windows and
-// timers that follow do not wait for t, which may not have changed for long.
+// The stream and the table must be co-partitioned; Run fails and reports the partition counts if they differ. Available
+// input is processed in event-time order, so a record sees the table updates up to its own timestamp. The table does
+// not hold back the watermark of downstream windows and timers, since it may be idle for a long time.
 func (s Stream[K, V]) JoinTable[V2, R any](t Table[K, V2], f func(V, V2) R) Stream[K, R] {
 	return lookup(s.h, t, "join-table", f, f, nil)
 }
 
-// LeftJoinTable is JoinTable that keeps records without a match, with nil.
+// LeftJoinTable is like [Stream.JoinTable], but keeps records without a matching row. f receives nil for them.
 func (s Stream[K, V]) LeftJoinTable[V2, R any](t Table[K, V2], f func(V, *V2) R) Stream[K, R] {
 	return lookup(s.h, t, "left-join-table", f,
 		func(v V, row V2) R { return f(v, &row) }, func(v V) R { return f(v, nil) })
 }
 
 func lookup[K, V, V2, R any](
-	s handle[K, V], t Table[K, V2], op string, user any, pair func(V, V2) R, alone func(V) R,
+	s handle[K, V], t Table[K, V2], op string, user any, pair func(V, V2) R, unmatched func(V) R,
 ) Stream[K, R] {
 	top := s.top
 	parents := []*graph.Node{s.at.node}
@@ -38,13 +35,13 @@ func lookup[K, V, V2, R any](
 	}
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
 	n.LooksUp, n.LooksInto = true, t.out.node
-	given(top, n, user)
+	requireFuncs(top, n, user)
 	if t.h.top != top {
 		top.graph.Fail(n, errOtherTopology)
 	}
 	n.Check = func(n *graph.Node) error {
 		_, err := serdeOf[K](top)
-		return errors.Join(keysTogether(n), err)
+		return errors.Join(checkPartitionedByKey(n), err)
 	}
 	out := &outlet[K, R]{node: n}
 	attach(s.at, n, func(task *flow.Task) (flow.Push[K, V], error) {
@@ -55,7 +52,7 @@ func lookup[K, V, V2, R any](
 		key, err := serdeOf[K](top)
 		return operator.Lookup(operator.LookupSpec[K, V, V2, R]{
 			Spec:  operator.Spec[K, V, R]{Node: int32(n.ID), Policy: n.Policy, Key: key},
-			Table: t.out.view(task, operator.Live), Pair: pair, Alone: alone, Next: next,
+			Table: t.out.view(task, operator.Live), Pair: pair, Alone: unmatched, Next: next,
 		}), err
 	})
 	return Stream[K, R]{handle[K, R]{top: top, at: out}}

@@ -23,40 +23,35 @@ import (
 	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
-// Main is the main function of a job: it builds the topology, runs it until
-// SIGINT or SIGTERM, then commits and returns (see App.Run). SIGUSR1 stops it for
-// good: others have its tasks at once (see App.Leave). A second signal ends the
-// process at once. What stops the app otherwise is logged, and ends the
-// process with status 1; a mistake in the settings or the topology with status
-// 78, which supervisors should not answer by trying again. A panic ends it with 2,
-// as any Go program.
+// Main runs a topology as a standalone job; call it from your main function. It runs until SIGINT or SIGTERM, then
+// commits and returns (see [App.Run]). SIGUSR1 also leaves the consumer group, so that the tasks are reassigned
+// immediately (see [App.Leave]). A second signal terminates the process at once.
 //
-// Settings come from flags, which go before the environment (see FromEnv), which
-// goes before a file:
+// Main logs to standard error. It exits with status 1 on a runtime failure, and with 78 on invalid settings or an
+// invalid topology, which supervisors should not retry. A panic exits with status 2.
+//
+// Flags override environment variables (see [FromEnv]), which override the configuration file:
 //
 //	-brokers host:port,...  WEIR_BROKERS
 //	-state-dir directory    WEIR_STATE_DIR
 //	-http host:port         WEIR_HTTP: serve /healthz, /readyz and /metrics (see App.Handler)
-//	-queries host:port      WEIR_QUERIES: answer questions about state (see Config.Queries)
-//	-config file            WEIR_CONFIG: YAML with settings named like these flags
+//	-queries host:port      WEIR_QUERIES: serve interactive queries (see Config.Queries)
+//	-config file            WEIR_CONFIG: YAML file whose keys are the flag names
 //	-log-level level        WEIR_LOG_LEVEL
-//	-once                   process what the sources hold now, close all windows and end
-//	-h                      list the rest
+//	-once                   process the input up to its current end, close all windows and exit
+//	-h                      list all flags
 //
-// The process is the job's own, so Main also sets the garbage collector to what
-// costs the least within MemoryLimit, unless GOGC or GOMEMLIMIT are set. If its
-// container has a memory limit, MemoryLimit is nine tenths of that, unless it or
-// GOMEMLIMIT is set.
+// Main assumes that the job owns the process, and tunes the garbage collector for MemoryLimit unless GOGC or GOMEMLIMIT
+// is set. In a container with a memory limit, MemoryLimit defaults to 90% of that limit unless GOMEMLIMIT is set.
 //
-// Spans go to the provider that the program has given to otel.SetTracerProvider,
-// if it has: before it calls Main, or in topology.
+// To enable tracing, call otel.SetTracerProvider before Main or in topology.
 //
-// A job may define flags of its own in package flag: Main parses them before it
-// calls topology, and a file sets them under "job:". Main logs to standard error.
+// A job may define its own flags with package flag. Main parses them before it calls topology; in the configuration
+// file they go under "job:".
 func Main(topology func() *Topology) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)                                         // gives a second signal its usual meaning
-	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // else package flag ends the process, as if it had panicked
+	context.AfterFunc(ctx, stop)                                         // restores default handling for a second signal
+	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // otherwise package flag exits with status 2, like a panic
 	err := runMain(ctx, topology, flag.CommandLine, os.Args[1:], os.Stdout, os.Stderr)
 	var usage *usageError
 	switch {
@@ -68,8 +63,7 @@ func Main(topology func() *Topology) {
 	}
 }
 
-// A usageError is a mistake of whoever started the job: to start it again as it
-// is cannot help.
+// usageError marks invalid settings or an invalid topology, which a restart cannot fix.
 type usageError struct{ error }
 
 func (e *usageError) Unwrap() error { return e.error }
@@ -87,7 +81,7 @@ func runMain(
 		err = errors.Join(fmt.Errorf("unexpected argument %q; flags after it are not read", flags.Arg(0)), err)
 	}
 	var level slog.Level
-	_ = level.UnmarshalText([]byte(v.Text("log-level"))) // a Choice
+	_ = level.UnmarshalText([]byte(v.Text("log-level"))) // already validated
 	log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: level}))
 	var cfg Config
 	if err == nil {
@@ -97,8 +91,8 @@ func runMain(
 	case err != nil:
 		err = &usageError{err}
 	case os.Getenv(describe.Request) != "":
-		if err := describeJob(stdout, topology(), &cfg, m.own); err != nil {
-			fmt.Fprintln(stderr, err) // for the reader of what streamrun says
+		if err := describeJob(stdout, topology(), &cfg, m.jobFlags); err != nil {
+			fmt.Fprintln(stderr, err) // streamrun shows this to the user
 			return &usageError{err}
 		}
 		return nil
@@ -115,18 +109,18 @@ func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Conf
 	if len(cfg.Brokers) == 0 {
 		return &usageError{errors.New("no brokers: set WEIR_BROKERS or give -brokers, as in -brokers localhost:9092")}
 	}
-	registry := &lastWords{Registry: prometheus.NewRegistry(), file: os.Getenv(describe.LastMetrics)}
+	registry := &finalMetricsRegistry{Registry: prometheus.NewRegistry(), file: os.Getenv(describe.LastMetrics)}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	cfg.Logger, cfg.Metrics, cfg.replaced = log, registry, hooks.Main
+	cfg.Logger, cfg.Metrics, cfg.testHooks = log, registry, hooks.Main
 	if _, given := v["memory-limit"]; !given {
-		cfg.MemoryLimit = memoryFor(true)
+		cfg.MemoryLimit = defaultMemoryLimit(true)
 	}
-	defer limitMemory(cfg.MemoryLimit)()
+	defer configureGC(cfg.MemoryLimit)()
 	top := topology()
-	cfg.Tracer = otel.GetTracerProvider() // which topology may have set
+	cfg.Tracer = otel.GetTracerProvider() // read after topology(), which may set it
 	app, err := top.Build(cfg)
 	if errors.Is(err, errNoStateDir) {
-		err = errors.New("no state directory: set WEIR_STATE_DIR or give -state-dir, as in -state-dir ./state; the topology keeps state")
+		err = errors.New("no state directory for a stateful topology: set WEIR_STATE_DIR or pass -state-dir, for example -state-dir ./state")
 	}
 	if err != nil {
 		return &usageError{err}
@@ -150,7 +144,7 @@ func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Conf
 	return app.Run(ctx)
 }
 
-// serve serves h on addr until the function that it returns is called.
+// serve serves h on addr until stop is called.
 func serve(addr string, h http.Handler, log *slog.Logger) (stop func(), err error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -160,7 +154,7 @@ func serve(addr string, h http.Handler, log *slog.Logger) (stop func(), err erro
 	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("HTTP is not served any more", "error", err)
+			log.Error("HTTP server for health checks and metrics stopped", "error", err)
 		}
 	}()
 	return func() { _ = server.Close() }, nil

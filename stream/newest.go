@@ -8,21 +8,18 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-// Newest drops records that are older than one before them under their key, and
-// counts them; of equal times both pass. Put before ToTable, it makes a table that
-// is ordered by timestamp and not by offset: an older row that comes later does not
-// overwrite a newer one, nor bring a deleted one back.
+// Newest drops out-of-order records: those with an older timestamp than an earlier record of the same key. Equal
+// timestamps are kept. Use it before ToTable to order a table by timestamp instead of offset, so that a delayed record
+// cannot overwrite a newer row or restore a deleted one.
 //
-// The latest time of each key, tombstones included, is kept in the store called
-// name until the watermark is past it by keep. Records that are further behind the
-// watermark that they carry are dropped and counted as late, so that none slips in
-// when it is forgotten. Records without a key are dropped and counted. keep is whole
-// milliseconds.
+// The latest timestamp of each key, including tombstones, stays in the state store called name until the watermark
+// passes it by keep. Records more than keep behind their carried watermark can no longer be checked, and are dropped as
+// late. Records without a key are dropped too, and all drops are counted. keep must be a whole number of milliseconds.
 func (s Stream[K, V]) Newest[_ OnDemand](name string, keep time.Duration) Stream[K, V] {
 	top := s.h.top
-	n := stateful[K, int64](top, "newest", name, keyValue, "", s.h.at.node, nil)
+	n := addStateful[K, int64](top, "newest", name, keyValueKind, "", s.h.at.node, nil)
 	if keep < time.Millisecond || keep%time.Millisecond != 0 {
-		top.graph.Fail(n, fmt.Errorf("times are kept for %v: it must be a positive number of whole milliseconds", keep))
+		top.graph.Fail(n, fmt.Errorf("invalid timestamp retention %v: must be a positive whole number of milliseconds", keep))
 	}
 	n.Store.TTL = keep.Milliseconds()
 	out := &outlet[K, V]{node: n}
@@ -31,7 +28,7 @@ func (s Stream[K, V]) Newest[_ OnDemand](name string, keep time.Duration) Stream
 		if err != nil {
 			return nil, err
 		}
-		sp, err := spec[K, V, int64](top, t, n, operator.Fold[V, int64]{})
+		sp, err := operatorSpec[K, V, int64](top, t, n, operator.Fold[V, int64]{})
 		if err != nil {
 			return nil, err
 		}

@@ -1,12 +1,11 @@
 package stream
 
-// OnDemand is a type parameter that nobody has to think of: one type satisfies
-// it, which the compiler infers. Methods have it so that they are compiled where
-// they are called. Without a type parameter of its own, a method of a generic type
-// is compiled for every pair of types that a program has a stream of, used or not,
-// with all that it calls: programs took four times as long to build. The price is
-// that such a method is called, and not passed on as a value: s.Filter(f), never
-// f := s.Filter.
+// OnDemand is a dummy type constraint that reduces compile time. Callers can ignore it: only one type satisfies it, and
+// the compiler infers that type.
+//
+// Go compiles every ordinary method of a generic type for each instantiation, even if it is unused, but compiles a
+// method with its own type parameter only where it is called. This makes builds about four times faster. The drawback
+// is that such methods cannot be used as method values: s.Filter(f) compiles, but f := s.Filter does not.
 type OnDemand interface{ onDemand }
 
 type onDemand struct{}

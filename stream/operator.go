@@ -10,44 +10,44 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// An Operator is where a Processor declares its state and timers. Each has a name
-// of its own within the processor; names may be added later, and those that are
-// left out keep what they hold.
+// Operator is used by a [Processor] to declare its state variables and timers; see [Stream.Process]. Each needs a name
+// that is unique within the processor. Later versions may add names, and the data of a name that is no longer declared
+// is retained.
 type Operator struct {
-	top    *Topology
-	names  map[string]bool
-	pieces []state.Declared
-	timers map[string]declaredTimer
-	errs   []error
-	asked  map[string]query.Piece // those that can be asked for
+	top       *Topology
+	names     map[string]bool
+	variables []state.Declared
+	timers    map[string]declaredTimer
+	errs      []error
+	queryable map[string]query.Piece // state variables available to interactive queries
 
-	shared    []sharing
-	schedules bool // it has some
-	keyed     bool // it has state or timers of keys
+	shared       []sharedStoreRef
+	hasSchedules bool
+	keyed        bool // the processor has per-key state or timers
 }
 
 type declaredTimer struct {
-	t    *state.Timer
-	ring any // func(*Context[V], K, time.Time) error
+	t        *state.Timer
+	callback any // func(*Context[V], K, time.Time) error
 }
 
-// Value declares a value per key.
+// Value declares a state variable that holds one value per key.
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
 	v := state.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, v, opts)
-	op.shows(name, v, codec{parse: keyless, key: unkeyed, value: decodes(lazyValueSerde[T](op.top))})
+	op.registerQueryable(name, v, codec{parse: parseNoKey, key: decodeNoKey, value: decodeFunc(lazyValueSerde[T](op.top))})
 	return v
 }
 
-// List declares a list per key.
+// List declares a state variable that holds one list per key.
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
 	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
-	op.shows(name, l, codec{parse: parsePosition, key: numbered, value: decodes(lazyValueSerde[T](op.top))})
+	op.registerQueryable(name, l, codec{parse: parsePosition, key: decodePosition, value: decodeFunc(lazyValueSerde[T](op.top))})
 	return l
 }
 
-// Map declares a map per key.
+// Map declares a state variable that holds one map per key.
 func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Map[MK, MV] {
 	key := serdeFor[MK](op, name)
 	if err := serde.CheckKey(key); err != nil {
@@ -55,28 +55,27 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 	}
 	m := state.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
-	op.shows(name, m, codecOf[MK, MV](op.top))
+	op.registerQueryable(name, m, codecOf[MK, MV](op.top))
 	return m
 }
 
-// Timer declares a timer per key that calls ring once the watermark has reached
-// the time it was set to. Timers ring in the order of their times, then of their
-// names and encoded keys, before the next record is processed. Build checks that
-// ring is of this stream's types.
-func (op *Operator) Timer[K, V any](name string, ring func(ctx *Context[V], key K, at time.Time) error) *Timer {
-	return op.timer(name, state.EventTime, ring)
+// Timer declares a per-key event-time timer, which calls callback when the watermark reaches the time that it is set
+// to. Due timers fire before the next record is processed, ordered by time, then name, then encoded key. Build verifies
+// that the types of callback match the stream.
+func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
+	return op.timer(name, state.EventTime, callback)
 }
 
-// WallTimer is Timer by the engine's clock. What it emits has the event time that
-// the watermark is at, unless it calls Context.SetTime. After a restart, overdue timers
-// wait until the task has processed the input that arrived while it was not running.
-func (op *Operator) WallTimer[K, V any](name string, ring func(ctx *Context[V], key K, at time.Time) error) *Timer {
-	return op.timer(name, state.WallTime, ring)
+// WallTimer is like [Operator.Timer], but fires on wall-clock (processing) time. Its output is timestamped with the
+// current watermark unless callback calls [Context.SetTime]. After a restart, overdue timers fire only after the task
+// has processed the input that arrived while it was down.
+func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
+	return op.timer(name, state.WallTime, callback)
 }
 
-// TaskMap declares a map that all keys of a task share, as stores do in Kafka Streams:
-// a record can look up what others have left, and Schedule go through it. A task has one
-// partition of each source, so its map has what came from there, and moves with it.
+// TaskMap declares a map shared by all keys of a task, like a Kafka Streams key-value store. Any record can read any
+// entry, and [Operator.Schedule] callbacks can iterate over it. A task reads one partition of each source, so the map
+// holds data from those partitions only, and moves with the task.
 func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *state.Map[MK, MV] {
 	key := serdeFor[MK](op, name)
 	if err := serde.CheckKey(key); err != nil {
@@ -84,35 +83,34 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	}
 	m := state.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
-	op.shows(name, m, codecOf[MK, MV](op.top))
+	op.registerQueryable(name, m, codecOf[MK, MV](op.top))
 	return m
 }
 
-// Series declares values by time per key, each of which is kept until the watermark is
-// past its time by keep.
+// Series declares a time series per key. An entry expires when the watermark passes its timestamp plus keep.
 func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series[T] {
 	s := state.NewSeries(name, serde.Lossless(serdeFor[T](op, name)), keep)
 	if keep < time.Millisecond {
-		op.fail(name, fmt.Errorf("its values are to be kept for %v: that must be at least a millisecond", keep))
+		op.fail(name, fmt.Errorf("invalid series retention %v: must be at least 1ms", keep))
 		keep = time.Millisecond
 	}
 	op.declare(name, s, []state.Option{state.TTL(keep)})
-	op.shows(name, s, codecFrom(always[time.Time](serde.Time), lazyValueSerde[T](op.top)))
+	op.registerQueryable(name, s, codecFrom(fixedSerde[time.Time](serde.Time), lazyValueSerde[T](op.top)))
 	return s
 }
 
-func (op *Operator) timer(name string, c state.Clock, ring any) *Timer {
+func (op *Operator) timer(name string, c state.Clock, callback any) *Timer {
 	t := state.NewTimer(name, c)
-	op.declareTimer(name, t, ring)
+	op.declareTimer(name, t, callback)
 	return &Timer{t}
 }
 
-func (op *Operator) declareTimer(name string, t *state.Timer, ring any) {
+func (op *Operator) declareTimer(name string, t *state.Timer, callback any) {
 	op.declare(name, t, nil)
 	if op.timers == nil {
 		op.timers = map[string]declaredTimer{}
 	}
-	op.timers[name] = declaredTimer{t, ring}
+	op.timers[name] = declaredTimer{t, callback}
 }
 
 func (op *Operator) declare(name string, d state.Declared, opts []state.Option) {
@@ -127,22 +125,22 @@ func (op *Operator) declare(name string, d state.Declared, opts []state.Option) 
 	}
 	op.names[name] = true
 	op.keyed = op.keyed || !state.OfTask(d)
-	op.pieces = append(op.pieces, d)
+	op.variables = append(op.variables, d)
 }
 
-// shows lets a piece of state be asked for.
-func (op *Operator) shows(name string, d state.Declared, c query.Codec) {
-	if op.asked == nil {
-		op.asked = map[string]query.Piece{}
+// registerQueryable makes a state variable available to interactive queries.
+func (op *Operator) registerQueryable(name string, d state.Declared, c query.Codec) {
+	if op.queryable == nil {
+		op.queryable = map[string]query.Piece{}
 	}
-	op.asked[name] = query.Piece{Codec: c, OfTask: state.OfTask(d)}
+	op.queryable[name] = query.Piece{Codec: c, OfTask: state.OfTask(d)}
 }
 
 func (op *Operator) fail(name string, err error) {
 	op.errs = append(op.errs, fmt.Errorf("state %s: %w", name, err))
 }
 
-// serdeFor is what state of that name encodes a T with.
+// serdeFor returns the serde for T. If there is none, it records an error for the state variable called name.
 func serdeFor[T any](op *Operator, name string) serde.Serde[T] {
 	s, err := serdeOf[T](op.top)
 	if err != nil {
@@ -151,26 +149,25 @@ func serdeFor[T any](op *Operator, name string) serde.Serde[T] {
 	return s
 }
 
-// A Timer is one durable alarm for the key being processed. Setting, moving and
-// cancelling it is committed with the record that does so, and so is its ringing:
-// it rings once, wherever processes die. It may be used in Process and in timers
-// only.
+// Timer is a durable timer for the current key. Setting, canceling and firing it are part of the transaction, so it
+// takes effect exactly once, even across crashes. It may be used only in Process and in timer callbacks.
 type Timer struct{ t *state.Timer }
 
-// Set sets the alarm, or moves it. It rings once: at a time that has passed
-// already, before the next record. A timer that is called may set itself, to a
-// later time than it rang for. At the end of a bounded run all event-time timers
-// fire; timers that they set, and wall-clock timers that are not due yet, are left
-// for a later run. The timer keeps the call's correlation ID and trace context.
+// Set schedules the timer to fire once at the given time, replacing any previous time. If that time has passed, it
+// fires before the next record. A callback may set its own timer again, to a later time. The timer captures the current
+// correlation ID and trace context.
+//
+// At the end of a bounded run, all event-time timers fire. Timers that they set, and wall-clock timers that are not yet
+// due, are left for a later run.
 func (t *Timer) Set(at time.Time) { t.t.Set(at.UnixMilli()) }
 
-// Every sets the alarm to the next multiple of period, counted from the epoch,
-// after the present event time (for a WallTimer, after Now), and again each time
-// that it has rung. Where time jumps over several, it rings once, for the last:
-// state whose time to live has run out by then is gone. To tell of what expires,
-// Set a timer to when it does, or give the state a longer life and delete it when
-// the timer rings.
+// Every makes the timer fire at each multiple of period since the Unix epoch, starting after the current event time
+// (for a WallTimer, after Now).
+//
+// If time jumps over several periods, the timer fires only once, for the last of them, and state with a TTL may have
+// expired by then. To act on expiring state, Set a timer for the expiry time, or use a longer TTL and delete the state
+// in the callback.
 func (t *Timer) Every(period time.Duration) { t.t.Every(period.Milliseconds()) }
 
-// Cancel unsets the alarm.
+// Cancel removes the timer of the current key, if it is set.
 func (t *Timer) Cancel() { t.t.Cancel() }

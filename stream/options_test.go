@@ -18,7 +18,7 @@ func TestClientOptions(t *testing.T) {
 		"logger": kgo.WithLogger(kgo.BasicLogger(nil, kgo.LogLevelNone, nil)), "dialer": kgo.Dialer(dial), "tls": kgo.DialTLS(),
 		"sasl": kgo.SASL(plain.Auth{User: "u", Pass: "p"}.AsMechanism()), "rack": kgo.Rack("r1"), "linger": kgo.ProducerLinger(time.Second),
 	} {
-		require.NoError(t, ownOptions([]kgo.Opt{opt}), name)
+		require.NoError(t, checkClientOptions([]kgo.Opt{opt}), name)
 	}
 	for name, opt := range map[string]kgo.Opt{
 		"SeedBrokers": kgo.SeedBrokers("other:9092"), "Balancers": kgo.Balancers(kgo.RangeBalancer()),
@@ -26,6 +26,6 @@ func TestClientOptions(t *testing.T) {
 		"FetchIsolationLevel": kgo.FetchIsolationLevel(kgo.ReadCommitted()), "RequiredAcks": kgo.DisableIdempotentWrite(),
 		"TransactionalID": kgo.TransactionalID("t"), "SessionTimeout": kgo.SessionTimeout(time.Minute),
 	} {
-		require.Error(t, ownOptions([]kgo.Opt{kgo.Rack("r1"), opt}), name)
+		require.Error(t, checkClientOptions([]kgo.Opt{kgo.Rack("r1"), opt}), name)
 	}
 }

@@ -10,45 +10,43 @@ import (
 	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
-// PartitionBy places the records of a repartition topic by a function of their keys.
-// It returns one of the partitions from 0 to partitions-1, the same for the same key
-// each time: state is kept where a key's records are. Topics that meet, as in a join,
-// must be placed by the functions of one name; Build refuses others. A record without
-// a key stays with the task that writes it.
+// PartitionBy sets a custom partitioner for a repartition topic. f must return a partition from 0 to partitions-1, and
+// must be deterministic because the state of a key lives in its partition. Topics that must be co-partitioned, as in a
+// join, need partitioners with the same name; Build checks this. A record without a key keeps the partition number of
+// the task that writes it.
 func PartitionBy[K any](name string, f func(key K, partitions int) int) TopicOption {
-	return func(s *topicSettings) { s.own = &graph.Placing{Name: name, By: f} }
+	return func(s *topicSettings) { s.custom = &graph.Placing{Name: name, By: f} }
 }
 
-// PartitionByRecord is PartitionBy with sight of the record, which may be a tombstone.
-// Equal keys can then be on several partitions, so Build refuses what keeps state by
-// key behind it, up to the next Repartition or GroupBy.
+// PartitionByRecord is like [PartitionBy], but f receives the whole record, which may be a tombstone. Equal keys may
+// then be in different partitions, so Build rejects keyed state downstream until the next Repartition or GroupBy.
 func PartitionByRecord[K, V any](f func(r Record[K, V], partitions int) int) TopicOption {
-	return func(s *topicSettings) { s.own = &graph.Placing{Scatters: true, By: f} }
+	return func(s *topicSettings) { s.custom = &graph.Placing{Scatters: true, By: f} }
 }
 
-// PartitionBy says that all writers of the topic place keys by f, instead of by
-// Partitioner: To and Route do so. What is read from the topic can meet only what is
-// placed by the function of that name. See the option PartitionBy.
+// PartitionBy declares that all producers of the topic use the custom partitioner f instead of Topic.Partitioner. To
+// and Route use f when they write to it. The topic is co-partitioned only with topics whose partitioner has the same
+// name. See the [PartitionBy] option.
 func (t Topic[K, V]) PartitionBy(name string, f func(key K, partitions int) int) Topic[K, V] {
-	t.own = &graph.Placing{Name: name, By: f}
+	t.custom = &graph.Placing{Name: name, By: f}
 	return t
 }
 
-// PartitionByRecord is PartitionBy with sight of the record. Equal keys can then be on
-// several partitions. See the option PartitionByRecord.
+// PartitionByRecord is like [Topic.PartitionBy], but f receives the whole record, so equal keys may be in different
+// partitions. See the [PartitionByRecord] option.
 func (t Topic[K, V]) PartitionByRecord(f func(r Record[K, V], partitions int) int) Topic[K, V] {
-	t.own = &graph.Placing{Scatters: true, By: f}
+	t.custom = &graph.Placing{Scatters: true, By: f}
 	return t
 }
 
-func (t Topic[K, V]) placing() *graph.Placing { return t.own }
+func (t Topic[K, V]) placing() *graph.Placing { return t.custom }
 
 func init() {
 	hooks.PlacingOf = func(topic any) *graph.Placing { return topic.(interface{ placing() *graph.Placing }).placing() }
 }
 
-// checkPlacing finds mistakes in a partitioner for records of these types.
-func checkPlacing[K, V any](p *graph.Placing) error {
+// checkCustomPartitioner validates the name and function type of a custom partitioner. p may be nil.
+func checkCustomPartitioner[K, V any](p *graph.Placing) error {
 	if p == nil {
 		return nil
 	}
@@ -60,21 +58,20 @@ func checkPlacing[K, V any](p *graph.Placing) error {
 		f, ok := p.By.(func(K, int) int)
 		isNil, want = ok && f == nil, fmt.Sprintf("%T", f)
 		if err := graph.ValidName(p.Name); err != nil {
-			return fmt.Errorf("the partitioner: %w", err)
+			return fmt.Errorf("invalid partitioner name: %w", err)
 		}
 	}
-	switch is := fmt.Sprintf("%T", p.By); {
+	switch got := fmt.Sprintf("%T", p.By); {
 	case isNil:
 		return errNilFunction
-	case is != want:
-		return fmt.Errorf("the partitioner is a %s, and must be a %s", is, want)
+	case got != want:
+		return fmt.Errorf("the partitioner has type %s, but must have type %s", got, want)
 	}
 	return nil
 }
 
-// placer is the function of a sink that places records, nil if keys are placed as
-// usual.
-func placer[K, V any](p *graph.Placing) operator.Placer[K, V] {
+// sinkPartitioner adapts a custom partitioner for a sink operator. It returns nil if p is nil.
+func sinkPartitioner[K, V any](p *graph.Placing) operator.Placer[K, V] {
 	switch {
 	case p == nil:
 		return nil
@@ -91,28 +88,28 @@ func placer[K, V any](p *graph.Placing) operator.Placer[K, V] {
 	}
 }
 
-var errKeyChanged = errors.New("the key was changed by SelectKey, so equal keys may be on different partitions: " +
-	"put Repartition or GroupBy in between, which name the topic that brings them together")
+var errKeyChanged = errors.New("the key was changed by SelectKey, so equal keys may be on different partitions: add " +
+	"Repartition or GroupBy before this operator")
 
-// keysTogether returns an error if equal keys may be on different partitions where
-// their records come to n.
-func keysTogether(n *graph.Node) error {
+// checkPartitionedByKey returns an error if equal keys may reach n on different partitions.
+func checkPartitionedByKey(n *graph.Node) error {
 	if n.KeyChanged {
 		return errKeyChanged
 	}
-	return keysGathered(n)
+	return checkUpstreamPartitioning(n)
 }
 
-// keysGathered is keysTogether for what no SelectKey is in front of.
-func keysGathered(n *graph.Node) error {
+// checkUpstreamPartitioning returns an error if an upstream schedule or record partitioner may spread a key over
+// several partitions.
+func checkUpstreamPartitioning(n *graph.Node) error {
 	from := n.Scattered()
 	if from != nil && from.AnyKey {
-		return fmt.Errorf("the schedules of processor %s (%s) may emit under keys that belong to other partitions: put Repartition or GroupBy "+
-			"in between", from.Name, from.Where)
+		return fmt.Errorf("scheduled callbacks of processor %s (%s) may emit keys that belong to other partitions: add "+
+			"Repartition or GroupBy before this operator", from.Name, from.Where)
 	}
 	if from != nil {
-		return fmt.Errorf("topic %s is placed by a function of whole records (PartitionByRecord, %s), so equal keys may be on different "+
-			"partitions: let PartitionBy place them by their keys, or put Repartition or GroupBy in between", from.Topic, from.Where)
+		return fmt.Errorf("topic %s uses PartitionByRecord (%s), so equal keys may be on different partitions: use "+
+			"PartitionBy, or add Repartition or GroupBy before this operator", from.Topic, from.Where)
 	}
 	return nil
 }

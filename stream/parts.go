@@ -12,37 +12,37 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// parts is a grouped stream cut into windows W, whose results are put together from parts of
-// them when they close.
-type parts[K, V any, W windows[W]] struct {
+// partialWindows is a grouped stream with sliding or cumulative windows, whose results are assembled from partial
+// aggregates when they close.
+type partialWindows[K, V any, W windowDefinition[W]] struct {
 	h    handle[K, V]
 	w    W
 	late *lateOutlet[K, V]
-	kind string // of its store
+	kind string // state store kind
 }
 
-// inParts adds an aggregation over such windows.
-func inParts[K, V, A any, W windows[W]](
-	p parts[K, V, W], op, name string, fold operator.Fold[V, A],
+// aggregatePartials adds an aggregation over sliding or cumulative windows.
+func aggregatePartials[K, V, A any, W windowDefinition[W]](
+	p partialWindows[K, V, W], op, name string, fold operator.Fold[V, A],
 	open func(*flow.Task, operator.Spec[K, V, A], W) (flow.Push[K, V], error), opts []state.Option,
 ) WindowedTable[K, A] {
-	n := statefulIn[K, A](p.h.top, p.w, op, name, p.kind, p.h.at.node, opts)
+	n := addWindowStateful[K, A](p.h.top, p.w, op, name, p.kind, p.h.at.node, opts)
 	table := windowedTable(p.h, n, p.late, fold, p.w.GraceMs(), func(t *flow.Task, s operator.Spec[K, V, A]) (flow.Push[K, V], error) {
 		return open(t, s, p.w)
 	})
-	return withoutRows(table)
+	return rejectByWindow(table)
 }
 
-// valuesOpener makes the operator of an aggregation that keeps values, for one task.
+// valuesOpener creates, for one task, the operator of an aggregation that stores input values.
 type valuesOpener[K, V, A, W any] func(*flow.Task, operator.Spec[K, V, A], serde.Serde[V], W) (flow.Push[K, V], error)
 
-// inPartsOfValues is inParts for an aggregate that cannot be merged: values are kept, as value
-// encodes them. describe is what the store's descriptor says of that.
-func inPartsOfValues[K, V, A any, W windows[W]](
-	p parts[K, V, W], name string, fold operator.Fold[V, A], value func() (serde.Serde[V], error),
+// aggregateStoredValues is like aggregatePartials for aggregates without a merge function, which must store input
+// values. value supplies their serde, and describe returns the value encoding for the store descriptor.
+func aggregateStoredValues[K, V, A any, W windowDefinition[W]](
+	p partialWindows[K, V, W], name string, fold operator.Fold[V, A], value func() (serde.Serde[V], error),
 	open valuesOpener[K, V, A, W], describe func(serde.Serde[V]) string, opts []state.Option,
 ) WindowedTable[K, A] {
-	t := inParts(p, "aggregate", name, fold, func(t *flow.Task, s operator.Spec[K, V, A], w W) (flow.Push[K, V], error) {
+	t := aggregatePartials(p, "aggregate", name, fold, func(t *flow.Task, s operator.Spec[K, V, A], w W) (flow.Push[K, V], error) {
 		value, err := value()
 		if err != nil {
 			return nil, err
@@ -61,18 +61,18 @@ func inPartsOfValues[K, V, A any, W windows[W]](
 	return t
 }
 
-var errNoRows = errors.New("its windows are put together from parts when they close, and are no rows that a table could have (ByWindow): " +
-	"keep results in a table of their own, as by Final or Updates, SelectKeyRecord(stream.WindowKey), Repartition and ToTable")
+var errByWindowUnsupported = errors.New("ByWindow and Queried do not support sliding or cumulative windows, which are not stored as rows: " +
+	"materialize the results with Final or Updates, SelectKeyRecord(stream.WindowKey), Repartition and ToTable")
 
-// withoutRows is a windowed table whose store has no rows of windows.
-func withoutRows[K, A any](t WindowedTable[K, A]) WindowedTable[K, A] {
-	none := window.Tumbling(time.Millisecond) // for those who ask for its windows before Build has failed
-	t.cut.fixed = &none
+// rejectByWindow makes Build fail if the rows of t are accessed, because its store has no row per window.
+func rejectByWindow[K, A any](t WindowedTable[K, A]) WindowedTable[K, A] {
+	placeholder := window.Tumbling(time.Millisecond) // ByWindow reads the definition before Build can fail
+	t.windows.fixed = &placeholder
 	n := t.out.node
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
-		if t.out.looked {
-			return errors.Join(check(n), errNoRows)
+		if t.out.rowsAccessed {
+			return errors.Join(check(n), errByWindowUnsupported)
 		}
 		return check(n)
 	}

@@ -9,54 +9,53 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A TopicPattern stands for all topics whose names match a regular expression, and says how their keys and values are
-// encoded. It is a value; its methods return changed copies.
+// TopicPattern describes all topics whose names match a regular expression, and their key and value serdes. It is
+// immutable: its methods return modified copies.
 type TopicPattern[K, V any] struct {
-	text string
-	like Topic[K, V] // each of them, but for its name
+	text     string
+	template Topic[K, V] // settings for every matching topic; Name is empty
 }
 
-// NewTopicPattern returns the pattern of topics that pattern matches, as "orders\\..*": whole names, in Go's syntax
-// (package regexp). Internal topics never match: those whose names begin with "__" or end in "-changelog", "-repartition" or
+// NewTopicPattern returns a pattern for the topics whose entire name matches a Go regular expression, such as
+// `orders\..*`. Internal topics never match: those that start with "__" or end in "-changelog", "-repartition" or
 // "-weir-inventory".
 func NewTopicPattern[K, V any](pattern string, key serde.Serde[K], value serde.Serde[V]) TopicPattern[K, V] {
 	return TopicPattern[K, V]{pattern, NewTopic("", key, value)}
 }
 
-// Timestamps is Topic.Timestamps for each of the topics.
+// Timestamps sets the timestamp extractor for all matching topics; see [Topic.Timestamps].
 func (p TopicPattern[K, V]) Timestamps(f func(V) time.Time) TopicPattern[K, V] {
-	p.like = p.like.Timestamps(f)
+	p.template = p.template.Timestamps(f)
 	return p
 }
 
-// PlacedBy says how the writers of all the topics place keys; Murmur2 unless set.
+// PlacedBy declares the partitioner that the producers of all matching topics use. The default is Murmur2.
 func (p TopicPattern[K, V]) PlacedBy(by Partitioner) TopicPattern[K, V] {
-	p.like.Partitioner = by
+	p.template.Partitioner = by
 	return p
 }
 
-// Topic returns the topic called name as the pattern describes it.
+// Topic returns a Topic with the given name and the pattern's serdes and settings.
 func (p TopicPattern[K, V]) Topic(name string) Topic[K, V] {
-	t := p.like
+	t := p.template
 	t.Name = name
 	return t
 }
 
-// StreamPattern reads all topics that match p as one stream, also those that are made while the app runs. Record.Origin says
-// which of them a record is from. The options hold for each topic.
+// StreamPattern subscribes to all topics that match p, including topics created later, and reads them as one stream.
+// Record.Origin identifies the topic of each record. The options apply to every topic.
 //
-// A topic that is deleted is left, and one that gets more partitions is read with those. Where state follows the stream
-// directly, a topic whose number of partitions is another than that of the state is refused, which the log says, and the app
-// goes on with the others.
+// Deleted topics are unsubscribed, and added partitions are picked up. If a state store follows without repartitioning,
+// a topic whose partition count differs from the store's is logged and skipped.
 func (top *Topology) StreamPattern[K, V any](p TopicPattern[K, V], opts ...SourceOption) Stream[K, V] {
 	var o sourceSettings
 	for _, opt := range opts {
 		opt(&o)
 	}
 	n := top.graph.Add(graph.Source, "pattern", p.text)
-	n.Partitioner, n.Policy = p.like.Partitioner.flow(), o.policy
+	n.Partitioner, n.Policy = p.template.Partitioner.flow(), o.policy
 	n.InnerKey = n.Partitioner.IsInner()
-	n.Key, n.Value = serde.Describe(p.like.Key), serde.Describe(p.like.Value)
+	n.Key, n.Value = serde.Describe(p.template.Key), serde.Describe(p.template.Value)
 	n.Check = func(*graph.Node) error { return checkPattern(p, o) }
 	out := &outlet[K, V]{node: n}
 	pattern, err := graph.NewPattern(p.text)
@@ -66,17 +65,17 @@ func (top *Topology) StreamPattern[K, V any](p TopicPattern[K, V], opts ...Sourc
 		n.Pattern = pattern
 		pattern.Open = func(n *graph.Node) *graph.Reader { return readerOf(top, n, p.Topic(n.Topic), o, out) }
 	}
-	n.Reader = readerOf(top, n, p.like, o, out)
+	n.Reader = readerOf(top, n, p.template, o, out)
 	return Stream[K, V]{handle[K, V]{top: top, at: out}}
 }
 
 func checkPattern[K, V any](p TopicPattern[K, V], o sourceSettings) error {
-	if p.like.Key == nil || p.like.Value == nil {
-		return errors.New("the pattern has no serde for keys or for values: make it with NewTopicPattern")
+	if p.template.Key == nil || p.template.Value == nil {
+		return errors.New("the pattern has no serde for keys or for values: create it with NewTopicPattern")
 	}
-	if serde.PreparerOf(p.like.Key) != nil || serde.PreparerOf(p.like.Value) != nil {
-		return fmt.Errorf("%s and %s have to be readied for each topic before the app starts, and those that match are not known then: "+
-			"read the topics by their names", serde.Describe(p.like.Key), serde.Describe(p.like.Value))
+	if serde.PreparerOf(p.template.Key) != nil || serde.PreparerOf(p.template.Value) != nil {
+		return fmt.Errorf("serdes %s and %s cannot be used with a topic pattern, because they must be prepared for each topic "+
+			"at startup: read the topics by name", serde.Describe(p.template.Key), serde.Describe(p.template.Value))
 	}
 	return checkTopic(p.Topic(p.text), o)
 }

@@ -15,9 +15,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// preparation returns what readies the serdes of a topic that is read or written;
-// nil if they need nothing, as most.
-func preparation[K, V any](t Topic[K, V], write bool) func(ctx context.Context, dry bool) []error {
+// prepareFunc returns a function that calls Prepare on the serdes of t, or nil if neither is a serde.Preparer.
+func prepareFunc[K, V any](t Topic[K, V], write bool) func(ctx context.Context, dry bool) []error {
 	key, value := serde.PreparerOf(t.Key), serde.PreparerOf(t.Value)
 	if key == nil && value == nil {
 		return nil
@@ -34,19 +33,18 @@ func preparation[K, V any](t Topic[K, V], write bool) func(ctx context.Context, 
 	}
 }
 
-// How long an app that starts waits for what its serdes need, how long between two
-// tries, and how often it says so.
+// Retry timing for serde dependencies, such as a schema registry, at startup.
 const (
-	patience  = time.Minute
-	rest      = 500 * time.Millisecond
-	complaint = 10 * time.Second
+	prepareTimeout     = time.Minute
+	prepareBackoff     = 500 * time.Millisecond
+	prepareLogInterval = 10 * time.Second
 )
 
-// prepareSerdes readies the serdes of all topics, and waits for what passes.
+// prepareSerdes prepares the serdes of all topics, retrying transient errors for up to prepareTimeout.
 func prepareSerdes(ctx context.Context, plan *graph.Plan, log *slog.Logger) error {
-	began, said := time.Now(), time.Time{}
+	start, lastLogged := time.Now(), time.Time{}
 	for {
-		err := plan.Prepare(ctx, true) // an app that cannot start leaves nothing behind
+		err := plan.Prepare(ctx, true) // dry run first, so that a failed startup registers no schemas
 		if err == nil {
 			err = plan.Prepare(ctx, false)
 		}
@@ -54,23 +52,23 @@ func prepareSerdes(ctx context.Context, plan *graph.Plan, log *slog.Logger) erro
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return nil // the stop that was asked for is no failure, and Run sees it
+			return nil // a requested shutdown is not a failure; Run sees the canceled context
 		case !flow.Passes(err):
 			return err
-		case time.Since(began) > patience:
-			return fmt.Errorf("what the serdes need has not answered for %v: %w", patience, err)
+		case time.Since(start) > prepareTimeout:
+			return fmt.Errorf("a service that the serdes depend on is still unavailable after %v: %w", prepareTimeout, err)
 		}
-		if time.Since(said) > complaint {
-			said = time.Now()
-			log.Warn("the start waits for what the serdes need; trying again", "error", err)
+		if time.Since(lastLogged) > prepareLogInterval {
+			lastLogged = time.Now()
+			log.Warn("startup is waiting for a service that the serdes depend on; retrying", "error", err)
 		}
-		_ = sleep.For(ctx, rest)
+		_ = sleep.For(ctx, prepareBackoff)
 	}
 }
 
-// prepareLate readies the serdes of a topic that a record has just been routed to.
-func prepareLate[K, V any](t Topic[K, V]) error {
-	prepare := preparation(t, true)
+// prepareRouted prepares the serdes of a topic when Route first writes to it.
+func prepareRouted[K, V any](t Topic[K, V]) error {
+	prepare := prepareFunc(t, true)
 	if prepare == nil {
 		return nil
 	}
@@ -79,8 +77,8 @@ func prepareLate[K, V any](t Topic[K, V]) error {
 	return errors.Join(prepare(ctx, false)...)
 }
 
-// checkSchemas finds out whether the serdes of all topics could be readied now. It
-// answers before who asks a job for its description gives up.
+// checkSchemas prepares the serdes of all topics as a dry run. Its timeout is shorter than the time that streamrun
+// waits for a job description.
 func checkSchemas(plan *graph.Plan) *describe.Schemas {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -15,84 +15,89 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Store answers questions about the rows of a table while the app runs, from any goroutine: what is committed, and
-// nothing else. Each answer is the state at one commit, never older than an answer before it.
+// Store runs interactive queries against a table of a running app. It is safe for concurrent use and reads only
+// committed state. Each result reflects a single commit and is never older than a previous result.
 //
 //	v, ok, err := app.Store(counts).Get(ctx, "JFK")
 type Store[K, V any] struct {
-	question
+	queryClient
 	key   serde.Serde[K]
 	value serde.Serde[V]
 }
 
-// Windows is a Store for a table over windows or sessions. Those that have closed are not there any more: their final
-// results have gone on (see WindowedTable.Final), and a table that is made of those can be asked for as long as it keeps them.
+// Windows runs interactive queries against a windowed or session table, with the same guarantees as [Store]. Only open
+// windows are visible. To query closed windows, write the output of [WindowedTable.Final] to a table and query that.
 type Windows[K, V any] struct{ store Store[K, V] }
 
-// Store returns what answers questions about t, a table of the app's topology. It can be had before the app runs.
+// Store returns a handle for interactive queries on t, which must belong to the app's topology. It may be called before
+// Run.
 func (a *App) Store[K, V any](t Table[K, V]) Store[K, V] {
-	s := asks[K, V](a, t.h.top, t.out.node)
-	if s.wrong == nil && !t.out.isStored() {
-		s.wrong = errComputed(t.out)
+	s := newStore[K, V](a, t.h.top, t.out.node)
+	if s.err == nil && !t.out.isStored() {
+		s.err = errNotMaterialized(t.out)
 	}
 	return s
 }
 
-// Windows returns what answers questions about t, a table of the app's topology. It can be had before the app runs.
+// Windows returns a handle for interactive queries on the windowed table t, which must belong to the app's topology. It
+// may be called before Run.
 func (a *App) Windows[K, V any](t WindowedTable[K, V]) Windows[K, V] {
-	return Windows[K, V]{asks[K, V](a, t.h.top, t.out.node)}
+	return Windows[K, V]{newStore[K, V](a, t.h.top, t.out.node)}
 }
 
-// Global returns what answers questions about t, a table of the app's topology that every instance has whole: the one that is
-// asked answers by itself, as far as it has read the topic. Store.After takes records of that topic. Rows have no time.
+// Global returns a handle for interactive queries on the global table t, which must belong to the app's topology.
+// Queries are served from the local replica. [Store.After] accepts offsets of the table's topic. Results have no
+// timestamp.
 func (a *App) Global[K, V any](t GlobalTable[K, V]) Store[K, V] {
-	s := Store[K, V]{question{router: a.router, store: t.n.Name}, t.key, t.value}
-	s.wrong = a.lacks(t.n)
+	s := Store[K, V]{queryClient{router: a.router, store: t.n.Name}, t.key, t.value}
+	s.err = a.checkOwnsTable(t.n)
 	return s
 }
 
-// Queried says that the table is there to be asked (see App.Global): no stream need look into it.
+// Queried marks the table as used by interactive queries (see [App.Global]), so that Build accepts it without a join.
 func (t GlobalTable[K, V]) Queried[_ OnDemand]() GlobalTable[K, V] {
 	t.n.Use()
 	return t
 }
 
-// Queried says that the table is there to be asked (see App.Store): nothing need read its updates.
+// Queried marks the table as used by interactive queries (see [App.Store]), so that Build accepts it without a
+// downstream operator.
 func (t Table[K, V]) Queried[_ OnDemand]() Table[K, V] {
 	t.out.node.Use()
 	return t
 }
 
-// Queried says that the table is there to be asked (see App.Windows): nothing need read its results. Windows that overlap are
-// then kept whole, as they are where there are Updates.
+// Queried marks the table as used by interactive queries (see [App.Windows]), so that Build accepts it without a
+// downstream operator. As with Updates, hopping windows are then stored as one row per window instead of as shared
+// slices.
 func (t WindowedTable[K, V]) Queried[_ OnDemand]() WindowedTable[K, V] {
-	t.out.looked = true
+	t.out.rowsAccessed = true
 	t.out.node.Use()
 	return t
 }
 
-func asks[K, V any](a *App, top *Topology, n *graph.Node) Store[K, V] {
+func newStore[K, V any](a *App, top *Topology, n *graph.Node) Store[K, V] {
 	key, kerr := serdeOf[K](top)
 	value, verr := valueSerdeOf[V](top)
-	s := Store[K, V]{question{router: a.router, store: n.Name, wrong: errors.Join(kerr, verr)}, key, value}
-	if err := a.lacks(n); err != nil {
-		s.wrong = err
+	s := Store[K, V]{queryClient{router: a.router, store: n.Name, err: errors.Join(kerr, verr)}, key, value}
+	if err := a.checkOwnsTable(n); err != nil {
+		s.err = err
 	}
 	return s
 }
 
-// lacks returns an error if a table is another topology's.
-func (a *App) lacks(n *graph.Node) error {
+// checkOwnsTable returns an error if n belongs to another topology.
+func (a *App) checkOwnsTable(n *graph.Node) error {
 	if slices.Contains(a.plan.Nodes, n) {
 		return nil
 	}
-	return fmt.Errorf("table %s (%s) is not of the topology of app %s", n.Name, n.Where, a.name)
+	return fmt.Errorf("table %s (%s) does not belong to the topology of app %s", n.Name, n.Where, a.name)
 }
 
-// errComputed is what is said of a table that has no store.
-func errComputed[K, V any](t *tableOutlets[K, V]) error {
-	return fmt.Errorf("table %s (%s) is computed from %s and keeps no rows: ask that, or keep the rows in a store, "+
-		"as by Updates().ToTable(name)", t.node.Name, t.node.Where, namesOf(t.roots))
+// errNotMaterialized returns the error for a query on a table without a state store.
+func errNotMaterialized[K, V any](t *tableOutlets[K, V]) error {
+	return fmt.Errorf("table %s (%s) is computed from %s and has no state store: query its source, or materialize it with "+
+		"Updates().ToTable(name)", t.node.Name, t.node.Where, namesOf(t.roots))
 }
 
 func namesOf(nodes []*graph.Node) (names string) {
@@ -105,49 +110,57 @@ func namesOf(nodes []*graph.Node) (names string) {
 	return names
 }
 
-// Get returns the value of a key, and whether it has one. If other producers partition the input of the store, Get searches all
-// partitions before it reports a key as absent. Errors that match ErrStoreUnavailable can be retried.
+// Get returns the value for key and whether it exists. If the store's input was partitioned by external producers, Get
+// searches all partitions before it reports a key as absent. Errors that match [ErrStoreUnavailable] can be retried.
 func (s Store[K, V]) Get(ctx context.Context, key K) (V, bool, error) {
 	r, ok, err := s.GetRecord(ctx, key)
 	return r.Value, ok, err
 }
 
-// GetRecord is Get with the time of the latest record that went into the row.
+// GetRecord is like Get, but also returns the timestamp of the latest record that updated the row.
 func (s Store[K, V]) GetRecord(ctx context.Context, key K) (r Record[K, V], ok bool, err error) {
 	k, err := s.key.Append([]byte{}, key)
 	if err != nil {
-		return r, false, s.failed(fmt.Errorf("cannot encode the key: %w", err))
+		return r, false, s.wrapError(fmt.Errorf("cannot encode the key: %w", err))
 	}
-	a, err := s.ask(ctx, query.Request{Kind: query.Get, Key: k})
+	a, err := s.execute(ctx, query.Request{Kind: query.Get, Key: k})
 	if err != nil || len(a.Rows) == 0 {
 		return r, false, err
 	}
-	r, err = s.record(a.Rows[0])
+	r, err = s.decodeRow(a.Rows[0])
 	return r, err == nil, err
 }
 
-// Range yields the rows whose keys are in [from, to). The rows of one partition come in key order; there is no order between
-// partitions. Numbers, strings, times and types with a Compare or Cmp method have their natural order with any serde, though one
-// that does not preserve it (see serde.OrderOf) may cost a scan of the store. Other keys are ordered by their bytes. Rows are
-// read a page at a time, and each page is the state at a commit of its own. An error ends it.
+// Range iterates over the rows with keys in [from, to). Rows are in key order within each partition, but not across
+// partitions.
+//
+// Numbers, strings, times and types with a Compare or Cmp method use their natural order with any serde, although a
+// serde that does not preserve it (see serde.OrderOf) may require a full scan. Other keys are ordered by their encoded
+// bytes.
+//
+// Rows are fetched in pages, and each page may reflect a different commit. Iteration stops after an error.
 func (s Store[K, V]) Range(ctx context.Context, from, to K) iter.Seq2[Record[K, V], error] {
-	return s.stretches(ctx, query.Request{Kind: query.Range}, s.between(from, to))
+	return s.scan(ctx, query.Request{Kind: query.Range}, s.between(from, to))
 }
 
-// All yields all rows, a partition after the other, and in each in the order of the keys' bytes. See Range for what else holds.
+// All iterates over all rows, partition by partition, in the order of the encoded keys. See [Store.Range] for paging
+// and errors.
 func (s Store[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] {
 	return s.rows(ctx, query.Request{Kind: query.Range})
 }
 
-// Stale returns a store that may also be answered by an instance which keeps a copy of the state, as long as that is no
-// older than d. It answers while a task moves, or its instance is gone.
+// Stale returns a handle whose queries may also be served by a standby replica that lags by at most d. Such queries
+// stay available during rebalances and failover.
 func (s Store[K, V]) Stale(d time.Duration) Store[K, V] { s.stale = d; return s }
 
-// After returns a store whose answers hold what came of the given records, as of those that the caller has just written:
-// it waits until they are processed.
-func (s Store[K, V]) After(records ...Origin) Store[K, V] { s.question = s.since(records); return s }
+// After returns a handle whose queries wait until the input records at the given offsets have been processed. Use it to
+// read your own writes.
+func (s Store[K, V]) After(records ...Origin) Store[K, V] {
+	s.queryClient = s.withAfter(records)
+	return s
+}
 
-// Get returns the value of a key in the window that begins at start, and whether it has one.
+// Get returns the value for key in the window that begins at start, and whether it exists.
 func (w Windows[K, V]) Get(ctx context.Context, key K, start time.Time) (v V, ok bool, err error) {
 	for r, err := range w.Fetch(ctx, key, start, start.Add(time.Millisecond)) {
 		return r.Value, err == nil, err
@@ -155,55 +168,55 @@ func (w Windows[K, V]) Get(ctx context.Context, key K, start time.Time) (v V, ok
 	return v, false, nil
 }
 
-// Fetch yields the windows of a key that begin in [from, to), in the order of time, or its sessions that have a part in it.
-// A zero time stands for no bound.
+// Fetch iterates in time order over the windows of key that start in [from, to), or over its sessions that overlap that
+// range. A zero time means unbounded.
 func (w Windows[K, V]) Fetch(ctx context.Context, key K, from, to time.Time) iter.Seq2[Record[K, V], error] {
 	k, err := w.store.key.Append([]byte{}, key)
 	if err != nil {
-		return w.store.fails(w.store.failed(fmt.Errorf("cannot encode the key: %w", err)))
+		return w.store.errorSeq(w.store.wrapError(fmt.Errorf("cannot encode the key: %w", err)))
 	}
-	return w.store.rows(ctx, query.Request{Kind: query.Windows, Key: k, Start: bound(from, math.MinInt64), End: bound(to, math.MaxInt64)})
+	return w.store.rows(ctx, query.Request{Kind: query.Windows, Key: k, Start: timeBound(from, math.MinInt64), End: timeBound(to, math.MaxInt64)})
 }
 
-// All is Fetch for every key: a partition after the other, and in each by window and key; sessions in no order. See
-// Store.Range for what else holds.
+// All is like Fetch for all keys. It iterates partition by partition, ordered by window and then key; sessions are
+// unordered. See [Store.Range] for paging and errors.
 func (w Windows[K, V]) All(ctx context.Context, from, to time.Time) iter.Seq2[Record[K, V], error] {
-	return w.store.rows(ctx, query.Request{Kind: query.All, Start: bound(from, math.MinInt64), End: bound(to, math.MaxInt64)})
+	return w.store.rows(ctx, query.Request{Kind: query.All, Start: timeBound(from, math.MinInt64), End: timeBound(to, math.MaxInt64)})
 }
 
-// Stale is Store.Stale.
+// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
 func (w Windows[K, V]) Stale(d time.Duration) Windows[K, V] { return Windows[K, V]{w.store.Stale(d)} }
 
-// After is Store.After.
+// After makes queries wait until the given input records have been processed; see [Store.After].
 func (w Windows[K, V]) After(records ...Origin) Windows[K, V] {
 	return Windows[K, V]{w.store.After(records...)}
 }
 
-func bound(t time.Time, open int64) int64 {
+func timeBound(t time.Time, open int64) int64 {
 	if t.IsZero() {
 		return open
 	}
 	return t.UnixMilli()
 }
 
-// rows asks for page after page.
+// rows iterates over all results of r in stored order.
 func (s Store[K, V]) rows(ctx context.Context, r query.Request) iter.Seq2[Record[K, V], error] {
-	return s.stretches(ctx, r, storedOrder)
+	return s.scan(ctx, r, storedOrder)
 }
 
-func (s Store[K, V]) record(from query.Row) (r Record[K, V], err error) {
+func (s Store[K, V]) decodeRow(from query.Row) (r Record[K, V], err error) {
 	if r.Window = from.Window; from.Time != state.NoTime {
 		r.Time = time.UnixMilli(from.Time).UTC()
 	}
 	if r.Key, err = s.key.Decode(from.Key); err != nil {
-		return r, s.failed(fmt.Errorf("cannot decode the key %q: %w", from.Key, err))
+		return r, s.wrapError(fmt.Errorf("cannot decode the key %q: %w", from.Key, err))
 	}
 	if r.Value, err = s.value.Decode(from.Value); err != nil {
-		return r, s.failed(fmt.Errorf("cannot decode the value of key %v: %w", r.Key, err))
+		return r, s.wrapError(fmt.Errorf("cannot decode the value of key %v: %w", r.Key, err))
 	}
 	return r, nil
 }
 
-func (s Store[K, V]) fails(err error) iter.Seq2[Record[K, V], error] {
+func (s Store[K, V]) errorSeq(err error) iter.Seq2[Record[K, V], error] {
 	return func(yield func(Record[K, V], error) bool) { yield(Record[K, V]{}, err) }
 }

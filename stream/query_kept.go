@@ -14,110 +14,112 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A KeptValue answers questions about a Value that a processor keeps for each key: see App.KeptValue.
+// KeptValue runs interactive queries against a processor's Value state; see [App.KeptValue].
 type KeptValue[K, V any] struct {
-	of  serde.Serde[K]
-	all Store[string, V]
+	keySerde serde.Serde[K]
+	store    Store[string, V]
 }
 
-// A KeptList answers questions about a List that a processor keeps for each key: see App.KeptList.
+// KeptList runs interactive queries against a processor's List state; see [App.KeptList].
 type KeptList[K, V any] struct {
-	of  serde.Serde[K]
-	all Store[string, V]
+	keySerde serde.Serde[K]
+	store    Store[string, V]
 }
 
-// A KeptMap answers questions about a Map or Series that a processor keeps for each key: see App.KeptMap.
+// KeptMap runs interactive queries against a processor's Map or Series state; see [App.KeptMap].
 type KeptMap[K, MK, MV any] struct {
-	of  serde.Serde[K]
-	all Store[MK, MV]
+	keySerde serde.Serde[K]
+	store    Store[MK, MV]
 }
 
-// KeptValue returns what answers questions about the Value that a processor has declared as name. K is the type of the
-// processor's keys. Questions fail if it has no such Value, or one of another type.
+// KeptValue returns a handle for interactive queries on the Value state called name in the given processor. K is the
+// processor's key type. Queries fail if no such Value is declared or its types differ.
 func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
-	s, of := keptBy[K, string, V](a, processor, name)
-	s.key = serde.String // of which there is none
-	return KeptValue[K, V]{of, s.checked(a, of, func() state.Declared { return state.NewValue(name, s.value) })}
+	s, keySerde := processorStore[K, string, V](a, processor, name)
+	s.key = serde.String // placeholder: a Value has no entry key
+	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewValue(name, s.value) })}
 }
 
-// KeptList is KeptValue for a List.
+// KeptList returns a handle for interactive queries on a processor's List state; see [App.KeptValue].
 func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
-	s, of := keptBy[K, string, V](a, processor, name)
-	s.key = serde.String // a number, which nobody is shown
-	return KeptList[K, V]{of, s.checked(a, of, func() state.Declared { return state.NewList(name, s.value) })}
+	s, keySerde := processorStore[K, string, V](a, processor, name)
+	s.key = serde.String // placeholder: list positions are not returned
+	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewList(name, s.value) })}
 }
 
-// KeptMap is KeptValue for a Map, with keys and values of types MK and MV.
+// KeptMap returns a handle for interactive queries on a processor's Map state, whose entries have types MK and MV; see
+// [App.KeptValue].
 func (a *App) KeptMap[K, MK, MV any](processor, name string) KeptMap[K, MK, MV] {
-	s, of := keptBy[K, MK, MV](a, processor, name)
-	return KeptMap[K, MK, MV]{of, s.checked(a, of, func() state.Declared { return state.NewMap(name, s.key, s.value) })}
+	s, keySerde := processorStore[K, MK, MV](a, processor, name)
+	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewMap(name, s.key, s.value) })}
 }
 
-// KeptSeries is KeptValue for a Series. Its entries are those of a map by time.
+// KeptSeries returns a handle for interactive queries on a processor's Series state, presented as a map keyed by time;
+// see [App.KeptValue].
 func (a *App) KeptSeries[K, V any](processor, name string) KeptMap[K, time.Time, V] {
-	s, of := keptBy[K, time.Time, V](a, processor, name)
+	s, keySerde := processorStore[K, time.Time, V](a, processor, name)
 	s.key = serde.Time
-	return KeptMap[K, time.Time, V]{of, s.checked(a, of, func() state.Declared { return state.NewSeries(name, s.value, 0) })}
+	return KeptMap[K, time.Time, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewSeries(name, s.value, 0) })}
 }
 
-// keptBy returns what asks for the entries of a piece of a processor's state, and the serde of the processor's keys.
-func keptBy[K, MK, MV any](a *App, processor, name string) (Store[MK, MV], serde.Serde[K]) {
-	of, err := serdeOf[K](a.top)
+// processorStore returns a Store over the entries of a state variable, and the serde of the processor's keys.
+func processorStore[K, MK, MV any](a *App, processor, name string) (Store[MK, MV], serde.Serde[K]) {
+	keySerde, err := serdeOf[K](a.top)
 	key, kerr := serdeOf[MK](a.top)
 	value, verr := valueSerdeOf[MV](a.top)
-	q := question{router: a.router, store: processor, piece: name, wrong: errors.Join(err, kerr, verr)}
-	return Store[MK, MV]{q, key, value}, of
+	q := queryClient{router: a.router, store: processor, variable: name, err: errors.Join(err, kerr, verr)}
+	return Store[MK, MV]{q, key, value}, keySerde
 }
 
-// checked notes what is wrong with asking for a piece of state, which is declared as the processor must have it.
-func (s Store[K, V]) checked(a *App, of any, declare func() state.Declared) Store[K, V] {
-	if s.wrong == nil { // else a serde may be lacking
-		s.wrong = a.keeps(s.store, of, declare())
+// validated returns s with its error set if the processor has no state variable that matches the result of declare.
+func (s Store[K, V]) validated(a *App, keySerde any, declare func() state.Declared) Store[K, V] {
+	if s.err == nil { // otherwise a serde may be nil
+		s.err = a.checkStateVariable(s.store, keySerde, declare())
 	}
 	return s
 }
 
-// keeps returns an error unless a processor with keys of that serde keeps such a piece of state; of nil is for one that all keys
-// of a task share.
-func (a *App) keeps(processor string, of any, d state.Declared) error {
+// checkStateVariable returns an error unless the processor declares d and encodes its keys with keySerde. keySerde is
+// nil for task-scoped state.
+func (a *App) checkStateVariable(processor string, keySerde any, d state.Declared) error {
 	i := slices.IndexFunc(a.plan.Nodes, func(n *graph.Node) bool {
 		return n.Name == processor && n.Store != nil && n.Store.Kind == state.Processing
 	})
 	if i < 0 {
-		return fmt.Errorf("app %s has no processor %s that keeps state", a.name, processor)
+		return fmt.Errorf("app %s has no stateful processor %s", a.name, processor)
 	}
 	n := a.plan.Nodes[i]
 	name, want := state.Name(d)
-	is, ok := n.Store.Pieces[name]
+	got, ok := n.Store.Pieces[name]
 	switch {
 	case !ok:
-		return fmt.Errorf("processor %s (%s) keeps no %s", n.Name, n.Where, name)
-	case is.Kind != want.Kind || is.Encoding != want.Encoding:
-		return fmt.Errorf("processor %s (%s) keeps %s as a %s of %s, and not as a %s of %s",
-			n.Name, n.Where, name, is.Kind, is.Encoding, want.Kind, want.Encoding)
-	case of != nil && serde.Describe(of) != n.Store.Key:
-		return fmt.Errorf("processor %s (%s) has keys encoded as %s, and not as %s", n.Name, n.Where, n.Store.Key, serde.Describe(of))
+		return fmt.Errorf("processor %s (%s) has no state variable %s", n.Name, n.Where, name)
+	case got.Kind != want.Kind || got.Encoding != want.Encoding:
+		return fmt.Errorf("processor %s (%s) declares %s as a %s of %s, but the query expects a %s of %s",
+			n.Name, n.Where, name, got.Kind, got.Encoding, want.Kind, want.Encoding)
+	case keySerde != nil && serde.Describe(keySerde) != n.Store.Key:
+		return fmt.Errorf("processor %s (%s) has keys encoded as %s, but the query uses %s", n.Name, n.Where, n.Store.Key, serde.Describe(keySerde))
 	}
 	return nil
 }
 
-// entriesOf asks for entries that belong to a key of the processor.
+// entriesOf iterates over the entries of a state variable for one processor key.
 func entriesOf[K, MK, MV any](
-	ctx context.Context, s Store[MK, MV], of serde.Serde[K], key K, part stretch,
+	ctx context.Context, s Store[MK, MV], keySerde serde.Serde[K], key K, keys scanRange,
 ) iter.Seq2[Record[MK, MV], error] {
-	if s.wrong != nil {
-		return s.fails(s.invalid())
+	if s.err != nil {
+		return s.errorSeq(s.invalid())
 	}
-	k, err := of.Append([]byte{}, key)
+	k, err := keySerde.Append([]byte{}, key)
 	if err != nil {
-		return s.fails(s.failed(fmt.Errorf("cannot encode the key: %w", err)))
+		return s.errorSeq(s.wrapError(fmt.Errorf("cannot encode the key: %w", err)))
 	}
-	return s.stretches(ctx, query.Request{Kind: query.Entries, Key: k}, part)
+	return s.scan(ctx, query.Request{Kind: query.Entries, Key: k}, keys)
 }
 
-// Get returns the value of a key, and whether it has one.
+// Get returns the value for key and whether it exists.
 func (v KeptValue[K, V]) Get(ctx context.Context, key K) (value V, ok bool, err error) {
-	return first(entriesOf(ctx, v.all, v.of, key, storedOrder))
+	return first(entriesOf(ctx, v.store, v.keySerde, key, storedOrder))
 }
 
 func first[K, V any](rows iter.Seq2[Record[K, V], error]) (value V, ok bool, err error) {
@@ -127,10 +129,10 @@ func first[K, V any](rows iter.Seq2[Record[K, V], error]) (value V, ok bool, err
 	return value, false, nil
 }
 
-// All yields the elements that a key has, in their order. See Store.Range for what else holds.
+// All iterates over the list of key, in list order. See [Store.Range] for paging and errors.
 func (l KeptList[K, V]) All(ctx context.Context, key K) iter.Seq2[V, error] {
 	return func(yield func(V, error) bool) {
-		for r, err := range entriesOf(ctx, l.all, l.of, key, storedOrder) {
+		for r, err := range entriesOf(ctx, l.store, l.keySerde, key, storedOrder) {
 			if !yield(r.Value, err) {
 				return
 			}
@@ -138,44 +140,45 @@ func (l KeptList[K, V]) All(ctx context.Context, key K) iter.Seq2[V, error] {
 	}
 }
 
-// Get returns the value that an entry has in the map of a key, and whether there is one.
+// Get looks up entry in the map that belongs to key, and returns its value and whether it exists.
 func (m KeptMap[K, MK, MV]) Get(ctx context.Context, key K, entry MK) (value MV, ok bool, err error) {
-	return first(entriesOf(ctx, m.all, m.of, key, m.all.only(entry)))
+	return first(entriesOf(ctx, m.store, m.keySerde, key, m.store.singleKey(entry)))
 }
 
-// Range yields entries of a key's map whose own keys are in [from, to), in key order. See Store.Range for what else holds.
+// Range iterates in order over the entries in [from, to) of the map that belongs to key. See [Store.Range] for
+// ordering, paging and errors.
 func (m KeptMap[K, MK, MV]) Range(ctx context.Context, key K, from, to MK) iter.Seq2[Record[MK, MV], error] {
-	return entriesOf(ctx, m.all, m.of, key, m.all.between(from, to))
+	return entriesOf(ctx, m.store, m.keySerde, key, m.store.between(from, to))
 }
 
-// All is Range over the whole map.
+// All iterates in order over all entries of the map that belongs to key.
 func (m KeptMap[K, MK, MV]) All(ctx context.Context, key K) iter.Seq2[Record[MK, MV], error] {
-	return entriesOf(ctx, m.all, m.of, key, m.all.unbounded())
+	return entriesOf(ctx, m.store, m.keySerde, key, m.store.unbounded())
 }
 
-// Stale is Store.Stale.
-func (v KeptValue[K, V]) Stale(d time.Duration) KeptValue[K, V] { v.all.stale = d; return v }
+// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+func (v KeptValue[K, V]) Stale(d time.Duration) KeptValue[K, V] { v.store.stale = d; return v }
 
-// Stale is Store.Stale.
-func (l KeptList[K, V]) Stale(d time.Duration) KeptList[K, V] { l.all.stale = d; return l }
+// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+func (l KeptList[K, V]) Stale(d time.Duration) KeptList[K, V] { l.store.stale = d; return l }
 
-// Stale is Store.Stale.
-func (m KeptMap[K, MK, MV]) Stale(d time.Duration) KeptMap[K, MK, MV] { m.all.stale = d; return m }
+// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+func (m KeptMap[K, MK, MV]) Stale(d time.Duration) KeptMap[K, MK, MV] { m.store.stale = d; return m }
 
-// After is Store.After.
+// After makes queries wait until the given input records have been processed; see [Store.After].
 func (v KeptValue[K, V]) After(records ...Origin) KeptValue[K, V] {
-	v.all = v.all.After(records...)
+	v.store = v.store.After(records...)
 	return v
 }
 
-// After is Store.After.
+// After makes queries wait until the given input records have been processed; see [Store.After].
 func (l KeptList[K, V]) After(records ...Origin) KeptList[K, V] {
-	l.all = l.all.After(records...)
+	l.store = l.store.After(records...)
 	return l
 }
 
-// After is Store.After.
+// After makes queries wait until the given input records have been processed; see [Store.After].
 func (m KeptMap[K, MK, MV]) After(records ...Origin) KeptMap[K, MK, MV] {
-	m.all = m.all.After(records...)
+	m.store = m.store.After(records...)
 	return m
 }

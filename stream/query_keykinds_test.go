@@ -83,7 +83,7 @@ func keyKinds(t testing.TB) []keyKind {
 			composite{"\xff", 0, 0}),
 		kindOfKeys(t, serde.Windowed(serde.String), window.Key[string]{Key: "a", Span: window.Millis(0, 5)},
 			window.Key[string]{Key: "b", Span: window.Millis(5, math.MaxInt64)}),
-		{"list positions", codec{parse: parsePosition, key: numbered, value: decodes(always[int64](serde.Int64))},
+		{"list positions", codec{parse: parsePosition, key: decodePosition, value: decodeFunc(fixedSerde[int64](serde.Int64))},
 			[][]byte{make([]byte, 8), {0, 0, 0, 0, 0, 0, 1, 0}}},
 	}
 }

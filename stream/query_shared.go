@@ -9,44 +9,45 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A TaskMap answers questions about a map that all keys of a task share. Each task has one of its own, so that several may have
-// an entry of the same key: questions go to all of them. See App.TaskMap and App.Shared.
-type TaskMap[K, V any] struct{ all Store[K, V] }
+// TaskMap runs interactive queries against a task-scoped map. Each task has its own map, so queries go to all tasks and
+// may return the same key several times. See [App.TaskMap] and [App.Shared].
+type TaskMap[K, V any] struct{ store Store[K, V] }
 
-// TaskMap returns what answers questions about the TaskMap that a processor has declared as name. They fail if it has none, or
-// one of other types.
+// TaskMap returns a handle for interactive queries on the TaskMap called name in the given processor. Queries fail if
+// no such map is declared or its types differ.
 func (a *App) TaskMap[K, V any](processor, name string) TaskMap[K, V] {
-	s, _ := keptBy[K, K, V](a, processor, name)
-	return TaskMap[K, V]{s.checked(a, nil, func() state.Declared { return state.NewTaskMap(name, s.key, s.value) })}
+	s, _ := processorStore[K, K, V](a, processor, name)
+	return TaskMap[K, V]{s.validated(a, nil, func() state.Declared { return state.NewTaskMap(name, s.key, s.value) })}
 }
 
-// Shared returns what answers questions about a store that processors share.
+// Shared returns a handle for interactive queries on a state store that is shared by several processors.
 func (a *App) Shared[K, V any](m SharedMap[K, V]) TaskMap[K, V] {
-	if err := a.lacks(m.node); err != nil {
-		return TaskMap[K, V]{Store[K, V]{question: question{wrong: err}}}
+	if err := a.checkOwnsTable(m.node); err != nil {
+		return TaskMap[K, V]{Store[K, V]{queryClient: queryClient{err: err}}}
 	}
 	return a.TaskMap[K, V](m.node.Name, sharedEntries)
 }
 
-// Fetch yields the entry of a key from each task that has one.
+// Fetch yields the entry for key from each task that has one.
 func (m TaskMap[K, V]) Fetch(ctx context.Context, key K) iter.Seq2[Record[K, V], error] {
-	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.only(key))
+	return m.store.scan(ctx, query.Request{Kind: query.TaskEntries}, m.store.singleKey(key))
 }
 
-// Range yields the entries whose keys are in [from, to), those of each task in key order. See Store.Range for what else holds.
+// Range iterates over the entries with keys in [from, to), in key order within each task. See [Store.Range] for
+// ordering, paging and errors.
 func (m TaskMap[K, V]) Range(ctx context.Context, from, to K) iter.Seq2[Record[K, V], error] {
-	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.between(from, to))
+	return m.store.scan(ctx, query.Request{Kind: query.TaskEntries}, m.store.between(from, to))
 }
 
-// All is Range over all entries.
+// All iterates over all entries, in key order within each task.
 func (m TaskMap[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] {
-	return m.all.stretches(ctx, query.Request{Kind: query.TaskEntries}, m.all.unbounded())
+	return m.store.scan(ctx, query.Request{Kind: query.TaskEntries}, m.store.unbounded())
 }
 
-// Stale is Store.Stale.
-func (m TaskMap[K, V]) Stale(d time.Duration) TaskMap[K, V] { return TaskMap[K, V]{m.all.Stale(d)} }
+// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+func (m TaskMap[K, V]) Stale(d time.Duration) TaskMap[K, V] { return TaskMap[K, V]{m.store.Stale(d)} }
 
-// After is Store.After.
+// After makes queries wait until the given input records have been processed; see [Store.After].
 func (m TaskMap[K, V]) After(records ...Origin) TaskMap[K, V] {
-	return TaskMap[K, V]{m.all.After(records...)}
+	return TaskMap[K, V]{m.store.After(records...)}
 }

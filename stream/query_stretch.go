@@ -9,61 +9,61 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// A stretch is a part of a store or a map, or why there is none.
-type stretch struct {
+// scanRange is a key range of a store or map, or the error from encoding its bounds.
+type scanRange struct {
 	keys query.KeyRange
 	err  error
 }
 
-// storedOrder is all rows or entries, in the order of their bytes.
-var storedOrder = stretch{keys: query.ByteRange(nil, nil)}
+// storedOrder selects all keys, ordered by their encoded bytes.
+var storedOrder = scanRange{keys: query.ByteRange(nil, nil)}
 
-// only is the entry of one key.
-func (s Store[K, V]) only(key K) stretch {
-	if s.wrong != nil { // a serde may be lacking
-		return stretch{}
+// singleKey returns the range that contains only key.
+func (s Store[K, V]) singleKey(key K) scanRange {
+	if s.err != nil { // the serde may be nil
+		return scanRange{}
 	}
 	k, err := s.key.Append([]byte{}, key)
-	return stretch{query.ByteRange(k, append(k[:len(k):len(k)], 0)), err}
+	return scanRange{query.ByteRange(k, append(k[:len(k):len(k)], 0)), err}
 }
 
-// between are the rows or entries from one key on, and before another.
-func (s Store[K, V]) between(from, to K) stretch {
-	if s.wrong != nil {
-		return stretch{}
+// between returns the range [from, to).
+func (s Store[K, V]) between(from, to K) scanRange {
+	if s.err != nil {
+		return scanRange{}
 	}
 	order := keyOrderOf(s.key)
 	if order.NeedsDecoding() { // the serde need not be able to encode the bounds: JSON has no infinity
-		return stretch{keys: order.Between(from, to)}
+		return scanRange{keys: order.Between(from, to)}
 	}
 	lo, err := s.key.Append([]byte{}, from)
 	hi, herr := s.key.Append([]byte{}, to)
 	keys, rerr := order.BetweenEncoded(lo, hi)
-	return stretch{keys, errors.Join(err, herr, rerr)}
+	return scanRange{keys, errors.Join(err, herr, rerr)}
 }
 
-// unbounded is all entries, in the order that between has.
-func (s Store[K, V]) unbounded() stretch {
-	if s.wrong != nil {
-		return stretch{}
+// unbounded returns the range of all keys, in the same order as between.
+func (s Store[K, V]) unbounded() scanRange {
+	if s.err != nil {
+		return scanRange{}
 	}
 	keys, err := keyOrderOf(s.key).BetweenEncoded(nil, nil)
-	return stretch{keys, err}
+	return scanRange{keys, err}
 }
 
-// stretches asks for part of a store or a map, page after page.
-func (s Store[K, V]) stretches(ctx context.Context, r query.Request, part stretch) iter.Seq2[Record[K, V], error] {
+// scan iterates over the decoded rows in a key range, fetching them page by page.
+func (s Store[K, V]) scan(ctx context.Context, r query.Request, bounds scanRange) iter.Seq2[Record[K, V], error] {
 	switch {
-	case s.wrong != nil:
-		return s.fails(s.invalid())
-	case part.err != nil:
-		return s.fails(s.failed(fmt.Errorf("cannot encode the keys: %w", part.err)))
+	case s.err != nil:
+		return s.errorSeq(s.invalid())
+	case bounds.err != nil:
+		return s.errorSeq(s.wrapError(fmt.Errorf("cannot encode the keys: %w", bounds.err)))
 	}
 	return func(yield func(Record[K, V], error) bool) {
-		for from, err := range s.pages(ctx, r, part.keys) {
+		for from, err := range s.pages(ctx, r, bounds.keys) {
 			var rec Record[K, V]
 			if err == nil {
-				rec, err = s.record(from)
+				rec, err = s.decodeRow(from)
 			}
 			if !yield(rec, err) || err != nil {
 				return

@@ -10,33 +10,33 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// A question is what those to a store have in common, whatever its types are.
-type question struct {
-	router query.Router
-	store  string
-	piece  string // of a processor's state
-	wrong  error  // why it cannot be asked
-	stale  time.Duration
-	after  []query.Offset
+// queryClient sends queries to one state store. It is the untyped part of Store.
+type queryClient struct {
+	router   query.Router
+	store    string
+	variable string // name of the state variable, for processor state
+	err      error  // if set, the handle is invalid and every query fails with this error
+	stale    time.Duration
+	after    []query.Offset
 }
 
-// pageRows is how many rows an iterator reads at a time.
+// pageRows is the number of rows that an iterator fetches per request.
 const pageRows = 1000
 
-func (q question) ask(ctx context.Context, r query.Request) (query.Answer, error) {
-	if q.wrong != nil {
+func (q queryClient) execute(ctx context.Context, r query.Request) (query.Answer, error) {
+	if q.err != nil {
 		return query.Answer{}, q.invalid()
 	}
-	r.Store, r.Piece, r.Stale, r.After = q.store, q.piece, q.stale, q.after
+	r.Store, r.Piece, r.Stale, r.After = q.store, q.variable, q.stale, q.after
 	return q.router.Ask(ctx, r)
 }
 
 // pages yields the rows of all pages.
-func (q question) pages(ctx context.Context, r query.Request, keys query.KeyRange) iter.Seq2[query.Row, error] {
-	ask := func(r query.Request) (query.Answer, error) { return q.ask(ctx, r) }
+func (q queryClient) pages(ctx context.Context, r query.Request, keys query.KeyRange) iter.Seq2[query.Row, error] {
+	execute := func(r query.Request) (query.Answer, error) { return q.execute(ctx, r) }
 	return func(yield func(query.Row, error) bool) {
 		for r.Store, r.Limit = q.store, pageRows; ; {
-			a, err := keys.Page(r, query.MaxSortedRows, ask)
+			a, err := keys.Page(r, query.MaxSortedRows, execute)
 			if err != nil {
 				yield(query.Row{}, err)
 				return
@@ -53,8 +53,8 @@ func (q question) pages(ctx context.Context, r query.Request, keys query.KeyRang
 	}
 }
 
-// since adds records that must have been processed.
-func (q question) since(records []Origin) question {
+// withAfter returns a copy of q that also waits for the given records to be processed.
+func (q queryClient) withAfter(records []Origin) queryClient {
 	q.after = slices.Clone(q.after)
 	for _, o := range records {
 		q.after = append(q.after, query.Offset{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
@@ -62,6 +62,6 @@ func (q question) since(records []Origin) question {
 	return q
 }
 
-func (q question) invalid() error { return query.Classify(q.wrong, ErrInvalidQuery) }
+func (q queryClient) invalid() error { return query.Classify(q.err, ErrInvalidQuery) }
 
-func (q question) failed(err error) error { return fmt.Errorf("store %s: %w", q.store, err) }
+func (q queryClient) wrapError(err error) error { return fmt.Errorf("store %s: %w", q.store, err) }

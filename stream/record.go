@@ -9,32 +9,32 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Record is one element of a stream.
+// Record is one element of a stream, with its metadata.
 type Record[K, V any] struct {
 	Key     K
 	Value   V           // zero in a tombstone
-	Deleted bool        // a tombstone: the key has no value any more
+	Deleted bool        // true for a tombstone (null value)
 	Time    time.Time   // event time: UTC, whole milliseconds
 	Window  window.Span // set downstream of a windowed aggregation, up to the next topic
 	Headers Headers
-	Origin  Origin // zero in results of windows, updates and timers
+	Origin  Origin // zero for window results, table updates and timer output
 }
 
-// An Origin is where in Kafka the record stood that is being processed.
+// Origin is the Kafka topic, partition and offset of an input record.
 type Origin struct {
 	Topic     string
 	Partition int32
 	Offset    int64
 }
 
-// A Header is one header: a key, and a value that may be nil.
+// Header is a Kafka record header. Its value may be nil.
 type Header = kgo.RecordHeader
 
-// Headers are a record's headers, in order; keys may repeat. Values must not be
-// changed, nor kept after the function that saw them has returned.
+// Headers is the ordered list of a record's headers; keys may repeat. A function that receives headers must not modify
+// their values or retain them after it returns.
 type Headers []Header
 
-// Get returns the last value under key, nil if there is none.
+// Get returns the value of the last header with the given key, or nil if there is none.
 func (h Headers) Get(key string) []byte {
 	for i := len(h) - 1; i >= 0; i-- {
 		if h[i].Key == key {
@@ -44,13 +44,13 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// With returns h with a header appended; h itself is left alone.
+// With returns a copy of h with one header appended.
 func (h Headers) With(key string, value []byte) Headers {
 	return append(h[:len(h):len(h)], Header{Key: key, Value: value})
 }
 
-// WindowKey is a key function for SelectKeyRecord that keeps the window in the
-// key.
+// WindowKey combines the key and the window of a record. Pass it to [Stream.SelectKeyRecord] to key windowed results by
+// both.
 func WindowKey[K, V any](r Record[K, V]) window.Key[K] {
 	return window.Key[K]{Key: r.Key, Span: r.Window}
 }
@@ -59,7 +59,7 @@ func WindowKey[K, V any](r Record[K, V]) window.Key[K] {
 // value.
 func Identity[T any](v T) T { return v }
 
-// recordOf is the record at hand as a user's function sees it.
+// recordOf builds the Record that is passed to user functions.
 func recordOf[K, V any](c *flow.Context, k K, v V) Record[K, V] {
 	r := Record[K, V]{
 		Key: k, Value: v, Deleted: c.Deleted, Time: time.UnixMilli(c.Time).UTC(), Window: c.Window, Headers: c.Headers,

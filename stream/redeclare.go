@@ -11,16 +11,16 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A declaration is how one call of Stream, Table or GlobalTable reads a topic.
+// declaration records how one call of Stream, Table or GlobalTable reads a topic.
 type declaration struct {
-	key, value, time any    // the serdes and the Timestamps function
-	encodings        string // the descriptions of the serdes
-	partitioner      Partitioner
-	own              *graph.Placing
-	settings         sourceSettings
+	key, value, time  any    // the serdes and the Timestamps function
+	encodings         string // the descriptions of the serdes
+	partitioner       Partitioner
+	customPartitioner *graph.Placing
+	settings          sourceSettings
 
 	node   *graph.Node
-	outlet any // of a stream: *outlet[K, V]
+	outlet any // *outlet[K, V]; set for streams only
 	open   func(*flow.Task) (flow.Source, error)
 }
 
@@ -28,7 +28,7 @@ type declaration struct {
 func declare[K, V any](t Topic[K, V], inherited sourceSettings, opts []SourceOption) *declaration {
 	d := &declaration{
 		key: t.Key, value: t.Value, encodings: serde.Describe(t.Key) + " " + serde.Describe(t.Value),
-		partitioner: t.Partitioner, own: t.own, settings: inherited,
+		partitioner: t.Partitioner, customPartitioner: t.custom, settings: inherited,
 	}
 	if t.time != nil {
 		d.time = t.time
@@ -39,7 +39,8 @@ func declare[K, V any](t Topic[K, V], inherited sourceSettings, opts []SourceOpt
 	return d
 }
 
-// redeclare returns the outlet for a further declaration of a topic: that of an identical one, or a new one.
+// redeclare handles a repeated declaration of a topic. It reuses the outlet of an identical declaration, or creates a
+// new one.
 func redeclare[K, V any](top *Topology, t Topic[K, V], opts []SourceOption) *outlet[K, V] {
 	all := top.streams[t.Name]
 	first := all[0]
@@ -54,7 +55,7 @@ func redeclare[K, V any](top *Topology, t Topic[K, V], opts []SourceOption) *out
 	n := top.graph.Redeclare(first.node, &graph.Reader{})
 	n.Policy, n.Partitioner, n.Own = d.settings.policy, first.node.Partitioner, first.node.Own
 	n.Check = func(*graph.Node) error { return checkTopic(t, d.settings) }
-	n.Prepare = preparation(t, false)
+	n.Prepare = prepareFunc(t, false)
 	out := &outlet[K, V]{node: n}
 	n.Redeclared = readerOf(top, n, t, d.settings, out)
 	d.node, d.outlet, d.open = n, out, n.Redeclared.Open
@@ -81,11 +82,11 @@ func (top *Topology) openDeclarations(task *flow.Task, topic string) (flow.Sourc
 	return operator.MultiSource(all), nil
 }
 
-// consumerConflict names a setting in which two declarations differ although it belongs to the topic or its consumer.
+// consumerConflict returns the name of a topic-wide setting on which the two declarations disagree, or "".
 func (d *declaration) consumerConflict(other *declaration) string {
 	a, b := d.settings, other.settings
 	switch {
-	case d.partitioner != other.partitioner, (d.own == nil) != (other.own == nil), d.own != nil && d.own.Name != other.own.Name:
+	case d.partitioner != other.partitioner, (d.customPartitioner == nil) != (other.customPartitioner == nil), d.customPartitioner != nil && d.customPartitioner.Name != other.customPartitioner.Name:
 		return "partitioner"
 	case !a.from.Equal(b.from):
 		return "start time (From)"
@@ -119,7 +120,7 @@ func (top *Topology) checkSameTable(kind, topic string, first, d *declaration) {
 	}
 	switch {
 	case !d.sameOptions(first):
-		top.graph.Errorf("%s %s has its options from %s: repeat them or leave them out%s", kind, topic, first.node.Where, remedy)
+		top.graph.Errorf("%s %s is declared with different options at %s: repeat the same options or omit them%s", kind, topic, first.node.Where, remedy)
 	case d.encodings != first.encodings, differs(d.key, first.key), differs(d.value, first.value):
 		what = "serde"
 	case global:

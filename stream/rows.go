@@ -8,29 +8,28 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-// Filter keeps the rows whose value satisfies keep; a row that no longer does
-// is deleted.
+// Filter keeps the rows for which keep returns true. A row that stops matching is deleted from the result.
 func (t Table[K, V]) Filter[_ OnDemand](keep func(V) bool) Table[K, V] {
 	return filterTable(t, keep, ofRow[K](keep))
 }
 
-// FilterRecord is Filter with sight of the row's key, time and headers.
+// FilterRecord is like [Table.Filter], but keep also receives the row's key, timestamp and headers.
 func (t Table[K, V]) FilterRecord[_ OnDemand](keep func(Record[K, V]) bool) Table[K, V] {
 	return filterTable(t, keep, ofRecord(keep))
 }
 
-// ofRow lets a function of values see rows.
+// ofRow adapts a function over values to table rows.
 func ofRow[K, V, U any](f func(V) U) func(operator.KeyedEntry[K, V]) U {
 	return func(r operator.KeyedEntry[K, V]) U { return f(r.Value) }
 }
 
-// ofRecord lets a function of records see rows.
+// ofRecord adapts a function over records to table rows.
 func ofRecord[K, V, U any](f func(Record[K, V]) U) func(operator.KeyedEntry[K, V]) U {
 	return func(r operator.KeyedEntry[K, V]) U { return f(rowRecord(r)) }
 }
 
-// rowRecord is a row as a record. It holds what is the row's, whoever asks and
-// when, and so neither origin nor window.
+// rowRecord converts a row to a Record. Origin and Window stay zero, so that the result does not depend on which record
+// triggered the read.
 func rowRecord[K, V any](r operator.KeyedEntry[K, V]) Record[K, V] {
 	return Record[K, V]{Key: r.Key, Value: r.Value, Time: time.UnixMilli(r.Time).UTC(), Headers: r.Headers}
 }
@@ -46,12 +45,12 @@ func filterTable[K, V any](t Table[K, V], user any, keep func(operator.KeyedEntr
 		})
 }
 
-// Map replaces each value.
+// Map returns a table in which each value is replaced by the result of f. f must be deterministic.
 func (t Table[K, V]) Map[U any](f func(V) U) Table[K, U] {
 	return mapTable(t, f, ofRow[K](f))
 }
 
-// MapRecord is Map with sight of the row's key, time and headers.
+// MapRecord is like [Table.Map], but f also receives the row's key, timestamp and headers.
 func (t Table[K, V]) MapRecord[U any](f func(Record[K, V]) U) Table[K, U] {
 	return mapTable(t, f, ofRecord(f))
 }
@@ -67,8 +66,8 @@ func mapTable[K, V, U any](t Table[K, V], user any, f func(operator.KeyedEntry[K
 		})
 }
 
-// derivedTable is a table that is computed from another by the function f of the
-// user's. It hears of changes only if somebody listens to its own.
+// derivedTable adds a table without a store that is computed from t by the user function f. It subscribes to the
+// changes of t only if its own changes have a subscriber.
 func derivedTable[K, V, U any](
 	t Table[K, V], op string, f any,
 	changes func(n *graph.Node, next flow.Push[K, operator.Change[U]]) flow.Push[K, operator.Change[V]],
@@ -76,13 +75,13 @@ func derivedTable[K, V, U any](
 ) Table[K, U] {
 	top := t.h.top
 	n := top.graph.Add(graph.Stateless, op, "", t.out.node)
-	given(top, n, f)
+	requireFuncs(top, n, f)
 	out := &tableOutlets[K, U]{
-		node: n, changes: &outlet[K, operator.Change[U]]{node: n}, roots: t.out.roots, stay: t.out.stay, open: t.out.open,
+		node: n, changes: &outlet[K, operator.Change[U]]{node: n}, roots: t.out.roots, retention: t.out.retention, mutableFor: t.out.mutableFor,
 		view: func(task *flow.Task, s operator.Sight) operator.View[K, U] { return view(n, task, s) },
 	}
 	out.attach = func() {
-		attach(t.out.listen(), n, func(task *flow.Task) (flow.Push[K, operator.Change[V]], error) {
+		attach(t.out.subscribe(), n, func(task *flow.Task) (flow.Push[K, operator.Change[V]], error) {
 			next, err := out.changes.build(task)
 			return changes(n, next), err
 		})

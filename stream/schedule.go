@@ -10,43 +10,43 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Schedule lets ring be called once per task at the multiples of a period, counted from
-// the epoch, as the watermark gets there: before the next record. It begins with the
-// first record of the task. Where time jumps over several, ring is called once, for the
-// last. That is committed as all else, so that each time is rung for once, wherever
-// processes die. ring may use what TaskMap declares, which all keys of the task share.
-func (op *Operator) Schedule[K, V any](name string, every time.Duration, ring func(ctx *TaskContext[K, V], at time.Time) error) {
-	op.schedule(name, state.EventTime, every, ring)
+// Schedule registers a periodic per-task callback on event time, like a Kafka Streams punctuator. Starting with the
+// task's first record, it fires whenever the watermark reaches a multiple of every since the Unix epoch, before the
+// next record is processed. If the watermark jumps over several periods, it fires once, for the last of them.
+//
+// Firing is part of the transaction, so it takes effect exactly once, even across crashes. The callback has no current
+// key, but may use [Operator.TaskMap] state.
+func (op *Operator) Schedule[K, V any](name string, every time.Duration, callback func(ctx *TaskContext[K, V], at time.Time) error) {
+	op.schedule(name, state.EventTime, every, callback)
 }
 
-// WallSchedule is Schedule by the engine's clock. What it emits has the event time that
-// the watermark is at.
-func (op *Operator) WallSchedule[K, V any](name string, every time.Duration, ring func(ctx *TaskContext[K, V], at time.Time) error) {
-	op.schedule(name, state.WallTime, every, ring)
+// WallSchedule is like [Operator.Schedule], but fires on wall-clock (processing) time. Its output is timestamped with
+// the current watermark.
+func (op *Operator) WallSchedule[K, V any](name string, every time.Duration, callback func(ctx *TaskContext[K, V], at time.Time) error) {
+	op.schedule(name, state.WallTime, every, callback)
 }
 
-func (op *Operator) schedule(name string, c state.Clock, every time.Duration, ring any) {
+func (op *Operator) schedule(name string, c state.Clock, every time.Duration, callback any) {
 	if every < time.Millisecond {
-		op.fail(name, fmt.Errorf("a period of %v: it must be at least a millisecond", every))
+		op.fail(name, fmt.Errorf("invalid schedule period %v: must be at least 1ms", every))
 		every = time.Millisecond
 	}
 	t := state.NewSchedule(name, c, every.Milliseconds())
-	op.schedules = true
-	op.declareTimer(name, t, ring)
+	op.hasSchedules = true
+	op.declareTimer(name, t, callback)
 }
 
-// A TaskContext is what a schedule may do when it is called. As a context.Context it
-// ends when the task must. It must not be kept.
+// TaskContext is passed to [Operator.Schedule] callbacks and lets them emit records with any key. The embedded
+// context.Context is canceled when the task stops. A TaskContext must not be retained after the callback returns.
 type TaskContext[K, V any] struct {
 	context.Context
-	of   *Context[V]
-	next flow.Push[K, V]
+	inner *Context[V]
+	next  flow.Push[K, V]
 }
 
-// Emit sends a copy of v downstream under a key, with the time that the schedule rings for. The
-// key may belong to another partition: Build asks for a Repartition in front of what
-// keeps state by it.
-func (c *TaskContext[K, V]) Emit(key K, v V) { c.send(key, c.of.copyValue.Of(v), false) }
+// Emit sends a copy of v downstream with the given key and the scheduled time. The key may belong to another partition,
+// so Build requires a Repartition before any downstream keyed state.
+func (c *TaskContext[K, V]) Emit(key K, v V) { c.send(key, c.inner.copyValue.Of(v), false) }
 
 // Delete sends a tombstone for a key downstream.
 func (c *TaskContext[K, V]) Delete(key K) {
@@ -56,24 +56,24 @@ func (c *TaskContext[K, V]) Delete(key K) {
 
 func (c *TaskContext[K, V]) send(key K, v V, deleted bool) {
 	next := c.next
-	c.of.call.SendAside(func(fc *flow.Context) {
+	c.inner.call.SendAside(func(fc *flow.Context) {
 		fc.NullKey, fc.Deleted = false, deleted
 		next(fc, key, v)
 		fc.NullKey, fc.Deleted = true, false
 	})
 }
 
-// SetHeaders sets the headers of what is sent from now on; there are none before.
-func (c *TaskContext[K, V]) SetHeaders(h Headers) { c.of.SetHeaders(h) }
+// SetHeaders sets the headers of the records emitted during the rest of this callback. By default they have none.
+func (c *TaskContext[K, V]) SetHeaders(h Headers) { c.inner.SetHeaders(h) }
 
-// SetTime sets the event time of what is sent from now on; see Context.SetTime.
-func (c *TaskContext[K, V]) SetTime(t time.Time) { c.of.SetTime(t) }
+// SetTime sets the event time of the records emitted during the rest of this callback; see [Context.SetTime].
+func (c *TaskContext[K, V]) SetTime(t time.Time) { c.inner.SetTime(t) }
 
-// Watermark is the present event-time progress; see Context.Watermark.
-func (c *TaskContext[K, V]) Watermark() time.Time { return c.of.Watermark() }
+// Watermark returns the current watermark; see [Context.Watermark].
+func (c *TaskContext[K, V]) Watermark() time.Time { return c.inner.Watermark() }
 
-// Now is the present time of the engine's clock, which tests control.
-func (c *TaskContext[K, V]) Now() time.Time { return c.of.Now() }
+// Now returns the current wall-clock time. Prefer it to time.Now, because tests can control this clock.
+func (c *TaskContext[K, V]) Now() time.Time { return c.inner.Now() }
 
-// Logger logs with the names of operator and task.
-func (c *TaskContext[K, V]) Logger() *slog.Logger { return c.of.Logger() }
+// Logger returns a logger with attributes that identify the operator and the task.
+func (c *TaskContext[K, V]) Logger() *slog.Logger { return c.inner.Logger() }

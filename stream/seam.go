@@ -20,8 +20,8 @@ func init() {
 	hooks.AppOf = func(topology any, plan *graph.Plan, router query.Router, runtime hooks.Runtime) any {
 		top := topology.(*Topology)
 		a := &App{log: slog.Default(), name: top.graph.Name, top: top, plan: plan, router: router, engine: runtime}
-		a.ran.Store(true)
+		a.started.Store(true)
 		return a
 	}
-	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).replaced = r }
+	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }
 }

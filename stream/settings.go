@@ -10,18 +10,18 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// FromEnv returns the configuration that the environment gives. The variables
-// are WEIR_BROKERS (comma-separated), WEIR_ID, WEIR_INSTANCE, WEIR_STATE_DIR,
-// WEIR_GUARANTEE (exactly_once or at_least_once), WEIR_COMMIT_INTERVAL (as
-// 100ms), WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or as 512MiB),
-// WEIR_REPLICATION, WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT,
-// WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_QUERIES,
-// WEIR_QUERIES_ADDRESS, WEIR_TLS (true), WEIR_TLS_CA,
-// WEIR_TLS_CERT and WEIR_TLS_KEY (files), WEIR_SASL (plain, scram-sha-256,
-// scram-sha-512 or oauthbearer), WEIR_SASL_USER and WEIR_SASL_PASSWORD (for
-// oauthbearer the client's id and secret), WEIR_SASL_TOKEN_URL and
-// WEIR_SASL_SCOPE. What is not set has its default; what cannot be read is an
-// error that names the variable.
+// FromEnv reads a Config from environment variables. Unset variables keep their defaults, and an invalid value returns
+// an error that names the variable.
+//
+//   - Identity: WEIR_BROKERS (comma-separated), WEIR_ID, WEIR_INSTANCE
+//   - Processing: WEIR_GUARANTEE (exactly_once or at_least_once), WEIR_COMMIT_INTERVAL (such as 100ms),
+//     WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or such as 512MiB), WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT
+//   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
+//     WEIR_ZONE, WEIR_STANDBY_RATE
+//   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS
+//   - TLS: WEIR_TLS (true), and the files WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY
+//   - SASL: WEIR_SASL (plain, scram-sha-256, scram-sha-512 or oauthbearer), WEIR_SASL_USER and WEIR_SASL_PASSWORD
+//     (the client ID and secret for oauthbearer), WEIR_SASL_TOKEN_URL, WEIR_SASL_SCOPE
 func FromEnv() (Config, error) {
 	v := settings.Values{}
 	if err := v.Env(os.LookupEnv); err != nil {
@@ -30,7 +30,7 @@ func FromEnv() (Config, error) {
 	return configOf(v)
 }
 
-// configOf is the configuration that settings make.
+// configOf converts parsed settings to a Config.
 func configOf(v settings.Values) (Config, error) {
 	client, err := v.Client()
 	c := Config{
@@ -43,7 +43,7 @@ func configOf(v settings.Values) (Config, error) {
 		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"),
 	}
 	if _, given := v["memory-limit"]; !given {
-		c.MemoryLimit = memoryFor(false)
+		c.MemoryLimit = defaultMemoryLimit(false)
 	}
 	if v.Text("guarantee") == AtLeastOnce.String() {
 		c.Guarantee = AtLeastOnce
@@ -55,14 +55,14 @@ func configOf(v settings.Values) (Config, error) {
 type mainFlags struct {
 	once, verbose bool
 	config        string
-	texts         map[string]*string // by setting
-	own           []*flag.Flag       // of the job
+	texts         map[string]*string // flag values by setting name
+	jobFlags      []*flag.Flag       // flags defined by the job itself
 }
 
-// register adds the flags, except where the job has one of that name: its own
-// stands, and the setting can still be made in the environment or a file.
+// register defines Weir's flags, skipping names that the job already uses. Those settings remain available through the
+// environment and the configuration file.
 func (m *mainFlags) register(flags *flag.FlagSet) {
-	flags.VisitAll(func(f *flag.Flag) { m.own = append(m.own, f) })
+	flags.VisitAll(func(f *flag.Flag) { m.jobFlags = append(m.jobFlags, f) })
 	isFree := func(name string) bool { return flags.Lookup(name) == nil }
 	m.texts = map[string]*string{}
 	for _, s := range settings.All {
@@ -75,18 +75,17 @@ func (m *mainFlags) register(flags *flag.FlagSet) {
 		}
 	}
 	if isFree("once") {
-		flags.BoolVar(&m.once, "once", false, "process what the sources hold now, close all windows and end")
+		flags.BoolVar(&m.once, "once", false, "process the input up to its current end, close all windows and exit")
 	}
 	if isFree("v") {
-		flags.BoolVar(&m.verbose, "v", false, "log more: -log-level debug")
+		flags.BoolVar(&m.verbose, "v", false, "verbose logging; same as -log-level debug")
 	}
 	if isFree("config") {
-		flags.StringVar(&m.config, "config", "", "YAML `file` with settings, named like these flags; or WEIR_CONFIG")
+		flags.StringVar(&m.config, "config", "", "YAML configuration `file` whose keys are the flag names; or WEIR_CONFIG")
 	}
 }
 
-// values reads the settings: flags go before the environment, and that before
-// the file.
+// values reads the settings. Flags override the environment, which overrides the configuration file.
 func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 	v := settings.Values{}
 	var errs []error
@@ -102,12 +101,12 @@ func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 		m.config = os.Getenv("WEIR_CONFIG")
 	}
 	if m.config != "" {
-		own, err := v.File(m.config)
+		jobValues, err := v.File(m.config)
 		errs = append(errs, err)
-		for name, value := range own {
-			isOwn := slices.ContainsFunc(m.own, func(f *flag.Flag) bool { return f.Name == name })
+		for name, value := range jobValues {
+			isJobFlag := slices.ContainsFunc(m.jobFlags, func(f *flag.Flag) bool { return f.Name == name })
 			switch {
-			case !isOwn:
+			case !isJobFlag:
 				errs = append(errs, fmt.Errorf("%s: the job has no flag %q", value.Origin, name))
 			case !given[name]:
 				if err := flags.Set(name, value.Text); err != nil {

@@ -12,20 +12,19 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A SharedMap is a map that several processors use: each task has one, which all of its keys
-// share, as a TaskMap of one processor.
+// SharedMap is a key-value state store that several processors can use. As with [Operator.TaskMap], each task has one
+// map for all of its keys.
 type SharedMap[K, V any] struct {
 	top  *Topology
 	node *graph.Node
 	opts []state.Option
 }
 
-// sharedEntries is what the map is called within its store.
+// sharedEntries is the stored name of the only state variable of a SharedMap.
 const sharedEntries = "entries"
 
-// SharedMap declares a store called name, for processors that get it by Operator.Shared.
-// They then run in the same tasks, so that the topics that they read must be partitioned
-// alike; Run checks that, as for a join.
+// SharedMap declares a state store called name, which processors access with [Operator.Shared]. Those processors run in
+// the same tasks, so their input topics must be co-partitioned; Run checks this.
 func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) SharedMap[K, V] {
 	n := top.graph.Add(graph.Stateful, graph.SharedStore, name)
 	if name == "" {
@@ -35,9 +34,9 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 	s := SharedMap[K, V]{top, n, opts}
 	n.Check = func(n *graph.Node) error {
 		entries, err := s.entries()
-		piece, what := state.Name(entries)
-		n.Store = &state.Descriptor{Name: name, Kind: state.Processing, Pieces: map[string]state.Piece{piece: what}}
-		n.Pieces = map[string]query.Piece{piece: {Codec: codecOf[K, V](top), OfTask: true}}
+		variable, descriptor := state.Name(entries)
+		n.Store = &state.Descriptor{Name: name, Kind: state.Processing, Pieces: map[string]state.Piece{variable: descriptor}}
+		n.Pieces = map[string]query.Piece{variable: {Codec: codecOf[K, V](top), OfTask: true}}
 		n.Layout = state.RowsByPiece(n.Store.Pieces)
 		return errors.Join(err, state.SettingsOf(opts).Validate())
 	}
@@ -45,7 +44,7 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 	return s
 }
 
-// entries declares the map anew.
+// entries creates a new handle for the map.
 func (s SharedMap[K, V]) entries() (*state.Map[K, V], error) {
 	key, kerr := serdeOf[K](s.top)
 	value, verr := valueSerdeOf[V](s.top)
@@ -55,25 +54,25 @@ func (s SharedMap[K, V]) entries() (*state.Map[K, V], error) {
 	return state.NewTaskMap(sharedEntries, key, value, s.opts...), errors.Join(kerr, verr)
 }
 
-// A sharing is a store that a processor uses.
-type sharing struct {
+// sharedStoreRef is a processor's reference to a SharedMap.
+type sharedStoreRef struct {
 	node    *graph.Node
 	entries state.Declared
 }
 
-// Shared lets the processor use a store of the topology: what one call of any processor
-// has put there, the next one finds. A call that fails has put nothing there.
+// Shared gives the processor access to a shared state store. Writes are visible to the next call of any processor in
+// the task. The writes of a failed call are rolled back.
 func (op *Operator) Shared[K, V any](s SharedMap[K, V]) *state.Map[K, V] {
 	if s.top != op.top {
-		op.errs = append(op.errs, fmt.Errorf("a store is of another topology, or was not made by Topology.SharedMap"))
+		op.errs = append(op.errs, fmt.Errorf("the shared store belongs to another topology or was not created by Topology.SharedMap"))
 		return state.NewTaskMap[K, V](sharedEntries, nil, nil)
 	}
-	m, _ := s.entries() // the store's own check tells
-	op.shared = append(op.shared, sharing{s.node, m})
+	m, _ := s.entries() // reported when the store's node is checked
+	op.shared = append(op.shared, sharedStoreRef{s.node, m})
 	return m
 }
 
-// openShared opens the stores that a processor shares, unless another one has.
+// openShared returns the processor's shared stores, opening each only once per task.
 func (op *Operator) openShared(t *flow.Task) (list []*operator.Shared, err error) {
 	for _, s := range op.shared {
 		store, err := flow.Memo(t, s.node.ID, func() (*operator.Shared, error) {

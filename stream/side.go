@@ -8,17 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A Tag names a side output of processors.
+// Tag identifies a typed side output of a processor; see [Context.EmitTo] and [Stream.Side].
 type Tag[V any] struct{ name string }
 
-// NewTag returns the tag called name.
+// NewTag returns a tag for the side output called name.
 func NewTag[V any](name string) Tag[V] { return Tag[V]{name} }
 
 var errNoProcessor = errors.New("only the stream that Process returns has side outputs")
 
-// Side is the side output of that tag; s must be the result of Process itself.
-// What is sent to a tag that has no side output is not an error, and goes
-// nowhere.
+// Side returns the stream of values that a processor emits to t. s must be the stream returned by Process. Values
+// emitted to a tag without a Side call are silently discarded.
 func (s Stream[K, V]) Side[V2 any](t Tag[V2]) Stream[K, V2] {
 	top := s.h.top
 	sides, _ := top.sides[s.h.at.node].(*sideOutlets[K])
@@ -27,13 +26,13 @@ func (s Stream[K, V]) Side[V2 any](t Tag[V2]) Stream[K, V2] {
 		top.graph.Fail(n, errNoProcessor)
 		return Stream[K, V2]{handle[K, V2]{top: top, at: &outlet[K, V2]{node: n}}}
 	}
-	s.h.at.node.Use() // it may be that a processor has side outputs only
+	s.h.at.node.Use() // the main output may be left unused
 	if old, ok := sides.outlets[t.name]; ok {
 		if out, same := old.(*side[K, V2]); same {
 			return Stream[K, V2]{handle[K, V2]{top: top, at: out.outlet}}
 		}
 		n := top.graph.Add(graph.Output, "side", "", s.h.at.node)
-		top.graph.Fail(n, errors.New("tag "+t.name+" is read as another type elsewhere"))
+		top.graph.Fail(n, errors.New("side output "+t.name+" is already declared with a different type"))
 		return Stream[K, V2]{handle[K, V2]{top: top, at: &outlet[K, V2]{node: n}}}
 	}
 	out := &outlet[K, V2]{node: top.graph.Add(graph.Output, "side", "", s.h.at.node)}
@@ -44,7 +43,7 @@ func (s Stream[K, V]) Side[V2 any](t Tag[V2]) Stream[K, V2] {
 // sideOutlets are the side outputs of a processor, by tag.
 type sideOutlets[K any] struct{ outlets map[string]sideOutlet[K] }
 
-// A sideOutlet is a *side of the tag's type.
+// sideOutlet is a *side with its value type erased.
 type sideOutlet[K any] interface {
 	build(t *flow.Task) (any, error)
 }
@@ -65,7 +64,7 @@ type sideOutput[U any] struct {
 	push      func(c *flow.Context, key any, u U)
 }
 
-// build makes what is downstream of all side outputs.
+// build creates the operators downstream of each side output.
 func (s *sideOutlets[K]) build(t *flow.Task) (map[string]any, error) {
 	built := map[string]any{}
 	for name, o := range s.outlets {

@@ -12,25 +12,25 @@ import (
 
 var (
 	errOtherTopology = errors.New("the streams belong to different topologies")
-	errWindowLost    = errors.New("the results of windows would be written without their windows: put the window in the key " +
+	errWindowLost    = errors.New("windowed results would be written without their windows: put the window in the key " +
 		"(SelectKeyRecord(stream.WindowKey)) or in the value (MapRecord)")
 )
 
-// To writes the stream to t. Build refuses to write windowed results whose
-// window no function has looked at: put it in the key (WindowKey) or the value.
+// To writes the stream to topic t. For windowed results, first put the window in the key (see [WindowKey]) or in the
+// value; Build fails if the window would be lost.
 func (s Stream[K, V]) To[_ OnDemand](t Topic[K, V]) {
 	n := s.h.top.graph.Add(graph.Sink, "sink", t.Name, s.h.at.node)
-	n.Topic, n.Partitioner, n.Own = t.Name, t.Partitioner.flow(), t.own
+	n.Topic, n.Partitioner, n.Own = t.Name, t.Partitioner.flow(), t.custom
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
-	whole := n.InnerKey && !n.KeyChanged && !n.Partitioner.IsInner() && t.own == nil && serde.WindowBytes(t.Key) > 0
+	needsInnerKey := n.InnerKey && !n.KeyChanged && !n.Partitioner.IsInner() && t.custom == nil && serde.WindowBytes(t.Key) > 0
 	n.Check = func(n *graph.Node) error {
 		err := errors.Join(checkTopic(t, sourceSettings{}), checkWindow(n))
-		if whole {
-			err = errors.Join(err, errPlacedWhole)
+		if needsInnerKey {
+			err = errors.Join(err, errNeedsInnerKey)
 		}
 		return err
 	}
-	n.Prepare = preparation(t, true)
+	n.Prepare = prepareFunc(t, true)
 	attach(s.h.at, n, func(task *flow.Task) (flow.Push[K, V], error) { return openSink(task, n, t) })
 }
 
@@ -48,24 +48,24 @@ func openSink[K, V any](task *flow.Task, n *graph.Node, t Topic[K, V]) (flow.Pus
 	}
 	sink := &operator.Sink[K, V]{
 		Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Partitioner: t.Partitioner.flow(), Topic: topic,
-		Place: placer[K, V](t.own), Window: serde.WindowBytes(t.Key),
+		Place: sinkPartitioner[K, V](t.custom), Window: serde.WindowBytes(t.Key),
 	}
 	return sink.Push, nil
 }
 
-// Route writes each record to the topic that to returns. The topics must exist;
-// a record for one that does not meets the stream's error policy.
+// Route writes each record to the topic that the function to returns for it. The topics must exist; a record for a
+// missing topic is handled by the stream's error policy.
 func (s Stream[K, V]) Route[_ OnDemand](to func(Record[K, V]) Topic[K, V]) {
 	n := s.h.top.graph.Add(graph.Sink, "route", "", s.h.at.node)
 	n.WindowLost = false
-	given(s.h.top, n, to)
+	requireFuncs(s.h.top, n, to)
 	attach(s.h.at, n, func(task *flow.Task) (flow.Push[K, V], error) {
 		sinks := map[string]flow.Push[K, V]{}
-		way := func(t Topic[K, V]) (flow.Push[K, V], error) {
+		sinkFor := func(t Topic[K, V]) (flow.Push[K, V], error) {
 			if push, ok := sinks[t.Name]; ok {
 				return push, nil
 			}
-			err := errors.Join(checkTopic(t, sourceSettings{}), s.h.top.graph.Writable(t.Name), prepareLate(t))
+			err := errors.Join(checkTopic(t, sourceSettings{}), s.h.top.graph.Writable(t.Name), prepareRouted(t))
 			if err != nil {
 				return nil, err
 			}
@@ -75,13 +75,13 @@ func (s Stream[K, V]) Route[_ OnDemand](to func(Record[K, V]) Topic[K, V]) {
 			}
 			return push, err
 		}
-		where := func(c *flow.Context, k K, v V) Topic[K, V] { return to(recordOf(c, k, v)) }
-		return operator.Route(int32(n.ID), n.Policy, where, way), nil
+		topicFor := func(c *flow.Context, k K, v V) Topic[K, V] { return to(recordOf(c, k, v)) }
+		return operator.Route(int32(n.ID), n.Policy, topicFor, sinkFor), nil
 	})
 }
 
-// Repartition sends the records through the topic called name to the task that
-// owns their key. Event time, watermark and headers go along.
+// Repartition sends each record through the repartition topic called name to the task that owns its key. Event time,
+// watermarks and headers are preserved.
 func (s Stream[K, V]) Repartition[_ OnDemand](name string, opts ...TopicOption) Stream[K, V] {
 	return Stream[K, V]{repartition(s.h, name, opts)}
 }
@@ -90,7 +90,7 @@ func repartition[K, V any](s handle[K, V], name string, opts []TopicOption) hand
 	return repartitionAs(s, name, opts, lazyValueSerde[V](s.top))
 }
 
-// repartitionAs is repartition with the serde of values that is asked for.
+// repartitionAs is like repartition, with an explicit value serde.
 func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, values func() (serde.Serde[V], error)) handle[K, V] {
 	var o topicSettings
 	for _, opt := range opts {
@@ -105,24 +105,24 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 	out.Topic, out.Partitions, out.Twin = name, int32(o.partitions), in
 	in.Topic, in.Partitions, in.Twin = name, int32(o.partitions), out
 	in.Policy, in.Windowed = out.Policy, out.Windowed
-	in.Own, out.Own = o.own, o.own
-	place(in, placedBy[K](s.at.node, o))
-	// Windows end at a topic: the records that come back know nothing of them.
+	in.Own, out.Own = o.custom, o.custom
+	setPartitioner(in, repartitionPartitioner[K](s.at.node, o))
+	// Record.Window is not written to the topic, so checkWindow applies here as it does to sinks.
 	out.Check = func(n *graph.Node) error {
 		key, kerr := serdeOf[K](top)
 		if kerr == nil {
-			kerr = errors.Join(serde.CheckKey(key), checkPlaces(out.Partitioner, key))
+			kerr = errors.Join(serde.CheckKey(key), checkInnerKey(out.Partitioner, key))
 		}
 		value, verr := values()
 		out.Key, out.Value = serde.Describe(key), serde.Describe(value)
 		in.Key, in.Value = out.Key, out.Value
 		if o.skipsUnchanged && operator.Unchanged(value) == nil {
-			verr = errors.Join(verr, errNoChanges)
+			verr = errors.Join(verr, errSkipUnchangedOnStream)
 		}
 		if o.partitions < 0 {
-			verr = errors.Join(verr, fmt.Errorf("%d partitions", o.partitions))
+			verr = errors.Join(verr, fmt.Errorf("invalid partition count %d", o.partitions))
 		}
-		return errors.Join(kerr, verr, checkPlacing[K, V](out.Own), checkWindow(n))
+		return errors.Join(kerr, verr, checkCustomPartitioner[K, V](out.Own), checkWindow(n))
 	}
 	attach(s.at, out, func(task *flow.Task) (flow.Push[K, V], error) {
 		topic, err := task.Out.Topic(task.App + "-" + name + "-repartition")
@@ -132,22 +132,22 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 		key, _ := serdeOf[K](top)
 		value, _ := values()
 		sink := &operator.Sink[K, V]{Node: int32(out.ID), Policy: out.Policy, Key: key, Value: value, Partitioner: out.Partitioner, Topic: topic,
-			Internal: true, Place: placer[K, V](out.Own), Window: serde.WindowBytes(key)}
+			Internal: true, Place: sinkPartitioner[K, V](out.Own), Window: serde.WindowBytes(key)}
 		if o.skipsUnchanged {
 			sink.Skip = operator.Unchanged(value)
 		}
 		return sink.Push, nil
 	})
 	back := &outlet[K, V]{node: in}
-	in.Reader = &graph.Reader{Place: placesKeys[K](top, in, nil), Open: func(task *flow.Task) (flow.Source, error) {
+	in.Reader = &graph.Reader{Place: partitionLocator[K](top, in, nil), Open: func(task *flow.Task) (flow.Source, error) {
 		next, err := back.build(task)
 		if err != nil {
 			return nil, err
 		}
 		key, _ := serdeOf[K](top)
 		value, _ := values()
-		raw := sameBytes(top, key)
-		key, value = reading(in, key, value, raw)
+		raw := matchesStateEncoding(top, key)
+		key, value = sourceSerdes(in, key, value, raw)
 		return &operator.RepartitionSource[K, V]{Node: int32(in.ID), Key: key, Value: value, Raw: raw, Next: next}, nil
 	}}
 	return handle[K, V]{top: top, at: back}

@@ -8,37 +8,36 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Table is the latest value of every key, changing over time. What is made of
-// a table by Filter, Map and joins is a table too. It has no store of its own, but
-// is computed from rows when it is looked into and when they change: the functions
-// given to those operators must give the same result for the same row. They get
-// their own copy of its value.
+// Table is a changing collection that holds the latest value of each key, like a Kafka Streams KTable.
+//
+// Tables derived by Filter, Map and primary-key joins have no state store. Their rows are recomputed on every lookup
+// and change, so the functions passed to those operators must be deterministic. Each call receives its own copy of the
+// value.
 type Table[K, V any] struct {
 	h   handle[K, V]
 	out *tableOutlets[K, V]
 }
 
-// tableOutlets are the streams that come out of a table, and how it is looked
-// into. The streams are made when they are first asked for.
+// tableOutlets holds the output streams of a table, which are created on first use, and its lookup view.
 type tableOutlets[K, V any] struct {
 	node    *graph.Node
 	updates *outlet[K, V]
 	final   *outlet[K, V]
 
-	changes *outlet[K, operator.Change[V]] // all that happens to rows, at once
-	view    tableView[K, V]                // nil for windows
-	roots   []*graph.Node                  // the operators whose stores hold the rows
-	attach  func()                         // lets changes come, of a table without a store; nil once they do
-	stay    func() int64                   // for how long after its window's end a row is there, ms; nil if it leaves with a tombstone only
-	open    func() int64                   // for how long after the time of a row it may change, ms; nil if that has no end
-	looked  bool                           // of windows: ByWindow looks into them
+	changes      *outlet[K, operator.Change[V]] // every row change, emitted immediately
+	view         tableView[K, V]                // nil for windowed tables
+	roots        []*graph.Node                  // the operators whose stores hold the rows
+	attach       func()                         // subscribes a derived table to its inputs; nil once called
+	retention    func() int64                   // ms that a row is kept after its window ends; nil if only tombstones remove rows
+	mutableFor   func() int64                   // ms after its timestamp that a row may still change; nil if unlimited
+	rowsAccessed bool                           // ByWindow or Queried needs one stored row per window
 }
 
-// A tableView lets other operators of a task look into a table.
+// tableView creates the view through which other operators of a task look up rows.
 type tableView[K, V any] func(t *flow.Task, s operator.Sight) operator.View[K, V]
 
-// listen is the outlet of changes, for somebody who hears them.
-func (o *tableOutlets[K, V]) listen() *outlet[K, operator.Change[V]] {
+// subscribe returns the outlet of row changes. On first use, it connects a derived table to its inputs.
+func (o *tableOutlets[K, V]) subscribe() *outlet[K, operator.Change[V]] {
 	if attach := o.attach; attach != nil {
 		o.attach = nil
 		attach()
@@ -46,8 +45,8 @@ func (o *tableOutlets[K, V]) listen() *outlet[K, operator.Change[V]] {
 	return o.changes
 }
 
-// stored are the outlets of an operator that keeps a table in its store.
-func stored[K, V any](top *Topology, n *graph.Node) *tableOutlets[K, V] {
+// storedOutlets returns the outlets of a table that is materialized in the state store of n.
+func storedOutlets[K, V any](top *Topology, n *graph.Node) *tableOutlets[K, V] {
 	n.Codec, n.Layout = codecOf[K, V](top), state.RowsByKey(n.Store.TTL)
 	return &tableOutlets[K, V]{
 		node: n, changes: &outlet[K, operator.Change[V]]{node: n}, roots: []*graph.Node{n},
@@ -55,9 +54,9 @@ func stored[K, V any](top *Topology, n *graph.Node) *tableOutlets[K, V] {
 	}
 }
 
-// build makes what is downstream of a table with a store.
+// build creates the operators downstream of a materialized table. An output without consumers is returned as nil.
 func (o *tableOutlets[K, V]) build(t *flow.Task) (flow.Push[K, V], flow.Push[K, operator.Change[V]], error) {
-	updates, err := buildOr(o.updates, t)
+	updates, err := buildIfUsed(o.updates, t)
 	if err != nil || len(o.changes.next) == 0 {
 		return updates, nil, err
 	}
@@ -65,7 +64,7 @@ func (o *tableOutlets[K, V]) build(t *flow.Task) (flow.Push[K, V], flow.Push[K, 
 	return updates, changes, err
 }
 
-// stream returns one of the outlets, after making it if it is new.
+// stream returns the stream of the outlet *at, creating the outlet on first use.
 func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string, windowed, fromUpdates bool, hold int64) Stream[K, V] {
 	if *at == nil {
 		n := top.graph.Add(graph.Output, op, "", o.node)
@@ -75,37 +74,37 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 	return Stream[K, V]{handle[K, V]{top: top, at: *at}}
 }
 
-// Table reads t as the latest value of every key, by offset (by timestamp: see
-// Stream.Newest); tombstones delete.
-// Records without a key are dropped and counted. The rows are kept in a store that
-// is called as the topic is. A topic has one table, however often it is asked for;
-// Build rejects a later call with other serdes, Timestamps or options.
+// Table reads topic t as a table, in a state store named after the topic. For each key, the record with the highest
+// offset wins; to order by timestamp instead, see [Stream.Newest]. Tombstones delete rows. Records without a key are
+// dropped and counted.
+//
+// Repeated calls for a topic return the same table; Build fails if their serdes, Timestamps functions or options
+// differ.
 func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[K, V] {
 	old, ok := top.tables[t.Name].(*tableOutlets[K, V])
 	if !ok {
 		table := toTable(top.Stream(t, opts...).h, "table", t.Name, nil)
 		top.tables[t.Name] = table.out
 		d := declare(t, top.streams[t.Name][0].settings, opts)
-		d.node, top.firsts[table.out.node] = table.out.node, d
+		d.node, top.tableDecls[table.out.node] = table.out.node, d
 		return table
 	}
-	first := top.firsts[old.node]
+	first := top.tableDecls[old.node]
 	top.checkSameTable("table", t.Name, first, declare(t, first.settings, opts))
 	return Table[K, V]{h: handle[K, V]{top: top}, out: old}
 }
 
-// ToTable keeps the latest value of every key in the store called name;
-// tombstones delete.
+// ToTable materializes the latest value of each key in the state store called name. Tombstones delete rows.
 func (s Stream[K, V]) ToTable[_ OnDemand](name string, opts ...state.Option) Table[K, V] {
 	return toTable(s.h, "to-table", name, opts)
 }
 
 func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Table[K, V] {
 	top := s.top
-	n := stateful[K, V](top, op, name, keyValue, "", s.at.node, opts)
-	out := stored[K, V](top, n)
+	n := addStateful[K, V](top, op, name, keyValueKind, "", s.at.node, opts)
+	out := storedOutlets[K, V](top, n)
 	attach(s.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
-		sp, err := spec[K, V](top, t, n, operator.Fold[V, V]{})
+		sp, err := operatorSpec[K, V](top, t, n, operator.Fold[V, V]{})
 		if err != nil {
 			return nil, err
 		}
@@ -114,20 +113,19 @@ func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Tab
 		}
 		return operator.Table(t, sp)
 	})
-	n.Use() // a table is of use by itself: its store can be read
+	n.Use() // no consumer is required, since the store can be queried
 	return Table[K, V]{h: handle[K, V]{top: top}, out: out}
 }
 
-// Updates emits rows as they change, the latest of each at every commit, and a
-// tombstone for a row that is deleted. A row that is at the commit what it was at
-// the last one is not emitted. Record.Time is that of the latest record that went
-// into the row.
+// Updates returns the changes of the table as a stream. At each commit it emits the latest value of each changed row,
+// or a tombstone for a deleted row. A row that has the same value as at the previous commit is not emitted. Record.Time
+// is the timestamp of the latest record that updated the row.
 //
-// With [Every], each row is emitted at most once in a while.
+// Use [Every] to limit the update rate per key.
 func (t Table[K, V]) Updates[_ OnDemand](opts ...UpdateOption) Stream[K, V] {
 	s := t.updates()
 	for _, o := range opts {
-		s = limited(s, o)
+		s = rateLimit(s, o)
 	}
 	return s
 }
@@ -139,13 +137,13 @@ func (t Table[K, V]) updates() Stream[K, V] {
 	top := t.h.top
 	n := top.graph.Add(graph.Stateless, "updates", "", t.out.node)
 	s := (&tableOutlets[K, V]{node: n}).stream(top, &t.out.updates, "updates", false, true, 0)
-	attach(t.out.listen(), n, func(task *flow.Task) (flow.Push[K, operator.Change[V]], error) {
+	attach(t.out.subscribe(), n, func(task *flow.Task) (flow.Push[K, operator.Change[V]], error) {
 		next, err := s.h.at.build(task)
 		if err != nil {
 			return nil, err
 		}
 		key, err := serdeOf[K](top)
-		value, _ := valueSerdeOf[V](top) // what cannot be encoded has always changed
+		value, _ := valueSerdeOf[V](top) // without a serde, every update counts as a change
 		return operator.Updates(task, operator.UpdatesSpec[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Next: next,
 		}), err
@@ -153,5 +151,5 @@ func (t Table[K, V]) updates() Stream[K, V] {
 	return s
 }
 
-// isStored reports whether the rows are in a store of the table's own.
+// isStored reports whether the table has its own state store.
 func (o *tableOutlets[K, V]) isStored() bool { return len(o.roots) == 1 && o.roots[0] == o.node }

@@ -9,19 +9,17 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
-var errSharedRows = errors.New("both tables are made of the same rows: make one of them a table of its own, with Updates and ToTable")
+var errSharedRows = errors.New("both sides of the join derive from the same table: materialize one of them with Updates and ToTable")
 
-// Join pairs rows with equal keys. The result has a row where both tables have
-// one; its time is the later of theirs, its headers are the left row's. It has no
-// store, and changes at once when either table does.
+// Join is an inner join of two tables on their primary key. A result has the later timestamp of the two rows and the
+// headers of the left row. The joined table has no state store, and reflects changes to either input immediately.
 //
-// Both tables must be partitioned alike; Run checks that their topics have equal
-// numbers of partitions, and names each topic's number if they do not.
+// The tables must be co-partitioned; Run fails and reports the partition counts if they differ.
 func (t Table[K, V]) Join[V2, R any](other Table[K, V2], f func(V, V2) R) Table[K, R] {
 	return joinTables(t, other, "join-tables", f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
-// LeftJoin is Join that keeps rows without a match, with nil.
+// LeftJoin is like [Table.Join], but keeps rows of t without a match. f receives nil for the missing side.
 func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) Table[K, R] {
 	return joinTables(t, other, "left-join-tables", f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
@@ -29,7 +27,7 @@ func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) T
 	})
 }
 
-// OuterJoin is LeftJoin on both sides.
+// OuterJoin is like [Table.Join], but keeps unmatched rows of both tables. f receives nil for the missing side.
 func (t Table[K, V]) OuterJoin[V2, R any](other Table[K, V2], f func(*V, *V2) R) Table[K, R] {
 	return joinTables(t, other, "outer-join-tables", f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },
@@ -48,7 +46,7 @@ func joinTables[K, L, R, O any](
 	}
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
 	n.LooksUp = true
-	given(top, n, user)
+	requireFuncs(top, n, user)
 	switch shared := func(r *graph.Node) bool { return slices.Contains(right.out.roots, r) }; {
 	case right.h.top != top:
 		top.graph.Fail(n, errOtherTopology)
@@ -56,20 +54,20 @@ func joinTables[K, L, R, O any](
 		top.graph.Fail(n, errSharedRows)
 	}
 	n.Check = func(*graph.Node) error {
-		l, r := left.out.stays(), right.out.stays()
+		l, r := left.out.retentionMs(), right.out.retentionMs()
 		if f.Left != nil && r < l || f.Right != nil && l < r {
-			return errRowsGone
+			return errRetentionMismatch
 		}
 		return nil
 	}
 	out := &tableOutlets[K, O]{
 		node: n, changes: &outlet[K, operator.Change[O]]{node: n}, roots: append(slices.Clone(left.out.roots), right.out.roots...),
 	}
-	if left.out.stay != nil || right.out.stay != nil {
-		out.stay = func() int64 { return min(left.out.stays(), right.out.stays()) }
+	if left.out.retention != nil || right.out.retention != nil {
+		out.retention = func() int64 { return min(left.out.retentionMs(), right.out.retentionMs()) }
 	}
-	if left.out.open != nil && right.out.open != nil {
-		out.open = func() int64 { return max(left.out.open(), right.out.open()) }
+	if left.out.mutableFor != nil && right.out.mutableFor != nil {
+		out.mutableFor = func() int64 { return max(left.out.mutableFor(), right.out.mutableFor()) }
 	}
 	open := func(t *flow.Task, s operator.Sight) (*operator.TableJoin[K, L, R, O], error) {
 		key, err := serdeOf[K](top)
@@ -92,7 +90,7 @@ func joinTables[K, L, R, O any](
 	return Table[K, O]{h: handle[K, O]{top: top}, out: out}
 }
 
-// attachBoth lets a join hear of the changes of both its tables.
+// attachBoth subscribes a join to the changes of both input tables.
 func attachBoth[K, L, R, O any](
 	n *graph.Node, left *tableOutlets[K, L], right *tableOutlets[K, R], out *tableOutlets[K, O],
 	open func(t *flow.Task, s operator.Sight) (*operator.TableJoin[K, L, R, O], error),
@@ -104,6 +102,6 @@ func attachBoth[K, L, R, O any](
 		}
 		return j, err
 	}
-	attachInput(left.listen(), n, build, func(j *operator.TableJoin[K, L, R, O]) flow.Push[K, operator.Change[L]] { return j.PushLeft })
-	attachInput(right.listen(), n, build, func(j *operator.TableJoin[K, L, R, O]) flow.Push[K, operator.Change[R]] { return j.PushRight })
+	attachInput(left.subscribe(), n, build, func(j *operator.TableJoin[K, L, R, O]) flow.Push[K, operator.Change[L]] { return j.PushLeft })
+	attachInput(right.subscribe(), n, build, func(j *operator.TableJoin[K, L, R, O]) flow.Push[K, operator.Change[R]] { return j.PushRight })
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// typed is what has the types of a topic that is read.
-type typed interface {
+// typedSource exposes the key and value types of a source.
+type typedSource interface {
 	types() (key, value reflect.Type)
 }
 
@@ -20,28 +20,28 @@ func (GlobalTable[K, V]) types() (key, value reflect.Type) {
 	return reflect.TypeFor[K](), reflect.TypeFor[V]()
 }
 
-// takes adds to a description which records its sources take.
-func (top *Topology) takes(t *describe.Topology) {
+// describeSourceTypes adds the record types and the partitioner of each source topic to t.
+func (top *Topology) describeSourceTypes(t *describe.Topology) {
 	for i := range t.Topics {
-		at := &t.Topics[i]
-		from, ok := top.sources[at.Name]
+		topic := &t.Topics[i]
+		from, ok := top.sources[topic.Name]
 		if !ok {
-			if from, ok = top.globals[at.Name]; !ok {
+			if from, ok = top.globals[topic.Name]; !ok {
 				continue
 			}
 		}
-		key, value := from.outlet.(typed).types()
-		at.Takes = &describe.Takes{
-			Key: describe.ShapeOf(key, at.Key), Value: describe.ShapeOf(value, at.Value), Partitioner: "murmur2",
+		key, value := from.outlet.(typedSource).types()
+		topic.Takes = &describe.Takes{
+			Key: describe.ShapeOf(key, topic.Key), Value: describe.ShapeOf(value, topic.Value), Partitioner: "murmur2",
 		}
 		switch {
 		case from.node.Own != nil:
-			at.Takes.Partitioner = "own"
+			topic.Takes.Partitioner = "own"
 		case from.node.Partitioner == flow.CRC32:
-			at.Takes.Partitioner = "crc32"
+			topic.Takes.Partitioner = "crc32"
 		}
 		if from.node.InnerKey {
-			at.Takes.Window = from.window
+			topic.Takes.Window = from.window
 		}
 	}
 }

@@ -9,47 +9,43 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A Topic names a sequence of records and says how their keys and values are
-// encoded. Reading or writing it with other types does not compile. A Topic is
-// a value; its methods return changed copies.
+// Topic describes a Kafka topic: its name and its key and value serdes. Reading or writing it with other types is a
+// compile error. Its methods return modified copies.
 type Topic[K, V any] struct {
 	Name        string
 	Key         serde.Serde[K]
 	Value       serde.Serde[V]
-	Partitioner Partitioner // how all its writers place keys; Murmur2 unless set
+	Partitioner Partitioner // used by all producers of the topic; default: Murmur2
 
-	time func(V) time.Time
-	own  *graph.Placing // by PartitionBy; nil if Partitioner places keys
+	time   func(V) time.Time
+	custom *graph.Placing // set by PartitionBy; overrides Partitioner
 }
 
-// NewTopic returns the topic called name. It must exist when a topology that
-// reads or writes it runs.
+// NewTopic describes the topic called name. It does not create the topic, which must exist before the app runs.
 func NewTopic[K, V any](name string, key serde.Serde[K], value serde.Serde[V]) Topic[K, V] {
 	return Topic[K, V]{Name: name, Key: key, Value: value}
 }
 
-// Timestamps takes event time from the value instead of the Kafka record. A
-// zero time is an error of the record, to which the source's policy applies. A
-// tombstone has no value, and keeps the Kafka record's time.
+// Timestamps sets a timestamp extractor, so that event time comes from the value instead of the Kafka record timestamp.
+// If f returns the zero time, the record is handled by the source's error policy. Tombstones keep the Kafka timestamp.
 func (t Topic[K, V]) Timestamps(f func(V) time.Time) Topic[K, V] { t.time = f; return t }
 
-// A TopicOption configures a repartition topic.
+// TopicOption configures a repartition topic.
 type TopicOption func(*topicSettings)
 
 type topicSettings struct {
-	partitions int
-	own        *graph.Placing
-	placed     *flow.Partitioner // nil: as follows from what is written
+	partitions  int
+	custom      *graph.Placing
+	partitioner *flow.Partitioner // if nil, inferred from the input
 
 	skipsUnchanged bool
 }
 
-// Partitions gives the topic n partitions instead of as many as what writes it
-// reads.
+// Partitions sets the partition count of a repartition topic. By default it matches the upstream input topics.
 func Partitions(n int) TopicOption { return func(s *topicSettings) { s.partitions = n } }
 
-// SkipUnchanged is for tables that are grouped: a change that leaves its row's value as it was is not sent, as when a bid is not the
-// highest. Groups hear nothing of it: their time and headers stay, too.
+// SkipUnchanged is an option for [Table.GroupBy] that does not send updates whose new value equals the old one, as when
+// a bid does not change the maximum. Skipped updates do not change the timestamp or headers of their group either.
 func SkipUnchanged() TopicOption { return func(s *topicSettings) { s.skipsUnchanged = true } }
 
-var errNoChanges = errors.New("SkipUnchanged is for tables that are grouped: the records of a stream change nothing")
+var errSkipUnchangedOnStream = errors.New("SkipUnchanged applies only to Table.GroupBy, not to streams")

@@ -13,47 +13,45 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A Topology is a description under construction. It is not safe for
-// concurrent use.
+// Topology is a graph of sources, operators and sinks under construction. It is not safe for concurrent use.
 type Topology struct {
 	graph   *graph.Graph
-	serdes  map[reflect.Type]any // by type of key or value: what Use chose
+	serdes  map[reflect.Type]any // serdes registered with Use
 	sources map[string]source    // by topic
 	tables  map[string]any       // by topic: *tableOutlets[K, V]
 	globals map[string]source    // by topic
 	sides   map[*graph.Node]any  // by the outlet of a processor: *sideOutlets[K]
 
-	streams map[string][]*declaration    // by topic: its distinct declarations
-	firsts  map[*graph.Node]*declaration // by table or global table: the declaration that created it
+	streams    map[string][]*declaration    // by topic: its distinct declarations
+	tableDecls map[*graph.Node]*declaration // by table or global table: the declaration that created it
 
-	windowKeys map[reflect.Type]func() (any, error) // serdes of the keys of ByWindow, where Use chose none
+	windowKeys map[reflect.Type]func() (any, error) // default serdes for the key types of ByWindow
 }
 
 type source struct {
 	outlet any // *outlet[K, V], or GlobalTable[K, V]
 	node   *graph.Node
-	window int // how many bytes at the end of keys say their window
+	window int // length of the window suffix of encoded keys, in bytes
 }
 
-// New starts an empty topology. Its name begins the names of its consumer
-// group, internal topics and transactions, unless Config.ID is set.
+// New returns an empty topology. Unless Config.ID is set, name is the application ID, which prefixes the consumer
+// group, internal topics and transactional IDs.
 func New(name string) *Topology {
 	return &Topology{graph: graph.New(name), serdes: map[reflect.Type]any{}, sources: map[string]source{},
 		tables: map[string]any{}, globals: map[string]source{}, sides: map[*graph.Node]any{},
-		streams: map[string][]*declaration{}, firsts: map[*graph.Node]*declaration{},
+		streams: map[string][]*declaration{}, tableDecls: map[*graph.Node]*declaration{},
 		windowKeys: map[reflect.Type]func() (any, error){}}
 }
 
-// Stream reads t as a stream of facts.
+// Stream reads topic t as a stream of events.
 //
-// A topic may be declared several times, and is still consumed once. Each declaration
-// uses its own serdes, Timestamps and options; options that it omits are those of the
-// first. All must agree on key and value types, partitioner, From and idleness. They
-// share one watermark per partition, which follows the slowest of them.
+// A topic may be declared several times and is still consumed once. Each declaration uses its own serdes, Timestamps
+// function and options, and inherits omitted options from the first. All declarations must agree on key and value
+// types, partitioner, From and idleness. They share one watermark per partition, which follows the slowest of them.
 func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Stream[K, V] {
 	if old, ok := top.sources[t.Name]; ok {
 		if _, same := old.outlet.(*outlet[K, V]); !same {
-			top.graph.Errorf("topic %s is read as other types at %s", t.Name, old.node.Where)
+			top.graph.Errorf("topic %s is already declared with different types at %s", t.Name, old.node.Where)
 			return Stream[K, V]{handle[K, V]{top: top, at: &outlet[K, V]{node: old.node}}}
 		}
 		return Stream[K, V]{handle[K, V]{top: top, at: redeclare(top, t, opts)}}
@@ -61,11 +59,11 @@ func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Strea
 	d := declare(t, sourceSettings{}, opts)
 	o := d.settings
 	n := top.graph.Add(graph.Source, "source", t.Name)
-	n.Topic, n.Partitioner, n.Own, n.Policy = t.Name, t.Partitioner.flow(), t.own, o.policy
+	n.Topic, n.Partitioner, n.Own, n.Policy = t.Name, t.Partitioner.flow(), t.custom, o.policy
 	n.InnerKey = n.Partitioner.IsInner()
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
 	n.Check = func(n *graph.Node) error { return checkTopic(t, o) }
-	n.Prepare = preparation(t, false)
+	n.Prepare = prepareFunc(t, false)
 	out := &outlet[K, V]{node: n}
 	n.Reader = readerOf(top, n, t, o, out)
 	d.node, d.outlet, d.open = n, out, n.Reader.Open
@@ -74,17 +72,17 @@ func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Strea
 	return Stream[K, V]{handle[K, V]{top: top, at: out}}
 }
 
-// readerOf is how the records of t come out of the node n, to what hangs on out.
+// readerOf returns the reader that decodes the records of t at source node n and pushes them to out.
 func readerOf[K, V any](top *Topology, n *graph.Node, t Topic[K, V], o sourceSettings, out *outlet[K, V]) *graph.Reader {
-	r := &graph.Reader{Strategy: o.watermarks, From: o.from, ID: o.id, Place: placesKeys(top, n, t.Key)}
+	r := &graph.Reader{Strategy: o.watermarks, From: o.from, ID: o.id, Place: partitionLocator(top, n, t.Key)}
 	r.Open = func(task *flow.Task) (flow.Source, error) {
 		next, err := out.build(task)
 		if err != nil {
 			return nil, err
 		}
-		raw := sameBytes(top, t.Key)
-		key, value := reading(n, t.Key, t.Value, raw)
-		if t.time != nil { // it looks at values
+		raw := matchesStateEncoding(top, t.Key)
+		key, value := sourceSerdes(n, t.Key, t.Value, raw)
+		if t.time != nil { // the timestamp extractor needs the decoded value
 			value = t.Value
 		}
 		source := &operator.Source[K, V]{
@@ -106,31 +104,30 @@ func checkTopic[K, V any](t Topic[K, V], o sourceSettings) error {
 	case t.Name == "":
 		return fmt.Errorf("the topic has no name")
 	case t.Key == nil || t.Value == nil:
-		return fmt.Errorf("topic %s has no serde for its keys or for its values: make it with NewTopic", t.Name)
+		return fmt.Errorf("topic %s has no serde for its keys or for its values: create it with NewTopic", t.Name)
 	}
-	if t.own != nil && t.Partitioner != Murmur2 {
-		return fmt.Errorf("topic %s has both a Partitioner and a function that places keys (PartitionBy): leave one out", t.Name)
+	if t.custom != nil && t.Partitioner != Murmur2 {
+		return fmt.Errorf("topic %s has both a Partitioner and a custom partitioner (PartitionBy): remove one of them", t.Name)
 	}
-	return errors.Join(checkPlacing[K, V](t.own), o.watermarks.Validate(), checkPlaces(t.Partitioner.flow(), t.Key))
+	return errors.Join(checkCustomPartitioner[K, V](t.custom), o.watermarks.Validate(), checkInnerKey(t.Partitioner.flow(), t.Key))
 }
 
-// Use encodes every T in state and internal topics with s instead of
-// serde.Default. The choice hangs on the type alone, so that an operator put
-// in later leaves existing state readable. Build refuses a serde.Preparer, as
-// those of a schema registry: state must be readable without one.
+// Use registers s as the serde for type T in state stores and internal topics, instead of serde.Default. The serde
+// depends only on the type, so adding operators later keeps existing state readable. Build rejects a serde.Preparer,
+// such as a schema registry serde, because state must be readable without a registry.
 func (top *Topology) Use[T any](s serde.Serde[T]) {
 	t := reflect.TypeFor[T]()
 	if _, ok := top.serdes[t]; ok {
-		top.graph.Errorf("a serde for %v has been chosen before", t)
+		top.graph.Errorf("a serde for %v is already registered with Use", t)
 	}
 	if serde.PreparerOf(s) != nil {
-		top.graph.Errorf("%s is a serde for topics: state and internal topics must be readable without a schema registry; "+
-			"leave Use out, or choose another serde for %v, as serde.MsgPack or serde.Protobuf", serde.Describe(s), t)
+		top.graph.Errorf("serde %s cannot be passed to Use: state and internal topics must be readable without a schema "+
+			"registry; remove the call, or choose another serde for %v, such as serde.MsgPack or serde.Protobuf", serde.Describe(s), t)
 	}
 	top.serdes[t] = s
 }
 
-// serdeOf is what state and internal topics encode a T with.
+// serdeOf returns the serde for T in state stores and internal topics.
 func serdeOf[T any](top *Topology) (serde.Serde[T], error) {
 	if s, ok := top.serdes[reflect.TypeFor[T]()]; ok {
 		return s.(serde.Serde[T]), nil
@@ -142,14 +139,13 @@ func serdeOf[T any](top *Topology) (serde.Serde[T], error) {
 	return serde.Default[T]()
 }
 
-// sameBytes reports whether keys that were encoded with s are what state would
-// encode them to.
-func sameBytes[K any](top *Topology, s serde.Serde[K]) bool {
+// matchesStateEncoding reports whether s encodes keys to the same bytes as state stores do.
+func matchesStateEncoding[K any](top *Topology, s serde.Serde[K]) bool {
 	own, err := serdeOf[K](top)
 	return err == nil && serde.Canonical(s) && serde.Canonical(own) && serde.Describe(s) == serde.Describe(own)
 }
 
-// A SourceOption configures a source.
+// SourceOption configures how a source topic is read.
 type SourceOption func(*sourceSettings)
 
 type sourceSettings struct {
@@ -159,18 +155,17 @@ type sourceSettings struct {
 	id         string // the header that holds each record's id
 }
 
-// Watermarks sets how a source derives event-time progress: Bounded(0) unless
-// said.
+// Watermarks sets the watermark strategy of a source. The default is watermark.Bounded(0), which allows no out-of-order
+// records.
 func Watermarks(s watermark.Strategy) SourceOption {
 	return func(o *sourceSettings) { o.watermarks = s }
 }
 
-// From starts at the first record not older than at, by the time of the Kafka
-// record, when nothing was committed yet, instead of at the first of all.
+// From sets where a source starts when it has no committed offsets: at the first record with a Kafka timestamp at or
+// after the given time. The default is the earliest offset.
 func From(at time.Time) SourceOption { return func(o *sourceSettings) { o.from = at } }
 
-// OnError sets the policy of a source and of what follows it, up to the next
-// Stream.OnError.
+// OnError sets the error policy of a source and its downstream operators, up to the next [Stream.OnError].
 func OnError(p ErrorPolicy) SourceOption {
 	return func(o *sourceSettings) { o.policy = &p.p }
 }

@@ -5,23 +5,22 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// unread is the serde of what nobody looks at.
-type unread[T any] struct{ serde.Serde[T] }
+// skipDecode wraps the serde of keys or values that no operator reads. Decode returns the zero value.
+type skipDecode[T any] struct{ serde.Serde[T] }
 
 // Decode implements serde.Serde.
-func (unread[T]) Decode([]byte) (nothing T, err error) { return nothing, nil }
+func (skipDecode[T]) Decode([]byte) (zero T, err error) { return zero, nil }
 
-// reading returns what the records of a source are decoded with. What nobody looks
-// at is left alone, if it cannot be bad: where records are counted, decoding them
-// would cost more than the count. Keys are then found by their bytes, if raw says
-// that these are what state has.
-func reading[K, V any](n *graph.Node, key serde.Serde[K], value serde.Serde[V], raw bool) (serde.Serde[K], serde.Serde[V]) {
-	ours := n.Kind == graph.RepartitionSource
-	if n.KeyUnread && raw && (ours || serde.Total(key)) {
-		key = unread[K]{key}
+// sourceSerdes returns the serdes that a source decodes with. Decoding is skipped if no operator reads the result and
+// decoding cannot fail, because it would dominate the cost of a plain count. Keys are skipped only if raw is true,
+// meaning that their bytes can be used directly as state store keys.
+func sourceSerdes[K, V any](n *graph.Node, key serde.Serde[K], value serde.Serde[V], raw bool) (serde.Serde[K], serde.Serde[V]) {
+	internal := n.Kind == graph.RepartitionSource
+	if n.KeyUnread && raw && (internal || serde.Total(key)) {
+		key = skipDecode[K]{key}
 	}
-	if n.ValueUnread && (ours || serde.Total(value)) {
-		value = unread[V]{value}
+	if n.ValueUnread && (internal || serde.Total(value)) {
+		value = skipDecode[V]{value}
 	}
 	return key, value
 }

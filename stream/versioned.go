@@ -11,28 +11,28 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A VersionedTable is what every key's value was, from when to when, as far back
-// as its history reaches.
+// VersionedTable is a table that keeps the history of each key for a retention period, so that values can be looked up
+// as of an event time.
 type VersionedTable[K, V any] struct {
 	h         handle[K, V]
 	retention time.Duration
 	build     func(t *flow.Task) (*operator.Versioned[K, V], error)
 }
 
-// ToVersionedTable keeps the history of every key in the store called name:
-// what its value was at each time since the watermark less retention, and the
-// value before that. Records are ordered by their times, whichever comes first, and
-// of equal times the last counts; tombstones end a value and keep their time. A
-// record older than the watermark that it carries less retention is dropped and
-// counted as late.
+// ToVersionedTable materializes the history of each key in the state store called name. It keeps all versions since the
+// watermark minus retention, and the last version before that.
 //
-// A change reads all of a key's history and rewrites the affected chunks: keep retention short
-// against how often a row changes.
+// Versions are ordered by timestamp regardless of arrival order; for equal timestamps, the last record wins. A
+// tombstone ends the previous version at its timestamp. A record more than retention behind its carried watermark is
+// dropped and counted as late.
+//
+// Each update reads the key's entire history and rewrites the affected chunks, so keep retention short for keys that
+// change often.
 func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.Duration) VersionedTable[K, V] {
 	top := s.h.top
-	n := stateful[K, V](top, "to-versioned-table", name, state.Versions, "", s.h.at.node, nil)
+	n := addStateful[K, V](top, "to-versioned-table", name, state.Versions, "", s.h.at.node, nil)
 	if retention < time.Millisecond || retention%time.Millisecond != 0 {
-		top.graph.Fail(n, fmt.Errorf("history is kept for %v: it must be a positive number of whole milliseconds", retention))
+		top.graph.Fail(n, fmt.Errorf("invalid history retention %v: must be a positive whole number of milliseconds", retention))
 	}
 	n.Store.TTL = retention.Milliseconds()
 	n.Codec, n.Layout = codecOf[K, V](top), state.RowsByVersion()
@@ -47,7 +47,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 	}
 	build := func(t *flow.Task) (*operator.Versioned[K, V], error) {
 		return flow.Memo(t, n.ID, func() (*operator.Versioned[K, V], error) {
-			sp, err := spec[K, V](top, t, n, operator.Fold[V, V]{})
+			sp, err := operatorSpec[K, V](top, t, n, operator.Fold[V, V]{})
 			if err != nil {
 				return nil, err
 			}
@@ -61,41 +61,39 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 		}
 		return gated(s.h.at, n, op.Push), nil
 	})
-	n.Use() // a table is of use by itself: its store can be read
+	n.Use() // no consumer is required, since the store can be queried
 	return VersionedTable[K, V]{h: handle[K, V]{top: top, at: &outlet[K, V]{node: n}}, retention: retention, build: build}
 }
 
-// JoinAsOf pairs each record with the value that its key had in t at the record's
-// own time, in the store called name. A key without value then makes no result.
+// JoinAsOf is an inner temporal join: it joins each record with the version of its key that was valid in t at the
+// record's timestamp. If there was none, the record produces no output.
 //
-// It waits for t: a record leaves when the watermark, which is that of both
-// inputs, is past its time + grace, in the order of times. What comes out is then
-// the same whatever was read first, and a row of t that comes no more than grace
-// behind its watermark is seen by all records since its time. Give the topic of a
-// table that seldom changes an idle timeout, or records wait for its next row.
+// Records are buffered in the state store called name until the combined watermark of both inputs passes their
+// timestamp + grace, and are then emitted in timestamp order. The output therefore does not depend on which input is
+// read first, and includes table updates that arrive up to grace behind the watermark. If the table rarely changes, set
+// an idle timeout on its source; otherwise records wait for its next update.
 //
-// Records keep their key, time and headers. Those without key, tombstones, and
-// those more than grace behind the watermark that they carry are dropped and
-// counted. grace must not be longer than t's history.
+// Results keep the key, timestamp and headers of the record. Records without a key, tombstones and records more than
+// grace behind their carried watermark are dropped and counted. grace must not exceed the retention of t.
 func (s Stream[K, V]) JoinAsOf[V2, R any](name string, t VersionedTable[K, V2], grace time.Duration, f func(V, V2) R) Stream[K, R] {
-	return joinedAsOf(s.h, t, name, grace, true, f, func(v V, row *V2) R { return f(v, *row) })
+	return joinAsOf(s.h, t, name, grace, true, f, func(v V, row *V2) R { return f(v, *row) })
 }
 
-// LeftJoinAsOf is JoinAsOf that also emits a record whose key had no value, with
-// nil.
+// LeftJoinAsOf is like [Stream.JoinAsOf], but keeps records whose key had no value at their timestamp. f receives nil
+// for them.
 func (s Stream[K, V]) LeftJoinAsOf[V2, R any](name string, t VersionedTable[K, V2], grace time.Duration, f func(V, *V2) R) Stream[K, R] {
-	return joinedAsOf(s.h, t, name, grace, false, f, f)
+	return joinAsOf(s.h, t, name, grace, false, f, f)
 }
 
-func joinedAsOf[K, V, V2, O any](
+func joinAsOf[K, V, V2, O any](
 	s handle[K, V], table VersionedTable[K, V2], name string, grace time.Duration, inner bool, user any, f func(V, *V2) O,
 ) Stream[K, O] {
 	top, op := s.top, "left-join-as-of"
 	if inner {
 		op = "join-as-of"
 	}
-	n := stateful[K, V](top, op, name, state.JoinKind, "as-of", s.at.node, nil)
-	given(top, n, user)
+	n := addStateful[K, V](top, op, name, state.JoinKind, "as-of", s.at.node, nil)
+	requireFuncs(top, n, user)
 	out := &outlet[K, O]{node: n}
 	if table.h.top != top {
 		top.graph.Fail(n, errOtherTopology)
@@ -103,7 +101,8 @@ func joinedAsOf[K, V, V2, O any](
 	}
 	n.Parents = append(n.Parents, table.h.at.node)
 	if grace < 0 || grace%time.Millisecond != 0 || grace > table.retention {
-		top.graph.Fail(n, fmt.Errorf("a grace of %v: it must be whole milliseconds, from zero to the table's history of %v",
+		top.graph.Fail(n, fmt.Errorf("invalid grace period %v: must be a whole number of milliseconds between zero and the "+
+			"table's history retention of %v",
 			grace, table.retention))
 	}
 	lost, check := n.WindowLost, n.Check
@@ -117,7 +116,7 @@ func joinedAsOf[K, V, V2, O any](
 	n.WindowLost, n.Windowed, n.Hold = false, false, grace.Milliseconds()
 	n.Grace = grace.Milliseconds()
 	attach(s.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
-		of, err := table.build(t)
+		versions, err := table.build(t)
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +130,7 @@ func joinedAsOf[K, V, V2, O any](
 			return nil, err
 		}
 		return operator.AsOf(t, operator.AsOfSpec[K, V, V2, O]{
-			Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Value: value, Table: of, Grace: grace.Milliseconds(),
+			Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Value: value, Table: versions, Grace: grace.Milliseconds(),
 			Pair: f, Inner: inner, Hold: t.Holds[n.ID], Next: next,
 		})
 	})

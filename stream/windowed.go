@@ -12,73 +12,71 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Windowed is a grouped stream cut into fixed windows.
+// Windowed is a grouped stream with tumbling, hopping or calendar windows, ready to be aggregated.
 type Windowed[K, V any] struct {
 	h    handle[K, V]
 	w    window.Fixed
 	late *lateOutlet[K, V]
 }
 
-// A lateOutlet is where late records leave. The first aggregation of the
-// windows feeds it.
+// lateOutlet is the output for late records. If the windows have several aggregations, only the first feeds it.
 type lateOutlet[K, V any] struct {
 	out  *outlet[K, V]
 	node *graph.Node // the aggregation that feeds it
 }
 
-// Count counts the records of every key and window.
+// Count counts the records of each key and window in the state store called name.
 func (w Windowed[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return inWindows(w, "count", name, countOf[V](), operator.Sliced[K, V, int64], opts)
+	return aggregateWindows(w, "count", name, countOf[V](), operator.Sliced[K, V, int64], opts)
 }
 
-// Reduce combines the values of every key and window.
+// Reduce combines the values of each key and window. f receives the current aggregate and the new value.
 func (w Windowed[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := inWindows(w, "reduce", name, reduceOf(f), nil, opts)
-	given(w.h.top, t.out.node, f)
+	t := aggregateWindows(w, "reduce", name, reduceOf(f), nil, opts)
+	requireFuncs(w.h.top, t.out.node, f)
 	return t
 }
 
-// Aggregate folds the values of every key and window into an A that starts as
-// zero(). add may change its argument and return it.
+// Aggregate folds the values of each key and window with add, starting from zero(), in the state store called name. add
+// may modify and return its first argument.
 func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
-	t := inWindows(w, "aggregate", name, aggregateOf(zero, add, nil), nil, opts)
-	given(w.h.top, t.out.node, zero, add)
+	t := aggregateWindows(w, "aggregate", name, aggregateOf(zero, add, nil), nil, opts)
+	requireFuncs(w.h.top, t.out.node, zero, add)
 	return t
 }
 
-// AggregateMerged is Aggregate for aggregates that can be merged: for windows that
-// overlap, each record is then folded once, and not once for every window that
-// holds it, where only final results are wanted and the windows' size is a
-// multiple of their advance. merge joins what was folded from two stretches of a
-// window, the earlier one first, so that records of different stretches are not
-// seen in the order in which they came; merging with zero() must change nothing.
-// It may change and return either argument.
+// AggregateMerged is like Aggregate, but faster for hopping windows: each record is folded once into a time slice, and
+// slices are merged when a window closes. This optimization applies if only Final is used and the window size is a
+// multiple of the advance.
+//
+// merge combines two partial aggregates, the earlier one first, so records in different slices are not combined in
+// arrival order. It may modify and return either argument. zero() must be the identity of merge.
 func (w Windowed[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := inWindows(w, "aggregate", name, aggregateOf(zero, add, merge), operator.Sliced[K, V, A], opts)
-	given(w.h.top, t.out.node, zero, add, merge)
+	t := aggregateWindows(w, "aggregate", name, aggregateOf(zero, add, merge), operator.Sliced[K, V, A], opts)
+	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }
 
-// Late is the stream of records that arrived after all their windows closed,
-// under the grouping's key. A record that missed only some of its windows was
-// counted in the others and is not in it.
+// Late returns the records that arrived after all their windows had closed, keyed by the grouping key. A record that
+// missed only some of its windows is aggregated in the others and is not included.
 func (w Windowed[K, V]) Late[_ OnDemand]() Stream[K, V] { return lateStream(w.h, w.late) }
 
-// windows is what windows of all kinds say of themselves.
-type windows[W any] interface {
+// windowDefinition has the methods common to all window types.
+type windowDefinition[W any] interface {
 	Grace(time.Duration) W
 	GraceMs() int64
 	Validate() error
 	String() string
 }
 
-// statefulIn is stateful for an aggregation over windows. Their grace may change, and the store stays the same.
-func statefulIn[K, A any, W windows[W]](
+// addWindowStateful is addStateful for a windowed aggregation. The store descriptor omits the grace period, so that
+// changing it keeps the store compatible.
+func addWindowStateful[K, A any, W windowDefinition[W]](
 	top *Topology, w W, op, name, kind string, parent *graph.Node, opts []state.Option,
 ) *graph.Node {
-	n := stateful[K, A](top, op, name, kind, w.Grace(0).String(), parent, opts)
+	n := addStateful[K, A](top, op, name, kind, w.Grace(0).String(), parent, opts)
 	n.Window, n.Grace = w.String(), w.GraceMs()
 	if err := w.Validate(); err != nil {
 		top.graph.Fail(n, err)
@@ -86,37 +84,36 @@ func statefulIn[K, A any, W windows[W]](
 	return n
 }
 
-// opener makes the operator of an aggregation over windows, for one task.
+// opener creates the operator of a windowed aggregation for one task.
 type opener[K, V, A any] func(*flow.Task, operator.Spec[K, V, A], window.Fixed) (flow.Push[K, V], error)
 
-// inWindows adds an aggregation over windows. sliced makes it for windows kept by
-// slices, where the aggregate can be merged; it is nil elsewhere, so that programs
-// are not compiled with what they cannot use.
-func inWindows[K, V, A any](
+// aggregateWindows adds an aggregation over fixed windows. sliced creates the slice-based operator. It is nil for
+// aggregates that cannot be merged, which avoids compiling that operator for them.
+func aggregateWindows[K, V, A any](
 	w Windowed[K, V], op, name string, fold operator.Fold[V, A], sliced opener[K, V, A], opts []state.Option,
 ) WindowedTable[K, A] {
-	n := statefulIn[K, A](w.h.top, w.w, op, name, "window", w.h.at.node, opts)
+	n := addWindowStateful[K, A](w.h.top, w.w, op, name, "window", w.h.at.node, opts)
 	n.Layout = state.RowsByWindow(w.w)
-	whole := n.Store.Window
+	unsliced := n.Store.Window
 	table := windowedTable(w.h, n, w.late, fold, w.w.GraceMs(), func(t *flow.Task, s operator.Spec[K, V, A]) (flow.Push[K, V], error) {
 		if strings.HasSuffix(s.Descriptor.Window, state.BySlices) {
 			return sliced(t, s, w.w)
 		}
 		return operator.Windowed(t, s, w.w)
 	})
-	table.cut.fixed = &w.w
+	table.windows.fixed = &w.w
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
-		if sliced != nil && state.Sliceable(w.w) && table.out.updates == nil && !table.out.looked && table.out.final != nil {
-			n.Store.Window = whole + state.BySlices
+		if sliced != nil && state.Sliceable(w.w) && table.out.updates == nil && !table.out.rowsAccessed && table.out.final != nil {
+			n.Store.Window = unsliced + state.BySlices
 		}
 		return check(n)
 	}
 	return table
 }
 
-// windowedTable hangs an aggregation over windows below h. hold is how far its
-// final results are behind its input.
+// windowedTable attaches a windowed aggregation to h. hold is how far its final results lag the input watermark, in
+// milliseconds.
 func windowedTable[K, V, A any](
 	h handle[K, V], n *graph.Node, late *lateOutlet[K, V], fold operator.Fold[V, A], hold int64,
 	open func(*flow.Task, operator.Spec[K, V, A]) (flow.Push[K, V], error),
@@ -130,17 +127,17 @@ func windowedTable[K, V, A any](
 		}
 	}
 	n.Row, n.Codec = reflect.TypeFor[A](), codecOf[K, A](top)
-	n.Unused = "nothing reads the results: follow it with Final or Updates, and To"
+	n.Unused = "the windowed results are never used: add Final or Updates, followed by To"
 	out := &tableOutlets[K, A]{node: n, changes: &outlet[K, operator.Change[A]]{node: n}}
 	attach(h.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
-		s, err := spec[K, V, A](top, t, n, fold)
+		s, err := operatorSpec[K, V, A](top, t, n, fold)
 		if err != nil {
 			return nil, err
 		}
-		if s.Updates, err = buildOr(out.updates, t); err != nil {
+		if s.Updates, err = buildIfUsed(out.updates, t); err != nil {
 			return nil, err
 		}
-		if s.Final, err = buildOr(out.final, t); err != nil {
+		if s.Final, err = buildIfUsed(out.final, t); err != nil {
 			return nil, err
 		}
 		if len(out.changes.next) > 0 {
@@ -149,7 +146,7 @@ func windowedTable[K, V, A any](
 			}
 		}
 		if first {
-			if s.Late, err = buildOr(late.out, t); err != nil {
+			if s.Late, err = buildIfUsed(late.out, t); err != nil {
 				return nil, err
 			}
 		}
@@ -158,14 +155,14 @@ func windowedTable[K, V, A any](
 	return WindowedTable[K, A]{h: handle[K, A]{top: top}, out: out, hold: hold}
 }
 
-// lateStream returns the stream of late records, after making it if it is new.
+// lateStream returns the stream of late records, creating it on first use.
 func lateStream[K, V any](h handle[K, V], late *lateOutlet[K, V]) Stream[K, V] {
 	if late.out == nil {
 		n := h.top.graph.Add(graph.Output, "late", "", h.at.node)
 		late.out = &outlet[K, V]{node: n, borrowed: operator.ArgumentCopier[V]} // a count does not own its input
 		n.Check = func(n *graph.Node) error {
 			if late.node == nil {
-				return errNothingLate
+				return errLateWithoutAggregation
 			}
 			return nil
 		}
@@ -173,25 +170,24 @@ func lateStream[K, V any](h handle[K, V], late *lateOutlet[K, V]) Stream[K, V] {
 	return Stream[K, V]{handle[K, V]{top: h.top, at: late.out}}
 }
 
-// A WindowedTable is the latest value of every key and window.
+// WindowedTable is the result of a windowed aggregation: the current aggregate of each key and window.
 type WindowedTable[K, V any] struct {
-	h    handle[K, V]
-	out  *tableOutlets[K, V]
-	hold int64
-	cut  cut
+	h       handle[K, V]
+	out     *tableOutlets[K, V]
+	hold    int64
+	windows windowSpec
 }
 
-// Final emits one record for each key and window, when the window closes: at
-// watermark >= end + grace, and for a session at watermark > last + gap +
-// grace. Record.Time is the window's last millisecond; for a session, the time
-// of its last record. Closing does not wait for another record of the key.
+// Final emits one result per key and window when the window closes, without waiting for another record of that key. A
+// window closes at watermark >= end + grace, and a session at watermark > last record + gap + grace. Record.Time is the
+// last millisecond of the window, or the timestamp of the session's last record.
 func (t WindowedTable[K, V]) Final[_ OnDemand]() Stream[K, V] {
 	return t.out.stream(t.h.top, &t.out.final, "final", true, false, t.hold)
 }
 
-// Updates emits rows as they change, the latest of each at every commit. A
-// session that changed its bounds leaves a tombstone for its old window.
-// Record.Time is that of the latest record in it.
+// Updates emits intermediate results: at each commit, the latest aggregate of each changed key and window. When the
+// bounds of a session change, a tombstone is emitted for its old window. Record.Time is the timestamp of the latest
+// record in the window.
 func (t WindowedTable[K, V]) Updates[_ OnDemand]() Stream[K, V] {
 	return t.out.stream(t.h.top, &t.out.updates, "updates", true, true, 0)
 }

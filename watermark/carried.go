@@ -6,23 +6,23 @@ import (
 	"fmt"
 )
 
-// Records that cross a repartition topic carry, in a header, the watermark that their source partition had before them.
-// Its value is a number in base 128, least bits first, whose top bit in each byte but the last is set. The lowest two of
-// its bits are flags; the others are the record's time less the watermark, zigzag-coded. That takes one to three bytes
-// for a record within minutes of its partition's watermark.
+// Each record in a repartition topic has a header with its carried watermark: the watermark of its source partition
+// just before the record was read. The header value is a little-endian base-128 varint. Its two low bits are flags, and
+// the rest is the zigzag-encoded difference between event time and watermark. A difference of a few minutes takes at
+// most three bytes.
 const (
 	carriedNone     = 1 << 0 // there is no watermark; the difference is left at zero
-	carriedMinusOne = 1 << 1 // the record's time is -1, and Kafka was told 0
+	carriedMinusOne = 1 << 1 // the event time is -1, written to Kafka as 0
 
 	carriedFlags = 2                // bits
 	carriedFirst = 7 - carriedFlags // bits of the difference in the first byte
 )
 
-// noTimestamp is what Kafka calls a record without a timestamp. To us it is a time: one millisecond before the epoch.
+// noTimestamp is Kafka's marker for a missing timestamp. In Weir it is a valid event time, 1 ms before the epoch.
 const noTimestamp = -1
 
-// KafkaTime returns the timestamp with which a record at ts is written to an internal topic. That is ts itself, except
-// that Kafka takes -1 for "no timestamp": such a record is written at 0, and its header says so.
+// KafkaTime returns the Kafka timestamp for an internal record with event time ts. It equals ts, except that -1
+// (Kafka's "no timestamp") becomes 0; a flag in the record's watermark header restores it.
 func KafkaTime(ts int64) int64 {
 	if ts == noTimestamp {
 		return 0
@@ -30,8 +30,8 @@ func KafkaTime(ts int64) int64 {
 	return ts
 }
 
-// AppendCarried appends the value of the header of a record at ts that carries the given watermark. The record must be
-// written with the timestamp KafkaTime(ts).
+// AppendCarried appends the header value that encodes the carried watermark of a record with event time ts. The record
+// must be produced with timestamp KafkaTime(ts).
 func AppendCarried(dst []byte, ts, carried int64) []byte {
 	var flags byte
 	if ts == noTimestamp {
@@ -40,7 +40,7 @@ func AppendCarried(dst []byte, ts, carried int64) []byte {
 	if carried == None {
 		return append(dst, flags|carriedNone)
 	}
-	diff := zigzag(ts - carried) // it may wrap, and unwraps when it is read
+	diff := zigzag(ts - carried) // may overflow; decoding reverses the wraparound
 	first := flags | byte(diff<<carriedFlags)&0x7f
 	if diff >>= carriedFirst; diff == 0 {
 		return append(dst, first)
@@ -48,11 +48,11 @@ func AppendCarried(dst []byte, ts, carried int64) []byte {
 	return binary.AppendUvarint(append(dst, first|0x80), diff)
 }
 
-// ParseCarried reads the header of a record that has the timestamp kafkaTs in the topic, and returns the record's true
-// time and the watermark it carries. It accepts exactly what [AppendCarried] writes.
+// ParseCarried decodes a header written by [AppendCarried], given the record's Kafka timestamp. It returns the record's
+// event time and carried watermark, and rejects any other encoding.
 func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 	if len(b) == 0 {
-		return 0, 0, errors.New("watermark: header of the carried watermark is empty")
+		return 0, 0, errors.New("watermark: the record's watermark header is empty")
 	}
 	first := b[0]
 	diff := uint64(first&0x7f) >> carriedFlags
@@ -63,30 +63,30 @@ func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 		diff |= rest << carriedFirst
 	}
 	if r.bad || len(r.b) > 0 || first&carriedNone != 0 && diff != 0 {
-		return 0, 0, fmt.Errorf("watermark: header of the carried watermark is damaged: %x", b)
+		return 0, 0, fmt.Errorf("watermark: the record's watermark header is corrupt: %x", b)
 	}
-	if ts, err = trueTime(first, kafkaTs); err != nil {
+	if ts, err = eventTime(first, kafkaTs); err != nil {
 		return 0, 0, err
 	}
 	if first&carriedNone != 0 {
 		return ts, None, nil
 	}
 	if carried = ts - unzigzag(diff); carried == None {
-		return 0, 0, fmt.Errorf("watermark: header of the carried watermark is damaged: %x", b)
+		return 0, 0, fmt.Errorf("watermark: the record's watermark header is corrupt: %x", b)
 	}
 	return ts, carried, nil
 }
 
-// trueTime returns the time of a record from the flags of its header and its timestamp in the topic.
-func trueTime(flags byte, kafkaTs int64) (int64, error) {
+// eventTime recovers a record's event time from its header flags and Kafka timestamp.
+func eventTime(flags byte, kafkaTs int64) (int64, error) {
 	switch {
 	case flags&carriedMinusOne == 0 && kafkaTs == noTimestamp:
 		return 0, errors.New("watermark: a record of an internal topic has no timestamp; it was not written by this program")
 	case flags&carriedMinusOne == 0:
 		return kafkaTs, nil
 	case kafkaTs != 0:
-		return 0, fmt.Errorf("watermark: a record of an internal topic has the timestamp %d where 0 was written; "+
-			"the topic must keep CreateTime", kafkaTs)
+		return 0, fmt.Errorf("watermark: a record of an internal topic has timestamp %d but was produced with 0; the topic "+
+			"must use message.timestamp.type=CreateTime", kafkaTs)
 	default:
 		return noTimestamp, nil
 	}

@@ -7,23 +7,23 @@ import (
 	"math"
 )
 
-// Progress is what one task upstream of a repartition topic says about its event time.
+// Progress is the watermark and idle status that a task reports to the readers of a repartition topic.
 type Progress struct {
 	Task      int32 // number of the upstream task, in [0, Tasks)
-	Tasks     int32 // number of tasks that its sub-topology has
+	Tasks     int32 // number of tasks in the upstream sub-topology
 	Watermark int64 // milliseconds since the epoch, None or Infinite
-	Idle      bool  // all inputs of the task are idle, and its time does not run on with the clock
+	Idle      bool  // all inputs of the task are idle, and AdvanceWhenIdle is not in effect
 }
 
-// A control record is
+// A watermark record is an ordinary Kafka record, not a Kafka control record. Its payload is
 //
 //	version (1), uvarint number of entries, entries
 //
-// and an entry is
+// and each entry is
 //
 //	uvarint task, uvarint tasks, flags, varint watermark
 //
-// where the watermark is left out if the flags say that there is none. There is one encoding for each list of entries.
+// The watermark is omitted if flagNone is set. Each list of entries has exactly one encoding.
 const (
 	controlVersion = 1
 
@@ -32,8 +32,8 @@ const (
 	minEntry = 3 // bytes of the shortest entry
 )
 
-// AppendControl appends the control record that a worker writes to one partition of a repartition topic: an entry for
-// each of its upstream tasks. Entries that break the rules of [Progress] are written, and refused by [ParseControl].
+// AppendControl appends the payload of a watermark record, which a worker writes to each partition of a repartition
+// topic with one entry per upstream task. It does not validate the entries; [ParseControl] does.
 func AppendControl(dst []byte, ps []Progress) []byte {
 	dst = append(dst, controlVersion)
 	dst = binary.AppendUvarint(dst, uint64(len(ps)))
@@ -54,32 +54,32 @@ func AppendControl(dst []byte, ps []Progress) []byte {
 	return dst
 }
 
-// ParseControl reads a control record. It accepts exactly what [AppendControl] writes for valid entries; anything else,
-// a single byte more or less included, is an error, since a wrong watermark loses records.
+// ParseControl decodes a watermark record written by [AppendControl]. It rejects invalid entries and missing or extra
+// bytes, because a wrong watermark would cause records to be dropped as late.
 func ParseControl(b []byte) ([]Progress, error) {
 	if len(b) == 0 {
-		return nil, errors.New("watermark: control record is empty")
+		return nil, errors.New("watermark record is empty")
 	}
 	if b[0] != controlVersion {
-		return nil, fmt.Errorf("watermark: control record has version %d, this program reads version %d; "+
-			"a newer release wrote to this topic", b[0], controlVersion)
+		return nil, fmt.Errorf("watermark record has version %d, but this program reads version %d; a newer version of Weir "+
+			"wrote to this topic", b[0], controlVersion)
 	}
 	r := reader{b: b[1:]}
 	n := r.uvarint()
 	if n > uint64(len(r.b)/minEntry) {
-		return nil, fmt.Errorf("watermark: control record of %d bytes claims %d entries", len(b), n)
+		return nil, fmt.Errorf("watermark record of %d bytes is too short for its %d entries", len(b), n)
 	}
 	ps := make([]Progress, n)
 	for i := range ps {
 		if err := r.progress(&ps[i]); err != nil {
-			return nil, fmt.Errorf("watermark: control record of %d bytes, entry %d: %w", len(b), i, err)
+			return nil, fmt.Errorf("watermark record of %d bytes, entry %d: %w", len(b), i, err)
 		}
 	}
 	if r.bad {
-		return nil, fmt.Errorf("watermark: control record of %d bytes: %w", len(b), errMalformed)
+		return nil, fmt.Errorf("watermark record of %d bytes: %w", len(b), errMalformed)
 	}
 	if len(r.b) > 0 {
-		return nil, fmt.Errorf("watermark: control record of %d bytes ends with %d bytes that belong to no entry", len(b), len(r.b))
+		return nil, fmt.Errorf("watermark record of %d bytes has %d trailing bytes", len(b), len(r.b))
 	}
 	return ps, nil
 }
@@ -91,7 +91,7 @@ func (r *reader) progress(p *Progress) error {
 	if flags&flagNone == 0 {
 		p.Watermark = r.varint()
 		if p.Watermark == None {
-			r.bad = true // there is a flag for that
+			r.bad = true // None must be encoded with flagNone
 		}
 	}
 	switch {
@@ -100,7 +100,7 @@ func (r *reader) progress(p *Progress) error {
 	case flags > flagIdle|flagNone:
 		return fmt.Errorf("unknown flags %#x", flags)
 	case tasks > math.MaxInt32 || task >= tasks:
-		return fmt.Errorf("task %d of %d", task, tasks)
+		return fmt.Errorf("task number %d is invalid for %d tasks", task, tasks)
 	}
 	p.Task, p.Tasks, p.Idle = int32(task), int32(tasks), flags&flagIdle != 0
 	return nil

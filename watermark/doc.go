@@ -1,26 +1,28 @@
-// Package watermark tracks the progress of event time.
+// Package watermark tracks the progress of event time. Applications need only [Strategy] and [Bounded]; the engine uses
+// the rest.
 //
-// A watermark of w says that no record older than w is expected. It is born in a source partition ([Partition]: the
-// greatest event time seen, less a bound), crosses repartition topics in control records ([AppendControl], [Upstreams])
-// and meets the watermarks of a task's other inputs in a [Merge]. A partition that has nothing to read may be left out of
-// the minimum, but only after it was proved to be at its end ([Idleness]).
+// A watermark w means that no record older than w is expected. Each source [Partition] derives one from its highest
+// event time minus the out-of-order bound. Watermark records propagate it through repartition topics ([AppendControl],
+// [Upstreams]), and [Merge] takes the minimum over the inputs of a task. A partition is excluded from the minimum only
+// once it is confirmed to be idle ([Idleness]).
 //
-// Each record that crosses a repartition topic also carries the watermark of its own source partition ([AppendCarried]),
-// by which it is judged late or not: so the answer depends on the records and not on when they arrive.
+// Each record also has a carried watermark: the watermark of its source partition just before the record was read. It
+// crosses repartition topics in a header ([AppendCarried]) and decides whether the record is late, so lateness depends
+// on the data and not on arrival timing.
 //
-// Everything here is a pure state machine over int64 milliseconds. It reads no clock and starts no goroutine; unless said
-// otherwise the types are not safe for concurrent use, since each belongs to one task.
+// All types are pure state machines over int64 milliseconds; they read no clock and start no goroutines. Unless noted,
+// each value belongs to one task and is not safe for concurrent use.
 package watermark
 
 import "math"
 
-// None is the watermark before anything is known. It is below every time.
+// None means that there is no watermark yet. It is less than every event time.
 const None int64 = math.MinInt64
 
-// Infinite is the watermark at the end of a bounded run. It is above every time.
+// Infinite is the watermark at the end of a bounded run. It is greater than every event time.
 const Infinite int64 = math.MaxInt64
 
-// satAdd returns a+b for b >= 0, or Infinite where the sum is beyond it.
+// satAdd returns a+b for b >= 0, saturating at Infinite.
 func satAdd(a, b int64) int64 {
 	if sum := a + b; sum >= a {
 		return sum

@@ -1,103 +1,102 @@
 package watermark
 
-// Idleness decides when one source partition is idle. Silence alone proves nothing: the broker, the network or this
-// program may be slow. A partition is idle once a question for its end (ListOffsets, high watermark), sent after the idle
-// timeout had run out in silence, was answered with our own position. A record ends it.
+// Idleness detects when a source partition is idle. A lack of records is not enough, because the broker, network or
+// process may just be slow. After the idle timeout passes without records, the caller probes the high watermark with
+// ListOffsets, and the partition is idle if that equals the consumer's position.
 //
-// The proof is renewed for as long as the partition is idle, and idleness ends too when the answer shows that there is
-// something to read, or when no answer comes. A partition that is paused is never idle, and its time of silence begins
-// anew when it is resumed.
+// Probes repeat while the partition is idle. It becomes active again when a record arrives, a probe finds unread data,
+// or a probe gets no response. A paused partition is never idle, and its timeout restarts when it is resumed.
 //
-// Positions are offsets: that of the next record to process, where control records, aborted records and compacted tails
-// that were passed over count as processed. Times are milliseconds of one clock.
+// The position is the offset of the next record to process; skipped transaction markers, aborted records and compacted
+// offsets count as processed. All times are in milliseconds and must come from the same clock.
 type Idleness struct {
-	timeout int64 // ms; 0: never idle
-	now     int64 // when Observe was last called
-	silent  int64 // since when there has been no record
-	sent    int64 // when the last question was sent in this silence, or None
-	asked   int64 // when the first question was sent that has no answer yet, or None
+	timeout      int64 // ms; 0: never idle
+	now          int64 // when Observe was last called
+	quietSince   int64 // start of the current period without records
+	lastProbe    int64 // when the last probe of this period was sent, or None
+	pendingSince int64 // when the oldest unanswered probe was sent, or None
 
 	position int64
-	grown    bool // the position has moved since the last question
+	moved    bool // the position has changed since the last probe
 	idle     bool
 }
 
-// While a partition stays silent, a question is sent one timeout after the last, but within these bounds in milliseconds.
-// The lower one also holds for questions that are sent early.
+// Probes repeat at the idle timeout, clamped to these bounds in milliseconds. The minimum also applies to early probes
+// after the position moved.
 const (
-	askSoonest = 100
-	askLatest  = 5000
+	minProbeInterval = 100
+	maxProbeInterval = 5000
 )
 
-// NewIdleness returns the state of a partition that is taken up at nowMs.
+// NewIdleness returns the idleness detector for a partition that is assigned at nowMs.
 func NewIdleness(s Strategy, nowMs int64) *Idleness {
 	d := &Idleness{timeout: s.IdleMs()}
 	d.restart(nowMs)
 	return d
 }
 
-// restart begins a new time of silence. Questions that are out are forgotten: they were sent before it has run out.
+// restart restarts the idle timeout and invalidates outstanding probes.
 func (d *Idleness) restart(nowMs int64) {
-	d.now, d.silent, d.sent, d.asked, d.grown, d.idle = nowMs, nowMs, None, None, false, false
+	d.now, d.quietSince, d.lastProbe, d.pendingSince, d.moved, d.idle = nowMs, nowMs, None, None, false, false
 }
 
-// Observe tells where the partition stands at nowMs: the position reached, whether there were records since the last
-// call, and whether it is paused. It reports whether a question for the partition's end is to be sent now; the answer
-// goes to [Idleness.Answer]. Call it after every poll, and a few times in every timeout.
+// Observe records the state of the partition at nowMs: its position, whether records arrived since the last call, and
+// whether it is paused. It returns true if the caller should now request the end offset and pass the response to
+// [Idleness.Answer]. Call it after every poll, and several times per idle timeout.
 func (d *Idleness) Observe(nowMs, position int64, gotRecords, paused bool) (send bool) {
 	if d.timeout == 0 {
 		return false
 	}
-	d.grown = d.grown || position != d.position
+	d.moved = d.moved || position != d.position
 	d.position = position
-	if gotRecords || paused || nowMs < d.now { // a clock that was put back has measured nothing
+	if gotRecords || paused || nowMs < d.now { // also restart if the clock moved backward
 		d.restart(nowMs)
 		return false
 	}
 	d.now = nowMs
-	if d.asked != None && nowMs >= satAdd(d.asked, d.interval()) {
+	if d.pendingSince != None && nowMs >= satAdd(d.pendingSince, d.interval()) {
 		d.idle = false
 	}
-	if nowMs < d.due() {
+	if nowMs < d.nextProbe() {
 		return false
 	}
-	if d.asked == None {
-		d.asked = nowMs
+	if d.pendingSince == None {
+		d.pendingSince = nowMs
 	}
-	d.sent, d.grown = nowMs, false
+	d.lastProbe, d.moved = nowMs, false
 	return true
 }
 
-// due returns when to ask next.
-func (d *Idleness) due() int64 {
+// nextProbe returns the time at which the next probe is due.
+func (d *Idleness) nextProbe() int64 {
 	switch {
-	case d.sent == None:
-		return satAdd(d.silent, d.timeout)
-	case d.grown: // if only by control records: the last answer, whatever it was, is out of date
-		return satAdd(d.sent, askSoonest)
+	case d.lastProbe == None:
+		return satAdd(d.quietSince, d.timeout)
+	case d.moved: // the last response is stale, even if only transaction markers were skipped
+		return satAdd(d.lastProbe, minProbeInterval)
 	default:
-		return satAdd(d.sent, d.interval())
+		return satAdd(d.lastProbe, d.interval())
 	}
 }
 
-// interval returns the time between two questions.
+// interval returns the time between probes.
 func (d *Idleness) interval() int64 {
-	return min(max(d.timeout, askSoonest), askLatest)
+	return min(max(d.timeout, minProbeInterval), maxProbeInterval)
 }
 
-// Answer takes the answer to a question into account: when the question was sent, read from the clock no later than that,
-// the partition's end, and the position reached by now. It reports whether the partition is idle. Answers may be late or
-// in another order than the questions. A question that failed has no answer; another is sent in time.
+// Answer handles the response to an end offset request and reports whether the partition is idle. sentAtMs is a clock
+// reading taken no later than the request was sent, and position is the current position. Responses may be delayed or
+// reordered. Do not call it for a failed request; Observe schedules a retry.
 func (d *Idleness) Answer(sentAtMs, endOffset, position int64) bool {
-	if d.asked == None || sentAtMs < d.asked {
+	if d.pendingSince == None || sentAtMs < d.pendingSince {
 		return d.idle
 	}
-	d.asked = None
-	d.idle = endOffset == position && position == d.position // where it moved meanwhile, it may have been by records
+	d.pendingSince = None
+	d.idle = endOffset == position && position == d.position // a position change since Observe may be due to records
 	return d.idle
 }
 
-// Idle reports whether the partition was proved to be idle, and nothing has happened since that puts it in doubt.
+// Idle reports whether the partition is currently confirmed to be idle.
 func (d *Idleness) Idle() bool {
 	return d.idle
 }

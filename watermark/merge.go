@@ -1,27 +1,27 @@
 package watermark
 
-// Merge combines the watermarks of a task's inputs: the minimum over those that are not idle. The result never goes back
-// and never falls below the committed watermark. While all inputs are idle it stays, unless told to [Merge.Advance].
+// Merge computes a task's watermark as the minimum over its non-idle inputs. The result never decreases or falls below
+// the committed watermark. While all inputs are idle, only [Merge.Advance] moves it.
 //
-// The minimum is kept in a tournament, so that one input's progress costs a few comparisons, also if it was the slowest.
+// The minimum is kept in a tournament tree, so each update takes logarithmic time.
 type Merge struct {
-	tree      []int64 // tree[inputs+i] is input i, or Infinite if it is idle; tree[j] = min(tree[2j], tree[2j+1])
-	inputs    []input
-	active    int // inputs that are not idle
-	awaited   int // inputs that are set aside, and have not come to the end of time
-	watermark int64
+	tree       []int64 // tree[inputs+i] is input i, or Infinite if it is idle; tree[j] = min(tree[2j], tree[2j+1])
+	inputs     []input
+	active     int // inputs that are not idle
+	unfinished int // inputs excluded by SetAside that have not reached Infinite
+	watermark  int64
 }
 
-// input is what was last said about one input.
+// input is the last reported state of one input.
 type input struct {
 	watermark int64
 	idle      bool
-	aside     bool
+	excluded  bool
 }
 
-// NewMerge returns a Merge of the given number of inputs, numbered from zero, that stands at committed, the task's
-// watermark in the last commit or None. Each input starts at None, not idle, and holds the result until it is set.
-// A Merge of no inputs stays where it is and counts as idle.
+// NewMerge returns a Merge over the given number of inputs, indexed from zero. It starts at committed, the task's last
+// committed watermark or None. Each input starts active at None, and blocks progress until it is set. A Merge without
+// inputs is idle.
 func NewMerge(inputs int, committed int64) *Merge {
 	m := &Merge{tree: make([]int64, 2*inputs), inputs: make([]input, inputs), active: inputs, watermark: committed}
 	for i := range m.tree {
@@ -33,7 +33,7 @@ func NewMerge(inputs int, committed int64) *Merge {
 	return m
 }
 
-// Set says that the watermark of input i is now w. It is remembered, but without effect, while the input is idle.
+// Set updates the watermark of input i. For an idle input, it takes effect when the input becomes active again.
 func (m *Merge) Set(i int, w int64) {
 	in := &m.inputs[i]
 	if in.watermark == w {
@@ -42,43 +42,43 @@ func (m *Merge) Set(i int, w int64) {
 	in.watermark = w
 	switch {
 	case !in.idle:
-		m.play(i, w)
-	case in.aside && w == Infinite:
-		m.awaited--
-		m.move()
+		m.updateLeaf(i, w)
+	case in.excluded && w == Infinite:
+		m.unfinished--
+		m.raiseToMin()
 	}
 }
 
-// SetIdle says whether input i is idle. An input that is no longer idle takes part with its last watermark.
+// SetIdle marks input i as idle or active. A reactivated input rejoins the minimum with its last watermark.
 func (m *Merge) SetIdle(i int, idle bool) {
 	in := &m.inputs[i]
-	if in.idle == idle || in.aside {
+	if in.idle == idle || in.excluded {
 		return
 	}
 	in.idle = idle
 	if idle {
 		m.active--
-		m.play(i, Infinite)
+		m.updateLeaf(i, Infinite)
 	} else {
 		m.active++
-		m.play(i, in.watermark)
+		m.updateLeaf(i, in.watermark)
 	}
 }
 
-// SetAside lets input i hold nothing back from now on, idle or not: nobody waits for what it may still bring. Only the end
-// of time waits for it, so that by then all has been read.
+// SetAside permanently excludes input i from the minimum. The result still cannot reach [Infinite] before that input
+// does, so a bounded run reads it completely.
 func (m *Merge) SetAside(i int) {
 	m.SetIdle(i, true)
-	if in := &m.inputs[i]; !in.aside {
-		in.aside = true
+	if in := &m.inputs[i]; !in.excluded {
+		in.excluded = true
 		if in.watermark != Infinite {
-			m.awaited++
+			m.unfinished++
 		}
 	}
 }
 
-// play puts w into the leaf of input i, replays its matches up to the first whose winner stays, and moves the result.
-func (m *Merge) play(i int, w int64) {
+// updateLeaf sets the leaf of input i to w, recomputes its ancestors until one is unchanged, and updates the result.
+func (m *Merge) updateLeaf(i int, w int64) {
 	node := len(m.inputs) + i
 	m.tree[node] = w
 	for node > 1 {
@@ -89,12 +89,12 @@ func (m *Merge) play(i int, w int64) {
 		}
 		m.tree[node] = w
 	}
-	m.move()
+	m.raiseToMin()
 }
 
-// move lets the result follow the minimum.
-func (m *Merge) move() {
-	if m.active > 0 && (m.awaited == 0 || m.tree[1] != Infinite) {
+// raiseToMin raises the watermark to the minimum of the active inputs.
+func (m *Merge) raiseToMin() {
+	if m.active > 0 && (m.unfinished == 0 || m.tree[1] != Infinite) {
 		m.watermark = max(m.watermark, m.tree[1])
 	}
 }
@@ -109,14 +109,13 @@ func (m *Merge) Idle() bool {
 	return m.active == 0
 }
 
-// Advance moves the watermark on to the given one, if that is ahead, whatever the inputs say: for time that runs on with
-// the clock while all inputs are idle, and for the end of a bounded run.
+// Advance raises the watermark to the given value regardless of the inputs; it never lowers it. It is used for
+// [Strategy.AdvanceWhenIdle] and at the end of a bounded run.
 func (m *Merge) Advance(to int64) {
 	m.watermark = max(m.watermark, to)
 }
 
-// Holder returns the number of an input that is not idle and has the least watermark, the one that holds the others
-// back, or -1 if all are idle.
+// Holder returns the index of the non-idle input with the lowest watermark, or -1 if all inputs are idle.
 func (m *Merge) Holder() int {
 	if m.active == 0 {
 		return -1

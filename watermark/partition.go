@@ -1,23 +1,23 @@
 package watermark
 
-// Partition tracks the watermark of one source partition: the greatest event time seen, less the strategy's bound.
+// Partition tracks the watermark of one source partition: the highest event time seen, minus the out-of-order bound.
 type Partition struct {
 	watermark int64
-	high      int64 // watermark + bound; only a greater time moves it. At least None + bound, so that no difference wraps
+	high      int64 // watermark + bound; at least None + bound, so that subtracting bound cannot overflow
 	bound     int64
 	ahead     int64 // 0: no limit
 }
 
-// NewPartition returns the tracker of a partition whose watermark stood at committed in the last commit, or None. The
-// strategy must be valid.
+// NewPartition returns a tracker that starts at committed, the partition's last committed watermark or None. s must be
+// valid.
 func NewPartition(s Strategy, committed int64) *Partition {
 	p := &Partition{bound: s.BoundMs(), ahead: s.MaxAheadMs()}
 	p.Restore(committed)
 	return p
 }
 
-// Observe takes the event time of the next record into account. Call it after the record was given the watermark that it
-// carries, which is the one before it. The watermark never goes back, and no record moves it to [Infinite].
+// Observe advances the watermark for a record with event time ts. Read the record's carried watermark with Watermark
+// before this call. The watermark never decreases, and no record can move it to [Infinite].
 func (p *Partition) Observe(ts int64) {
 	if ts > p.high {
 		p.high = min(ts, Infinite-1)
@@ -30,13 +30,14 @@ func (p *Partition) Watermark() int64 {
 	return p.watermark
 }
 
-// TooFarAhead reports whether a record at ts is further ahead of the clock, at now, than the strategy's MaxAhead allows.
-// Such a record must not be observed.
+// TooFarAhead reports whether ts is further ahead of the wall-clock time nowMs than [Strategy.MaxAhead] allows. Such a
+// timestamp must not be passed to Observe.
 func (p *Partition) TooFarAhead(ts, nowMs int64) bool {
 	return p.ahead > 0 && ts > satAdd(nowMs, p.ahead)
 }
 
-// Restore sets the watermark to w, backwards if need be: after an abort, to what the last commit holds.
+// Restore resets the watermark to w, even if that is lower. It returns to the committed watermark after a transaction
+// aborts.
 func (p *Partition) Restore(w int64) {
 	p.watermark = w
 	p.high = satAdd(w, p.bound)

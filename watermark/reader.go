@@ -5,10 +5,10 @@ import (
 	"errors"
 )
 
-// errMalformed says that bytes are cut short, or are not the shortest form of what they mean.
-var errMalformed = errors.New("malformed number: the bytes are cut short or damaged")
+// errMalformed reports a truncated or non-minimal varint.
+var errMalformed = errors.New("malformed varint: the data is truncated or corrupt")
 
-// reader takes numbers from the front of b. After the first that is malformed, bad is set and all others are zero.
+// reader consumes numbers from b. After a malformed number, bad is set and all reads return zero.
 type reader struct {
 	b   []byte
 	bad bool

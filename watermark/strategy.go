@@ -7,54 +7,54 @@ import (
 	"time"
 )
 
-// Strategy says how the watermarks of a source come from the timestamps of its records. The zero Strategy is Bounded(0).
-// A Strategy is a small immutable value, comparable with == and safe for concurrent use. All its durations are whole
-// milliseconds.
+// Strategy defines how a source derives watermarks from record timestamps. The zero value equals Bounded(0). All
+// durations must be whole milliseconds. A Strategy is immutable, comparable with == and safe for concurrent use.
 type Strategy struct {
 	bound, idle, ahead time.Duration
 	advance            bool
 }
 
-// Bounded tolerates records of one partition that are at most d out of order: the watermark of a partition is the
-// greatest time seen in it, less d. A record that is further behind may be late.
+// Bounded returns a strategy that tolerates records up to d out of order within a partition: the partition's watermark
+// is its highest event time minus d. Older records may be late.
 func Bounded(d time.Duration) Strategy {
 	return Strategy{bound: d}
 }
 
-// Idle lets a partition stop holding the watermark back once it has been silent for d and was then proved to have been
-// read to its end. Zero, the default, means never: a partition without records holds its task's windows open.
+// Idle sets the idle timeout. A partition that has delivered no records for d, and is confirmed to be fully consumed,
+// stops holding back the watermark. With the default of zero, a partition is never idle, so an empty partition keeps
+// its task's windows open.
 func (s Strategy) Idle(d time.Duration) Strategy {
 	s.idle = d
 	return s
 }
 
-// AdvanceWhenIdle lets event time run on with the clock while every input of a task is idle, so that its last windows
-// close. It needs [Strategy.Idle]. Results then depend on when records arrive.
+// AdvanceWhenIdle advances the watermark with the wall clock while all inputs of a task are idle, so that the last
+// windows close. It requires [Strategy.Idle], and makes results depend on when records arrive.
 func (s Strategy) AdvanceWhenIdle() Strategy {
 	s.advance = true
 	return s
 }
 
-// MaxAhead hands a record whose time is ahead of the clock by more than d to the source's error policy, before it can
-// move the watermark. Zero, the default, means that a record may be any time ahead.
+// MaxAhead rejects records with a timestamp more than d ahead of the wall clock. They are handled by the source's error
+// policy and do not move the watermark. The default of zero means no limit.
 func (s Strategy) MaxAhead(d time.Duration) Strategy {
 	s.ahead = d
 	return s
 }
 
-// BoundMs returns the bound in milliseconds.
+// BoundMs returns the out-of-order bound in milliseconds.
 func (s Strategy) BoundMs() int64 { return s.bound.Milliseconds() }
 
 // IdleMs returns the idle timeout in milliseconds, or 0 for never.
 func (s Strategy) IdleMs() int64 { return s.idle.Milliseconds() }
 
-// Advances reports whether time runs on with the clock while all inputs are idle.
+// Advances reports whether [Strategy.AdvanceWhenIdle] is set.
 func (s Strategy) Advances() bool { return s.advance }
 
-// MaxAheadMs returns how far a record may be ahead of the clock in milliseconds, or 0 for any distance.
+// MaxAheadMs returns the [Strategy.MaxAhead] limit in milliseconds, or 0 for no limit.
 func (s Strategy) MaxAheadMs() int64 { return s.ahead.Milliseconds() }
 
-// Validate returns what is wrong with the strategy, joined, or nil.
+// Validate returns all problems with the strategy as one joined error, or nil.
 func (s Strategy) Validate() error {
 	var errs []error
 	for _, part := range []struct {

@@ -2,50 +2,49 @@ package window
 
 import "math"
 
-// First returns the start of the earliest window that holds ts. All times are milliseconds since the epoch. The windows
-// that hold ts, earliest first, are
+// First returns the start of the earliest window that contains ts. All times are in Unix milliseconds. To iterate over
+// the windows that contain ts:
 //
 //	for start := f.First(ts); start <= ts; start = f.Next(start) { ... f.EndOf(start) ... }
 //
-// ts is any int64 below math.MaxInt64, which is no time but the end of time (the loop would not end). Windows that would
-// begin before math.MinInt64 do not exist; for a time that is in no window, First(ts) > ts. Ends beyond math.MaxInt64
-// stand at it.
+// ts must be less than math.MaxInt64, or the loop would not end. Windows that would start before math.MinInt64 do not
+// exist; if no window contains ts, First(ts) > ts. Window ends are capped at math.MaxInt64.
 func (f Fixed) First(ts int64) int64 {
 	last := f.Last(ts)
-	if f.back == 0 {
+	if f.lookback == 0 {
 		return last
 	}
 	return f.firstOf(ts, last)
 }
 
-// firstOf returns the earliest start of the overlapping windows that hold ts, given the latest.
+// firstOf returns the start of the earliest hopping window that contains ts, given the start of the latest.
 func (f Fixed) firstOf(ts, last int64) int64 {
-	first := last - f.back
+	first := last - f.lookback
 	if ts-first >= f.size {
-		first += f.advance // size is no multiple of advance, and ts is past the end of that window
+		first += f.advance // size is not a multiple of advance, and ts is past the end of that window
 	}
 	if first > ts {
-		return f.Last(math.MinInt64) // wrapped: begin with the first window that exists
+		return f.Last(math.MinInt64) // underflow: use the first window that exists
 	}
 	return first
 }
 
-// Last returns the start of the latest window that holds ts. It is First(ts) unless windows overlap.
+// Last returns the start of the latest window that contains ts. It equals First(ts) unless windows overlap.
 func (f Fixed) Last(ts int64) int64 {
 	if f.advance <= 0 {
 		return f.calendarStart(ts)
 	}
-	into := ts%f.advance - f.offset // both at most one advance away from zero: two corrections make it positive
+	into := ts%f.advance - f.offset // greater than -2*advance, so two branch-free corrections make it non-negative
 	into += f.advance & (into >> 63)
 	into += f.advance & (into >> 63)
 	start := ts - into
 	if start > ts {
-		start += f.advance // wrapped: the window of ts does not exist
+		start += f.advance // underflow: no window contains ts
 	}
 	return start
 }
 
-// Next returns the start of the window that follows the one that starts at start, or math.MaxInt64 if there is none.
+// Next returns the start of the next window after start, or math.MaxInt64 if there is none.
 func (f Fixed) Next(start int64) int64 {
 	if f.advance <= 0 {
 		return f.calendarEnd(start)
@@ -53,7 +52,7 @@ func (f Fixed) Next(start int64) int64 {
 	return satAdd(start, f.advance)
 }
 
-// EndOf returns the end of the window that starts at start: the first millisecond that is not in it.
+// EndOf returns the exclusive end of the window with the given start.
 func (f Fixed) EndOf(start int64) int64 {
 	if f.advance <= 0 {
 		return f.calendarEnd(start)
@@ -61,13 +60,12 @@ func (f Fixed) EndOf(start int64) int64 {
 	return satAdd(start, f.size)
 }
 
-// ClosesAt returns the watermark at which the window that starts at start closes: its end plus the grace.
+// ClosesAt returns the watermark that closes the window with the given start: its end plus the grace period.
 func (f Fixed) ClosesAt(start int64) int64 {
 	return satAdd(f.EndOf(start), f.grace)
 }
 
-// Late reports whether a record that carries the given watermark is too late for the window that starts at start: the
-// window closes at or before that watermark.
+// Late reports whether the window with the given start is already closed at a record's carried watermark.
 func (f Fixed) Late(start, carried int64) bool {
 	return f.ClosesAt(start) <= carried
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Unit is a unit of the calendar.
+// Unit is the length of a [Calendar] window.
 type Unit uint8
 
-// The units. Weeks start on Monday, quarters on the first of January, April, July and October.
+// Calendar units. Weeks start on Monday, and quarters on the first of January, April, July and October.
 const (
 	Day Unit = iota + 1
 	Week
@@ -27,11 +27,11 @@ func (u Unit) String() string {
 	return names[u]
 }
 
-// maxCalendar bounds the times for which a calendar has windows, in milliseconds on either side of the epoch: a hundred
-// million days, so that no step of the calendar's arithmetic leaves the range of an int64.
+// maxCalendar limits calendar windows to 100 million days on either side of the epoch, so that the arithmetic cannot
+// overflow int64.
 const maxCalendar = 100_000_000 * dayMs
 
-// calendarStart returns the start of the calendar window that holds ts.
+// calendarStart returns the start of the calendar window that contains ts.
 func (f Fixed) calendarStart(ts int64) int64 {
 	if !f.hasCalendar() || ts > maxCalendar {
 		return math.MaxInt64
@@ -56,22 +56,22 @@ func (f Fixed) calendarEnd(start int64) int64 {
 	return end
 }
 
-// hasCalendar reports whether f has what calendar arithmetic needs. An f that Validate refuses has no windows.
+// hasCalendar reports whether f has a valid unit and a time zone.
 func (f Fixed) hasCalendar() bool {
 	return f.unit >= Day && f.unit <= Year && f.zone != nil
 }
 
-// locate returns the first day of the unit that holds ts, counted from 1970-01-01, and the instant at which it starts.
+// locate returns the first day (since 1970-01-01) and the start time of the calendar unit that contains ts.
 //
-// The unit is the last one that has started at or before ts, whatever the local date of ts is: where a clock is put
-// back across midnight a local date comes twice, and windows must follow each other all the same.
+// That unit is the last one that started at or before ts, regardless of the local date. This keeps windows contiguous
+// when the clock is set back across midnight and a date repeats.
 func (f Fixed) locate(ts int64) (day, start int64) {
 	t := time.UnixMilli(ts).In(f.zone)
 	ahead := offsetMs(t)
 	day = f.unit.floor(floorDiv(ts+ahead-f.offset, dayMs))
 	start = day*dayMs + f.offset - ahead
 	if from, _ := t.ZoneBounds(); from.IsZero() || start-from.UnixMilli() >= 2*dayMs {
-		return day, start // the clock has not changed since well before the start: nothing can move it
+		return day, start // fast path: no zone transition near or after the start
 	}
 	for {
 		next := f.unit.next(day)
@@ -82,8 +82,8 @@ func (f Fixed) locate(ts int64) (day, start int64) {
 	}
 }
 
-// startOfDay returns the first instant at which the local clock shows the day's midnight plus the offset, or more. That
-// is later than the reading itself where the clock jumps over it, and the first of two where the clock shows it twice.
+// startOfDay returns the first instant at which local time is at or after the day's midnight plus the offset. If a zone
+// transition skips that time, it returns the transition; if the time occurs twice, it returns the first occurrence.
 func (f Fixed) startOfDay(day int64) int64 {
 	reading := day*dayMs + f.offset
 	t := time.UnixMilli(reading - 2*dayMs).In(f.zone) // no zone is two days ahead
@@ -103,9 +103,9 @@ func (f Fixed) startOfDay(day int64) int64 {
 	}
 }
 
-// endOfDayUTC returns the midnight after t in UTC, in t's zone. It helps startOfDay out where time.ZoneBounds reports an
-// end that is not after t: on 31 December of leap years for which a zone has no table but only a rule, since Go lets the
-// rule's year end after 365 days. No rule changes a clock on that day.
+// endOfDayUTC returns the next UTC midnight after t, in t's location. It works around time.ZoneBounds returning an end
+// that is not after t. That happens on 31 December of leap years covered only by a zone's rule, because Go ends the
+// rule's year after 365 days. No rule has a transition on that day.
 func endOfDayUTC(t time.Time) time.Time {
 	return t.UTC().Truncate(24 * time.Hour).Add(24 * time.Hour).In(t.Location())
 }

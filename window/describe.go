@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// Validate returns what is wrong with the description, joined, or nil. A description that it refuses must not be used;
-// it assigns records to no window or to wrong ones, but never panics.
+// Validate returns all problems with the window definition as one joined error, or nil. An invalid definition must not
+// be used: it never panics, but assigns records to the wrong windows or to none.
 func (f Fixed) Validate() error {
 	var errs []error
 	if f.calendar {
-		errs = f.calendarFaults()
+		errs = f.validateCalendar()
 	} else {
-		errs = f.gridFaults()
+		errs = f.validateSizes()
 	}
 	if f.grace < 0 {
 		errs = append(errs, fmt.Errorf("window: grace %v is negative", duration(f.grace)))
 	}
-	return errors.Join(append(errs, f.cut.faults()...)...)
+	return errors.Join(append(errs, f.fractional.validate()...)...)
 }
 
-// gridFaults checks tumbling and hopping windows.
-func (f Fixed) gridFaults() []error {
+// validateSizes checks tumbling and hopping windows.
+func (f Fixed) validateSizes() []error {
 	if f.size <= 0 {
-		return []error{fmt.Errorf("window: size %v is not at least one millisecond", duration(f.size))}
+		return []error{fmt.Errorf("window: size %v must be at least one millisecond", duration(f.size))}
 	}
 	if f.advance <= 0 {
-		return []error{fmt.Errorf("window: advance %v is not at least one millisecond", duration(f.advance))}
+		return []error{fmt.Errorf("window: advance %v must be at least one millisecond", duration(f.advance))}
 	}
 	if f.advance > f.size {
 		return []error{fmt.Errorf("window: advance %v is greater than size %v, so records between two windows would be lost",
@@ -37,14 +37,14 @@ func (f Fixed) gridFaults() []error {
 	return nil
 }
 
-// calendarFaults checks calendar windows.
-func (f Fixed) calendarFaults() (errs []error) {
+// validateCalendar checks calendar windows.
+func (f Fixed) validateCalendar() (errs []error) {
 	if f.unit < Day || f.unit > Year {
-		errs = append(errs, fmt.Errorf("window: %v is no unit of the calendar; use Day, Week, Month, Quarter or Year", f.unit))
+		errs = append(errs, fmt.Errorf("window: %v is not a calendar unit; use Day, Week, Month, Quarter or Year", f.unit))
 	}
 	switch f.zone {
 	case nil:
-		errs = append(errs, errors.New("window: calendar has no zone; use time.UTC or time.LoadLocation"))
+		errs = append(errs, errors.New("window: calendar has no time zone; use time.UTC or time.LoadLocation"))
 	case time.Local:
 		errs = append(errs, errors.New(
 			"window: calendar in time.Local depends on the machine it runs on; name the zone with time.LoadLocation"))
@@ -52,8 +52,8 @@ func (f Fixed) calendarFaults() (errs []error) {
 	return errs
 }
 
-// faults returns an error for each duration that had to be cut.
-func (c cuts) faults() (errs []error) {
+// validate returns an error for each duration that was not a whole number of milliseconds.
+func (c fractionalFlags) validate() (errs []error) {
 	for i, name := range []string{"size", "advance", "offset", "grace"} {
 		if c&(1<<i) != 0 {
 			errs = append(errs, fmt.Errorf("window: %s is not a whole number of milliseconds", name))
@@ -62,8 +62,8 @@ func (c cuts) faults() (errs []error) {
 	return errs
 }
 
-// String describes the windows, as in "tumbling 1m0s offset 3s grace 30s". Equal descriptions mean equal windows, and
-// the form is stable: it is recorded beside the state that was built with it.
+// String returns a description such as "tumbling 1m0s offset 3s grace 30s". Equal descriptions mean equal windows. The
+// format is stable because it is stored with the state.
 func (f Fixed) String() string {
 	var b strings.Builder
 	switch {
@@ -83,8 +83,7 @@ func (f Fixed) String() string {
 	return b.String()
 }
 
-// describeZone returns the zone's name. A zone whose clock never changes may have been made by hand, with any name, so
-// its distance from UTC is given too.
+// describeZone returns the name of zone. For a fixed zone, whose name is arbitrary, it adds the UTC offset.
 func describeZone(zone *time.Location) string {
 	if zone == nil {
 		return "without zone"

@@ -1,20 +1,21 @@
-// Package window describes event-time windows: fixed windows (tumbling, hopping, calendar), sessions, and windows that slide.
+// Package window defines event-time windows: fixed (tumbling, hopping and calendar), session, cumulative and sliding.
 //
-// Everything here is a pure function of times. A description such as Tumbling(time.Minute).Grace(5*time.Second) is a
-// value; the engine asks it which windows a timestamp belongs to and when a window closes. Times are milliseconds
-// since the epoch, may be negative, and appear as time.Time only in [Span], at the user's edge.
+// A definition such as Tumbling(time.Minute).Grace(5*time.Second) is an immutable value. The engine calls its methods
+// to assign timestamps to windows and to find when a window closes. Timestamps are in Unix milliseconds and may be
+// negative; [Span] converts them to time.Time.
 //
-// # Rules
+// # Semantics
 //
-// A fixed window is half-open: [start, end). It closes when the watermark reaches end + grace. A record whose own
-// window is closed is late. Windows are aligned to the epoch plus the offset, also before the epoch.
+// A fixed window is the half-open interval [start, end), aligned to the epoch plus its offset. It closes when the
+// watermark reaches end + grace. A record is late for a window that is closed at its carried watermark, the watermark
+// of its source partition when it was read.
 //
-// A session is the closed interval [first, last] of record times. A record joins it when it is at most one gap away
-// from either edge, the gap itself included. It closes when the watermark passes last + gap + grace. The two rules
-// agree: as long as a record could still join, the session is open.
+// A session is the closed interval [first, last] of its record timestamps. A record joins it if it is at most one gap
+// from either end. It closes when the watermark passes last + gap + grace, so it stays open as long as a record could
+// still join.
 //
-// Cumulative windows grow step by step within a fixed one: [start, start + n steps). They close as fixed windows do.
+// Cumulative windows are the intervals [start, start + n*step) within a fixed window, and close like fixed windows.
 //
-// A window that slides is the closed interval [last - size, last]. There is one for each distinct set of records of a key
-// that such an interval can hold. It closes when the watermark passes last + grace.
+// A sliding window is the closed interval [last - size, last]. There is one for each distinct set of a key's records
+// that such an interval can contain. It closes when the watermark passes last + grace.
 package window

@@ -6,70 +6,72 @@ import (
 	"time"
 )
 
-// Growing describes cumulative windows: within each of some windows that follow each other, such as days, there is one
-// window for each step, as for each hour. They all begin where the whole one does, and end one step later each, the last
-// with the whole. Make one with [Cumulative]; the zero Growing is refused by [Growing.Validate].
+// Growing defines cumulative windows, like Flink's CUMULATE. Each period, such as a day, has one window per step, such
+// as an hour. All start at the beginning of the period, and each ends one step later than the previous one. Create one
+// with [Cumulative]; the zero value is invalid.
 //
-// A Growing is a small immutable value, safe for concurrent use.
+// A Growing is immutable and safe for concurrent use.
 type Growing struct {
-	whole Fixed
-	step  int64 // ms
-	cut   cuts
+	period     Fixed
+	step       int64 // ms
+	fractional fractionalFlags
 }
 
-// Cumulative lets windows grow by step within each window of whole, which is made by [Tumbling] or [Calendar].
-// Cumulative(time.Hour, Calendar(Day, zone)) is a day's total so far, each hour. A tumbling window must be a multiple of
-// step; the last step of a calendar's window ends with that. Offset and Grace are those of whole.
-func Cumulative(step time.Duration, whole Fixed) Growing {
-	return Growing{whole: whole, step: step.Milliseconds(), cut: cuts(0).with(cutAdvance, step)}
+// Cumulative returns windows that grow by step within each period, which must come from [Tumbling] or [Calendar]. For
+// example, Cumulative(time.Hour, Calendar(Day, zone)) gives a day-to-date total every hour. A tumbling period must be a
+// multiple of step; in a calendar period, the last step may be shorter. The offset and grace period are taken from
+// period.
+func Cumulative(step time.Duration, period Fixed) Growing {
+	return Growing{period: period, step: step.Milliseconds(), fractional: fractionalFlags(0).with(fractionalAdvance, step)}
 }
 
-// Steps returns the steps by which windows grow, as windows that follow each other and close when the window does that
-// ends with them.
+// Steps returns the individual steps as adjacent fixed windows. Each closes together with the cumulative window that
+// has the same end.
 func (g Growing) Steps() Fixed {
-	steps := g.whole
-	if g.whole.calendar {
+	steps := g.period
+	if g.period.calendar {
 		steps.step = g.step
 		return steps
 	}
-	steps = Tumbling(duration(g.step)).Offset(duration(g.whole.offset))
-	steps.grace = g.whole.grace
+	steps = Tumbling(duration(g.step)).Offset(duration(g.period.offset))
+	steps.grace = g.period.grace
 	return steps
 }
 
-// Start returns the start of the windows that hold ts: that of the whole window.
-func (g Growing) Start(ts int64) int64 { return g.whole.Last(ts) }
+// Start returns the start of the period that contains ts, which is the start of all its cumulative windows.
+func (g Growing) Start(ts int64) int64 { return g.period.Last(ts) }
 
-// Grace is that of the whole window, as in [Fixed.Grace].
+// Grace sets the grace period of the windows; see [Fixed.Grace].
 func (g Growing) Grace(d time.Duration) Growing {
-	g.whole = g.whole.Grace(d)
+	g.period = g.period.Grace(d)
 	return g
 }
 
-// GraceMs returns the grace in milliseconds.
-func (g Growing) GraceMs() int64 { return g.whole.grace }
+// GraceMs returns the grace period in milliseconds.
+func (g Growing) GraceMs() int64 { return g.period.grace }
 
-// Validate returns what is wrong with the description, joined, or nil. A description that it refuses must not be used.
+// Validate returns all problems with the window definition as one joined error, or nil. An invalid definition must not
+// be used.
 func (g Growing) Validate() error {
-	errs := []error{g.whole.Validate()}
+	errs := []error{g.period.Validate()}
 	if g.step <= 0 {
-		errs = append(errs, fmt.Errorf("window: step %v is not at least one millisecond", duration(g.step)))
+		errs = append(errs, fmt.Errorf("window: step %v must be at least one millisecond", duration(g.step)))
 	}
-	if g.cut&cutAdvance != 0 {
+	if g.fractional&fractionalAdvance != 0 {
 		errs = append(errs, errors.New("window: step is not a whole number of milliseconds"))
 	}
 	switch {
-	case g.whole.calendar || errs[0] != nil || g.step <= 0:
-	case g.whole.size != g.whole.advance:
-		errs = append(errs, fmt.Errorf("window: cumulative windows grow within windows that follow each other, and those of %v overlap", g.whole))
-	case g.whole.size%g.step != 0:
-		errs = append(errs, fmt.Errorf("window: size %v is no multiple of step %v", duration(g.whole.size), duration(g.step)))
+	case g.period.calendar || errs[0] != nil || g.step <= 0:
+	case g.period.size != g.period.advance:
+		errs = append(errs, fmt.Errorf("window: cumulative windows need a tumbling or calendar period, but the windows of %v overlap", g.period))
+	case g.period.size%g.step != 0:
+		errs = append(errs, fmt.Errorf("window: size %v is not a multiple of step %v", duration(g.period.size), duration(g.step)))
 	}
 	return errors.Join(errs...)
 }
 
-// String describes the windows, as in "cumulative 1h0m0s in tumbling 24h0m0s grace 30s". Equal descriptions mean equal
-// windows, and the form is stable: it is recorded beside the state that was built with it.
+// String returns a description such as "cumulative 1h0m0s in tumbling 24h0m0s grace 30s". Equal descriptions mean equal
+// windows. The format is stable because it is stored with the state.
 func (g Growing) String() string {
-	return fmt.Sprintf("cumulative %v in %v", duration(g.step), g.whole)
+	return fmt.Sprintf("cumulative %v in %v", duration(g.step), g.period)
 }

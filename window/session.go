@@ -6,26 +6,27 @@ import (
 	"time"
 )
 
-// Session describes windows that follow the data: records of one key that are at most one gap apart belong to one
-// session. Make one with [Gap]; the zero Session is refused by [Session.Validate].
+// Session defines session windows: records of a key that are at most one inactivity gap apart belong to the same
+// session. Create one with [Gap]; the zero value is invalid.
 //
-// A session is the closed interval [first, last] of the times of its records; its [Span] ends one millisecond after
-// last. A Session is a small immutable value, comparable with == and safe for concurrent use.
+// A session is the closed interval [first, last] of its record timestamps, so its [Span] ends at last + 1 ms. A Session
+// is immutable, comparable with == and safe for concurrent use.
 type Session struct {
-	gap   int64 // ms
-	grace int64 // ms
-	cut   cuts
+	gap        int64 // ms
+	grace      int64 // ms
+	fractional fractionalFlags
 }
 
-// Gap groups records that are at most d apart, d itself included. It must be a positive number of whole milliseconds.
+// Gap returns session windows with inactivity gap d. Records exactly d apart are in the same session. d must be a
+// positive whole number of milliseconds.
 func Gap(d time.Duration) Session {
-	return Session{gap: d.Milliseconds(), cut: cuts(0).with(cutSize, d)}
+	return Session{gap: d.Milliseconds(), fractional: fractionalFlags(0).with(fractionalSize, d)}
 }
 
-// Grace keeps each session open for d, in whole milliseconds, after the watermark has passed its last record by the gap.
-// It is zero unless said.
+// Grace sets the grace period: each session stays open for d after the watermark passes its last record plus the gap. d
+// must be whole milliseconds. The default is zero.
 func (s Session) Grace(d time.Duration) Session {
-	s.cut = s.cut.with(cutGrace, d)
+	s.fractional = s.fractional.with(fractionalGrace, d)
 	s.grace = d.Milliseconds()
 	return s
 }
@@ -33,45 +34,45 @@ func (s Session) Grace(d time.Duration) Session {
 // GapMs returns the gap in milliseconds.
 func (s Session) GapMs() int64 { return s.gap }
 
-// GraceMs returns the grace in milliseconds.
+// GraceMs returns the grace period in milliseconds.
 func (s Session) GraceMs() int64 { return s.grace }
 
-// Touches reports whether a record at ts belongs to the session [first, last], or to one that would be merged with it:
-// ts is inside it, or at most one gap away from one of its edges.
+// Touches reports whether a record at ts would join the session [first, last]: ts is inside it, or at most one gap from
+// either end.
 func (s Session) Touches(first, last, ts int64) bool {
 	return satSub(first, s.gap) <= ts && ts <= satAdd(last, s.gap)
 }
 
-// ClosesAt returns the watermark at which the session whose last record is at last closes. It closes as soon as no
-// record at the watermark or after it could touch it, and the grace has passed: at last + gap + grace + 1.
+// ClosesAt returns the watermark that closes a session whose latest timestamp is last: last + gap + grace + 1.
 func (s Session) ClosesAt(last int64) int64 {
 	return satAdd(satAdd(satAdd(last, s.gap), s.grace), 1)
 }
 
-// Late reports whether the session whose last record is at last is closed for a record that carries the given
-// watermark. The record is late if any session that it touches is closed for it; if it touches none, if a session of
-// its own would be, whose last record it is.
+// Late reports whether a session whose latest timestamp is last is already closed at a record's carried watermark. A
+// record is late if this holds for any session that it would join or, if it joins none, for the new session that it
+// would start.
 func (s Session) Late(last, carried int64) bool {
 	return s.ClosesAt(last) <= carried
 }
 
-// Validate returns what is wrong with the description, joined, or nil. A description that it refuses must not be used.
+// Validate returns all problems with the window definition as one joined error, or nil. An invalid definition must not
+// be used.
 func (s Session) Validate() error {
 	var errs []error
 	if s.gap <= 0 {
-		errs = append(errs, fmt.Errorf("window: session gap %v is not at least one millisecond", duration(s.gap)))
+		errs = append(errs, fmt.Errorf("window: session gap %v must be at least one millisecond", duration(s.gap)))
 	}
 	if s.grace < 0 {
 		errs = append(errs, fmt.Errorf("window: grace %v is negative", duration(s.grace)))
 	}
-	if s.cut&cutSize != 0 {
+	if s.fractional&fractionalSize != 0 {
 		errs = append(errs, errors.New("window: session gap is not a whole number of milliseconds"))
 	}
-	return errors.Join(append(errs, (s.cut & cutGrace).faults()...)...)
+	return errors.Join(append(errs, (s.fractional & fractionalGrace).validate()...)...)
 }
 
-// String describes the sessions, as in "session gap 30m0s grace 1m0s". Equal descriptions mean equal sessions, and the
-// form is stable: it is recorded beside the state that was built with it.
+// String returns a description such as "session gap 30m0s grace 1m0s". Equal descriptions mean equal windows. The
+// format is stable because it is stored with the state.
 func (s Session) String() string {
 	text := fmt.Sprintf("session gap %v", duration(s.gap))
 	if s.grace != 0 {

@@ -2,14 +2,13 @@ package window
 
 import "time"
 
-// Span is a half-open interval of event time, [start, end), in whole milliseconds. That of a session ends one millisecond
-// after its last record. Spans are comparable with == and usable as map keys. The zero Span is empty and means "no
-// window".
+// Span is the half-open event-time interval [start, end) of a window, in milliseconds. The span of a session ends 1 ms
+// after its last record. Spans are comparable with == and usable as map keys. The zero Span means "no window".
 type Span struct {
 	start, end int64 // milliseconds since the epoch
 }
 
-// NewSpan returns the span [start, end). Both times are cut to whole milliseconds; their zones are forgotten.
+// NewSpan returns the span [start, end). Both times are truncated to milliseconds, and their locations are discarded.
 func NewSpan(start, end time.Time) Span {
 	return Span{start: start.UnixMilli(), end: end.UnixMilli()}
 }
@@ -25,10 +24,10 @@ func (s Span) Start() time.Time { return time.UnixMilli(s.start).UTC() }
 // End returns the first instant after the span, in UTC.
 func (s Span) End() time.Time { return time.UnixMilli(s.end).UTC() }
 
-// StartMs returns the first millisecond inside the span, counted from the epoch.
+// StartMs returns the inclusive start in Unix milliseconds.
 func (s Span) StartMs() int64 { return s.start }
 
-// EndMs returns the first millisecond after the span, counted from the epoch.
+// EndMs returns the exclusive end in Unix milliseconds.
 func (s Span) EndMs() int64 { return s.end }
 
 // IsZero reports whether s is the zero Span.

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// dayMs is the length of a day without a change of the clock.
+// dayMs is 24 hours in milliseconds.
 const dayMs = 24 * 60 * 60 * 1000
 
-// satAdd returns a+b for b >= 0, or the greatest int64 where the sum is beyond it.
+// satAdd returns a+b for b >= 0, saturating at math.MaxInt64.
 func satAdd(a, b int64) int64 {
 	if sum := a + b; sum >= a {
 		return sum
@@ -16,7 +16,7 @@ func satAdd(a, b int64) int64 {
 	return math.MaxInt64
 }
 
-// satSub returns a-b for b >= 0, or the least int64 where the difference is below it.
+// satSub returns a-b for b >= 0, saturating at math.MinInt64.
 func satSub(a, b int64) int64 {
 	if diff := a - b; diff <= a {
 		return diff
@@ -39,8 +39,8 @@ func floorDiv(a, b int64) int64 {
 	return (a - floorMod(a, b)) / b
 }
 
-// whole reports whether d is a whole number of milliseconds.
-func whole(d time.Duration) bool {
+// isWholeMillis reports whether d is a whole number of milliseconds.
+func isWholeMillis(d time.Duration) bool {
 	return d%time.Millisecond == 0
 }
 

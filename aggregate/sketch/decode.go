@@ -14,8 +14,8 @@ const (
 	setPrecision    = 14
 )
 
-// decodeQuantiles validates what the library trusts. It ignores errors in bins, allocates again whenever counts cancel out, and
-// accepts index mappings that cannot be merged later.
+// decodeQuantiles decodes a sketch with extra validation. The library alone ignores errors in bins, reallocates
+// whenever counts cancel out, and accepts index mappings that cannot be merged later.
 func decodeQuantiles(data []byte) (*ddsketch.DDSketch, error) {
 	if len(data) > maxEncodedBytes {
 		return nil, errDecode

@@ -1,5 +1,5 @@
-// Package sketch has aggregates for Summarize that estimate, in bounded space: how many distinct values there were, and
-// quantiles. It is apart from package aggregate because of the libraries that it needs.
+// Package sketch provides approximate aggregates for Summarize that use bounded memory: distinct counts and quantiles.
+// It is separate from package aggregate because it has third-party dependencies.
 package sketch
 
 import (
@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/aggregate"
 )
 
-// A Set knows about how many distinct values went into it, by HyperLogLog with 2^14 registers: the standard error is 0.8 %,
-// and that of a few hundred values below 1 in 1,000. It takes up to 16 KiB, and little while there are few values. Its zero
-// value is empty.
+// Set estimates a distinct count using HyperLogLog with 2^14 registers. The standard error is 0.8%, and below 0.1% for
+// a few hundred values. It uses up to 16 KiB, and less at low cardinality. The zero value is an empty set.
 type Set struct{ s *hyperloglog.Sketch }
 
 // Count estimates the number of distinct values.
@@ -20,16 +19,16 @@ func (s Set) Count() uint64 {
 	if s.s == nil {
 		return 0
 	}
-	return s.s.Clone().Estimate() // which may change what it is called on
+	return s.s.Clone().Estimate() // Estimate may modify its receiver
 }
 
-// MarshalBinary implements encoding.BinaryMarshaler. Equal sets have equal bytes, whatever the order of their values was.
+// MarshalBinary implements encoding.BinaryMarshaler. Equal sets encode to equal bytes, regardless of insertion order.
 func (s Set) MarshalBinary() ([]byte, error) {
 	if s.s == nil {
 		return []byte{}, nil
 	}
 	c := s.s.Clone()
-	c.Estimate() // brings it into the one form that does not depend on the order
+	c.Estimate() // normalizes the representation
 	return c.MarshalBinary()
 }
 
@@ -49,7 +48,7 @@ func (s *Set) UnmarshalBinary(data []byte) error {
 	return nil
 }
 
-// Distinct counts the distinct results of f, which are text or bytes; see Set for the error.
+// Distinct returns an aggregate that estimates the number of distinct results of f. See [Set] for its accuracy.
 func Distinct[V any, B ~string | ~[]byte](f func(V) B) aggregate.Aggregate[V, Set] {
 	d := aggregate.Definition[V, []byte, Set]{
 		Put: func(s *Set, value []byte) {

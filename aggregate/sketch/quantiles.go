@@ -15,15 +15,15 @@ import (
 
 const (
 	accuracy = 0.01 // relative
-	bins     = 2048 // of each sign: numbers whose largest is 10^17 times the least that is told apart
+	bins     = 2048 // per sign; covers a ratio of 10^17 between the largest and smallest magnitude
 )
 
-// Quantiles know about how numbers were distributed, by a DDSketch: a quantile is within 1 % of the number that it stands for.
-// It takes up to 2,048 counters for positive numbers, and as many for negative ones; where that is too few, since the greatest
-// is more than 10^17 times the least, the numbers nearest to zero count as greater ones. Its zero value is empty.
+// Quantiles estimates quantiles with a relative error of 1%, using DDSketch. It has up to 2,048 bins for each sign. If
+// the largest magnitude exceeds 10^17 times the smallest, the bins nearest to zero are collapsed into larger ones. The
+// zero value is an empty sketch.
 type Quantiles struct{ s *ddsketch.DDSketch }
 
-// Count is how many numbers there were.
+// Count returns the number of values in the sketch.
 func (q Quantiles) Count() int64 {
 	if q.s == nil {
 		return 0
@@ -31,8 +31,8 @@ func (q Quantiles) Count() int64 {
 	return int64(q.s.GetCount())
 }
 
-// At is the number that a part p of all, from 0 to 1, is not greater than: At(0.5) is the median. It is NaN if there are no
-// numbers, or if p is no such part.
+// At returns the estimated p-quantile; At(0.5) is the median. It returns NaN if the sketch is empty or p is outside [0,
+// 1].
 func (q Quantiles) At(p float64) float64 {
 	if q.s == nil {
 		return math.NaN()
@@ -44,17 +44,18 @@ func (q Quantiles) At(p float64) float64 {
 	return n
 }
 
-func stored() store.Store { return store.NewCollapsingLowestDenseStore(bins) }
+func newStore() store.Store { return store.NewCollapsingLowestDenseStore(bins) }
 
 func newSketch() *ddsketch.DDSketch {
 	m, err := mapping.NewLogarithmicMapping(accuracy)
 	if err != nil {
 		panic(err) // the accuracy is a constant
 	}
-	return ddsketch.NewDDSketchFromStoreProvider(m, stored)
+	return ddsketch.NewDDSketchFromStoreProvider(m, newStore)
 }
 
-// MarshalBinary implements encoding.BinaryMarshaler: uvarint count | sketch. By the count it is known that all was read.
+// MarshalBinary implements encoding.BinaryMarshaler. The encoding is a uvarint count, which detects truncation,
+// followed by the sketch.
 func (q Quantiles) MarshalBinary() ([]byte, error) {
 	if q.s == nil {
 		return []byte{}, nil
@@ -64,7 +65,7 @@ func (q Quantiles) MarshalBinary() ([]byte, error) {
 	return data, nil
 }
 
-var errDecode = errors.New("cannot decode quantiles: the data is cut short or damaged")
+var errDecode = errors.New("cannot decode quantiles: the data is truncated or corrupt")
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
 func (q *Quantiles) UnmarshalBinary(data []byte) (err error) {
@@ -86,8 +87,8 @@ func (q *Quantiles) UnmarshalBinary(data []byte) (err error) {
 	return nil
 }
 
-// Distribution keeps how the results of f are distributed; see Quantiles for the error. NaN is left out. An infinite number, or
-// one near the greatest float64, is an error, which the error policy judges.
+// Distribution returns an aggregate that estimates quantiles of the results of f. See [Quantiles] for its accuracy. NaN
+// is ignored. An infinity or a value close to math.MaxFloat64 is an error, which the error policy handles.
 func Distribution[V any, N aggregate.Number](f func(V) N) aggregate.Aggregate[V, Quantiles] {
 	greatest := newSketch().MaxIndexableValue()
 	d := aggregate.Definition[V, float64, Quantiles]{
@@ -99,7 +100,7 @@ func Distribution[V any, N aggregate.Number](f func(V) N) aggregate.Aggregate[V,
 				q.s = newSketch()
 			}
 			if err := q.s.Add(n); err != nil {
-				panic(err) // Take has seen to that
+				panic(err) // unreachable: Take checked the range
 			}
 		},
 		Merge: func(q *Quantiles, other Quantiles) {
@@ -124,7 +125,7 @@ func Distribution[V any, N aggregate.Number](f func(V) N) aggregate.Aggregate[V,
 		d.Take = func(_ *Quantiles, v V, _ int64) float64 {
 			n := float64(f(v))
 			if math.Abs(n) > greatest {
-				panic(fmt.Errorf("%v is too great for quantiles, which reach to %v", n, greatest))
+				panic(fmt.Errorf("%v is too large for a quantile sketch: the maximum magnitude is %v", n, greatest))
 			}
 			return n
 		}
