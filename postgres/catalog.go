@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// table is what the server's catalog says of a table.
+// table is a table definition read from the system catalog.
 type table struct {
 	name    tableName
 	columns []column
@@ -21,15 +21,15 @@ type table struct {
 // column is one column of a table.
 type column struct {
 	Name      string
-	Type      string // as SQL writes it, without a length: a cast to varchar(5) would cut off what is too long
-	OID       uint32 // of the type, or of the one below a domain
-	Array     uint32 // type of arrays of it; 0 if there is none
+	Type      string // SQL name without a length, because a cast to varchar(5) would truncate silently
+	OID       uint32 // type OID, or the base type's for a domain
+	Array     uint32 // OID of the array type, or 0
 	Category  string // as pg_type.typcategory
 	Required  bool   // not null, and without a default
-	Generated bool   // by the server, always
+	Generated bool   // GENERATED ALWAYS
 }
 
-// unique is a unique index that a statement may name as the one that decides what row is replaced.
+// unique is a unique index that can serve as an ON CONFLICT target.
 type unique struct {
 	Primary bool
 	Columns []string
@@ -42,7 +42,7 @@ func (t *table) column(name string) *column {
 	return nil
 }
 
-// names returns the columns' names, as errors list them.
+// names returns the comma-separated column names, for error messages.
 func (t *table) names() string {
 	names := make([]string, len(t.columns))
 	for i, c := range t.columns {
@@ -66,29 +66,29 @@ FROM pg_index i
 WHERE i.indrelid = $1 AND i.indisunique AND i.indimmediate AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL
 ORDER BY i.indisprimary DESC, i.indexrelid`
 
-// readTable reads what there is to know of a table on which the user needs the given rights.
-func readTable(ctx context.Context, conn *pgx.Conn, name tableName, rights ...string) (*table, error) {
+// readTable reads a table's definition and checks that the user has the given privileges on it.
+func readTable(ctx context.Context, conn *pgx.Conn, name tableName, privileges ...string) (*table, error) {
 	var id *uint32
 	var path string
 	err := conn.QueryRow(ctx, "SELECT to_regclass($1)::oid, current_setting('search_path')", name.quoted()).Scan(&id, &path)
 	if err != nil {
-		return nil, settle(err)
+		return nil, classifyCheckError(err)
 	}
 	if id == nil {
-		return nil, stream.Permanent(fmt.Errorf("there is no table %s (search_path is %s)", name, path))
+		return nil, stream.Permanent(fmt.Errorf("table %s does not exist (search_path is %s)", name, path))
 	}
 	var kind string
 	var missing []string
 	err = conn.QueryRow(ctx, `SELECT relkind::text, ARRAY(SELECT r FROM unnest($2::text[]) r WHERE NOT CASE r
 		WHEN 'DELETE' THEN has_table_privilege(oid, r) ELSE has_any_column_privilege(oid, r) END)
-		FROM pg_class WHERE oid = $1`, *id, rights).Scan(&kind, &missing)
+		FROM pg_class WHERE oid = $1`, *id, privileges).Scan(&kind, &missing)
 	switch {
 	case err != nil:
-		return nil, settle(err)
+		return nil, classifyCheckError(err)
 	case kind != "r" && kind != "p":
-		return nil, stream.Permanent(fmt.Errorf("%s is no table", name))
+		return nil, stream.Permanent(fmt.Errorf("%s is not a table", name))
 	case len(missing) > 0:
-		return nil, stream.Permanent(fmt.Errorf("user %s may not %s in table %s",
+		return nil, stream.Permanent(fmt.Errorf("user %s lacks privileges %s on table %s",
 			conn.Config().User, strings.Join(missing, ", "), name))
 	}
 	t := &table{name: name}
@@ -102,8 +102,8 @@ func readTable(ctx context.Context, conn *pgx.Conn, name tableName, rights ...st
 func collect[T any](ctx context.Context, conn *pgx.Conn, sql string, args ...any) ([]T, error) {
 	rows, err := conn.Query(ctx, sql, args...)
 	if err != nil {
-		return nil, settle(err)
+		return nil, classifyCheckError(err)
 	}
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByName[T])
-	return all, settle(err)
+	return all, classifyCheckError(err)
 }

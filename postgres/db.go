@@ -11,24 +11,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A DB is a PostgreSQL that keeps what streams say. It may be used by any number of them, at the same time.
+// DB is a PostgreSQL database that streams write to. It is safe for concurrent use by any number of sinks.
 type DB struct {
 	pool      *pgxpool.Pool
-	positions tableName // how far the rows stand for each log
-	manual    bool      // somebody else makes our tables
+	positions tableName // table of applied offsets, by log partition
+	noDDL     bool      // see WithoutDDL
 	idle      time.Duration
 
 	mu sync.Mutex
-	// Where the database stands as far as this process knows. A server that was set back to a backup stands elsewhere, and its
-	// rows lack what they lacked then: to write on would leave a gap.
+	// known holds the last position that this process saw for each log, guarded by mu. Writes check it to detect a
+	// server restored from a backup, where continuing would leave a gap.
 	known map[stream.Log]stream.Claim
 }
 
 // An Option configures a [DB].
 type Option func(*DB)
 
-// New writes to the database of the pool, which the caller closes after the app has ended. It needs a connection for each
-// worker of the app, and makes a table weir_positions unless told otherwise.
+// New returns a DB that writes through pool. The pool needs one connection per worker, and the caller closes it after
+// the application stops. By default, the DB creates a table named weir_positions to track the applied offsets.
 func New(pool *pgxpool.Pool, opts ...Option) *DB {
 	db := &DB{pool: pool, positions: parseTable("weir_positions"), idle: 10 * time.Second, known: map[stream.Log]stream.Claim{}}
 	for _, opt := range opts {
@@ -37,20 +37,20 @@ func New(pool *pgxpool.Pool, opts ...Option) *DB {
 	return db
 }
 
-// Positions names the table, perhaps with a schema, that says how far rows stand. It is weir_positions unless set. It belongs to
-// the rows: who restores a backup restores both.
+// Positions sets the name, optionally schema-qualified, of the table that stores the applied Kafka offsets. The default
+// is weir_positions. Back up and restore this table together with the data tables.
 func Positions(table string) Option { return func(db *DB) { db.positions = parseTable(table) } }
 
-// WithoutDDL keeps the package from making tables of its own: where one is missing, the app ends with the statement that makes
-// it, for a migration.
-func WithoutDDL() Option { return func(db *DB) { db.manual = true } }
+// WithoutDDL disables automatic creation of the package's bookkeeping tables. If one is missing, the application fails
+// with an error that contains the CREATE TABLE statement, for use in a migration.
+func WithoutDDL() Option { return func(db *DB) { db.noDDL = true } }
 
-// IdleTimeout is for how long the function of a [Batch] may leave its transaction idle before the server ends it, 10 s unless set.
-// A process that was paused in the middle holds up for that long who takes its place.
+// IdleTimeout sets how long a [Batch] function may leave its transaction idle before the server aborts it. The default
+// is 10 s. It bounds how long a paused process can block the partition's next owner.
 func IdleTimeout(d time.Duration) Option { return func(db *DB) { db.idle = d } }
 
-// know notes where the database stands for a log.
-func (db *DB) know(c stream.Claim) {
+// recordPosition caches a claim's position, unless a newer claim is known.
+func (db *DB) recordPosition(c stream.Claim) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if known, ok := db.known[c.Log]; !ok || known.Epoch <= c.Epoch {
@@ -58,8 +58,8 @@ func (db *DB) know(c stream.Claim) {
 	}
 }
 
-// standing is where the database must stand for the claim to go on.
-func (db *DB) standing(c stream.Claim) int64 {
+// expectedPosition returns the position that the database must have for the claim's next write.
+func (db *DB) expectedPosition(c stream.Claim) int64 {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if known, ok := db.known[c.Log]; ok && known.Epoch == c.Epoch {
@@ -68,7 +68,7 @@ func (db *DB) standing(c stream.Claim) int64 {
 	return c.Position
 }
 
-// check makes the table of positions where it is missing, and says what the user may not do with it.
+// check creates the positions table if necessary, and verifies the privileges on it and the client encoding.
 func (db *DB) check(ctx context.Context) error {
 	err := db.ensure(ctx, db.positions, `(
 	topic      text   NOT NULL,
@@ -83,7 +83,7 @@ func (db *DB) check(ctx context.Context) error {
 		return err
 	}
 	return db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		// Text is sent as UTF-8. A server that takes it for something else keeps other letters, without a word.
+		// Text is sent as UTF-8. Any other client encoding would silently corrupt it.
 		if e := conn.Conn().PgConn().ParameterStatus("client_encoding"); e != "UTF8" && e != "SQL_ASCII" {
 			return stream.Permanent(fmt.Errorf("the connection's client_encoding is %s, and must be UTF8: set client_encoding=UTF8 in the "+
 				"database's URL", e))

@@ -8,18 +8,18 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// maxMessage bounds what a statement may carry, bytes: a server takes a gigabyte.
+// maxMessage bounds the parameter bytes of one statement, well below the server's 1 GB limit.
 const maxMessage = 256 << 20
 
-// An encoder turns rows into arrays, one for each column, in the form in which the server keeps them: a statement with a few
-// large parameters is many times as fast as one for each row.
+// encoder converts rows to one binary array per column. One statement with array parameters is many times faster than
+// one statement per row.
 type encoder struct {
 	types  *pgtype.Map
 	fields []field
-	buf    []byte // rows, each the values of some fields in order: length (-1 for null) and bytes
+	buf    []byte // encoded rows; each value is a length (-1 for null) followed by its bytes
 }
 
-// append encodes the first n fields of a row, which is an addressable struct, behind the others.
+// append encodes the first n fields of row, an addressable struct, and appends them to the buffer.
 func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 	start := len(e.buf)
 	for i := range n {
@@ -40,12 +40,12 @@ func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 		}
 	}
 	if len(e.buf) > maxMessage {
-		return nil, fmt.Errorf("the rows have more than %d MB", maxMessage>>20)
+		return nil, fmt.Errorf("the encoded rows exceed %d MB", maxMessage>>20)
 	}
 	return e.buf[start:len(e.buf):len(e.buf)], nil
 }
 
-// columns makes arrays of the first n fields of rows.
+// columns transposes the first n fields of the encoded rows into PostgreSQL arrays.
 func (e *encoder) columns(rows [][]byte, n int) [][]byte {
 	arrays := make([][]byte, n)
 	at := make([]int32, len(rows)) // where each row's next value begins
@@ -71,12 +71,12 @@ func (e *encoder) columns(rows [][]byte, n int) [][]byte {
 	return arrays
 }
 
-// valueSize is how long a value is with its length in front.
+// valueSize returns the size of the first value in b, including its length prefix.
 func valueSize(b []byte) int {
 	return 4 + max(0, int(int32(binary.BigEndian.Uint32(b))))
 }
 
-// element is the type of the array's elements.
+// element returns the element type OID of the field's array parameter.
 func (f *field) element() uint32 {
 	if f.text {
 		return pgtype.TextOID
@@ -84,7 +84,7 @@ func (f *field) element() uint32 {
 	return f.column.OID
 }
 
-// array is the type of the array.
+// array returns the type OID of the field's array parameter.
 func (f *field) array() uint32 {
 	if f.text {
 		return pgtype.TextArrayOID
@@ -92,7 +92,7 @@ func (f *field) array() uint32 {
 	return f.column.Array
 }
 
-// sql is the field's value in a query, where it has the given name.
+// sql returns the SQL expression for the value called name, with a cast if it is sent as text.
 func (f *field) sql(name string) string {
 	if f.text {
 		return "CAST(" + name + " AS " + f.column.Type + ")"

@@ -10,27 +10,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// ensure makes a table of the package's own, unless there is one or somebody else makes them.
+// ensure creates a bookkeeping table if it is missing. With WithoutDDL, it returns an error instead.
 func (db *DB) ensure(ctx context.Context, table tableName, definition string) error {
 	exists, err := db.exists(ctx, table)
 	if exists || err != nil {
 		return err
 	}
 	create := "CREATE TABLE " + table.quoted() + " " + definition
-	if db.manual {
-		return stream.Permanent(fmt.Errorf("there is no table %s; make it with:\n%s;", table, create))
+	if db.noDDL {
+		return stream.Permanent(fmt.Errorf("table %s does not exist; create it with:\n%s;", table, create))
 	}
 	_, err = db.pool.Exec(ctx, create)
-	var refused *pgconn.PgError
-	if !errors.As(err, &refused) {
+	var pgErr *pgconn.PgError
+	if !errors.As(err, &pgErr) {
 		return err
 	}
-	// Another instance that starts now may have been faster.
+	// Another instance may have created it concurrently.
 	if exists, existsErr := db.exists(ctx, table); exists || existsErr != nil {
 		return existsErr
 	}
-	err = fmt.Errorf("there is no table %s, and making it failed: %w; somebody with the right to do it can run:\n%s;", table, err, create)
-	return settle(err)
+	err = fmt.Errorf("table %s does not exist and could not be created: %w; a user with the CREATE privilege can run:\n%s;", table, err, create)
+	return classifyCheckError(err)
 }
 
 func (db *DB) exists(ctx context.Context, table tableName) (exists bool, err error) {

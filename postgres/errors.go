@@ -11,66 +11,65 @@ import (
 
 // Classes of SQLSTATE, its first two characters.
 var (
-	// refusals are errors by which a server refuses what a row says.
-	refusals = []string{
-		"21",             // cardinality violation: two rows for one that only the server finds equal
-		"22",             // data exception: out of range, too long, no valid text
+	// dataErrorClasses are errors caused by the content of a row.
+	dataErrorClasses = []string{
+		"21",             // cardinality violation: two keys that only the server considers equal
+		"22",             // data exception: out of range, too long, invalid text
 		"23",             // integrity constraint violation
-		"38", "39", "P0", // a function or a trigger refuses
+		"38", "39", "P0", // raised by a function or trigger
 		"44", // WITH CHECK OPTION violation
-		"54", // program limit exceeded: too long for an index, say
+		"54", // program limit exceeded, such as the index row size
 	}
 
-	// troubles are those of the server, which pass.
-	troubles = []string{
+	// transientClasses are server conditions that a retry can resolve.
+	transientClasses = []string{
 		"08",       // connection
-		"25",       // invalid transaction state: read-only, since the server is not the first any more; idle for too long
+		"25",       // invalid transaction state: read-only after a failover, idle timeout
 		"40",       // transaction rollback: deadlock, serialization
 		"53",       // insufficient resources: too many connections, disk full
-		"55",       // not in the state for it: locked, or starting
+		"55",       // object not in prerequisite state: locked, or starting
 		"57",       // operator intervention: shutting down, cancelled
-		"58", "XX", // of the system
+		"58", "XX", // system and internal errors
 	}
 )
 
-func isOf(err error, classes []string) bool {
-	var refused *pgconn.PgError
-	return errors.As(err, &refused) && len(refused.Code) == 5 && slices.Contains(classes, refused.Code[:2])
+func hasClass(err error, classes []string) bool {
+	var pgErr *pgconn.PgError
+	return errors.As(err, &pgErr) && len(pgErr.Code) == 5 && slices.Contains(classes, pgErr.Code[:2])
 }
 
-// blame marks an error as permanent if the rows are to blame for it: a server that is away, and a table that is being changed,
-// are no record's fault.
-func blame(err error) error {
-	if isOf(err, refusals) {
-		return stream.Permanent(&refusal{err})
+// classifyWriteError marks err as permanent if the rows caused it. Outages and schema changes stay transient.
+func classifyWriteError(err error) error {
+	if hasClass(err, dataErrorClasses) {
+		return stream.Permanent(&detailedError{err})
 	}
 	return err
 }
 
-// settle marks what the server answered to a check as permanent, unless it was in trouble.
-func settle(err error) error {
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && !isOf(err, troubles) {
-		return stream.Permanent(&refusal{err})
+// classifyCheckError marks a server error from a schema check as permanent, unless its class is transient.
+func classifyCheckError(err error) error {
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) && !hasClass(err, transientClasses) {
+		return stream.Permanent(&detailedError{err})
 	}
 	return err
 }
 
-// refusal adds what PostgreSQL says beside its message: which row breaks a constraint, say.
-type refusal struct{ error }
+// detailedError appends PostgreSQL's DETAIL and HINT to an error message.
+type detailedError struct{ error }
 
-func (r *refusal) Error() string {
+func (r *detailedError) Error() string {
 	text := r.error.Error()
-	var refused *pgconn.PgError
-	if errors.As(r.error, &refused) {
-		if refused.Detail != "" {
-			text += ": " + refused.Detail
+	var pgErr *pgconn.PgError
+	if errors.As(r.error, &pgErr) {
+		if pgErr.Detail != "" {
+			text += ": " + pgErr.Detail
 		}
-		if refused.Hint != "" {
-			text += " (" + refused.Hint + ")"
+		if pgErr.Hint != "" {
+			text += " (" + pgErr.Hint + ")"
 		}
 	}
 	return text
 }
 
-func (r *refusal) Unwrap() error { return r.error }
+func (r *detailedError) Unwrap() error { return r.error }

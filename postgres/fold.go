@@ -10,34 +10,34 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// batch holds what is left at the end of what records say one after the other: a statement may touch a row only once.
+// batch coalesces records into one net change per key, because a statement may modify a row only once.
 type batch struct {
 	*layout
 	encoder encoder
 	entries []entry
-	places  map[string]int // of keys in entries
+	index   map[string]int // position in entries, by key
 }
 
-// entry is what becomes of one row.
+// entry is the net change to one row.
 type entry struct {
-	key     string // as it is encoded
-	row     []byte // nil if there is none at the end
-	removed []byte // key and version of the latest deletion before that; nil if there was none
+	key     string // encoded key
+	row     []byte // nil if the row ends up deleted
+	removed []byte // key and version of the latest deletion, or nil
 }
 
 func newBatch(l *layout, types *pgtype.Map, records int) *batch {
 	b := &batch{layout: l, encoder: encoder{types: types, fields: l.fields}, entries: make([]entry, 0, records)}
 	if l.key > 0 {
-		b.places = make(map[string]int, records)
+		b.index = make(map[string]int, records)
 	}
 	return b
 }
 
-// add takes the row of the next record. Of one that is deleted only the key counts, and the version.
+// add adds the row of the next record. For a deletion, only the key and version are used.
 func (b *batch) add(row reflect.Value, deleted bool) error {
 	n := len(b.fields)
 	if deleted && b.key > 0 {
-		n = b.removed()
+		n = b.deleteFields()
 	}
 	encoded, err := b.encoder.append(row, n)
 	if err != nil {
@@ -47,27 +47,27 @@ func (b *batch) add(row reflect.Value, deleted bool) error {
 		b.entries = append(b.entries, entry{row: encoded})
 		return nil
 	}
-	key, err := b.identify(encoded)
+	key, err := b.keyOf(encoded)
 	if err != nil {
 		return err
 	}
-	at, ok := b.places[string(key)]
+	at, ok := b.index[string(key)]
 	if !ok {
 		at = len(b.entries)
 		b.entries = append(b.entries, entry{key: string(key)})
-		b.places[b.entries[at].key] = at
+		b.index[b.entries[at].key] = at
 	}
 	b.fold(&b.entries[at], encoded, deleted)
 	return nil
 }
 
-// identify returns the key of a row, in which as in its version nothing may be null.
-func (b *batch) identify(row []byte) (key []byte, err error) {
+// keyOf returns the key of an encoded row, or an error if a key or version column is null.
+func (b *batch) keyOf(row []byte) (key []byte, err error) {
 	end := 0
-	for i := range b.removed() {
+	for i := range b.deleteFields() {
 		size := valueSize(row[end:])
 		if size == 4 && row[end] == 0xff {
-			return nil, fmt.Errorf("column %s is null, and says which row is meant", b.fields[i].column.Name)
+			return nil, fmt.Errorf("column %s is a key or version column and must not be null", b.fields[i].column.Name)
 		}
 		if end += size; i < b.key {
 			key = row[:end]
@@ -76,8 +76,8 @@ func (b *batch) identify(row []byte) (key []byte, err error) {
 	return key, nil
 }
 
-// fold applies the next record to its row, as if they were written one by one. Whatever the database holds, the result is the same:
-// if its row is older than the latest deletion it goes, and what was left of later records is written; else they were too old, too.
+// fold merges the next record into its entry. The result equals writing the records one by one: a stored row older than
+// the latest deletion is removed, and the surviving later record is then upserted subject to its version.
 func (b *batch) fold(e *entry, row []byte, deleted bool) {
 	if b.version && e.row != nil && b.versionOf(row) <= b.versionOf(e.row) {
 		return
@@ -112,7 +112,7 @@ func (b *batch) statement() statement {
 	if len(b.entries) == 0 {
 		return statement{}
 	}
-	if b.key > 0 { // tasks that write the same rows in different orders would wait for each other
+	if b.key > 0 { // a consistent lock order prevents deadlocks between tasks
 		slices.SortFunc(b.entries, func(x, y entry) int { return strings.Compare(x.key, y.key) })
 	}
 	var rows, removed [][]byte
@@ -125,7 +125,7 @@ func (b *batch) statement() statement {
 		}
 	}
 	s := statement{with: b.with(guardParams + 1), params: b.encoder.columns(rows, len(b.fields))}
-	s.params = append(s.params, b.encoder.columns(removed, b.removed())...)
+	s.params = append(s.params, b.encoder.columns(removed, b.deleteFields())...)
 	for i := range s.params {
 		s.types = append(s.types, b.fields[i%len(b.fields)].array())
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// layout is how a struct's fields are written to a table.
+// layout maps the fields of a row struct to a table's columns.
 type layout struct {
 	table   *table
-	fields  []field // those of the key first, then the version
-	key     int     // how many are the key; 0 if all rows are kept
+	fields  []field // key fields first, then the version, then the rest
+	key     int     // number of key fields; 0 for inserts
 	version bool
 }
 
-// order puts the fields of the key first, and behind them that of the version.
+// order moves the key fields to the front, followed by the version field.
 func (l *layout) order(t reflect.Type, o tableOptions) error {
 	key, err := l.table.key(o.key)
 	if err != nil {
@@ -26,7 +26,7 @@ func (l *layout) order(t reflect.Type, o tableOptions) error {
 	first := key
 	if o.version != "" {
 		if l.version = true; slices.Contains(key, o.version) {
-			return fmt.Errorf("column %s is a part of the key, and so can be no version", o.version)
+			return fmt.Errorf("column %s is part of the key and cannot be the version column", o.version)
 		}
 		first = append(slices.Clone(key), o.version)
 	}
@@ -50,7 +50,7 @@ func (t *table) key(wanted []string) ([]string, error) {
 		}
 	}
 	if wanted == nil {
-		return nil, fmt.Errorf("there is no primary key: make one, or name the columns of a unique index with postgres.Key")
+		return nil, fmt.Errorf("no primary key; add one, or name the columns of a unique index with postgres.Key")
 	}
 	return nil, fmt.Errorf("there is no unique index on (%s)", strings.Join(wanted, ", "))
 }
@@ -59,18 +59,18 @@ func sameSet(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// removed is how many fields say which row is deleted.
-func (l *layout) removed() int {
+// deleteFields returns the number of leading fields that a deletion uses: the key and the version.
+func (l *layout) deleteFields() int {
 	if l.version {
 		return l.key + 1
 	}
 	return l.key
 }
 
-// fit chooses how values are sent, and says which do not fit their column.
-func (l *layout) fit(types *pgtype.Map) error {
+// chooseFormats selects each field's wire format and validates the column types.
+func (l *layout) chooseFormats(types *pgtype.Map) error {
 	for i := range l.fields {
-		if err := l.fields[i].encoding(types); err != nil {
+		if err := l.fields[i].chooseFormat(types); err != nil {
 			return err
 		}
 	}
@@ -80,16 +80,16 @@ func (l *layout) fit(types *pgtype.Map) error {
 	f := l.fields[l.key]
 	if f.text || !slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID,
 		pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID}, f.column.OID) {
-		return fmt.Errorf("column %s is of type %s: a version must be a whole number or a time", f.column.Name, f.column.Type)
+		return fmt.Errorf("version column %s has type %s, but must be an integer, date or timestamp", f.column.Name, f.column.Type)
 	}
 	return nil
 }
 
-// guarded is the condition on which all that changes rows stands; see guard.
+// guarded is the condition on every data change: the position update succeeded. See DB.guard.
 const guarded = "(SELECT count(*) FROM guard) = 1"
 
-// with writes the expressions that change the table, if the one called guard has a row. Their parameters begin at the given number:
-// an array for each field of new rows, then, where there is a key, one for each that says what is deleted.
+// with returns the common table expressions that modify the table if the guard succeeds. Parameters are numbered from
+// first: one array per field of the new rows, then one per field of the deletions.
 func (l *layout) with(first int) string {
 	var sql strings.Builder
 	columns, values := make([]string, len(l.fields)), make([]string, len(l.fields))
@@ -98,9 +98,9 @@ func (l *layout) with(first int) string {
 	}
 	condition := guarded
 	if l.key > 0 {
-		// What is deleted goes first: a later record may bring the row back.
+		// Delete first, because a later record may reinsert the row.
 		fmt.Fprintf(&sql, ", removed AS (DELETE FROM %s AS t USING %s WHERE %s AND %s RETURNING 1)",
-			l.table.name.quoted(), source(first+len(l.fields), l.removed()), condition, strings.Join(l.matches(columns, values), " AND "))
+			l.table.name.quoted(), source(first+len(l.fields), l.deleteFields()), condition, strings.Join(l.matches(columns, values), " AND "))
 		condition += " AND (SELECT count(*) FROM removed) >= 0"
 	}
 	fmt.Fprintf(&sql, ", written AS (INSERT INTO %s AS t (%s) SELECT %s FROM %s WHERE %s%s)", l.table.name.quoted(),
@@ -120,7 +120,7 @@ func (l *layout) matches(columns, values []string) []string {
 	return all
 }
 
-// conflict says what happens to a row that is there already.
+// conflict returns the ON CONFLICT clause.
 func (l *layout) conflict(columns []string) string {
 	if l.key == 0 {
 		return ""
@@ -140,10 +140,10 @@ func (l *layout) conflict(columns []string) string {
 	return sql
 }
 
-// older is true for a row without a version, too.
+// older returns a condition that version a is less than b or null.
 func older(a, b string) string { return "(" + a + " < " + b + ") IS NOT FALSE" }
 
-// source makes rows r(c0, c1, ...) of n parameters that are arrays.
+// source returns an unnest expression that turns n array parameters into rows r(c0, c1, ...).
 func source(first, n int) string {
 	params, names := make([]string, n), make([]string, n)
 	for i := range n {

@@ -6,17 +6,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// tableName is a table's name, perhaps behind that of its schema.
+// tableName is a table name with an optional schema.
 type tableName []string
 
-// parseTable reads a name as users write it: sales.orders, or "my.table" for one that has a dot itself. Letters stay as they are.
+// parseTable parses a name such as sales.orders, or "my.table" if it contains a dot. Case is preserved.
 func parseTable(s string) tableName {
 	var name tableName
 	var part strings.Builder
 	inQuotes := false
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
-		case c == '"' && inQuotes && strings.HasPrefix(s[i+1:], `"`): // a quote itself
+		case c == '"' && inQuotes && strings.HasPrefix(s[i+1:], `"`): // escaped quote
 			part.WriteByte(c)
 			i++
 		case c == '"':
@@ -33,7 +33,7 @@ func parseTable(s string) tableName {
 
 func (n tableName) String() string { return strings.Join(n, ".") }
 
-// quoted is the name as SQL takes it.
+// quoted returns the name as a quoted SQL identifier.
 func (n tableName) quoted() string { return pgx.Identifier(n).Sanitize() }
 
 func quoted(column string) string { return pgx.Identifier{column}.Sanitize() }

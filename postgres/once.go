@@ -14,28 +14,28 @@ import (
 
 const processedEvents = "processed_events"
 
-// An EventID names an event for consumers that must not count it twice, though it is twice in a topic.
+// EventID identifies an event for deduplication with [Once].
 type EventID struct {
 	Tenant    string
 	Event     string // unique within the tenant
-	Aggregate string // what the event happened to; noted only
-	Version   int64  // of the aggregate; noted only
+	Aggregate string // entity that the event belongs to; stored but not compared
+	Version   int64  // version of the aggregate; stored but not compared
 }
 
-// Once has an [Upsert] or [Insert] pass over events that the consumer of the given name has processed before, wherever it met them: a
-// producer that is not exactly once, say, writes some twice, as different records. Processed events are kept in a table
-// processed_events, in the rows' transaction. Delete old ones when they can come no more.
+// Once makes an [Upsert] or [Insert] skip events that the named consumer has already processed, such as duplicates from
+// an at-least-once producer. Event IDs are stored in the table processed_events, in the same transaction as the rows.
+// Delete old entries once duplicates can no longer arrive.
 //
-// Tombstones name no event, and always count.
+// Tombstones have no event ID and are always applied.
 func Once[V any](consumer string, id func(V) EventID) TableOption {
 	return func(o *tableOptions) { o.consumer, o.event = consumer, id }
 }
 
-// errNoEvent is said of an event without an id: all of them would pass for the same.
-var errNoEvent = errors.New("an event has no id: postgres.EventID says \"\"")
+// errNoEvent is returned for an empty event ID, which would make all such events duplicates of each other.
+var errNoEvent = errors.New("event has no ID: postgres.EventID.Event is empty")
 
-// Once notes that the consumer has processed the event, and says whether that is the first time. It is for functions of [Batch], and
-// for whatever else writes to the database.
+// Once records in tx that the consumer has processed the event, and reports whether this is the first time. Use it to
+// deduplicate events in [Batch] functions or other database code.
 func (db *DB) Once(ctx context.Context, tx pgx.Tx, consumer string, id EventID) (first bool, err error) {
 	if id.Event == "" {
 		return false, stream.Permanent(errNoEvent)
@@ -45,7 +45,7 @@ func (db *DB) Once(ctx context.Context, tx pgx.Tx, consumer string, id EventID) 
 	return tag.RowsAffected() == 1, err
 }
 
-// checkProcessed makes the table processed_events where it is missing.
+// checkProcessed creates the processed_events table if it is missing.
 func (db *DB) checkProcessed(ctx context.Context) error {
 	return db.ensure(ctx, tableName{processedEvents}, `(
 	consumer     text NOT NULL,
@@ -58,7 +58,7 @@ func (db *DB) checkProcessed(ctx context.Context) error {
 )`)
 }
 
-// inbox is what [Once] says, for values of the stream's type.
+// inbox is the [Once] option, typed for the stream's values.
 type inbox[V any] struct {
 	consumer string
 	event    func(V) EventID // nil if there is no inbox
@@ -70,13 +70,13 @@ func newInbox[V any](o tableOptions) (i inbox[V], err error) {
 	}
 	event, ok := o.event.(func(V) EventID)
 	if !ok {
-		return i, fmt.Errorf("postgres.Once has a %T, and the stream's values need a %T", o.event, event)
+		return i, fmt.Errorf("postgres.Once was given a %T, but the stream's value type requires a %T", o.event, event)
 	}
 	return inbox[V]{o.consumer, event}, nil
 }
 
-// fresh returns the records whose events are new, and those events.
-func fresh[K, V any](ctx context.Context, conn *pgx.Conn, i inbox[V], records []stream.Record[K, V]) (
+// filterProcessed drops the records of already processed events. It returns the remaining records and their event IDs.
+func filterProcessed[K, V any](ctx context.Context, conn *pgx.Conn, i inbox[V], records []stream.Record[K, V]) (
 	[]stream.Record[K, V], []EventID, error) {
 	if i.event == nil {
 		return records, nil, nil
@@ -118,8 +118,8 @@ func fresh[K, V any](ctx context.Context, conn *pgx.Conn, i inbox[V], records []
 	return left, added, err
 }
 
-// remember adds to a statement that the events have been processed.
-func (s *statement) remember(types *pgtype.Map, consumer string, events []EventID) error {
+// markProcessed extends the statement to insert the events into processed_events.
+func (s *statement) markProcessed(types *pgtype.Map, consumer string, events []EventID) error {
 	if len(events) == 0 {
 		return nil
 	}
@@ -147,8 +147,9 @@ func (s *statement) remember(types *pgtype.Map, consumer string, events []EventI
 	return nil
 }
 
-// processedMeanwhile says whether an error means that somebody else has just processed an event: the next attempt will know.
-func processedMeanwhile(err error) bool {
-	var refused *pgconn.PgError
-	return errors.As(err, &refused) && refused.Code == "23505" && refused.TableName == processedEvents
+// isDuplicateEvent reports whether err means that another transaction concurrently processed an event. A retry will
+// skip that event.
+func isDuplicateEvent(err error) bool {
+	var pgErr *pgconn.PgError
+	return errors.As(err, &pgErr) && pgErr.Code == "23505" && pgErr.TableName == processedEvents
 }

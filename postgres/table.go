@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A TableOption says how rows are written to a table.
+// TableOption configures an [Upsert] or [Insert] sink.
 type TableOption func(*tableOptions)
 
 type tableOptions struct {
@@ -24,34 +24,35 @@ type tableOptions struct {
 	event    any    // a function of the stream's values
 }
 
-// Key names the columns that say which row an [Upsert] replaces, where that is not the primary key. They need a unique index.
+// Key sets the columns that identify the row an [Upsert] replaces, instead of the primary key. They must have a unique
+// index.
 func Key(columns ...string) TableOption { return func(o *tableOptions) { o.key = columns } }
 
-// Newer has an [Upsert] replace a row only by one with a greater version: a whole number or a time in the given column. That is for
-// rows that others write too, or of which several streams know something.
+// Newer makes an [Upsert] replace a row only if the new row has a greater version in the given integer, date or
+// timestamp column. Use it when several streams or applications write the same rows.
 //
-// Tombstones have versions as well, and delete only what is older. A deletion leaves nothing behind to compare with: a row that
-// comes after it is written, whatever its version. Where that matters, mark rows as deleted instead.
+// A tombstone deletes only rows with an older version. Its version is not retained, so any later record recreates the
+// row. Use soft deletes if that matters.
 func Newer(column string) TableOption { return func(o *tableOptions) { o.version = column } }
 
-// rows writes what a function makes of records to a table.
-type rows[K, V, R any] struct {
-	db      *DB
-	name    tableName
-	row     func(stream.Record[K, V]) R
-	options tableOptions
-	inbox   inbox[V]
-	mistake error // in the options
-	plan    func(reflect.Type, *table, tableOptions) (*layout, error)
-	rights  []string
+// tableSink implements stream.Database by mapping each record to a table row.
+type tableSink[K, V, R any] struct {
+	db         *DB
+	name       tableName
+	row        func(stream.Record[K, V]) R
+	options    tableOptions
+	inbox      inbox[V]
+	optionErr  error // reported by Check
+	plan       func(reflect.Type, *table, tableOptions) (*layout, error)
+	privileges []string
 
 	mu     sync.Mutex
-	layout *layout // nil until it is known
+	layout *layout // cached, or nil; guarded by mu
 }
 
-func (t *rows[K, V, R]) Check(ctx context.Context) error {
-	if t.mistake != nil {
-		return stream.Permanent(t.mistake)
+func (t *tableSink[K, V, R]) Check(ctx context.Context) error {
+	if t.optionErr != nil {
+		return stream.Permanent(t.optionErr)
 	}
 	if err := t.db.check(ctx); err != nil {
 		return err
@@ -67,13 +68,13 @@ func (t *rows[K, V, R]) Check(ctx context.Context) error {
 	})
 }
 
-func (t *rows[K, V, R]) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
+func (t *tableSink[K, V, R]) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	return t.db.claim(ctx, log)
 }
 
-func (t *rows[K, V, R]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64) error {
+func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64) error {
 	return t.db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		l, err := t.known(ctx, conn.Conn())
+		l, err := t.cachedLayout(ctx, conn.Conn())
 		if err != nil {
 			return err
 		}
@@ -84,23 +85,23 @@ func (t *rows[K, V, R]) Apply(ctx context.Context, c stream.Claim, records []str
 		switch {
 		case err == nil:
 			return nil
-		case processedMeanwhile(err):
-			return fmt.Errorf("table %s: another task has just processed one of the events: %v", t.name, err)
+		case isDuplicateEvent(err):
+			return fmt.Errorf("table %s: another task processed one of the events concurrently: %v", t.name, err)
 		}
-		t.remember(nil) // the table may have been changed
-		return fmt.Errorf("table %s: %w", t.name, blame(err))
+		t.setLayout(nil) // the table may have been changed
+		return fmt.Errorf("table %s: %w", t.name, classifyWriteError(err))
 	})
 }
 
-// describe asks the server for the table.
-func (t *rows[K, V, R]) describe(ctx context.Context, conn *pgx.Conn) (*layout, error) {
-	table, err := readTable(ctx, conn, t.name, t.rights...)
+// describe reads the table definition and maps the row type to it.
+func (t *tableSink[K, V, R]) describe(ctx context.Context, conn *pgx.Conn) (*layout, error) {
+	table, err := readTable(ctx, conn, t.name, t.privileges...)
 	if err != nil {
 		return nil, err
 	}
 	l, err := t.plan(reflect.TypeFor[R](), table, t.options)
 	if err == nil {
-		err = l.fit(conn.TypeMap())
+		err = l.chooseFormats(conn.TypeMap())
 	}
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("table %s: %w", t.name, err))
@@ -108,8 +109,8 @@ func (t *rows[K, V, R]) describe(ctx context.Context, conn *pgx.Conn) (*layout, 
 	return l, nil
 }
 
-// known is describe, unless that was done before and nothing has failed since.
-func (t *rows[K, V, R]) known(ctx context.Context, conn *pgx.Conn) (*layout, error) {
+// cachedLayout returns the cached layout, calling describe on first use and after a failed write.
+func (t *tableSink[K, V, R]) cachedLayout(ctx context.Context, conn *pgx.Conn) (*layout, error) {
 	t.mu.Lock()
 	l := t.layout
 	t.mu.Unlock()
@@ -117,24 +118,24 @@ func (t *rows[K, V, R]) known(ctx context.Context, conn *pgx.Conn) (*layout, err
 		return l, nil
 	}
 	l, err := t.describe(ctx, conn)
-	t.remember(l)
+	t.setLayout(l)
 	return l, err
 }
 
-func (t *rows[K, V, R]) remember(l *layout) {
+func (t *tableSink[K, V, R]) setLayout(l *layout) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.layout = l
 }
 
-// encode makes the statement that writes what the records say.
-func (t *rows[K, V, R]) encode(ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V]) (s statement, err error) {
+// encode builds the statement that writes the records.
+func (t *tableSink[K, V, R]) encode(ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V]) (s statement, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = stream.Permanent(fmt.Errorf("a function that is given records panics: %v\n%s", r, debug.Stack()))
+			err = stream.Permanent(fmt.Errorf("the row or event ID function panicked: %v\n%s", r, debug.Stack()))
 		}
 	}()
-	records, events, err := fresh(ctx, conn, t.inbox, records)
+	records, events, err := filterProcessed(ctx, conn, t.inbox, records)
 	if err != nil {
 		return s, err
 	}
@@ -148,5 +149,5 @@ func (t *rows[K, V, R]) encode(ctx context.Context, l *layout, conn *pgx.Conn, r
 		}
 	}
 	s = b.statement()
-	return s, s.remember(conn.TypeMap(), t.inbox.consumer, events)
+	return s, s.markProcessed(conn.TypeMap(), t.inbox.consumer, events)
 }

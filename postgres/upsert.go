@@ -6,16 +6,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Upsert keeps a table in which each key has one row, the latest: what row makes of a record replaces the row with the same
-// primary key (see [Key]), and a tombstone deletes it.
+// Upsert returns a database sink that keeps the latest row for each key. The function row converts a record to a row,
+// which replaces the row with the same primary key (see [Key]). A tombstone deletes that row.
 //
-// R is a struct with a field for each column. A tag such as `db:"customer_id"` names the column; without one, letters' case and
-// underscores do not matter. A pointer that is nil is null. The function is called for tombstones too, which have no value: the
-// key has to come from the record's key, or its window.
+// R is a struct with one field per column. A tag such as `db:"customer_id"` names the column; untagged fields match
+// ignoring case and underscores. A nil pointer is written as NULL. row is also called for tombstones, which have no
+// value, so it must derive the key columns from the record's key or window.
 //
-// The table's name may have a schema in front, and is taken as it is written: Orders is not orders.
+// The table name may be schema-qualified and is case-sensitive.
 func Upsert[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R, opts ...TableOption) stream.Database[K, V] {
-	return newRows(db, table, row, planUpsert, []string{"SELECT", "INSERT", "UPDATE", "DELETE"}, opts)
+	return newTableSink(db, table, row, planUpsert, []string{"SELECT", "INSERT", "UPDATE", "DELETE"}, opts)
 }
 
 func planUpsert(t reflect.Type, table *table, o tableOptions) (*layout, error) {
@@ -26,10 +26,11 @@ func planUpsert(t reflect.Type, table *table, o tableOptions) (*layout, error) {
 	return l, err
 }
 
-// Insert adds a row to a table for each record, in their order. Rows are as for [Upsert]. The function sees tombstones too, and
-// [stream.Record] says so in Deleted; filter them out before if they should leave no row.
+// Insert returns a database sink that inserts one row per record, in order. Rows map to columns as in [Upsert]. row is
+// also called for tombstones, with Deleted set in the [stream.Record]; filter them out upstream if they should not
+// produce rows.
 func Insert[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R, opts ...TableOption) stream.Database[K, V] {
-	return newRows(db, table, row, planInsert, []string{"INSERT"}, opts)
+	return newTableSink(db, table, row, planInsert, []string{"INSERT"}, opts)
 }
 
 func planInsert(t reflect.Type, table *table, _ tableOptions) (*layout, error) {
@@ -37,12 +38,12 @@ func planInsert(t reflect.Type, table *table, _ tableOptions) (*layout, error) {
 	return &layout{table: table, fields: fields}, err
 }
 
-func newRows[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R,
-	plan func(reflect.Type, *table, tableOptions) (*layout, error), rights []string, opts []TableOption) stream.Database[K, V] {
-	t := &rows[K, V, R]{db: db, name: parseTable(table), row: row, plan: plan, rights: rights}
+func newTableSink[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R,
+	plan func(reflect.Type, *table, tableOptions) (*layout, error), privileges []string, opts []TableOption) stream.Database[K, V] {
+	t := &tableSink[K, V, R]{db: db, name: parseTable(table), row: row, plan: plan, privileges: privileges}
 	for _, opt := range opts {
 		opt(&t.options)
 	}
-	t.inbox, t.mistake = newInbox[V](t.options)
+	t.inbox, t.optionErr = newInbox[V](t.options)
 	return t
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// claim makes the caller the only one who writes what the log says.
+// claim fences earlier writers of a log partition by bumping its epoch, and returns the stored position.
 func (db *DB) claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	c := stream.Claim{Log: log}
-	// A backup that is put back takes the epochs with it. The clock keeps one from being given twice all the same.
+	// Restoring a backup rewinds the stored epochs, so they are based on the clock to stay unique.
 	err := db.pool.QueryRow(ctx, `INSERT INTO `+db.positions.quoted()+` AS p (topic, topic_id, partition, epoch, position)
 		VALUES ($1, $2, $3, (extract(epoch FROM clock_timestamp()) * 1e6)::bigint, -1)
 		ON CONFLICT (topic, topic_id, partition) DO UPDATE SET epoch = greatest(p.epoch + 1, EXCLUDED.epoch)
@@ -23,11 +23,11 @@ func (db *DB) claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	if err != nil {
 		return stream.Claim{}, fmt.Errorf("claim %s-%d in PostgreSQL: %w", log.Topic, log.Partition, err)
 	}
-	db.know(c)
+	db.recordPosition(c)
 	return c, nil
 }
 
-// statement is what writes rows. It refers to guard, a query that has a row if they may be written.
+// statement is the part of a query that writes rows. It takes effect only if the guard expression returns a row.
 type statement struct {
 	with   string // common table expressions
 	params [][]byte
@@ -37,57 +37,58 @@ type statement struct {
 // guardParams is how many parameters the guard has; those of the statement follow.
 const guardParams = 6
 
-// guard is a query that moves the position, if the claim still holds and the database stands where it is thought to.
+// guard returns a common table expression that advances the position if both epoch and position have their expected
+// values.
 func (db *DB) guard() string {
 	return "guard AS (UPDATE " + db.positions.quoted() + ` SET position = $6, written_at = now()
 		WHERE topic = $1 AND topic_id = $2 AND partition = $3 AND epoch = $4 AND position = $5 RETURNING 1)`
 }
 
-// flushed makes sure that what is answered to be committed is on the server's disk, however the server is set: whoever hears so forgets
-// the rows.
-const flushed = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END`
+// forceSyncCommit makes the commit durable even with synchronous_commit=off, because acknowledged records are purged
+// from the log.
+const forceSyncCommit = `CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END`
 
-// write moves the position and writes rows, in one statement: the server has all of it before it locks anything, so that a
-// process which is paused in the middle holds up nobody.
+// write advances the position and writes the rows in a single statement. The server receives all data before it takes
+// locks, so a paused client blocks no one.
 func (db *DB) write(ctx context.Context, conn *pgx.Conn, c stream.Claim, position int64, s statement) error {
-	sql := "WITH " + db.guard() + s.with + " SELECT count(*), " + flushed + " FROM guard"
+	sql := "WITH " + db.guard() + s.with + " SELECT count(*), " + forceSyncCommit + " FROM guard"
 	params := append([][]byte{
 		[]byte(c.Log.Topic), []byte(c.Log.ID), binary.BigEndian.AppendUint32(nil, uint32(c.Log.Partition)),
-		bigint(c.Epoch), bigint(db.standing(c)), bigint(position),
+		bigint(c.Epoch), bigint(db.expectedPosition(c)), bigint(position),
 	}, s.params...)
 	types := append([]uint32{pgtype.TextOID, pgtype.TextOID, pgtype.Int4OID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}, s.types...)
-	binaryFormat := []int16{pgtype.BinaryFormatCode} // for all
+	binaryFormat := []int16{pgtype.BinaryFormatCode} // applies to all parameters and results
 	result := conn.PgConn().ExecParams(ctx, sql, params, types, binaryFormat, binaryFormat).Read()
 	switch {
 	case result.Err != nil:
 		return result.Err
 	case len(result.Rows) != 1:
-		return errors.New("PostgreSQL gave no answer")
+		return errors.New("PostgreSQL returned no result row for the position update")
 	case binary.BigEndian.Uint64(result.Rows[0][0]) == 0:
-		return db.refused(ctx, conn, c, position)
+		return db.guardError(ctx, conn, c, position)
 	}
 	c.Position = position
-	db.know(c)
+	db.recordPosition(c)
 	return nil
 }
 
 func bigint(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
-// refused says why the guard let nothing pass.
-func (db *DB) refused(ctx context.Context, q querier, c stream.Claim, position int64) error {
-	var epoch, stands int64
+// guardError determines why the guard matched no row. It returns nil if the write had already been applied.
+func (db *DB) guardError(ctx context.Context, q querier, c stream.Claim, position int64) error {
+	var epoch, actual int64
 	err := q.QueryRow(ctx, `SELECT epoch, position FROM `+db.positions.quoted()+` WHERE topic = $1 AND topic_id = $2 AND partition = $3`,
-		c.Log.Topic, c.Log.ID, c.Log.Partition).Scan(&epoch, &stands)
+		c.Log.Topic, c.Log.ID, c.Log.Partition).Scan(&epoch, &actual)
 	switch {
 	case err != nil && !errors.Is(err, pgx.ErrNoRows):
 		return err
 	case err == nil && epoch > c.Epoch:
 		return stream.ErrFenced
-	case err == nil && epoch == c.Epoch && stands == position:
-		return nil // by a call that failed before it heard so
+	case err == nil && epoch == c.Epoch && actual == position:
+		return nil // an earlier attempt committed, but its response was lost
 	}
-	return fmt.Errorf("PostgreSQL does not stand where it did for %s-%d, at offset %d, but at %d: was it set back to a backup?",
-		c.Log.Topic, c.Log.Partition, db.standing(c), stands)
+	return fmt.Errorf("unexpected position in PostgreSQL for %s-%d: expected offset %d, found %d; was the database restored from a backup?",
+		c.Log.Topic, c.Log.Partition, db.expectedPosition(c), actual)
 }
 
 type querier interface {

@@ -11,11 +11,11 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Avro returns a serde that writes T as Confluent's KafkaAvroSerializer does. Its schema is made from T's fields, as
-// [avro.SchemaFor] says, or given by [Schema]. T is a struct, or a plain type such as string.
+// Avro returns a serde compatible with Confluent's KafkaAvroSerializer. T is a struct or a primitive type such as
+// string. The schema is derived from T by [avro.SchemaFor], unless [Schema] provides one.
 //
-// Values of other versions of the schema are read as Avro resolves them: fields are matched by name or alias, those that T lacks
-// are ignored, and those that the value lacks have their default, as in `avro:"tip,default=0"`.
+// Values written with other schema versions follow Avro schema resolution: fields match by name or alias, unknown
+// fields are ignored, and missing fields take their default, as in `avro:"tip,default=0"`.
 func Avro[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	s := settingsOf(opts)
 	f := &avroFormat[T]{}
@@ -25,7 +25,7 @@ func Avro[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 		f.schema, f.invalid = schemaOf[T]()
 	}
 	if f.invalid == nil && f.schema.Root().Type == "bytes" {
-		f.invalid = errors.New("plain bytes are written in another way by Java's serializers: use serde.Bytes")
+		f.invalid = errors.New("a top-level bytes schema is not supported because Java's serializers encode it differently; use serde.Bytes")
 	}
 	if f.invalid == nil {
 		f.record = nameOf(f.schema)
@@ -33,13 +33,13 @@ func Avro[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	return newSerde(r, f, s)
 }
 
-// schemaOf makes a schema of T, which need not be a struct.
+// schemaOf derives an Avro schema from T, which need not be a struct.
 func schemaOf[T any]() (*avro.Schema, error) {
 	switch t := reflect.TypeFor[T](); t.Kind() {
 	case reflect.Struct:
 		return avro.SchemaFor[T]()
 	case reflect.Pointer:
-		return nil, fmt.Errorf("it is a pointer: use %v, since a record without a value is a tombstone", t.Elem())
+		return nil, fmt.Errorf("pointer types are not supported, because a null value is a tombstone; use %v", t.Elem())
 	}
 	boxed, err := avro.SchemaFor[struct{ Value T }](avro.WithName("Boxed"))
 	if err != nil {
@@ -48,7 +48,7 @@ func schemaOf[T any]() (*avro.Schema, error) {
 	return boxed.Root().Fields[0].Type.Schema()
 }
 
-// nameOf is the full name of what a schema describes.
+// nameOf returns the fully qualified name of a schema's root type.
 func nameOf(s *avro.Schema) string {
 	root := s.Root()
 	switch {
@@ -63,14 +63,14 @@ func nameOf(s *avro.Schema) string {
 type avroFormat[T any] struct {
 	schema  *avro.Schema
 	record  string
-	invalid error // why there is no schema
+	invalid error // error from parsing or deriving the schema
 }
 
-func (f *avroFormat[T]) own() (written, string, error) {
+func (f *avroFormat[T]) own() (resolvedSchema, string, error) {
 	if f.invalid != nil {
-		return written{}, "", f.invalid
+		return resolvedSchema{}, "", f.invalid
 	}
-	return written{Schema: sr.Schema{Type: sr.TypeAvro, Schema: f.schema.String()}}, f.record, nil
+	return resolvedSchema{Schema: sr.Schema{Type: sr.TypeAvro, Schema: f.schema.String()}}, f.record, nil
 }
 
 func (f *avroFormat[T]) index() []int { return nil }
@@ -78,12 +78,12 @@ func (f *avroFormat[T]) index() []int { return nil }
 func (f *avroFormat[T]) append(dst []byte, v T) ([]byte, error) {
 	out, err := f.schema.AppendEncode(dst, &v)
 	if err != nil {
-		return dst, fmt.Errorf("registry: Avro of %v: %w", reflect.TypeFor[T](), err)
+		return dst, fmt.Errorf("registry: cannot encode %v as Avro: %w", reflect.TypeFor[T](), err)
 	}
 	return out, nil
 }
 
-func (f *avroFormat[T]) reader(w written) (decoder[T], error) {
+func (f *avroFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	if f.invalid != nil {
 		return nil, f.invalid
 	}
@@ -98,13 +98,13 @@ func (f *avroFormat[T]) reader(w written) (decoder[T], error) {
 	return func(src []byte) (v T, err error) {
 		rest, err := resolved.Decode(src, &v)
 		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes follow the value", len(rest))
+			err = fmt.Errorf("%d unexpected bytes after the value", len(rest))
 		}
 		return v, err
 	}, nil
 }
 
-func (f *avroFormat[T]) conflict(writer, reader written) error {
+func (f *avroFormat[T]) conflict(writer, reader resolvedSchema) error {
 	from, err := parseAvro(writer)
 	if err != nil {
 		return err
@@ -116,14 +116,14 @@ func (f *avroFormat[T]) conflict(writer, reader written) error {
 	return avro.CheckCompatibility(from, to)
 }
 
-func parseAvro(w written) (*avro.Schema, error) {
+func parseAvro(w resolvedSchema) (*avro.Schema, error) {
 	if w.Type != sr.TypeAvro {
-		return nil, fmt.Errorf("it is of type %v, not AVRO", w.Type)
+		return nil, fmt.Errorf("schema type is %v, not AVRO", w.Type)
 	}
 	var types avro.SchemaCache
-	for _, ref := range w.refers {
+	for _, ref := range w.refs {
 		if _, err := types.Parse(ref.schema); err != nil {
-			return nil, fmt.Errorf("%s, which it refers to: %w", ref.name, err)
+			return nil, fmt.Errorf("referenced schema %s: %w", ref.name, err)
 		}
 	}
 	return types.Parse(w.Schema.Schema)

@@ -1,11 +1,10 @@
-// Package registry has serdes for topics whose schemas are in a schema registry that speaks Confluent's protocol, as Confluent's own,
-// Apicurio's, Karapace and Redpanda's do: [Avro], [JSON] and [Protobuf]. What they write, Java's serializers read, and the other way
-// round.
+// Package registry provides [Avro], [JSON] and [Protobuf] serdes for Confluent-compatible schema registries, including
+// Apicurio, Karapace and Redpanda. They interoperate with Confluent's Java serializers.
 //
-// Schemas are registered or checked when an app starts, before it touches a record: an app whose schema breaks compatibility does
-// not start, and says which field it is. Later on, the registry is asked only for schemas that were not met before. While it does
-// not answer, records that need it wait, whatever the error policy says.
+// Schemas are registered or checked at startup, before any record is processed. An incompatible schema prevents
+// startup, and the error names the field. Afterwards, the registry is contacted only for unknown schema IDs. While it
+// is unavailable, the affected records are retried, regardless of the error policy.
 //
-// These serdes are for topics that others read or write. State and internal topics have serdes of their own, see
-// Topology.Use, and never need the registry.
+// Use these serdes for input and output topics. State stores and internal topics have their own serdes (see
+// Topology.Use) and never need the registry.
 package registry

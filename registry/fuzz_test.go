@@ -33,8 +33,8 @@ func offline[T any](t testing.TB, s serde.Serde[T]) func([]byte) error {
 	require.NoError(t, err)
 	read, err := r.format.reader(schema)
 	require.NoError(t, err)
-	r.readers.ask = func(context.Context, int) (decoder[T], error) { return read, nil }
-	r.readers.last.Store(&reader[T]{id: 1, read: read})
+	r.decoders.load = func(context.Context, int) (decoder[T], error) { return read, nil }
+	r.decoders.last.Store(&cacheEntry[T]{id: 1, read: read})
 	return func(data []byte) error {
 		_, err := s.Decode(data)
 		return err

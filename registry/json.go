@@ -14,12 +14,12 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// JSON returns a serde that writes T as Confluent's KafkaJsonSchemaSerializer does: what encoding/json makes of it, behind the id of
-// a JSON Schema. That is made from T's fields, or given by [Schema]. Fields with omitempty are optional in it; all others are
-// required, so that adding one breaks compatibility.
+// JSON returns a serde compatible with Confluent's KafkaJsonSchemaSerializer: the schema ID followed by the
+// encoding/json form of T. The schema is derived from T, unless [Schema] provides one. Fields without omitempty are
+// required, so adding one breaks compatibility.
 //
-// A value that does not fit the schema that it was written with is an error. Members that T has no field for are ignored, and fields
-// that the value lacks are zero. Checking costs about as much as decoding.
+// Decoding validates each value against its writer schema, which costs about as much as the decoding itself. Unknown
+// properties are ignored, and missing fields are left zero.
 func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	s := settingsOf(opts)
 	f := &jsonFormat[T]{body: serde.JSON[T](), text: s.schema}
@@ -30,7 +30,7 @@ func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 		f.text, f.invalid = inferJSON[T]()
 	}
 	if f.invalid == nil {
-		_, f.invalid = compileJSON(written{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}})
+		_, f.invalid = compileJSON(resolvedSchema{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}})
 	}
 	if f.invalid == nil {
 		_ = json.Unmarshal([]byte(f.text), &title) // a schema may also be true or false
@@ -39,7 +39,7 @@ func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	return newSerde(r, f, s)
 }
 
-// inferJSON makes a schema of T.
+// inferJSON derives a JSON Schema from T.
 func inferJSON[T any]() (string, error) {
 	schema, err := infer.For[T](nil)
 	if err != nil {
@@ -54,18 +54,18 @@ type jsonFormat[T any] struct {
 	body    serde.Serde[T]
 	text    string
 	record  string
-	invalid error // why there is no schema
+	invalid error // error from compiling or deriving the schema
 }
 
-func (f *jsonFormat[T]) own() (written, string, error) {
-	return written{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}}, f.record, f.invalid
+func (f *jsonFormat[T]) own() (resolvedSchema, string, error) {
+	return resolvedSchema{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}}, f.record, f.invalid
 }
 
 func (f *jsonFormat[T]) index() []int { return nil }
 
 func (f *jsonFormat[T]) append(dst []byte, v T) ([]byte, error) { return f.body.Append(dst, v) }
 
-func (f *jsonFormat[T]) reader(w written) (decoder[T], error) {
+func (f *jsonFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	schema, err := compileJSON(w)
 	if err != nil {
 		return nil, err
@@ -85,37 +85,37 @@ func (f *jsonFormat[T]) reader(w written) (decoder[T], error) {
 	}, nil
 }
 
-// conflict implements format. The registry knows the rules for JSON Schema, and names what breaks them.
-func (f *jsonFormat[T]) conflict(_, _ written) error { return nil }
+// conflict implements format. JSON Schema compatibility is left to the registry.
+func (f *jsonFormat[T]) conflict(_, _ resolvedSchema) error { return nil }
 
-// jsonBase is where a schema without an id of its own is taken to be, so that references to others have an address.
+// jsonBase is the base URL for resolving references in a schema without an $id.
 const jsonBase = "registry:///schema"
 
-func compileJSON(w written) (*jsonschema.Schema, error) {
+func compileJSON(w resolvedSchema) (*jsonschema.Schema, error) {
 	if w.Type != sr.TypeJSON {
-		return nil, fmt.Errorf("it is of type %v, not JSON", w.Type)
+		return nil, fmt.Errorf("schema type is %v, not JSON", w.Type)
 	}
 	text, err := jsonschema.UnmarshalJSON(strings.NewReader(w.Schema.Schema))
 	if err != nil {
 		return nil, err
 	}
 	c := jsonschema.NewCompiler()
-	c.UseLoader(referred(w.refers))
+	c.UseLoader(referenceLoader(w.refs))
 	if err := c.AddResource(jsonBase, text); err != nil {
 		return nil, err
 	}
 	return c.Compile(jsonBase)
 }
 
-// referred are the schemas that another refers to. Nothing else is loaded, from wherever a schema may want it.
-type referred []named
+// referenceLoader resolves $ref URLs from a schema's registered references only, never from files or the network.
+type referenceLoader []reference
 
 // Load implements jsonschema.URLLoader.
-func (r referred) Load(url string) (any, error) {
+func (r referenceLoader) Load(url string) (any, error) {
 	for _, s := range r {
 		if url == s.name || strings.HasSuffix(url, "/"+s.name) {
 			return jsonschema.UnmarshalJSON(strings.NewReader(s.schema))
 		}
 	}
-	return nil, fmt.Errorf("the registry has no reference to %s", url)
+	return nil, fmt.Errorf("%s is not among the schema's registered references", url)
 }

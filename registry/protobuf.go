@@ -19,21 +19,21 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Protobuf returns a serde that writes the generated message T, as *orderpb.Order, as Confluent's KafkaProtobufSerializer does. Its
-// schema is the file that defines it. Files that this one imports are registered too, as subjects of the names that they are
-// imported by; those of google/protobuf/ every registry knows.
+// Protobuf returns a serde compatible with Confluent's KafkaProtobufSerializer. T is a generated message type, such as
+// *orderpb.Order, and the schema is the .proto file that defines it. Imported files, except google/protobuf/*, are
+// registered as subjects named by their import paths.
 //
-// Values are read by the numbers of their fields: those that T lacks are kept, those that the value lacks are zero. A value
-// must be of the message that T is: its schema says which it is.
+// Decoding matches fields by number: unknown fields are preserved and missing fields are zero. It fails if the record
+// holds a different message type than T.
 func Protobuf[T proto.Message](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	s := settingsOf(opts)
 	f := &protobufFormat[T]{body: serde.Protobuf[T]()}
 	var none T
 	switch {
 	case s.schema != "":
-		f.invalid = errors.New("the schema of a generated message is the file that it was generated from: leave Schema out")
+		f.invalid = errors.New("the Schema option is not supported for Protobuf; the schema comes from the generated message")
 	case reflect.TypeFor[T]().Kind() != reflect.Pointer:
-		f.invalid = errors.New("it is no generated message")
+		f.invalid = errors.New("the type is not a generated Protobuf message")
 	default:
 		f.message = none.ProtoReflect().Descriptor()
 	}
@@ -43,10 +43,10 @@ func Protobuf[T proto.Message](r *Registry, opts ...SerdeOption) serde.Serde[T] 
 type protobufFormat[T proto.Message] struct {
 	body    serde.Serde[T]
 	message protoreflect.MessageDescriptor
-	invalid error // why there is no schema
+	invalid error // set if T or the options are invalid
 }
 
-func (f *protobufFormat[T]) own() (w written, record string, err error) {
+func (f *protobufFormat[T]) own() (w resolvedSchema, record string, err error) {
 	w.Type = sr.TypeProtobuf
 	if f.invalid != nil {
 		return w, "", f.invalid
@@ -60,12 +60,12 @@ func (f *protobufFormat[T]) own() (w written, record string, err error) {
 	return w, string(f.message.FullName()), err
 }
 
-// imports adds the files that another imports to what it refers to.
-func imports(file protoreflect.FileDescriptor, w *written) error {
+// imports adds the transitive imports of file to w's references.
+func imports(file protoreflect.FileDescriptor, w *resolvedSchema) error {
 	all := file.Imports()
 	for i := range all.Len() {
 		in := all.Get(i).FileDescriptor
-		if isKnown(in.Path()) || slices.ContainsFunc(w.refers, func(n named) bool { return n.name == in.Path() }) {
+		if isWellKnown(in.Path()) || slices.ContainsFunc(w.refs, func(n reference) bool { return n.name == in.Path() }) {
 			continue
 		}
 		if err := imports(in, w); err != nil {
@@ -75,32 +75,32 @@ func imports(file protoreflect.FileDescriptor, w *written) error {
 		if err != nil {
 			return err
 		}
-		w.refers = append(w.refers, named{name: in.Path(), schema: text, imports: importsOf(in)})
+		w.refs = append(w.refs, reference{name: in.Path(), schema: text, imports: importsOf(in)})
 	}
 	return nil
 }
 
-// importsOf lists the files that one imports itself.
+// importsOf lists the direct imports of file, except well-known types.
 func importsOf(file protoreflect.FileDescriptor) (names []string) {
 	all := file.Imports()
 	for i := range all.Len() {
-		if path := all.Get(i).Path(); !isKnown(path) {
+		if path := all.Get(i).Path(); !isWellKnown(path) {
 			names = append(names, path)
 		}
 	}
 	return names
 }
 
-// isKnown reports whether registries know a file by themselves.
-func isKnown(path string) bool { return strings.HasPrefix(path, "google/protobuf/") }
+// isWellKnown reports whether path is a well-known type, which registries have built in.
+func isWellKnown(path string) bool { return strings.HasPrefix(path, "google/protobuf/") }
 
-// textOf is a file as Confluent's clients register it that have no source text: its descriptor in base64.
+// textOf returns a file's base64-encoded descriptor, which registries accept in place of source text.
 func textOf(file protoreflect.FileDescriptor) (string, error) {
 	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(protodesc.ToFileDescriptorProto(file))
 	return base64.StdEncoding.EncodeToString(data), err
 }
 
-// index says where in its file the message is: the outermost message that holds it first.
+// index returns the message's index path within its file, outermost message first.
 func (f *protobufFormat[T]) index() (at []int) {
 	for d := protoreflect.Descriptor(f.message); ; d = d.Parent() {
 		m, ok := d.(protoreflect.MessageDescriptor)
@@ -113,7 +113,7 @@ func (f *protobufFormat[T]) index() (at []int) {
 
 func (f *protobufFormat[T]) append(dst []byte, v T) ([]byte, error) { return f.body.Append(dst, v) }
 
-func (f *protobufFormat[T]) reader(w written) (decoder[T], error) {
+func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	if f.invalid != nil {
 		return nil, f.invalid
 	}
@@ -124,22 +124,22 @@ func (f *protobufFormat[T]) reader(w written) (decoder[T], error) {
 	name := string(f.message.FullName())
 	want := find(file.GetMessageType(), strings.TrimPrefix(name, file.GetPackage()+"."))
 	if want == nil {
-		return nil, fmt.Errorf("it has no message %s", name)
+		return nil, fmt.Errorf("the schema has no message %s", name)
 	}
 	return func(src []byte) (v T, err error) {
 		var header sr.ConfluentHeader
 		at, rest, err := header.DecodeIndex(src, maxMessageIndexes)
 		switch {
 		case err != nil:
-			return v, fmt.Errorf("it does not say which message of its schema it is: %w", err)
+			return v, fmt.Errorf("invalid message index: %w", err)
 		case !slices.Equal(at, want):
-			return v, fmt.Errorf("it is message %v of its schema, and %s is %v", at, name, want)
+			return v, fmt.Errorf("the record has message index %v, but %s has index %v", at, name, want)
 		}
 		return f.body.Decode(rest)
 	}, nil
 }
 
-// find returns where a message is, by its name within the package.
+// find returns the index path of a message, given its package-relative name.
 func find(in []*descriptorpb.DescriptorProto, name string) []int {
 	outer, inner, nested := strings.Cut(name, ".")
 	for i, m := range in {
@@ -156,13 +156,13 @@ func find(in []*descriptorpb.DescriptorProto, name string) []int {
 	return nil
 }
 
-// conflict implements format. The registry knows the rules for protocol buffers, and names what breaks them.
-func (f *protobufFormat[T]) conflict(_, _ written) error { return nil }
+// conflict implements format. Protobuf compatibility is left to the registry.
+func (f *protobufFormat[T]) conflict(_, _ resolvedSchema) error { return nil }
 
 // parseProtobuf reads a file: its source text, or its descriptor in base64.
-func parseProtobuf(w written) (*descriptorpb.FileDescriptorProto, error) {
+func parseProtobuf(w resolvedSchema) (*descriptorpb.FileDescriptorProto, error) {
 	if w.Type != sr.TypeProtobuf {
-		return nil, fmt.Errorf("it is of type %v, not PROTOBUF", w.Type)
+		return nil, fmt.Errorf("schema type is %v, not PROTOBUF", w.Type)
 	}
 	text := w.Schema.Schema
 	if data, err := base64.StdEncoding.DecodeString(text); err == nil {

@@ -12,43 +12,43 @@ import (
 )
 
 const (
-	patience = 500 * time.Millisecond // how long a record holds its worker up; then it waits, and others go on
-	timeout  = 10 * time.Second       // of a question to the registry
-	again    = 500 * time.Millisecond // after how long a registry that was away is asked again
-	settled  = time.Second            // after how long a registry's followers know what its leader does
-	forget   = time.Minute            // after how long an id that nobody knew is asked for again
+	maxBlock         = 500 * time.Millisecond // longest that a lookup blocks the worker before the record is retried
+	timeout          = 10 * time.Second       // per schema lookup
+	retryDelay       = 500 * time.Millisecond // after a transient registry error
+	replicationDelay = time.Second            // time allowed for registry followers to catch up
+	unknownIDTTL     = time.Minute            // how long an unknown ID is cached
 )
 
-// readers knows how to read values, by the id of the schema that they were written with.
-type readers[T any] struct {
+// decoderCache caches decoders by writer schema ID. It is safe for concurrent use; mu guards known.
+type decoderCache[T any] struct {
 	limit int
-	ask   func(ctx context.Context, id int) (decoder[T], error)
+	load  func(ctx context.Context, id int) (decoder[T], error)
 
-	last  atomic.Pointer[reader[T]] // most records have the schema of the one before
+	last  atomic.Pointer[cacheEntry[T]] // fast path: consecutive records usually share a schema
 	mu    sync.Mutex
-	known map[int]*reader[T]
+	known map[int]*cacheEntry[T]
 }
 
-// A reader is what the registry said about an id.
-type reader[T any] struct {
-	id       int
-	answered chan struct{} // closed when the rest is set
-	read     decoder[T]
-	err      error
-	until    time.Time // when err is to be asked for again; zero for never
-	missing  bool      // the registry has said that it does not know the id
+// cacheEntry is the result of looking up one schema ID.
+type cacheEntry[T any] struct {
+	id      int
+	done    chan struct{} // closed once the fields below are set
+	read    decoder[T]
+	err     error
+	until   time.Time // when err expires; zero for never
+	missing bool      // the registry has reported the ID as unknown
 }
 
-// of returns what decodes the values of a schema.
-func (rs *readers[T]) of(id int) (decoder[T], error) {
+// get returns the decoder for a schema ID.
+func (rs *decoderCache[T]) get(id int) (decoder[T], error) {
 	if r := rs.last.Load(); r != nil && r.id == id {
 		return r.read, nil
 	}
 	r := rs.find(id)
 	select {
-	case <-r.answered:
-	case <-time.After(patience):
-		return nil, serde.Temporary(errors.New("the registry has not answered yet"))
+	case <-r.done:
+	case <-time.After(maxBlock):
+		return nil, serde.Temporary(errors.New("schema registry lookup is still pending"))
 	}
 	if r.err == nil {
 		rs.last.Store(r)
@@ -56,50 +56,50 @@ func (rs *readers[T]) of(id int) (decoder[T], error) {
 	return r.read, r.err
 }
 
-// find returns the reader of an id. If it is new, or its error is old, the registry is being asked.
-func (rs *readers[T]) find(id int) *reader[T] {
+// find returns the entry for an ID, starting a background lookup if it is missing or expired.
+func (rs *decoderCache[T]) find(id int) *cacheEntry[T] {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	old := rs.known[id]
 	if old != nil && !old.isStale() {
 		return old
 	}
-	r := &reader[T]{id: id, answered: make(chan struct{}), missing: old != nil && old.missing}
+	r := &cacheEntry[T]{id: id, done: make(chan struct{}), missing: old != nil && old.missing}
 	if rs.known == nil || len(rs.known) >= rs.limit {
-		rs.known = map[int]*reader[T]{} // those that are still in use are asked for again
+		rs.known = map[int]*cacheEntry[T]{} // evict everything; IDs still in use are fetched again
 	}
 	rs.known[id] = r
 	go func() {
-		defer close(r.answered)
+		defer close(r.done)
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		r.read, r.err = rs.ask(ctx, id)
-		r.judge(time.Now())
+		r.read, r.err = rs.load(ctx, id)
+		r.setExpiry(time.Now())
 	}()
 	return r
 }
 
-func (r *reader[T]) isStale() bool {
+func (r *cacheEntry[T]) isStale() bool {
 	select {
-	case <-r.answered:
+	case <-r.done:
 		return !r.until.IsZero() && time.Now().After(r.until)
 	default:
 		return false
 	}
 }
 
-// judge says for how long an error stands. An id is taken for unknown when the registry says so for the second time: of
-// several servers, the one that is asked may be a moment behind the one that has registered it.
-func (r *reader[T]) judge(now time.Time) {
-	var passes *serde.TemporaryError
+// setExpiry decides how long an error is cached. An ID counts as unknown only after a second lookup, because a registry
+// follower may lag behind the leader.
+func (r *cacheEntry[T]) setExpiry(now time.Time) {
+	var temporary *serde.TemporaryError
 	switch {
-	case errors.As(r.err, &passes):
-		r.until = now.Add(again)
+	case errors.As(r.err, &temporary):
+		r.until = now.Add(retryDelay)
 	case !errors.Is(r.err, errUnknown):
 	case !r.missing:
-		r.missing, r.until = true, now.Add(settled)
+		r.missing, r.until = true, now.Add(replicationDelay)
 		r.err = serde.Temporary(fmt.Errorf("%w yet", errUnknown))
 	default:
-		r.until = now.Add(forget)
+		r.until = now.Add(unknownIDTTL)
 	}
 }

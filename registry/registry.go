@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A Registry is a schema registry, and how its subjects are treated. It is safe for concurrent use.
+// Registry is a schema registry client together with the options for its subjects. It is safe for concurrent use.
 type Registry struct {
 	client   *sr.Client
-	level    sr.CompatibilityLevel // 0: whatever the registry has
+	level    sr.CompatibilityLevel // 0 accepts the registry's setting
 	readOnly bool
 	cache    int
 }
@@ -22,7 +22,7 @@ type Registry struct {
 // An Option configures a [Registry].
 type Option func(*Registry)
 
-// Open returns the registry that client talks to. It sends nothing yet.
+// Open returns a Registry that uses client. It sends no requests.
 func Open(client *sr.Client, opts ...Option) *Registry {
 	r := &Registry{client: client, cache: 1000}
 	for _, opt := range opts {
@@ -31,49 +31,50 @@ func Open(client *sr.Client, opts ...Option) *Registry {
 	return r
 }
 
-// Compatibility is the level at which the subjects that the app writes must be kept. A subject that does not exist yet is given
-// it; for one that exists at another level, the app does not start. Without this option, the registry's own settings hold.
+// Compatibility sets the required compatibility level of the subjects that the application writes. New subjects are set
+// to this level, and startup fails if an existing subject has a different one. By default, the registry's settings
+// apply.
 func Compatibility(level sr.CompatibilityLevel) Option { return func(r *Registry) { r.level = level } }
 
-// Register says whether schemas that the registry does not know are registered when the app starts, which is so unless
-// this is false: then somebody else registers them, and the app does not start before.
+// Register sets whether new schemas are registered automatically at startup. The default is true. If false, startup
+// fails unless the schemas are already registered.
 func Register(yes bool) Option { return func(r *Registry) { r.readOnly = !yes } }
 
-// Cache is how many schemas each serde remembers of those that it has met in records: 1000 unless set.
+// Cache sets the number of writer schemas that each serde caches for decoding. The default is 1000.
 func Cache(schemas int) Option { return func(r *Registry) { r.cache = max(schemas, 1) } }
 
-// A written is a schema that values were written with, and those that it refers to, each behind those that it refers to itself.
-type written struct {
+// resolvedSchema is a schema with its transitive references, in dependency order.
+type resolvedSchema struct {
 	sr.Schema
-	refers  []named
-	imports []string // of refers, what it names itself; known of schemas that the program has
+	refs    []reference
+	imports []string // names of the direct references; set only for the application's own schemas
 }
 
-// A named schema is one that others refer to.
-type named struct {
+// reference is a schema that another schema refers to by name.
+type reference struct {
 	name, schema string
-	imports      []string // as of a written
+	imports      []string // names of its direct references
 }
 
-// errUnknown is that of an id that the registry does not know.
-var errUnknown = errors.New("the registry does not know it")
+// errUnknown is returned for a schema ID that the registry does not have.
+var errUnknown = errors.New("not found in the registry")
 
-// byID fetches a schema. All errors but errUnknown are about the registry, and pass.
-func (r *Registry) byID(ctx context.Context, id int) (w written, err error) {
+// byID fetches a schema. All errors except errUnknown are marked as transient.
+func (r *Registry) byID(ctx context.Context, id int) (w resolvedSchema, err error) {
 	if w.Schema, err = r.client.SchemaByID(ctx, id); err != nil {
 		if codeOf(err) == sr.ErrSchemaNotFound.Code {
 			return w, errUnknown
 		}
 		return w, serde.Temporary(err)
 	}
-	if err := r.follow(ctx, &w, w.References, map[sr.SchemaReference]bool{}); err != nil {
+	if err := r.resolveReferences(ctx, &w, w.References, map[sr.SchemaReference]bool{}); err != nil {
 		return w, serde.Temporary(err)
 	}
 	return w, nil
 }
 
-// follow fetches what a schema refers to.
-func (r *Registry) follow(ctx context.Context, w *written, refs []sr.SchemaReference, seen map[sr.SchemaReference]bool) error {
+// resolveReferences recursively fetches refs and adds them to w.
+func (r *Registry) resolveReferences(ctx context.Context, w *resolvedSchema, refs []sr.SchemaReference, seen map[sr.SchemaReference]bool) error {
 	for _, ref := range refs {
 		if seen[ref] {
 			continue
@@ -83,24 +84,24 @@ func (r *Registry) follow(ctx context.Context, w *written, refs []sr.SchemaRefer
 		if err != nil {
 			return fmt.Errorf("%s, version %d of subject %s: %w", ref.Name, ref.Version, ref.Subject, err)
 		}
-		if err := r.follow(ctx, w, s.References, seen); err != nil {
+		if err := r.resolveReferences(ctx, w, s.References, seen); err != nil {
 			return err
 		}
-		w.refers = append(w.refers, named{name: ref.Name, schema: s.Schema.Schema})
+		w.refs = append(w.refs, reference{name: ref.Name, schema: s.Schema.Schema})
 	}
 	return nil
 }
 
-// codeOf is the registry's own code of an error, or 0.
+// codeOf returns the registry error code of err, or 0.
 func codeOf(err error) int {
-	var answer *sr.ResponseError
-	if errors.As(err, &answer) {
-		return answer.ErrorCode
+	var resp *sr.ResponseError
+	if errors.As(err, &resp) {
+		return resp.ErrorCode
 	}
 	return 0
 }
 
-// notFound reports whether the registry does not know a subject, or not this schema in it.
+// notFound reports whether err means that a subject, version or schema does not exist.
 func notFound(err error) bool {
 	switch codeOf(err) {
 	case sr.ErrSubjectNotFound.Code, sr.ErrVersionNotFound.Code, sr.ErrSchemaNotFound.Code, sr.ErrSubjectSoftDeleted.Code:
@@ -109,14 +110,14 @@ func notFound(err error) bool {
 	return false
 }
 
-// atStart marks an error as one that passes if the registry did not answer, or has trouble of its own. What it refuses,
-// as for a password, somebody has to mend.
-func atStart(err error) error {
+// classifyStartupError marks network errors and HTTP 5xx and 429 responses as transient. Other errors, such as bad
+// credentials, stay permanent.
+func classifyStartupError(err error) error {
 	if err == nil {
 		return nil
 	}
-	var answer *sr.ResponseError
-	if errors.As(err, &answer) && answer.StatusCode < http.StatusInternalServerError && answer.StatusCode != http.StatusTooManyRequests {
+	var resp *sr.ResponseError
+	if errors.As(err, &resp) && resp.StatusCode < http.StatusInternalServerError && resp.StatusCode != http.StatusTooManyRequests {
 		return err
 	}
 	return serde.Temporary(err)

@@ -11,49 +11,50 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A format is what Avro, JSON and protocol buffers differ in.
+// format abstracts the differences between Avro, JSON and Protobuf.
 type format[T any] interface {
-	// own is the schema that values are written with, and the full name of the record that it describes.
-	own() (schema written, record string, err error)
-	// index says which message of its schema a value is; nil if the format has no such thing.
+	// own returns the schema used for encoding and its fully qualified record name.
+	own() (schema resolvedSchema, record string, err error)
+	// index returns the Protobuf message index path, or nil for other formats.
 	index() []int
-	// append appends a value without what precedes it.
+	// append encodes a value without the wire format header.
 	append(dst []byte, v T) ([]byte, error)
-	// reader returns what decodes values that were written with another schema, or why T cannot hold them.
-	reader(w written) (decoder[T], error)
-	// conflict names what of one schema a reader with another cannot read. It is nil too if the format cannot tell.
-	conflict(writer, reader written) error
+	// reader returns a decoder for the writer schema w, or an error if T is incompatible with it.
+	reader(w resolvedSchema) (decoder[T], error)
+	// conflict explains why reader cannot read data of writer. It returns nil if it can, or if the format has no local
+	// check.
+	conflict(writer, reader resolvedSchema) error
 }
 
-// A decoder decodes what follows the schema's id.
+// decoder decodes the bytes after the schema ID.
 type decoder[T any] func(src []byte) (T, error)
 
-// A registered serde writes and reads values whose schemas are in a registry.
+// registered is a serde backed by a schema registry.
 type registered[T any] struct {
-	r       *Registry
-	format  format[T]
-	subject func(u serde.Use, record string) string
-	readers readers[T]
-	header  atomic.Pointer[[]byte] // begins each value that is written; nil until the schema's id is known
+	r        *Registry
+	format   format[T]
+	subject  func(u serde.Use, record string) string
+	decoders decoderCache[T]
+	header   atomic.Pointer[[]byte] // prefix of each encoded value; nil until the schema ID is known
 }
 
 func newSerde[T any](r *Registry, f format[T], s settings) serde.Serde[T] {
 	out := &registered[T]{r: r, format: f, subject: s.subject}
-	out.readers = readers[T]{limit: r.cache, ask: out.ask}
+	out.decoders = decoderCache[T]{limit: r.cache, load: out.loadDecoder}
 	return out
 }
 
-// magic is the first byte of all that Confluent's serializers write. The schema's id follows in four bytes, big-endian.
+// The Confluent wire format starts with the magic byte, followed by a 4-byte big-endian schema ID.
 const magic, idEnd = 0, 5
 
-var errUnprepared = errors.New("its schema is not registered: Prepare was not called. A serde that wraps this one must have " +
-	"that method too; a program without a topology calls it by serde.PreparerOf")
+var errUnprepared = errors.New("the schema is not registered because Prepare was not called; a wrapping serde must forward " +
+	"Prepare, and code without a topology must call it through serde.PreparerOf")
 
 // Append implements serde.Serde.
 func (s *registered[T]) Append(dst []byte, v T) ([]byte, error) {
 	header := s.header.Load()
 	if header == nil {
-		// Nothing is wrong with the value, so no policy may drop it.
+		// The value is valid, so the error is marked as transient to bypass the error policy.
 		return dst, serde.Temporary(fmt.Errorf("registry: %v cannot be written: %w", reflect.TypeFor[T](), errUnprepared))
 	}
 	out, err := s.format.append(append(dst, *header...), v)
@@ -66,27 +67,28 @@ func (s *registered[T]) Append(dst []byte, v T) ([]byte, error) {
 // Decode implements serde.Serde.
 func (s *registered[T]) Decode(src []byte) (v T, err error) {
 	if len(src) < idEnd || src[0] != magic {
-		return v, fmt.Errorf("registry: %d bytes that begin with % x were not written with a schema registry: want 00 and the id of a schema",
+		return v, fmt.Errorf("registry: %d bytes starting with % x are not in schema registry wire format: expected magic byte "+
+			"00 and a schema ID",
 			len(src), src[:min(len(src), idEnd)])
 	}
 	id := int(binary.BigEndian.Uint32(src[1:]))
-	read, err := s.readers.of(id)
+	read, err := s.decoders.get(id)
 	if err != nil {
 		return v, fmt.Errorf("registry: schema %d: %w", id, err)
 	}
 	defer func() {
-		if r := recover(); r != nil { // a type's own methods may be careless with bad input
-			err = fmt.Errorf("registry: %d bytes of schema %d are no %v: panic: %v", len(src), id, reflect.TypeFor[T](), r)
+		if r := recover(); r != nil { // custom unmarshalers may panic on bad input
+			err = fmt.Errorf("registry: cannot decode %d bytes of schema %d as %v: panic: %v", len(src), id, reflect.TypeFor[T](), r)
 		}
 	}()
 	if v, err = read(src[idEnd:]); err != nil {
 		var none T
-		return none, fmt.Errorf("registry: %d bytes of schema %d are no %v: %w", len(src), id, reflect.TypeFor[T](), err)
+		return none, fmt.Errorf("registry: cannot decode %d bytes of schema %d as %v: %w", len(src), id, reflect.TypeFor[T](), err)
 	}
 	return v, nil
 }
 
-// Describe says what a topology writes of the serde.
+// Describe returns the name of the encoding for topology descriptions.
 func (s *registered[T]) Describe() string {
 	schema, record, _ := s.format.own()
 	if record == "" {
@@ -95,8 +97,8 @@ func (s *registered[T]) Describe() string {
 	return "registry-" + schema.Type.String() + ":" + record
 }
 
-// ask finds out how to read values of the schema with an id.
-func (s *registered[T]) ask(ctx context.Context, id int) (decoder[T], error) {
+// loadDecoder fetches a writer schema and builds its decoder.
+func (s *registered[T]) loadDecoder(ctx context.Context, id int) (decoder[T], error) {
 	w, err := s.r.byID(ctx, id)
 	if err != nil {
 		return nil, err

@@ -18,11 +18,12 @@ func settingsOf(opts []SerdeOption) settings {
 	return s
 }
 
-// Schema gives the schema of T as text, instead of one made from its fields. Names in it are matched with struct tags.
+// Schema sets the schema text instead of deriving the schema from T. Field names in the schema are matched against
+// struct tags.
 func Schema(text string) SerdeOption { return func(s *settings) { s.schema = text } }
 
-// ByRecord names subjects after the record, as com.acme.Order, so that it has one history of versions in all topics: Confluent's
-// RecordNameStrategy. Otherwise subjects are called TOPIC-key and TOPIC-value, by TopicNameStrategy.
+// ByRecord selects Confluent's RecordNameStrategy: the subject is the record name, such as com.acme.Order, and is
+// shared by all topics. The default is TopicNameStrategy, with the subjects TOPIC-key and TOPIC-value.
 func ByRecord() SerdeOption {
 	return func(s *settings) { s.subject = func(_ serde.Use, record string) string { return record } }
 }

@@ -22,8 +22,8 @@ type count struct {
 	N   int64
 }
 
-// application counts records of Kafka by their keys, of which each has a hundred, into a table. The first quarter warms it up.
-func application(ctx context.Context, r *run) error {
+// benchApp runs a topology that counts 100 records per key into a table. The first quarter of the records is warm-up.
+func benchApp(ctx context.Context, r *run) error {
 	const each = 100
 	keys := r.rows / 10
 	records := each * keys
@@ -48,7 +48,7 @@ func application(ctx context.Context, r *run) error {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() {
-		defer cancel() // whoever waits for rows
+		defer cancel() // unblocks follow
 		ended <- app.Run(ctx)
 	}()
 	err = r.follow(ctx, int64(records))
@@ -62,7 +62,7 @@ func application(ctx context.Context, r *run) error {
 	return r.expect(context.WithoutCancel(ctx), "SELECT count(*), min(n), max(n) FROM counts", int64(keys), each, each)
 }
 
-// follow measures how the table gets from the first quarter of the records to all of them.
+// follow polls the table and times the last three quarters of the records.
 func (r *run) follow(ctx context.Context, all int64) error {
 	var from int64
 	for tick := time.NewTicker(20 * time.Millisecond); ; <-tick.C {
@@ -72,7 +72,7 @@ func (r *run) follow(ctx context.Context, all int64) error {
 		}
 		switch {
 		case n == all && from == 0:
-			return errors.New("too few records to measure: -n")
+			return errors.New("too few records to measure; increase -n")
 		case n == all:
 			r.end(int(all - from))
 			return nil
@@ -83,7 +83,7 @@ func (r *run) follow(ctx context.Context, all int64) error {
 	}
 }
 
-// load fills the topic of the run's name.
+// load creates and fills the run's input topic.
 func (r *run) load(ctx context.Context, records, keys int) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(r.brokers...), kgo.DefaultProduceTopic(r.name), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.MaxBufferedRecords(100_000))

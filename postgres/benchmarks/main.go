@@ -1,10 +1,10 @@
-// Command benchmarks measures what package postgres writes to a database, and what a relay publishes of an outbox, on a PostgreSQL
-// and a Kafka broker that it starts. Beside them it measures COPY, which is the limit, and a transaction for each record.
+// Command benchmarks measures the throughput of the PostgreSQL sinks and the outbox relay, against a PostgreSQL server
+// and a Kafka broker that it starts. The baselines are COPY, as the upper bound, and one transaction per record.
 //
 //	cd postgres && go run ./benchmarks [-reps 3] [-quick] [-only copy,upsert-new,relay]
 //
-// Standard output gets one JSON object per run, standard error a table of medians. The exit status is 1 if any run failed, or its
-// result was wrong.
+// It prints one JSON object per run to standard output and a table of medians to standard error. It exits with status 1
+// if a run fails or gives a wrong result.
 package main
 
 import (
@@ -24,31 +24,31 @@ import (
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 )
 
-// way is one of the things that are compared.
-type way struct {
+// scenario is one benchmark.
+type scenario struct {
 	name string
 	run  func(context.Context, *run) error
 }
 
-var ways = []way{
-	{"copy", copied}, {"insert", inserted}, {"upsert-new", upsertedNew}, {"upsert-existing", upsertedExisting},
-	{"transaction-per-record", oneByOne}, {"app", application}, {"relay", relayed},
+var scenarios = []scenario{
+	{"copy", benchCopy}, {"insert", benchInsert}, {"upsert-new", benchUpsertNew}, {"upsert-existing", benchUpsertExisting},
+	{"transaction-per-record", benchTxnPerRecord}, {"app", benchApp}, {"relay", benchRelay},
 }
 
-const fewest = 40_000 // rows: of fewer a relay publishes the events at once
+const minRows = 40_000 // with fewer, the relay publishes all events in one batch
 
 func names() (all []string) {
-	for _, w := range ways {
+	for _, w := range scenarios {
 		all = append(all, w.name)
 	}
 	return all
 }
 
 func main() {
-	reps := flag.Int("reps", 3, "how often each run is repeated")
-	n := flag.Int("n", 200_000, "rows of a table; an app counts ten times as many records, and a relay publishes a fifth as many events")
-	quick := flag.Bool("quick", false, "once, with a fifth of the rows: to see that it works, not to quote")
-	only := flag.String("only", strings.Join(names(), ","), "what is measured")
+	reps := flag.Int("reps", 3, "number of repetitions of each benchmark")
+	n := flag.Int("n", 200_000, "number of table rows; app processes ten times as many records, and relay publishes a fifth as many events")
+	quick := flag.Bool("quick", false, "smoke test: run once with a fifth of the rows")
+	only := flag.String("only", strings.Join(names(), ","), "comma-separated benchmarks to run")
 	profile := flag.String("cpuprofile", "", "a `file` for a CPU profile of this process")
 	flag.Parse()
 	if *quick {
@@ -80,15 +80,15 @@ func profiled(file string, f func() error) error {
 	return errors.Join(err, out.Close())
 }
 
-// benchmark lets the chosen ways take turns, so that what else the machine does hits all of them.
+// benchmark interleaves the selected scenarios, so that background load affects them equally.
 func benchmark(ctx context.Context, reps, n int, only []string) error {
 	for _, name := range only {
 		if !slices.Contains(names(), name) {
-			return fmt.Errorf("-only %s: there are %s", name, strings.Join(names(), ", "))
+			return fmt.Errorf("-only: unknown benchmark %s; choose from %s", name, strings.Join(names(), ", "))
 		}
 	}
-	if n < fewest {
-		return fmt.Errorf("%d rows are too few to measure: -n has to be %d or more", n, fewest)
+	if n < minRows {
+		return fmt.Errorf("%d rows are too few to measure: -n has to be %d or more", n, minRows)
 	}
 	if why := kafkatest.Missing() + pgtest.Missing(); why != "" {
 		return errors.New(why)
@@ -98,14 +98,14 @@ func benchmark(ctx context.Context, reps, n int, only []string) error {
 		return err
 	}
 	defer broker.Close()
-	server, err := pgtest.Launch("fsync=on", "max_wal_size=4GB") // it waits for its disk, as in production
+	server, err := pgtest.Launch("fsync=on", "max_wal_size=4GB") // durable commits, as in production
 	if err != nil {
 		return err
 	}
 	defer server.Close()
 	var results []result
 	for rep := range reps {
-		for _, w := range ways {
+		for _, w := range scenarios {
 			if !slices.Contains(only, w.name) {
 				continue
 			}

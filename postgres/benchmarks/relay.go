@@ -18,20 +18,20 @@ import (
 
 const (
 	writers    = 4
-	aggregates = 100 // of each writer
+	aggregates = 100 // per writer
 )
 
-// soon has clients learn within 100 ms instead of 5 s who leads the partitions of a new topic.
-var soon = kgo.MetadataMinAge(100 * time.Millisecond)
+// fastMetadata lets clients find the leaders of a new topic within 100 ms instead of 5 s.
+var fastMetadata = kgo.MetadataMinAge(100 * time.Millisecond)
 
-// relayed publishes events of 200 bytes that several writers have left, and reads them back. What comes first is not counted: the
-// relay was still beginning.
-func relayed(ctx context.Context, r *run) error {
+// benchRelay relays 200-byte events from several writers and consumes them. Timing starts after the first fetch, to
+// exclude startup.
+func benchRelay(ctx context.Context, r *run) error {
 	if _, err := r.pool.Exec(ctx, outbox.Schema); err != nil {
 		return err
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(r.brokers...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeTopics(r.name),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), soon)
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), fastMetadata)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func relayed(ctx context.Context, r *run) error {
 	versions := r.rows / 5 / writers / aggregates
 	writing, wctx := errgroup.WithContext(ctx)
 	for w := range writers {
-		writing.Go(func() error { return r.happen(wctx, w, versions) })
+		writing.Go(func() error { return r.writeEvents(wctx, w, versions) })
 	}
 	if err := writing.Wait(); err != nil {
 		return err
@@ -50,16 +50,16 @@ func relayed(ctx context.Context, r *run) error {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() {
-		defer cancel() // whoever waits for events
-		ended <- outbox.Relay(ctx, stream.Config{Brokers: r.brokers, ID: r.name, Client: []kgo.Opt{soon}}, outbox.Table(r.pool))
+		defer cancel() // unblocks receive
+		ended <- outbox.Relay(ctx, stream.Config{Brokers: r.brokers, ID: r.name, Client: []kgo.Opt{fastMetadata}}, outbox.Table(r.pool))
 	}()
 	err = r.receive(ctx, cl, versions*writers*aggregates)
 	cancel()
 	return errors.Join(<-ended, err)
 }
 
-// happen writes events of a writer's aggregates, one of each in a transaction.
-func (r *run) happen(ctx context.Context, writer, versions int) error {
+// writeEvents writes one transaction per version, each with one event per aggregate.
+func (r *run) writeEvents(ctx context.Context, writer, versions int) error {
 	for v := range versions {
 		events := make([]outbox.Event, aggregates)
 		for a := range events {
@@ -73,7 +73,7 @@ func (r *run) happen(ctx context.Context, writer, versions int) error {
 	return nil
 }
 
-// receive reads all events, of which each must be there once, and in the order of its aggregate's versions.
+// receive consumes all events and checks that each arrives once, in version order per aggregate.
 func (r *run) receive(ctx context.Context, cl *kgo.Client, all int) error {
 	next := map[string]int{} // by aggregate
 	first := 0
@@ -95,7 +95,7 @@ func (r *run) receive(ctx context.Context, cl *kgo.Client, all int) error {
 		}
 	}
 	if first == all {
-		return errors.New("too few events to measure: -n")
+		return errors.New("too few events to measure; increase -n")
 	}
 	r.end(all - first)
 	return nil

@@ -7,15 +7,15 @@ import (
 	"text/tabwriter"
 )
 
-// A result is what one run gave: a line of standard output.
+// result holds the measurements of one run, printed as one JSON line.
 type result struct {
 	Way          string  `json:"way"`
 	N            int     `json:"n"`                // records that were measured
 	WallS        float64 `json:"wall_s"`           // seconds
 	RecS         float64 `json:"rec_s"`            // records per second
 	RecPerCPUS   float64 `json:"rec_per_cpu_s"`    // records per CPU second of the client, user and system
-	RecPerDBCPUS float64 `json:"rec_per_db_cpu_s"` // the same of the database server
-	OK           bool    `json:"ok"`               // it ran to its end, and what it wrote is right
+	RecPerDBCPUS float64 `json:"rec_per_db_cpu_s"` // records per CPU second of the database server
+	OK           bool    `json:"ok"`               // the run completed with correct output
 }
 
 // table writes the medians.

@@ -26,7 +26,7 @@ type (
 
 func toView(r record) view { return view{r.Key, r.Time, r.Value} }
 
-// batch is how many records an app writes at a time when many wait.
+// batch is the batch size that a database sink uses on a backlog.
 const batch = 5000
 
 // views returns records with n keys in random order.
@@ -51,7 +51,7 @@ func (r *run) write(ctx context.Context, records []record, size int, f func(reco
 	return r.expect(ctx, "SELECT count(*), count(DISTINCT page), sum(views)::bigint FROM views", n, n, n*(n-1)/2)
 }
 
-func copied(ctx context.Context, r *run) error {
+func benchCopy(ctx context.Context, r *run) error {
 	if _, err := r.pool.Exec(ctx, viewsTable); err != nil {
 		return err
 	}
@@ -66,28 +66,28 @@ func (r *run) copy(ctx context.Context, records []record) error {
 	return err
 }
 
-func inserted(ctx context.Context, r *run) error {
+func benchInsert(ctx context.Context, r *run) error {
 	return r.into(ctx, postgres.Insert(postgres.New(r.pool), "views", toView), nil)
 }
 
-func upsertedNew(ctx context.Context, r *run) error {
+func benchUpsertNew(ctx context.Context, r *run) error {
 	return r.into(ctx, postgres.Upsert(postgres.New(r.pool), "views", toView), nil)
 }
 
-func upsertedExisting(ctx context.Context, r *run) error {
-	there := views(r.rows)
-	for i := range there {
-		there[i].Value = -1
+func benchUpsertExisting(ctx context.Context, r *run) error {
+	existing := views(r.rows)
+	for i := range existing {
+		existing[i].Value = -1
 	}
-	return r.into(ctx, postgres.Upsert(postgres.New(r.pool), "views", toView), there)
+	return r.into(ctx, postgres.Upsert(postgres.New(r.pool), "views", toView), existing)
 }
 
-// into writes to a database as an app does, over rows that are there already.
-func (r *run) into(ctx context.Context, db stream.Database[string, int64], there []record) error {
+// into loads the existing rows, then measures writes through the stream.Database interface.
+func (r *run) into(ctx context.Context, db stream.Database[string, int64], existing []record) error {
 	if _, err := r.pool.Exec(ctx, viewsTable); err != nil {
 		return err
 	}
-	if err := r.copy(ctx, there); err != nil {
+	if err := r.copy(ctx, existing); err != nil {
 		return err
 	}
 	if err := db.Check(ctx); err != nil {
@@ -104,8 +104,8 @@ func (r *run) into(ctx context.Context, db stream.Database[string, int64], there
 	})
 }
 
-// oneByOne is what a consumer does that knows nothing of batches. It gets a hundredth of the records.
-func oneByOne(ctx context.Context, r *run) error {
+// benchTxnPerRecord is the unbatched baseline. It writes 1% of the records.
+func benchTxnPerRecord(ctx context.Context, r *run) error {
 	if _, err := r.pool.Exec(ctx, viewsTable); err != nil {
 		return err
 	}

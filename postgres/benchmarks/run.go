@@ -15,7 +15,7 @@ import (
 
 // run is one measurement, in a database of its own.
 type run struct {
-	name    string // no other run has it
+	name    string // unique per run
 	rows    int
 	brokers []string
 	server  *pgtest.Server
@@ -26,11 +26,11 @@ type run struct {
 	clientCPU, serverCPU time.Duration // at the beginning
 }
 
-const patience = 5 * time.Minute // for one run, on a loaded machine
+const runTimeout = 5 * time.Minute // allows for a loaded machine
 
-func (r *run) measure(ctx context.Context, w way) error {
+func (r *run) measure(ctx context.Context, w scenario) error {
 	r.result.Way = w.name
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	admin, err := pgx.Connect(ctx, r.server.URL("postgres"))
 	if err != nil {
@@ -53,10 +53,10 @@ func (r *run) measure(ctx context.Context, w way) error {
 	return err
 }
 
-// begin begins what is measured.
+// begin starts the measurement.
 func (r *run) begin() { r.began, r.clientCPU, r.serverCPU = time.Now(), clientCPU(), r.server.CPU() }
 
-// end ends what is measured: so many records.
+// end stops the measurement and computes the rates for the given record count.
 func (r *run) end(records int) {
 	n, wall := float64(records), time.Since(r.began).Seconds()
 	client, server := (clientCPU() - r.clientCPU).Seconds(), (r.server.CPU() - r.serverCPU).Seconds()
@@ -64,7 +64,7 @@ func (r *run) end(records int) {
 	r.result.RecPerCPUS, r.result.RecPerDBCPUS = n/max(client, 1e-3), n/max(server, 1e-2)
 }
 
-// expect fails unless a query gives the numbers that it should.
+// expect returns an error unless the query yields want.
 func (r *run) expect(ctx context.Context, query string, want ...int64) error {
 	got := make([]int64, len(want))
 	into := make([]any, len(want))

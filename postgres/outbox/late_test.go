@@ -30,7 +30,7 @@ func (s *twoBatches) next(ctx context.Context, published int64) (batch, error) {
 		return batch{}, ctx.Err()
 	}
 	event := Event{Topic: "events", AggregateID: fmt.Sprint(published + 1)}
-	return batch{number: published + 1, events: []stored{{event, time.Now()}}}, nil
+	return batch{number: published + 1, events: []storedEvent{{event, time.Now()}}}, nil
 }
 
 // With the transaction protocol of Kafka 3, a late EndTxn of the same epoch could commit a batch's number without its events.

@@ -14,18 +14,18 @@ import (
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
-// numbers is the topic that says which batches are published: each transaction writes the number of its batch to it. It is compacted,
-// so the last is never forgotten, as a committed offset would be after a week without a member in the group.
-type numbers struct {
+// progressLog is the compacted topic to which each relay transaction writes its batch number. Unlike a committed
+// offset, which expires a week after its group empties, the last number is kept forever.
+type progressLog struct {
 	topic   string
-	id      string // whose numbers: what relays of other databases have published says nothing of this one's batches
+	id      string // record key; distinguishes relays of different databases
 	options []kgo.Opt
 }
 
-const patience = time.Minute // for brokers to answer
+const brokerTimeout = time.Minute
 
-// create makes the topic, unless it exists.
-func (n *numbers) create(ctx context.Context, admin *kadm.Client, replication int16) error {
+// create creates the topic if it does not exist.
+func (n *progressLog) create(ctx context.Context, admin *kadm.Client, replication int16) error {
 	policy, segment := "compact", strconv.Itoa(1<<20)
 	configs := map[string]*string{"cleanup.policy": &policy, "segment.bytes": &segment}
 	_, err := admin.CreateTopic(ctx, 1, replication, configs, n.topic)
@@ -35,13 +35,13 @@ func (n *numbers) create(ctx context.Context, admin *kadm.Client, replication in
 	return nil
 }
 
-func (n *numbers) record(number int64) *kgo.Record {
+func (n *progressLog) record(number int64) *kgo.Record {
 	return &kgo.Record{Topic: n.topic, Key: []byte(n.id), Value: strconv.AppendInt(nil, number, 10)}
 }
 
 // last returns the number of the last batch that was published, 0 before the first. No transaction may be open.
-func (n *numbers) last(ctx context.Context, admin *kadm.Client) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (n *progressLog) last(ctx context.Context, admin *kadm.Client) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	starts, err := admin.ListStartOffsets(ctx, n.topic)
 	if err == nil {
@@ -70,12 +70,13 @@ func (n *numbers) last(ctx context.Context, admin *kadm.Client) (int64, error) {
 }
 
 // read returns the last number between two offsets, 0 if there is none.
-func (n *numbers) read(ctx context.Context, from, end int64) (number int64, err error) {
+func (n *progressLog) read(ctx context.Context, from, end int64) (number int64, err error) {
 	if from == end {
 		return 0, nil
 	}
 	client, err := kgo.NewClient(append(n.options[:len(n.options):len(n.options)], kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.KeepControlRecords(), fetchwakeup.Opt(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{n.topic: {0: kgo.NewOffset().At(from)}}))...)
+		kgo.KeepControlRecords(), fetchwakeup.Opt(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{n.topic: {0: kgo.NewOffset().At(from)}}))...)
 	if err != nil {
 		return 0, err
 	}
@@ -91,7 +92,7 @@ func (n *numbers) read(ctx context.Context, from, end int64) (number int64, err 
 				continue
 			}
 			if number, err = strconv.ParseInt(string(r.Value), 10, 64); err != nil {
-				return 0, fmt.Errorf("topic %s holds something else than a relay's numbers: %w", n.topic, err)
+				return 0, fmt.Errorf("topic %s contains a record that is not a relay batch number: %w", n.topic, err)
 			}
 		}
 	}

@@ -1,12 +1,12 @@
-// Package outbox writes events beside the change that they tell of, in its transaction, and brings them to Kafka, each once and in
-// order:
+// Package outbox implements the transactional outbox pattern. [Write] stores events in the same PostgreSQL transaction
+// as the change that they describe:
 //
 //	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 //		// ... lock and change the order ...
 //		return outbox.Write(ctx, tx, outbox.Event{Topic: "orders", Aggregate: "order", AggregateID: id, Version: 7, Payload: payload})
 //	})
 //
-// [Relay] reads them from there. docs/databases.md says what holds when something fails.
+// [Relay] publishes them to Kafka exactly once and in order. See docs/guides/databases.md for the behavior on failure.
 package outbox
 
 import (
@@ -20,19 +20,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An Event is something that happened to an aggregate, as an order.
+// Event describes a change to an aggregate, which is a business entity such as an order.
 type Event struct {
-	ID                             uuid.UUID // made up unless set
-	Tenant, Aggregate, AggregateID string    // whose, what kind of thing, and which; the last is the record's key, and needed
-	Version                        int64     // of the aggregate, after the event
+	ID                             uuid.UUID // generated if unset
+	Tenant, Aggregate, AggregateID string    // owner, entity type and entity ID; AggregateID is the required record key
+	Version                        int64     // version of the aggregate after the event
 	Type                           string
-	Topic                          string // where it goes; needed, and must exist
+	Topic                          string // destination topic; required, and must exist
 	Payload                        []byte
 	Headers                        stream.Headers
-	Correlation, Causation         string // ids
+	Correlation, Causation         string // optional correlation and causation IDs
 }
 
-// Headers of the records that a [Relay] writes, besides the event's own. Those of which the event says nothing are left out.
+// Headers that [Relay] adds to each record, after the event's own. A header is omitted if its Event field is empty.
 const (
 	IDHeader          = "event-id"
 	TypeHeader        = "event-type"
@@ -43,10 +43,10 @@ const (
 	CausationHeader   = "causation-id"
 )
 
-// Schema makes the tables, where they are missing: for a migration. A [Relay] runs it too.
+// Schema is the SQL that creates the outbox tables if they do not exist, for use in a migration. [Relay] also runs it
+// if needed.
 //
-// A transaction that finds the relay asleep wakes it when it commits; one that does not costs no notification, for which all
-// commits of a server take turns.
+// Writers send a NOTIFY only while the relay is idle, because NOTIFY serializes commits on the server.
 const Schema = `
 CREATE TABLE IF NOT EXISTS weir_outbox (
 	seq           bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -75,9 +75,10 @@ CREATE TABLE IF NOT EXISTS weir_relays (
 	seen_at timestamptz NOT NULL
 ) WITH (fillfactor = 20);`
 
-// Write adds events to the outbox, in the caller's transaction: they are published if and when that commits, and only then.
+// Write adds events to the outbox in the caller's transaction. They are published only if the transaction commits.
 //
-// Events of an aggregate keep their order if whoever changes it holds a lock on it until the commit, as an UPDATE of its row does.
+// The events of an aggregate are published in order if each writer locks the aggregate until it commits, for example by
+// updating its row.
 func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	var b pgx.Batch
 	for _, e := range events {
@@ -99,5 +100,5 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	return tx.SendBatch(ctx, &b).Close()
 }
 
-// errTaken is what a [Source] says to a relay whose place another has taken.
-var errTaken = errors.New("another relay has taken over")
+// errFenced is returned by a [Source] after another relay has taken over the lease.
+var errFenced = errors.New("another relay has taken over")

@@ -19,12 +19,12 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Relay publishes the events of an outbox, each once and those of an aggregate in order, until ctx ends. It goes on after any trouble
-// that passes. What does not, as a topic that may not be written to, it returns: no event is left out.
+// Relay publishes outbox events to Kafka until ctx is done: each exactly once, and in order per aggregate. It retries
+// transient errors. It returns permanent errors, such as a missing Write ACL, rather than skipping an event.
 //
-// Of cfg it takes Brokers, Client, ID, Replication, TransactionTimeout and Logger. The ID, "outbox" unless set, names the relay: of
-// those that run with one ID, one works and the others stand by. It is also the transactional id, and the name of a small topic,
-// ID-relay, which says what is published.
+// Relay uses the Brokers, Client, ID, Replication, TransactionTimeout and Logger fields of cfg. ID defaults to
+// "outbox". Among relays with the same ID, one is active and the others stand by. ID-relay is both the transactional ID
+// and the name of a small topic that records the relay's progress.
 func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 	r := newRelay(cfg, from)
 	defer func() {
@@ -37,10 +37,10 @@ func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case lasts(err):
+		case isPermanent(err):
 			return fmt.Errorf("outbox: %w", err)
 		}
-		r.log.Warn("the relay begins anew", "error", err)
+		r.log.Warn("outbox relay failed; restarting it", "error", err)
 		if sleep.For(ctx, time.Second) != nil {
 			return nil
 		}
@@ -51,11 +51,11 @@ type relay struct {
 	name        string
 	from        Source
 	log         *slog.Logger
-	options     []kgo.Opt // of clients
+	options     []kgo.Opt // Kafka client options
 	timeout     time.Duration
 	replication int16
-	numbers     numbers
-	topics      *client.Catalog  // says how large a topic's records may be
+	progress    progressLog
+	topics      *client.Catalog  // provides the topics' size limits
 	guard       *client.TxnGuard // of the session's producer
 }
 
@@ -65,24 +65,25 @@ func newRelay(cfg stream.Config, from Source) *relay {
 		options: append(slices.Clone(cfg.Client), kgo.SeedBrokers(cfg.Brokers...)),
 		timeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), replication: cmp.Or(int16(cfg.Replication), -1),
 	}
-	r.numbers = numbers{topic: r.name + "-relay", options: r.options}
+	r.progress = progressLog{topic: r.name + "-relay", options: r.options}
 	return r
 }
 
-// session relays until something fails. What is in doubt then, the next session finds out, in this order: the claim keeps others from
-// choosing batches, the producer's new epoch ends what is still under way, and then the last number is the truth.
+// session relays events until an error occurs. It first resolves any unknown outcome of the previous session, in this
+// order: the claim stops other relays from choosing batches, the new producer epoch ends open transactions, and the
+// last batch number in Kafka then shows what was published.
 func (r *relay) session(ctx context.Context) error {
 	id, err := r.from.claim(ctx, r.name)
 	if err != nil {
 		return err
 	}
-	r.numbers.id = id
-	asker, err := kgo.NewClient(r.options...)
+	r.progress.id = id
+	adminClient, err := kgo.NewClient(r.options...)
 	if err != nil {
 		return err
 	}
-	defer asker.Close()
-	admin := kadm.NewClient(asker)
+	defer adminClient.Close()
+	admin := kadm.NewClient(adminClient)
 	r.topics, r.guard = client.NewCatalog(admin), client.NewTxnGuard()
 	producer, err := kgo.NewClient(append(slices.Clone(r.options), kgo.TransactionalID(r.name+"-relay"), kgo.TransactionTimeout(r.timeout),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
@@ -91,13 +92,13 @@ func (r *relay) session(ctx context.Context) error {
 		return err
 	}
 	defer producer.Close()
-	if err := r.numbers.create(ctx, admin, r.replication); err != nil {
+	if err := r.progress.create(ctx, admin, r.replication); err != nil {
 		return err
 	}
-	if err := r.succeed(ctx, producer); err != nil {
+	if err := r.initProducer(ctx, producer); err != nil {
 		return err
 	}
-	published, err := r.numbers.last(ctx, admin)
+	published, err := r.progress.last(ctx, admin)
 	if err == nil {
 		r.log.Info("relaying events", "relay", r.name, "batches_so_far", published)
 	}
@@ -111,12 +112,13 @@ func (r *relay) session(ctx context.Context) error {
 	return err
 }
 
-// succeed ends what a producer before this one has left open. Brokers that cannot do that ask for patience, as long as that lasts.
-func (r *relay) succeed(ctx context.Context, producer *kgo.Client) error {
+// initProducer fences the previous producer and ends its open transaction. The timeout is needed because franz-go would
+// retry indefinitely.
+func (r *relay) initProducer(ctx context.Context, producer *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	if _, _, err := producer.ProducerID(ctx); err != nil {
-		return fmt.Errorf("end what the relay before this one has left open: %w", err)
+		return fmt.Errorf("initialize the transactional producer: %w", err)
 	}
 	return nil
 }
@@ -125,7 +127,7 @@ func (r *relay) succeed(ctx context.Context, producer *kgo.Client) error {
 func (r *relay) publish(ctx context.Context, producer *kgo.Client, b batch) error {
 	inTime, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	if err := r.meet(inTime, b); err != nil {
+	if err := r.loadTopics(inTime, b); err != nil {
 		return err
 	}
 	if err := r.guard.Begin(inTime, producer); err != nil {
@@ -135,14 +137,14 @@ func (r *relay) publish(ctx context.Context, producer *kgo.Client, b batch) erro
 		abort(producer)
 		return err
 	}
-	// A relay that is told to stop ends its transaction: those who read the topics would wait for that.
+	// Commit even during shutdown, because an open transaction would block consumers.
 	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.timeout)
 	defer cancel()
 	return producer.EndTransaction(ending, kgo.TryCommit)
 }
 
-// meet asks for the topics of a batch that are new.
-func (r *relay) meet(ctx context.Context, b batch) error {
+// loadTopics fetches the metadata of the batch's topics that are not cached yet.
+func (r *relay) loadTopics(ctx context.Context, b batch) error {
 	var fresh []string
 	for _, e := range b.events {
 		if r.topics.Known(e.Topic) == nil && !slices.Contains(fresh, e.Topic) {
@@ -153,7 +155,7 @@ func (r *relay) meet(ctx context.Context, b batch) error {
 }
 
 func (r *relay) produce(ctx context.Context, producer *kgo.Client, b batch) error {
-	records := []*kgo.Record{r.numbers.record(b.number)}
+	records := []*kgo.Record{r.progress.record(b.number)}
 	for i := range b.events {
 		records = append(records, b.events[i].record())
 	}
@@ -166,15 +168,15 @@ func (r *relay) produce(ctx context.Context, producer *kgo.Client, b batch) erro
 			continue
 		}
 		if i := slices.Index(records, result.Record); i > 0 {
-			return &refusal{&b.events[i-1].Event, result.Err}
+			return &publishError{&b.events[i-1].Event, result.Err}
 		}
 		return result.Err
 	}
 	return nil
 }
 
-// write returns what has become of records. The client does not give up by itself what it has sent, since it cannot tell whether that has
-// arrived: it is left alone with it, and closed, once ctx has ended.
+// write produces records and returns their results. An idempotent producer cannot cancel in-flight records, so write
+// abandons them a grace period after ctx is done; the session then closes the client.
 func write(ctx context.Context, producer *kgo.Client, records []*kgo.Record) (kgo.ProduceResults, error) {
 	written := make(chan kgo.ProduceResults, 1)
 	go func() { written <- producer.ProduceSync(ctx, records...) }()
@@ -187,14 +189,14 @@ func write(ctx context.Context, producer *kgo.Client, records []*kgo.Record) (kg
 	case results := <-written:
 		return results, nil
 	case <-time.After(grace):
-		return nil, fmt.Errorf("the brokers do not answer what was written: %w", ctx.Err())
+		return nil, fmt.Errorf("no response to produce requests: %w", ctx.Err())
 	}
 }
 
-// grace is what a producer has to end what it has begun.
+// grace is how long the producer may take to finish or abort in-flight work.
 const grace = 5 * time.Second
 
-// abort ends a transaction that failed. Where that fails too, the next session does it, or the brokers after a while.
+// abort aborts a failed transaction. If that fails too, the next session or the transaction timeout aborts it.
 func abort(producer *kgo.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
@@ -203,28 +205,28 @@ func abort(producer *kgo.Client) {
 	}
 }
 
-// refusal is why an event was not written.
-type refusal struct {
+// publishError identifies an event that could not be produced.
+type publishError struct {
 	event *Event
 	err   error
 }
 
-func (r *refusal) Error() string {
+func (r *publishError) Error() string {
 	return fmt.Sprintf("event %s (%s of %s %s) cannot be written to topic %s: %v",
 		r.event.ID, r.event.Type, r.event.Aggregate, r.event.AggregateID, r.event.Topic, r.err)
 }
 
-func (r *refusal) Unwrap() error { return r.err }
+func (r *publishError) Unwrap() error { return r.err }
 
-// lasts says whether an error stays until somebody changes something. The relay's own topic may have been created a moment ago; that
-// of an event must exist.
-func lasts(err error) bool {
-	var refused *refusal
+// isPermanent reports whether err needs operator action. An unknown topic is permanent only for events, because the
+// progress topic may just have been created.
+func isPermanent(err error) bool {
+	var refused *publishError
 	var setting *settingError
 	return errors.As(err, &setting) || client.Permanent(err) || errors.As(err, &refused) && errors.Is(err, kerr.UnknownTopicOrPartition)
 }
 
-func (e *stored) record() *kgo.Record {
+func (e *storedEvent) record() *kgo.Record {
 	r := &kgo.Record{Topic: e.Topic, Key: []byte(e.AggregateID), Value: e.Payload, Timestamp: e.at, Headers: slices.Clone(e.Headers)}
 	for _, h := range []struct{ key, value string }{
 		{IDHeader, e.ID.String()}, {TypeHeader, e.Type}, {TenantHeader, e.Tenant}, {AggregateHeader, e.Aggregate},

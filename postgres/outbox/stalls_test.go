@@ -65,7 +65,7 @@ func TestDatabaseDoesNotAnswer(t *testing.T) {
 	kafkatest.CreateTopic(t, addrs, "events", 1, nil)
 	pool := server.Pool(t, Schema)
 	from := Table(pool).(*table)
-	from.patience = time.Second
+	from.timeout = time.Second
 	said := relayAll(t, stream.Config{Brokers: addrs}, from)
 	topic := follow(t, addrs[0], "events")
 	say(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})

@@ -14,25 +14,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Source is where a [Relay] finds events; see [Table].
+// Source supplies outbox events to a [Relay]. Use [Table] to create one.
 type Source interface {
-	// claim makes the caller the only one who gets batches, and waits while somebody else does. It returns whose batches they are:
-	// relays of other databases may have the same name, and number theirs too.
+	// claim blocks until the caller holds the relay's lease. The returned ID distinguishes this source from relays with
+	// the same name in other databases.
 	claim(ctx context.Context, relay string) (id string, err error)
-	// next forgets the batches up to the number that was published last, and returns what follows, once there is something. It
-	// returns the same batch under the same number until that is published, whatever happens to the caller.
+	// next discards batches up to published and blocks until the next one is available. A batch keeps its number and
+	// content until it is published, even across crashes.
 	next(ctx context.Context, published int64) (batch, error)
-	// release lets others take over at once.
+	// release gives up the lease, so that another relay can take over immediately.
 	release(ctx context.Context)
 }
 
-// batch is what is published together.
+// batch is a set of events published in one Kafka transaction.
 type batch struct {
 	number int64
-	events []stored
+	events []storedEvent
 }
 
-type stored struct {
+type storedEvent struct {
 	Event
 	at time.Time
 }
@@ -40,28 +40,29 @@ type stored struct {
 // An Option configures a [Table].
 type Option func(*table)
 
-// Lease is for how long a relay may be silent before another takes over, 10 s unless set. None is published twice if it goes on
-// after all.
+// Lease sets how long the active relay may be unresponsive before a standby takes over. The default is 10 s. No event
+// is published twice if the old relay resumes.
 func Lease(d time.Duration) Option { return func(t *table) { t.lease = d } }
 
-// Batch is how many events are published in one transaction at most, 4000 unless set.
+// Batch sets the maximum number of events per Kafka transaction. The default is 4000.
 func Batch(n int) Option { return func(t *table) { t.size = n } }
 
-// A settingError says which option makes no sense.
+// settingError reports an invalid option.
 type settingError struct{ text string }
 
 func (e *settingError) Error() string { return e.text }
 
-// maxBytes bounds what the payloads of a batch have together, unless one alone has more.
+// maxBytes is the total payload size at which a batch stops growing.
 const maxBytes = 16 << 20
 
-// mostPatience is for how long a database may take for one answer. One whose machine is gone never gives it, and TCP notices that after a
-// quarter of an hour, or not at all if a proxy holds the connection.
-const mostPatience = 2 * time.Minute
+// queryTimeout bounds one database call. TCP takes about 15 minutes to detect a dead host, and never does behind a
+// proxy that keeps the connection open.
+const queryTimeout = 2 * time.Minute
 
-// Table finds the events that [Write] has left, and deletes those that are published. It needs a connection of the pool.
+// Table returns a Source that reads the events stored by [Write] and deletes them once published. It holds one
+// connection from the pool.
 func Table(pool *pgxpool.Pool, opts ...Option) Source {
-	t := &table{pool: pool, owner: uuid.New().String(), lease: 10 * time.Second, size: 4000, patience: mostPatience}
+	t := &table{pool: pool, owner: uuid.New().String(), lease: 10 * time.Second, size: 4000, timeout: queryTimeout}
 	for _, opt := range opts {
 		opt(t)
 	}
@@ -74,13 +75,13 @@ type table struct {
 	lease time.Duration
 	size  int
 
-	patience time.Duration // for each thing that is asked of the database
+	timeout time.Duration // per database call
 
-	conn   *pgxpool.Conn // hears notifications; nil before the claim
+	conn   *pgxpool.Conn // listens for notifications; nil before the claim
 	relay  string
 	epoch  int64
-	number int64   // of the last batch
-	seqs   []int64 // its events
+	number int64   // number of the latest batch
+	seqs   []int64 // sequence numbers of its events
 }
 
 func (t *table) claim(ctx context.Context, relay string) (id string, err error) {
@@ -92,7 +93,7 @@ func (t *table) claim(ctx context.Context, relay string) (id string, err error) 
 		return "", err
 	}
 	for {
-		if id, err = t.take(ctx, relay); !errors.Is(err, pgx.ErrNoRows) {
+		if id, err = t.acquireLease(ctx, relay); !errors.Is(err, pgx.ErrNoRows) {
 			t.relay = relay
 			return id, err
 		}
@@ -102,9 +103,10 @@ func (t *table) claim(ctx context.Context, relay string) (id string, err error) 
 	}
 }
 
-// take takes the relay's place, unless somebody has it who was heard of. The clock decides when to take over, and never what is published.
-func (t *table) take(ctx context.Context, relay string) (id string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+// acquireLease takes the lease unless another relay renewed it recently. The clock affects only failover time, not
+// correctness.
+func (t *table) acquireLease(ctx context.Context, relay string) (id string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	err = t.conn.QueryRow(ctx, `UPDATE weir_relays SET owner = $2, epoch = epoch + 1, seen_at = clock_timestamp()
 		WHERE name = $1 AND (owner = $2 OR seen_at < clock_timestamp() - $3::interval) RETURNING id::text, epoch, number, seqs`,
@@ -112,9 +114,9 @@ func (t *table) take(ctx context.Context, relay string) (id string, err error) {
 	return id, err
 }
 
-// prepare connects, and makes the tables and the relay's row.
+// prepare connects and creates the tables and the relay's row if necessary.
 func (t *table) prepare(ctx context.Context, relay string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	if t.conn, err = t.pool.Acquire(ctx); err != nil {
 		return err
@@ -126,10 +128,10 @@ func (t *table) prepare(ctx context.Context, relay string) (err error) {
 	}
 	if !exists {
 		if _, err := t.conn.Exec(ctx, Schema); err != nil {
-			return fmt.Errorf("make the tables of the outbox, as outbox.Schema says: %w", err)
+			return fmt.Errorf("create the outbox tables (outbox.Schema): %w", err)
 		}
 	}
-	// Had a crash of the server undone the choice of a batch that is published, its events would be chosen again.
+	// Commits must be durable: if a crash undid the choice of a published batch, its events would be published again.
 	if _, err := t.conn.Exec(ctx, `LISTEN weir_outbox;
 		SELECT set_config('synchronous_commit', 'local', false) WHERE current_setting('synchronous_commit') = 'off'`); err != nil {
 		return err
@@ -149,20 +151,20 @@ func (t *table) next(ctx context.Context, published int64) (batch, error) {
 	return batch{t.number, events}, err
 }
 
-// choose fills the next batch, whose number is one more than the given, and waits until there are events.
+// choose waits for events and assigns them to batch after+1.
 //
-// All that is visible goes, by its sequence number. Whoever changes an aggregate holds a lock on it, so its next event is written,
-// and becomes visible, after the one before. A transaction that takes long keeps back its own events only.
+// It takes the visible events in sequence order. Writers lock their aggregate, so its events become visible in order. A
+// slow transaction delays only its own events.
 func (t *table) choose(ctx context.Context, after int64) error {
 	for asleep := false; ; asleep = true {
 		if found, err := t.replace(ctx, after+1); found || err != nil {
 			return err
 		}
-		if err := t.fallAsleep(ctx); err != nil {
+		if err := t.markIdle(ctx); err != nil {
 			return err
 		}
 		if !asleep {
-			continue // who committed before that has woken nobody
+			continue // recheck: writers that committed before markIdle sent no notification
 		}
 		if err := t.wait(ctx); err != nil {
 			return err
@@ -170,22 +172,21 @@ func (t *table) choose(ctx context.Context, after int64) error {
 	}
 }
 
-// fallAsleep lets those who write events from now on wake the relay.
-func (t *table) fallAsleep(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+// markIdle renews the lease and asks writers to notify the relay of new events.
+func (t *table) markIdle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	tag, err := t.conn.Exec(ctx, `UPDATE weir_relays SET asleep = true, seen_at = clock_timestamp() WHERE name = $1 AND epoch = $2`,
 		t.relay, t.epoch)
 	if err == nil && tag.RowsAffected() == 0 {
-		return errTaken
+		return errFenced
 	}
 	return err
 }
 
-// replace deletes the events of the batch, which is published, and chooses the next, if there are events. That is one transaction,
-// so that the server waits for its disk once.
+// replace deletes the events of the published batch and chooses the next batch, in one transaction to save an fsync.
 func (t *table) replace(ctx context.Context, number int64) (found bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	var b pgx.Batch
 	b.Queue("DELETE FROM weir_outbox WHERE seq = ANY($1)", t.seqs)
@@ -216,8 +217,8 @@ func (t *table) replace(ctx context.Context, number int64) (found bool, err erro
 	return len(seqs) > 0, nil
 }
 
-// wait returns when somebody has written events, or after a second: a transaction that was open when the relay fell asleep does not
-// wake it.
+// wait blocks until a notification arrives, but at most a second, because transactions that began before markIdle do
+// not notify.
 func (t *table) wait(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, min(time.Second, t.lease/4))
 	defer cancel()
@@ -228,16 +229,16 @@ func (t *table) wait(ctx context.Context) error {
 	return err
 }
 
-// read returns the events of the batch. Nothing is locked meanwhile, however slowly they are taken.
-func (t *table) read(ctx context.Context) ([]stored, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.patience)
+// read returns the events of the current batch without locking rows.
+func (t *table) read(ctx context.Context) ([]storedEvent, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	rows, err := t.conn.Query(ctx, `SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload, header_keys, header_values,
 		correlation, causation, created_at FROM weir_outbox WHERE seq = ANY($1) ORDER BY seq`, t.seqs)
 	if err != nil {
 		return nil, err
 	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e stored, err error) {
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e storedEvent, err error) {
 		var id [16]byte
 		var keys []string
 		var values [][]byte
@@ -258,7 +259,8 @@ func (t *table) release(ctx context.Context) {
 	t.disconnect()
 }
 
-// disconnect gives the connection up for good: another user would be told of events.
+// disconnect closes the connection instead of returning it to the pool, because it is still listening for
+// notifications.
 func (t *table) disconnect() {
 	if t.conn != nil {
 		_ = t.conn.Conn().Close(context.Background())

@@ -162,7 +162,8 @@ func runDescribe(ctx context.Context, path, name string, args []string, env ...s
 	return &job, checkFormat(name, job.Format)
 }
 
-var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with go install " + Module + "/cmd/streamrun@latest")
+var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with " +
+	"go install " + Module + "/cmd/streamrun@latest")
 
 func checkFormat(name string, format int) error {
 	if format > describe.Format {

@@ -13,37 +13,35 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Missing finds out which rights a client lacks: those that the app cannot run
-// without, and others. It changes nothing on the cluster. An error says what could
-// not be asked; what is not known is taken for granted.
+// Missing returns the ACLs that the client lacks, split into required (needed) and optional (useful) ones. It changes
+// nothing on the cluster. The error lists the checks that failed; those permissions are assumed to be granted.
 //
-// Brokers tell of topics what one may do with them, also of those that do not exist
-// (Metadata, KIP-430). Of groups they tell only if they exist, and of transactional
-// ids nothing. There, what takes the right is asked for in a way that can do
-// nothing: a broker looks at the rights first.
+// Metadata responses include the authorized operations of topics, even nonexistent ones (KIP-430). Brokers report them
+// for groups only if the group exists, and never for transactional IDs. Those resources are probed with invalid
+// requests, which works because a broker authorizes a request before validating it.
 func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Right, err error) {
-	rights := app.Rights()
-	lacks := make([][]string, len(rights)) // resources, by right
-	var topics map[string]shown
+	perms := app.Rights()
+	lacks := make([][]string, len(perms)) // denied resources, indexed like perms
+	var topics map[string]topicAccess
 	var topicsErr error
 	var errs []error
-	var mu sync.Mutex // guards lacks of others than topics, and errs
+	var mu sync.Mutex // guards errs and the non-topic entries of lacks
 	var g errgroup.Group
 	g.SetLimit(16)
 	g.Go(func() error {
-		topics, topicsErr = topicsLacking(ctx, cl, rights, lacks)
+		topics, topicsErr = topicsLacking(ctx, cl, perms, lacks)
 		return nil
 	})
-	for i, r := range rights {
-		ask := map[kmsg.ACLResourceType]func(context.Context, *kgo.Client, string) error{
-			kmsg.ACLResourceTypeGroup: readGroup, kmsg.ACLResourceTypeTransactionalId: writeID,
+	for i, r := range perms {
+		probe := map[kmsg.ACLResourceType]func(context.Context, *kgo.Client, string) error{
+			kmsg.ACLResourceTypeGroup: probeGroupRead, kmsg.ACLResourceTypeTransactionalId: probeTxnIDWrite,
 		}[r.Kind]
-		if ask == nil {
+		if probe == nil {
 			continue
 		}
 		for _, name := range r.Of {
 			g.Go(func() error {
-				err := ask(ctx, cl, name)
+				err := probe(ctx, cl, name)
 				mu.Lock()
 				defer mu.Unlock()
 				if errors.Is(err, kinds[r.Kind].refusal) {
@@ -55,15 +53,15 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Ri
 			})
 		}
 	}
-	_ = g.Wait() // the errors are kept
+	_ = g.Wait() // errors are collected in errs and topicsErr
 	var missing []Right
-	for i, r := range rights {
+	for i, r := range perms {
 		slices.Sort(lacks[i])
 		if r.Of = lacks[i]; len(r.Of) == 0 {
 			continue
 		}
 		if r.Operation == kmsg.ACLOperationWrite && slices.ContainsFunc(r.Of, func(name string) bool { return topics[name].hidden }) {
-			r.Without = "" // not even the number of partitions can be known
+			r.Without = "" // required: without it, even the partition count is hidden
 		}
 		missing = append(missing, r)
 	}
@@ -71,8 +69,8 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Ri
 	return needed, useful, errors.Join(append(errs, topicsErr)...)
 }
 
-// readGroup sends the heartbeat of a member that there is not.
-func readGroup(ctx context.Context, cl *kgo.Client, group string) error {
+// probeGroupRead checks Read on a group by sending a heartbeat for a nonexistent member.
+func probeGroupRead(ctx context.Context, cl *kgo.Client, group string) error {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group = group
 	resp, err := req.RequestWith(ctx, cl)
@@ -82,12 +80,12 @@ func readGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	if err := kerr.ErrorForCode(resp.ErrorCode); errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return err
 	}
-	return nil // whatever else is wrong with it
+	return nil // any other error means that authorization succeeded
 }
 
-// writeID asks for a producer whose transactions may take no time, which brokers
-// refuse to everybody.
-func writeID(ctx context.Context, cl *kgo.Client, id string) error {
+// probeTxnIDWrite checks Write on a transactional ID by sending InitProducerId with a zero timeout, which brokers
+// always reject.
+func probeTxnIDWrite(ctx context.Context, cl *kgo.Client, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, 0
 	resp, err := req.RequestWith(ctx, cl)
@@ -100,66 +98,66 @@ func writeID(ctx context.Context, cl *kgo.Client, id string) error {
 	return nil
 }
 
-// A shown topic is one as the brokers show it.
-type shown struct {
-	allowed int32 // operations, as bits; 0 if they are not told
+// topicAccess is what a Metadata response reveals about the client's access to a topic.
+type topicAccess struct {
+	allowed int32 // bit set of authorized operations; 0 if not reported
 	absent  bool
-	hidden  bool // from those who may neither describe, read, write, alter nor delete it
+	hidden  bool // the client may not describe, read, write, alter or delete the topic
 }
 
-// may reports whether an operation is allowed, as far as that is known.
-func (s shown) may(op kmsg.ACLOperation) bool {
+// may reports whether op is authorized. It returns true if that is unknown.
+func (s topicAccess) may(op kmsg.ACLOperation) bool {
 	if s.hidden {
 		return op == kmsg.ACLOperationCreate || op == kmsg.ACLOperationDescribeConfigs // not known
 	}
 	return s.allowed == 0 || s.allowed&(1<<op) != 0
 }
 
-// topicsLacking notes which topics lack each of the rights that are about topics, and returns what is shown of them.
-func topicsLacking(ctx context.Context, cl *kgo.Client, rights []Right, lacks [][]string) (map[string]shown, error) {
-	topics, err := show(ctx, cl, rights)
+// topicsLacking adds the denied topics of each topic permission to lacks, and returns the access to every topic.
+func topicsLacking(ctx context.Context, cl *kgo.Client, perms []Right, lacks [][]string) (map[string]topicAccess, error) {
+	topics, err := fetchTopicAccess(ctx, cl, perms)
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
-	for i, r := range rights {
+	for i, r := range perms {
 		if r.Kind != kmsg.ACLResourceTypeTopic {
 			continue
 		}
-		var ask []string // of which topics the right must be asked for
+		var probe []string // topics that need a separate probe
 		for _, name := range r.Of {
 			t := topics[name]
 			switch {
-			case r.Operation == kmsg.ACLOperationCreate: // which the right to create any topic gives too
+			case r.Operation == kmsg.ACLOperationCreate: // Create on the cluster also grants it
 				if t.hidden || t.absent && !t.may(r.Operation) {
-					ask = append(ask, name)
+					probe = append(probe, name)
 				}
 			case t.hidden && r.Operation == kmsg.ACLOperationDescribeConfigs:
-				ask = append(ask, name)
+				probe = append(probe, name)
 			case !t.may(r.Operation):
 				lacks[i] = append(lacks[i], name)
 			}
 		}
-		if len(ask) == 0 {
+		if len(probe) == 0 {
 			continue
 		}
-		refused, err := askFor[r.Operation](ctx, cl, ask)
+		refused, err := topicProbes[r.Operation](ctx, cl, probe)
 		lacks[i], errs = append(lacks[i], refused...), append(errs, err)
 	}
 	return topics, errors.Join(errs...)
 }
 
-// show asks for the topics that rights are about.
-func show(ctx context.Context, cl *kgo.Client, rights []Right) (map[string]shown, error) {
-	req, topics := kmsg.NewPtrMetadataRequest(), map[string]shown{}
+// fetchTopicAccess fetches the authorized operations of the topics named in perms.
+func fetchTopicAccess(ctx context.Context, cl *kgo.Client, perms []Right) (map[string]topicAccess, error) {
+	req, topics := kmsg.NewPtrMetadataRequest(), map[string]topicAccess{}
 	req.IncludeTopicAuthorizedOperations = true
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil is all
-	for _, r := range rights {
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all topics
+	for _, r := range perms {
 		for _, name := range r.Of {
 			if _, asked := topics[name]; asked || r.Kind != kmsg.ACLResourceTypeTopic {
 				continue
 			}
-			topics[name] = shown{}
+			topics[name] = topicAccess{}
 			t := kmsg.NewMetadataRequestTopic()
 			t.Topic = &name
 			req.Topics = append(req.Topics, t)
@@ -167,15 +165,15 @@ func show(ctx context.Context, cl *kgo.Client, rights []Right) (map[string]shown
 	}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("topics: %w", err)
+		return nil, fmt.Errorf("fetching topic metadata: %w", err)
 	}
 	for _, t := range resp.Topics {
 		if t.Topic == nil {
 			continue
 		}
 		err := kerr.ErrorForCode(t.ErrorCode)
-		s := shown{absent: errors.Is(err, kerr.UnknownTopicOrPartition), hidden: errors.Is(err, kerr.TopicAuthorizationFailed)}
-		if t.AuthorizedOperations > 0 && t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribe) != 0 { // else it says nothing
+		s := topicAccess{absent: errors.Is(err, kerr.UnknownTopicOrPartition), hidden: errors.Is(err, kerr.TopicAuthorizationFailed)}
+		if t.AuthorizedOperations > 0 && t.AuthorizedOperations&(1<<kmsg.ACLOperationDescribe) != 0 { // otherwise not reported
 			s.allowed = t.AuthorizedOperations
 		}
 		topics[*t.Topic] = s
@@ -183,9 +181,9 @@ func show(ctx context.Context, cl *kgo.Client, rights []Right) (map[string]shown
 	return topics, nil
 }
 
-// askFor finds out which of the topics one may not do something to that brokers do
-// not tell of.
-var askFor = map[kmsg.ACLOperation]func(context.Context, *kgo.Client, []string) ([]string, error){
+// topicProbes holds a probe for each operation that topic metadata may not cover. A probe returns the topics for which
+// the operation is denied.
+var topicProbes = map[kmsg.ACLOperation]func(context.Context, *kgo.Client, []string) ([]string, error){
 	kmsg.ACLOperationCreate: func(ctx context.Context, cl *kgo.Client, names []string) (refused []string, err error) {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.ValidateOnly = true
@@ -196,7 +194,7 @@ var askFor = map[kmsg.ACLOperation]func(context.Context, *kgo.Client, []string) 
 		}
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
-			return nil, fmt.Errorf("the creation of topics: %w", err)
+			return nil, fmt.Errorf("validating topic creation: %w", err)
 		}
 		for _, t := range resp.Topics {
 			if denied(t.ErrorCode) {
@@ -214,7 +212,7 @@ var askFor = map[kmsg.ACLOperation]func(context.Context, *kgo.Client, []string) 
 		}
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
-			return nil, fmt.Errorf("the configuration of topics: %w", err)
+			return nil, fmt.Errorf("describing topic configurations: %w", err)
 		}
 		for _, r := range resp.Resources {
 			if denied(r.ErrorCode) {

@@ -11,15 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A MissingError lists the rights that an app cannot run without, and lacks.
+// MissingError lists the required ACLs that an application lacks.
 type MissingError struct{ Rights []Right }
 
 func (e *MissingError) Error() string {
-	return "the brokers do not let the app do all that its topology needs; it lacks: " + List(e.Rights) +
-		". An administrator grants rights with kafka-acls.sh, and streamrun describe JOB --acls prints the commands"
+	return "the application is missing required ACLs: " + List(e.Rights) +
+		". Grant them with kafka-acls.sh; streamrun describe JOB --acls prints the commands"
 }
 
-// Unwrap returns what the brokers answer to whoever tries without.
+// Unwrap returns the Kafka authorization errors that correspond to the missing ACLs.
 func (e *MissingError) Unwrap() (errs []error) {
 	for _, r := range e.Rights {
 		if err := kinds[r.Kind].refusal; !slices.ContainsFunc(errs, func(has error) bool { return errors.Is(has, err) }) {
@@ -29,7 +29,7 @@ func (e *MissingError) Unwrap() (errs []error) {
 	return errs
 }
 
-// kinds are the kinds of resources, for people.
+// kinds maps each resource type to its display names and its authorization error.
 var kinds = map[kmsg.ACLResourceType]struct {
 	one, many string
 	refusal   error
@@ -39,16 +39,16 @@ var kinds = map[kmsg.ACLResourceType]struct {
 	kmsg.ACLResourceTypeTransactionalId: {"transactional id", "transactional ids", kerr.TransactionalIDAuthorizationFailed},
 }
 
-// most is how many resources are named at a time.
-const most = 5
+// maxListed is the maximum number of resource names that List prints per permission.
+const maxListed = 5
 
-// List says for people which rights these are: by resource, with all operations.
-func List(rights []Right) string {
+// List formats permissions for messages, grouping the operations by resource.
+func List(perms []Right) string {
 	var of, texts []string // resources, and the operations on each
-	for _, r := range rights {
+	for _, r := range perms {
 		names, more := r.Of, ""
-		if len(names) > most {
-			names, more = names[:most], fmt.Sprintf(" and %d more", len(names)-most)
+		if len(names) > maxListed {
+			names, more = names[:maxListed], fmt.Sprintf(" and %d more", len(names)-maxListed)
 		}
 		kind := kinds[r.Kind].one
 		if len(names) > 1 {
@@ -67,10 +67,9 @@ func List(rights []Right) string {
 	return strings.Join(texts, "; ")
 }
 
-// split parts the rights that an app cannot run without from the others, which it
-// sorts by what is gone without them.
-func split(rights []Right) (needed, useful []Right) {
-	for _, r := range rights {
+// split separates required from optional permissions, and sorts the optional ones by the consequence of lacking them.
+func split(perms []Right) (needed, useful []Right) {
+	for _, r := range perms {
 		if r.Without == "" {
 			needed = append(needed, r)
 		} else {

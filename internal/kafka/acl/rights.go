@@ -1,5 +1,4 @@
-// Package acl knows which rights an app needs on a cluster that has an
-// authorizer, and finds out which of them it lacks.
+// Package acl derives the Kafka ACLs that an application needs and checks which of them are missing.
 package acl
 
 import (
@@ -10,40 +9,39 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
-// An App is what its rights follow from.
+// App holds the properties of an application that determine its required ACLs.
 type App struct {
-	Name        string // also that of its group, and what the names of all that it makes begin with
+	Name        string // also the group ID and the prefix of internal topics and transactional IDs
 	ExactlyOnce bool
 	Topics      map[string]Use
-	Patterns    []string // how the names of topics begin that are read by pattern; empty texts for any
-	IDs         []string // the transactional ids that an instance is going to use, as far as they are known
+	Patterns    []string // literal prefixes of source topic patterns; "" matches any topic
+	IDs         []string // transactional IDs that the instance will use, if known
 }
 
-// A Use says what an app does with a topic. It may be several at once.
+// Use is a bit set of the ways in which an application uses a topic.
 type Use uint8
 
-// The uses.
+// Bits of Use.
 const (
 	Reads    Use = 1 << iota // sources and global tables
 	Writes                   // sinks
-	Letters                  // dead letters: written, and counted
-	Internal                 // changelogs and repartition topics: made, written, read and emptied by the app
+	Letters                  // dead-letter topics: written, and read for metrics
+	Internal                 // changelog and repartition topics: created, written, read and purged
 )
 
-// A Right is to do one thing to one resource, or to all whose names begin alike.
+// Permission is one ACL entry: an operation on a literal or prefixed resource.
 type Right struct {
 	Kind      kmsg.ACLResourceType
-	Name      string // of the resource, or how the names begin
+	Name      string // resource name, or prefix if Prefixed
 	Prefixed  bool
 	Operation kmsg.ACLOperation
-	Of        []string // the resources that are meant now; others may come later
-	Without   string   // what an app that lacks it goes on without; empty if it cannot run
+	Of        []string // currently known resources that the entry covers
+	Without   string   // consequence of running without the permission; empty if it is required
 }
 
-// needs are the operations that a use of a topic takes. Describe follows from Read
-// and from Write. DescribeConfigs is for the limits that a topic sets to its
-// records, and for how long it keeps them. An app may never have a record for one
-// of its sinks, or a dead letter: it must not need the right to write them before.
+// needs lists the operations that each use of a topic requires. Read and Write imply Describe. DescribeConfigs provides
+// a topic's record limits and retention. Write on sinks and dead-letter topics is optional at startup, because the
+// application may never produce to them.
 var needs = []struct {
 	use       Use
 	operation kmsg.ACLOperation
@@ -53,35 +51,34 @@ var needs = []struct {
 	{Reads | Internal, kmsg.ACLOperationRead, ""},
 	{Letters, kmsg.ACLOperationRead, "the metrics of open dead letters are missing"},
 	{Internal, kmsg.ACLOperationWrite, ""},
-	{Writes | Letters, kmsg.ACLOperationWrite, "the app ends as soon as it has a record for the topic"},
-	{Internal, kmsg.ACLOperationDelete, "internal topics grow without end"},
+	{Writes | Letters, kmsg.ACLOperationWrite, "the application fails on its first write to the topic"},
+	{Internal, kmsg.ACLOperationDelete, "internal topics grow without bound"},
 	{Reads | Writes | Letters | Internal, kmsg.ACLOperationDescribeConfigs, ""},
 }
 
-// Rights are all that an app needs: on its users' topics, on what it makes itself,
-// on its group, and on its transactional ids. Those are of instances whose names
-// nobody may know yet, and an instance ends what a dead one left open.
+// Permissions returns all ACLs that the application needs on user topics, internal topics, its group and its
+// transactional IDs. Transactional IDs use a prefixed ACL, because instance IDs are not known in advance and instances
+// abort each other's orphaned transactions.
 //
-// To write without a transaction takes no right on the cluster: since Kafka 2.8,
-// whoever may write to a topic may do so as an idempotent producer.
+// No cluster ACL is needed: since Kafka 2.8, Write on a topic also permits idempotent writes.
 func (a *App) Rights() (all []Right) {
-	var own []string
+	var internal []string
 	for _, name := range a.names() {
 		if a.Topics[name]&Internal != 0 {
-			own = append(own, name)
+			internal = append(internal, name)
 			continue
 		}
-		all = append(all, rightsTo(a.Topics[name], Right{Kind: kmsg.ACLResourceTypeTopic, Name: name, Of: []string{name}})...)
+		all = append(all, permissionsFor(a.Topics[name], Right{Kind: kmsg.ACLResourceTypeTopic, Name: name, Of: []string{name}})...)
 	}
-	for _, begin := range a.Patterns {
-		r := Right{Kind: kmsg.ACLResourceTypeTopic, Name: begin, Prefixed: true, Of: []string{begin + "*"}}
-		if begin == "" { // Kafka has another way to say that
+	for _, prefix := range a.Patterns {
+		r := Right{Kind: kmsg.ACLResourceTypeTopic, Name: prefix, Prefixed: true, Of: []string{prefix + "*"}}
+		if prefix == "" { // Kafka uses a literal wildcard instead of an empty prefix
 			r.Name, r.Prefixed = "*", false
 		}
-		all = append(all, rightsTo(Reads, r)...)
+		all = append(all, permissionsFor(Reads, r)...)
 	}
-	if len(own)+len(a.Patterns) > 0 { // what patterns match is kept in a topic of the app's own
-		all = append(all, rightsTo(Internal, Right{Kind: kmsg.ACLResourceTypeTopic, Name: a.Name + "-", Prefixed: true, Of: own})...)
+	if len(internal)+len(a.Patterns) > 0 { // pattern matches are stored in the inventory topic
+		all = append(all, permissionsFor(Internal, Right{Kind: kmsg.ACLResourceTypeTopic, Name: a.Name + "-", Prefixed: true, Of: internal})...)
 	}
 	all = append(all, Right{Kind: kmsg.ACLResourceTypeGroup, Name: a.Name, Operation: kmsg.ACLOperationRead, Of: []string{a.Name}})
 	if a.ExactlyOnce {
@@ -101,14 +98,14 @@ func (a *App) names() (names []string) {
 	return names
 }
 
-// rightsTo returns the rights that a use takes, each like r.
-func rightsTo(use Use, r Right) (list []Right) {
+// permissionsFor returns one copy of r for each operation that use requires.
+func permissionsFor(use Use, r Right) (list []Right) {
 	for _, n := range needs {
 		if use&n.use == 0 {
 			continue
 		}
 		if i := slices.IndexFunc(list, func(r Right) bool { return r.Operation == n.operation }); i >= 0 {
-			continue // what cannot be done without comes first
+			continue // needs lists the required variant first
 		}
 		r.Operation, r.Without = n.operation, n.without
 		list = append(list, r)
@@ -116,11 +113,11 @@ func rightsTo(use Use, r Right) (list []Right) {
 	return list
 }
 
-// operations are as Kafka's tools call them.
+// operations maps operations to their names in Kafka's command-line tools.
 var operations = map[kmsg.ACLOperation]string{
 	kmsg.ACLOperationCreate: "Create", kmsg.ACLOperationRead: "Read", kmsg.ACLOperationWrite: "Write", kmsg.ACLOperationDelete: "Delete",
 	kmsg.ACLOperationDescribeConfigs: "DescribeConfigs",
 }
 
-// OperationName is the operation's name, as kafka-acls.sh takes it.
+// OperationName returns the name of the operation in the form that kafka-acls.sh accepts.
 func (r Right) OperationName() string { return operations[r.Operation] }

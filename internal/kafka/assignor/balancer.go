@@ -13,40 +13,42 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ProtocolName is the name under which Weir's balancer is known to brokers. Members of one group must have it in common.
+// ProtocolName is the assignor name sent in JoinGroup requests. All members of a group must use it.
 const ProtocolName = "weir-cooperative"
 
-// A Config says what one worker's balancer works with.
+// Config configures the balancer of one worker.
 type Config struct {
 	// Instance names the process: workers with equal names share local state.
 	Instance string
 	// Topology lists the sub-topologies that have source topics. It is fixed for the life of the balancer.
 	Topology []SubTopology
-	// Warm returns the tasks whose state the instance holds locally. It is called at each join, from the client's goroutine, must
-	// not block and must be safe to call at any time. Nil means none. The workers of an instance may each report all, or one for all.
+	// Warm returns the tasks for which the instance has local state; nil means none. The client's goroutine calls it on
+	// each join, so it must not block and must be safe for concurrent use. One or all of an instance's workers may
+	// report the list.
 	Warm func() []WarmTask
-	// Copying returns what the instance says of its copies of state, in the same way. Nil means that it keeps none.
+	// Copying returns the status of the instance's standby replicas, under the same rules as Warm. Nil means that the
+	// instance cannot host replicas.
 	Copying func() *Copying
-	// Address is the host:port where the instance answers questions about its state. Others learn it by Look; it has no part in
-	// plans. Empty means nowhere.
+	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
+	// ParseMemberInfo. It does not affect assignment.
 	Address string
 }
 
-// A Balancer is the kgo.GroupBalancer of one worker's client; it serves no other. Owned may be called from any goroutine.
+// Balancer implements kgo.GroupBalancer for exactly one client. Owned is safe for concurrent use.
 type Balancer struct {
 	cfg    Config
 	layout layout
 
 	now atomic.Pointer[Ownership]
 
-	mu      sync.Mutex // guards what follows, and changes of now
-	attempt int64
-	again   int // how many plans in a row said that another follows
+	mu        sync.Mutex // guards the fields below and serializes writes to now
+	attempt   int64
+	followUps int // consecutive assignments that announced a follow-up rebalance
 }
 
 var _ kgo.GroupBalancer = (*Balancer)(nil)
 
-// New returns a balancer, or what is wrong with the topology.
+// New returns a balancer, or an error if the topology is invalid.
 func New(cfg Config) (*Balancer, error) {
 	if err := checkTopology(cfg.Topology); err != nil {
 		return nil, err
@@ -56,28 +58,30 @@ func New(cfg Config) (*Balancer, error) {
 	return b, nil
 }
 
-// Owned returns what the member runs according to the last assignment. It takes no lock.
+// Owned returns the member's tasks according to the latest assignment. It takes no lock.
 func (b *Balancer) Owned() Ownership { return *b.now.Load() }
 
 // Partitions returns the partitions that the tasks read, by topic.
 func (b *Balancer) Partitions(tasks ...Task) map[string][]int32 { return b.layout.partitions(tasks) }
 
-// OnAssigned is to be called by the client's kgo.OnPartitionsAssigned. If a task waits for this member to join again and the client
-// sees no reason to, it makes it. That happens to a static member that was restarted after its assignment took a task away and
-// before it had joined again: the broker replays the assignment without a rebalance, and nobody else would start one. It also
-// happens to those who have nothing to do with a task that moves: the group waits for all, who would hear of it with their next
-// heartbeat only.
+// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin in two cases where a withheld task would
+// otherwise wait:
+//
+//   - A static member restarted after a task was revoked but before it rejoined. The broker replays the assignment
+//     without starting a rebalance.
+//   - The member is not involved in a task migration. The follow-up rebalance waits for all members, and this one
+//     would notice it only at its next heartbeat.
 func (b *Balancer) OnAssigned(_ context.Context, cl *kgo.Client, _ map[string][]int32) {
 	b.mu.Lock()
-	again := b.again == 1 // more in a row are no move, but a member that does not answer
+	again := b.followUps == 1 // repeated follow-ups indicate an unresponsive member, not a migration
 	b.mu.Unlock()
 	if again || b.Owned().Rejoin {
 		cl.ForceRebalance()
 	}
 }
 
-// OnLost is to be called by the client's kgo.OnPartitionsLost: nothing is owned any more. What a bad assignment left in
-// Ownership.Err, for which the client calls this too, stays.
+// OnLost must be called from kgo.OnPartitionsLost. It drops all tasks but preserves Ownership.Err, because the client
+// also calls it after an invalid assignment.
 func (b *Balancer) OnLost(context.Context, *kgo.Client, map[string][]int32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,7 +91,7 @@ func (b *Balancer) OnLost(context.Context, *kgo.Client, map[string][]int32) {
 // ProtocolName implements kgo.GroupBalancer.
 func (*Balancer) ProtocolName() string { return ProtocolName }
 
-// IsCooperative implements kgo.GroupBalancer: members go on with what they keep while the group rebalances.
+// IsCooperative implements kgo.GroupBalancer. Members keep processing their retained tasks during a rebalance.
 func (*Balancer) IsCooperative() bool { return true }
 
 // JoinGroupMetadata implements kgo.GroupBalancer. The client calls it before each JoinGroup, with the partitions of its last session
@@ -107,7 +111,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	defer b.mu.Unlock()
 	now := b.Owned()
 	if generation == now.Generation+1 && now.Generation >= 0 {
-		now.Generation++ // our claims were in that join's plan, so it gave them to nobody else
+		now.Generation++ // that join carried our claims, so no other member got these tasks
 	}
 	kept := slices.DeleteFunc(slices.Clone(now.Tasks), func(g Grant) bool { return !covers(current, b.layout.partitions([]Task{g.Task})) })
 	if len(kept) != len(now.Tasks) || len(now.Releasing) > 0 {
@@ -140,8 +144,8 @@ func covers(have, want map[string][]int32) bool {
 	return true
 }
 
-// ParseSyncAssignment implements kgo.GroupBalancer: it takes over what the leader's plan gives this member. An error makes the client
-// drop all its partitions, report the error to the poller within a *kgo.ErrGroupSession, and join again after a pause.
+// ParseSyncAssignment implements kgo.GroupBalancer by adopting the leader's assignment. On error, the client drops all
+// partitions, returns the error from its next poll as a *kgo.ErrGroupSession, and rejoins after a backoff.
 func (b *Balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
 	d, err := parseShare(assignment)
 	if err == nil {
@@ -152,7 +156,7 @@ func (b *Balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 	if err != nil {
 		var topology *TopologyError
 		if errors.As(err, &topology) && !topology.Refused {
-			b.attempt++ // or the broker would replay the same assignment
+			b.attempt++ // change the metadata so that the broker does not replay this assignment
 		}
 		b.disown(err)
 		return nil, err
@@ -161,11 +165,11 @@ func (b *Balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 	return d.partitions, nil
 }
 
-// check returns why an assignment cannot be followed.
+// check returns an error if the leader rejected this member or the assignment is inconsistent with the topology.
 func (b *Balancer) check(d shareData) error {
 	if d.verdict == unreadable {
-		return errors.New("assign: the group's leader could not read this member's metadata: the instances run versions of Weir that " +
-			"do not work together; update all of them")
+		return errors.New("assign: the group leader could not parse this member's metadata: the instances run incompatible " +
+			"Weir versions; upgrade all of them")
 	}
 	if d.verdict != accepted || d.fingerprint != b.layout.fingerprint {
 		return &TopologyError{Own: b.layout.fingerprint, Group: d.fingerprint, Refused: d.verdict != accepted}
@@ -179,13 +183,13 @@ func (b *Balancer) check(d shareData) error {
 		slices.Sort(partitions)
 	}
 	if !maps.EqualFunc(d.partitions, b.layout.partitions(d.tasks), slices.Equal) {
-		return errors.New("assign: the partitions assigned by the group's leader are not those of the tasks assigned")
+		return errors.New("assign: the partitions assigned by the group leader do not match the assigned tasks")
 	}
 	return nil
 }
 
-// adopt makes an assignment the present ownership. Tasks stay what they were only if the claims on them were unbroken up to the
-// generation before; those taken away may be finished only then, too.
+// adopt publishes an assignment as the current Ownership. Existing grants stay valid, and revoked tasks may still
+// commit, only if the member has missed no generation.
 func (b *Balancer) adopt(d shareData) {
 	old := b.Owned()
 	unbroken := old.Generation >= 0 && (d.generation == old.Generation || d.generation == old.Generation+1)
@@ -209,19 +213,19 @@ func (b *Balancer) adopt(d shareData) {
 	}
 	next.Rejoin = d.rejoin && !lost
 	next.Copies, next.Awaited = d.copies, d.awaited
-	if b.again++; !d.again {
-		b.again = 0
+	if b.followUps++; !d.followUp {
+		b.followUps = 0
 	}
 	b.now.Store(next)
 }
 
-// disown gives everything up, because of err if that is not nil.
+// disown drops all tasks and records err, which may be nil, as the cause.
 func (b *Balancer) disown(err error) {
 	b.now.Store(&Ownership{Seq: b.Owned().Seq + 1, Generation: -1, Err: err})
 }
 
-// MemberBalancer implements kgo.GroupBalancer: it is called when this member leads the group. It never fails: a member that cannot be
-// understood is told so in its assignment instead of stopping the group.
+// MemberBalancer implements kgo.GroupBalancer and is called on the group leader. It never fails: a member with
+// unparsable metadata is rejected in its own assignment, so the rest of the group keeps running.
 func (b *Balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	return &leader{layout: b.layout, members: members}, nil, nil
 }

@@ -1,26 +1,26 @@
 package assignor
 
-// nobody is the owner of a task that no member may go on running.
+// nobody is the index that stands for no member or no instance.
 const nobody = -1
 
-// claims is what the members' claims amount to, before any balancing. Tasks are indexes into the plan's tasks, members into its
-// members.
+// claims is the task ownership derived from the members' claims, before balancing. Tasks and members are indexes into
+// the planner's slices.
 type claims struct {
-	owner    []int  // by task: the member that rightfully runs it now, or nobody
-	withheld []bool // by task: no rightful owner, but somebody who must give it up first
-	rejoin   []bool // by member: holds up a withheld task until it joins again
+	owner    []int  // by task: the member with the only valid claim, or nobody
+	withheld []bool // by task: has no valid owner, but a claimant must revoke it first
+	rejoin   []bool // by member: must rejoin before a withheld task can be assigned
 }
 
-// settle weighs the claims of members on tasks for the plan of generation, by the rules in the package's documentation. A claim of
-// a refused member never counts, and always holds the task back: it is about to lose it.
-func settle(generation int32, index map[Task]int, members []Member) claims {
+// resolveClaims determines task ownership for a generation, following the rules in the package documentation. Claims of
+// rejected members are treated as stale: they confer no ownership, and an otherwise unowned task is withheld.
+func resolveClaims(generation int32, index map[Task]int, members []Member) claims {
 	c := claims{
 		owner:    make([]int, len(index)),
 		withheld: make([]bool, len(index)),
 		rejoin:   make([]bool, len(members)),
 	}
 	valid := make([][]int, len(index))
-	void := make([][]int, len(index))
+	stale := make([][]int, len(index))
 	for m, member := range members {
 		for _, task := range sortedTasks(member.Owned) {
 			t, known := index[task]
@@ -29,7 +29,7 @@ func settle(generation int32, index map[Task]int, members []Member) claims {
 			case !member.Refused && member.Generation == generation-1:
 				valid[t] = append(valid[t], m)
 			default:
-				void[t] = append(void[t], m)
+				stale[t] = append(stale[t], m)
 			}
 		}
 	}
@@ -39,7 +39,7 @@ func settle(generation int32, index map[Task]int, members []Member) claims {
 			c.owner[t] = valid[t][0]
 			continue
 		}
-		for _, m := range append(valid[t], void[t]...) {
+		for _, m := range append(valid[t], stale[t]...) {
 			c.withheld[t] = true
 			c.rejoin[m] = true
 		}

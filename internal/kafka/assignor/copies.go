@@ -2,81 +2,81 @@ package assignor
 
 import "slices"
 
-// Copies of state. A task that came to an instance without its state would stand still until that has read the changelogs. So it
-// stays with its owner, be that over its quota, and the new instance copies the state: it joins again once the copy is ready, and
-// the plan of that generation lets the task go. Standbys are copies that stay: they are there when an owner is not any more.
+// A task that moved to an instance without its state would stall during restoration. It therefore stays with its owner,
+// even over quota, while the target builds a warm-up replica. The target rejoins when the replica has caught up, and
+// the task then moves. Standby replicas use the same mechanism but are permanent, for fast failover.
 
-// copying is what a plan knows and says of copies. Places are instances.
-type copying struct {
-	stateful []bool // by sub-topology
-	copiers  []int  // by place: the member that is told of the instance's copies; nobody if the instance keeps none
-	zones    []string
-	standbys int           // of each task
-	beyond   []bool        // by task: it runs where its state is, although that member has no room
-	copies   [][]planned   // by task
-	ready    map[int][]int // by task: the places where copies are ready
+// replicaPlan is the planner's state for standby and warm-up replicas.
+type replicaPlan struct {
+	stateful     []bool // by sub-topology
+	replicaHosts []int  // by instance: the member that receives its replica assignments, or nobody
+	zones        []string
+	standbys     int                // standby replicas per task
+	overQuota    []bool             // by task: failed over to a member with its state but no spare capacity
+	replicas     [][]plannedReplica // by task
+	ready        map[int][]int      // by task: instances with a caught-up replica
 }
 
-// A planned copy is one that an instance is to keep.
-type planned struct {
-	place   int
-	awaited bool // the task moves there when it is ready
+// plannedReplica is a replica assigned to an instance.
+type plannedReplica struct {
+	instance int
+	awaited  bool // warm-up replica: the task moves here once it has caught up
 }
 
-// findCopies takes up what members say of copies.
-func (p *planner) findCopies(stateful []int32) {
+// loadReplicas initializes the replica plan from the members' metadata.
+func (p *planner) loadReplicas(stateful []int32) {
 	p.stateful = make([]bool, len(p.subs))
 	for _, id := range stateful {
 		if s, known := p.subs[id]; known {
 			p.stateful[s] = true
 		}
 	}
-	p.copiers, p.zones = make([]int, len(p.places)), make([]string, len(p.places))
-	for place := range p.copiers {
-		p.copiers[place] = nobody
+	p.replicaHosts, p.zones = make([]int, len(p.instances)), make([]string, len(p.instances))
+	for instance := range p.replicaHosts {
+		p.replicaHosts[instance] = nobody
 	}
-	p.beyond, p.copies, p.ready = make([]bool, len(p.tasks)), make([][]planned, len(p.tasks)), map[int][]int{}
-	for _, m := range p.open {
+	p.overQuota, p.replicas, p.ready = make([]bool, len(p.tasks)), make([][]plannedReplica, len(p.tasks)), map[int][]int{}
+	for _, m := range p.eligible {
 		c := p.members[m].Copying
 		if c == nil {
 			continue
 		}
-		place := p.placeOf(m)
-		if p.copiers[place] == nobody {
-			p.copiers[place], p.zones[place] = m, c.Zone
+		instance := p.instanceOf(m)
+		if p.replicaHosts[instance] == nobody {
+			p.replicaHosts[instance], p.zones[instance] = m, c.Zone
 		}
 		p.standbys = max(p.standbys, c.Standbys)
 		for _, task := range c.Ready {
-			if t, known := p.index[task]; known && !slices.Contains(p.ready[t], place) {
-				p.ready[t] = append(p.ready[t], place)
+			if t, known := p.index[task]; known && !slices.Contains(p.ready[t], instance) {
+				p.ready[t] = append(p.ready[t], instance)
 			}
 		}
 	}
 	for t, ready := range p.ready {
 		slices.Sort(ready)
-		// What a copy lacks is little, whatever positions say: those of running tasks are behind their changelogs.
-		rest := slices.DeleteFunc(p.warm[t], func(w warmPlace) bool { return slices.Contains(ready, w.place) })
+		// Rank caught-up replicas first regardless of position: the positions of running tasks lag their changelogs.
+		rest := slices.DeleteFunc(p.warm[t], func(w warmInstance) bool { return slices.Contains(ready, w.instance) })
 		p.warm[t] = nil
-		for _, place := range ready {
-			p.warm[t] = append(p.warm[t], warmPlace{place: place})
+		for _, instance := range ready {
+			p.warm[t] = append(p.warm[t], warmInstance{instance: instance})
 		}
 		p.warm[t] = append(p.warm[t], rest...)
 	}
 }
 
-func (p *planner) placeOf(m int) int { return p.places[p.members[m].Instance] }
+func (p *planner) instanceOf(m int) int { return p.instances[p.members[m].Instance] }
 
-func (p *planner) hasReady(t, place int) bool { return slices.Contains(p.ready[t], place) }
+func (p *planner) hasReady(t, instance int) bool { return slices.Contains(p.ready[t], instance) }
 
-// shelter returns a member for a task without owner, where it can go on at once, and whether that has room for it; nobody if there
-// is no copy that is ready.
-func (p *planner) shelter(t int, room [][]int) (m int, fits bool) {
-	at := func(m int) bool { return p.hasReady(t, p.placeOf(m)) }
-	if m := p.leastLoaded(t, room, at); m != nobody {
+// failoverTarget returns a member with a caught-up replica of the unowned task t, or nobody, and whether it has spare
+// capacity.
+func (p *planner) failoverTarget(t int, capacity [][]int) (m int, fits bool) {
+	at := func(m int) bool { return p.hasReady(t, p.instanceOf(m)) }
+	if m := p.leastLoaded(t, capacity, at); m != nobody {
 		return m, true
 	}
 	best := nobody
-	for _, m := range p.open {
+	for _, m := range p.eligible {
 		if at(m) && (best == nobody || p.load[m] < p.load[best]) {
 			best = m
 		}
@@ -84,12 +84,12 @@ func (p *planner) shelter(t int, room [][]int) (m int, fits bool) {
 	return best, false
 }
 
-// relocate finds new members for the tasks that their owners have no room for. Those that would wait for their state there stay
-// where they are meanwhile.
-func (p *planner) relocate(room [][]int) {
+// relocate picks targets for stateful tasks that exceed their owner's quota. A task stays put until the target has its
+// state.
+func (p *planner) relocate(capacity [][]int) {
 	for t, task := range p.tasks {
 		from := p.owner[t]
-		if p.beyond[t] {
+		if p.overQuota[t] {
 			from = p.runs[t]
 		} else if from == nobody || p.runs[t] != nobody {
 			continue
@@ -97,49 +97,50 @@ func (p *planner) relocate(room [][]int) {
 		if !p.isStateful(task) {
 			continue
 		}
-		to := p.destination(t, from, room)
+		to := p.destination(t, from, capacity)
 		if to == nobody {
 			continue
 		}
-		room[to][p.subs[task.Sub]]--
-		place := p.placeOf(to)
+		capacity[to][p.subs[task.Sub]]--
+		instance := p.instanceOf(to)
 		switch {
-		case place == p.placeOf(from) || p.copiers[place] == nobody:
-		case p.hasReady(t, place):
-			p.copy(t, place)
+		case instance == p.instanceOf(from) || p.replicaHosts[instance] == nobody:
+		case p.hasReady(t, instance):
+			p.addReplica(t, instance)
 		default:
-			if !p.beyond[t] {
+			if !p.overQuota[t] {
 				p.runs[t] = from
 				p.load[from]++
 			}
-			p.copies[t] = append(p.copies[t], planned{place, true})
+			p.replicas[t] = append(p.replicas[t], plannedReplica{instance, true})
 		}
 	}
 }
 
-// destination returns a member with room for a task: one that has its state, or most of it, else the least loaded.
-func (p *planner) destination(t, from int, room [][]int) int {
-	if m := p.leastLoaded(t, room, func(m int) bool { return p.placeOf(m) == p.placeOf(from) }); m != nobody {
+// destination returns a member with capacity for task t, preferring the same instance, then the newest state, then the
+// lowest load.
+func (p *planner) destination(t, from int, capacity [][]int) int {
+	if m := p.leastLoaded(t, capacity, func(m int) bool { return p.instanceOf(m) == p.instanceOf(from) }); m != nobody {
 		return m
 	}
-	if m := p.warmest(t, room); m != nobody {
+	if m := p.warmest(t, capacity); m != nobody {
 		return m
 	}
-	return p.leastLoaded(t, room, func(int) bool { return true })
+	return p.leastLoaded(t, capacity, func(int) bool { return true })
 }
 
 func (p *planner) isStateful(task Task) bool { return p.stateful[p.subs[task.Sub]] }
 
-// placeStandbys spreads the copies that each task is to have over instances and zones. One that is ready is not given up before
-// another has taken its place.
+// placeStandbys spreads each task's standby replicas over instances and zones. A caught-up replica is kept until its
+// replacement has caught up.
 func (p *planner) placeStandbys() {
-	places := 0
-	for _, m := range p.copiers {
+	instances := 0
+	for _, m := range p.replicaHosts {
 		if m != nobody {
-			places++
+			instances++
 		}
 	}
-	if p.standbys == 0 || places < 2 {
+	if p.standbys == 0 || instances < 2 {
 		return
 	}
 	tasks := 0
@@ -148,79 +149,79 @@ func (p *planner) placeStandbys() {
 			tasks++
 		}
 	}
-	kept := make([]int, len(p.places))
-	most := (tasks*min(p.standbys, places-1) + places - 1) / places
+	kept := make([]int, len(p.instances))
+	most := (tasks*min(p.standbys, instances-1) + instances - 1) / instances
 	for t, task := range p.tasks {
 		if !p.isStateful(task) {
 			continue
 		}
-		taken := p.takenBy(t)
+		taken := p.activeInstance(t)
 		for range p.standbys {
-			place := p.standby(t, taken, kept, most)
-			if place == nobody {
+			instance := p.standby(t, taken, kept, most)
+			if instance == nobody {
 				break
 			}
-			taken = append(taken, place)
-			kept[place]++
-			p.copy(t, place)
-			if i := slices.IndexFunc(p.ready[t], func(ready int) bool { return !slices.Contains(taken, ready) }); i >= 0 && !p.hasReady(t, place) {
-				p.copy(t, p.ready[t][i])
+			taken = append(taken, instance)
+			kept[instance]++
+			p.addReplica(t, instance)
+			if i := slices.IndexFunc(p.ready[t], func(ready int) bool { return !slices.Contains(taken, ready) }); i >= 0 && !p.hasReady(t, instance) {
+				p.addReplica(t, p.ready[t][i])
 			}
 		}
 	}
 }
 
-// takenBy returns the instance that runs a task, or is about to: no standby is of use there.
-func (p *planner) takenBy(t int) []int {
+// activeInstance returns the instance, if any, that runs or is about to run task t and so must not host its standby.
+func (p *planner) activeInstance(t int) []int {
 	switch {
 	case p.runs[t] != nobody:
-		return []int{p.placeOf(p.runs[t])}
-	case len(p.copies[t]) > 0:
-		return []int{p.copies[t][0].place}
+		return []int{p.instanceOf(p.runs[t])}
+	case len(p.replicas[t]) > 0:
+		return []int{p.replicas[t][0].instance}
 	}
 	return nil
 }
 
-// copy has an instance keep a copy, unless it does already.
-func (p *planner) copy(t, place int) {
-	if !slices.ContainsFunc(p.copies[t], func(c planned) bool { return c.place == place }) {
-		p.copies[t] = append(p.copies[t], planned{place: place})
+// addReplica assigns a replica of task t to an instance that does not have one yet.
+func (p *planner) addReplica(t, instance int) {
+	if !slices.ContainsFunc(p.replicas[t], func(c plannedReplica) bool { return c.instance == instance }) {
+		p.replicas[t] = append(p.replicas[t], plannedReplica{instance: instance})
 	}
 }
 
-// standby returns the best instance for one more copy of a task beside those taken, or nobody.
+// standby returns the best instance outside taken for another replica of task t, or nobody.
 func (p *planner) standby(t int, taken, kept []int, most int) int {
 	best, least := nobody, [4]int{}
-	for place, m := range p.copiers {
-		if m == nobody || slices.Contains(taken, place) {
+	for instance, m := range p.replicaHosts {
+		if m == nobody || slices.Contains(taken, instance) {
 			continue
 		}
-		cost := [4]int{0, 0, 2, kept[place]}
+		cost := [4]int{0, 0, 2, kept[instance]}
 		for _, other := range taken {
-			if p.zones[other] == p.zones[place] {
+			if p.zones[other] == p.zones[instance] {
 				cost[0]++
 			}
 		}
-		if kept[place] >= most {
+		if kept[instance] >= most {
 			cost[1] = 1
 		}
-		if p.hasReady(t, place) {
+		if p.hasReady(t, instance) {
 			cost[2] = 0
-		} else if slices.ContainsFunc(p.warm[t], func(w warmPlace) bool { return w.place == place }) {
+		} else if slices.ContainsFunc(p.warm[t], func(w warmInstance) bool { return w.instance == instance }) {
 			cost[2] = 1
 		}
 		if best == nobody || slices.Compare(cost[:], least[:]) < 0 {
-			best, least = place, cost
+			best, least = instance, cost
 		}
 	}
 	return best
 }
 
-// shareCopies writes down which member is told of which copies.
-func (p *planner) shareCopies(shares []Share) {
-	for t, copies := range p.copies {
+// assignReplicas adds the planned replicas to the members' shares.
+func (p *planner) assignReplicas(shares []Share) {
+	for t, copies := range p.replicas {
 		for _, c := range copies {
-			share := &shares[p.copiers[c.place]]
+			share := &shares[p.replicaHosts[c.instance]]
 			share.Copies = append(share.Copies, p.tasks[t])
 			if c.awaited {
 				share.Awaited = append(share.Awaited, p.tasks[t])
@@ -229,34 +230,35 @@ func (p *planner) shareCopies(shares []Share) {
 	}
 }
 
-// vacancies returns how many tasks each instance is to get, by place and sub-topology.
-func (p *planner) vacancies(room [][]int) [][]int {
+// vacancies returns the number of tasks that each instance will gain, indexed by instance and sub-topology.
+func (p *planner) vacancies(capacity [][]int) [][]int {
 	own := p.table()
 	for t, m := range p.owner {
 		if m != nobody {
 			own[m][p.subs[p.tasks[t].Sub]]++
 		}
 	}
-	free := make([][]int, len(p.places))
-	for place := range free {
-		free[place] = make([]int, len(p.subs))
+	free := make([][]int, len(p.instances))
+	for instance := range free {
+		free[instance] = make([]int, len(p.subs))
 	}
-	for _, m := range p.open {
+	for _, m := range p.eligible {
 		for s := range own[m] {
-			free[p.placeOf(m)][s] += max(room[m][s]-own[m][s], 0)
+			free[p.instanceOf(m)][s] += max(capacity[m][s]-own[m][s], 0)
 		}
 	}
 	return free
 }
 
-// readiness orders the tasks of one owner: the first to go are those whose state is where they would go.
+// readiness scores how cheap task t is to move. It is highest if an instance with spare capacity has a caught-up
+// replica.
 func (p *planner) readiness(t int, vacant [][]int) int {
-	own, s, most := p.placeOf(p.owner[t]), p.subs[p.tasks[t].Sub], 0
+	own, s, most := p.instanceOf(p.owner[t]), p.subs[p.tasks[t].Sub], 0
 	for _, w := range p.warm[t] {
-		waits := w.place != own && p.copiers[w.place] != nobody && vacant[w.place][s] > 0
+		waits := w.instance != own && p.replicaHosts[w.instance] != nobody && vacant[w.instance][s] > 0
 		switch {
-		case w.place == own:
-		case waits && p.hasReady(t, w.place):
+		case w.instance == own:
+		case waits && p.hasReady(t, w.instance):
 			most = max(most, 3)
 		case waits:
 			most = max(most, 2)

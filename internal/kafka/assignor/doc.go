@@ -1,39 +1,36 @@
-// Package assignor decides which worker of a Weir group runs which task, and carries that decision over Kafka's classic group
-// protocol as a cooperative kgo.GroupBalancer.
+// Package assignor assigns tasks to the workers of an application. It implements a sticky, cooperative
+// kgo.GroupBalancer on Kafka's classic group protocol.
 //
-// # Vocabulary
+// # Terms
 //
-// A task is one sub-topology on one partition number; its partitions are given and withheld together. A member is one worker's
-// group member; members of one process share an instance, and with it local state. A claim is a task that a member names as its
-// own when it joins. A plan is made by the group's leader, once per generation, from all members' claims.
+// A task is one sub-topology on one partition number; its partitions are always assigned together. Each worker is a
+// group member. The members of one process form an instance and share local state. A claim is a task that a member
+// reports as owned when it joins. A plan is the assignment that the group leader computes from all claims, once per
+// generation.
 //
 // # Moving a task takes two generations
 //
-// A plan never hands a task to a member while another may still be running it. It withholds the task from everybody instead: the
-// owner's assignment lacks it, so its client revokes the partitions and rejoins, and the plan of that next generation finds the
-// task without an owner and hands it on.
+// A task is never assigned while another member may still be running it. The first plan withholds the task from all
+// members, so the owner revokes its partitions and rejoins. The next plan finds the task unowned and assigns it.
 //
-// # Which claims count
+// # Valid claims
 //
-// Kafka fences commits by member and generation, never by ownership. A claim is therefore worth believing only if no plan was made
-// without it since it was last granted; otherwise a plan in between may have given the task to another member, who has since
-// committed and perhaps left. Generations count up by one per completed join, so the rule is exact: a member sends the newest
-// generation up to which it has taken part in every one (its chain), and in the plan for generation g only claims of g-1 count.
+// Kafka fences commits by member and generation, not by partition ownership. If a member missed a generation, another
+// member may have run its tasks and committed in the meantime. Each member therefore sends the latest generation up to
+// which it has missed none, and the plan for generation g accepts only claims from g-1.
 //
-//   - One such claim: the claimant keeps the task, unless balance asks it to give the task up.
-//   - Several such claims: there is no telling who is right, and letting one go on while the other has not stopped yet would be
-//     two owners. The task is withheld from all; everybody revokes and rejoins, and the next plan has no claim left.
-//   - Only older claims: the claimant missed a generation. Its work since is worthless (MayCommit refuses it), but its client
-//     would not notice a hand-back: same partitions, no revoke, fetching on from a stale position. So the task is withheld once,
-//     the claimant revokes it, and whoever gets it next starts from the committed offset.
-//   - An older claim beside a valid one changes nothing: the holder of the valid one keeps the task, the other loses it.
+//   - One valid claim: the claimant keeps the task, unless balancing moves it.
+//   - Several valid claims: the task is withheld until all claimants have revoked it, to rule out two owners.
+//   - Only stale claims: the task is withheld for one generation. If it were handed straight back, the client
+//     would see no revocation and keep fetching from a stale position. The next owner starts at the committed offset.
+//   - A valid and a stale claim: the valid claimant keeps the task and the other loses it.
 //
-// The same chain tells a worker whether it may commit: see Ownership.MayCommit.
+// The same rule determines whether a worker may commit; see Ownership.MayCommit.
 //
 // # One topology at a time
 //
-// Members send a fingerprint of their topology. A running group keeps the topology of those who hold tasks; a starting group takes
-// its leader's. Members of another one get no tasks and a refusal in their assignment, which ParseSyncAssignment returns as a
-// *TopologyError: a rolling upgrade that changes the topology fails loudly in the new instances and leaves the old ones running. If
-// the leader itself is of the wrong topology it cannot plan for the others; it lets them keep what they hold and refuses itself.
+// Members send a fingerprint of their topology. A running group keeps the topology of the members that own tasks, and a
+// new group adopts its leader's. Members with a different topology get no tasks, and ParseSyncAssignment returns a
+// *TopologyError. A rolling upgrade that changes the topology thus fails in the new instances and leaves the old ones
+// running. A leader with the wrong topology lets the other members keep their tasks and rejects itself.
 package assignor

@@ -2,7 +2,8 @@ package assignor
 
 import "math"
 
-// A network finds integer flows of least cost. It serves quotas, whose networks have a few hundred nodes and thousands of arcs.
+// network solves integer min-cost flow problems. The networks built by quotas have a few hundred nodes and thousands of
+// arcs.
 type network struct {
 	arcs []arc
 	out  [][]int // by node: its arcs' indexes; arc i and i^1 are each other's reverse
@@ -10,34 +11,32 @@ type network struct {
 	done []bool
 }
 
-// An arc may carry room more units to a node, each at a cost.
+// arc is a directed edge with a residual capacity and a cost per unit.
 type arc struct {
-	to   int
-	room int
-	cost int64
+	to       int
+	capacity int
+	cost     int64
 }
 
 func newNetwork(nodes int) *network {
 	return &network{out: make([][]int, nodes), dist: make([]int64, nodes), done: make([]bool, nodes)}
 }
 
-// connect adds an arc and returns its index; carried tells later how much went through it. The arcs' costs may be negative as long
-// as the arcs form no cycle.
-func (n *network) connect(from, to, room int, cost int64) int {
+// connect adds an arc and returns its index, for use with carried. Costs may be negative if the network is acyclic.
+func (n *network) connect(from, to, capacity int, cost int64) int {
 	i := len(n.arcs)
-	n.arcs = append(n.arcs, arc{to, room, cost}, arc{from, 0, -cost})
+	n.arcs = append(n.arcs, arc{to, capacity, cost}, arc{from, 0, -cost})
 	n.out[from] = append(n.out[from], i)
 	n.out[to] = append(n.out[to], i+1)
 	return i
 }
 
 // carried returns how many units flow through an arc.
-func (n *network) carried(i int) int { return n.arcs[i^1].room }
+func (n *network) carried(i int) int { return n.arcs[i^1].capacity }
 
-// run sends as much as possible from source to sink, at the least cost for that amount. It repeats the textbook step of widening
-// the flow along cheapest paths, taking all paths of one length in one sweep.
+// run computes a min-cost maximum flow by successive shortest paths, augmenting all paths of equal cost in one sweep.
 func (n *network) run(source, sink int) {
-	for n.measure(source); n.dist[sink] != math.MaxInt64; n.measure(source) {
+	for n.shortestPaths(source); n.dist[sink] != math.MaxInt64; n.shortestPaths(source) {
 		for sent := 1; sent > 0; {
 			clear(n.done)
 			sent = n.push(source, sink, math.MaxInt)
@@ -45,8 +44,9 @@ func (n *network) run(source, sink int) {
 	}
 }
 
-// measure sets every node's cheapest distance from source (Bellman-Ford with a queue, since costs may be negative).
-func (n *network) measure(source int) {
+// shortestPaths computes each node's distance from source. It uses queue-based Bellman-Ford because costs may be
+// negative.
+func (n *network) shortestPaths(source int) {
 	for i := range n.dist {
 		n.dist[i] = math.MaxInt64
 	}
@@ -57,7 +57,7 @@ func (n *network) measure(source int) {
 		queued[node] = false
 		for _, i := range n.out[node] {
 			a := n.arcs[i]
-			if a.room == 0 || n.dist[node]+a.cost >= n.dist[a.to] {
+			if a.capacity == 0 || n.dist[node]+a.cost >= n.dist[a.to] {
 				continue
 			}
 			n.dist[a.to] = n.dist[node] + a.cost
@@ -82,12 +82,12 @@ func (n *network) push(node, sink, limit int) int {
 		if sent == limit {
 			break
 		}
-		if a.room == 0 || n.done[a.to] || n.dist[a.to] != n.dist[node]+a.cost {
+		if a.capacity == 0 || n.done[a.to] || n.dist[a.to] != n.dist[node]+a.cost {
 			continue
 		}
-		got := n.push(a.to, sink, min(limit-sent, a.room))
-		a.room -= got
-		n.arcs[i^1].room += got
+		got := n.push(a.to, sink, min(limit-sent, a.capacity))
+		a.capacity -= got
+		n.arcs[i^1].capacity += got
 		sent += got
 	}
 	return sent

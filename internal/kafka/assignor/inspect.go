@@ -6,23 +6,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Assigned reads what the leader has given to a member, from the assignment that
-// brokers show of it, for tools that look at a group from outside.
+// Assigned returns the tasks in a member assignment from a DescribeGroups response.
 func Assigned(assignment []byte) ([]Task, error) {
 	d, err := parseShare(assignment)
 	return d.tasks, err
 }
 
-// A Seen member is what brokers show of a worker.
+// MemberInfo describes a worker, as decoded from a DescribeGroups response.
 type Seen struct {
 	Instance string
-	Address  string // where the instance answers questions about its state; empty if it answers none
-	Tasks    []Task // that the worker runs
-	Copies   []Task // whose state the instance copies; it may not have all of it yet
+	Address  string // interactive query address of the instance, or empty
+	Tasks    []Task // active tasks of the worker
+	Copies   []Task // tasks with a replica on the instance, which may still be catching up
 }
 
-// Look reads what a member has said of itself when it joined, and what the leader
-// has given to it.
+// ParseMemberInfo decodes a group member's join metadata and assignment.
 func Look(joined *kmsg.ConsumerMemberMetadata, assigned *kmsg.ConsumerMemberAssignment) (Seen, error) {
 	member, err := parseMember(joined.AppendTo(nil))
 	if err != nil {

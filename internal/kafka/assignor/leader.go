@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A leader makes one generation's plan for the members that joined it, and writes it as their assignments.
+// leader computes and encodes the assignments of one generation.
 type leader struct {
 	layout     layout
 	members    []kmsg.JoinGroupResponseMember
@@ -17,7 +17,7 @@ var _ kgo.GroupMemberBalancerInfo = (*leader)(nil)
 // SetBalanceInfo implements kgo.GroupMemberBalancerInfo; the client calls it before Balance.
 func (l *leader) SetBalanceInfo(info kgo.BalanceInfo) { l.generation = info.Generation }
 
-// Balance implements kgo.GroupMemberBalancer. The topics' partition counts are the topology's, not those of the moment.
+// Balance implements kgo.GroupMemberBalancer. It uses the topology's partition counts rather than the current metadata.
 func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 	parsed := make([]memberData, len(l.members))
 	verdicts := make([]verdict, len(l.members))
@@ -40,7 +40,8 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 			Copying: d.copying,
 		}
 		if planned[i].Refused && !foreign {
-			// Its task ids mean something else. What must not be given away is whatever shares a partition, or local state, with them.
+			// The member's task IDs refer to another topology. Withhold every task that shares a partition or local
+			// state with them.
 			planned[i].Owned = append(l.layout.reading(d.partitions), d.owned...)
 		}
 	}
@@ -53,25 +54,25 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 	return l.write(plan, planned, parsed, verdicts, topology)
 }
 
-// groupTopology returns the fingerprint that the group goes by: that of the members with the most tasks in hand, so that a running
-// group is not stopped by a newcomer that happens to lead it; our own if nobody has any.
+// groupTopology returns the fingerprint whose members own the most tasks, or the leader's if no tasks are owned. A new
+// instance that happens to become leader thus cannot stop a running group.
 func (l *leader) groupTopology(parsed []memberData, verdicts []verdict) string {
-	inHand := map[string]int{l.layout.fingerprint: 0}
+	owned := map[string]int{l.layout.fingerprint: 0}
 	best := l.layout.fingerprint
 	for i, d := range parsed {
 		if verdicts[i] == accepted && d.generation == l.generation-1 {
-			inHand[d.fingerprint] += len(d.owned)
+			owned[d.fingerprint] += len(d.owned)
 		}
 	}
 	for _, d := range parsed {
-		if n := inHand[d.fingerprint]; n > inHand[best] || (n == inHand[best] && best != l.layout.fingerprint && d.fingerprint < best) {
+		if n := owned[d.fingerprint]; n > owned[best] || (n == owned[best] && best != l.layout.fingerprint && d.fingerprint < best) {
 			best = d.fingerprint
 		}
 	}
 	return best
 }
 
-// stableID returns the name by which plans know a member: one that survives restarts if it has one.
+// stableID returns a member's ID for planning. For static members it is stable across restarts.
 func stableID(m kmsg.JoinGroupResponseMember) string {
 	if m.InstanceID != nil {
 		return "static " + *m.InstanceID
@@ -85,14 +86,14 @@ func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, v
 	seen := map[string]bool{}
 	for i, m := range l.members {
 		if seen[planned[i].ID] {
-			continue // a broker that lists a member twice: the plan knows the first
+			continue // the broker listed the member twice; the plan used the first entry
 		}
 		seen[planned[i].ID] = true
 		share := plan.Shares[planned[i].ID]
 		d := shareData{
 			verdict: verdicts[i], generation: l.generation, fingerprint: topology,
 			tasks: share.Tasks, release: share.Release, rejoin: share.Rejoin,
-			copies: share.Copies, awaited: share.Awaited, again: len(plan.Withheld) > 0,
+			copies: share.Copies, awaited: share.Awaited, followUp: len(plan.Withheld) > 0,
 		}
 		switch {
 		case verdicts[i] != accepted:
@@ -101,7 +102,7 @@ func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, v
 		case len(share.Tasks) == len(parsed[i].owned):
 			d.partitions = parsed[i].partitions
 		default:
-			// Only some of the claims stand and we cannot tell which partitions are theirs: the member gives up all.
+			// Only some claims are valid, and their partitions are unknown in this topology, so revoke all of them.
 			d.tasks, d.release, d.rejoin = nil, nil, true
 		}
 		a := kmsg.NewSyncGroupRequestGroupAssignment()
@@ -111,7 +112,7 @@ func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, v
 	return assignments
 }
 
-// syncAssignments are ready to be sent.
+// syncAssignments holds the encoded assignments for a SyncGroup request.
 type syncAssignments []kmsg.SyncGroupRequestGroupAssignment
 
 // IntoSyncAssignment implements kgo.IntoSyncAssignment.

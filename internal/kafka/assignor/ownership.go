@@ -2,36 +2,37 @@ package assignor
 
 import "slices"
 
-// An Ownership is what a member knows of its tasks at one moment. It does not change; its slices must not be written to.
+// Ownership is an immutable snapshot of a member's assigned tasks. Callers must not modify its slices.
 type Ownership struct {
-	// Seq counts the moments: it grows whenever anything below has changed.
+	// Seq is a sequence number that increases when the assignment changes.
 	Seq uint64
-	// Tasks are those that the member runs, sorted.
+	// Tasks lists the member's active tasks, sorted.
 	Tasks []Grant
-	// Releasing are those that the last assignment took away to hand them on later, sorted. They may still be finished and
-	// committed; once the client has joined again they are gone.
+	// Releasing lists the tasks revoked by the latest assignment, sorted. They may still commit until the client
+	// rejoins.
 	Releasing []Grant
-	// Generation is the newest generation in which the group is known to have left the tasks to this member; -1 before the first.
+	// Generation is the latest generation in which the member is known to own the tasks, or -1 before the first
+	// assignment.
 	Generation int32
-	// Rejoin says that a task waits for this member to join again and that the client will not do so by itself; see
+	// Rejoin is true if a withheld task needs this member to rejoin and the client would not do so itself. See
 	// Balancer.OnAssigned.
 	Rejoin bool
-	// Copies are the tasks whose state the member's instance is to copy, sorted; Awaited those of them that move to it as soon as
-	// their copies are ready, for which it is to join again.
+	// Copies lists the tasks whose state the instance must replicate, sorted. Awaited is the subset of warm-up
+	// replicas: the instance must rejoin when they have caught up, so that the tasks move to it.
 	Copies, Awaited []Task
-	// Err is why the last assignment could not be followed: a *TopologyError, or what was wrong with it. Nil otherwise.
+	// Err is the reason why the latest assignment was unusable, such as a *TopologyError, or nil.
 	Err error
 }
 
-// A Grant is a task that a member runs.
+// Grant identifies one uninterrupted period in which a member owns a task.
 type Grant struct {
 	Task
-	// Since is the Seq at which the member got the task. If it differs from what the worker runs, the task was away in between: what
-	// the worker has of it is void, and it starts over at the committed offset.
+	// Since is the Seq at which the task was assigned. If it changes, the member lost the task in between, and the
+	// worker must reopen it from the committed offsets.
 	Since uint64
 }
 
-// Holds reports whether the member may still process and commit a task that it was given in this grant.
+// Holds reports whether g is still valid, so that the member may process and commit its task.
 func (o Ownership) Holds(g Grant) bool {
 	for _, grants := range [][]Grant{o.Tasks, o.Releasing} {
 		if i, found := slices.BinarySearchFunc(grants, g.Task, compareGrant); found {
@@ -43,11 +44,12 @@ func (o Ownership) Holds(g Grant) bool {
 
 func compareGrant(g Grant, t Task) int { return compareTasks(g.Task, t) }
 
-// MayCommit reports whether offsets of the grants that o Holds may be committed under a generation, which the caller must have read with
-// kgo.Client.GroupMetadata before it took o. Kafka only checks that member and generation are the current ones. That is not enough:
-// a member that was thrown out, while another ran its tasks, and has joined again is current too, before it hears that the tasks are
-// no longer its own. Tasks are known to be held in Generation; and in the generation after it, since the join for that one carried
-// the claims.
+// MayCommit reports whether the tasks in o may commit offsets in the given generation. The caller must read the
+// generation with kgo.Client.GroupMetadata before taking the snapshot o.
+//
+// Kafka checks only member ID and generation. An evicted member that has rejoined passes that check before it learns
+// that its tasks were reassigned. Ownership is certain only in o.Generation and in the next generation, whose join
+// carried the claims.
 func (o Ownership) MayCommit(generation int32) bool {
 	return o.Generation >= 0 && (generation == o.Generation || generation == o.Generation+1)
 }

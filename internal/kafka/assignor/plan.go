@@ -6,44 +6,42 @@ import (
 	"strings"
 )
 
-// A Share is what one plan says to one member.
+// Share is one member's part of an Assignment.
 type Share struct {
-	Tasks   []Task // the tasks it may run now, sorted
-	Release []Task // its tasks that it is to give up, sorted; nobody else gets them before it has joined again
-	Rejoin  bool   // whether a task waits for this member to join again
-	Copies  []Task // the tasks whose state its instance is to copy, sorted
-	Awaited []Task // those of the copies whose tasks move to the instance when they are ready, sorted
+	Tasks   []Task // active tasks, sorted
+	Release []Task // tasks to revoke, sorted; they are withheld until the member rejoins
+	Rejoin  bool   // a withheld task needs this member to rejoin
+	Copies  []Task // tasks whose state the instance must replicate, sorted
+	Awaited []Task // the warm-up replicas among Copies, sorted
 }
 
-// An Assignment is a plan: who runs what in one generation.
+// Assignment maps tasks to members for one generation.
 type Assignment struct {
 	Shares   map[string]Share // by Member.ID; every member has one
-	Withheld []Task           // the tasks that nobody may run until somebody has given them up, sorted
+	Withheld []Task           // tasks left unassigned until a member revokes them, sorted
 }
 
-// Plan makes the plan of a generation for tasks. It is a pure function of its arguments, whatever their order.
+// Plan computes the task assignment for a generation. It is deterministic and independent of the order of tasks and
+// members.
 //
-// Every task goes to one member or is withheld (see the package's documentation for when). Everything is even to within one task:
-// the load of members, each member's part of every sub-topology, and the load of instances in proportion to their members. Among
-// such plans it takes one that moves the fewest tasks. A task without owner goes to a member of the instance whose state for it is
-// newest, if that instance has room, else to the least loaded member. A plan whose members have just followed an earlier one moves
-// nothing, so a change is through after two generations.
+// Every task is assigned to one member or withheld (see the package documentation). Three loads are balanced to within
+// one task: per member, per member and sub-topology, and per instance relative to its member count. Among balanced
+// plans, Plan moves the fewest tasks. An unowned task goes to the instance with its newest state if that has capacity,
+// otherwise to the least loaded member. The assignment converges after two generations.
 //
-// A task of one of the stateful sub-topologies, whose new instance can keep copies, stays where it is until the copy there is ready:
-// see copies.go.
-//
-// Of members with the same ID the first counts.
+// A task of a stateful sub-topology moves only after its warm-up replica has caught up, if the target supports
+// replicas; see standby.go. If members share an ID, only the first is used.
 func Plan(generation int32, tasks []Task, members []Member, stateful ...int32) Assignment {
 	p := newPlanner(generation, tasks, members)
-	p.findCopies(stateful)
-	if len(p.open) > 0 {
+	p.loadReplicas(stateful)
+	if len(p.eligible) > 0 {
 		p.balance()
 	}
 	return p.assignment()
 }
 
-// keepClaims makes a plan that moves nothing: every member keeps the tasks it rightfully runs. It is what a leader can do for
-// members whose topology it does not know.
+// keepClaims returns a plan in which members keep their validly claimed tasks. A leader uses it if the group runs a
+// different topology.
 func keepClaims(generation int32, members []Member) Assignment {
 	var claimed []Task
 	for _, m := range members {
@@ -57,27 +55,27 @@ func keepClaims(generation int32, members []Member) Assignment {
 // A planner is the working state of one plan. Tasks and members are indexes.
 type planner struct {
 	claims
-	tasks   []Task         // sorted
-	members []Member       // in the order in which they are served when nothing else decides
-	index   map[Task]int   // of tasks
-	open    []int          // the members that may get tasks
-	runs    []int          // by task: the member that runs it under this plan, or nobody
-	load    []int          // by member: how many tasks it has in this plan so far
-	warm    [][]warmPlace  // by task: the instances that hold its state, newest first
-	subs    map[int32]int  // sub-topology id -> 0, 1, ...
-	places  map[string]int // instance -> 0, 1, ...
-	copying
+	tasks     []Task           // sorted
+	members   []Member         // in tie-breaking order
+	index     map[Task]int     // position in tasks
+	eligible  []int            // the members that may get tasks
+	runs      []int            // by task: the member that runs it under this plan, or nobody
+	load      []int            // by member: how many tasks it has in this plan so far
+	warm      [][]warmInstance // by task: the instances that hold its state, newest first
+	subs      map[int32]int    // sub-topology id -> 0, 1, ...
+	instances map[string]int   // instance -> 0, 1, ...
+	replicaPlan
 }
 
-// A warmPlace is an instance that holds a task's state.
-type warmPlace struct {
-	place    int
+// warmInstance is an instance that has local state for a task.
+type warmInstance struct {
+	instance int
 	position int64
 }
 
 func newPlanner(generation int32, tasks []Task, members []Member) *planner {
 	p := &planner{
-		tasks: sortedTasks(tasks), members: serviceOrder(members), index: map[Task]int{}, subs: map[int32]int{}, places: map[string]int{},
+		tasks: sortedTasks(tasks), members: serviceOrder(members), index: map[Task]int{}, subs: map[int32]int{}, instances: map[string]int{},
 	}
 	for t, task := range p.tasks {
 		p.index[task] = t
@@ -86,14 +84,14 @@ func newPlanner(generation int32, tasks []Task, members []Member) *planner {
 		}
 	}
 	for m, member := range p.members {
-		if _, known := p.places[member.Instance]; !known {
-			p.places[member.Instance] = len(p.places)
+		if _, known := p.instances[member.Instance]; !known {
+			p.instances[member.Instance] = len(p.instances)
 		}
 		if !member.Refused {
-			p.open = append(p.open, m)
+			p.eligible = append(p.eligible, m)
 		}
 	}
-	p.claims = settle(generation, p.index, p.members)
+	p.claims = resolveClaims(generation, p.index, p.members)
 	p.load = make([]int, len(p.members))
 	p.runs = make([]int, len(p.tasks))
 	for t := range p.runs {
@@ -103,8 +101,8 @@ func newPlanner(generation int32, tasks []Task, members []Member) *planner {
 	return p
 }
 
-// serviceOrder returns the members in the order in which they are considered: the first worker of every instance, then the second
-// of each, and so on, so that what cannot be even does not pile up on the instance that sorts first.
+// serviceOrder sorts members for tie-breaking: the first worker of every instance, then the second, and so on. This
+// keeps leftover tasks from accumulating on the first instance.
 func serviceOrder(members []Member) []Member {
 	sorted := slices.Clone(members)
 	slices.SortStableFunc(sorted, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
@@ -120,32 +118,33 @@ func serviceOrder(members []Member) []Member {
 	return sorted
 }
 
-// findWarm lists, per task, where its state is. The members of an instance may each report the instance's state; the newest counts.
+// findWarm lists the instances with local state for each task, using the highest position reported by an instance's
+// members.
 func (p *planner) findWarm() {
-	p.warm = make([][]warmPlace, len(p.tasks))
+	p.warm = make([][]warmInstance, len(p.tasks))
 	for _, member := range p.members {
-		place := p.places[member.Instance]
+		instance := p.instances[member.Instance]
 		for _, w := range member.Warm {
 			t, known := p.index[w.Task]
 			if !known {
 				continue
 			}
-			i := slices.IndexFunc(p.warm[t], func(w warmPlace) bool { return w.place == place })
+			i := slices.IndexFunc(p.warm[t], func(w warmInstance) bool { return w.instance == instance })
 			if i < 0 {
-				p.warm[t] = append(p.warm[t], warmPlace{place, w.Position})
+				p.warm[t] = append(p.warm[t], warmInstance{instance, w.Position})
 			} else {
 				p.warm[t][i].position = max(p.warm[t][i].position, w.Position)
 			}
 		}
 	}
 	for _, at := range p.warm {
-		slices.SortFunc(at, func(a, b warmPlace) int {
-			return cmp.Or(cmp.Compare(b.position, a.position), cmp.Compare(a.place, b.place))
+		slices.SortFunc(at, func(a, b warmInstance) int {
+			return cmp.Or(cmp.Compare(b.position, a.position), cmp.Compare(a.instance, b.instance))
 		})
 	}
 }
 
-// assignment writes the plan down: whatever an owner does not keep, it is to release.
+// assignment builds the result. Owners must release the tasks that they do not keep.
 func (p *planner) assignment() Assignment {
 	a := Assignment{Shares: make(map[string]Share, len(p.members))}
 	shares := make([]Share, len(p.members))
@@ -165,7 +164,7 @@ func (p *planner) assignment() Assignment {
 			a.Withheld = append(a.Withheld, task)
 		}
 	}
-	p.shareCopies(shares)
+	p.assignReplicas(shares)
 	for m, member := range p.members {
 		a.Shares[member.ID] = shares[m]
 	}

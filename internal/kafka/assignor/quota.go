@@ -1,19 +1,19 @@
 package assignor
 
-// quotas says how many tasks of each sub-topology each member is to have, so that everything is even to within one task: the
-// members' shares of every sub-topology, the members' loads, and the instances' loads in proportion to their members. Such quotas
-// always exist: equal fractions satisfy all bounds, and a flow network with whole bounds that has a fractional solution has a whole
-// one. Among them it finds those that take the fewest tasks from their owners and then those that leave the most tasks where their
-// state is.
+// quotas returns the number of tasks for each member and sub-topology. It balances, to within one task, each
+// sub-topology across members, the total per member, and the total per instance relative to its member count. A
+// solution always exists: equal fractions satisfy all bounds, and a feasible flow network with integer bounds has an
+// integer solution. quotas first minimizes the tasks taken from their owners, then maximizes the tasks placed with
+// their state.
 //
-// place gives each member's instance (0, 1, ...), counts the tasks of each sub-topology. By member and sub-topology, own counts the
-// tasks that it runs, pull those without owner whose state is at hand. The result is indexed like own.
-func quotas(place, counts []int, own, pull [][]int) [][]int {
-	// Each member gets base = counts/members of a sub-topology. Only who gets one of the counts%members left over is to be decided,
-	// a yes or no per member and sub-topology: the flow instance -> member -> sub-topology.
-	members, subs := len(place), len(counts)
+// instanceOf maps members to instances, and counts holds the task count of each sub-topology. own counts owned tasks
+// and pull counts unowned tasks with local state. Both, like the result, are indexed by member and sub-topology.
+func quotas(instanceOf, counts []int, own, pull [][]int) [][]int {
+	// Each member gets counts/members tasks of a sub-topology. The flow instance -> member -> sub-topology decides
+	// which members get one of the remaining counts%members.
+	members, subs := len(instanceOf), len(counts)
 	instances, extras := make([]int, members), 0
-	for _, i := range place {
+	for _, i := range instanceOf {
 		instances[i]++
 	}
 	for _, n := range counts {
@@ -29,11 +29,11 @@ func quotas(place, counts []int, own, pull [][]int) [][]int {
 			n.bounded(source, members+i, extras*size, members, must)
 		}
 	}
-	for m, i := range place {
+	for m, i := range instanceOf {
 		n.bounded(members+i, m, extras, members, must)
 	}
 	chosen := make([][]int, members)
-	for m := range place {
+	for m := range instanceOf {
 		chosen[m] = make([]int, subs)
 		for s, count := range counts {
 			base, gain := count/members, int64(0)
@@ -50,7 +50,7 @@ func quotas(place, counts []int, own, pull [][]int) [][]int {
 	}
 	n.run(source, sink)
 	quota := make([][]int, members)
-	for m := range place {
+	for m := range instanceOf {
 		quota[m] = make([]int, subs)
 		for s, count := range counts {
 			quota[m][s] = count/members + n.carried(chosen[m][s])

@@ -18,25 +18,25 @@ func (t Task) String() string { return fmt.Sprintf("%d_%d", t.Sub, t.Partition) 
 // A WarmTask is a task whose state an instance holds locally.
 type WarmTask struct {
 	Task     Task
-	Position int64 // up to where the local state is current: the higher, the less there is to restore; not negative
+	Position int64 // changelog position of the local state, not negative; higher means less to restore
 }
 
-// A Member is one worker of the group as the leader sees it when it makes a plan.
+// Member is the leader's view of one worker, used as input to Plan.
 type Member struct {
-	ID         string     // unique in the group and stable, so that plans are too
+	ID         string     // unique and stable, which keeps plans stable
 	Instance   string     // the process: its members share local state
 	Owned      []Task     // the tasks that the member claims to run
-	Generation int32      // the generation up to which the claims are unbroken; see the package's documentation
+	Generation int32      // latest generation up to which the member has missed none
 	Warm       []WarmTask // the tasks whose state the member's instance holds
-	Refused    bool       // gets nothing: its program is not the group's; its claims still hold others back
-	Copying    *Copying   // nil if the member's instance cannot keep copies of state
+	Refused    bool       // incompatible with the group: gets no tasks, but its claims still withhold tasks
+	Copying    *Copying   // nil if the instance cannot host replicas
 }
 
-// A Copying is what an instance says of the copies that it keeps of other instances' state.
+// ReplicaStatus is the standby configuration and replica progress that an instance reports when it joins.
 type Copying struct {
-	Standbys int    // how many copies each task is to have beside its own state; the group goes by the most that a member says
-	Zone     string // where the instance is: copies are spread over zones
-	Ready    []Task // the tasks of which the copies are as new as their changelogs, all but a few records
+	Standbys int    // standby replicas per task; the group uses the maximum over all members
+	Zone     string // for rack-aware placement of replicas
+	Ready    []Task // tasks whose replicas have caught up to within a few records
 }
 
 // compareTasks orders by sub-topology, then partition.

@@ -16,7 +16,7 @@ type SubTopology struct {
 	Topics     []string         // its source topics: task (ID, p) reads partition p of each
 	Partitions int32            // how many tasks it has: the partition count of its topics
 	Counts     map[string]int32 // the partition counts of those topics that have fewer than Partitions; nil if there are none
-	Stateful   bool             // whether its tasks have state that other instances can copy
+	Stateful   bool             // whether its tasks have state to replicate
 }
 
 // count returns how many partitions of a topic the sub-topology reads.
@@ -27,7 +27,7 @@ func (s SubTopology) count(topic string) int32 {
 	return s.Partitions
 }
 
-// checkTopology returns what is wrong with a topology, nil if nothing is.
+// checkTopology validates the IDs, topics and partition counts of a topology.
 func checkTopology(topology []SubTopology) error {
 	var errs []error
 	reader := map[string]int32{}
@@ -54,19 +54,19 @@ func checkTopology(topology []SubTopology) error {
 			}
 		}
 		if !full {
-			errs = append(errs, fmt.Errorf("assign: sub-topology %d reads no topic with its %d partitions", sub.ID, sub.Partitions))
+			errs = append(errs, fmt.Errorf("assign: sub-topology %d has no source topic with %d partitions", sub.ID, sub.Partitions))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// A layout is a topology looked at from its tasks.
+// layout maps the tasks of a topology to their partitions.
 type layout struct {
 	tasks       []Task // sorted
 	topics      []string
 	fingerprint string
 	subs        map[int32]SubTopology
-	stateful    []int32 // the ids of sub-topologies
+	stateful    []int32 // IDs of the stateful sub-topologies
 }
 
 func newLayout(topology []SubTopology) layout {
@@ -119,8 +119,8 @@ func (l layout) reading(partitions map[string][]int32) []Task {
 	return tasks
 }
 
-// Fingerprint returns a short text that is equal for equal topologies only: their sizes, for people, and a hash over ids, topics
-// and partition counts. The order of the arguments and of topics makes no difference.
+// Fingerprint returns a short string that identifies a topology: readable counts, followed by a hash of the IDs, topics
+// and partition counts. It is independent of the order of sub-topologies and topics.
 func Fingerprint(topology []SubTopology) string {
 	subs := slices.SortedFunc(slices.Values(topology), func(a, b SubTopology) int { return cmp.Compare(a.ID, b.ID) })
 	var b strings.Builder

@@ -7,12 +7,12 @@ import (
 	"math"
 )
 
-// Both messages start with wireMagic and a version. A version that a reader does not know is an error. Within a version they end in
-// sections: a count, then tag, length and bytes of each, tags ascending. A reader skips tags it does not know, so new facts about a
-// member can be sent to leaders that predate them.
+// Member metadata and assignments start with wireMagic and a version; an unknown version is an error. They end with
+// tagged sections: a count, then the tag, length and body of each, in ascending tag order. Readers skip unknown tags,
+// so fields can be added compatibly.
 //
-// Numbers are unsigned varints in their shortest form, strings and sections are preceded by their length, tasks are sorted. There is
-// one way to write a message, and a parser takes no other.
+// Numbers are minimal unsigned varints, strings are length-prefixed, and tasks are sorted. Parsers accept only this
+// canonical form.
 const (
 	wireMagic   = 'W'
 	wireVersion = 1
@@ -40,7 +40,7 @@ func appendTasks(b []byte, tasks []Task) []byte {
 	return b
 }
 
-// A wireReader parses a message. After the first mistake every read returns zero; finish tells.
+// wireReader parses a message. After the first error all reads return zero, and finish returns the error.
 type wireReader struct {
 	rest []byte
 	err  error
@@ -50,9 +50,9 @@ type wireReader struct {
 func newWireReader(b []byte) *wireReader {
 	r := &wireReader{rest: b}
 	if len(b) < 2 || b[0] != wireMagic {
-		r.fail("it does not start as Weir's do")
+		r.fail("missing Weir header")
 	} else if b[1] != wireVersion {
-		r.fail(fmt.Sprintf("version %d is not %d", b[1], wireVersion))
+		r.fail(fmt.Sprintf("unsupported version %d, expected %d", b[1], wireVersion))
 	} else {
 		r.rest = b[2:]
 	}
@@ -73,7 +73,7 @@ func (r *wireReader) number(limit int64) int64 {
 	}
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 || (size > 1 && r.rest[size-1] == 0) || n > uint64(limit) {
-		r.fail("a number is cut off, too long or too large")
+		r.fail("number is truncated, not canonical or out of range")
 		return 0
 	}
 	r.rest = r.rest[size:]
@@ -84,7 +84,7 @@ func (r *wireReader) number(limit int64) int64 {
 func (r *wireReader) length(size int) int {
 	n := int(r.number(math.MaxInt32))
 	if n > len(r.rest)/size {
-		r.fail("it is cut off")
+		r.fail("message is truncated")
 		return 0
 	}
 	return n
@@ -99,7 +99,7 @@ func (r *wireReader) text() string {
 
 func (r *wireReader) flag() bool { return r.number(1) == 1 }
 
-// task reads a task that must come after the one before.
+// task reads a task, which must sort after before.
 func (r *wireReader) task(before Task) Task {
 	t := Task{int32(r.number(math.MaxInt32)), int32(r.number(math.MaxInt32))}
 	if r.err == nil && compareTasks(t, before) <= 0 {
@@ -118,7 +118,7 @@ func (r *wireReader) tasks() []Task {
 	return tasks
 }
 
-// A section is a fact that older versions of Weir do not know, and skip.
+// section is an optional tagged field. Versions that do not know the tag skip it.
 type section struct {
 	tag  int64
 	body []byte
@@ -147,7 +147,7 @@ func (r *wireReader) sections() map[int64]string {
 	return found
 }
 
-// within reads the body of a section as a message of its own. A later version may have more in it.
+// within parses the body of a section. It ignores trailing bytes, which newer versions may add.
 func (r *wireReader) within(body string, read func(*wireReader)) {
 	inner := &wireReader{rest: []byte(body)}
 	if read(inner); inner.err != nil && r.err == nil {
@@ -155,10 +155,10 @@ func (r *wireReader) within(body string, read func(*wireReader)) {
 	}
 }
 
-// finish returns the first mistake; bytes left over are one.
+// finish returns the first parse error, or an error if bytes remain.
 func (r *wireReader) finish() error {
 	if r.err == nil && len(r.rest) > 0 {
-		r.fail("there are bytes behind its end")
+		r.fail("unexpected trailing bytes")
 	}
 	return r.err
 }

@@ -9,27 +9,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// memberData is what a member says of itself when it joins: the user data of its consumer protocol metadata, and the partitions
-// that it owns, which stand beside it for Kafka's own tools and for leaders of another topology.
+// memberData is a member's JoinGroup metadata. The owned partitions use the standard consumer protocol field, so that
+// Kafka tools and leaders with a different topology can read them. Everything else is user data.
 type memberData struct {
 	instance    string
 	fingerprint string
-	generation  int32 // of the claims; -1 if there are none
-	attempt     int64 // changes when the member wants to be planned for anew though nothing else about it has changed
+	generation  int32 // generation of the claims, or -1 if there are none
+	attempt     int64 // incremented to force a rebalance when nothing else has changed
 	owned       []Task
 	warm        []WarmTask
-	partitions  map[string][]int32 // of owned
-	copying     *Copying           // nil if the instance keeps no copies
-	address     string             // where the instance answers questions about its state; empty if it answers none
+	partitions  map[string][]int32 // partitions of the owned tasks
+	copying     *Copying           // nil if the instance cannot host replicas
+	address     string             // interactive query address, or empty
 }
 
-// The sections of a member.
+// Section tags in member metadata.
 const (
-	copyingTag = 1 // what its instance copies
-	addressTag = 2 // its instance's address
+	copyingTag = 1 // replica status
+	addressTag = 2 // interactive query address
 )
 
-// sections are what has been added to a member's data since the first version.
+// sections returns the optional tagged fields.
 func (d memberData) sections() (list []section) {
 	if d.copying != nil {
 		b := appendString(nil, d.copying.Zone)
@@ -67,11 +67,11 @@ func (d memberData) encode(topics []string) []byte {
 	return meta.AppendTo(nil)
 }
 
-// parseMember reads what encode wrote. On an error it returns what could be read of the partitions owned.
+// parseMember decodes JoinGroup metadata. If the user data is invalid, the result still contains the owned partitions.
 func parseMember(metadata []byte) (memberData, error) {
 	var meta kmsg.ConsumerMemberMetadata
 	if err := meta.ReadFrom(metadata); err != nil {
-		return memberData{}, fmt.Errorf("assign: metadata of a member is not the consumer protocol's: %w", err)
+		return memberData{}, fmt.Errorf("assign: member metadata is not in consumer protocol format: %w", err)
 	}
 	d := memberData{partitions: make(map[string][]int32, len(meta.OwnedPartitions))}
 	for _, owned := range meta.OwnedPartitions {
@@ -96,12 +96,12 @@ func parseMember(metadata []byte) (memberData, error) {
 		})
 	}
 	if err := r.finish(); err != nil {
-		return memberData{partitions: d.partitions}, fmt.Errorf("assign: user data of a member: %w", err)
+		return memberData{partitions: d.partitions}, fmt.Errorf("assign: invalid user data in member metadata: %w", err)
 	}
 	return d, nil
 }
 
-// sortedWarm returns warm sorted by task, with each task's newest position; what cannot be true (negative numbers) is left out.
+// sortedWarm sorts warm by task, keeps each task's highest position, and drops entries with negative values.
 func sortedWarm(warm []WarmTask) []WarmTask {
 	newest := make(map[Task]int64, len(warm))
 	for _, w := range warm {

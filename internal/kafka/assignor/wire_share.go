@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A verdict says whether the leader could plan for a member.
+// verdict is the leader's decision to accept or reject a member.
 type verdict int64
 
 const (
@@ -17,7 +17,7 @@ const (
 	verdictsEnd
 )
 
-// shareData is what the leader says to one member: a sync assignment of the consumer protocol with user data.
+// shareData is one member's SyncGroup assignment: the consumer protocol's partitions plus Weir's user data.
 type shareData struct {
 	verdict     verdict
 	generation  int32  // of the plan
@@ -25,25 +25,25 @@ type shareData struct {
 	tasks       []Task
 	release     []Task
 	rejoin      bool
-	partitions  map[string][]int32 // of tasks
+	partitions  map[string][]int32 // partitions of tasks
 	copies      []Task
-	awaited     []Task // of copies
-	again       bool   // another plan follows as soon as all have joined again
+	awaited     []Task // the warm-up replicas among copies
+	followUp    bool   // a follow-up rebalance is needed
 }
 
-// The sections of a share.
+// Section tags in an assignment.
 const (
-	copiesTag = 1 // copies, then those awaited
-	againTag  = 2 // empty
+	copiesTag   = 1 // all replicas, then the warm-up replicas
+	followUpTag = 2 // no body
 )
 
-// sections are what has been added to a share since the first version.
+// sections returns the optional tagged fields.
 func (d shareData) sections() (list []section) {
 	if len(d.copies) > 0 {
 		list = append(list, section{copiesTag, appendTasks(appendTasks(nil, d.copies), d.awaited)})
 	}
-	if d.again {
-		list = append(list, section{againTag, nil})
+	if d.followUp {
+		list = append(list, section{followUpTag, nil})
 	}
 	return list
 }
@@ -70,11 +70,11 @@ func (d shareData) encode() []byte {
 	return assignment.AppendTo(nil)
 }
 
-// parseShare reads what encode wrote. It does not check the tasks against a topology.
+// parseShare decodes an assignment. It does not validate the tasks against a topology.
 func parseShare(assignment []byte) (shareData, error) {
 	var a kmsg.ConsumerMemberAssignment
 	if err := a.ReadFrom(assignment); err != nil {
-		return shareData{}, fmt.Errorf("assign: assignment is not the consumer protocol's: %w", err)
+		return shareData{}, fmt.Errorf("assign: assignment is not in consumer protocol format: %w", err)
 	}
 	d := shareData{partitions: make(map[string][]int32, len(a.Topics))}
 	for _, t := range a.Topics {
@@ -89,9 +89,9 @@ func parseShare(assignment []byte) (shareData, error) {
 	if body, has := sections[copiesTag]; has {
 		r.within(body, func(r *wireReader) { d.copies, d.awaited = r.tasks(), r.tasks() })
 	}
-	_, d.again = sections[againTag]
+	_, d.followUp = sections[followUpTag]
 	if err := r.finish(); err != nil {
-		return shareData{}, fmt.Errorf("assign: user data of an assignment: %w", err)
+		return shareData{}, fmt.Errorf("assign: invalid user data in assignment: %w", err)
 	}
 	return d, nil
 }

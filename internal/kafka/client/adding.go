@@ -12,31 +12,30 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// An adding tells the transaction's coordinator in one request which partitions the transaction will write. Brokers tell it by
-// themselves when first records come, each for the partitions that it leads: the coordinator takes one such request at a time,
-// writes it to its replicas, and refuses the others meanwhile. Flushing a commit to three brokers then takes several times as
-// long. What is written meanwhile is held back.
+// partitionAdder adds the expected partitions to a transaction in a single AddPartitionsToTxn request, while records
+// are buffered. Otherwise each partition leader adds its own on the first produce. The coordinator replicates one such
+// request at a time and rejects the rest, which makes a flush to three brokers several times slower.
 //
-// It saves time and nothing else: where it fails, brokers do it as ever.
-type adding struct {
-	ended <-chan struct{} // nil if nothing was to be added
+// This is only an optimization: if it fails, the brokers add the partitions as usual.
+type partitionAdder struct {
+	ended <-chan struct{} // closed on completion; nil if no request was started
 	stop  context.CancelFunc
 }
 
 const (
-	// A partition that was written in so many commits in a row will be written in the next. One that is not gets a marker all the
-	// same, as each partition of a transaction.
-	steady = 2
-	// addingLimit is how long records are held back at most.
-	addingLimit = time.Second
-	// addingPause is between two attempts, while the last transaction ends.
-	addingPause = 5 * time.Millisecond
+	// steadyCommits is the number of consecutive commits that must write a partition before it is added in advance. An
+	// added partition gets a transaction marker even if it receives no records.
+	steadyCommits = 2
+	// addTimeout bounds how long records are buffered.
+	addTimeout = time.Second
+	// addBackoff is the retry delay while the previous transaction completes.
+	addBackoff = 5 * time.Millisecond
 )
 
-func (a *adding) begun() bool { return a.ended != nil }
+func (a *partitionAdder) begun() bool { return a.ended != nil }
 
-// busy reports whether records are to be held back.
-func (a *adding) busy() bool {
+// busy reports whether the request is in flight, in which case records must be buffered.
+func (a *partitionAdder) busy() bool {
 	if !a.begun() {
 		return false
 	}
@@ -48,8 +47,8 @@ func (a *adding) busy() bool {
 	}
 }
 
-// wait returns when nothing needs to be held back any more.
-func (a *adding) wait(ctx context.Context) {
+// wait blocks until the request completes or ctx is done.
+func (a *partitionAdder) wait(ctx context.Context) {
 	if a.begun() {
 		select {
 		case <-a.ended:
@@ -58,17 +57,18 @@ func (a *adding) wait(ctx context.Context) {
 	}
 }
 
-// forget gives it up, if it is still under way.
-func (a *adding) forget() {
+// reset cancels any request in flight and waits for it to return.
+func (a *partitionAdder) reset() {
 	if a.begun() {
 		a.stop()
 		<-a.ended
 	}
-	*a = adding{}
+	*a = partitionAdder{}
 }
 
-// add begins to add the partitions that are written in each commit. With a single broker there is nothing to gain.
-func (o *output) add() {
+// startAddPartitions adds the regularly written partitions in the background. It does nothing with a single broker,
+// where there is no gain.
+func (o *output) startAddPartitions() {
 	if o.hold.on || len(o.c.kgo.DiscoveredBrokers()) < 2 {
 		return
 	}
@@ -77,7 +77,7 @@ func (o *output) add() {
 		t := kmsg.NewAddPartitionsToTxnRequestTopic()
 		t.Topic = name
 		for p, tr := range trs {
-			if tr.streak >= steady {
+			if tr.streak >= steadyCommits {
 				t.Partitions = append(t.Partitions, int32(p))
 			}
 		}
@@ -88,9 +88,9 @@ func (o *output) add() {
 	if len(topics) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(o.c.cfg.Context, addingLimit)
+	ctx, cancel := context.WithTimeout(o.c.cfg.Context, addTimeout)
 	ended := make(chan struct{})
-	o.adding = adding{ended: ended, stop: cancel}
+	o.adder = partitionAdder{ended: ended, stop: cancel}
 	go func() {
 		defer close(ended)
 		defer cancel()
@@ -100,9 +100,9 @@ func (o *output) add() {
 	}()
 }
 
-// addPartitions returns when the coordinator has added the partitions, or will not.
+// addPartitions adds partitions to the current transaction.
 func (c *Client) addPartitions(ctx context.Context, topics []kmsg.AddPartitionsToTxnRequestTopic) error {
-	return c.whenFree(ctx, func(id int64, epoch int16) error {
+	return c.retryConcurrentTxn(ctx, func(id int64, epoch int16) error {
 		req := kmsg.NewPtrAddPartitionsToTxnRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch = txn.ID(c.cfg.Group, c.cfg.Instance), id, epoch
 		req.Topics = topics
@@ -121,9 +121,9 @@ func (c *Client) addPartitions(ctx context.Context, topics []kmsg.AddPartitionsT
 	})
 }
 
-// addOffsets does the same for the partition that holds the group's offsets.
+// addOffsets adds the group's offsets partition to the current transaction.
 func (c *Client) addOffsets(ctx context.Context) error {
-	return c.whenFree(ctx, func(id int64, epoch int16) error {
+	return c.retryConcurrentTxn(ctx, func(id int64, epoch int16) error {
 		req := kmsg.NewPtrAddOffsetsToTxnRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch = txn.ID(c.cfg.Group, c.cfg.Instance), id, epoch
 		req.Group = c.cfg.Group
@@ -135,8 +135,8 @@ func (c *Client) addOffsets(ctx context.Context) error {
 	})
 }
 
-// whenFree calls f until the coordinator is done with the last transaction, or with another request.
-func (c *Client) whenFree(ctx context.Context, f func(id int64, epoch int16) error) error {
+// retryConcurrentTxn calls f until it returns something other than CONCURRENT_TRANSACTIONS.
+func (c *Client) retryConcurrentTxn(ctx context.Context, f func(id int64, epoch int16) error) error {
 	id, epoch, err := c.kgo.ProducerID(ctx)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (c *Client) whenFree(ctx context.Context, f func(id int64, epoch int16) err
 		if err := f(id, epoch); !errors.Is(err, kerr.ConcurrentTransactions) {
 			return err
 		}
-		if err := sleep.For(ctx, addingPause); err != nil {
+		if err := sleep.For(ctx, addBackoff); err != nil {
 			return err
 		}
 	}

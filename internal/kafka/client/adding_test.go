@@ -54,7 +54,7 @@ func TestPartitionsAreAddedBeforehand(t *testing.T) {
 			}
 		}
 	}
-	for range steady {
+	for range steadyCommits {
 		write(0, 1, 2, 3)
 		commit()
 	}

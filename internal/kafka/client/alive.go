@@ -8,16 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// BlockRebalance lets rebalances wait until AllowRebalance. Poll alone does so only
-// if it returns something. It waits for one that takes partitions just now.
+// BlockRebalance blocks rebalances until AllowRebalance is called; Poll does so only if it returns data. It waits for a
+// revocation in progress.
 func (c *Client) BlockRebalance() {
 	ended, end := context.WithCancel(context.Background())
 	end()
-	c.kgo.PollRecords(ended, 1) // takes nothing
+	c.kgo.PollRecords(ended, 1) // returns no records, because the context is canceled
 }
 
-// Ask asks the group whether this client is still its member. While the client
-// waits for others to join, it sends no heartbeats by itself.
+// ConfirmMembership sends a heartbeat and returns nil if the client is still a group member. franz-go sends no
+// heartbeats while a join is pending.
 func (c *Client) Ask(ctx context.Context) error {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.InstanceID = c.cfg.Group, &c.cfg.Instance

@@ -1,16 +1,16 @@
 package client
 
-// An arena hands out memory that lives until reset, for the records of one interval. As many of its chunks are kept for the next
-// as intervals have needed of late.
+// arena allocates memory for the records of one commit interval. reset frees all allocations and retains as many chunks
+// as recent intervals needed.
 type arena[T any] struct {
-	chunk  int // elements of a chunk
+	chunk  int // elements per chunk
 	chunks [][]T
 	at     int // the chunk in use
-	off    int // elements of it that are taken
-	kept   int // chunks
+	off    int // elements used in that chunk
+	kept   int // number of chunks to retain
 }
 
-// take returns n elements, which hold whatever they held before.
+// take allocates n elements without zeroing them.
 func (a *arena[T]) take(n int) []T {
 	if n > a.chunk/4 {
 		return make([]T, n)
@@ -26,11 +26,11 @@ func (a *arena[T]) take(n int) []T {
 	return taken
 }
 
-// forgetting is the part of the chunks that each interval gives back, if it has not needed them: one in so many.
-const forgetting = 16
+// Each reset releases up to 1/shrinkDivisor of the retained chunks if they were unused.
+const shrinkDivisor = 16
 
 func (a *arena[T]) reset() {
-	a.kept = max(a.at+1, a.kept-(a.kept+forgetting-1)/forgetting)
+	a.kept = max(a.at+1, a.kept-(a.kept+shrinkDivisor-1)/shrinkDivisor)
 	if len(a.chunks) > a.kept {
 		clear(a.chunks[a.kept:])
 		a.chunks = a.chunks[:a.kept]

@@ -5,9 +5,8 @@ import (
 	"sync"
 )
 
-// An assignment is which partitions the client beneath has taken over: it lags
-// behind what the balancer knows. Until then an offset that is set may be
-// forgotten, and the partition is still to be paused.
+// assignment tracks the partitions that franz-go has finished assigning, which lags behind the balancer. Until then,
+// SetOffsets may be lost and the partition has not been paused yet. mu guards all fields.
 type assignment struct {
 	mu      sync.Mutex
 	parts   map[partition]bool
@@ -37,7 +36,7 @@ func (a *assignment) remove(parts map[string][]int32) {
 	each(parts, func(p partition) { delete(a.parts, p) })
 }
 
-// missing returns those partitions that have not been taken over yet.
+// missing returns the subset of parts that is not assigned yet.
 func (a *assignment) missing(parts map[string][]int32) map[string][]int32 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -50,8 +49,7 @@ func (a *assignment) missing(parts map[string][]int32) map[string][]int32 {
 	return lack
 }
 
-// covers reports whether all partitions have been taken over. If not, it
-// returns what is closed when there are more.
+// covers reports whether all of parts are assigned, and returns a channel that is closed on the next addition.
 func (a *assignment) covers(parts map[string][]int32) (bool, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -68,8 +66,7 @@ func each(parts map[string][]int32, f func(partition)) {
 	}
 }
 
-// AwaitAssigned waits until partitions that the balancer was given are the
-// client's: only then may they be resumed.
+// AwaitAssigned blocks until franz-go has finished assigning the partitions. They must not be resumed earlier.
 func (c *Client) AwaitAssigned(ctx context.Context, parts map[string][]int32) error {
 	for {
 		ok, more := c.parts.covers(parts)

@@ -13,30 +13,30 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A Catalog is what is known of topics: it is filled at the start and asks the
-// brokers for what it lacks. It is safe for concurrent use.
+// Catalog caches topic metadata and configuration. It is filled at startup and fetches other topics on demand. It is
+// safe for concurrent use.
 type Catalog struct {
 	admin *kadm.Client
 
-	mu     sync.Mutex
-	topics map[string]*flow.Topic
-	ids    map[string]kadm.TopicID
-	names  map[kadm.TopicID]string
-	keeps  map[string]time.Duration
-	stamps map[string]bool // topics whose brokers write their own clock over timestamps
-	lacks  map[string]bool // rights, with their topics, that the app was found not to have
-	apart  int64           // ms that the brokers' clocks may be from ours, as far as refusals have told
+	mu              sync.Mutex
+	topics          map[string]*flow.Topic
+	ids             map[string]kadm.TopicID
+	names           map[kadm.TopicID]string
+	deleteRetention map[string]time.Duration
+	logAppendTime   map[string]bool // topics with message.timestamp.type=LogAppendTime
+	denied          map[string]bool // keyed by operation and topic; see MarkDenied
+	clockSkew       int64           // estimated from rejected timestamps, in ms
 }
 
 // NewCatalog returns an empty catalog.
 func NewCatalog(admin *kadm.Client) *Catalog {
 	return &Catalog{
 		admin: admin, topics: map[string]*flow.Topic{}, ids: map[string]kadm.TopicID{}, names: map[kadm.TopicID]string{},
-		keeps: map[string]time.Duration{}, lacks: map[string]bool{}, stamps: map[string]bool{},
+		deleteRetention: map[string]time.Duration{}, denied: map[string]bool{}, logAppendTime: map[string]bool{},
 	}
 }
 
-// Load asks the brokers for topics. Those that do not exist are left out.
+// Load fetches and caches the metadata and configuration of topics. It skips topics that do not exist.
 func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	if len(names) == 0 {
 		return nil
@@ -71,7 +71,7 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// describe notes what a topic's configuration says. The caller holds c.mu.
+// describe applies a topic's configuration to t and to the catalog. The caller must hold c.mu.
 func (c *Catalog) describe(t *flow.Topic, configs []kadm.Config) {
 	for _, kv := range configs {
 		n, err := strconv.ParseInt(kv.MaybeValue(), 10, 64)
@@ -79,9 +79,9 @@ func (c *Catalog) describe(t *flow.Topic, configs []kadm.Config) {
 		case kv.Key == "max.message.bytes" && err == nil:
 			t.MaxBytes = int32(n)
 		case kv.Key == "message.timestamp.type":
-			c.stamps[t.Name] = kv.MaybeValue() == "LogAppendTime"
+			c.logAppendTime[t.Name] = kv.MaybeValue() == "LogAppendTime"
 		case kv.Key == "delete.retention.ms" && err == nil:
-			c.keeps[t.Name] = time.Duration(min(n, math.MaxInt64/1_000_000)) * time.Millisecond
+			c.deleteRetention[t.Name] = time.Duration(min(n, math.MaxInt64/1_000_000)) * time.Millisecond
 		case kv.Key == "retention.ms" && err == nil && n >= 0:
 			t.Keeps = max(t.Keeps, n)
 		case kv.Key == "retention.ms" && err == nil, kv.Key == "cleanup.policy" && kv.MaybeValue() == "compact":
@@ -89,13 +89,13 @@ func (c *Catalog) describe(t *flow.Topic, configs []kadm.Config) {
 		}
 		t.Limits.Read(kv.Key, kv.MaybeValue())
 	}
-	t.Limits.Narrow(c.apart)
+	t.Limits.Narrow(c.clockSkew)
 }
 
-// Topic returns a topic, or an error that says that it does not exist.
+// Topic returns a topic's metadata, fetching it if necessary. It returns flow.ErrNoTopic if the topic does not exist.
 func (c *Catalog) Topic(name string) (*flow.Topic, error) { return c.find(context.Background(), name) }
 
-// find is Topic for as long as ctx lasts.
+// find is like Topic but takes a context.
 func (c *Catalog) find(ctx context.Context, name string) (*flow.Topic, error) {
 	if t := c.Known(name); t != nil {
 		return t, nil
@@ -109,45 +109,45 @@ func (c *Catalog) find(ctx context.Context, name string) (*flow.Topic, error) {
 	return nil, flow.NoTopic(name)
 }
 
-// Stamps reports whether a topic's records have the brokers' time, whatever their writers said (LogAppendTime).
+// UsesLogAppendTime reports whether the brokers overwrite the record timestamps of a topic.
 func (c *Catalog) Stamps(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.stamps[name]
+	return c.logAppendTime[name]
 }
 
-// Lacks notes that the brokers refuse something that is done in the background, for want of a right on a topic or for
-// another reason that stays, and reports whether that is news: it is said once for all of the instance's workers.
-func (c *Catalog) Lacks(right, topic string) bool {
+// MarkDenied records that a background operation on a topic failed permanently, for example for lack of an ACL. It
+// returns true the first time, so that the failure is logged once per instance.
+func (c *Catalog) Lacks(operation, topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	known := c.lacks[right+" "+topic]
-	c.lacks[right+" "+topic] = true
+	known := c.denied[operation+" "+topic]
+	c.denied[operation+" "+topic] = true
 	return !known
 }
 
-// Known returns a topic that has been asked for, nil if it is not known to exist.
+// Known returns a topic's cached metadata, or nil if it is not cached.
 func (c *Catalog) Known(name string) *flow.Topic {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.topics[name]
 }
 
-// ID returns the id of a topic that is known.
+// ID returns the ID of a cached topic.
 func (c *Catalog) ID(name string) kadm.TopicID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ids[name]
 }
 
-// KeepsDeletions is how long a compacted topic keeps them at least.
-func (c *Catalog) KeepsDeletions(name string) time.Duration {
+// DeleteRetention returns how long a compacted topic retains tombstones (delete.retention.ms).
+func (c *Catalog) DeleteRetention(name string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.keeps[name]
+	return c.deleteRetention[name]
 }
 
-// Name returns a topic's name: older responses have it, newer ones the id.
+// Name returns name, or looks it up by id if it is empty, as it is in newer protocol versions.
 func (c *Catalog) Name(name string, id kadm.TopicID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,9 +157,9 @@ func (c *Catalog) Name(name string, id kadm.TopicID) string {
 	return name
 }
 
-// MaxBytes is how many bytes a batch of a topic may have, as far as is known.
+// MaxBytes returns the maximum batch size of a topic, or franz-go's default if it is unknown.
 func (c *Catalog) MaxBytes(topic string) int32 {
-	const byDefault, least, most = 1_000_012, 512, 1 << 30 // what the client allows
+	const byDefault, least, most = 1_000_012, 512, 1 << 30 // franz-go's default and limits
 	if t := c.Known(topic); t != nil && t.MaxBytes > 0 {
 		return min(max(t.MaxBytes, least), most)
 	}

@@ -1,6 +1,5 @@
-// Package client is a worker's connection to Kafka: one consumer, one group
-// member and one transactional producer. It adds to franz-go's client what the
-// commit protocol needs and no more.
+// Package client implements a worker's Kafka client: one consumer group member and one transactional producer. It
+// extends franz-go with what the commit protocol needs.
 package client
 
 import (
@@ -18,34 +17,35 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
-// A Config says what a client connects to, and as whom.
+// Config holds the connection settings and group identity of a Client.
 type Config struct {
-	Context  context.Context // ends waiting for room to write
+	Context  context.Context // cancels produce calls blocked on a full buffer
 	Common   []kgo.Opt       // brokers, TLS, SASL
-	Last     []kgo.Opt       // by tests
+	Last     []kgo.Opt       // applied last; for tests
 	Group    string
-	Instance string // the group's static member id, and the end of the transactional id
+	Instance string // group.instance.id, and the suffix of the transactional ID
 	Balancer *assignor.Balancer
-	Topics   []string // to read
+	Topics   []string // topics to consume
 	Catalog  *Catalog
 
 	Transactional      bool
 	SessionTimeout     time.Duration
 	TransactionTimeout time.Duration
-	FetchMaxBytes      int32                    // of one partition's part of a fetch
-	BufferBytes        int64                    // for records fetched ahead, and as much for records to be written
-	OffsetFetch        int16                    // the oldest version of that request that brokers take
-	Assigned           func(map[string][]int32) // before fetching begins
-	Blocked            func()                   // a rebalance waits for the worker
+	FetchMaxBytes      int32                    // per partition
+	BufferBytes        int64                    // size of the fetch buffer and of the produce buffer
+	OffsetFetch        int16                    // lowest OffsetFetch version that the brokers support
+	Assigned           func(map[string][]int32) // called before fetching begins
+	Blocked            func()                   // called when a rebalance is waiting for the worker
 }
 
-// A Client is a worker's client. It is used by the worker's goroutine.
+// Client is a worker's Kafka consumer and producer. Unless a method says otherwise, only the worker's goroutine may use
+// it.
 type Client struct {
-	cfg  Config
-	kgo  *kgo.Client
-	end  context.CancelFunc // of all that kgo waits for
-	out  output
-	beat *heartbeats
+	cfg    Config
+	kgo    *kgo.Client
+	cancel context.CancelFunc // cancels all pending franz-go operations
+	out    output
+	beat   *heartbeats
 
 	parts *assignment
 
@@ -53,16 +53,16 @@ type Client struct {
 	commitInDoubt bool // see ErrUnansweredCommit
 }
 
-// decoded is about how many times its bytes a fetched record takes in memory.
-const decoded = 4
+// decodeOverhead is the approximate ratio of a fetched record's memory use to its wire size.
+const decodeOverhead = 4
 
-// New connects. Joining the group begins at once.
+// New creates a client, which immediately starts joining the group.
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment()}
 	c.offsetCommits.key = kmsg.OffsetCommit
 	c.out.init(c)
 	var life context.Context
-	life, c.end = context.WithCancel(context.Background())
+	life, c.cancel = context.WithCancel(context.Background())
 	opts := append([]kgo.Opt{
 		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries), kgo.MaxVersions(cfg.versions()),
 	}, cfg.Common...)
@@ -72,12 +72,11 @@ func New(cfg Config) (*Client, error) {
 		kgo.HeartbeatInterval(min(time.Second, cfg.SessionTimeout/4)),
 		kgo.BlockRebalanceOnPoll(), kgo.DisableAutoCommit(), kgo.KeepControlRecords(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		// The worker sets offsets itself, before it lets a partition be fetched:
-		// there is no policy that could skip or repeat records.
+		// The worker sets offsets before it resumes a partition. An automatic reset could skip or repeat records.
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.AdjustFetchOffsetsFn(unasked),
+		kgo.AdjustFetchOffsetsFn(placeholderOffsets),
 		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
-		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decoded, int64(cfg.FetchMaxBytes)), 50<<20))),
+		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
 		kgo.FetchMaxWait(500*time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytesFn(cfg.Catalog.MaxBytes), kgo.MaxBufferedRecords(1<<20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
@@ -95,10 +94,10 @@ func New(cfg Config) (*Client, error) {
 	return c, err
 }
 
-// versions are those of requests that the client makes. When it takes partitions over, franz-go asks for their committed offsets, in one
-// question, and fetches none of them before it is answered, though the worker sets positions of its own. That would wait for as long as one
-// of the offsets is in an open transaction, and would leave out topics of which a broker has not heard yet. The question of older versions
-// waits for nobody, and names topics. Brokers of the future may not take it any more.
+// versions caps OffsetFetch at version 6 if the brokers still support it. franz-go fetches the committed offsets of all
+// newly assigned partitions in one request and consumes none until it returns, although the worker sets its own
+// positions. Newer versions block while any offset is in an open transaction, and omit topics whose IDs a broker does
+// not know yet.
 func (cfg *Config) versions() *kversion.Versions {
 	const neverWaits = 6
 	v := kversion.Stable()
@@ -108,11 +107,9 @@ func (cfg *Config) versions() *kversion.Versions {
 	return v
 }
 
-// Init makes the client the one producer with its transactional id: it ends the
-// transaction that a predecessor may have left open, on which restoring would
-// wait, and fences that predecessor. Brokers that cannot end it ask for patience
-// for as long as that lasts, which the client has without a word: so this gives
-// up after a while, and says why.
+// Init initializes the transactional producer. This fences the previous producer with the same ID and ends its open
+// transaction, which would block restoration. franz-go retries silently while the brokers cannot end that transaction,
+// so Init gives up after the transaction timeout.
 func (c *Client) Init(ctx context.Context) error {
 	if !c.cfg.Transactional {
 		return nil
@@ -121,16 +118,15 @@ func (c *Client) Init(ctx context.Context) error {
 	defer cancel()
 	_, _, err := c.kgo.ProducerID(bounded)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		return fmt.Errorf("no answer within %v, perhaps since a transaction does not end that was open under its id: %w",
+		return fmt.Errorf("InitProducerId timed out after %v; an earlier transaction with this transactional ID may be stuck: %w",
 			c.cfg.TransactionTimeout, err)
 	}
 	return c.Explain(ctx, err)
 }
 
-// assigned runs before the first fetch: the worker has the partitions paused
-// until it has opened their tasks. Of those that the client has already, it is
-// told again when it hears late of their topic: their tasks may run by then, and
-// nobody would resume them.
+// assigned pauses new partitions until the worker has opened their tasks. franz-go reports a partition again if its
+// topic metadata arrives late. Such partitions are not paused: their tasks may be running, and nothing would resume
+// them.
 func (c *Client) assigned(ctx context.Context, cl *kgo.Client, added map[string][]int32) {
 	cl.PauseFetchPartitions(c.parts.missing(added))
 	c.cfg.Balancer.OnAssigned(ctx, cl, added)
@@ -138,16 +134,16 @@ func (c *Client) assigned(ctx context.Context, cl *kgo.Client, added map[string]
 	c.cfg.Assigned(added)
 }
 
-// lost runs when the group has thrown the member out.
+// lost is called when the member has been evicted from the group.
 func (c *Client) lost(ctx context.Context, cl *kgo.Client, parts map[string][]int32) {
 	c.parts.remove(parts)
 	c.cfg.Balancer.OnLost(ctx, cl, parts)
 }
 
-// unasked lets the client take partitions over without asking brokers where to
-// begin. Nothing is fetched before the worker has set an offset, so any will do;
-// and an answer that comes late would compete with what was set.
-func unasked(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+// placeholderOffsets gives new partitions explicit offsets, so that franz-go sends no ListOffsets request whose late
+// response could overwrite the worker's position. The values do not matter, because the worker sets offsets before
+// fetching.
+func placeholderOffsets(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	for _, ps := range offsets {
 		for p, o := range ps {
 			ps[p] = kgo.NewOffset().At(max(o.EpochOffset().Offset, 0))
@@ -156,17 +152,16 @@ func unasked(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[st
 	return offsets, nil
 }
 
-// Poll returns what was fetched, waiting until ctx ends. Rebalances are blocked
-// from now on until AllowRebalance.
+// Poll waits for fetched records until ctx is done. It blocks rebalances until AllowRebalance is called.
 func (c *Client) Poll(ctx context.Context, maxRecords int) kgo.Fetches {
 	return c.kgo.PollRecords(ctx, maxRecords)
 }
 
-// AllowRebalance lets a rebalance that waits go on. No transaction may be open.
+// AllowRebalance lets a pending rebalance proceed. No transaction may be open.
 func (c *Client) AllowRebalance() { c.kgo.AllowRebalance() }
 
-// Resume sets where partitions are read from, and begins to fetch them. With its
-// epoch, a position is looked after: the client says so when the log loses what is before it.
+// Resume seeks partitions to the given offsets and resumes fetching. Offsets with a leader epoch enable log truncation
+// detection.
 func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
 	parts := map[string][]int32{}
 	for topic, ps := range at {
@@ -181,37 +176,37 @@ func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
 // Pause stops fetching partitions.
 func (c *Client) Pause(parts map[string][]int32) { c.kgo.PauseFetchPartitions(parts) }
 
-// GoOn fetches partitions again, from where they were paused.
+// Unpause resumes fetching partitions from where they were paused.
 func (c *Client) GoOn(parts map[string][]int32) { c.kgo.ResumeFetchPartitions(parts) }
 
-// closePatience is how long a client may take to close.
-const closePatience = 2 * time.Second
+// closeTimeout is how long Close waits before it cancels pending requests.
+const closeTimeout = 2 * time.Second
 
-// Close closes the client. What was not committed is dropped. The client beneath waits for a join that is under way, though nobody needs
-// its outcome any more: until all others have joined, or for 40 s if no answer comes.
+// Close closes the client and discards uncommitted work. It cancels requests after closeTimeout, because franz-go would
+// wait up to 40 s for a pending join.
 func (c *Client) Close() {
-	defer time.AfterFunc(closePatience, c.end).Stop()
+	defer time.AfterFunc(closeTimeout, c.cancel).Stop()
 	c.kgo.CloseAllowingRebalance()
-	// It ends with a poll, which blocks rebalances, and does not wait for its second attempt to leave a group that was left
-	// before: a goroutine that would wait for ever, and keep the client in memory.
+	// franz-go's Close ends with a poll, which blocks rebalances again. If the group was already left, the goroutine
+	// that leaves it a second time would block forever and leak the client.
 	c.kgo.AllowRebalance()
 }
 
 // Transactional reports whether the client writes in transactions.
 func (c *Client) Transactional() bool { return c.cfg.Transactional }
 
-// Kgo is the client beneath, for administration.
+// Kgo returns the underlying franz-go client, for admin requests.
 func (c *Client) Kgo() *kgo.Client { return c.kgo }
 
-// heartbeats notes when the group's coordinator last answered a heartbeat, and
-// how many bytes it was sent to join.
+// heartbeats is a client hook that records the time of the last coordinator response and the sizes of JoinGroup and
+// SyncGroup requests.
 type heartbeats struct {
 	last, joined, synced atomic.Int64
 	coordinator          atomic.Int32 // node ID
 
 	// The hook cannot see error codes, so a response after a long gap may be the news that the member was removed.
 	maxGap time.Duration
-	lapsed atomic.Bool // there was such a gap, and Ask has not confirmed the membership since
+	lapsed atomic.Bool // there was such a gap, and ConfirmMembership has not succeeded since
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
@@ -234,14 +229,14 @@ func (h *heartbeats) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.B
 	}
 }
 
-// IsMember reports whether the group still takes this client for its member: nobody else has its tasks before a session
-// timeout is over since the last sign of life that was answered.
+// IsMember reports whether the last acknowledged heartbeat is within the session timeout, so that the session cannot
+// have expired.
 func (c *Client) IsMember() bool {
 	return time.Since(time.Unix(0, c.beat.last.Load())) < c.cfg.SessionTimeout
 }
 
-// Fresh reports whether the group has heard of this member within half the
-// session timeout.
+// Fresh reports whether a heartbeat was acknowledged within half the session timeout, with no unconfirmed gap before
+// it.
 func (c *Client) Fresh() bool {
 	return time.Since(time.Unix(0, c.beat.last.Load())) < c.beat.maxGap && !c.beat.lapsed.Load()
 }

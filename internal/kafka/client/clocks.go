@@ -1,21 +1,21 @@
 package client
 
-// Whether a topic takes the time of a record is judged by the broker's clock, and before that by ours. No broker says what
-// time it is. That the two disagree shows when a record is refused that the topic should take: from then on, records must
-// be as much nearer to our clock.
+// Sinks check timestamp limits against the local clock, and brokers check them against theirs. Brokers do not report
+// their time, so clock skew shows only when a record that passed the local check is rejected. The local limits are then
+// tightened.
 
-// An untimely record was refused for its time.
-type untimely struct {
+// rejectedTimestamp describes a record rejected with INVALID_TIMESTAMP.
+type rejectedTimestamp struct {
 	topic string
-	ahead int64 // ms ahead of our clock; less than 0: behind it
+	ahead int64 // timestamp minus local time, in ms
 }
 
-// refusedFor notes the time of a refused record. Brokers refuse a whole batch, and what follows fails for it too: of the
-// records of the topic that came first, the one is to blame that is farthest from the clock.
-func (o *output) refusedFor(topic string, ahead int64) {
+// recordRejectedTimestamp remembers the likely cause of a rejection. Brokers reject whole batches, and later batches
+// fail too, so it keeps the timestamp farthest from the local clock in the first failing topic.
+func (o *output) recordRejectedTimestamp(topic string, ahead int64) {
 	for {
-		u := o.untimely.Load()
-		if u != nil && (u.topic != topic || distance(u.ahead) >= distance(ahead)) || o.untimely.CompareAndSwap(u, &untimely{topic, ahead}) {
+		u := o.badTimestamp.Load()
+		if u != nil && (u.topic != topic || distance(u.ahead) >= distance(ahead)) || o.badTimestamp.CompareAndSwap(u, &rejectedTimestamp{topic, ahead}) {
 			return
 		}
 	}
@@ -23,9 +23,10 @@ func (o *output) refusedFor(topic string, ahead int64) {
 
 func distance(ms int64) int64 { return max(ms, -ms) }
 
-// disagree narrows what all topics take, if only another clock can be why the record was refused.
-func (c *Catalog) disagree(u untimely) bool {
-	const more = 1000 // ms: the next must not fail for a little
+// adjustForSkew tightens the timestamp limits of all topics if clock skew explains the rejection, and reports whether
+// it did.
+func (c *Catalog) adjustForSkew(u rejectedTimestamp) bool {
+	const margin = 1000 // in ms, so that similar records do not fail narrowly
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.topics[u.topic]
@@ -36,18 +37,18 @@ func (c *Catalog) disagree(u untimely) bool {
 	if u.ahead < 0 {
 		limit = t.Behind
 	}
-	by := limit - distance(u.ahead) + more
-	if by <= 0 || by > maxApart {
-		return false // it is beyond the limit, or so near that no clock explains it
+	by := limit - distance(u.ahead) + margin
+	if by <= 0 || by > maxClockSkew {
+		return false // outside the limit anyway, or too far inside it for skew
 	}
-	c.apart += by
+	c.clockSkew += by
 	for name, t := range c.topics {
-		narrower := *t // tasks look at the old one
+		narrower := *t // copy: tasks still read the old value
 		narrower.Narrow(by)
 		c.topics[name] = &narrower
 	}
 	return true
 }
 
-// maxApart is how far clocks may be apart, ms. More is a broker that is to be mended.
-const maxApart = 24 * 60 * 60 * 1000
+// maxClockSkew is the largest skew that is compensated, in ms.
+const maxClockSkew = 24 * 60 * 60 * 1000

@@ -17,16 +17,16 @@ func TestClocksDisagree(t *testing.T) {
 	c.topics["out"], c.topics["any"] = out, &flow.Topic{Name: "any", Limits: flow.Unlimited}
 
 	var o output
-	o.refusedFor("out", 10)
-	o.refusedFor("out", hour-5000)
-	o.refusedFor("out", -20)
-	o.refusedFor("later", -10*hour)
-	require.Equal(t, untimely{"out", hour - 5000}, *o.untimely.Load())
+	o.recordRejectedTimestamp("out", 10)
+	o.recordRejectedTimestamp("out", hour-5000)
+	o.recordRejectedTimestamp("out", -20)
+	o.recordRejectedTimestamp("later", -10*hour)
+	require.Equal(t, rejectedTimestamp{"out", hour - 5000}, *o.badTimestamp.Load())
 
-	require.True(t, c.disagree(*o.untimely.Load()))
+	require.True(t, c.adjustForSkew(*o.badTimestamp.Load()))
 	require.EqualValues(t, hour-6000, c.Known("out").Ahead)
 	require.EqualValues(t, hour, out.Ahead, "tasks look at it")
 	require.Equal(t, flow.Unlimited, c.Known("any").Limits)
-	require.False(t, c.disagree(untimely{"out", hour}), "it is beyond what the topic takes")
-	require.False(t, c.disagree(untimely{"any", hour}))
+	require.False(t, c.adjustForSkew(rejectedTimestamp{"out", hour}), "it is beyond what the topic takes")
+	require.False(t, c.adjustForSkew(rejectedTimestamp{"any", hour}))
 }

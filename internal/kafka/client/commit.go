@@ -15,24 +15,23 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
-// ErrNotOwned is returned by CommitOffsets when the group has given a task to
-// another member, or may have.
-var ErrNotOwned = errors.New("the group has given tasks of this worker to another member")
+// ErrNotOwned is returned by CommitOffsets when a task has been, or may have been, reassigned to another member.
+var ErrNotOwned = errors.New("this worker's tasks were reassigned to another group member")
 
-// ErrStale is returned when an at-least-once worker has not been heard by the
-// group for so long that its tasks may have been given away.
-var ErrStale = errors.New("the group has not answered a heartbeat for half the session timeout")
+// ErrStale is returned in at-least-once mode when the last heartbeat is so old that the worker's tasks may have been
+// reassigned.
+var ErrStale = errors.New("no heartbeat response from the group coordinator for half the session timeout")
 
-// A Fence is a client's Log for an interval: it commits only what it may.
+// Fence implements checkpoint.Log for one commit interval. It commits only while the worker still owns all tasks in
+// Grants.
 type Fence struct {
 	*Client
-	Grants []assignor.Grant // of the tasks in the interval
+	Grants []assignor.Grant // tasks included in the commit
 }
 
-// Stale reports, before an at-least-once interval's rows go to their changelogs,
-// that they must not: there is no transaction to take them back if the tasks have
-// been given away meanwhile, as those of a process that was paused, and the next
-// owner's rows would be overwritten. A transaction need not be asked so early.
+// Stale returns an error if an at-least-once worker may have lost its tasks, for example after a process pause. It must
+// be checked before writing changelogs, because non-transactional writes would overwrite the new owner's rows. It
+// returns nil for transactional clients.
 func (f Fence) Stale() error {
 	if f.cfg.Transactional {
 		return nil
@@ -44,9 +43,8 @@ func (f Fence) Stale() error {
 	return err
 }
 
-// CommitOffsets implements checkpoint.Log. Kafka checks member and generation
-// and never ownership: that is checked here, in the one order that leaves no
-// gap, generation first.
+// CommitOffsets implements checkpoint.Log. Kafka validates member and generation but not partition ownership, so it
+// checks ownership first.
 func (f Fence) CommitOffsets(ctx context.Context, offsets []checkpoint.Offset) error {
 	member, generation, err := f.allowed()
 	if err != nil {
@@ -61,8 +59,7 @@ func (f Fence) CommitOffsets(ctx context.Context, offsets []checkpoint.Offset) e
 	return f.plainCommit(ctx, offsets, member, generation)
 }
 
-// CommitNow commits offsets at once, beside the transaction that may be open:
-// where tasks begin of which nothing was committed yet.
+// CommitNow commits offsets immediately, outside any open transaction. It is used for the start offsets of new tasks.
 func (f Fence) CommitNow(ctx context.Context, offsets []checkpoint.Offset) error {
 	member, generation, err := f.allowed()
 	if err != nil {
@@ -71,7 +68,8 @@ func (f Fence) CommitNow(ctx context.Context, offsets []checkpoint.Offset) error
 	return f.plainCommit(ctx, offsets, member, generation)
 }
 
-// allowed returns as whom the grants' offsets may be committed.
+// allowed verifies task ownership and returns the member ID and generation to commit with. It must read the generation
+// before the ownership to avoid a race.
 func (f Fence) allowed() (member string, generation int32, err error) {
 	if err := f.Usable(); err != nil {
 		return "", 0, err
@@ -87,8 +85,7 @@ func (f Fence) allowed() (member string, generation int32, err error) {
 	return member, generation, nil
 }
 
-// txnCommit adds offsets to the open transaction. The request is accepted while
-// the group waits for others to join, which franz-go's own is not.
+// txnCommit adds offsets to the open transaction. Unlike franz-go's commit, it works while a join is pending.
 func (c *Client) txnCommit(ctx context.Context, offsets []checkpoint.Offset, member string, generation int32) error {
 	id, epoch, err := c.kgo.ProducerID(ctx)
 	if err != nil {
@@ -172,30 +169,30 @@ func (c *Client) End(ctx context.Context) error {
 		}
 	}
 	c.out.committed()
-	c.out.done()
+	c.out.reset()
 	return nil
 }
 
-// Abort drops the interval. After an error the client is of no more use, as
-// where the transaction's end is in doubt: Init of another one settles that.
+// Abort discards buffered records and aborts the transaction. After an error the client must be replaced; Init on the
+// new client resolves the transaction.
 func (c *Client) Abort(ctx context.Context) error {
 	if !c.out.open {
 		return nil
 	}
-	if c.out.adding.begun() {
-		c.out.adding.forget()
-		c.out.release() // else the client would think that no transaction has begun, and end none
+	if c.out.adder.begun() {
+		c.out.adder.reset()
+		c.out.release() // without a produce call, franz-go would not send EndTxn
 	}
 	err := c.kgo.AbortBufferedRecords(ctx)
 	if c.cfg.Transactional {
 		err = errors.Join(err, c.kgo.EndTransaction(ctx, kgo.TryAbort))
-		// EndTransaction returns nil, and does nothing, where the producer has
-		// failed for good: the transaction may still be open then.
+		// After a fatal producer error, EndTransaction does nothing and returns nil, so the transaction may still be
+		// open.
 		_, _, failed := c.kgo.ProducerID(ctx)
 		err = errors.Join(err, failed)
 	}
 	if err == nil {
-		c.out.done()
+		c.out.reset()
 	}
 	return err
 }

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// dialTimeout is kgo's own, for a connection and its handshake.
+// dialTimeout bounds connecting and the TLS handshake. It equals franz-go's default.
 const dialTimeout = 10 * time.Second
 
-// bare is the key of a context that asks for a connection before TLS is talked on it.
-// Its value is a *bool: whether it would be.
-type bare struct{}
+// rawConnKey is a context key that makes TLSDialer skip the handshake. The value is a *bool, which the dialer sets to
+// signal that it normally uses TLS.
+type rawConnKey struct{}
 
-// Secured returns a kgo.Dialer that talks TLS as config says at each connection. A
-// kgo.DialTLSConfig says the same for as long as the client lives.
+// TLSDialer returns a dial function for kgo.Dialer that calls config for each connection. Unlike kgo.DialTLSConfig, it
+// allows the TLS configuration to change.
 func Secured(config func() *tls.Config) func(ctx context.Context, network, address string) (net.Conn, error) {
 	direct := &net.Dialer{Timeout: dialTimeout}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if secured, ok := ctx.Value(bare{}).(*bool); ok {
+		if secured, ok := ctx.Value(rawConnKey{}).(*bool); ok {
 			*secured = true
 			return direct.DialContext(ctx, network, address)
 		}
-		return (&tls.Dialer{NetDialer: direct, Config: config()}).DialContext(ctx, network, address) // it sets the server's name
+		return (&tls.Dialer{NetDialer: direct, Config: config()}).DialContext(ctx, network, address) // sets ServerName
 	}
 }

@@ -2,9 +2,9 @@ package client
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// A holding keeps what an interval writes until it is flushed, or until its partitions have been added. The brokers' transaction
-// begins with the first record that reaches them: so none is open while users' functions run, however long that takes.
-type holding struct {
+// produceBuffer holds records until Flush, or until their partitions have been added to the transaction. A transaction
+// starts when its first record reaches a broker, so buffering keeps slow user functions from timing it out.
+type produceBuffer struct {
 	on      bool
 	records []heldRecord
 }
@@ -14,13 +14,12 @@ type heldRecord struct {
 	promise func(*kgo.Record, error)
 }
 
-// Hold says whether what is written from now on is held back until Flush. It is
-// called between two intervals.
+// Hold sets whether produced records are buffered until Flush. It must be called between commit intervals.
 func (c *Client) Hold(on bool) { c.out.hold.on = on }
 
-// produce sends a record, or holds it back.
+// produce sends or buffers a record.
 func (o *output) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
-	if o.hold.on || o.adding.busy() {
+	if o.hold.on || o.adder.busy() {
 		o.hold.records = append(o.hold.records, heldRecord{r, promise})
 		return
 	}
@@ -28,7 +27,7 @@ func (o *output) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
 	o.c.kgo.Produce(o.c.cfg.Context, r, promise)
 }
 
-// release sends what was held back.
+// release sends the buffered records.
 func (o *output) release() {
 	if len(o.hold.records) == 0 {
 		return
@@ -39,7 +38,7 @@ func (o *output) release() {
 	o.hold.drop()
 }
 
-func (h *holding) drop() {
+func (h *produceBuffer) drop() {
 	clear(h.records)
 	h.records = h.records[:0]
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Joins notes whether the group may know of this client: it does from the first
-// JoinGroup on, and the client learns as whom only when all others have joined.
+// Joins is a client hook that records whether a JoinGroup request was sent. From then on the client may be a member,
+// although it learns its member ID only when the join completes.
 type Joins struct{ sent atomic.Bool }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
@@ -25,32 +25,30 @@ func (j *Joins) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written int, _, _
 }
 
 const (
-	retirePatience = 3 * time.Second        // how long a stop waits for a join to be answered: others may hear of it a second later
-	joinPatience   = time.Second            // the same for a member that leaves, and needs no answer
-	leavePatience  = 2 * time.Second        // how long it goes on to leave a group that does not know the client yet
-	leaveAgain     = 100 * time.Millisecond // and how often
+	retireTimeout = 3 * time.Second        // Retire's wait for a pending join; other members may take a second to rejoin
+	joinTimeout   = time.Second            // Leave's wait for a pending join
+	leaveTimeout  = 2 * time.Second        // how long Leave retries while the group does not know the member yet
+	leaveBackoff  = 100 * time.Millisecond // delay between those retries
 )
 
-// Retire has the client join its group no more. It reports whether none of its joins is under way: one takes as long as all others
-// need to join, and may never be answered.
+// Retire stops the client from rejoining its group. It returns false if a join is still pending after retireTimeout.
 func (c *Client) Retire(ctx context.Context) bool {
 	c.kgo.AllowRebalance()
-	ctx, cancel := context.WithTimeout(ctx, retirePatience)
+	ctx, cancel := context.WithTimeout(ctx, retireTimeout)
 	defer cancel()
 	return c.kgo.LeaveGroupContext(ctx) == nil
 }
 
-// Leave leaves the group for good, so that others need not wait for the session to
-// time out, also while the client joins. A static member does not leave by itself.
+// Leave removes this static member from the group, even during a join, so that its tasks move without waiting for the
+// session timeout. Closing the client does not do that.
 func (c *Client) Leave(ctx context.Context, joins *Joins) error {
 	c.kgo.AllowRebalance()
 	if !joins.sent.Load() {
 		return nil
 	}
-	// The client must stop managing the group first, or its next heartbeat would
-	// make it join again. It waits for a join that is under way, and that for all
-	// others to join: so the group is told without waiting for long.
-	joined, cancel := context.WithTimeout(ctx, joinPatience)
+	// Stop group management first, or the next heartbeat would trigger a rejoin. The timeout is short because franz-go
+	// waits for a pending join, which waits for all other members.
+	joined, cancel := context.WithTimeout(ctx, joinTimeout)
 	err := c.kgo.LeaveGroupContext(joined)
 	cancel()
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
@@ -58,19 +56,18 @@ func (c *Client) Leave(ctx context.Context, joins *Joins) error {
 	}
 	for began := time.Now(); ; {
 		gone, err := c.leave(ctx)
-		if gone || err != nil || time.Since(began) > leavePatience {
+		if gone || err != nil || time.Since(began) > leaveTimeout {
 			return err
 		}
-		// the join may have been sent and not have arrived
-		if sleep.For(ctx, leaveAgain) != nil {
+		// The JoinGroup request may still be in flight.
+		if sleep.For(ctx, leaveBackoff) != nil {
 			return ctx.Err()
 		}
 	}
 }
 
-// leave tells the group that this member is gone, by the name that it is known by
-// before it has joined, too. It reports whether the group knew it, or had given it
-// an answer that it must have known.
+// leave sends LeaveGroup by instance ID, which also works before the join completes. gone is true if the member was
+// removed, now or after an earlier successful join.
 func (c *Client) leave(ctx context.Context) (gone bool, err error) {
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group = c.cfg.Group

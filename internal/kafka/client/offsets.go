@@ -11,17 +11,15 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 )
 
-// Committed asks for the group's committed offsets, waiting until no
-// transaction that would change them is open. Partitions that nothing was
-// committed for have offset -1.
+// Committed fetches the group's committed offsets, waiting for pending transactional commits (RequireStable).
+// Partitions without a commit have offset -1.
 func Committed(
 	ctx context.Context, cl *kgo.Client, catalog *Catalog, group string, parts map[string][]int32,
 ) (map[string]map[int32]checkpoint.Offset, error) {
 	return fetchCommitted(ctx, cl, catalog, group, parts, true)
 }
 
-// CommittedSoFar is Committed for those who only look: what an open transaction
-// would change is as it was before it.
+// CommittedSoFar is like Committed but ignores open transactions instead of waiting for them.
 func CommittedSoFar(
 	ctx context.Context, cl *kgo.Client, catalog *Catalog, group string, parts map[string][]int32,
 ) (map[string]map[int32]checkpoint.Offset, error) {
@@ -43,12 +41,12 @@ func fetchCommitted(
 	req.Groups = append(req.Groups, g)
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("committed offsets of group %s: %w", group, err)
+		return nil, fmt.Errorf("cannot fetch the committed offsets of group %s: %w", group, err)
 	}
 	got := map[string]map[int32]checkpoint.Offset{}
 	for _, g := range resp.Groups {
 		if err := kerr.ErrorForCode(g.ErrorCode); err != nil {
-			return nil, fmt.Errorf("committed offsets of group %s: %w", group, err)
+			return nil, fmt.Errorf("cannot fetch the committed offsets of group %s: %w", group, err)
 		}
 		for _, t := range g.Topics {
 			name := catalog.Name(t.Topic, t.TopicID)
@@ -65,7 +63,7 @@ func fetchCommitted(
 	for topic, ps := range parts {
 		for _, p := range ps {
 			if _, ok := got[topic][p]; !ok {
-				return nil, fmt.Errorf("group %s: the broker says nothing of topic %s, partition %d", group, topic, p)
+				return nil, fmt.Errorf("group %s: OffsetFetch response omits topic %s, partition %d", group, topic, p)
 			}
 		}
 	}

@@ -18,41 +18,41 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Outputs is what the tasks of a worker write through.
+// Outputs is the producer interface through which a worker's tasks write records.
 type Outputs struct{ c *Client }
 
-// Outputs returns what tasks write through.
+// Outputs returns the producer interface for the worker's tasks.
 func (c *Client) Outputs() *Outputs { return &Outputs{c} }
 
-// output is the producer's side of a client: the records of one interval. They,
-// and the bytes they are made of, are used again in the next.
+// output is the producer state of the current commit interval. Records and their buffers are reused in the next
+// interval. The worker's goroutine owns all fields except the atomics, which produce callbacks write.
 type output struct {
 	c       *Client
 	open    bool // a transaction has begun
 	bytes   arena[byte]
 	records arena[kgo.Record]
 	headers arena[kgo.RecordHeader]
-	size    int64            // bytes of this interval
-	sent    int64            // and its records
-	final   map[string]int64 // records committed and not taken yet, by topic
-	taken   map[string]int64 // what was taken last
+	size    int64            // bytes produced in this interval
+	sent    int64            // records produced in this interval
+	final   map[string]int64 // records committed since TakeCommitted, by topic
+	taken   map[string]int64 // map last returned by TakeCommitted
 
 	trackers map[*flow.Topic][]*tracker // by partition
-	tracked  map[string][]*tracker      // the same by name
+	tracked  map[string][]*tracker      // the same trackers by topic name
 
-	hold   holding
-	adding adding
+	hold  produceBuffer
+	adder partitionAdder
 
-	err      atomic.Pointer[error]    // the first failure; acknowledgements write it
-	untimely atomic.Pointer[untimely] // what was refused for its time, if anything was
+	err          atomic.Pointer[error]             // first produce error
+	badTimestamp atomic.Pointer[rejectedTimestamp] // set if a record was rejected for its timestamp
 }
 
-// A tracker notes how far a partition that the worker writes has come.
+// tracker records the acknowledged position of a partition that the worker writes.
 type tracker struct {
-	end     atomic.Int64 // written by acknowledgements, one after the other; -1 if there was none
+	end     atomic.Int64 // offset after the last acknowledged record, or -1; callbacks write it serially
 	last    state.Mark   // the last record that was acknowledged; written before end, read after it
 	sent    int64        // records of this interval
-	streak  int          // commits in a row that wrote it, up to steady
+	streak  int          // consecutive commits that wrote the partition, capped at steadyCommits
 	promise func(*kgo.Record, error)
 }
 
@@ -63,8 +63,8 @@ func (o *output) init(c *Client) {
 	o.trackers, o.tracked = map[*flow.Topic][]*tracker{}, map[string][]*tracker{}
 }
 
-// Topic implements flow.Output. If the brokers cannot say now whether there is such a topic, no error policy applies to the record that
-// is to go there: it is tried again.
+// Topic implements flow.Output. It marks transient metadata errors as temporary, so that the record is retried and
+// bypasses the error policy.
 func (o *Outputs) Topic(name string) (*flow.Topic, error) {
 	t, err := o.c.cfg.Catalog.find(o.c.cfg.Context, name)
 	if err != nil && !errors.Is(err, flow.ErrNoTopic) && !Permanent(err) {
@@ -116,7 +116,7 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 	}
 	o.sent++
 	if o.err.Load() != nil {
-		return // the interval will be dropped
+		return // the transaction will be aborted
 	}
 	tr := o.tracker(t, partition)
 	tr.sent++
@@ -146,7 +146,7 @@ func (o *output) begin() {
 			o.fail(fmt.Errorf("cannot begin a transaction: %w", err))
 			return
 		}
-		o.add()
+		o.startAddPartitions()
 	}
 }
 
@@ -154,7 +154,7 @@ func (o *output) fail(err error) {
 	o.err.CompareAndSwap(nil, &err)
 }
 
-// tracker returns that of a partition.
+// tracker returns the tracker of a partition, creating it if necessary.
 func (o *output) tracker(t *flow.Topic, partition int32) *tracker {
 	trs, ok := o.trackers[t]
 	if !ok || int(partition) >= len(trs) {
@@ -164,7 +164,7 @@ func (o *output) tracker(t *flow.Topic, partition int32) *tracker {
 	return trs[partition]
 }
 
-// track makes the trackers of a topic, as far as they are missing.
+// track creates the missing trackers of a topic.
 func (o *output) track(topic string, partitions int32) []*tracker {
 	trs := o.tracked[topic]
 	for len(trs) < int(partitions) {
@@ -173,9 +173,9 @@ func (o *output) track(topic string, partitions int32) []*tracker {
 		tr.promise = func(r *kgo.Record, err error) {
 			if err != nil {
 				if errors.Is(err, kerr.InvalidTimestamp) {
-					o.refusedFor(r.Topic, time.Until(r.Timestamp).Milliseconds())
+					o.recordRejectedTimestamp(r.Topic, time.Until(r.Timestamp).Milliseconds())
 				}
-				o.fail(fmt.Errorf("%s, partition %d, key %s, %d bytes: cannot be written: %w",
+				o.fail(fmt.Errorf("cannot produce to %s, partition %d, key %s, %d bytes: %w",
 					r.Topic, r.Partition, flow.Text(r.Key), len(r.Key)+len(r.Value), err))
 				return
 			}
@@ -190,14 +190,14 @@ func (o *output) track(topic string, partitions int32) []*tracker {
 	return trs
 }
 
-// Buffered is about the bytes written in this interval.
+// Buffered returns the approximate number of bytes produced in this commit interval.
 func (c *Client) Buffered() int64 { return c.out.size }
 
-// Sent is the number of records written in this interval.
+// Sent returns the number of records produced in this commit interval.
 func (c *Client) Sent() int64 { return c.out.sent }
 
-// TakeCommitted returns how many records were committed since it was last
-// called, by topic. What it returned before is used again.
+// TakeCommitted returns the number of records committed per topic since the previous call. The map is valid until the
+// next call.
 func (c *Client) TakeCommitted() map[string]int64 {
 	c.out.final, c.out.taken = c.out.taken, c.out.final
 	clear(c.out.final)
@@ -213,13 +213,13 @@ func (o *output) committed() {
 				tr.streak = 0
 				continue
 			}
-			tr.streak = min(tr.streak+1, steady)
+			tr.streak = min(tr.streak+1, steadyCommits)
 			o.final[topic] += tr.sent
 		}
 	}
 }
 
-// Err is the first failure of a write in this interval.
+// Err returns the first produce error of this commit interval, or nil.
 func (c *Client) Err() error {
 	if err := c.out.err.Load(); err != nil {
 		return *err
@@ -227,21 +227,19 @@ func (c *Client) Err() error {
 	return nil
 }
 
-// LimitsChanged asks the brokers again what records the topics take that were
-// written, and reports whether one of them takes others than the tasks were told.
-// Another client is needed then: this one goes on filling batches up to what it
-// was told, too.
+// LimitsChanged reloads the configuration of the output topics and reports whether their size or timestamp limits
+// differ from those that the tasks use. If so, the client must be replaced, because its batch size limits are fixed.
 func (c *Client) LimitsChanged(ctx context.Context) (bool, error) {
 	if err := c.cfg.Catalog.Load(ctx, slices.Collect(maps.Keys(c.out.tracked))...); err != nil {
 		return false, err
 	}
-	for told := range c.out.trackers { // not what the catalog knew before: another worker may have asked meanwhile
-		if now := c.cfg.Catalog.Known(told.Name); now.MaxBytes != told.MaxBytes || now.Limits != told.Limits {
+	for cached := range c.out.trackers { // the tasks' values: another worker may already have refreshed the catalog
+		if now := c.cfg.Catalog.Known(cached.Name); now.MaxBytes != cached.MaxBytes || now.Limits != cached.Limits {
 			return true, nil
 		}
 	}
-	u := c.out.untimely.Load()
-	return u != nil && c.cfg.Catalog.disagree(*u), nil
+	u := c.out.badTimestamp.Load()
+	return u != nil && c.cfg.Catalog.adjustForSkew(*u), nil
 }
 
 // Flush implements checkpoint.Log.
@@ -249,20 +247,20 @@ func (c *Client) Flush(ctx context.Context) error {
 	if !c.out.open {
 		return nil
 	}
-	c.out.adding.wait(ctx)
+	c.out.adder.wait(ctx)
 	c.out.release()
 	return errors.Join(c.kgo.Flush(ctx), c.Err())
 }
 
-// done forgets the interval: everything was acknowledged or dropped.
-func (o *output) done() {
+// reset prepares for the next commit interval. All records must have been acknowledged or discarded.
+func (o *output) reset() {
 	o.open, o.size, o.sent = false, 0, 0
 	for _, trs := range o.tracked {
 		for _, tr := range trs {
 			tr.sent = 0
 		}
 	}
-	o.adding.forget()
+	o.adder.reset()
 	o.hold.drop()
 	o.bytes.reset()
 	o.records.reset()

@@ -9,11 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Parted asks whether partitions still hold what was read of them. A log that lost its tail, as in an unclean election,
-// and grew again has other records behind the same offsets; only the epochs of its leaders tell (KIP-320). read says
-// how far partitions were read, with the epoch of the last record; those without one cannot be asked for. Parted
-// returns those whose logs part before that, with the offset at which they do and the epoch before it, or -1 if the
-// brokers cannot say.
+// FindTruncated detects log truncation, as after an unclean leader election, by comparing leader epochs (KIP-320). read
+// holds the consumed offsets with the epoch of the last record; partitions without an epoch are skipped. For each log
+// that diverges before the consumed offset, the result has the divergence offset and the preceding epoch, or -1 if
+// unknown.
 func Parted(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
 	req := kadm.OffsetForLeaderEpochRequest{}
 	read.Each(func(o kadm.Offset) {
@@ -21,25 +20,25 @@ func Parted(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Of
 			req.Add(o.Topic, o.Partition, o.LeaderEpoch)
 		}
 	})
-	parted := kadm.Offsets{}
+	truncated := kadm.Offsets{}
 	if len(req) == 0 {
-		return parted, nil
+		return truncated, nil
 	}
 	resp, err := admin.OffsetForLeaderEpoch(ctx, req)
 	if err != nil {
-		return nil, fmt.Errorf("cannot ask whether logs are still what was read: %w", err)
+		return nil, fmt.Errorf("cannot check for log truncation: %w", err)
 	}
 	for topic, ps := range req {
 		for p := range ps {
 			end, ok := resp[topic][p]
 			if !ok || end.Err != nil {
-				return nil, fmt.Errorf("topic %s, partition %d: cannot ask whether the log is still what was read: %w",
+				return nil, fmt.Errorf("topic %s, partition %d: cannot check for log truncation: %w",
 					topic, p, cmp.Or(end.Err, error(kerr.UnknownTopicOrPartition)))
 			}
 			if o, _ := read.Lookup(topic, p); end.EndOffset < o.At {
-				parted.AddOffset(topic, p, end.EndOffset, end.LeaderEpoch)
+				truncated.AddOffset(topic, p, end.EndOffset, end.LeaderEpoch)
 			}
 		}
 	}
-	return parted, nil
+	return truncated, nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// permanent are answers that another try does not change: what was asked for is not allowed, not valid or not known.
+// permanent lists the errors that a retry cannot fix: unauthorized, invalid or unsupported requests.
 var permanent = []error{
 	kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.UnsupportedForMessageFormat,
 	kerr.UnsupportedCompressionType, kerr.InvalidRequiredAcks, kerr.InvalidTopicException,
@@ -25,10 +25,10 @@ var permanent = []error{
 	kerr.OffsetMetadataTooLarge, kerr.InvalidCommitOffsetSize,
 	kerr.InvalidReplicationFactor, kerr.InvalidPartitions, kerr.InvalidConfig, kerr.PolicyViolation,
 	kerr.UnsupportedVersion, kerr.InvalidRequest,
-	kgo.ErrMaxDecompress, // the client's own, which fetches nothing more of the partition
+	kgo.ErrMaxDecompress, // raised by franz-go, which then stops fetching the partition
 }
 
-// Permanent reports whether an error is an answer of the brokers that stays the same until somebody changes something.
+// Permanent reports whether err is a Kafka error that persists until an operator intervenes.
 func Permanent(err error) bool {
 	for _, e := range permanent {
 		if errors.Is(err, e) {
@@ -38,7 +38,7 @@ func Permanent(err error) bool {
 	return false
 }
 
-// A SettingError says which setting of the app the brokers refuse, and what they take.
+// SettingError wraps a Kafka error with the setting that caused it and the brokers' limit.
 type SettingError struct {
 	Text string
 	Err  error
@@ -47,60 +47,60 @@ type SettingError struct {
 func (e *SettingError) Error() string { return e.Text + ": " + e.Err.Error() }
 func (e *SettingError) Unwrap() error { return e.Err }
 
-// Explain makes a *SettingError of an answer that is about a setting. Other errors come back as they are.
+// Explain wraps err in a *SettingError if a setting caused it, and otherwise returns it unchanged.
 func (c *Client) Explain(ctx context.Context, err error) error {
 	return Explain(ctx, kadm.NewClient(c.kgo), &c.cfg, err)
 }
 
-// Explain is that of a client with this configuration.
+// Explain is like Client.Explain, for callers that have only a Config.
 func Explain(ctx context.Context, admin *kadm.Client, c *Config, err error) error {
-	var told *SettingError
-	if !Permanent(err) || errors.As(err, &told) {
+	var explained *SettingError
+	if !Permanent(err) || errors.As(err, &explained) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if text := c.about(ctx, admin, err); text != "" {
+	if text := c.settingHint(ctx, admin, err); text != "" {
 		return &SettingError{Text: text, Err: err}
 	}
 	return err
 }
 
-// about is what there is to say of the setting that an answer is about; it is empty if it is about none.
-func (c *Config) about(ctx context.Context, admin *kadm.Client, err error) string {
+// settingHint describes the setting that caused err, or returns "" if no setting did.
+func (c *Config) settingHint(ctx context.Context, admin *kadm.Client, err error) string {
 	switch {
 	case errors.Is(err, kerr.InvalidTransactionTimeout):
-		return fmt.Sprintf("transaction-timeout (Config.TransactionTimeout) is %v, and the brokers take at most %s",
-			c.TransactionTimeout, limits(ctx, admin, "transaction.max.timeout.ms"))
+		return fmt.Sprintf("transaction-timeout (Config.TransactionTimeout) is %v, but the brokers allow at most %s",
+			c.TransactionTimeout, brokerSetting(ctx, admin, "transaction.max.timeout.ms"))
 	case errors.Is(err, kerr.InvalidSessionTimeout):
-		return fmt.Sprintf("session-timeout (Config.SessionTimeout) is %v, and the brokers take no less than %s and no more than %s",
-			c.SessionTimeout, limits(ctx, admin, "group.min.session.timeout.ms"), limits(ctx, admin, "group.max.session.timeout.ms"))
+		return fmt.Sprintf("session-timeout (Config.SessionTimeout) is %v, but the brokers require between %s and %s",
+			c.SessionTimeout, brokerSetting(ctx, admin, "group.min.session.timeout.ms"), brokerSetting(ctx, admin, "group.max.session.timeout.ms"))
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
-		return fmt.Sprintf("group %s has members that are no instances of this application%s: an application's name is that of its group, "+
-			"and no other program may use it; stop the others, or give the application another name (Config.ID)",
-			c.Group, others(ctx, admin, c.Group))
+		return fmt.Sprintf("group %s has members that are not instances of this application%s; the application name is its "+
+			"group ID and must not be shared: stop the other consumers or rename the application (Config.ID)",
+			c.Group, describeMembers(ctx, admin, c.Group))
 	case errors.Is(err, kerr.GroupMaxSizeReached):
-		return fmt.Sprintf("group %s has as many members as the brokers take, %s: each worker of each instance is one; "+
-			"run fewer (Config.Workers)", c.Group, limits(ctx, admin, "group.max.size"))
+		return fmt.Sprintf("group %s has reached the maximum size of %s; every worker of every instance is a member, so run "+
+			"fewer workers (Config.Workers)", c.Group, brokerSetting(ctx, admin, "group.max.size"))
 	case errors.Is(err, kgo.ErrMaxDecompress):
-		return "records take more memory than the client allows once they are decompressed: let it take more with " +
-			"kgo.MaxDecompressBatchBytes in Config.Client"
+		return "a decompressed record batch exceeds the client's size limit; raise it with kgo.MaxDecompressBatchBytes in Config.Client"
 	case errors.Is(err, kerr.OffsetMetadataTooLarge):
-		return fmt.Sprintf("the brokers take less metadata with an offset than a commit has, %s; let them take the default, 4096 bytes",
-			limits(ctx, admin, "offset.metadata.max.bytes"))
+		return fmt.Sprintf("offset commit metadata exceeds the broker limit of %s; restore the default of 4096 bytes",
+			brokerSetting(ctx, admin, "offset.metadata.max.bytes"))
 	}
 	return ""
 }
 
-// limits returns a broker's setting for people, with its name: it can differ between brokers, or be kept from us.
-func limits(ctx context.Context, admin *kadm.Client, key string) string {
+// brokerSetting formats the first broker's value of a setting for a message. If the value cannot be read, it returns
+// only the name.
+func brokerSetting(ctx context.Context, admin *kadm.Client, key string) string {
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil || len(brokers) == 0 {
-		return "what " + key + " says"
+		return "the value of " + key
 	}
 	configs, err := admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
 	if err != nil {
-		return "what " + key + " says"
+		return "the value of " + key
 	}
 	for _, r := range configs {
 		for _, kv := range r.Configs {
@@ -113,23 +113,23 @@ func limits(ctx context.Context, admin *kadm.Client, key string) string {
 			return fmt.Sprintf("%s (%s)", *kv.Value, key)
 		}
 	}
-	return "what " + key + " says"
+	return "the value of " + key
 }
 
-// others says who is in a group; it is empty if that cannot be told.
-func others(ctx context.Context, admin *kadm.Client, group string) string {
+// describeMembers lists up to three members of a group for a message, or returns "" if they are unknown.
+func describeMembers(ctx context.Context, admin *kadm.Client, group string) string {
 	groups, err := admin.DescribeGroups(ctx, group)
 	if err := cmp.Or(err, groups.Error()); err != nil {
 		return ""
 	}
-	var who []string
+	var members []string
 	for _, m := range groups[group].Members {
-		if who = append(who, fmt.Sprintf("client %q at %s", m.ClientID, strings.TrimPrefix(m.ClientHost, "/"))); len(who) == 3 {
+		if members = append(members, fmt.Sprintf("client %q at %s", m.ClientID, strings.TrimPrefix(m.ClientHost, "/"))); len(members) == 3 {
 			break
 		}
 	}
-	if len(who) == 0 {
+	if len(members) == 0 {
 		return ""
 	}
-	return ", as " + strings.Join(who, ", ")
+	return ", such as " + strings.Join(members, ", ")
 }

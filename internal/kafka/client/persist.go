@@ -15,14 +15,13 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Passes reports whether an error is of brokers that are away or busy: the same
-// request may be answered later.
+// IsTransient reports whether err indicates unavailable or busy brokers, so that a retry may succeed.
 func Passes(err error) bool {
 	var network net.Error
 	var protocol *kerr.Error
 	var file *fs.PathError
 	switch {
-	case errors.As(err, &file): // what the system says of files looks like a network's error
+	case errors.As(err, &file): // file system errors can also satisfy net.Error
 		return false
 	case errors.As(err, &network), errors.Is(err, io.EOF), kgo.IsRetryableBrokerErr(err), errors.Is(err, kerr.UnknownServerError):
 		return true
@@ -32,30 +31,28 @@ func Passes(err error) bool {
 	return false
 }
 
-// How long Persist goes on, how long it waits between two tries, and how often it
-// says so.
+// Timing of Retry.
 const (
-	persistence = time.Minute
-	pause       = 200 * time.Millisecond
-	complaint   = 10 * time.Second
+	retryTimeout     = time.Minute
+	retryDelay       = 200 * time.Millisecond
+	retryLogInterval = 10 * time.Second
 )
 
-// Persist does what asks brokers for something, again and again while they are
-// away or busy, for up to a minute. It is for the start of an app: brokers that
-// answered a moment ago may be restarting.
+// Retry calls do, retrying transient broker errors for up to a minute. It is used during startup, when brokers may be
+// restarting.
 func Persist(ctx context.Context, log *slog.Logger, do func() error) error {
-	began, said := time.Now(), time.Now()
+	began, logged := time.Now(), time.Now()
 	for {
 		err := do()
-		if err == nil || !Passes(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > persistence {
+		if err == nil || !Passes(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > retryTimeout {
 			return err
 		}
-		if time.Since(said) > complaint {
-			said = time.Now()
-			log.Warn("the brokers do not do what the start needs; trying again", "error", err)
+		if time.Since(logged) > retryLogInterval {
+			logged = time.Now()
+			log.Warn("broker request failed during startup; retrying", "error", err)
 		}
-		if sleep.For(ctx, pause) != nil {
-			return errors.Join(err, ctx.Err()) // a stop that was asked for is no failure of the brokers
+		if sleep.For(ctx, retryDelay) != nil {
+			return errors.Join(err, ctx.Err()) // lets callers recognize a requested shutdown
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestPersist(t *testing.T) {
 		{"works", nil, 0, 0, false},
 		{"broker restarts", errGone, 20 * time.Second, 20 * time.Second, false},
 		{"no leader yet", kerr.LeaderNotAvailable, time.Second, time.Second, false},
-		{"broker stays away", errGone, time.Hour, persistence + pause, true},
+		{"broker stays away", errGone, time.Hour, retryTimeout + retryDelay, true},
 		{"no such topic", kerr.UnknownTopicOrPartition, time.Hour, 0, true},
 		{"no right", kerr.TopicAuthorizationFailed, time.Hour, 0, true},
 		{"not the broker's doing", errors.New("the topology is wrong"), time.Hour, 0, true},

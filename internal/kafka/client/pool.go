@@ -8,22 +8,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A pool hands out the records that fetches are decoded into, and takes them
-// back when all of a batch have been processed: they are half of what reading
-// would otherwise allocate. It is safe for concurrent use.
+// pool recycles the record slices that fetched batches are decoded into, which would otherwise be half of the
+// consumer's allocations. It is safe for concurrent use.
 type pool struct {
-	most int // records that are kept
+	limit int // maximum number of pooled records
 
 	mu   sync.Mutex
-	free [][]kgo.Record // of batches, those that came back last behind
-	kept int            // records in them
+	free [][]kgo.Record // most recently returned last
+	kept int            // total capacity of free
 }
 
-const keepBatches = 256 // at most
+const keepBatches = 256 // maximum number of pooled slices
 
-// Pools is an option for clients whose fetched records are recycled. So many bytes of them are kept.
+// Pools returns a client option that recycles fetched records, retaining up to the given number of bytes.
 func Pools(bytes int64) kgo.Opt {
-	return kgo.WithPools(&pool{most: int(bytes / int64(unsafe.Sizeof(kgo.Record{})))})
+	return kgo.WithPools(&pool{limit: int(bytes / int64(unsafe.Sizeof(kgo.Record{})))})
 }
 
 // GetRecords implements kgo.PoolRecords.
@@ -39,12 +38,12 @@ func (p *pool) GetRecords(n int) []kgo.Record {
 	return make([]kgo.Record, 0, n+n/8) // the next batches may be a little larger
 }
 
-// PutRecords implements kgo.PoolRecords. What has not been asked for longest makes room.
+// PutRecords implements kgo.PoolRecords. It evicts the oldest slices when the pool is full.
 func (p *pool) PutRecords(recs []kgo.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.free, p.kept = append(p.free, recs), p.kept+cap(recs)
-	for p.kept > p.most || len(p.free) > keepBatches {
+	for p.kept > p.limit || len(p.free) > keepBatches {
 		p.drop(0)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPoolGivesBackWhatFits(t *testing.T) {
-	p := pool{most: 1 << 16}
+	p := pool{limit: 1 << 16}
 	first := p.GetRecords(100)
 	require.Empty(t, first)
 	require.GreaterOrEqual(t, cap(first), 100)
@@ -26,7 +26,7 @@ func TestPoolGivesBackWhatFits(t *testing.T) {
 }
 
 func TestPoolIsBounded(t *testing.T) {
-	p := pool{most: 1000}
+	p := pool{limit: 1000}
 	p.PutRecords(make([]kgo.Record, 0, 1001))
 	require.Zero(t, p.kept)
 	p.PutRecords(make([]kgo.Record, 0, 600))

@@ -14,15 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A broker that is there answers within doubt. One that has not is asked whether
-// it speaks another protocol, and has probe for each answer.
+// A broker that has not responded after probeDelay is probed for a TLS mismatch. probeTimeout bounds each probe.
 const (
-	doubt = time.Second
-	probe = 1500 * time.Millisecond
+	probeDelay   = time.Second
+	probeTimeout = 1500 * time.Millisecond
 )
 
-// Reach waits until a broker answers the client, or the context ends. It does not
-// wait for one that speaks TLS and is spoken to in plain text, or the reverse.
+// Reach pings the brokers until one responds or ctx is done. It fails early if client and broker disagree on the use of
+// TLS.
 func Reach(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -37,7 +36,7 @@ func Reach(ctx context.Context, client *kgo.Client) error {
 			return other
 		}
 		return err
-	case <-time.After(doubt):
+	case <-time.After(probeDelay):
 	}
 	if err := Mismatch(ctx, client); err != nil {
 		return err
@@ -45,20 +44,19 @@ func Reach(ctx context.Context, client *kgo.Client) error {
 	return <-answer
 }
 
-// A MismatchError is about a broker that speaks another protocol than its client.
+// MismatchError reports that a broker expects TLS and the client uses plaintext, or vice versa.
 type MismatchError struct{ text string }
 
 func (e *MismatchError) Error() string { return e.text }
 
 func mismatch(format string, args ...any) error { return &MismatchError{fmt.Sprintf(format, args...)} }
 
-// Mismatch says whether one of the client's brokers speaks TLS and is spoken to in
-// plain text, or the reverse. Neither side tells: a broker closes the connection,
-// or waits for the rest of what it takes for a request.
+// Mismatch probes the seed brokers and returns a *MismatchError if one disagrees with the client on the use of TLS. A
+// broker does not report this itself: it closes the connection or waits for more bytes.
 func Mismatch(ctx context.Context, client *kgo.Client) error {
 	brokers, _ := client.OptValue(kgo.SeedBrokers).([]string)
 	config, _ := client.OptValue(kgo.DialTLSConfig).(*tls.Config)
-	dial, _ := client.OptValue(kgo.Dialer).(dialer) // the client's own way, which may lead through a proxy
+	dial, _ := client.OptValue(kgo.Dialer).(dialer) // may go through a proxy
 	secured := config != nil
 	if secured {
 		dial = new(net.Dialer).DialContext
@@ -72,16 +70,16 @@ func Mismatch(ctx context.Context, client *kgo.Client) error {
 		}
 		return isTLS(ctx, c, host)
 	}
-	ctx = context.WithValue(ctx, bare{}, &secured)
+	ctx = context.WithValue(ctx, rawConnKey{}, &secured)
 	for _, address := range brokers {
 		switch {
 		case !speaks(ctx, dial, address, other):
 		case secured:
-			return mismatch("the broker at %s speaks plain text, and TLS is turned on for the connection to it: turn it off "+
-				"(the setting tls, as WEIR_TLS=false; in a program, kgo.DialTLSConfig), or use the port for TLS", address)
+			return mismatch("the broker at %s expects plaintext, but the client uses TLS; disable TLS (the tls setting, as in "+
+				"WEIR_TLS=false, or kgo.DialTLSConfig in code) or use the broker's TLS port", address)
 		default:
-			return mismatch("the broker at %s speaks TLS, and the connection to it is in plain text: turn TLS on "+
-				"(the setting tls, as WEIR_TLS=true; in a program, kgo.DialTLSConfig), or use the port for plain text", address)
+			return mismatch("the broker at %s expects TLS, but the client uses plaintext; enable TLS (the tls setting, as in "+
+				"WEIR_TLS=true, or kgo.DialTLSConfig in code) or use the broker's plaintext port", address)
 		}
 	}
 	return nil
@@ -89,9 +87,9 @@ func Mismatch(ctx context.Context, client *kgo.Client) error {
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// speaks connects to a broker and sees whether it answers in a protocol.
+// speaks connects to a broker and reports whether the protocol probe succeeds.
 func speaks(ctx context.Context, dial dialer, address string, protocol func(ctx context.Context, c net.Conn, host string) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, probe)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	c, err := dial(ctx, "tcp", address)
 	if err != nil {
@@ -99,22 +97,22 @@ func speaks(ctx context.Context, dial dialer, address string, protocol func(ctx 
 	}
 	defer c.Close()
 	deadline, _ := ctx.Deadline()
-	host, _, _ := net.SplitHostPort(address) // it was good enough to connect to
+	host, _, _ := net.SplitHostPort(address) // valid, since the dial succeeded
 	return c.SetDeadline(deadline) == nil && protocol(ctx, c, host)
 }
 
-// isTLS begins to talk TLS. Whose certificate the broker has does not matter:
-// nothing is sent to it. A refusal is an answer in TLS too.
+// isTLS attempts a TLS handshake; a TLS alert also counts as success. The certificate is not verified, because no data
+// is sent.
 func isTLS(ctx context.Context, c net.Conn, host string) bool {
 	if _, ok := c.(*tls.Conn); ok {
-		return false // the client's own function does already
+		return false // the client's custom dialer already uses TLS
 	}
 	err := tls.Client(c, &tls.Config{ServerName: host, InsecureSkipVerify: true}).HandshakeContext(ctx)
 	var refusal *net.OpError
 	return err == nil || errors.As(err, &refusal) && refusal.Op == "remote error"
 }
 
-// isPlain asks for the versions that the broker knows, which it tells everybody.
+// isPlain sends a plaintext ApiVersions request, which needs no authentication.
 func isPlain(_ context.Context, c net.Conn, _ string) bool {
 	const correlation, size = 77, 8
 	request := kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir")).AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), correlation)

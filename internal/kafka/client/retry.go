@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// How long the client waits before it sends a request again. Brokers refuse the first records of a transaction while they still end
-// the last one (CONCURRENT_TRANSACTIONS): with replicas that is the rule, and takes some milliseconds. What the client waits unless
-// told otherwise, 250 ms at first and up to 5 s, would make commits that slow.
+// Retry backoff for requests. Brokers reject the first records of a transaction with CONCURRENT_TRANSACTIONS while the
+// previous one completes, which is routine with replication and takes a few milliseconds. franz-go's default backoff of
+// 250 ms to 5 s would add that much to each commit.
 const (
-	retryFirst = 10 * time.Millisecond
-	retryMost  = time.Second
-	retries    = 100 // as much patience in all as the client has by itself
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = time.Second
+	retries    = 100 // about the same total retry time as franz-go's defaults
 )
 
 func backoff(fails int) time.Duration {
-	d := min(retryFirst<<min(max(fails-1, 0), 10), retryMost)
+	d := min(minBackoff<<min(max(fails-1, 0), 10), maxBackoff)
 	return d*3/4 + rand.N(d/2)
 }

@@ -12,17 +12,17 @@ func Start(opts ...kfake.Opt) (*kfake.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster.ControlKey(int16(kmsg.Fetch), uncut)
+	cluster.ControlKey(int16(kmsg.Fetch), raiseFetchLimit)
 	return cluster, nil
 }
 
-// fetched is a little less than what clients read of one answer.
-const fetched = 90 << 20
+// minFetchBytes is slightly below the largest response that clients accept.
+const minFetchBytes = 90 << 20
 
-// uncut lets a fetch be as large as what it asks of all partitions together. Where the broker cuts one off for its whole size, it
-// does not say which transactions were aborted in the partition that it cuts, and readers of committed records see theirs.
-func uncut(request kmsg.Request) (kmsg.Response, error, bool) {
+// raiseFetchLimit raises the total size limit of a fetch to work around a kfake bug. When kfake truncates a response at
+// that limit, it omits the last partition's aborted transactions, so read_committed consumers see aborted records.
+func raiseFetchLimit(request kmsg.Request) (kmsg.Response, error, bool) {
 	r := request.(*kmsg.FetchRequest)
-	r.MaxBytes = max(r.MaxBytes, fetched)
+	r.MaxBytes = max(r.MaxBytes, minFetchBytes)
 	return nil, nil, false
 }

@@ -1,4 +1,4 @@
-// Package fetchwakeup keeps clients that read for long from oversleeping.
+// Package fetchwakeup works around a lost wakeup in franz-go that can stall fetching.
 package fetchwakeup
 
 import (
@@ -10,27 +10,26 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Opt has a client look each second whether there is something to fetch.
+// Opt returns a client option that wakes the fetch loops every second.
 //
-// By itself a client looks when something has changed, as a position that was set or a partition with another leader. Each such
-// change ends a session of its consumer and begins another. franz-go 1.22 loses what the new one tells a goroutine that has just
-// taken the old one and not yet said so: on a machine under load, all partitions of a broker are then never fetched again.
-// docs/performance/franz-go.patch mends it there.
+// A seek or leader change starts a new consumer session. franz-go 1.22 loses the new session's wakeup if a fetch
+// goroutine has just loaded the old session. Under load, all partitions of a broker can then stall forever.
+// franz-go.patch, under docs/, has the upstream fix.
 func Opt() kgo.Opt { return kgo.WithHooks(hook{}) }
 
 type hook struct{}
 
-// every is how long a client may oversleep.
-const every = time.Second
+// interval bounds how long a lost wakeup can stall fetching.
+const interval = time.Second
 
 // OnNewClient implements kgo.HookNewClient.
-func (hook) OnNewClient(cl *kgo.Client) { go keep(cl.Context(), cl) }
+func (hook) OnNewClient(cl *kgo.Client) { go wakeLoop(cl.Context(), cl) }
 
-// keep wakes a client until ctx ends, which is when it is closed. To resume nothing wakes all that fetches.
-func keep(ctx context.Context, cl interface {
+// wakeLoop wakes the client until it is closed. Resuming an empty set of partitions wakes all fetch loops.
+func wakeLoop(ctx context.Context, cl interface {
 	ResumeFetchPartitions(map[string][]int32)
 }) {
-	for sleep.For(ctx, every) == nil {
+	for sleep.For(ctx, interval) == nil {
 		cl.ResumeFetchPartitions(nil)
 	}
 }

@@ -23,12 +23,12 @@ func TestKeep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, closed := context.WithCancel(t.Context())
 		var s sleeper
-		go keep(ctx, &s)
-		<-time.After(10*every + every/2)
+		go wakeLoop(ctx, &s)
+		<-time.After(10*interval + interval/2)
 		synctest.Wait()
 		require.Equal(t, 10, s.woken)
 		closed()
-		<-time.After(10 * every)
+		<-time.After(10 * interval)
 		synctest.Wait()
 		require.Equal(t, 10, s.woken)
 	})

@@ -13,44 +13,44 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ID is the transactional id of a member of a group, which has it as its instance id.
+// ID returns the transactional ID of the group member with the given static instance ID.
 func ID(group, member string) string { return group + "." + member }
 
-// An Heir ends what members that a group has lost left open. Nobody can read what was written behind an open transaction,
-// nor the offsets that it holds: else, whoever takes over would wait until it times out.
+// OrphanFencer aborts transactions left open by departed group members. Otherwise they hold back the last stable offset
+// and block the task's new owner until the transaction times out. It is safe for concurrent use.
 type Heir struct {
 	Client *kgo.Client
 	Group  string
-	Topics []string // that nobody but members of the group writes to
+	Topics []string // topics written only by members of the group
 
-	turn turn
-	seen map[string]bool // transactional ids of those that are or were members
+	mu   ctxMutex
+	seen map[string]bool // transactional IDs of current and former members; guarded by mu
 }
 
-// Meet remembers who is in the group now, or is still thought to be. What cannot be asked is not known.
+// RecordMembers remembers the group's current members for later AbortOrphans calls. It ignores errors.
 func (h *Heir) Meet(ctx context.Context) {
-	if h.turn.take(ctx) != nil {
+	if h.mu.lock(ctx) != nil {
 		return
 	}
-	defer h.turn.give()
+	defer h.mu.unlock()
 	_, _ = h.members(ctx, kadm.NewClient(h.Client))
 }
 
-// Inherit looks for such transactions, ends them, and returns their ids. Others may have ids that look the same: ended is
-// only what wrote to the group's own topics, and what is of somebody who was seen in the group.
+// AbortOrphans aborts the open transactions of departed members and returns their transactional IDs. Other applications
+// may share the ID prefix, so it aborts only transactions that write to Topics or belong to a previously seen member.
 //
-// A member that was only away for too long loses what it did since its last commit, as it does by losing its place.
-func (h *Heir) Inherit(ctx context.Context) (ended []string, err error) {
-	if err := h.turn.take(ctx); err != nil {
+// A member that was merely paused loses its uncommitted work, which it could not commit after eviction anyway.
+func (h *Heir) Inherit(ctx context.Context) (aborted []string, err error) {
+	if err := h.mu.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer h.turn.give()
+	defer h.mu.unlock()
 	admin := kadm.NewClient(h.Client)
 	open, err := h.open(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
-	// Whoever has a transaction and is well has joined before that, and is found now.
+	// List members after transactions: a live member joined before it began its transaction, so it cannot be missed.
 	present, err := h.members(ctx, admin)
 	if err != nil {
 		return nil, err
@@ -61,15 +61,15 @@ func (h *Heir) Inherit(ctx context.Context) (ended []string, err error) {
 			continue
 		}
 		if err := fence(ctx, h.Client, d); err != nil {
-			errs = append(errs, fmt.Errorf("cannot end transaction %s: %w", d.TxnID, err))
+			errs = append(errs, fmt.Errorf("cannot abort transaction %s: %w", d.TxnID, err))
 			continue
 		}
-		ended = append(ended, d.TxnID)
+		aborted = append(aborted, d.TxnID)
 	}
-	return ended, errors.Join(errs...)
+	return aborted, errors.Join(errs...)
 }
 
-// open returns the open transactions that may be of the group's members.
+// open returns the open transactions whose IDs have the group's prefix.
 func (h *Heir) open(ctx context.Context, admin *kadm.Client) (open []kadm.DescribedTransaction, err error) {
 	const ongoing = "Ongoing"
 	listed, err := admin.ListTransactions(ctx, nil, []string{ongoing})
@@ -87,7 +87,7 @@ func (h *Heir) open(ctx context.Context, admin *kadm.Client) (open []kadm.Descri
 	return slices.DeleteFunc(described.Sorted(), func(d kadm.DescribedTransaction) bool { return d.Err != nil || d.State != ongoing }), nil
 }
 
-// members returns the transactional ids of those that the group has, and remembers them.
+// members returns the transactional IDs of the current members and adds them to h.seen.
 func (h *Heir) members(ctx context.Context, admin *kadm.Client) (map[string]bool, error) {
 	described, err := admin.DescribeGroups(ctx, h.Group)
 	if err == nil {
@@ -108,9 +108,8 @@ func (h *Heir) members(ctx context.Context, admin *kadm.Client) (map[string]bool
 	return present, nil
 }
 
-// fence takes a producer's right to write away from it, by which its coordinator aborts what is open: it answers that a
-// transaction is under way, and goes on by itself. A producer that has ended its transaction meanwhile, or has begun anew,
-// has another epoch, and keeps it.
+// fence bumps a producer's epoch. The coordinator responds with CONCURRENT_TRANSACTIONS and aborts the transaction
+// asynchronously. A producer that has since committed or restarted has a newer epoch and is unaffected.
 func fence(ctx context.Context, cl *kgo.Client, d kadm.DescribedTransaction) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis = &d.TxnID, d.TimeoutMillis

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// A Holder is an open transaction, and since when it is.
+// Holder is an open transaction that holds back a partition's last stable offset.
 type Holder struct {
 	Open
-	Since   time.Time     // when it began; when it wrote last, if no coordinator knows of it
-	Timeout time.Duration // after which the brokers end it; 0 if no coordinator knows of it
+	Since   time.Time     // start time, or time of the last write if no coordinator knows it
+	Timeout time.Duration // transaction timeout; 0 if no coordinator knows it
 }
 
-// Holders returns the transactions that readers of committed records wait for in the given partitions.
+// Holders returns the open transactions that block read_committed consumers of the given partitions.
 func Holders(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) ([]Holder, error) {
 	found, err := Find(ctx, admin, partitions)
 	if err != nil {
@@ -40,7 +40,8 @@ func Holders(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet)
 	return holders, nil
 }
 
-// Attrs says for a log which transaction it is, and how old. An id is another program's text: it is one attribute.
+// Attrs returns log attributes that identify the transaction and its age. The transactional ID is untrusted text, so it
+// is a separate attribute.
 func (h Holder) Attrs() []any {
 	attrs := []any{"topic", h.Topic, "partition", h.Partition, "offset", h.From, "transactional_id", h.ID, "producer", h.Producer,
 		"open_for", time.Since(h.Since).Round(time.Second)}

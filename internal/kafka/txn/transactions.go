@@ -1,6 +1,4 @@
-// Package txn finds out which transactions are open in partitions, so
-// that readers of committed records wait there, and which of them hang: nobody
-// will ever end those.
+// Package txn finds open transactions that block read_committed consumers, and aborts hanging and orphaned ones.
 package txn
 
 import (
@@ -21,35 +19,30 @@ import (
 type Open struct {
 	Topic            string
 	Partition        int32
-	From             int64 // offset of its first record there, at which readers wait
-	Last             int64 // timestamp of its latest record there, in milliseconds
+	From             int64 // offset of the transaction's first record in the partition
+	Last             int64 // timestamp of its latest record in the partition, in ms
 	Producer         int64
 	Epoch            int16
-	CoordinatorEpoch int32 // of the last transaction of the producer that was ended there; -1 without any
+	CoordinatorEpoch int32 // from the producer's last marker in the partition, or -1
 
 	ID          string    // transactional id; empty if no coordinator knows of the producer
-	IsLost      bool      // no coordinator is going to end it, as far as they tell
-	IsHanging   bool      // it is lost, and older than any transaction may be
-	HangsBeyond time.Time // when it may be called hanging, if it is lost
+	IsLost      bool      // no coordinator tracks the transaction for this partition
+	IsHanging   bool      // lost, and older than transaction.max.timeout.ms
+	HangsBeyond time.Time // time after which a lost transaction counts as hanging
 }
 
-// Find returns the transactions that are open in the given partitions, in their
-// order.
+// Find returns the open transactions in the given partitions, in partition order.
 //
-// One hangs by the rule of KIP-664, which kafka-transactions.sh find-hanging goes
-// by too: its latest record is older than transaction.max.timeout.ms, and either
-// no coordinator knows of its producer, or that says that the partition is no part
-// of the producer's current transaction. The age says little where records have
-// the time of what they tell of, and what is asked first may be over when the
-// coordinator answers. So the partitions are asked once more after that: a
-// coordinator forgets a partition only when the end of the transaction has been
-// written there.
+// Like kafka-transactions.sh find-hanging, it follows KIP-664: a transaction hangs if its latest record is older than
+// transaction.max.timeout.ms and no coordinator lists the partition in the producer's current transaction. Event-time
+// timestamps make the age unreliable, and a transaction can end between two requests, so Find checks the partitions
+// again at the end. A coordinator drops a partition only after writing its marker.
 func Find(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) ([]Open, error) {
 	found, err := open(ctx, admin, partitions)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	if err := ask(ctx, admin, found); err != nil {
+	if err := checkCoordinators(ctx, admin, found); err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(found, func(o Open) bool { return o.IsLost }) {
@@ -62,7 +55,7 @@ func Find(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) ([
 	found = slices.DeleteFunc(found, func(o Open) bool {
 		return o.IsLost && !slices.ContainsFunc(still, func(s Open) bool { return s.isSame(o) })
 	})
-	maxAge, err := longest(ctx, admin)
+	maxAge, err := brokerMaxTimeout(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +67,7 @@ func Find(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) ([
 	return found, nil
 }
 
-// isSame says whether two are the same transaction in the same partition.
+// isSame reports whether o and p are the same transaction in the same partition.
 func (o Open) isSame(p Open) bool {
 	return o.Topic == p.Topic && o.Partition == p.Partition && o.Producer == p.Producer && o.Epoch == p.Epoch && o.From == p.From
 }
@@ -101,14 +94,14 @@ func open(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) (f
 	return found, nil
 }
 
-// ask asks the coordinators what they know of transactions.
-func ask(ctx context.Context, admin *kadm.Client, found []Open) error {
+// checkCoordinators sets the ID and IsLost fields of found from the transaction coordinators' state.
+func checkCoordinators(ctx context.Context, admin *kadm.Client, found []Open) error {
 	ids := map[int64]string{}
 	for _, o := range found {
 		ids[o.Producer] = ""
 	}
 	listed, err := admin.ListTransactions(ctx, slices.Collect(maps.Keys(ids)), nil)
-	if err != nil { // with a part of the answer, others would look as if nobody knew of them
+	if err != nil { // a partial response would make live transactions look lost
 		return fmt.Errorf("cannot list transactions: %w", err)
 	}
 	if len(listed) == 0 {
@@ -136,19 +129,19 @@ func ask(ctx context.Context, admin *kadm.Client, found []Open) error {
 	return nil
 }
 
-// maxTimeout is what Kafka sets transaction.max.timeout.ms to.
-const maxTimeout = 15 * time.Minute
+// defaultMaxTimeout is Kafka's default for transaction.max.timeout.ms.
+const defaultMaxTimeout = 15 * time.Minute
 
-// longest is how old a transaction may become on these brokers. Who may not read
-// their settings goes by Kafka's own, as kafka-transactions.sh does.
-func longest(ctx context.Context, admin *kadm.Client) (time.Duration, error) {
+// brokerMaxTimeout returns the largest transaction.max.timeout.ms of all brokers. Without the ACL to read it, it
+// returns the default, as kafka-transactions.sh does.
+func brokerMaxTimeout(ctx context.Context, admin *kadm.Client) (time.Duration, error) {
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("cannot list brokers: %w", err)
 	}
 	configs, err := admin.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return maxTimeout, nil
+		return defaultMaxTimeout, nil
 	}
 	if err != nil {
 		return 0, fmt.Errorf("cannot read transaction.max.timeout.ms: %w", err)
@@ -166,11 +159,11 @@ func longest(ctx context.Context, admin *kadm.Client) (time.Duration, error) {
 			longest = max(longest, time.Duration(ms)*time.Millisecond)
 		}
 	}
-	return cmp.Or(longest, maxTimeout), nil
+	return cmp.Or(longest, defaultMaxTimeout), nil
 }
 
-// Abort writes the end of a transaction that hangs. There is no way back: what it
-// holds is never read by readers of committed records.
+// Abort writes an abort marker for a hanging transaction. This is irreversible: read_committed consumers will never see
+// its records.
 func Abort(ctx context.Context, admin *kadm.Client, o Open) error {
 	set := kadm.TopicsSet{}
 	set.Add(o.Topic, o.Partition)
@@ -185,7 +178,7 @@ func Abort(ctx context.Context, admin *kadm.Client, o Open) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write the end of the transaction: %w", err)
+		return fmt.Errorf("cannot write the abort marker: %w", err)
 	}
 	return nil
 }

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// A turn is one goroutine's at a time. Its zero value is free. Brokers are asked while it is held, which may take long: so
-// who waits for it can give up, as nobody can who waits for a sync.Mutex.
-type turn struct {
+// ctxMutex is a mutex whose waiters can be canceled, for locks held across slow broker requests. The zero value is
+// unlocked.
+type ctxMutex struct {
 	once  sync.Once
 	taken chan struct{}
 }
 
-// take waits for the turn until ctx ends.
-func (t *turn) take(ctx context.Context) error {
+// lock acquires the mutex, or returns an error if ctx is done first.
+func (t *ctxMutex) lock(ctx context.Context) error {
 	t.once.Do(func() { t.taken = make(chan struct{}, 1) })
 	select {
 	case t.taken <- struct{}{}:
@@ -23,5 +23,4 @@ func (t *turn) take(ctx context.Context) error {
 	}
 }
 
-// give lets another have it.
-func (t *turn) give() { <-t.taken }
+func (t *ctxMutex) unlock() { <-t.taken }

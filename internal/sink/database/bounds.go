@@ -9,19 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// sureOfEnd is for how long a log must end before what its database holds until that is believed: a new leader may not know yet
-// how far it goes.
-const sureOfEnd = 10 * time.Second
+// endOffsetGrace is how long the database's position may exceed the high watermark before that is fatal. A new leader
+// can briefly report a stale high watermark.
+const endOffsetGrace = 10 * time.Second
 
-// A GapError says that a database and the log that it follows do not fit together any more.
+// GapError reports that the position stored in a database lies outside the offset range of its log topic.
 type GapError struct{ Text string }
 
 func (e *GapError) Error() string { return e.Text }
 
-// within returns an error unless the log holds all that the database lacks.
-func (f *follower) within(ctx context.Context, position int64) error {
-	starts, serr := f.keeper.cfg.Admin.ListStartOffsets(ctx, f.topic)
-	ends, eerr := f.keeper.cfg.Admin.ListEndOffsets(ctx, f.topic)
+// checkPosition returns an error unless the log contains every record after the database's position.
+func (f *follower) checkPosition(ctx context.Context, position int64) error {
+	starts, serr := f.manager.cfg.Admin.ListStartOffsets(ctx, f.topic)
+	ends, eerr := f.manager.cfg.Admin.ListEndOffsets(ctx, f.topic)
 	start, ok1 := starts.Lookup(f.topic, f.partition)
 	end, ok2 := ends.Lookup(f.topic, f.partition)
 	err := errors.Join(serr, eerr, start.Err, end.Err)
@@ -30,21 +30,22 @@ func (f *follower) within(ctx context.Context, position int64) error {
 	}
 	switch {
 	case err != nil:
-		return &brokersError{fmt.Errorf("topic %s, partition %d: cannot read its bounds: %w", f.topic, f.partition, err)}
+		return &brokersError{fmt.Errorf("topic %s, partition %d: cannot list start and end offsets: %w", f.topic, f.partition, err)}
 	case start.Offset > position+1:
-		return &GapError{fmt.Sprintf("the database of %s lacks records: it holds topic %s, partition %d, up to offset %d, and the log begins at "+
-			"%d, since a later state of the database had what came before; put that state back, or a backup that is no older than the log "+
-			"(stream.KeepLog keeps more of it); or reset the application and empty the database's tables", f.node.Name, f.topic, f.partition,
+		return &GapError{fmt.Sprintf("the database of %s is missing records: it has applied topic %s, partition %d, up to "+
+			"offset %d, but the log starts at %d because the database was further ahead before; restore its latest "+
+			"state or a backup that the log still covers (stream.KeepLog retains more), or reset the application "+
+			"and empty the database's tables", f.node.Name, f.topic, f.partition,
 			position, start.Offset)}
 	case position < end.Offset:
-		f.beyond = time.Time{}
+		f.aheadSince = time.Time{}
 		return nil
-	case f.beyond.IsZero():
-		f.beyond = time.Now()
+	case f.aheadSince.IsZero():
+		f.aheadSince = time.Now()
 	}
-	text := fmt.Sprintf("the database of %s holds topic %s, partition %d, up to offset %d, and the log ends at %d: it has lost records; "+
-		"reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end.Offset)
-	if time.Since(f.beyond) < sureOfEnd {
+	text := fmt.Sprintf("the database of %s has applied topic %s, partition %d, up to offset %d, but the log ends at %d: the "+
+		"topic has lost records; reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end.Offset)
+	if time.Since(f.aheadSince) < endOffsetGrace {
 		return errors.New(text)
 	}
 	return &GapError{text}

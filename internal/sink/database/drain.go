@@ -75,7 +75,7 @@ func (k *Keeper) endOffsets(ctx context.Context, followers []*follower) (kadm.Li
 		if err == nil && !slices.ContainsFunc(followers, unknown) {
 			return ends, nil
 		}
-		if err := sleep.For(ctx, leastWait); err != nil {
+		if err := sleep.For(ctx, minBackoff); err != nil {
 			return nil, err
 		}
 	}

@@ -36,7 +36,7 @@ func TestDrainSucceedsOnlyWhenAllRowsAreApplied(t *testing.T) {
 			k := New(Config{Plan: &graph.Plan{}, Admin: admin})
 			defer k.Close()
 			f := &follower{topic: "log", stop: func() {}}
-			k.followers[place{}], k.given["worker"] = f, []task.ID{{}}
+			k.followers[sinkPartition{}], k.assigned["worker"] = f, []task.ID{{}}
 			c.arrange(k, f)
 			timeout := time.Minute
 			if c.want == context.DeadlineExceeded {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A health is how a database is, over all the logs that the instance follows for it: its trouble is said once, and not by each.
+// health tracks the failures of one database sink across all local partitions, so that an outage is logged once. mu
+// guards failing and since.
 type health struct {
 	name string
 	log  *slog.Logger
@@ -17,50 +18,50 @@ type health struct {
 	since   time.Time
 }
 
-// fails notes that a partition of the log cannot be followed for now.
-func (h *health) fails(partition int32, err error) {
+// markFailing records a transient failure of a partition.
+func (h *health) markFailing(partition int32, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.failing) == 0 {
 		h.since = time.Now()
-		h.log.Warn("a database does not take what it is to hold: that waits in its log, and is tried again", "into", h.name, "error", err)
+		h.log.Warn("database sink write failed; records remain in the log topic and will be retried", "into", h.name, "error", err)
 	}
 	h.failing[partition] = err
 }
 
-// forget notes that a partition is not to be followed any more.
+// forget clears the status of a partition that is no longer followed.
 func (h *health) forget(partition int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.failing, partition)
 }
 
-// well notes that a partition is followed.
-func (h *health) well(partition int32) {
+// markHealthy records that a partition is making progress.
+func (h *health) markHealthy(partition int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if _, failed := h.failing[partition]; !failed {
 		return
 	}
 	if delete(h.failing, partition); len(h.failing) == 0 {
-		h.log.Info("the database takes what it is to hold again", "into", h.name, "after", time.Since(h.since).Round(time.Millisecond))
+		h.log.Info("database sink recovered", "into", h.name, "after", time.Since(h.since).Round(time.Millisecond))
 	}
 }
 
-// trouble is what the database waits for to pass, nil if it is well.
-func (h *health) trouble() error {
+// err returns a current failure of the sink, or nil if it is healthy.
+func (h *health) err() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, err := range h.failing {
-		return fmt.Errorf("the database of %s, since %s: %w", h.name, h.since.UTC().Format(time.RFC3339), err)
+		return fmt.Errorf("the database of %s, failing since %s: %w", h.name, h.since.UTC().Format(time.RFC3339), err)
 	}
 	return nil
 }
 
-// Trouble is what one of the databases waits for, nil if all are well.
+// Trouble returns a current transient error of any database sink, or nil if all are healthy.
 func (k *Keeper) Trouble() error {
 	for _, h := range k.health {
-		if err := h.trouble(); err != nil {
+		if err := h.err(); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,8 @@
-// Package database keeps databases as new as the logs that hold what they are to have.
+// Package database implements exactly-once database sinks.
 //
-// Tasks write to a log in their transactions. A follower for each partition of a log claims it in the database, asks that how
-// far it stands, and writes there what has been committed since: after a crash as at any other time.
+// Tasks write their results to a log topic inside their Kafka transactions. For each partition, a follower claims the
+// partition in the database, reads the position stored there, and applies the records committed since. Crash recovery
+// uses the same path.
 package database
 
 import (
@@ -21,43 +22,43 @@ import (
 	"github.com/weirstream/weir/internal/metrics"
 )
 
-// A Config is what a Keeper is made of.
+// Config holds the dependencies of a Manager.
 type Config struct {
 	Plan    *graph.Plan
 	Catalog *client.Catalog
 	Admin   *kadm.Client
-	Options []kgo.Opt // of clients
-	Fetch   int32     // bytes of a log that are fetched at a time
+	Options []kgo.Opt // Kafka client options
+	Fetch   int32     // maximum fetch size per partition, in bytes
 	Log     *slog.Logger
 	Metrics *metrics.App
 
-	MostWaiting int64 // instead of the constant, unless 0
+	MostWaiting int64 // overrides defaultMaxLag if not 0
 }
 
-// A Keeper follows the logs of the tasks that an instance has. Its methods may be called from any goroutine.
+// Manager runs a follower for each database sink partition of the instance's tasks. It is safe for concurrent use.
 type Keeper struct {
 	cfg    Config
-	life   context.Context // of the followers
+	life   context.Context // parent context of the followers
 	end    context.CancelFunc
 	failed context.Context // canceled with the first failure of a follower
 	fail   context.CancelCauseFunc
 
 	running   sync.WaitGroup
 	mu        sync.Mutex
-	given     map[string][]task.ID // by worker
-	followers map[place]*follower
+	assigned  map[string][]task.ID // by worker; mu guards assigned and followers
+	followers map[sinkPartition]*follower
 	health    map[int]*health // by node
 }
 
-// A place is a partition of the log of a node.
-type place struct {
+// sinkPartition identifies one log partition of a database sink.
+type sinkPartition struct {
 	node      int
 	partition int32
 }
 
-// New returns a keeper that follows nothing yet. Close must be called.
+// New returns a manager without followers. The caller must call Close.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, given: map[string][]task.ID{}, followers: map[place]*follower{}, health: map[int]*health{}}
+	k := &Keeper{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
 	k.failed, k.fail = context.WithCancelCause(context.Background())
 	k.life, k.end = context.WithCancel(context.Background())
 	for _, s := range cfg.Plan.Subs {
@@ -68,20 +69,19 @@ func New(cfg Config) *Keeper {
 	return k
 }
 
-// Own says which tasks the group has given to a worker. Until it says otherwise, or another instance claims them, their logs
-// are followed.
+// Own sets the tasks assigned to a worker, and starts and stops followers to match.
 func (k *Keeper) Own(worker string, tasks []task.ID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.life.Err() != nil {
 		return
 	}
-	k.given[worker] = tasks
-	want := map[place]bool{}
-	for _, tasks := range k.given {
+	k.assigned[worker] = tasks
+	want := map[sinkPartition]bool{}
+	for _, tasks := range k.assigned {
 		for _, id := range tasks {
 			for _, n := range k.cfg.Plan.Subs[id.Sub].Databases {
-				want[place{n.ID, id.Partition}] = true
+				want[sinkPartition{n.ID, id.Partition}] = true
 			}
 		}
 	}
@@ -93,14 +93,14 @@ func (k *Keeper) Own(worker string, tasks []task.ID) {
 	}
 	for at := range want {
 		if k.followers[at] == nil {
-			k.begin(at)
+			k.startFollower(at)
 		}
 	}
 }
 
-// owns returns an error unless the group knows the worker that has a task. One that was away for longer than its session may not
-// know yet that another has the task now: it must not take the log from him.
-func (k *Keeper) owns(ctx context.Context, id task.ID) error {
+// checkOwner returns an error unless the task's worker is still a group member. A worker whose session has expired may
+// not know it yet, and must not take the claim from the new owner.
+func (k *Keeper) checkOwner(ctx context.Context, id task.ID) error {
 	groups, err := k.cfg.Admin.DescribeGroups(ctx, k.cfg.Plan.App)
 	if err != nil {
 		return &brokersError{err}
@@ -108,15 +108,15 @@ func (k *Keeper) owns(ctx context.Context, id task.ID) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, m := range groups[k.cfg.Plan.App].Members {
-		if m.InstanceID != nil && slices.Contains(k.given[*m.InstanceID], id) {
+		if m.InstanceID != nil && slices.Contains(k.assigned[*m.InstanceID], id) {
 			return nil
 		}
 	}
-	return &brokersError{fmt.Errorf("group %s does not know the worker that task %v was given to", k.cfg.Plan.App, id)}
+	return &brokersError{fmt.Errorf("group %s no longer contains the worker that was assigned task %v", k.cfg.Plan.App, id)}
 }
 
-// begin follows a log. The caller holds k.mu.
-func (k *Keeper) begin(at place) {
+// startFollower starts the follower goroutine of a partition. The caller must hold k.mu.
+func (k *Keeper) startFollower(at sinkPartition) {
 	ctx, stop := context.WithCancel(k.life)
 	f := newFollower(k, k.cfg.Plan.Nodes[at.node], at.partition, stop)
 	k.followers[at] = f
@@ -143,41 +143,41 @@ func (k *Keeper) snapshot() (list []*follower, tasks int) {
 	for _, f := range k.followers {
 		list = append(list, f)
 	}
-	for _, given := range k.given {
+	for _, given := range k.assigned {
 		tasks += len(given)
 	}
 	return list, tasks
 }
 
-// of returns the followers of a task's logs.
-func (k *Keeper) of(id task.ID) (list []*follower) {
+// followersOf returns the followers of a task's database sinks.
+func (k *Keeper) followersOf(id task.ID) (list []*follower) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, n := range k.cfg.Plan.Subs[id.Sub].Databases {
-		if f := k.followers[place{n.ID, id.Partition}]; f != nil {
+		if f := k.followers[sinkPartition{n.ID, id.Partition}]; f != nil {
 			list = append(list, f)
 		}
 	}
 	return list
 }
 
-// Crowded reports whether so much waits in the logs of a task that it should do no more for now.
+// Crowded reports whether a task's database sinks lag so far behind that its inputs should be paused (backpressure).
 func (k *Keeper) Crowded(id task.ID) bool {
-	return slices.ContainsFunc(k.of(id), func(f *follower) bool { return f.crowded.Load() })
+	return slices.ContainsFunc(k.followersOf(id), func(f *follower) bool { return f.backlogged.Load() })
 }
 
-// NeededFrom calls f with each log of a task, and the offset before which nothing of it is needed any more. That is what the database
-// held when this was last asked: a replica that takes its place may lack the latest transactions.
+// NeededFrom calls f with each log topic of a task and the offset before which records may be deleted. It uses the
+// database's position as of the previous call, because a promoted database replica may lack the latest transactions.
 func (k *Keeper) NeededFrom(id task.ID, f func(topic string, from int64)) {
-	for _, log := range k.of(id) {
-		held := log.held.Load()
-		f(log.topic, min(log.settled.Swap(held), held, log.kept.Load()))
+	for _, log := range k.followersOf(id) {
+		held := log.written.Load()
+		f(log.topic, min(log.prevWritten.Swap(held), held, log.retainFrom.Load()))
 	}
 }
 
-// Run looks after the followers until ctx ends, and returns why one of them cannot go on as soon as that happens.
+// Run monitors the followers' lag until ctx is done, or returns the first fatal error of a follower.
 func (k *Keeper) Run(ctx context.Context) error {
-	t := time.NewTicker(lookEvery)
+	t := time.NewTicker(lagInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -186,7 +186,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		case <-k.failed.Done():
 			return k.Err()
 		case <-t.C:
-			k.look(ctx)
+			k.updateLag(ctx)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 // Err returns the first failure of a follower, or nil. After Close the result is final.
 func (k *Keeper) Err() error { return context.Cause(k.failed) }
 
-// Close stops following.
+// Close stops all followers and waits for them to exit.
 func (k *Keeper) Close() {
 	k.mu.Lock()
 	k.end()

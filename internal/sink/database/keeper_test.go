@@ -16,10 +16,10 @@ func TestHeadsAreNotDeletedAtOnce(t *testing.T) {
 	k := New(Config{Plan: &graph.Plan{Subs: []*graph.Sub{{Databases: []*graph.Node{n}}}}})
 	defer k.Close()
 	f := &follower{topic: "log"}
-	f.kept.Store(math.MaxInt64)
-	k.followers[place{}] = f
+	f.retainFrom.Store(math.MaxInt64)
+	k.followers[sinkPartition{}] = f
 	for _, step := range []struct{ held, from int64 }{{100, 0}, {150, 100}, {150, 150}, {140, 140}, {200, 140}} {
-		f.held.Store(step.held)
+		f.written.Store(step.held)
 		k.NeededFrom(task.ID{}, func(_ string, from int64) { require.Equal(t, step.from, from) })
 	}
 }

@@ -11,29 +11,29 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// Letters collects dead letters until they are delivered. It implements flow.Output.
-type letters struct {
+// deadLetterBuffer collects dead letters until they are delivered. It implements flow.Output.
+type deadLetterBuffer struct {
 	catalog *client.Catalog
 	records []*kgo.Record
 }
 
 // Topic implements flow.Output.
-func (l *letters) Topic(name string) (*flow.Topic, error) { return l.catalog.Topic(name) }
+func (l *deadLetterBuffer) Topic(name string) (*flow.Topic, error) { return l.catalog.Topic(name) }
 
 // Send implements flow.Output.
-func (l *letters) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
+func (l *deadLetterBuffer) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
 	l.records = append(l.records, &kgo.Record{
 		Topic: t.Name, Partition: partition, Key: bytes.Clone(key), Value: bytes.Clone(value), Timestamp: time.UnixMilli(ms), Headers: headers,
 	})
 }
 
 // SendCarried implements flow.Output. Dead letters carry no watermark.
-func (l *letters) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, _ int64, headers []kgo.RecordHeader) {
+func (l *deadLetterBuffer) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, _ int64, headers []kgo.RecordHeader) {
 	l.Send(t, partition, key, value, ms, headers)
 }
 
-// deliver writes the letters to their topics.
-func (l *letters) deliver(ctx context.Context, cl *kgo.Client) error {
+// deliver produces the buffered dead letters and waits for acknowledgment.
+func (l *deadLetterBuffer) deliver(ctx context.Context, cl *kgo.Client) error {
 	records := l.records
 	l.records = nil
 	return cl.ProduceSync(ctx, records...).FirstErr()

@@ -12,26 +12,26 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// leaders are those of a partition that wrote what was read of it: the offset of each one's first record, and its epoch.
-type leaders struct {
+// epochHistory records the first offset of each leader epoch read from a partition.
+type epochHistory struct {
 	first []kadm.Offset
-	next  int64 // offset behind what was read
+	next  int64 // offset after the last record read
 }
 
-// mostLeaders bounds what is remembered of them.
-const mostLeaders = 100
+// maxEpochs bounds the length of an epochHistory.
+const maxEpochs = 100
 
-func (l *leaders) read(records []*kgo.Record) {
+func (l *epochHistory) read(records []*kgo.Record) {
 	for _, r := range records {
 		if n := len(l.first); n == 0 || l.first[n-1].LeaderEpoch != r.LeaderEpoch {
-			l.first = append(l.first[max(0, n-mostLeaders+1):], kadm.Offset{At: r.Offset, LeaderEpoch: r.LeaderEpoch})
+			l.first = append(l.first[max(0, n-maxEpochs+1):], kadm.Offset{At: r.Offset, LeaderEpoch: r.LeaderEpoch})
 		}
 		l.next = r.Offset + 1
 	}
 }
 
-// of returns the epoch in which a record was written, -1 if that was not read.
-func (l *leaders) of(offset int64) int32 {
+// of returns the leader epoch of the record at offset, or -1 if it was not read.
+func (l *epochHistory) of(offset int64) int32 {
 	for _, first := range slices.Backward(l.first) {
 		if first.At <= offset && offset < l.next {
 			return first.LeaderEpoch
@@ -40,47 +40,49 @@ func (l *leaders) of(offset int64) int32 {
 	return -1
 }
 
-// rejoin sets a database back to where its log parts from what was read of it: in an unclean election that lost its tail, and other
-// records take the same offsets. What the database has of the lost ones stays.
-func (f *follower) rejoin(ctx context.Context, claim *flow.Claim) error {
+// rewindIfTruncated moves the database's position back to the divergence offset after log truncation, so that the
+// replacement records are applied. Rows from the lost records remain in the database.
+func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) error {
 	next := claim.Position + 1
 	read := kadm.Offsets{}
-	read.AddOffset(f.topic, f.partition, next, f.leaders.of(claim.Position))
-	parted, err := client.Parted(ctx, f.keeper.cfg.Admin, read)
+	read.AddOffset(f.topic, f.partition, next, f.epochs.of(claim.Position))
+	truncated, err := client.Parted(ctx, f.manager.cfg.Admin, read)
 	if err != nil {
 		return &brokersError{err}
 	}
-	from, ok := parted.Lookup(f.topic, f.partition)
+	from, ok := truncated.Lookup(f.topic, f.partition)
 	if !ok {
 		return nil
 	}
-	if err := f.same(ctx); err != nil {
+	if err := f.checkTopicID(ctx); err != nil {
 		return err
 	}
 	if from.At < 0 {
-		f.keeper.cfg.Log.Error("a log has lost records that its database holds, and the brokers cannot say from where on: going on behind them",
+		f.manager.cfg.Log.Error("database sink log was truncated at an unknown offset, losing applied records; continuing from "+
+			"the database's position",
 			"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next)
 		return nil
 	}
 	err = guarded(ctx, func(ctx context.Context) error { return claim.Apply(ctx, nil, from.At-1) })
 	if err != nil {
-		return f.explain("cannot go back to where its log lost records", err)
+		return f.wrapError("cannot rewind after log truncation", err)
 	}
-	f.keeper.cfg.Metrics.LostTails.WithLabelValues(f.topic).Inc()
-	f.keeper.cfg.Log.Error("a log has lost records that its database holds: going on where they began, with what has taken their place; "+
-		"their rows stay", "into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
-	claim.Position, f.leaders = from.At-1, leaders{}
+	f.manager.cfg.Metrics.LostTails.WithLabelValues(f.topic).Inc()
+	f.manager.cfg.Log.Error("database sink log was truncated; resuming at the divergence offset, and rows from the lost records "+
+		"remain in the database", "into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
+	claim.Position, f.epochs = from.At-1, epochHistory{}
 	return nil
 }
 
-// same returns an error if the topic was deleted and made again, which ends the app before long: its offsets mean other records.
-func (f *follower) same(ctx context.Context) error {
-	topics, err := f.keeper.cfg.Admin.ListTopics(ctx, f.topic)
+// checkTopicID returns an error if the topic was recreated, which invalidates its offsets. The topic watcher then stops
+// the application.
+func (f *follower) checkTopicID(ctx context.Context) error {
+	topics, err := f.manager.cfg.Admin.ListTopics(ctx, f.topic)
 	if err == nil {
 		err = topics.Error()
 	}
-	if err == nil && topics[f.topic].ID != f.keeper.cfg.Catalog.ID(f.topic) {
-		err = fmt.Errorf("topic %s was deleted and made again", f.topic)
+	if err == nil && topics[f.topic].ID != f.manager.cfg.Catalog.ID(f.topic) {
+		err = fmt.Errorf("topic %s was deleted and recreated", f.topic)
 	}
 	if err != nil {
 		return &brokersError{err}

@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	lookEvery = 2 * time.Second
-	// mostWaiting is how many offsets a log may be ahead of its database before its task does no more. They are on the brokers'
-	// disks, and not in memory.
-	mostWaiting = 1_000_000
+	lagInterval = 2 * time.Second
+	// defaultMaxLag is the sink lag, in offsets, above which a task is paused. The backlog is stored in Kafka, not in
+	// memory.
+	defaultMaxLag = 1_000_000
 )
 
-// look compares the logs with what the databases have of them.
-func (k *Keeper) look(ctx context.Context) {
+// updateLag refreshes each follower's lag metric, backpressure flag and retention offset.
+func (k *Keeper) updateLag(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	followers, most := k.all(), cmp.Or(k.cfg.MostWaiting, mostWaiting)
+	followers, maxLag := k.all(), cmp.Or(k.cfg.MostWaiting, defaultMaxLag)
 	if len(followers) == 0 {
 		return
 	}
 	ends, eerr := k.cfg.Admin.ListEndOffsets(ctx, topics(followers)...)
 	starts, serr := k.cfg.Admin.ListStartOffsets(ctx, topics(followers)...)
 	if eerr != nil || serr != nil {
-		return // brokers that cannot be asked are the workers' concern
+		return // the workers report broker outages
 	}
 	for _, f := range followers {
 		end, ok1 := ends.Lookup(f.topic, f.partition)
@@ -35,16 +35,16 @@ func (k *Keeper) look(ctx context.Context) {
 		if !ok1 || !ok2 || end.Err != nil || start.Err != nil || f.gone.Load() {
 			continue
 		}
-		next := max(f.next.Load(), start.Offset) // a database that has not answered yet holds what was deleted, at least
-		waiting := max(end.Offset-next, 0)
-		k.cfg.Metrics.Held(f.node.Name, f.partition, waiting, f.applied.Load())
-		f.crowded.Store(waiting > most || f.crowded.Load() && waiting > most/2)
+		next := max(f.next.Load(), start.Offset) // before the first claim, assume that purged records were applied
+		lag := max(end.Offset-next, 0)
+		k.cfg.Metrics.Held(f.node.Name, f.partition, lag, f.applied.Load())
+		f.backlogged.Store(lag > maxLag || f.backlogged.Load() && lag > maxLag/2)
 	}
-	k.keep(ctx, followers)
+	k.updateRetention(ctx, followers)
 }
 
-// keep finds out how much of the logs has been kept for long enough.
-func (k *Keeper) keep(ctx context.Context, followers []*follower) {
+// updateRetention looks up the first offset of each log that KeepLog still retains.
+func (k *Keeper) updateRetention(ctx context.Context, followers []*follower) {
 	cuts := map[string]kadm.ListedOffsets{}
 	for _, f := range followers {
 		if f.node.KeepLog == 0 {
@@ -54,12 +54,12 @@ func (k *Keeper) keep(ctx context.Context, followers []*follower) {
 			cuts[f.topic], _ = k.cfg.Admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-f.node.KeepLog).UnixMilli(), f.topic)
 		}
 		if at, ok := cuts[f.topic].Lookup(f.topic, f.partition); ok && at.Err == nil && at.Offset >= 0 {
-			f.kept.Store(at.Offset)
+			f.retainFrom.Store(at.Offset)
 		}
 	}
 }
 
-// topics lists the logs of followers.
+// topics returns the distinct log topics of followers.
 func topics(followers []*follower) (names []string) {
 	for _, f := range followers {
 		names = append(names, f.topic)

@@ -12,27 +12,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A Writer writes to a database what a partition of its log says, under one claim. It is used by one goroutine.
+// Writer applies the records of one log partition to a database under one claim. It is not safe for concurrent use.
 type Writer struct {
 	Node  *graph.Node
 	Claim *flow.Claim
-	Task  *flow.Task // what a record is rejected with that the database refuses: its output gets the dead letter
+	Task  *flow.Task // context for the error policy; its output receives dead letters
 	Sleep func(ctx context.Context, d time.Duration) error
-	// Deliver returns once the dead letters that the task's output got are in their topic.
+	// Deliver blocks until the dead letters sent to Task's output are acknowledged.
 	Deliver func(ctx context.Context) error
-	// Held is told what offset the database has passed.
+	// Held is called with the database's new position after each write.
 	Held func(position int64)
 }
 
-// Write writes records, of which there is at least one. If the database refuses them, they are halved, until what it refuses is
-// alone: that meets the error policy. After an error it is not known how much was written; the next claim tells.
+// Write applies a non-empty batch. If the database rejects it, Write bisects the batch and applies the error policy to
+// the offending records. After an error, only a new claim reveals how much was written.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	err := w.apply(ctx, records, records[len(records)-1].Offset)
 	switch {
-	case !isRefusal(err):
+	case !isRejection(err):
 		return err
 	case len(records) == 1:
-		return w.refused(ctx, records[0], err)
+		return w.handleRejected(ctx, records[0], err)
 	}
 	half := len(records) / 2
 	if err := w.Write(ctx, records[:half]); err != nil {
@@ -41,7 +41,7 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	return w.Write(ctx, records[half:])
 }
 
-// apply lets the database have records, or only pass them.
+// apply writes records, which may be empty, and advances the database's position.
 func (w *Writer) apply(ctx context.Context, records []*kgo.Record, position int64) error {
 	if err := guarded(ctx, func(ctx context.Context) error { return w.Claim.Apply(ctx, records, position) }); err != nil {
 		return fmt.Errorf("cannot write %d records up to offset %d: %w", len(records), position, err)
@@ -50,13 +50,13 @@ func (w *Writer) apply(ctx context.Context, records []*kgo.Record, position int6
 	return nil
 }
 
-// mostPatience is for how long a database may take for one answer. One whose machine is gone never gives it, and TCP notices that
-// after a quarter of an hour, when another has long taken its place.
-const mostPatience = 2 * time.Minute
+// callTimeout bounds one database call. TCP alone takes about 15 minutes to detect a dead host, far longer than a
+// failover.
+const callTimeout = 2 * time.Minute
 
-// guarded calls a function of a database.
+// guarded calls f with callTimeout and converts a panic into an error.
 func guarded(ctx context.Context, f func(context.Context) error) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, mostPatience)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
@@ -66,18 +66,18 @@ func guarded(ctx context.Context, f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
-// isRefusal reports whether it is what a record says that the database does not take: be it the database that says so, or a
-// panic of the function that is given the record.
-func isRefusal(err error) bool {
+// isRejection reports whether a record's content caused err: either the database rejected it or a user function
+// panicked on it.
+func isRejection(err error) bool {
 	var record *flow.RecordError
 	var permanent *flow.PermanentError
 	var panicked *flow.PanicError
 	return !errors.As(err, &record) && (errors.As(err, &permanent) || errors.As(err, &panicked))
 }
 
-// refused tries a record again that the database does not take, as often as the error policy says, and then applies that.
-func (w *Writer) refused(ctx context.Context, rec *kgo.Record, why error) error {
-	if err := guarded(ctx, w.Node.Database.Check); err != nil { // it is not the record's fault
+// handleRejected retries a rejected record as the error policy specifies, then applies the policy's action.
+func (w *Writer) handleRejected(ctx context.Context, rec *kgo.Record, cause error) error {
+	if err := guarded(ctx, w.Node.Database.Check); err != nil { // the database, not the record, is at fault
 		return err
 	}
 	attempts, wait := 1, w.Node.Policy.Wait
@@ -86,16 +86,16 @@ func (w *Writer) refused(ctx context.Context, rec *kgo.Record, why error) error 
 			return err
 		}
 		wait *= 2
-		if why = w.apply(ctx, []*kgo.Record{rec}, rec.Offset); !isRefusal(why) {
-			return why
+		if cause = w.apply(ctx, []*kgo.Record{rec}, rec.Offset); !isRejection(cause) {
+			return cause
 		}
 	}
 	var c flow.Context
 	if err := c.ReadEntry(rec); err != nil {
 		return err
 	}
-	c.Task, c.Source, c.Headers = w.Task, rec, rec.Headers // a letter that is redriven is written to the log again
-	c.Reject(w.Node.Policy, int32(w.Node.ID), flow.Failed, why, attempts)
+	c.Task, c.Source, c.Headers = w.Task, rec, rec.Headers // a redrive writes the dead letter back to the log topic
+	c.Reject(w.Node.Policy, int32(w.Node.ID), flow.Failed, cause, attempts)
 	if c.Err != nil {
 		return c.Err
 	}

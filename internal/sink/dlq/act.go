@@ -16,8 +16,7 @@ import (
 	clients "github.com/weirstream/weir/internal/kafka/client"
 )
 
-// transactionalID is that of whoever acts on a dead-letter topic: there can be
-// one at a time.
+// transactionalID returns the ID shared by all commands that modify a dead-letter topic, so that they fence each other.
 func transactionalID(topic string) string { return "streamrun-dlq-" + topic }
 
 // Limits of one transaction.
@@ -26,11 +25,11 @@ const (
 	maxBytes   = 8 << 20
 )
 
-// An Actor acts on the letters of a topic. It is the only one, as long as
-// nothing it does fails.
+// Actor redrives, edits or purges the dead letters of a topic in transactions. A new Actor for the same topic fences
+// the previous one.
 type Actor struct {
 	*Topic
-	Done int // letters that were acted on, committed
+	Done int // dead letters closed in committed transactions
 
 	producer *kgo.Client
 	guard    *clients.TxnGuard
@@ -38,14 +37,13 @@ type Actor struct {
 	closed   map[int32][]int64
 	bytes    int
 	count    int
-	why      string
+	status   string
 }
 
-// Begin takes the topic over from whoever acted on it before, whose open
-// transaction is aborted, and looks at it then: nothing can come in between. why
-// is what will happen to the letters that are closed. The producer is made like
-// client, which must place records by hand. End must be called.
-func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, error) {
+// Begin fences the topic's previous Actor, aborting its open transaction, and only then reads the topic. status is
+// recorded for each dead letter that is closed. The producer copies client's options, which must include a manual
+// partitioner. The caller must call End.
+func Begin(ctx context.Context, client *kgo.Client, topic, status string) (*Actor, error) {
 	catalog := clients.NewCatalog(kadm.NewClient(client))
 	guard := clients.NewTxnGuard()
 	producer, err := kgo.NewClient(append(slices.Clone(client.Opts()), kgo.WithHooks(guard),
@@ -55,7 +53,7 @@ func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, 
 	}
 	if _, _, err = producer.ProducerID(ctx); err != nil {
 		producer.Close()
-		return nil, fmt.Errorf("cannot begin to act on topic %s: %w", topic, err)
+		return nil, fmt.Errorf("cannot initialize a transactional producer for topic %s: %w", topic, err)
 	}
 	if err := awaitStable(ctx, kadm.NewClient(client), topic); err != nil {
 		producer.Close()
@@ -63,23 +61,22 @@ func Begin(ctx context.Context, client *kgo.Client, topic, why string) (*Actor, 
 	}
 	t, err := openWith(ctx, client, catalog, topic)
 	if err == nil {
-		_, err = catalog.Topic(topic) // for the producer, which asks the catalog how much it takes
+		_, err = catalog.Topic(topic) // the producer gets its batch size limit from the catalog
 	}
 	if err != nil {
 		producer.Close()
 		return nil, err
 	}
-	return &Actor{Topic: t, producer: producer, guard: guard, closed: map[int32][]int64{}, why: why}, nil
+	return &Actor{Topic: t, producer: producer, guard: guard, closed: map[int32][]int64{}, status: status}, nil
 }
 
-// End gives up what was not committed.
+// End closes the producer and discards uncommitted changes.
 func (a *Actor) End() { a.producer.Close() }
 
-// Close closes a letter, and writes records in the same transaction. Letters
-// come in the order of their offsets.
+// Close marks a dead letter as handled and produces records in the same transaction. Calls must be in offset order.
 func (a *Actor) Close(ctx context.Context, l *Letter, records ...*kgo.Record) error {
 	if l.Status != "" {
-		return fmt.Errorf("dead letter %v was %s already", l.ID, l.Status)
+		return fmt.Errorf("dead letter %v was already %s", l.ID, l.Status)
 	}
 	a.batch = append(a.batch, records...)
 	a.closed[l.ID.Partition] = append(a.closed[l.ID.Partition], l.ID.Offset)
@@ -93,14 +90,14 @@ func (a *Actor) Close(ctx context.Context, l *Letter, records ...*kgo.Record) er
 	return nil
 }
 
-// Commit makes what was closed final.
+// Commit writes the marks and records of all pending Close calls in one transaction.
 func (a *Actor) Commit(ctx context.Context) error {
 	if a.count == 0 {
 		return nil
 	}
 	for p, offsets := range a.closed {
 		a.batch = append(a.batch, &kgo.Record{Topic: a.Name, Partition: p, Timestamp: time.Now(), Headers: []kgo.RecordHeader{
-			{Key: markHeader, Value: []byte(a.why)}, {Key: offsetsHeader, Value: []byte(rangesOf(offsets))},
+			{Key: markHeader, Value: []byte(a.status)}, {Key: offsetsHeader, Value: []byte(rangesOf(offsets))},
 		}})
 	}
 	if err := a.guard.Begin(ctx, a.producer); err != nil {
@@ -116,13 +113,13 @@ func (a *Actor) Commit(ctx context.Context) error {
 	}
 	switch {
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
-		return fmt.Errorf("another streamrun acts on topic %s now; what it has not done, do again later: %w", a.Name, err)
+		return fmt.Errorf("another streamrun command is modifying topic %s; retry when it has finished: %w", a.Name, err)
 	case err != nil:
-		return fmt.Errorf("what was not committed was not done; do it again: %w", err)
+		return fmt.Errorf("transaction failed; run the command again for the remaining dead letters: %w", err)
 	}
 	for p, offsets := range a.closed {
 		for _, o := range offsets {
-			a.marks[p] = append(a.marks[p], mark{span{o, o}, a.why})
+			a.marks[p] = append(a.marks[p], mark{span{o, o}, a.status})
 		}
 		slices.SortFunc(a.marks[p], func(x, y mark) int { return int(min(max(x.from-y.from, -1), 1)) })
 	}
@@ -131,7 +128,7 @@ func (a *Actor) Commit(ctx context.Context) error {
 	return nil
 }
 
-// Edit is the letter that replaces l, with another value and perhaps key.
+// Edit returns a dead-letter record that replaces l, with the given key and value.
 func (l *Letter) Edit(dlq string, key, value []byte, now time.Time) *kgo.Record {
 	headers := slices.Clone(l.Headers)
 	add := func(key, value string) {
@@ -159,13 +156,12 @@ func (l *Letter) Edit(dlq string, key, value []byte, now time.Time) *kgo.Record 
 	return &kgo.Record{Topic: dlq, Partition: l.ID.Partition, Key: key, Value: value, Headers: headers, Timestamp: now}
 }
 
-// Trim deletes the heads of partitions in which nothing is open any more, and with
-// them the marks that it has written.
+// Trim deletes the records, including marks, before the first open dead letter of each partition.
 func (a *Actor) Trim(ctx context.Context) (err error) {
 	if a.start, a.end, err = a.bounds(ctx); err != nil {
 		return err
 	}
-	open := map[int32]int64{} // the first of each partition
+	open := map[int32]int64{} // first open offset by partition
 	err = a.Each(ctx, func(l *Letter) error {
 		if _, ok := open[l.ID.Partition]; !ok && l.Status == "" {
 			open[l.ID.Partition] = l.ID.Offset
@@ -193,7 +189,7 @@ func (a *Actor) Trim(ctx context.Context) (err error) {
 		err = deleted.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("the letters are closed, but topic %s could not be shortened: %w", a.Name, err)
+		return fmt.Errorf("the dead letters are closed, but their records could not be deleted from topic %s: %w", a.Name, err)
 	}
 	return nil
 }

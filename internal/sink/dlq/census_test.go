@@ -61,7 +61,7 @@ func TestTallyIsBounded(t *testing.T) {
 		open, start := map[int64]bool{}, int64(0)
 		count := tally{}
 		for range 40 {
-			for range random.IntN(mostKnown / 4) {
+			for range random.IntN(maxTracked / 4) {
 				open[int64(len(log))] = true
 				log = append(log, &kgo.Record{Offset: int64(len(log)), Timestamp: time.UnixMilli(int64(len(log)))})
 			}
@@ -85,14 +85,14 @@ func TestTallyIsBounded(t *testing.T) {
 					delete(open, start)
 				}
 			}
-			for again := true; again; again = count.forgot() {
+			for again := true; again; again = count.needsRescan() {
 				for _, r := range log[count.resume(start, int64(len(log))):] {
 					count.read(r)
 				}
 				count.next = int64(len(log))
 			}
-			require.Len(t, open, len(count.open)+int(count.more), fmt.Sprint("seed ", seed))
-			require.LessOrEqual(t, len(count.open), mostKnown)
+			require.Len(t, open, len(count.open)+int(count.untracked), fmt.Sprint("seed ", seed))
+			require.LessOrEqual(t, len(count.open), maxTracked)
 			for _, w := range count.open[:min(1, len(count.open))] {
 				for o := start; o < w.offset; o++ {
 					require.False(t, open[o], "seed %d: %d is older", seed, o)

@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// A Filter chooses letters. What is not set lets all pass.
+// Filter selects dead letters. Unset fields match everything.
 type Filter struct {
 	IDs         []ID
-	Topic       string // that they came from
+	Topic       string // source topic
 	Operator    string
 	Reason      string
-	Error       string // that their error contains, in any case
+	Error       string // case-insensitive substring of the error
 	Correlation string
-	Since       time.Time // first seen then or later
-	Until       time.Time // first seen before
-	Closed      bool      // those that were dealt with, too
+	Since       time.Time // inclusive lower bound on FirstSeen
+	Until       time.Time // exclusive upper bound on FirstSeen
+	Closed      bool      // also match redriven, purged and replaced dead letters
 }
 
-// IsZero reports whether all open letters pass.
+// IsZero reports whether the filter matches all open dead letters.
 func (f *Filter) IsZero() bool {
 	return len(f.IDs) == 0 && f.Topic+f.Operator+f.Reason+f.Error+f.Correlation == "" && f.Since.IsZero() && f.Until.IsZero()
 }
 
-// Match reports whether a letter passes.
+// Match reports whether l satisfies the filter.
 func (f *Filter) Match(l *Letter) bool {
 	origin := ""
 	if l.Origin != nil {

@@ -20,9 +20,9 @@ func FuzzDeadLetter(f *testing.F) {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 		}
 		require.NotEmpty(t, parse(r).Origin.String())
-		counts := tally{known: 3, more: 5}
+		counts := tally{lastTracked: 3, untracked: 5}
 		counts.read(r)
-		require.True(t, 0 <= counts.more && counts.more <= 6, "%d open dead letters", counts.more)
+		require.True(t, 0 <= counts.untracked && counts.untracked <= 6, "%d open dead letters", counts.untracked)
 	},
 		[]byte(flow.HeaderTopic+"=in\n"+flow.HeaderOffset+"=7\n"+flow.HeaderTime+"=-1\n"+flow.HeaderAttempts+"=2"),
 		[]byte(markHeader+"=purged\n"+offsetsHeader+"=3,5-9223372036854775807"))

@@ -1,10 +1,8 @@
-// Package dlq reads dead-letter topics and acts on what is in them: it edits,
-// redrives and purges dead letters, each in a transaction, so that nothing is
-// done twice however often it is asked for or interrupted.
+// Package dlq reads, edits, redrives and purges dead letters. Changes are transactional, so a repeated or interrupted
+// command never applies one twice.
 //
-// A dead-letter topic holds letters and marks. A mark closes letters that stand
-// before it in its partition: it says that they were redriven, purged, or
-// replaced by an edited one. What is not closed is open.
+// A dead-letter topic contains dead letters and marks. A mark is a record that closes earlier dead letters in its
+// partition as redriven, purged or replaced. A dead letter without a mark is open.
 package dlq
 
 import (
@@ -23,39 +21,39 @@ const CorrelationHeader = flow.CorrelationHeader
 
 // Headers that this package adds.
 const (
-	markHeader    = flow.HeaderPrefix + "mark"    // of a mark: what happened
-	offsetsHeader = flow.HeaderPrefix + "offsets" // of a mark: what it closes, as "3,7-9"
-	editedHeader  = flow.HeaderPrefix + "edited"  // of a letter: when it was edited, ms
+	markHeader    = flow.HeaderPrefix + "mark"    // on a mark: the status
+	offsetsHeader = flow.HeaderPrefix + "offsets" // on a mark: the closed offsets, such as "3,7-9"
+	editedHeader  = flow.HeaderPrefix + "edited"  // on a dead letter: edit time in Unix ms
 )
 
-// What happened to closed letters.
+// Statuses of closed dead letters.
 const (
 	Redriven = "redriven"
 	Purged   = "purged"
 	Replaced = "replaced"
 )
 
-// An ID is where a letter stands in its topic.
+// ID is the partition and offset of a dead letter.
 type ID struct {
 	Partition int32
 	Offset    int64
 }
 
-// String is the ID as users write it: 0:17.
+// String formats the ID as partition:offset, such as 0:17.
 func (id ID) String() string { return fmt.Sprintf("%d:%d", id.Partition, id.Offset) }
 
-// ParseID reads what String wrote.
+// ParseID parses an ID in the form partition:offset.
 func ParseID(text string) (ID, error) {
 	p, o, ok := strings.Cut(text, ":")
 	partition, perr := strconv.ParseInt(p, 10, 32)
 	offset, oerr := strconv.ParseInt(o, 10, 64)
 	if !ok || perr != nil || oerr != nil || partition < 0 || offset < 0 {
-		return ID{}, fmt.Errorf("%q is not the id of a dead letter, which is partition:offset, as 0:17", text)
+		return ID{}, fmt.Errorf("invalid dead letter ID %q: expected partition:offset, such as 0:17", text)
 	}
 	return ID{int32(partition), offset}, nil
 }
 
-// A Letter is a dead letter.
+// Letter is a dead letter: a failed record and the details of its failure.
 type Letter struct {
 	ID        ID
 	App       string
@@ -66,21 +64,20 @@ type Letter struct {
 	Window    string
 	Attempts  int
 	FirstSeen time.Time
-	Edited    time.Time // zero if it was not
+	Edited    time.Time // zero if never edited
 	Status    string    // empty while it is open
-	// Origin is where the record came from; nil for a result, which came from no
-	// topic.
+	// Origin is the source position of the record. It is nil if an operator computed the record.
 	Origin *Origin
-	// First is where the record stood first, if it was redriven before; else it is empty.
+	// First is the original position of a record that has been redriven before, and otherwise empty.
 	First string
-	// Route is the value of flow.HeaderRoute; it is empty if the letter has none.
+	// Route is the value of flow.HeaderRoute, or empty.
 	Route string
 
 	Key, Value []byte
-	Headers    []kgo.RecordHeader // of the record itself
+	Headers    []kgo.RecordHeader // the original record's headers
 }
 
-// An Origin is a record's place and time.
+// Origin is the topic, partition, offset and timestamp of a source record.
 type Origin struct {
 	Topic     string
 	Partition int32
@@ -88,7 +85,7 @@ type Origin struct {
 	Time      time.Time
 }
 
-// String says it as messages do.
+// String formats the origin for messages. It accepts a nil receiver.
 func (o *Origin) String() string {
 	if o == nil {
 		return "a result"
@@ -106,8 +103,7 @@ func (l *Letter) Correlation() string {
 	return ""
 }
 
-// parse reads a letter. What is missing or unreadable in its headers is left
-// empty: others may write to the topic too.
+// parse decodes a dead letter. It tolerates missing or invalid headers, because other producers may write to the topic.
 func parse(r *kgo.Record) *Letter {
 	l := &Letter{ID: ID{r.Partition, r.Offset}, Key: r.Key, Value: r.Value, FirstSeen: r.Timestamp}
 	var from Origin

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A StaysError says why a letter cannot be sent back.
+// RedriveError reports why a dead letter cannot be redriven.
 type StaysError struct {
 	ID  ID
 	Why string
@@ -21,22 +21,21 @@ type StaysError struct {
 
 func (e *StaysError) Error() string { return fmt.Sprintf("dead letter %v %s", e.ID, e.Why) }
 
-// Redrive is the record that sends a letter back to where it came from: as it
-// was, and with what is to be known of it should it fail again. It is a
-// *StaysError if that is not possible.
+// Redrive returns the record that sends a dead letter back to its source partition, with headers that preserve its
+// failure history. It returns a *RedriveError if that is impossible.
 func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	if l.Origin == nil {
-		return nil, &StaysError{l.ID, fmt.Sprintf("is a result of operator %s, which came from no topic: there is nowhere to send it",
+		return nil, &StaysError{l.ID, fmt.Sprintf("is a result of operator %s and has no source topic to redrive to",
 			l.Operator)}
 	}
 	to, err := t.catalog.Topic(l.Origin.Topic)
 	switch {
 	case errors.Is(err, flow.ErrNoTopic):
-		return nil, &StaysError{l.ID, fmt.Sprintf("came from topic %s, which does not exist any more", l.Origin.Topic)}
+		return nil, &StaysError{l.ID, fmt.Sprintf("came from topic %s, which no longer exists", l.Origin.Topic)}
 	case err != nil:
 		return nil, err
 	case l.Origin.Partition >= to.Partitions:
-		return nil, &StaysError{l.ID, fmt.Sprintf("came from partition %d of topic %s, which has only %d now",
+		return nil, &StaysError{l.ID, fmt.Sprintf("came from partition %d of topic %s, which now has only %d partitions",
 			l.Origin.Partition, to.Name, to.Partitions)}
 	}
 	first := cmp.Or(l.First, flow.PlaceOf(l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, l.Origin.Time.UnixMilli()))
@@ -49,7 +48,7 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 		kgo.RecordHeader{Key: flow.HeaderAttempts, Value: []byte(strconv.Itoa(l.Attempts))},
 		kgo.RecordHeader{Key: flow.HeaderFirstSeen, Value: []byte(strconv.FormatInt(l.FirstSeen.UnixMilli(), 10))},
 		kgo.RecordHeader{Key: flow.HeaderRedriven, Value: []byte(fmt.Sprintf("%s %v", t.Name, l.ID))},
-		kgo.RecordHeader{Key: flow.HeaderOrigin, Value: []byte(first)}) // the last, where it is looked for
+		kgo.RecordHeader{Key: flow.HeaderOrigin, Value: []byte(first)}) // readers expect this header last
 	r := &kgo.Record{
 		Topic: l.Origin.Topic, Partition: l.Origin.Partition, Key: l.Key, Value: l.Value, Headers: headers, Timestamp: l.Origin.Time,
 	}
@@ -59,7 +58,7 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	return r, nil
 }
 
-// Takes returns an error if its topic would refuse a letter.
+// CheckLimits returns an error if the record exceeds the limits of the dead-letter topic.
 func (a *Actor) Takes(letter *kgo.Record) error {
 	t, err := a.catalog.Topic(a.Name)
 	if err != nil {

@@ -14,34 +14,33 @@ import (
 	clients "github.com/weirstream/weir/internal/kafka/client"
 )
 
-// A Topic is a dead-letter topic as it is at one moment.
+// Topic is a snapshot of a dead-letter topic's offset ranges and marks.
 type Topic struct {
 	Name string
 
 	client  *kgo.Client
 	admin   *kadm.Client
-	catalog *clients.Catalog // of topics that letters go back to
+	catalog *clients.Catalog // metadata of redrive targets
 	start   map[int32]int64
 	end     map[int32]int64
 	marks   map[int32][]mark // sorted by first offset
 }
 
-// A mark closes letters.
+// mark closes a range of dead letters.
 type mark struct {
 	span
-	why string
+	status string
 }
 
-// quiet is how long reading may come no further before it is given up.
-const quiet = 30 * time.Second
+// pollTimeout is how long a read may make no progress before it fails.
+const pollTimeout = 30 * time.Second
 
-// Open looks at a dead-letter topic: what is committed in it now, and what of it
-// is closed. It reads the whole topic once, and keeps the marks.
+// Open reads the committed records of a dead-letter topic once and returns a snapshot of its marks.
 func Open(ctx context.Context, client *kgo.Client, name string) (*Topic, error) {
 	return openWith(ctx, client, clients.NewCatalog(kadm.NewClient(client)), name)
 }
 
-// openWith is Open with a catalog that others ask too.
+// openWith is like Open but uses a shared catalog.
 func openWith(ctx context.Context, client *kgo.Client, catalog *clients.Catalog, name string) (*Topic, error) {
 	t := &Topic{Name: name, client: client, admin: kadm.NewClient(client), catalog: catalog, marks: map[int32][]mark{}}
 	var err error
@@ -49,10 +48,10 @@ func openWith(ctx context.Context, client *kgo.Client, catalog *clients.Catalog,
 		return nil, err
 	}
 	err = t.read(ctx, func(r *kgo.Record) error {
-		if why, ok := header(r, markHeader); ok {
+		if status, ok := header(r, markHeader); ok {
 			list, _ := header(r, offsetsHeader)
 			for _, s := range parseRanges(list) {
-				t.marks[r.Partition] = append(t.marks[r.Partition], mark{s, why})
+				t.marks[r.Partition] = append(t.marks[r.Partition], mark{s, status})
 			}
 		}
 		return nil
@@ -63,7 +62,7 @@ func openWith(ctx context.Context, client *kgo.Client, catalog *clients.Catalog,
 	return t, err
 }
 
-// bounds asks where each partition begins, and how far it is committed.
+// bounds returns the log start offset and last stable offset of each partition.
 func (t *Topic) bounds(ctx context.Context) (start, end map[int32]int64, err error) {
 	starts, err := t.admin.ListStartOffsets(ctx, t.Name)
 	if err == nil {
@@ -90,11 +89,11 @@ func offsets(listed map[int32]kadm.ListedOffset) map[int32]int64 {
 	return out
 }
 
-// Holds reports whether a letter was there when the topic was opened.
+// Holds reports whether id was below its partition's last stable offset when the topic was opened.
 func (t *Topic) Holds(id ID) bool { return id.Offset < t.end[id.Partition] }
 
-// status says what happened to a letter, empty if it is open. A letter is closed
-// by at most one mark: whoever marks has seen all marks before.
+// status returns the status of a dead letter, or "" if it is open. Marks never overlap, because each Actor has read all
+// earlier ones.
 func (t *Topic) status(id ID) string {
 	list := t.marks[id.Partition]
 	i, found := slices.BinarySearchFunc(list, id.Offset, func(m mark, offset int64) int { return int(min(max(m.from-offset, -1), 1)) })
@@ -102,13 +101,12 @@ func (t *Topic) status(id ID) string {
 		i--
 	}
 	if i >= 0 && list[i].from <= id.Offset && id.Offset <= list[i].to {
-		return list[i].why
+		return list[i].status
 	}
 	return ""
 }
 
-// Each calls f with every letter, in the order of each partition, the closed
-// ones too, until f returns an error.
+// Each calls f for every open or closed dead letter, in offset order per partition, until f returns an error.
 func (t *Topic) Each(ctx context.Context, f func(*Letter) error) error {
 	return t.read(ctx, func(r *kgo.Record) error {
 		if _, isMark := header(r, markHeader); isMark {
@@ -120,10 +118,10 @@ func (t *Topic) Each(ctx context.Context, f func(*Letter) error) error {
 	})
 }
 
-// ErrStop ends Each without an error.
+// ErrStop can be returned by the callback of Each to stop the iteration without an error.
 var ErrStop = errors.New("stop")
 
-// Find returns the letter of that id.
+// Find returns the dead letter with the given ID.
 func (t *Topic) Find(ctx context.Context, id ID) (found *Letter, err error) {
 	err = t.Each(ctx, func(l *Letter) error {
 		if l.ID == id {
@@ -158,7 +156,7 @@ func (t *Topic) read(ctx context.Context, f func(*kgo.Record) error) error {
 	}
 	defer reader.Close()
 	for len(left) > 0 {
-		pctx, cancel := context.WithTimeout(ctx, quiet)
+		pctx, cancel := context.WithTimeout(ctx, pollTimeout)
 		fetches := reader.PollRecords(pctx, 10_000)
 		cancel()
 		if err := fetches.Err(); err != nil {

@@ -11,29 +11,29 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// take lets a table take what was fetched of a partition. A record whose serde fails for a while waits, and all that is
-// behind it; what is before it can be looked up.
-func (r *Reader) take(ctx context.Context, t *Table, p kgo.FetchPartition) error {
-	var trouble flow.Trouble
+// applyWithRetry applies a fetched partition to a table, retrying transient serde errors. Records before the failing
+// one are flushed, so lookups see them in the meantime.
+func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartition) error {
+	var retry flow.Trouble
 	defer func() {
-		if trouble.Err != nil {
-			r.away(nil)
+		if retry.Err != nil {
+			r.reportBlocked(nil)
 		}
 	}()
 	for {
 		err := t.Take(p.Partition, p.Records, p.LastStableOffset)
 		if !flow.Passes(err) {
-			if trouble.Err != nil && err == nil {
-				r.Log.Info("the serde works again", "table", t.Node.Name)
+			if retry.Err != nil && err == nil {
+				r.Log.Info("global table serde recovered", "table", t.Node.Name)
 			}
 			return err
 		}
 		now := time.Now().UnixMilli()
-		wait, say := trouble.Again(err, now)
-		if say {
-			r.Log.Warn("a serde fails for now: its record waits, and is tried again", "table", t.Node.Name, "error", err)
+		wait, shouldLog := retry.Again(err, now)
+		if shouldLog {
+			r.Log.Warn("transient serde error in a global table; retrying the record", "table", t.Node.Name, "error", err)
 		}
-		r.away(fmt.Errorf("a serde of global table %s to work again: %w", t.Node.Name, err))
+		r.reportBlocked(fmt.Errorf("a serde of global table %s to recover: %w", t.Node.Name, err))
 		if err := t.Flush(now); err != nil {
 			return err
 		}
@@ -44,7 +44,7 @@ func (r *Reader) take(ctx context.Context, t *Table, p kgo.FetchPartition) error
 	}
 }
 
-func (r *Reader) away(why error) {
+func (r *Reader) reportBlocked(why error) {
 	if r.Away != nil {
 		r.Away(why)
 	}

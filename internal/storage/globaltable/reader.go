@@ -15,37 +15,38 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// A Reader reads the topics of an instance's tables, with one client. Load, and then Follow, are called by one goroutine.
+// Reader consumes the topics of all of an instance's global tables with one client. A single goroutine calls Load and
+// then Follow.
 type Reader struct {
 	Tables  []*Table
-	Options []kgo.Opt // of the client
+	Options []kgo.Opt // Kafka client options
 	Admin   *kadm.Client
 	Log     *slog.Logger
-	Waits   func(doing string) // told what Load waits for
-	Count   func(t *Table)     // called after each look at what has come
-	Lost    func(topic string) // told of topics that have lost what was read, unless it is nil
-	Away    func(why error)    // told what serde Load and Follow wait for to work again, and nil when it does, unless it is nil
-	Look    time.Duration      // how often Follow looks whether a topic is still the same and has more partitions; lookEvery unless set
+	Waits   func(doing string) // receives a status text while Load is waiting
+	Count   func(t *Table)     // called after each poll, to update metrics
+	Lost    func(topic string) // optional; called when log truncation is detected
+	Away    func(why error)    // optional; called with a transient serde error, and with nil on recovery
+	Look    time.Duration      // interval of checks for recreated topics and new partitions; 0 for the default
 
 	client *kgo.Client
 }
 
-const lookEvery = 30 * time.Second
+const defaultCheckInterval = 30 * time.Second
 
-// errCut says that the head of a topic was deleted while it was read.
-var errCut = errors.New("records were deleted before they were read")
+// errStartAdvanced means that the log start offset moved past the read position.
+var errStartAdvanced = errors.New("records were deleted before they were read")
 
-// errLost says that a topic lost records that had been read.
-var errLost = errors.New("records that were read are gone from the topic")
+// errTruncated means that log truncation removed records that had been read.
+var errTruncated = errors.New("log truncation removed records that were already read")
 
-// Load returns when every table holds what its topic held when it was called.
+// Load blocks until every table has caught up with the current end of its topic.
 func (r *Reader) Load(ctx context.Context) error {
 	for {
 		err := r.load(ctx)
-		if !errors.Is(err, errCut) && !errors.Is(err, errLost) {
+		if !errors.Is(err, errStartAdvanced) && !errors.Is(err, errTruncated) {
 			return err
 		}
-		r.Log.Warn("a global table is read anew", "because", err)
+		r.Log.Warn("reloading a global table", "because", err)
 	}
 }
 
@@ -73,7 +74,7 @@ func (r *Reader) load(ctx context.Context) error {
 			r.lost(t.Node.Topic)
 		}
 		if why != "" {
-			r.Log.Log(ctx, level, "the rows of a global table are of no use any more: its topic is read anew", "table", t.Node.Name, "because", why)
+			r.Log.Log(ctx, level, "local state of a global table is unusable; reloading it from its topic", "table", t.Node.Name, "because", why)
 		}
 		behind[t] = t.Lag()
 		from[t.Node.Topic] = map[int32]kgo.Offset{}
@@ -88,19 +89,19 @@ func (r *Reader) load(ctx context.Context) error {
 	r.client, err = kgo.NewClient(append(append([]kgo.Opt{}, r.Options...), kgo.ConsumePartitions(from),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 	if err != nil {
-		return fmt.Errorf("cannot make a Kafka client: %w", err)
+		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
 	began, progress := time.Now(), time.Now()
-	for left := r.left(); left > 0; {
+	for left := r.remaining(); left > 0; {
 		if err := r.poll(ctx, time.Second); err != nil {
 			return err
 		}
-		now := r.left()
+		now := r.remaining()
 		if now != left {
 			left, progress = now, time.Now()
 		} else if waited := time.Since(progress); waited > 10*time.Second {
 			progress = time.Now()
-			r.Log.Warn("reading global tables waits, perhaps for a transaction to end that is open in a topic", "records_left", left)
+			r.Log.Warn("global table loading is stalled, possibly by an open transaction in a source topic", "records_left", left)
 		}
 	}
 	for _, t := range r.Tables {
@@ -108,7 +109,7 @@ func (r *Reader) load(ctx context.Context) error {
 			return err
 		}
 		r.Count(t)
-		r.Log.Info("global table is complete", "table", t.Node.Name, "rows", t.Rows(), "offsets_read", behind[t],
+		r.Log.Info("global table loaded", "table", t.Node.Name, "rows", t.Rows(), "offsets_read", behind[t],
 			"took", time.Since(began).Round(time.Millisecond))
 	}
 	return nil
@@ -120,8 +121,8 @@ func (r *Reader) lost(topic string) {
 	}
 }
 
-// left is how much Load has still to read.
-func (r *Reader) left() (sum int64) {
+// remaining returns the number of offsets that Load has yet to read.
+func (r *Reader) remaining() (sum int64) {
 	for _, t := range r.Tables {
 		if lag := t.Lag(); lag > 0 {
 			sum += lag
@@ -133,14 +134,14 @@ func (r *Reader) left() (sum int64) {
 
 // Follow keeps the tables up to date until ctx ends.
 func (r *Reader) Follow(ctx context.Context) error {
-	every := cmp.Or(r.Look, lookEvery)
+	every := cmp.Or(r.Look, defaultCheckInterval)
 	looked := time.Now()
 	for ctx.Err() == nil {
 		if err := r.poll(ctx, every); err != nil && ctx.Err() == nil {
 			return err
 		}
 		if time.Since(looked) >= every {
-			if err := r.look(ctx); err != nil && ctx.Err() == nil {
+			if err := r.checkTopics(ctx); err != nil && ctx.Err() == nil {
 				return err
 			}
 			looked = time.Now()
@@ -149,7 +150,7 @@ func (r *Reader) Follow(ctx context.Context) error {
 	return nil
 }
 
-// Close gives the client back.
+// Close closes the Kafka client.
 func (r *Reader) Close() {
 	if r.client != nil {
 		r.client.Close()
@@ -157,9 +158,9 @@ func (r *Reader) Close() {
 	}
 }
 
-// poll takes what comes within a while.
-func (r *Reader) poll(ctx context.Context, patience time.Duration) error {
-	pctx, cancel := context.WithTimeout(ctx, patience)
+// poll waits up to timeout for records and applies them.
+func (r *Reader) poll(ctx context.Context, timeout time.Duration) error {
+	pctx, cancel := context.WithTimeout(ctx, timeout)
 	fetches := r.client.PollFetches(pctx)
 	cancel()
 	if err := ctx.Err(); err != nil {
@@ -176,7 +177,7 @@ func (r *Reader) poll(ctx context.Context, patience time.Duration) error {
 			}
 			topic.EachPartition(func(p kgo.FetchPartition) {
 				if err == nil {
-					err = r.take(ctx, t, p)
+					err = r.applyWithRetry(ctx, t, p)
 				}
 			})
 		})
@@ -191,23 +192,22 @@ func (r *Reader) poll(ctx context.Context, patience time.Duration) error {
 	return nil
 }
 
-// fetchErrors tells errors that pass from those that do not.
+// fetchErrors logs transient fetch errors and returns the first fatal one.
 func (r *Reader) fetchErrors(fetches kgo.Fetches) (fatal error) {
 	fetches.EachError(func(topic string, partition int32, err error) {
 		var lost *kgo.ErrDataLoss
 		switch {
 		case fatal != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; when the app starts again, the topic is read anew",
-				topic, partition, errCut)
+			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table",
+				topic, partition, errStartAdvanced)
 		case errors.As(err, &lost):
-			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; when the app starts again, the topic is read anew: %w",
-				topic, partition, errLost, err)
-		case errors.Is(err, kgo.ErrMaxDecompress): // nothing more is fetched of the partition
-			fatal = fmt.Errorf("global table of topic %s, partition %d: let the client take more with kgo.MaxDecompressBatchBytes in "+
-				"Config.Client: %w", topic, partition, err)
+			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table: %w",
+				topic, partition, errTruncated, err)
+		case errors.Is(err, kgo.ErrMaxDecompress): // franz-go stops fetching the partition
+			fatal = fmt.Errorf("global table of topic %s, partition %d: raise kgo.MaxDecompressBatchBytes in Config.Client: %w", topic, partition, err)
 		default:
-			r.Log.Warn("cannot fetch for a global table for now", "topic", topic, "partition", partition, "error", err)
+			r.Log.Warn("global table fetch failed; retrying", "topic", topic, "partition", partition, "error", err)
 		}
 	})
 	return fatal

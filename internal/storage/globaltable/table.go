@@ -1,5 +1,5 @@
-// Package globaltable keeps the tables that every instance reads whole: each topic is read once, into rows that all tasks of
-// the instance look up.
+// Package globaltable maintains global tables. Each instance consumes all partitions of a table's topic into one local
+// store, which all of its tasks share for lookups.
 package globaltable
 
 import (
@@ -15,33 +15,33 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Table is a global table, and how far its topic has been read. It is used by one goroutine; Rows and Lag may be asked
-// by others, and tasks look into it at the same time.
+// Table is a global table and its read position. One goroutine updates it; Rows, Lag and lookups are safe for
+// concurrent use.
 type Table struct {
 	Node *graph.Node
 	flow.Global
 
-	ctx     flow.Context
-	extent  state.Extent
-	ends    map[int32]int64 // where partitions end, as far as known
-	changes []state.Change  // not written yet
-	moved   bool            // there is something to write
-	shown   bool            // others may ask for the rows: they were whole once
-	read    int64           // records since TakeRead
-	lag     atomic.Int64
+	ctx       flow.Context
+	extent    state.Extent
+	ends      map[int32]int64 // last known end offset by partition
+	changes   []state.Change  // not written yet
+	dirty     bool            // rows or position have changed since the last write
+	queryable bool            // has caught up once, so interactive queries are allowed
+	read      int64           // records since TakeCounts
+	lag       atomic.Int64
 }
 
-// A Topic is what there is to be read.
+// Topic describes the current state of a global table's topic.
 type Topic struct {
-	ID     string        // its own, which another topic of that name does not have
-	Starts []int64       // by partition
-	Ends   []int64       // high watermarks: what is in an open transaction now may matter
-	Parted kadm.Offsets  // where the log is not what was read any more: see client.Parted
-	Keeps  time.Duration // how long tombstones are there at least
+	ID     string        // topic ID, which changes if the topic is recreated
+	Starts []int64       // log start offsets by partition
+	Ends   []int64       // high watermarks, since open transactions may still commit
+	Parted kadm.Offsets  // divergence offsets; see client.FindTruncated
+	Keeps  time.Duration // delete.retention.ms
 }
 
-// Open opens the table of a node, with the rows that the state directory has of it. names are those of all nodes, and
-// bytes the memory for decoded rows.
+// Open opens the global table of node n with its existing local rows. names lists the names of all nodes, and bytes is
+// the size of the decoded-row cache.
 func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, error) {
 	rows, extent, err := db.OpenGlobal(n.Topic)
 	if err != nil {
@@ -52,57 +52,57 @@ func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, err
 	return t, nil
 }
 
-// Begin readies the table to be read up to where its topic ends now. If the rows that it has are of no use, it starts
-// anew, and why says so. No task may look into the table yet.
-func (t *Table) Begin(topic Topic, now int64) (why string, err error) {
+// Begin prepares the table to catch up with topic. If the local rows are unusable, it clears them and returns the
+// reason. It must be called before any lookups.
+func (t *Table) Begin(topic Topic, now int64) (reason string, err error) {
 	from := fmt.Sprintf("%s %s %s", topic.ID, t.Node.Key, t.Node.Value)
 	if t.extent.From != "" {
-		why = t.useless(topic, from, now)
+		reason = t.reloadReason(topic, from, now)
 	}
-	if t.extent.From == "" || why != "" {
-		t.shown = false
+	if t.extent.From == "" || reason != "" {
+		t.queryable = false
 		if err := t.Clear(); err != nil {
-			return why, err
+			return reason, err
 		}
 		t.extent = state.Extent{From: from, Next: map[int32]int64{}, Epochs: map[int32]int32{}, Whole: now}
 	}
-	if t.extent.Epochs == nil { // as earlier versions wrote it
+	if t.extent.Epochs == nil { // absent in state written by older versions
 		t.extent.Epochs = map[int32]int32{}
 	}
-	t.moved, t.changes = true, nil
+	t.dirty, t.changes = true, nil
 	for p, end := range topic.Ends {
 		if _, ok := t.extent.Next[int32(p)]; !ok {
 			t.extent.Next[int32(p)] = topic.Starts[p]
 		}
 		t.ends[int32(p)] = end
 	}
-	t.measure()
-	return why, nil
+	t.updateLag()
+	return reason, nil
 }
 
-// useless says why rows that were read before cannot be brought up to date; it is empty if they can.
-func (t *Table) useless(topic Topic, from string, now int64) string {
+// reloadReason returns why the local rows cannot be updated incrementally, or "" if they can.
+func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 	if t.extent.From != from {
-		return "they were read from another topic of that name, or with other serdes"
+		return "the topic was recreated or the serdes changed"
 	}
 	for p, next := range t.extent.Next {
-		at, parted := topic.Parted.Lookup(t.Node.Topic, p)
+		at, truncated := topic.Parted.Lookup(t.Node.Topic, p)
 		switch age := now - t.extent.Whole; {
-		case parted:
-			return fmt.Sprintf("partition %d has lost records that were read: it was read to offset %d, and has been another log since offset %d",
+		case truncated:
+			return fmt.Sprintf("partition %d was truncated: it was read to offset %d, but diverges at offset %d",
 				p, next, at.At)
 		case int(p) >= len(topic.Ends) || next > topic.Ends[p]:
 			return fmt.Sprintf("partition %d has lost records", p)
 		case next < topic.Starts[p]:
 			return fmt.Sprintf("records of partition %d were deleted before they were read", p)
 		case next < topic.Ends[p] && age > topic.Keeps.Milliseconds()/2:
-			return fmt.Sprintf("they are %v old, and tombstones may have gone since", (time.Duration(age) * time.Millisecond).Round(time.Second))
+			return fmt.Sprintf("the local state is %v old, so tombstones may have expired", (time.Duration(age) * time.Millisecond).Round(time.Second))
 		}
 	}
 	return ""
 }
 
-// readTo is how far the topic was read.
+// readTo returns the read position and leader epoch of each partition.
 func (t *Table) readTo() kadm.Offsets {
 	o := kadm.Offsets{}
 	for p, next := range t.extent.Next {
@@ -113,25 +113,25 @@ func (t *Table) readTo() kadm.Offsets {
 	return o
 }
 
-// Next is the offset of the next record to read, by partition. It must not be changed.
+// Next returns the next offset to read for each partition. The caller must not modify the map.
 func (t *Table) Next() map[int32]int64 { return t.extent.Next }
 
-// writeChanges is how many changes are written at a time.
-const writeChanges = 2000
+// batchSize is the number of changes per write.
+const batchSize = 2000
 
-// Take takes records of a partition. Those that it has are ignored: after an error that passes, it may be given the same again.
-// end is where the partition ends, as far as known.
+// Take applies records from a partition whose last known end offset is end. It skips records already applied, so a
+// batch can be retried after a transient error.
 func (t *Table) Take(partition int32, recs []*kgo.Record, end int64) error {
-	defer t.reached(partition, end) // also after an error: a table that waits is not whole
+	defer t.updateEnd(partition, end) // also on error, so that a blocked table shows lag
 	for _, r := range recs {
 		if r.Offset < t.extent.Next[partition] {
 			continue
 		}
-		if err := t.take(r); err != nil {
+		if err := t.apply(r); err != nil {
 			return err
 		}
-		t.extent.Next[partition], t.extent.Epochs[partition], t.moved = r.Offset+1, r.LeaderEpoch, true
-		if len(t.changes) >= writeChanges {
+		t.extent.Next[partition], t.extent.Epochs[partition], t.dirty = r.Offset+1, r.LeaderEpoch, true
+		if len(t.changes) >= batchSize {
 			if err := t.write(); err != nil {
 				return err
 			}
@@ -140,14 +140,14 @@ func (t *Table) Take(partition int32, recs []*kgo.Record, end int64) error {
 	return nil
 }
 
-// reached notes how far a partition was read, and where it ends.
-func (t *Table) reached(partition int32, end int64) {
+// updateEnd records a partition's end offset and recomputes the lag.
+func (t *Table) updateEnd(partition int32, end int64) {
 	t.ends[partition] = max(t.ends[partition], end, t.extent.Next[partition])
-	t.measure()
+	t.updateLag()
 }
 
-func (t *Table) take(r *kgo.Record) error {
-	if r.Attrs.IsControl() { // the end of somebody's transaction
+func (t *Table) apply(r *kgo.Record) error {
+	if r.Attrs.IsControl() { // transaction marker
 		return nil
 	}
 	change, ok := t.Change(&t.ctx, r)
@@ -162,24 +162,25 @@ func (t *Table) take(r *kgo.Record) error {
 	return nil
 }
 
-// renew is how often it is noted that there is nothing to read, ms: rows are as old as that note.
-const renew = 600_000
+// refreshMillis is how often an idle table persists that it is caught up. That timestamp determines the age of the
+// local state.
+const refreshMillis = 600_000
 
-// Flush lets tasks see what was taken. Who asks for state sees the table once it is whole.
+// Flush makes applied records visible to tasks. Interactive queries see the table once it has caught up.
 func (t *Table) Flush(now int64) error {
 	err := t.flush(now)
-	if err == nil && !t.shown && t.Lag() == 0 {
-		t.shown = true
+	if err == nil && !t.queryable && t.Lag() == 0 {
+		t.queryable = true
 		t.Show(t.extent)
 	}
 	return err
 }
 
 func (t *Table) flush(now int64) error {
-	if t.Lag() == 0 && (t.moved || now-t.extent.Whole > renew) {
-		t.extent.Whole, t.moved = now, true
+	if t.Lag() == 0 && (t.dirty || now-t.extent.Whole > refreshMillis) {
+		t.extent.Whole, t.dirty = now, true
 	}
-	if !t.moved {
+	if !t.dirty {
 		return nil
 	}
 	return t.write()
@@ -188,14 +189,14 @@ func (t *Table) flush(now int64) error {
 func (t *Table) write() error {
 	err := t.Write(t.changes, t.extent)
 	clear(t.changes)
-	t.changes, t.moved = t.changes[:0], false
+	t.changes, t.dirty = t.changes[:0], false
 	if err != nil {
 		return fmt.Errorf("global table %s: %w", t.Node.Name, err)
 	}
 	return nil
 }
 
-func (t *Table) measure() {
+func (t *Table) updateLag() {
 	lag := int64(0)
 	for p, end := range t.ends {
 		lag += max(end-t.extent.Next[p], 0)
@@ -203,7 +204,7 @@ func (t *Table) measure() {
 	t.lag.Store(lag)
 }
 
-// Lag is how many offsets there are still to read, as far as known.
+// Lag returns the number of offsets between the read positions and the last known end offsets.
 func (t *Table) Lag() int64 { return t.lag.Load() }
 
 // TakeCounts returns how many records were read, and which were dropped, since it was last called.

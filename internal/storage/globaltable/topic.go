@@ -15,23 +15,23 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// topic asks the brokers what there is of a topic.
+// topic fetches the ID, offset ranges and tombstone retention of a topic.
 func (r *Reader) topic(ctx context.Context, name string) (Topic, error) {
 	detail, err := r.detail(ctx, name)
 	if err != nil {
 		return Topic{}, err
 	}
-	t := Topic{ID: detail.ID.String(), Keeps: r.keeps(ctx, name)}
+	t := Topic{ID: detail.ID.String(), Keeps: r.deleteRetention(ctx, name)}
 	starts, serr := r.Admin.ListStartOffsets(ctx, name)
 	ends, eerr := r.Admin.ListEndOffsets(ctx, name)
 	if err := cmp.Or(serr, eerr, starts.Error(), ends.Error()); err != nil {
-		return Topic{}, fmt.Errorf("topic %s: cannot read its bounds: %w", name, err)
+		return Topic{}, fmt.Errorf("topic %s: cannot list start and end offsets: %w", name, err)
 	}
 	for p := range int32(len(detail.Partitions)) {
 		start, ok1 := starts.Lookup(name, p)
 		end, ok2 := ends.Lookup(name, p)
 		if !ok1 || !ok2 {
-			return Topic{}, fmt.Errorf("topic %s, partition %d: cannot read its bounds: %w", name, p, kerr.UnknownTopicOrPartition)
+			return Topic{}, fmt.Errorf("topic %s, partition %d: cannot list start and end offsets: %w", name, p, kerr.UnknownTopicOrPartition)
 		}
 		t.Starts, t.Ends = append(t.Starts, start.Offset), append(t.Ends, end.Offset)
 	}
@@ -52,46 +52,45 @@ func (r *Reader) detail(ctx context.Context, name string) (kadm.TopicDetail, err
 	return details[name], err
 }
 
-// keepsUnlessSaid is how long brokers keep tombstones where nobody has said it.
-const keepsUnlessSaid = 24 * time.Hour
+// defaultDeleteRetention is Kafka's default for delete.retention.ms.
+const defaultDeleteRetention = 24 * time.Hour
 
-// keeps is how long tombstones are there at least. It warns of topics that lose more than those.
-func (r *Reader) keeps(ctx context.Context, name string) time.Duration {
+// deleteRetention returns a topic's tombstone retention. It logs a warning if the topic also deletes live records by
+// age.
+func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration {
 	configs, err := r.Admin.DescribeTopicConfigs(ctx, name)
 	if err != nil {
-		return keepsUnlessSaid // the right to ask may be lacking
+		return defaultDeleteRetention // the DescribeConfigs ACL may be missing
 	}
 	found, err := configs.On(name, nil)
 	if err != nil {
-		r.Log.Warn("the brokers do not let the app read the configuration of a global table's topic: rows are taken for out of date that are "+
-			"older than half a day", "topic", name, "right", "DESCRIBE_CONFIGS", "error", err)
-		return keepsUnlessSaid
+		r.Log.Warn("not authorized to read the configuration of a global table's topic; local state older than 12 hours is treated as stale", "topic", name, "right", "DESCRIBE_CONFIGS", "error", err)
+		return defaultDeleteRetention
 	}
-	said := map[string]string{}
+	values := map[string]string{}
 	for _, kv := range found.Configs {
-		said[kv.Key] = kv.MaybeValue()
+		values[kv.Key] = kv.MaybeValue()
 	}
-	if policy, kept := said["cleanup.policy"], said["retention.ms"]; strings.Contains(policy, "delete") && kept != "-1" {
-		r.Log.Warn("a global table is made of a topic that forgets: an instance that starts later lacks the rows whose records were deleted; "+
-			"set cleanup.policy=compact", "topic", name, "cleanup_policy", policy, "retention_ms", kept)
+	if policy, kept := values["cleanup.policy"], values["retention.ms"]; strings.Contains(policy, "delete") && kept != "-1" {
+		r.Log.Warn("global table topic deletes records by age, so instances that start later will miss rows; set cleanup.policy=compact", "topic", name, "cleanup_policy", policy, "retention_ms", kept)
 	}
-	if ms, err := strconv.ParseInt(said["delete.retention.ms"], 10, 64); err == nil {
+	if ms, err := strconv.ParseInt(values["delete.retention.ms"], 10, 64); err == nil {
 		return time.Duration(ms) * time.Millisecond
 	}
-	return keepsUnlessSaid
+	return defaultDeleteRetention
 }
 
-// look finds out whether the topics are still those that were read, and reads partitions that were added.
-func (r *Reader) look(ctx context.Context) error {
+// checkTopics starts consuming new partitions, and returns an error if a topic was recreated.
+func (r *Reader) checkTopics(ctx context.Context) error {
 	for _, t := range r.Tables {
 		name := t.Node.Topic
 		detail, err := r.detail(ctx, name)
 		if err != nil {
-			r.Log.Warn("cannot ask for the topic of a global table for now", "topic", name, "error", err)
+			r.Log.Warn("cannot fetch metadata for a global table's topic; retrying", "topic", name, "error", err)
 			continue
 		}
 		if !strings.HasPrefix(t.extent.From, detail.ID.String()+" ") {
-			return fmt.Errorf("topic %s of a global table was deleted and made again: start the app again, and it is read anew", name)
+			return fmt.Errorf("topic %s of a global table was deleted and recreated; restart the application to reload the table", name)
 		}
 		added := map[int32]kgo.Offset{}
 		for p := range int32(len(detail.Partitions)) {
@@ -101,7 +100,7 @@ func (r *Reader) look(ctx context.Context) error {
 			}
 		}
 		if len(added) > 0 {
-			r.Log.Info("the topic of a global table has more partitions", "topic", name, "partitions", len(detail.Partitions))
+			r.Log.Info("global table topic has new partitions", "topic", name, "partitions", len(detail.Partitions))
 			r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{name: added})
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Of says what the internal topics of a plan are to hold, by name. tasks is how many
-// tasks each sub-topology has.
+// Of returns the inventory entries that a plan requires, by topic name. tasks holds the task count of each
+// sub-topology.
 func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 	topics := map[string]Topic{}
 	for i, s := range p.Subs {
@@ -33,7 +33,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 			topics[p.ChangelogTopic(n)] = Topic{Format: state.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}
 		}
 		for _, n := range s.Repartitions {
-			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: read(p, s)}
+			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s)}
 			if !p.Varies(s) {
 				t.Writers = tasks[i]
 			}
@@ -46,8 +46,8 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 	return topics
 }
 
-// read lists the topics that a sub-topology reads.
-func read(p *graph.Plan, s *graph.Sub) (names []string) {
+// sourceTopics lists the topics that a sub-topology reads.
+func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
 	for _, n := range s.Sources {
 		names = append(names, p.TopicOf(n))
 	}
@@ -55,91 +55,90 @@ func read(p *graph.Plan, s *graph.Sub) (names []string) {
 	return slices.Compact(names)
 }
 
-// Fit returns the inventory with what a topology's internal topics are to hold, or
-// an error that names those that hold something else. ids are the ids of the topics
-// that exist: what is known of another topic of the same name does not count. Those
-// that do not exist yet are noted, and are to be fitted again once they do.
+// Reconcile returns a copy of the inventory updated with want, and an error that names each incompatible topic. ids
+// holds the IDs of the existing topics; entries recorded under another ID are replaced. Topics that do not exist yet
+// are recorded without an ID and must be reconciled again after creation.
 func (inv *Inventory) Fit(want map[string]Topic, ids map[string]string) (*Inventory, error) {
 	next := inv.clone()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		t, has := want[name], next.Topics[name]
+		t, stored := want[name], next.Topics[name]
 		t.ID = ids[name]
-		if has.ID != "" && t.ID == "" {
-			// It was deleted, or another instance has just created it, and the brokers
-			// do not tell yet: that shows once its id is known.
+		if stored.ID != "" && t.ID == "" {
+			// The topic was either deleted or is too new to be in the metadata. Keep the entry until its ID is known.
 			continue
 		}
-		if has.Role != "" && t.ID != "" && (has.ID == "" || has.ID == t.ID) {
-			if err := t.fits(name, has); err != nil {
+		if stored.Role != "" && t.ID != "" && (stored.ID == "" || stored.ID == t.ID) {
+			if err := t.checkCompatible(name, stored); err != nil {
 				errs = append(errs, err)
 			}
-			t.keep(has)
+			t.carryOver(stored)
 		}
 		next.Topics[name] = t
 	}
 	return next, errors.Join(errs...)
 }
 
-// fits returns how what a topic is to hold differs from what it holds.
-func (t Topic) fits(name string, has Topic) error {
+// checkCompatible returns an error if the topology's use of a topic conflicts with the stored entry.
+func (t Topic) checkCompatible(name string, stored Topic) error {
 	switch {
-	case has.Format > state.Format:
+	case stored.Format > state.Format:
 		return fmt.Errorf("topic %s was written by a newer version of Weir, in format %d, and this one reads formats up to %d: run that "+
-			"version, or reset the application", name, has.Format, state.Format)
-	case t.Role != has.Role:
-		return fmt.Errorf("topic %s is the %s of %s here, and was a %s: give the operator another name, or reset the application", name, t.Role,
-			t.Store, has.Role)
-	case t.Role == DatabaseLog && (t.Key != has.Key || t.Value != has.Value):
-		return fmt.Errorf("the log of the database of %s, topic %s, holds keys as %q and values as %q, and here they are %q and %q: what the "+
-			"database does not have yet would be misread; give the operator another name once the former version has written it all, or reset "+
-			"the application", t.Store, name, has.Key, has.Value, t.Key, t.Value)
+			"version, or reset the application", name, stored.Format, state.Format)
+	case t.Role != stored.Role:
+		return fmt.Errorf("topic %s is now the %s of %s, but was previously a %s; rename the operator or reset the application", name, t.Role,
+			t.Store, stored.Role)
+	case t.Role == DatabaseLog && (t.Key != stored.Key || t.Value != stored.Value):
+		return fmt.Errorf("database sink %s: log topic %s has key and value encodings %q and %q, but the topology uses %q and "+
+			"%q, so unapplied records would be misread; let the previous version drain the topic and rename the "+
+			"operator, or reset the application", t.Store, name, stored.Key, stored.Value, t.Key, t.Value)
 	case t.Role == DatabaseLog:
 		return nil
 	case t.Role == Changelog:
-		if diff := t.descriptor().Mismatch(has.descriptor()); diff != "" {
-			return fmt.Errorf("store %s does not fit its changelog %s: %s; give the operator another name, with which it starts empty, or "+
-				"reset the application", t.Store, name, diff)
+		if diff := t.descriptor().Mismatch(stored.descriptor()); diff != "" {
+			return fmt.Errorf("store %s is incompatible with its changelog %s: %s; rename the operator to start with empty "+
+				"state, or reset the application", t.Store, name, diff)
 		}
 		return nil
-	case t.Key != has.Key || t.Value != has.Value:
-		return fmt.Errorf("repartition topic %s holds keys as %q and values as %q, and here they are %q and %q: what was not read yet "+
-			"would be misread; give the operator another name once the former version has read it all, or reset the application", name, has.Key,
-			has.Value, t.Key, t.Value)
-	case t.Placed != has.Placed:
-		return fmt.Errorf("the keys of repartition topic %s were placed by %s, and are now by %s: their records would not come to where their "+
-			"state is; give the operator and the stores behind it another name, or reset the application", name, placedBy(has.Placed),
-			placedBy(t.Placed))
-	case t.Writers > 0 && t.Writers < has.Writers:
-		return fmt.Errorf("repartition topic %s was written by %d tasks, which read %v, and is now by %d, which read %v: its event time "+
-			"would wait for those that are no more; give the operator another name once the former version has read it all, or reset the "+
-			"application",
-			name, has.Writers, has.From, t.Writers, t.From)
+	case t.Key != stored.Key || t.Value != stored.Value:
+		return fmt.Errorf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
+			"unprocessed records would be misread; let the previous version drain the topic and rename the "+
+			"operator, or reset the application", name, stored.Key,
+			stored.Value, t.Key, t.Value)
+	case t.Placed != stored.Placed:
+		return fmt.Errorf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
+			"would not reach their state; rename the operator and its downstream stores, or reset the application", name, partitionerName(stored.Placed),
+			partitionerName(t.Placed))
+	case t.Writers > 0 && t.Writers < stored.Writers:
+		return fmt.Errorf("repartition topic %s was written by %d tasks reading %v, but is now written by %d reading %v, so "+
+			"its watermark would wait for the removed tasks; let the previous version drain the topic and rename "+
+			"the operator, or reset the application",
+			name, stored.Writers, stored.From, t.Writers, t.From)
 	}
 	return nil
 }
 
-// placedBy describes what places the keys of a topic.
-func placedBy(own string) string {
+// partitionerName describes a partitioner for messages. own is the name of a custom partitioner, or empty.
+func partitionerName(own string) string {
 	if own == "" {
 		return "their hash"
 	}
 	return fmt.Sprintf("the partitioner %q", own)
 }
 
-// keep takes over what is still true of what a topic held before.
-func (t *Topic) keep(has Topic) {
-	t.Unused = has.Unused
-	if t.Role != Changelog || has.Pieces == nil {
+// carryOver copies the fields of the stored entry that outlive a topology change.
+func (t *Topic) carryOver(stored Topic) {
+	t.Unused = stored.Unused
+	if t.Role != Changelog || stored.Pieces == nil {
 		return
 	}
-	pieces := maps.Clone(has.Pieces) // those that were left out keep their rows
+	pieces := maps.Clone(stored.Pieces) // removed state variables still have rows
 	maps.Copy(pieces, t.Pieces)
 	t.Pieces = pieces
 }
 
-// same reports whether two inventories say the same.
-func (inv *Inventory) same(other *Inventory) bool {
+// equal reports whether two inventories have the same content, ignoring write metadata.
+func (inv *Inventory) equal(other *Inventory) bool {
 	return inv != nil && reflect.DeepEqual(inv.Topics, other.Topics) && slices.Equal(inv.Inputs, other.Inputs) &&
 		slices.Equal(inv.Matched, other.Matched) &&
 		(inv.Inputs == nil) == (other.Inputs == nil)

@@ -1,9 +1,8 @@
-// Package inventory keeps, in Kafka, what the internal topics of an app hold: it is
-// compared with the topology at every start, on every machine, so that a changelog
-// is never read or written as something else than it is.
+// Package inventory stores in Kafka the role and encoding of each internal topic of an application. Every instance
+// compares this inventory with its topology at startup, so that an incompatible version never reads or writes a
+// changelog.
 //
-// The inventory is one record in a topic of its own. Instances that start at the
-// same time agree on it by its order in the log: see Log.
+// The inventory is a single record in a dedicated topic. Log resolves concurrent updates.
 package inventory
 
 import (
@@ -18,54 +17,52 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// TopicOf is the name of the topic that holds an app's inventory. Those of stores
-// and repartition topics end otherwise.
+// TopicOf returns the name of an application's inventory topic. Its suffix cannot collide with changelog or repartition
+// topics.
 func TopicOf(app string) string { return app + "-weir-inventory" }
 
-// layout is the version of the record itself. It changes when earlier versions of
-// Weir would misunderstand it.
+// layout is the format version of the inventory record. It increases when older versions would misread the record.
 const layout = 1
 
-// An Inventory says what the internal topics of an app hold.
+// Inventory describes the contents of an application's internal topics.
 type Inventory struct {
 	Layout int              `json:"layout"`
-	Read   int64            `json:"read"`   // how far the log had been read by who wrote this
-	By     string           `json:"by"`     // the writing's own id
+	Read   int64            `json:"read"`   // end offset that the writer had read
+	By     string           `json:"by"`     // unique ID of this write
 	Topics map[string]Topic `json:"topics"` // by name
-	// Inputs are the topics that were read by the last version all of whose tasks have
-	// begun; nil if there was none.
+	// Inputs lists the source topics of the last topology that committed offsets for all its tasks, or is nil if none
+	// has.
 	Inputs []string `json:"inputs"`
-	// Matched are the topics that sources by pattern read, as the group has agreed.
+	// Matched lists the topics that the group has agreed to read through patterns.
 	Matched []string `json:"matched,omitempty"`
 }
 
-// A Topic is an internal topic. Like state.Descriptor, it does not say what may
-// change without harm.
+// Topic describes an internal topic. Like state.Descriptor, it omits properties that can change safely.
 type Topic struct {
-	ID     string `json:"id,omitempty"` // Kafka's; empty if it is about to be created
+	ID     string `json:"id,omitempty"` // Kafka topic ID; empty until the topic is created
 	Format int    `json:"format"`       // see state.Format
 	Role   string `json:"role"`         // Changelog, Repartition or DatabaseLog
 
-	// Of changelogs.
+	// Set for changelogs.
 	Store  string           `json:"store,omitempty"`
 	Kind   string           `json:"kind,omitempty"`
 	Window string           `json:"window,omitempty"`
-	Pieces map[string]Piece `json:"pieces,omitempty"` // all that were ever declared
+	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable ever declared
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
 
-	// Of repartition topics: what their writers read, and how many tasks write; 0 if that
-	// varies, with what patterns match.
+	// Set for repartition topics: the upstream source topics and the number of writing tasks, which is 0 if it depends
+	// on pattern matches.
 	From    []string `json:"from,omitempty"`
 	Writers int32    `json:"writers,omitempty"`
-	Placed  string   `json:"placed,omitempty"` // the name of the program's function that places keys
+	Placed  string   `json:"placed,omitempty"` // name of the custom partitioner, if any
 
-	// Unused is when a version ran first that does not use the topic.
+	// Unused is when a topology that does not use the topic first ran.
 	Unused *time.Time `json:"unused,omitempty"`
 }
 
-// A Piece is one of a processor's.
+// Piece describes a state variable of a processor.
 type Piece struct {
 	Kind     string `json:"kind"`
 	Encoding string `json:"encoding"`
@@ -88,7 +85,7 @@ func (inv *Inventory) clone() *Inventory {
 	return &c
 }
 
-// Match returns the inventory with the topics that sources by pattern read.
+// Match returns a copy of the inventory with Matched set to topics.
 func (inv *Inventory) Match(topics []string) *Inventory {
 	next := inv.clone()
 	next.Matched = slices.Sorted(slices.Values(topics))
@@ -103,8 +100,7 @@ func (inv *Inventory) Names() []string {
 	return slices.Sorted(maps.Keys(inv.Topics))
 }
 
-// Knows reports whether a topic that the app reads was read before. Where that is
-// not known, it is taken for read.
+// Knows reports whether the application has consumed the input topic before. It returns true if no inputs are recorded.
 func (inv *Inventory) Knows(input string) bool {
 	return inv == nil || inv.Inputs == nil || slices.Contains(inv.Inputs, input)
 }
@@ -113,8 +109,8 @@ func (inv *Inventory) Knows(input string) bool {
 func decode(topic string, value []byte) (*Inventory, error) {
 	var inv Inventory
 	if err := json.Unmarshal(value, &inv); err != nil || inv.Layout == 0 {
-		return nil, fmt.Errorf("topic %s holds a record that Weir did not write (%w): the topic is for what the app's internal topics "+
-			"hold, and for nothing else; delete it, and the next start makes it anew", topic, cmp.Or(err, errNoLayout))
+		return nil, fmt.Errorf("topic %s contains a record that Weir did not write (%w); the topic is reserved for metadata "+
+			"about internal topics: delete it, and the next start recreates it", topic, cmp.Or(err, errNoLayout))
 	}
 	if inv.Layout > layout {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (layout %d, this one reads %d): run that version",
@@ -126,9 +122,9 @@ func decode(topic string, value []byte) (*Inventory, error) {
 	return &inv, nil
 }
 
-var errNoLayout = errors.New("it names no layout")
+var errNoLayout = errors.New("missing layout version")
 
-// descriptor is what a changelog holds, as stores describe themselves.
+// descriptor converts a changelog entry to a state store descriptor.
 func (t Topic) descriptor() state.Descriptor {
 	d := state.Descriptor{Name: t.Store, Kind: t.Kind, Window: t.Window, Key: t.Key, Value: t.Value, Pieces: map[string]state.Piece{}}
 	for name, p := range t.Pieces {

@@ -13,28 +13,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A Log is the topic of an inventory. All its records have one key, so that
-// compaction leaves the last.
+// Log reads and writes the inventory topic. All records share one key, so compaction keeps only the last.
 //
-// Instances may write at the same time. The log's order decides: a record counts
-// only if who wrote it had read the one that counted before. Who wrote reads again,
-// and sees what came of it. What does not count may be the last record, and then all
-// that compaction leaves, should its writer die before it has read again, and nobody
-// start for as long as a segment is written to (a week, by default).
+// Updates use optimistic concurrency: a record is valid only if its writer had read the preceding valid record. Each
+// writer reads back the outcome and supersedes its own invalid record. An invalid record can survive compaction only if
+// its writer crashes first and no instance starts before the segment rolls (a week by default).
 type Log struct {
 	Topic   string
-	Options []kgo.Opt // of clients
+	Options []kgo.Opt // Kafka client options
 }
 
 const (
-	patience = 30 * time.Second // for brokers to answer
-	key      = "inventory"
+	requestTimeout = 30 * time.Second // per read or write
+	key            = "inventory"
 )
 
-// Read returns the inventory that counts, nil if there is none yet, and how far the
-// log was read. stale is who wrote the last record, if that does not count.
+// Read returns the latest valid inventory, or nil, and the end offset of the log. If the last record is invalid, stale
+// is its write ID.
 func (l *Log) Read(ctx context.Context) (inv *Inventory, end int64, stale string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	from := map[string]map[int32]kgo.Offset{l.Topic: {0: kgo.NewOffset().AtStart()}}
 	client, err := kgo.NewClient(append(l.Options[:len(l.Options):len(l.Options)], kgo.ConsumePartitions(from), kgo.KeepControlRecords())...)
@@ -46,7 +43,7 @@ func (l *Log) Read(ctx context.Context) (inv *Inventory, end int64, stale string
 	if err != nil || start == end {
 		return nil, end, "", err
 	}
-	at := int64(-1) // of the record that counts
+	at := int64(-1) // offset of the latest valid record
 	for next := start; next < end; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
@@ -72,19 +69,19 @@ func (l *Log) bounds(ctx context.Context, admin *kadm.Client) (start, end int64,
 	starts, serr := admin.ListStartOffsets(ctx, l.Topic)
 	ends, eerr := admin.ListEndOffsets(ctx, l.Topic)
 	if err := errors.Join(serr, eerr); err != nil {
-		return 0, 0, fmt.Errorf("topic %s: cannot read its bounds: %w", l.Topic, err)
+		return 0, 0, fmt.Errorf("topic %s: cannot list start and end offsets: %w", l.Topic, err)
 	}
 	if err := errors.Join(starts.Error(), ends.Error()); err != nil {
-		return 0, 0, fmt.Errorf("topic %s: cannot read its bounds: %w", l.Topic, err)
+		return 0, 0, fmt.Errorf("topic %s: cannot list start and end offsets: %w", l.Topic, err)
 	}
 	first, _ := starts.Lookup(l.Topic, 0)
 	last, _ := ends.Lookup(l.Topic, 0)
 	return first.Offset, last.Offset, nil
 }
 
-// write appends an inventory made of what had been read up to end.
+// write appends an inventory that is based on reading the log up to end.
 func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	inv = inv.clone()
 	inv.Layout, inv.Read, inv.By = layout, end, by
@@ -92,8 +89,7 @@ func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) e
 	if err != nil {
 		return err
 	}
-	// An idempotent producer does not give a record up whose fate is not known, however long brokers are away. To write it
-	// twice does no harm.
+	// An idempotent producer cannot cancel an in-flight record during a broker outage. Duplicates are harmless here.
 	client, err := kgo.NewClient(append(l.Options[:len(l.Options):len(l.Options)], kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.DisableIdempotentWrite())...)
 	if err != nil {
@@ -106,42 +102,39 @@ func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) e
 	return nil
 }
 
-// tries is how often Update begins again since others were quicker: each time one of
-// them has come through.
-const tries = 100
+// maxAttempts bounds the retries of Update. Each conflict means that another writer succeeded.
+const maxAttempts = 100
 
-// Update reads the inventory, hands it to change, which gets nil if there is none, and
-// writes what that returns, until it counts. An error of change leaves it as it is.
-// wrote reports whether what counts was written by this call.
+// Update applies change to the current inventory (nil if there is none) and writes the result, retrying on conflicts.
+// If change fails, the inventory is unchanged. wrote reports whether this call wrote the returned inventory.
 func (l *Log) Update(ctx context.Context, change func(*Inventory) (*Inventory, error)) (inv *Inventory, wrote bool, err error) {
 	by := ""
-	for range tries {
-		has, end, stale, err := l.Read(ctx)
+	for range maxAttempts {
+		current, end, stale, err := l.Read(ctx)
 		if err != nil {
 			return nil, false, err
 		}
-		next, refused := change(has)
-		if refused != nil {
-			next = has
+		next, changeErr := change(current)
+		if changeErr != nil {
+			next = current
 		}
-		// Who finds at first what does not count at the end may be the only one who
-		// can mend it; later on, whoever wrote it does.
-		mend := stale != "" && (by == "" || by == stale)
-		if !mend && (refused != nil || has.same(next)) {
-			return has, has != nil && has.By == by, refused
+		// Supersede a trailing invalid record on the first attempt, since its writer may have crashed. Later, only
+		// supersede our own.
+		repair := stale != "" && (by == "" || by == stale)
+		if !repair && (changeErr != nil || current.equal(next)) {
+			return current, current != nil && current.By == by, changeErr
 		}
 		by = uuid.NewString()
-		if err := l.write(ctx, next, end, by); err != nil && !mistaken(err) {
-			return has, false, errors.Join(refused, err)
+		if err := l.write(ctx, next, end, by); err != nil && !isProducerStateError(err) {
+			return current, false, errors.Join(changeErr, err)
 		}
 	}
-	return nil, false, fmt.Errorf("topic %s: other instances change what it says without end", l.Topic)
+	return nil, false, fmt.Errorf("topic %s: cannot update the inventory: too many conflicting writes by other instances", l.Topic)
 }
 
-// mistaken reports whether a broker does not know the producer, or takes it for
-// another. The next write has one of its own; whether this one was made after all,
-// the log says.
-func mistaken(err error) bool {
+// isProducerStateError reports whether err concerns the producer's ID, epoch or sequence. A retry is safe: it rereads
+// the log and uses a new producer.
+func isProducerStateError(err error) bool {
 	for _, no := range []error{
 		kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerIDMapping,
 		kerr.InvalidTxnState, kerr.TransactionAbortable, kerr.ConcurrentTransactions,

@@ -12,18 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Own are the internal topics of an app that exist.
+// InternalTopics lists the existing internal topics of an application.
 type Own struct {
 	Topics    []string
-	Inventory string // that of its inventory, if there is one
-	// Alike are others that are named like the app's, if it has no inventory: of a
-	// former version of it, or of another app whose name begins the same.
+	Inventory string // name of the inventory topic, if it exists
+	// Alike lists other topics named like internal topics, if there is no inventory. They may belong to an earlier
+	// topology or to another application with the same name prefix.
 	Alike []string
 }
 
-// Find returns the internal topics of an app: those that its topology names, and those
-// that any version of it has made, as far as its inventory knows them. options are
-// those of clients.
+// Find returns the existing internal topics of an application: those in named and those recorded in its inventory.
+// options are Kafka client options.
 func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string, named []string) (*Own, error) {
 	log := &Log{Topic: TopicOf(app), Options: options}
 	all, err := admin.ListTopics(ctx)
@@ -35,22 +34,22 @@ func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string
 	recorded := all.Has(log.Topic)
 	if recorded {
 		inv, _, _, err := log.Read(ctx)
-		if recorded = !errors.Is(err, kerr.UnknownTopicOrPartition); recorded && err != nil { // the list may be a moment old
+		if recorded = !errors.Is(err, kerr.UnknownTopicOrPartition); recorded && err != nil { // the listing may be stale
 			return nil, err
 		}
 		known = append(known, inv.Names()...)
 	}
 	slices.Sort(known)
 	if known = slices.Compact(known); len(known) > 0 {
-		details, err := admin.ListTopics(ctx, known...) // those that may not be seen are not in the list of all
+		details, err := admin.ListTopics(ctx, known...) // the full listing silently omits unauthorized topics
 		if err != nil {
 			return nil, fmt.Errorf("cannot list topics: %w", err)
 		}
 		for _, name := range known {
 			switch d, ok := details[name]; {
 			case !ok, errors.Is(d.Err, kerr.UnknownTopicOrPartition):
-			case d.Err != nil: // it may be there, and not for us to see
-				return nil, fmt.Errorf("cannot look for topic %s: %w", name, d.Err)
+			case d.Err != nil: // the topic may exist but be unauthorized
+				return nil, fmt.Errorf("cannot describe topic %s: %w", name, d.Err)
 			default:
 				own.Topics = append(own.Topics, name)
 			}

@@ -5,14 +5,12 @@ import (
 	"time"
 )
 
-// Run returns the inventory of an app whose topology runs now: inputs are what it reads,
-// nil as long as not all have offsets, want what it uses of internal topics. left
-// are internal topics that it does not use, and the version before it did; back are
-// those that it uses, and the version before it did not. What does not exist any more
-// is forgotten.
+// RecordUsage returns a copy of the inventory updated for the running topology. want holds its internal topics. inputs
+// holds its source topics, or nil until all have committed offsets. unused and reused list the internal topics that
+// this topology stopped and resumed using. Unused topics that no longer exist are removed.
 func (inv *Inventory) Run(
 	want map[string]Topic, inputs []string, exists func(topic string) bool, now time.Time,
-) (next *Inventory, left, back []string) {
+) (next *Inventory, unused, reused []string) {
 	next = inv.clone()
 	if inputs != nil {
 		next.Inputs = slices.Sorted(slices.Values(inputs))
@@ -22,17 +20,17 @@ func (inv *Inventory) Run(
 		_, used := want[name]
 		switch {
 		case used && t.Unused != nil:
-			back = append(back, name)
+			reused = append(reused, name)
 			t.Unused = nil
 		case !used && !exists(name):
 			delete(next.Topics, name)
 			continue
 		case !used && t.Unused == nil:
-			left = append(left, name)
+			unused = append(unused, name)
 			now := now.UTC().Truncate(time.Second)
 			t.Unused = &now
 		}
 		next.Topics[name] = t
 	}
-	return next, left, back
+	return next, unused, reused
 }

@@ -11,32 +11,32 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Follower keeps restored partitions as new as their changelogs, as far as those are committed. One goroutine calls Fetch, which
-// waits; all else is to be called under a lock.
+// Follower applies committed changelog records to restored partitions as they arrive. One goroutine calls Fetch, which
+// blocks. The caller must serialize all other methods with a lock.
 type Follower struct {
 	restorer *Restorer
 	client   *kgo.Client
 	jobs     map[Place]*job
-	gone     map[Place]bool // no jobs any more, or others: the client still reads for them
-	added    map[Place]bool // jobs that the client does not read for yet
+	removed  map[Place]bool // partitions that the client has yet to stop consuming
+	added    map[Place]bool // partitions that the client has yet to start consuming
 }
 
-// A Place is a partition of a changelog.
+// TopicPartition identifies a changelog partition.
 type Place struct {
 	Topic     string
 	Partition int32
 }
 
-// Place is where the store's changes are.
+// TopicPartition returns the store's changelog partition.
 func (s Store) Place() Place { return Place{s.Topic, s.Part.Number()} }
 
-// NewFollower returns a follower of nothing. Close must be called.
+// NewFollower returns a follower with no partitions. The caller must call Close.
 func (r *Restorer) NewFollower() (*Follower, error) {
 	cl, err := r.reader()
-	return &Follower{restorer: r, client: cl, jobs: map[Place]*job{}, gone: map[Place]bool{}, added: map[Place]bool{}}, err
+	return &Follower{restorer: r, client: cl, jobs: map[Place]*job{}, removed: map[Place]bool{}, added: map[Place]bool{}}, err
 }
 
-// Close ends what Fetch waits for.
+// Close closes the Kafka client and unblocks Fetch.
 func (f *Follower) Close() { f.client.Close() }
 
 // Add follows the changelog of a partition that was restored.
@@ -46,14 +46,14 @@ func (f *Follower) Add(s Store) error {
 		return err
 	}
 	if !ok {
-		return fmt.Errorf("store %s, partition %d: it was not restored", s.Part.Name(), s.Part.Number())
+		return fmt.Errorf("store %s, partition %d: cannot follow the changelog before the store is restored", s.Part.Name(), s.Part.Number())
 	}
 	f.jobs[s.Place()] = &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
 	f.added[s.Place()] = true
 	return nil
 }
 
-// Remove follows a changelog no more. Nothing is written to its partition after that.
+// Remove stops following a changelog partition. No further writes reach its store.
 func (f *Follower) Remove(p Place) {
 	if f.jobs[p] == nil {
 		return
@@ -62,15 +62,15 @@ func (f *Follower) Remove(p Place) {
 	if f.added[p] {
 		delete(f.added, p)
 	} else {
-		f.gone[p] = true
+		f.removed[p] = true
 	}
 }
 
-// Next returns what has the client read for the jobs that there are now. It is to be called before each Fetch, by its goroutine and
-// without the lock: the client may wait for a broker.
+// Next returns a function that applies pending Add and Remove calls to the client. The fetching goroutine must run it
+// before each Fetch, without the lock, because it may block on a broker.
 func (f *Follower) Next() func() {
 	gone, added := map[string][]int32{}, map[string]map[int32]kgo.Offset{}
-	for p := range f.gone {
+	for p := range f.removed {
 		gone[p.Topic] = append(gone[p.Topic], p.Partition)
 	}
 	for p := range f.added {
@@ -79,7 +79,7 @@ func (f *Follower) Next() func() {
 		}
 		added[p.Topic][p.Partition] = kgo.NewOffset().At(f.jobs[p].next)
 	}
-	clear(f.gone)
+	clear(f.removed)
 	clear(f.added)
 	return func() {
 		f.client.RemoveConsumePartitions(gone)
@@ -90,13 +90,13 @@ func (f *Follower) Next() func() {
 // Fetch waits for changes, or until ctx ends.
 func (f *Follower) Fetch(ctx context.Context) kgo.Fetches { return f.client.PollFetches(ctx) }
 
-// Take writes what was fetched, and returns how many bytes that was, and why changelogs cannot be followed any further: they are to
-// be removed, and restored.
+// Apply writes fetched records to their stores and returns the byte count. The caller must remove and restore the
+// failed partitions.
 func (f *Follower) Take(fetches kgo.Fetches) (bytes int64, failed map[Place]error) {
 	failed = map[Place]error{}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		place := Place{p.Topic, p.Partition}
-		j := f.jobs[place]
+		tp := Place{p.Topic, p.Partition}
+		j := f.jobs[tp]
 		if j == nil {
 			return // it was removed meanwhile
 		}
@@ -109,15 +109,15 @@ func (f *Follower) Take(fetches kgo.Fetches) (bytes int64, failed map[Place]erro
 			err = partitionError(p.Topic, p.Partition, p.Err)
 		}
 		if err != nil {
-			failed[place] = err
+			failed[tp] = err
 		}
 	})
 	return bytes, failed
 }
 
-// Behind returns how many offsets a changelog is ahead that ended at end when it was asked. If none, the rows are known to be as
-// new as that.
-func (f *Follower) Behind(p Place, end int64, asked time.Time) (int64, error) {
+// Lag returns how many offsets a store is behind end, the changelog's end offset at time asOf. If the lag is 0, it
+// records that the store was current at that time.
+func (f *Follower) Behind(p Place, end int64, asOf time.Time) (int64, error) {
 	j := f.jobs[p]
 	switch {
 	case j == nil:
@@ -125,6 +125,6 @@ func (f *Follower) Behind(p Place, end int64, asked time.Time) (int64, error) {
 	case j.next < end:
 		return end - j.next, nil
 	}
-	j.wall = asked.UnixMilli()
+	j.wall = asOf.UnixMilli()
 	return 0, j.Part.Restore(nil, state.Position{Offset: j.next, Wall: j.wall}, j.Sessions)
 }

@@ -13,19 +13,20 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// ErrLost is returned when a changelog lost its tail while it was read: the next Restore begins anew.
-var ErrLost = errors.New("it lost records meanwhile")
+// ErrTruncated is returned when a changelog is truncated during restoration. The next Restore starts from scratch.
+var ErrLost = errors.New("log was truncated during restoration")
 
-// dropLost clears local rows if the changelog has lost records that they came from: nothing would replace those rows.
-func (r *Restorer) dropLost(ctx context.Context, s Store, start, end int64) error {
+// clearIfTruncated clears the local state if it contains changes that the changelog has lost, since replay would not
+// undo them.
+func (r *Restorer) clearIfTruncated(ctx context.Context, s Store, start, end int64) error {
 	pos, ok, err := s.Part.Position()
 	if err != nil || !ok || pos.Log != s.Log {
 		return err
 	}
-	if lost, err := r.lost(ctx, s, start, end); err != nil || !lost {
+	if lost, err := r.isTruncated(ctx, s, start, end); err != nil || !lost {
 		return err
 	}
-	r.Log.Error("a changelog has lost records that local state came from: the state is rebuilt from what the changelog holds now",
+	r.Log.Error("changelog was truncated and no longer matches local state; rebuilding the state from the changelog",
 		"topic", s.Topic, "partition", s.Part.Number(), "store", s.Part.Name(), "position", pos.Offset, "log_end", end)
 	r.Progress.Rebuilt.Add(1)
 	if r.Progress.Lost != nil {
@@ -34,9 +35,9 @@ func (r *Restorer) dropLost(ctx context.Context, s Store, start, end int64) erro
 	return s.Part.Clear()
 }
 
-// lost reports whether the changelog has lost records that local rows came from: it ends before the last of them, or
-// another record has its place.
-func (r *Restorer) lost(ctx context.Context, s Store, start, end int64) (bool, error) {
+// isTruncated reports whether the last record applied locally is beyond the end of the changelog or was replaced by
+// another producer's.
+func (r *Restorer) isTruncated(ctx context.Context, s Store, start, end int64) (bool, error) {
 	m, err := s.Part.Mark()
 	if err != nil || m.Next == 0 || m.Producer < 0 || m.Next <= start {
 		return false, err
@@ -46,47 +47,47 @@ func (r *Restorer) lost(ctx context.Context, s Store, start, end int64) (bool, e
 	}
 	first, err := r.batchAt(ctx, s, m.Next-1)
 	if err != nil {
-		return false, fmt.Errorf("changelog %s, partition %d, offset %d: cannot read who wrote it: %w", s.Topic, s.Part.Number(), m.Next-1, err)
+		return false, fmt.Errorf("changelog %s, partition %d, offset %d: cannot check for log truncation: %w", s.Topic, s.Part.Number(), m.Next-1, err)
 	}
-	// A record that was compacted away tells nothing: a newer one of its key is there.
+	// A record removed by compaction is no evidence of truncation.
 	return first.covers(m.Next-1) && (first.producer != m.Producer || first.epoch != m.Epoch), nil
 }
 
 // batchAt fetches the header of the batch that an offset belongs to, or that follows it.
-func (r *Restorer) batchAt(ctx context.Context, s Store, offset int64) (header, error) {
+func (r *Restorer) batchAt(ctx context.Context, s Store, offset int64) (batchHeader, error) {
 	details, err := r.Admin.ListTopics(ctx, s.Topic)
 	if err != nil {
-		return header{}, err
+		return batchHeader{}, err
 	}
 	detail := details[s.Topic]
 	p, ok := detail.Partitions[s.Part.Number()]
 	switch {
 	case detail.Err != nil:
-		return header{}, detail.Err
+		return batchHeader{}, detail.Err
 	case !ok:
-		return header{}, kerr.UnknownTopicOrPartition
+		return batchHeader{}, kerr.UnknownTopicOrPartition
 	case p.Err != nil || p.Leader < 0:
-		return header{}, kerr.LeaderNotAvailable
+		return batchHeader{}, kerr.LeaderNotAvailable
 	}
 	req := fetchOne(s, detail, offset)
 	resp, err := req.RequestWith(ctx, r.Client.Broker(int(p.Leader)))
 	if err != nil {
-		return header{}, err
+		return batchHeader{}, err
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		return header{}, err
+		return batchHeader{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return header{}, kerr.UnknownTopicOrPartition
+		return batchHeader{}, kerr.UnknownTopicOrPartition
 	}
 	got := resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
-		return header{}, err
+		return batchHeader{}, err
 	}
 	return readHeader(got.RecordBatches), nil
 }
 
-// fetchOne asks for the one batch, however large, that brokers send where less is asked for.
+// fetchOne builds a request for a single batch. Brokers return the first batch even if it exceeds the 1-byte limit.
 func fetchOne(s Store, detail kadm.TopicDetail, offset int64) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 0, 0, 1
@@ -100,32 +101,32 @@ func fetchOne(s Store, detail kadm.TopicDetail, offset int64) *kmsg.FetchRequest
 	return req
 }
 
-// A header is what a batch of records says of itself.
-type header struct {
+// batchHeader holds selected fields of a record batch header.
+type batchHeader struct {
 	first, last int64
 	producer    int64
 	epoch       int16
 	control     bool // it holds a transaction marker
 }
 
-func (h header) covers(offset int64) bool { return h.first <= offset && offset <= h.last }
+func (h batchHeader) covers(offset int64) bool { return h.first <= offset && offset <= h.last }
 
-// readHeader reads the header of the first batch. Where there is none, it covers nothing.
-func readHeader(b []byte) header {
-	const size, lastDelta, producer = 61, 23, 43 // as the format of batches, version 2, has them
+// readHeader parses the header of the first batch in b. Without one, it returns an empty offset range.
+func readHeader(b []byte) batchHeader {
+	const size, lastDelta, producer = 61, 23, 43 // header size and field offsets in record batch format v2
 	const attributes, controlBit = 21, 0x20
 	if len(b) < size {
-		return header{first: 0, last: -1}
+		return batchHeader{first: 0, last: -1}
 	}
 	first := int64(binary.BigEndian.Uint64(b))
-	return header{
+	return batchHeader{
 		first: first, last: first + int64(binary.BigEndian.Uint32(b[lastDelta:])),
 		producer: int64(binary.BigEndian.Uint64(b[producer:])), epoch: int16(binary.BigEndian.Uint16(b[producer+8:])),
 		control: binary.BigEndian.Uint16(b[attributes:])&controlBit != 0,
 	}
 }
 
-// seen notes the last record that a job has come to.
+// seen records the offset and producer of the last record read, for truncation detection.
 func (j *job) seen(offset, producer int64, epoch int16) {
 	j.Part.Reach(state.Mark{Next: offset + 1, Producer: producer, Epoch: epoch})
 }

@@ -1,4 +1,4 @@
-// Package restore brings the rows in Pebble up to what the changelogs hold.
+// Package restore restores state stores from their changelog topics.
 package restore
 
 import (
@@ -19,54 +19,53 @@ import (
 
 // A Store is one store's partition to restore.
 type Store struct {
-	Topic    string        // its changelog
-	Log      [16]byte      // the id of that topic
-	Keeps    time.Duration // how long it keeps deletions
+	Topic    string        // changelog topic
+	Log      [16]byte      // ID of the changelog topic
+	Keeps    time.Duration // its delete.retention.ms
 	Part     *state.Partition
-	Sessions bool // its rows are sessions
+	Sessions bool // whether it is a session store
 }
 
 // A Restorer restores partitions. It is safe for concurrent use.
 type Restorer struct {
-	Options  []kgo.Opt    // of the clients it makes
-	Client   *kgo.Client  // to ask with
-	Admin    *kadm.Client // the same
+	Options  []kgo.Opt    // options for the restore consumers
+	Client   *kgo.Client  // for single fetch requests
+	Admin    *kadm.Client // for metadata and offsets
 	Log      *slog.Logger
 	Now      func() time.Time
 	Progress *Progress
 
-	BulkFrom  int64 // instead of the constant, unless 0
-	BulkBytes int64 // of changes sorted at a time, for one task
+	BulkFrom  int64 // overrides the BulkFrom constant if not 0
+	BulkBytes int64 // sort buffer size per task
 
-	// Pace is told how many bytes were read, and may wait, unless it is nil.
+	// Pace, if set, is called with the size of each fetch and may block to limit the rate.
 	Pace func(ctx context.Context, bytes int64) error
 }
 
-// Progress counts what restoring has done, over all partitions.
+// Progress holds restoration counters, summed over all partitions.
 type Progress struct {
-	Restores  atomic.Int64 // partitions begun that had something to replay
+	Restores  atomic.Int64 // partitions that needed replay
 	Records   atomic.Int64 // replayed
 	Bytes     atomic.Int64
-	Remaining atomic.Int64 // offsets still to go
-	Rebuilt   atomic.Int64 // partitions whose local rows were too old to be of use
+	Remaining atomic.Int64 // offsets left to replay
+	Rebuilt   atomic.Int64 // partitions whose local state was discarded
 
-	// Replayed is told of records of a store that were replayed, unless it is nil.
+	// Replayed, if set, is called with the number of records replayed into a store.
 	Replayed func(store string, records int64)
-	// Lost is told of changelogs that have lost records, unless it is nil.
+	// Lost, if set, is called when a changelog is found to be truncated.
 	Lost func(topic string)
 }
 
 const (
 	// BatchChanges is how many changes are written to Pebble at a time.
 	BatchChanges = 2000
-	// BulkFrom is from how many offsets on they are sorted into tables instead,
-	// each of which costs a sync of the disk.
+	// BulkFrom is the backlog, in offsets, from which changes are ingested as sstables instead. Each sstable costs an
+	// fsync.
 	BulkFrom = 20_000
 )
 
-// Restore brings the stores of one task up to the ends of their changelogs. It
-// must be called after the committed offsets were read from a stable group: the
-// ends then include all that belongs to them.
+// Restore replays the changelogs of one task's stores to their end. It must be called after reading the committed
+// offsets with RequireStable, so that the changelogs include all changes committed with those offsets.
 func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 	if len(stores) == 0 {
 		return nil
@@ -77,13 +76,13 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 	}
 	starts, err := r.Admin.ListStartOffsets(ctx, names...)
 	if err != nil {
-		return fmt.Errorf("cannot read the starts of changelogs: %w", err)
+		return fmt.Errorf("cannot list changelog start offsets: %w", err)
 	}
 	// The high watermarks, not the last stable offsets: a transaction may still
 	// be open in the log, and its outcome matters.
 	ends, err := r.Admin.ListEndOffsets(ctx, names...)
 	if err != nil {
-		return fmt.Errorf("cannot read the ends of changelogs: %w", err)
+		return fmt.Errorf("cannot list changelog end offsets: %w", err)
 	}
 	var jobs []*job
 	for _, s := range stores {
@@ -94,9 +93,9 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 			err = kerr.UnknownTopicOrPartition
 		}
 		if err != nil {
-			return fmt.Errorf("changelog %s, partition %d: cannot read its bounds: %w", s.Topic, s.Part.Number(), err)
+			return fmt.Errorf("changelog %s, partition %d: cannot list start and end offsets: %w", s.Topic, s.Part.Number(), err)
 		}
-		if err := r.dropLost(ctx, s, start.Offset, end.Offset); err != nil {
+		if err := r.clearIfTruncated(ctx, s, start.Offset, end.Offset); err != nil {
 			return err
 		}
 		if err := r.alignPosition(ctx, s, start.Offset, end.Offset); err != nil {
@@ -125,13 +124,13 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 type job struct {
 	Store
 	next, end int64
-	wall      int64 // ms since the epoch: as of when the rows are, until the end is reached
-	asked     int64 // ms since the epoch: as of when they are then
+	wall      int64 // when the local state was last current, in Unix ms
+	endWall   int64 // replaces wall once end is reached
 	changes   []state.Change
-	bulk      *state.Bulk // instead of changes, where there is much to replay
+	bulk      *state.Bulk // replaces changes for large backlogs
 }
 
-// prepare finds where to begin, after clearing rows that are of no use.
+// prepare determines where replay starts, clearing unusable local state first.
 func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	pos, ok, err := s.Part.Position()
 	if err != nil {
@@ -139,15 +138,15 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	}
 	s.Part.Follow(s.Log)
 	now := r.Now()
-	j := &job{Store: s, next: start, end: end, wall: now.UnixMilli(), asked: now.UnixMilli()}
+	j := &job{Store: s, next: start, end: end, wall: now.UnixMilli(), endWall: now.UnixMilli()}
 	age := now.Sub(time.UnixMilli(pos.Wall))
-	oldest := s.Keeps / 2 // rows that were deleted before might live on
+	oldest := s.Keeps / 2 // older state may have missed expired tombstones
 	switch {
 	case !ok:
-		err = s.Part.Clear() // rows without a position stand for nothing
-	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may still be on its way
+		err = s.Part.Clear() // rows without a position cannot be trusted
+	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may not be written yet
 		pos.Offset < end && age > oldest:
-		r.Log.Warn("local state is of no use any more: it is rebuilt from its changelog", "store", s.Part.Name(), "partition", s.Part.Number(),
+		r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog", "store", s.Part.Name(), "partition", s.Part.Number(),
 			"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),
 			"of_this_log", pos.Log == s.Log)
 		r.Progress.Rebuilt.Add(1)
@@ -156,7 +155,7 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		j.next, j.wall = pos.Offset, pos.Wall
 		return j, nil
 	}
-	if err == nil { // rows without a position would not be found, should the process die soon and the task never come back
+	if err == nil { // store a position now: cleanup finds partitions only by their position
 		err = s.Part.Restore(nil, state.Position{Offset: min(j.next, j.end), Wall: j.wall}, s.Sessions)
 	}
 	return j, err
@@ -165,10 +164,10 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 // replay reads the jobs' partitions up to their ends.
 func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 	from := map[string]map[int32]kgo.Offset{}
-	byPlace := map[string]*job{}
+	byTopic := map[string]*job{}
 	for _, j := range jobs {
 		from[j.Topic] = map[int32]kgo.Offset{j.Part.Number(): kgo.NewOffset().At(j.next)}
-		byPlace[j.Topic] = j
+		byTopic[j.Topic] = j
 		r.Progress.Restores.Add(1)
 		r.Progress.Remaining.Add(j.end - j.next)
 	}
@@ -182,7 +181,7 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 		return err
 	}
 	defer cl.Close()
-	progress, told := r.Now(), r.Now()
+	progress, logged := r.Now(), r.Now()
 	for open := len(jobs); open > 0; {
 		pctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		fetches := cl.PollFetches(pctx)
@@ -196,11 +195,11 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 		if fetches.NumRecords() > 0 {
 			progress = r.Now()
 		} else if waited := r.Now().Sub(progress); waited > 10*time.Second {
-			r.Log.Warn("restoring waits, perhaps for a transaction to end that is open in a changelog", "topic", jobs[0].Topic,
+			r.Log.Warn("state restoration is stalled, possibly by an open transaction in the changelog", "topic", jobs[0].Topic,
 				"partition", jobs[0].Part.Number(), "position", jobs[0].next, "end", jobs[0].end, "waited", waited.Round(time.Second))
 		}
 		before := r.Progress.Bytes.Load()
-		if open, err = r.take(fetches, byPlace); err != nil {
+		if open, err = r.applyFetches(fetches, byTopic); err != nil {
 			return err
 		}
 		if r.Pace != nil {
@@ -208,15 +207,15 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 				return err
 			}
 		}
-		if now := r.Now(); open > 0 && now.Sub(told) > tellEvery {
-			told = now
-			r.tell(jobs)
+		if now := r.Now(); open > 0 && now.Sub(logged) > progressInterval {
+			logged = now
+			r.logProgress(jobs)
 		}
 	}
 	return nil
 }
 
-// reader returns a client that reads changelogs as far as they are committed.
+// reader returns a read_committed consumer for changelogs.
 func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
 	opts := append([]kgo.Opt{}, r.Options...)
 	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxPartitionBytes(4<<20),
@@ -224,10 +223,10 @@ func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(opts, more...)...)
 }
 
-// tellEvery is how often a restore that takes long says how far it is.
-const tellEvery = 5 * time.Second
+// progressInterval is how often a long restoration logs its progress.
+const progressInterval = 5 * time.Second
 
-func (r *Restorer) tell(jobs []*job) {
+func (r *Restorer) logProgress(jobs []*job) {
 	for _, j := range jobs {
 		if j.next < j.end {
 			r.Log.Info("restoring", "store", j.Part.Name(), "partition", j.Part.Number(), "records_left", j.end-j.next,
@@ -236,17 +235,17 @@ func (r *Restorer) tell(jobs []*job) {
 	}
 }
 
-// ErrCut is returned when the head of a changelog was cut off while it was read.
-// What was read before may be missing deletions: the next Restore begins anew.
-var ErrCut = errors.New("its head was cut off meanwhile")
+// ErrStartAdvanced is returned when a changelog's log start offset passes the read position. Tombstones may have been
+// missed, so the next Restore starts from scratch.
+var ErrCut = errors.New("log start offset advanced during restoration")
 
-// fetchError returns the first error that the client does not mend by itself.
+// fetchError returns the first fetch error other than a context error.
 func fetchError(fetches kgo.Fetches) (err error) {
 	fetches.EachError(func(topic string, partition int32, e error) { err = cmp.Or(err, partitionError(topic, partition, e)) })
 	return err
 }
 
-// partitionError says what an error of fetching means to a restore; nil if nothing.
+// partitionError classifies and wraps a fetch error. It returns nil for context errors.
 func partitionError(topic string, partition int32, err error) error {
 	var lost *kgo.ErrDataLoss
 	switch {

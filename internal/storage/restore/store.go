@@ -9,16 +9,16 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Catalog knows topics.
+// Catalog provides the topic metadata needed for restoration.
 type Catalog interface {
-	// ID is what Kafka knows the topic by; zero if it is not known.
+	// ID returns the topic ID, or zero if it is unknown.
 	ID(topic string) kadm.TopicID
-	// KeepsDeletions is for how long the topic keeps what deletes a key.
-	KeepsDeletions(topic string) time.Duration
+	// DeleteRetention returns how long the topic retains tombstones.
+	DeleteRetention(topic string) time.Duration
 }
 
 // StoreOf describes the partition of a node's store for a restore.
 func StoreOf(p *graph.Plan, topics Catalog, n *graph.Node, part *state.Partition) Store {
 	topic := p.ChangelogTopic(n)
-	return Store{Topic: topic, Log: topics.ID(topic), Keeps: topics.KeepsDeletions(topic), Part: part, Sessions: n.Store.Kind == "session"}
+	return Store{Topic: topic, Log: topics.ID(topic), Keeps: topics.DeleteRetention(topic), Part: part, Sessions: n.Store.Kind == "session"}
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// take writes what was fetched, and returns how many jobs are not done.
-func (r *Restorer) take(fetches kgo.Fetches, byTopic map[string]*job) (open int, err error) {
+// applyFetches writes fetched records and returns the number of unfinished jobs.
+func (r *Restorer) applyFetches(fetches kgo.Fetches, byTopic map[string]*job) (open int, err error) {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		j := byTopic[p.Topic] // nil for what the client says of itself, as that its context has ended
+		j := byTopic[p.Topic] // nil for client-level errors, such as a canceled context
 		if err == nil && j != nil {
-			err = r.takeFrom(j, p.Records)
+			err = r.applyAndCount(j, p.Records)
 		}
 	})
 	for _, j := range byTopic {
@@ -25,7 +25,7 @@ func (r *Restorer) take(fetches kgo.Fetches, byTopic map[string]*job) (open int,
 	return open, err
 }
 
-func (r *Restorer) takeFrom(j *job, recs []*kgo.Record) error {
+func (r *Restorer) applyAndCount(j *job, recs []*kgo.Record) error {
 	from := j.next
 	records, bytes, err := r.apply(j, recs)
 	r.Progress.Remaining.Add(from - j.next)
@@ -37,17 +37,16 @@ func (r *Restorer) takeFrom(j *job, recs []*kgo.Record) error {
 	return err
 }
 
-// apply collects changes, and returns how many there were.
+// apply buffers the changes in recs and returns their count and size.
 func (r *Restorer) apply(j *job, recs []*kgo.Record) (records, bytes int64, err error) {
 	for _, rec := range recs {
 		if j.next >= j.end {
 			return records, bytes, nil
 		}
-		if rec.Offset < j.next { // it was fetched for a job before this one
+		if rec.Offset < j.next { // fetched for an earlier job
 			continue
 		}
-		// What is past the end may be all that is seen of a tail that holds
-		// nothing but an aborted transaction: its marker.
+		// If the log ends in an aborted transaction, the next visible record may be its marker, beyond j.end.
 		j.next = min(rec.Offset+1, j.end)
 		if rec.Offset < j.end {
 			j.seen(rec.Offset, rec.ProducerID, rec.ProducerEpoch)
@@ -59,12 +58,12 @@ func (r *Restorer) apply(j *job, recs []*kgo.Record) (records, bytes int64, err 
 		if err := r.add(j, rec); err != nil {
 			return records, bytes, err
 		}
-		rec.Recycle() // key and value are not used again by others
+		rec.Recycle() // recycling does not reuse the key and value bytes
 	}
 	return records, bytes, nil
 }
 
-// add collects a change, and writes what was collected when that is enough.
+// add buffers a change and writes the buffer when it is full.
 func (r *Restorer) add(j *job, rec *kgo.Record) error {
 	full := false
 	if j.bulk != nil {
@@ -80,13 +79,12 @@ func (r *Restorer) add(j *job, rec *kgo.Record) error {
 	return nil
 }
 
-// write writes what was collected. Short of the end, the rows are as old as
-// they were: a restore that is broken off must not make them look fresh, since
-// tombstones that it has not come to yet may be gone by the next.
+// write persists the buffered changes. The position's timestamp advances only at the end of the log: an interrupted
+// restoration must not look fresh, because unread tombstones may expire before the next attempt.
 func (r *Restorer) write(j *job) error {
 	pos := state.Position{Offset: j.next, Wall: j.wall}
 	if j.next >= j.end {
-		pos.Wall = j.asked
+		pos.Wall = j.endWall
 	}
 	if j.bulk != nil {
 		return j.bulk.Ingest(pos)

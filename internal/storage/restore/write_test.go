@@ -12,7 +12,7 @@ import (
 // fetch of no topic.
 func TestFetchOfNoTopic(t *testing.T) {
 	r := &Restorer{}
-	open, err := r.take(kgo.NewErrFetch(context.Canceled), map[string]*job{"a-changelog": {next: 3, end: 5}})
+	open, err := r.applyFetches(kgo.NewErrFetch(context.Canceled), map[string]*job{"a-changelog": {next: 3, end: 5}})
 	require.NoError(t, err, "whether that ends the restore is not for who takes records to say")
 	require.Equal(t, 1, open)
 }

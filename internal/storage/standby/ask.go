@@ -7,12 +7,12 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Copy returns the copied rows of a task's store, if they are as new as its changelog was when that was asked for its end;
-// else nil.
-func (k *Keeper) Copy(t assignor.Task, store string, end int64, asked time.Time) *state.Partition {
+// Copy returns the replica of a task's store if it has reached end, the changelog's end offset at time asOf. Otherwise
+// it returns nil.
+func (k *Keeper) Copy(t assignor.Task, store string, end int64, asOf time.Time) *state.Partition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	c := k.copies[t]
+	c := k.replicas[t]
 	if c == nil || !c.following {
 		return nil
 	}
@@ -20,17 +20,17 @@ func (k *Keeper) Copy(t assignor.Task, store string, end int64, asked time.Time)
 		if s.Part.Name() != store {
 			continue
 		}
-		if behind, err := k.follower.Behind(s.Place(), end, asked); err == nil && behind == 0 {
+		if behind, err := k.follower.Behind(s.Place(), end, asOf); err == nil && behind == 0 {
 			return s.Part
 		}
 	}
 	return nil
 }
 
-// Has reports whether the state of a task is copied here.
+// Has reports whether this instance has a replica of the task that is following its changelogs.
 func (k *Keeper) Has(t assignor.Task) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	c := k.copies[t]
+	c := k.replicas[t]
 	return c != nil && c.following
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// How long is waited before what could not be begun is tried again.
+// Retry backoff after a failed catch-up.
 const (
-	againFirst = 100 * time.Millisecond
-	againMost  = 10 * time.Second
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 10 * time.Second
 )
 
-// bringAll brings copies up to date that are to be kept, one after the other: those first whose tasks wait for them.
-func (k *Keeper) bringAll(ctx context.Context) error {
-	for again := againFirst; ; {
+// catchUpLoop restores newly assigned replicas one at a time, warm-up replicas first.
+func (k *Keeper) catchUpLoop(ctx context.Context) error {
+	for backoff := minBackoff; ; {
 		t, ok := k.next()
 		if !ok {
 			select {
@@ -31,77 +31,77 @@ func (k *Keeper) bringAll(ctx context.Context) error {
 			}
 			continue
 		}
-		err := k.bring(ctx, t)
+		err := k.catchUp(ctx, t)
 		if err == nil {
-			again = againFirst
+			backoff = minBackoff
 			continue
 		}
 		if !errors.Is(err, state.ErrLeased) && ctx.Err() == nil {
-			k.cfg.Log.Debug("a copy of state could not be read; trying again", "task", t, "error", err)
+			k.cfg.Log.Debug("cannot restore a standby replica; retrying", "task", t, "error", err)
 		}
-		if sleep.For(ctx, again) != nil {
+		if sleep.For(ctx, backoff) != nil {
 			return nil
 		}
-		again = min(2*again, againMost)
+		backoff = min(2*backoff, maxBackoff)
 	}
 }
 
-// next returns a task whose state is to be copied and is not yet: one that waits for that if there is any, and of those one that has
-// failed the fewest times, so that none holds up the others.
+// next returns the next replica to restore. It prefers warm-up replicas, then the fewest failures, so that one failing
+// replica cannot starve the others.
 func (k *Keeper) next() (next assignor.Task, found bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	consider := func(list []assignor.Task) {
 		for _, t := range list {
-			if k.copies[t] == nil && k.wanted(t) && (!found || k.tries[t] < k.tries[next]) {
+			if k.replicas[t] == nil && k.wanted(t) && (!found || k.failures[t] < k.failures[next]) {
 				next, found = t, true
 			}
 		}
 	}
-	for _, o := range k.told {
+	for _, o := range k.assigned {
 		consider(o.awaited)
 	}
 	if !found {
-		for _, o := range k.told {
-			consider(o.copies)
+		for _, o := range k.assigned {
+			consider(o.replicas)
 		}
 	}
 	return next, found
 }
 
-// bring reads changelogs up to their ends, and has them followed from there.
-func (k *Keeper) bring(ctx context.Context, t assignor.Task) error {
+// catchUp restores a task's replica and hands it to the follower.
+func (k *Keeper) catchUp(ctx context.Context, t assignor.Task) error {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &held{cancel: cancel, brought: make(chan struct{}), began: map[restore.Place]int64{}}
+	c := &replica{cancel: cancel, catchUpDone: make(chan struct{}), startOffsets: map[restore.Place]int64{}}
 	k.mu.Lock()
 	if !k.wanted(t) {
 		k.mu.Unlock()
 		cancel()
 		return nil
 	}
-	k.copies[t] = c
+	k.replicas[t] = c
 	k.mu.Unlock()
 	err := k.read(ctx, t, c)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	defer close(c.brought)
+	defer close(c.catchUpDone)
 	for _, s := range c.stores {
 		if err == nil && ctx.Err() == nil {
 			err = k.follower.Add(s)
 		}
 	}
 	if err != nil || ctx.Err() != nil {
-		k.tries[t]++
+		k.failures[t]++
 		k.drop(t)
 		return err
 	}
-	delete(k.tries, t)
+	delete(k.failures, t)
 	c.following = true
 	return nil
 }
 
 // read leases a task's stores and restores them.
-func (k *Keeper) read(ctx context.Context, t assignor.Task, c *held) error {
+func (k *Keeper) read(ctx context.Context, t assignor.Task, c *replica) error {
 	for _, n := range k.cfg.Plan.Subs[t.Sub].Stores {
 		part, err := k.cfg.DB.Lease(*n.Store, t.Partition)
 		if err != nil {
@@ -110,17 +110,17 @@ func (k *Keeper) read(ctx context.Context, t assignor.Task, c *held) error {
 		c.stores = append(c.stores, restore.StoreOf(k.cfg.Plan, k.cfg.Topics, n, part))
 	}
 	for k.cfg.Busy() {
-		if sleep.For(ctx, againFirst) != nil {
+		if sleep.For(ctx, minBackoff) != nil {
 			return ctx.Err()
 		}
 	}
 	starts, err := k.cfg.Admin.ListStartOffsets(ctx, topicsOf(c.stores)...)
 	if err != nil {
-		return fmt.Errorf("cannot read the starts of changelogs: %w", err)
+		return fmt.Errorf("cannot list changelog start offsets: %w", err)
 	}
 	for _, s := range c.stores {
 		start, _ := starts.Lookup(s.Topic, s.Part.Number())
-		c.began[s.Place()] = start.Offset
+		c.startOffsets[s.Place()] = start.Offset
 	}
 	return k.cfg.Restorer.Restore(ctx, c.stores)
 }

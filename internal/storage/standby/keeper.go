@@ -1,5 +1,5 @@
-// Package standby keeps on this instance the state of tasks that other instances run: for those that are to move here, and as
-// standbys for the day when the others are gone.
+// Package standby replicates the state of tasks that run on other instances: standby replicas for failover, and warm-up
+// replicas for tasks that are about to move here.
 package standby
 
 import (
@@ -20,60 +20,61 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Config is what a Keeper is made of.
+// Config holds the settings and dependencies of a Manager.
 type Config struct {
 	Plan     *graph.Plan
 	DB       *state.DB
 	Topics   restore.Catalog
-	Restorer *restore.Restorer // not that of tasks: its progress is not theirs
+	Restorer *restore.Restorer // separate from the active tasks' restorer, to keep their progress apart
 	Admin    *kadm.Client
 	Log      *slog.Logger
 
 	Standbys int
 	Zone     string
 
-	Runs   func(assignor.Task) bool // whether a worker of the instance was given a task
-	Busy   func() bool              // whether tasks of the instance are being restored: they come first
-	Rejoin func()                   // has the group make a new plan
+	Runs   func(assignor.Task) bool // reports whether a task is active on this instance
+	Busy   func() bool              // reports whether active tasks are restoring; they have priority
+	Rejoin func()                   // triggers a rebalance
 }
 
-// A Keeper keeps copies. Its methods may be called from any goroutine.
+// Manager maintains an instance's standby and warm-up replicas. It is safe for concurrent use; mu guards the fields
+// below it and all follower calls except Fetch.
 type Keeper struct {
 	cfg      Config
 	follower *restore.Follower
 	changed  chan struct{}
 	ready    atomic.Pointer[[]assignor.Task]
 
-	mu     sync.Mutex
-	told   map[string]orders // by worker
-	copies map[assignor.Task]*held
-	tries  map[assignor.Task]int // that have failed to bring a copy up to date
-	asked  time.Time             // when the group was last asked for a new plan
+	mu         sync.Mutex
+	assigned   map[string]assignment // by worker
+	replicas   map[assignor.Task]*replica
+	failures   map[assignor.Task]int // failed catch-up attempts
+	lastRejoin time.Time             // when a rebalance was last triggered
 }
 
-// Orders are what a worker was told of copies.
-type orders struct{ copies, awaited []assignor.Task }
+// assignment lists the replicas assigned through one worker. awaited is the subset of warm-up replicas.
+type assignment struct{ replicas, awaited []assignor.Task }
 
-// A held copy is one that has been begun.
-type held struct {
-	stores    []restore.Store
-	cancel    context.CancelFunc // ends what brings it up to date
-	brought   chan struct{}      // closed when that has ended
-	following bool
-	ready     bool
-	told      bool                    // the group was asked for a new plan since it is
-	began     map[restore.Place]int64 // where each changelog began when it was read
+// replica is the local replica of one task's state.
+type replica struct {
+	stores       []restore.Store
+	cancel       context.CancelFunc // cancels the catch-up
+	catchUpDone  chan struct{}      // closed when catchUp returns
+	following    bool
+	ready        bool
+	announced    bool                    // a rebalance was triggered since it became ready
+	startOffsets map[restore.Place]int64 // log start offsets when the catch-up began
 }
 
-// New returns a keeper that Run will start.
+// New returns a manager. Run starts it.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, changed: make(chan struct{}, 1), told: map[string]orders{}, copies: map[assignor.Task]*held{},
-		tries: map[assignor.Task]int{}}
+	k := &Keeper{cfg: cfg, changed: make(chan struct{}, 1), assigned: map[string]assignment{}, replicas: map[assignor.Task]*replica{},
+		failures: map[assignor.Task]int{}}
 	k.ready.Store(&[]assignor.Task{})
 	return k
 }
 
-// Run keeps copies until ctx ends, and leaves nothing in use.
+// Run maintains the replicas until ctx is done, then releases their stores.
 func (k *Keeper) Run(ctx context.Context) (err error) {
 	if k.follower, err = k.cfg.Restorer.NewFollower(); err != nil {
 		return err
@@ -81,23 +82,24 @@ func (k *Keeper) Run(ctx context.Context) (err error) {
 	defer k.follower.Close()
 	defer k.dropAll()
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return k.bringAll(ctx) })
+	g.Go(func() error { return k.catchUpLoop(ctx) })
 	g.Go(func() error { return k.followAll(ctx) })
 	g.Go(func() error { return k.watch(ctx) })
 	return g.Wait()
 }
 
-// Report is what the group is told of the copies.
+// Report returns the replica status that the instance sends when it joins the group.
 func (k *Keeper) Report() *assignor.Copying {
 	return &assignor.Copying{Standbys: k.cfg.Standbys, Zone: k.cfg.Zone, Ready: *k.ready.Load()}
 }
 
-// Follow says which tasks a worker was told to copy the state of, and which of them move here once it is ready.
-func (k *Keeper) Follow(worker string, copies, awaited []assignor.Task) {
+// Follow sets the replicas assigned through a worker. awaited is the subset whose tasks move here once they have caught
+// up.
+func (k *Keeper) Follow(worker string, replicas, awaited []assignor.Task) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.told[worker] = orders{copies, awaited}
-	for t, c := range k.copies {
+	k.assigned[worker] = assignment{replicas, awaited}
+	for t, c := range k.replicas {
 		if !k.wanted(t) {
 			c.cancel()
 			if c.following {
@@ -109,38 +111,39 @@ func (k *Keeper) Follow(worker string, copies, awaited []assignor.Task) {
 	k.wake()
 }
 
-// Yield gives up the copy of a task that one of the instance's workers is to run.
+// Yield stops replicating a task and releases its stores, so that a local worker can run it.
 func (k *Keeper) Yield(t assignor.Task) {
 	k.mu.Lock()
-	c := k.copies[t]
+	c := k.replicas[t]
 	if c == nil {
 		k.mu.Unlock()
 		return
 	}
 	c.cancel()
 	k.mu.Unlock()
-	<-c.brought
+	<-c.catchUpDone
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.copies[t] == c {
+	if k.replicas[t] == c {
 		k.drop(t)
 	}
 }
 
-// wanted reports whether a copy is to be kept. The caller holds k.mu.
+// wanted reports whether t is assigned as a replica and not active here. The caller must hold k.mu.
 func (k *Keeper) wanted(t assignor.Task) bool {
-	for _, o := range k.told {
-		if slices.Contains(o.copies, t) {
+	for _, o := range k.assigned {
+		if slices.Contains(o.replicas, t) {
 			return !k.cfg.Runs(t)
 		}
 	}
 	return false
 }
 
-// drop gives a copy's stores back; what they hold stays for a while. The caller holds k.mu, and nothing brings the copy up to date.
+// drop releases a replica's stores; their data stays on disk. The caller must hold k.mu, and no catch-up may be running
+// for t.
 func (k *Keeper) drop(t assignor.Task) {
-	c := k.copies[t]
-	delete(k.copies, t)
+	c := k.replicas[t]
+	delete(k.replicas, t)
 	c.cancel()
 	for _, s := range c.stores {
 		k.follower.Remove(s.Place())
@@ -152,15 +155,15 @@ func (k *Keeper) drop(t assignor.Task) {
 func (k *Keeper) dropAll() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for t := range k.copies {
+	for t := range k.replicas {
 		k.drop(t)
 	}
 }
 
-// report makes known which copies are ready. The caller holds k.mu.
+// report publishes the list of ready replicas. The caller must hold k.mu.
 func (k *Keeper) report() {
 	ready := []assignor.Task{}
-	for t, c := range k.copies {
+	for t, c := range k.replicas {
 		if c.ready {
 			ready = append(ready, t)
 		}
@@ -175,23 +178,23 @@ func (k *Keeper) wake() {
 	}
 }
 
-// fetchFor bounds how long changes are waited for, until it is looked which copies there are to follow.
-const fetchFor = 500 * time.Millisecond
+// pollTimeout bounds a poll, so that added and removed replicas take effect promptly.
+const pollTimeout = 500 * time.Millisecond
 
-// followAll writes what the changelogs of copies get.
+// followAll applies new changelog records to the replicas until ctx is done.
 func (k *Keeper) followAll(ctx context.Context) error {
 	for ctx.Err() == nil {
 		k.mu.Lock()
 		next := k.follower.Next()
 		k.mu.Unlock()
 		next()
-		wait, cancel := context.WithTimeout(ctx, fetchFor)
+		wait, cancel := context.WithTimeout(ctx, pollTimeout)
 		fetches := k.follower.Fetch(wait)
 		cancel()
 		k.mu.Lock()
 		bytes, failed := k.follower.Take(fetches)
-		for place, err := range failed {
-			k.fail(place, err)
+		for tp, err := range failed {
+			k.fail(tp, err)
 		}
 		k.mu.Unlock()
 		if k.cfg.Restorer.Pace != nil {
@@ -203,15 +206,15 @@ func (k *Keeper) followAll(ctx context.Context) error {
 	return nil
 }
 
-// fail drops the copy that a changelog belongs to. What can be had of it is read anew. The caller holds k.mu.
-func (k *Keeper) fail(place restore.Place, err error) {
-	for t, c := range k.copies {
-		if !c.following || !slices.ContainsFunc(c.stores, func(s restore.Store) bool { return s.Place() == place }) {
+// fail drops the replica of a changelog partition so that it is restored again. The caller must hold k.mu.
+func (k *Keeper) fail(tp restore.Place, err error) {
+	for t, c := range k.replicas {
+		if !c.following || !slices.ContainsFunc(c.stores, func(s restore.Store) bool { return s.Place() == tp }) {
 			continue
 		}
 		var broken *state.Error
-		if !errors.As(err, &broken) { // whoever watches the disk says that
-			k.cfg.Log.Info("the copy of a task's state is read again", "task", t, "because", err)
+		if !errors.As(err, &broken) { // the disk monitor logs storage errors
+			k.cfg.Log.Info("standby replica cannot follow its changelog; restoring it again", "task", t, "because", err)
 		}
 		k.drop(t)
 		k.wake()

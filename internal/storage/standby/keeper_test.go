@@ -129,14 +129,14 @@ func TestCopyFollowsWhatIsCommitted(t *testing.T) {
 // What the changelog has no more was closed, and has no deletions there: the copy must not keep it for ever.
 func TestCopyIsReadAgainWhenMostIsGone(t *testing.T) {
 	s := newShelf(t)
-	s.write(0, closeEnough+100)
+	s.write(0, acceptableLag+100)
 	s.Follow("w", []assignor.Task{first}, nil)
 	s.awaitReady(first)
 	before := kadm.Offsets{}
-	before.AddOffset(changelog, 0, closeEnough+50, -1)
+	before.AddOffset(changelog, 0, acceptableLag+50, -1)
 	_, err := s.cfg.Admin.DeleteRecords(t.Context(), before)
 	require.NoError(t, err)
-	s.look(t.Context())
+	s.checkLag(t.Context())
 	s.awaitReady(first)
 	require.Equal(t, 50, s.rows())
 	require.Zero(t, s.asked.Load(), "no task waits for a standby")

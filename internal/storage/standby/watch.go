@@ -12,37 +12,37 @@ import (
 )
 
 const (
-	// closeEnough is how many offsets a copy may be behind that is ready: what is left is read within a moment.
-	closeEnough = 10_000
+	// acceptableLag is the largest lag, in offsets, at which a replica counts as ready.
+	acceptableLag = 10_000
 
-	lookSoon   = 200 * time.Millisecond // how often copies are compared with their changelogs while some are not ready
-	lookSeldom = 10 * time.Second       // and otherwise
-	askAgain   = 10 * time.Second       // how long those copies that are ready wait for others, until their tasks move
+	fastCheckInterval = 200 * time.Millisecond // while any replica is not ready
+	slowCheckInterval = 10 * time.Second       // while all are ready
+	rejoinInterval    = 10 * time.Second       // longest that ready warm-up replicas wait for the others
 )
 
-// watch finds out which copies are ready, and has the group make a new plan when tasks can move here.
+// watch monitors replica lag and triggers a rebalance when tasks can move here.
 func (k *Keeper) watch(ctx context.Context) error {
-	t := time.NewTicker(lookSoon)
+	t := time.NewTicker(fastCheckInterval)
 	defer t.Stop()
-	var looked time.Time
+	var checked time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-t.C:
 		}
-		if time.Since(looked) > lookSeldom || k.hasNews() {
-			looked = time.Now()
-			k.look(ctx)
+		if time.Since(checked) > slowCheckInterval || k.hasLagging() {
+			checked = time.Now()
+			k.checkLag(ctx)
 		}
 	}
 }
 
-// hasNews reports whether a copy is followed that is not ready.
-func (k *Keeper) hasNews() bool {
+// hasLagging reports whether any followed replica is not ready.
+func (k *Keeper) hasLagging() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, c := range k.copies {
+	for _, c := range k.replicas {
 		if c.following && !c.ready {
 			return true
 		}
@@ -50,42 +50,42 @@ func (k *Keeper) hasNews() bool {
 	return false
 }
 
-// A span is where changelogs begin and end: what is committed of them.
-type span struct {
+// logBounds holds the log start offsets and last stable offsets of changelogs.
+type logBounds struct {
 	starts, ends kadm.ListedOffsets
-	asked        time.Time
+	asOf         time.Time
 }
 
-// look compares copies with their changelogs.
-func (k *Keeper) look(ctx context.Context) {
+// checkLag updates the readiness of all followed replicas.
+func (k *Keeper) checkLag(ctx context.Context) {
 	topics := k.topics()
 	if len(topics) == 0 {
 		return
 	}
-	s := span{asked: time.Now()}
+	s := logBounds{asOf: time.Now()}
 	var err error
 	if s.ends, err = k.cfg.Admin.ListCommittedOffsets(ctx, topics...); err != nil {
-		return // the next look may tell
+		return // retried at the next check
 	}
 	if s.starts, err = k.cfg.Admin.ListStartOffsets(ctx, topics...); err != nil {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for t, c := range k.copies {
+	for t, c := range k.replicas {
 		if c.following {
 			k.compare(t, c, s)
 		}
 	}
 	k.report()
-	k.ask()
+	k.maybeRejoin()
 }
 
 // topics are the changelogs that are followed.
 func (k *Keeper) topics() (names []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, c := range k.copies {
+	for _, c := range k.replicas {
 		if c.following {
 			names = append(names, topicsOf(c.stores)...)
 		}
@@ -94,9 +94,10 @@ func (k *Keeper) topics() (names []string) {
 	return slices.Compact(names)
 }
 
-// compare finds out how new a copy is, and begins it anew if most of what it holds is gone from the changelog: windows and sessions
-// that are closed have no deletions there, and would stay here for ever. The caller holds k.mu.
-func (k *Keeper) compare(t assignor.Task, c *held, s span) {
+// compare marks a replica ready if its lag is acceptable. It rebuilds the replica once more of the changelog has been
+// purged than remains: closed windows and sessions have no tombstones and would otherwise accumulate. The caller must
+// hold k.mu.
+func (k *Keeper) compare(t assignor.Task, c *replica, s logBounds) {
 	behind, gone, kept := int64(0), int64(0), int64(0)
 	for _, store := range c.stores {
 		start, ok1 := s.starts.Lookup(store.Topic, store.Part.Number())
@@ -104,7 +105,7 @@ func (k *Keeper) compare(t assignor.Task, c *held, s span) {
 		if !ok1 || !ok2 || start.Err != nil || end.Err != nil {
 			return
 		}
-		n, err := k.follower.Behind(store.Place(), end.Offset, s.asked)
+		n, err := k.follower.Behind(store.Place(), end.Offset, s.asOf)
 		if err != nil {
 			k.fail(store.Place(), err)
 			return
@@ -112,48 +113,49 @@ func (k *Keeper) compare(t assignor.Task, c *held, s span) {
 		if n == math.MaxInt64 {
 			return
 		}
-		behind, gone, kept = behind+n, gone+start.Offset-c.began[store.Place()], kept+end.Offset-start.Offset
+		behind, gone, kept = behind+n, gone+start.Offset-c.startOffsets[store.Place()], kept+end.Offset-start.Offset
 	}
-	if !c.ready && behind <= closeEnough {
+	if !c.ready && behind <= acceptableLag {
 		c.ready = true
-		k.cfg.Log.Info("a copy of a task's state is ready", "task", t)
+		k.cfg.Log.Info("standby replica is ready", "task", t)
 	}
-	if gone > max(kept, closeEnough) {
-		k.renew(t, c)
+	if gone > max(kept, acceptableLag) {
+		k.rebuild(t, c)
 	}
 }
 
-// renew has a copy read again from the beginning of its changelogs. The caller holds k.mu.
-func (k *Keeper) renew(t assignor.Task, c *held) {
+// rebuild clears a replica so that it is restored from scratch. The caller must hold k.mu.
+func (k *Keeper) rebuild(t assignor.Task, c *replica) {
 	for _, s := range c.stores {
 		k.follower.Remove(s.Place())
 		if err := s.Part.Clear(); err != nil {
-			break // whoever watches the disk says that
+			break // the disk monitor logs storage errors
 		}
 	}
 	k.drop(t)
 	k.wake()
 }
 
-// ask has the group make a new plan once the copies are ready for which tasks wait. The caller holds k.mu.
-func (k *Keeper) ask() {
-	var ready []*held
-	all, news := true, false
-	for _, o := range k.told {
+// maybeRejoin triggers a rebalance when all warm-up replicas are ready, or every rejoinInterval while some are. The
+// caller must hold k.mu.
+func (k *Keeper) maybeRejoin() {
+	var ready []*replica
+	all, unannounced := true, false
+	for _, o := range k.assigned {
 		for _, t := range o.awaited {
-			if c := k.copies[t]; c != nil && c.ready {
-				ready, news = append(ready, c), news || !c.told
+			if c := k.replicas[t]; c != nil && c.ready {
+				ready, unannounced = append(ready, c), unannounced || !c.announced
 			} else {
 				all = false
 			}
 		}
 	}
-	if len(ready) == 0 || time.Since(k.asked) < askAgain && !(all && news) {
+	if len(ready) == 0 || time.Since(k.lastRejoin) < rejoinInterval && !(all && unannounced) {
 		return
 	}
 	for _, c := range ready {
-		c.told = true
+		c.announced = true
 	}
-	k.asked = time.Now()
+	k.lastRejoin = time.Now()
 	k.cfg.Rejoin()
 }

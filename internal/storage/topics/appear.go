@@ -13,16 +13,14 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// patience is for how long topics that users made are asked for again: a broker
-// may learn of one seconds after another has created it.
-const patience = 10 * time.Second
+// metadataTimeout is how long to wait for a new topic's metadata to propagate, which can take seconds.
+const metadataTimeout = 10 * time.Second
 
-// exist waits until the brokers know of all these topics, and says which do not
-// exist.
-func (k *Keeper) exist(ctx context.Context, names []string) error {
+// awaitTopics waits up to metadataTimeout for the topics to exist. The error names the missing ones.
+func (k *Keeper) awaitTopics(ctx context.Context, names []string) error {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for began, told := time.Now(), false; ; {
+	for began, logged := time.Now(), false; ; {
 		if err := k.Catalog.Load(ctx, names...); err != nil {
 			return err
 		}
@@ -30,15 +28,15 @@ func (k *Keeper) exist(ctx context.Context, names []string) error {
 		if len(names) == 0 {
 			return nil
 		}
-		if time.Since(began) > patience {
+		if time.Since(began) > metadataTimeout {
 			var errs []error
 			for _, name := range names {
 				errs = append(errs, flow.NoTopic(name))
 			}
 			return errors.Join(errs...)
 		}
-		if !told {
-			told = true
+		if !logged {
+			logged = true
 			k.Log.Info("waiting for topics that do not exist, in case they were just created", "topics", names)
 		}
 		select {
@@ -49,8 +47,8 @@ func (k *Keeper) exist(ctx context.Context, names []string) error {
 	}
 }
 
-// appear waits until the brokers know of a topic that was just created.
-func (k *Keeper) appear(ctx context.Context, name string) (*flow.Topic, error) {
+// awaitCreated waits until a newly created topic appears in the metadata.
+func (k *Keeper) awaitCreated(ctx context.Context, name string) (*flow.Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -67,12 +65,12 @@ func (k *Keeper) appear(ctx context.Context, name string) (*flow.Topic, error) {
 	}
 }
 
-// heard does what asks the leader of a topic that exists: it may hear of the topic
-// later than the broker that said who leads it.
-func heard(ctx context.Context, do func() error) error {
+// retryUnknownTopic retries do while it fails with UNKNOWN_TOPIC_OR_PARTITION. A partition leader may learn of a new
+// topic later than the broker that served the metadata.
+func retryUnknownTopic(ctx context.Context, do func() error) error {
 	for began := time.Now(); ; {
 		err := do()
-		if !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > patience {
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > metadataTimeout {
 			return err
 		}
 		if sleep.For(ctx, 100*time.Millisecond) != nil {

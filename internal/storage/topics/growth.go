@@ -23,7 +23,7 @@ func (e *GrowthError) Error() string {
 // because partition counts never decrease. It is safe for concurrent use.
 func (w *Watch) CheckGrowth(counts map[string]int32) error {
 	current := func(topic string) int32 {
-		if known := w.keeper.Catalog.Known(topic); known != nil {
+		if known := w.manager.Catalog.Known(topic); known != nil {
 			return max(known.Partitions, counts[topic])
 		}
 		return counts[topic]
@@ -31,7 +31,7 @@ func (w *Watch) CheckGrowth(counts map[string]int32) error {
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
 		if from := w.layout.Partitions(topic); counts[topic] > from {
 			_, named := w.ids[topic]
-			return &GrowthError{Matched: !named, topic: topic, from: from, to: counts[topic], remedy: w.resized(current)}
+			return &GrowthError{Matched: !named, topic: topic, from: from, to: counts[topic], remedy: w.growthRemedy(current)}
 		}
 	}
 	return nil

@@ -1,5 +1,4 @@
-// Package topics knows which topics an application needs, how many partitions
-// they must have and how internal ones are configured, and sees to it.
+// Package topics creates, validates and monitors the topics of an application.
 package topics
 
 import (
@@ -9,11 +8,11 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A Layout is how many partitions there are.
+// Layout holds the task and partition counts of an application.
 type Layout struct {
-	Tasks  []int32          // by sub-topology
-	Counts map[string]int32 // by topic, internal ones too
-	Added  map[string]bool  // topics to read that were not read before, as far as is known
+	Tasks  []int32          // task count by sub-topology
+	Counts map[string]int32 // partition count by topic, including internal topics
+	Added  map[string]bool  // inputs that the inventory shows were not consumed before
 }
 
 // Partitions is the number of partitions of a topic.
@@ -27,8 +26,8 @@ func (l *Layout) Total() (n int) {
 	return n
 }
 
-// Lay works the layout out from the partition counts of the application's own
-// topics: those of repartition topics follow from what writes them.
+// NewLayout derives the task counts and repartition topic sizes from the partition counts of the source topics, and
+// checks co-partitioning.
 func Lay(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
 	l := &Layout{Tasks: make([]int32, len(p.Subs)), Counts: map[string]int32{}}
 	for _, s := range p.Subs {

@@ -13,20 +13,20 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// A Match is what the patterns of a plan match.
+// Match is the set of topics that a plan's source patterns match.
 type Match struct {
 	Topics  map[int][]string // by the pattern's node
-	Refused map[string]error // topics that match, and cannot be read with the others
+	Refused map[string]error // matching topics that were rejected, with the reason
 
-	seen  map[string]seen
+	seen  map[string]topicIdentity
 	found kadm.TopicDetails
 }
 
-// Partitions is how many partitions a topic had when it was looked, 0 if it was not there.
+// Partitions returns a topic's partition count at the time of matching, or 0 if it did not exist.
 func (m *Match) Partitions(topic string) int32 { return int32(len(m.found[topic].Partitions)) }
 
-// seen is what must not change of a topic while it is read.
-type seen struct {
+// topicIdentity holds the properties of a topic that must not change while it is consumed.
+type topicIdentity struct {
 	id         kadm.TopicID
 	partitions int
 }
@@ -34,7 +34,7 @@ type seen struct {
 // Same reports whether two matches lead to the same tasks with the same inputs.
 func (m *Match) Same(other *Match) bool { return maps.Equal(m.seen, other.seen) }
 
-// Beside returns the topics that m has and another match lacks: gone are those that the other has and m lacks.
+// Diff returns the topics that are only in m (added) and only in other (gone).
 func (m *Match) Beside(other *Match) (added, gone []string) {
 	for topic := range m.seen {
 		if _, ok := other.seen[topic]; !ok {
@@ -51,7 +51,7 @@ func (m *Match) Beside(other *Match) (added, gone []string) {
 	return added, gone
 }
 
-// Lacks returns a pattern that no topic matches, nil if there is none.
+// UnmatchedPattern returns a pattern source that matches no topic, or nil.
 func (m *Match) Lacks(p *graph.Plan) *graph.Node {
 	for _, n := range p.Patterns() {
 		if len(m.Topics[n.ID]) == 0 {
@@ -61,7 +61,7 @@ func (m *Match) Lacks(p *graph.Plan) *graph.Node {
 	return nil
 }
 
-// Match finds what the plan's patterns match now.
+// Match evaluates the plan's patterns against the current topics.
 func (k *Keeper) Match(ctx context.Context) (*Match, error) {
 	found, err := k.Admin.ListTopics(ctx)
 	if err != nil {
@@ -70,37 +70,37 @@ func (k *Keeper) Match(ctx context.Context) (*Match, error) {
 	return k.match(found), nil
 }
 
-// Agree is Match for an instance that is about to join its group: members must read the same topics. What they agreed on
-// last is in the inventory, and counts as long as it exists, since a broker may know less than another.
+// Agree is like Match but coordinates through the inventory, so that all group members read the same topics. Previously
+// agreed topics are kept as long as they exist, because one broker's topic listing may be stale.
 func (k *Keeper) Agree(ctx context.Context) (m *Match, err error) {
 	found, err := k.Admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list topics: %w", err)
 	}
-	if err = k.keepInventory(ctx, true); err == nil {
-		err = heard(ctx, func() error {
+	if err = k.ensureInventoryTopic(ctx, true); err == nil {
+		err = retryUnknownTopic(ctx, func() error {
 			has, _, _, err := k.Inventory.Read(ctx)
 			if err != nil {
 				return err
 			}
-			if err := k.recall(ctx, found, has); err != nil {
+			if err := k.addAgreed(ctx, found, has); err != nil {
 				return err
 			}
-			k.holds, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
+			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 				m = k.match(found)
 				return has.Match(slices.Collect(maps.Keys(m.seen))), nil
 			})
 			return err
 		})
 	}
-	if denied(err) { // each instance goes by what it finds
+	if denied(err) { // without an inventory, each instance uses its own listing
 		return k.match(found), nil
 	}
 	return m, err
 }
 
-// recall adds to what was found the topics that were agreed on and still exist.
-func (k *Keeper) recall(ctx context.Context, found kadm.TopicDetails, has *inventory.Inventory) error {
+// addAgreed adds the previously agreed topics that still exist to found.
+func (k *Keeper) addAgreed(ctx context.Context, found kadm.TopicDetails, has *inventory.Inventory) error {
 	if has == nil {
 		return nil
 	}
@@ -120,11 +120,11 @@ func (k *Keeper) recall(ctx context.Context, found kadm.TopicDetails, has *inven
 	return nil
 }
 
-var errTwice = errors.New("two patterns of the topology match it; it is read by the first")
+var errMultiplePatterns = errors.New("the topic matches two source patterns; only the first one reads it")
 
 // match decides which of the topics that were found are read, and by which pattern.
 func (k *Keeper) match(found kadm.TopicDetails) *Match {
-	m := &Match{Topics: map[int][]string{}, Refused: map[string]error{}, seen: map[string]seen{}, found: found}
+	m := &Match{Topics: map[int][]string{}, Refused: map[string]error{}, seen: map[string]topicIdentity{}, found: found}
 	matching := map[*graph.Sub][]kadm.TopicDetail{}
 	by := map[string]int{}
 	for _, n := range k.Plan.Patterns() {
@@ -132,7 +132,7 @@ func (k *Keeper) match(found kadm.TopicDetails) *Match {
 			switch _, taken := by[d.Topic]; {
 			case d.Err != nil, d.IsInternal, !n.Pattern.Matches(d.Topic), k.Plan.Named(d.Topic) != nil:
 			case taken:
-				m.Refused[d.Topic] = errTwice
+				m.Refused[d.Topic] = errMultiplePatterns
 			default:
 				by[d.Topic] = n.ID
 				s := k.Plan.SubOf(n)
@@ -141,14 +141,14 @@ func (k *Keeper) match(found kadm.TopicDetails) *Match {
 		}
 	}
 	for s, list := range matching {
-		room := k.roomOf(s, list, found)
+		rule := k.partitionRuleFor(s, list, found)
 		for _, d := range list {
-			if err := room.takes(len(d.Partitions)); err != nil {
+			if err := rule.check(len(d.Partitions)); err != nil {
 				m.Refused[d.Topic] = err
 				continue
 			}
 			m.Topics[by[d.Topic]] = append(m.Topics[by[d.Topic]], d.Topic)
-			m.seen[d.Topic] = seen{d.ID, len(d.Partitions)}
+			m.seen[d.Topic] = topicIdentity{d.ID, len(d.Partitions)}
 		}
 	}
 	return m

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Keeper creates and checks the topics of an application.
+// Manager creates and validates the topics of an application.
 type Keeper struct {
 	Admin       *kadm.Client
 	Catalog     *client.Catalog
@@ -29,21 +29,19 @@ type Keeper struct {
 	Replication int16 // -1 for the brokers' default
 
 	Log *slog.Logger
-	// Inventory is where it is kept what internal topics hold. Fit sees to it that
-	// what the state directory holds of a store is what its changelog does, by the
-	// id of that topic.
+	// Inventory stores the descriptions of the internal topics. Fit checks a store's local state against its descriptor
+	// and changelog topic ID.
 	Inventory *inventory.Log
 	Fit       func(store state.Descriptor, changelog [16]byte) error
 
-	holds *inventory.Inventory
-	told  bool // that the inventory cannot be kept
+	current         *inventory.Inventory
+	inventoryDenied bool // the inventory is inaccessible, and a warning was logged
 }
 
-// Prepare checks the topics that users made, creates internal topics that do
-// not exist, and checks those that do. An administrator may have made them.
+// Prepare waits for the user topics, validates existing internal topics and creates the missing ones.
 func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
 	names := k.userTopics()
-	if err := k.exist(ctx, names); err != nil {
+	if err := k.awaitTopics(ctx, names); err != nil {
 		return nil, err
 	}
 	layout, err := Lay(k.Plan, func(topic string) int32 {
@@ -53,14 +51,13 @@ func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	wanted := k.internal(layout)
-	missing, err := k.checkAll(ctx, wanted)
+	specs := k.internal(layout)
+	missing, err := k.checkAll(ctx, specs)
 	if err != nil {
 		return nil, err
 	}
-	// What is about to be created is noted before: who dies in between leaves no
-	// topic that nobody knows of.
-	if err := k.takeStock(ctx, layout); err != nil {
+	// Record topics before creating them, so that a crash cannot leave an untracked topic.
+	if err := k.reconcileInventory(ctx, layout); err != nil {
 		return nil, err
 	}
 	if err := k.checkReplacedInputs(ctx, layout); err != nil {
@@ -70,18 +67,18 @@ func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
 		return nil, err
 	}
 	if len(missing) > 0 {
-		if err := k.takeStock(ctx, layout); err != nil {
+		if err := k.reconcileInventory(ctx, layout); err != nil {
 			return nil, err
 		}
 	}
-	for _, w := range wanted {
+	for _, w := range specs {
 		layout.Counts[w.name] = w.partitions
 	}
 	return layout, nil
 }
 
-// checkAll checks internal topics that exist, and returns the others.
-func (k *Keeper) checkAll(ctx context.Context, all []wanted) (missing []wanted, err error) {
+// checkAll validates the existing internal topics and returns the missing ones.
+func (k *Keeper) checkAll(ctx context.Context, all []topicSpec) (missing []topicSpec, err error) {
 	for _, w := range all {
 		t, err := k.find(ctx, w.name)
 		if err == nil && t != nil && w.grows && t.Partitions < w.partitions {
@@ -115,19 +112,19 @@ func (k *Keeper) userTopics() []string {
 	return slices.Compact(names)
 }
 
-// A wanted is an internal topic as it must be.
-type wanted struct {
+// topicSpec is the required partition count and configuration of an internal topic.
+type topicSpec struct {
 	name       string
 	partitions int32
 	configs    map[string]string
 	policy     string // cleanup.policy
-	grows      bool   // with the tasks that write it: no key has its place in it
+	grows      bool   // partitions may be added, because the topic is not partitioned by key
 
 	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
 }
 
-func (k *Keeper) internal(l *Layout) (list []wanted) {
-	add := func(n *graph.Node, w wanted) {
+func (k *Keeper) internal(l *Layout) (list []topicSpec) {
+	add := func(n *graph.Node, w topicSpec) {
 		w.sourceBytes = k.sourceMaxBytes(n)
 		list = append(list, w)
 	}
@@ -137,27 +134,25 @@ func (k *Keeper) internal(l *Layout) (list []wanted) {
 			if n.Store.Kind != "key-value" && n.Store.Kind != state.Processing && n.Store.Kind != state.Versions {
 				policy = "compact,delete"
 			}
-			add(n, want(k.Plan.ChangelogTopic(n), l.Tasks[i], policy))
+			add(n, newTopicSpec(k.Plan.ChangelogTopic(n), l.Tasks[i], policy))
 		}
 		for _, n := range s.Databases {
-			w := want(k.Plan.ChangelogTopic(n), l.Tasks[i], "delete")
+			w := newTopicSpec(k.Plan.ChangelogTopic(n), l.Tasks[i], "delete")
 			w.grows = true
 			add(n, w)
 		}
 		for _, n := range s.Repartitions {
-			add(n, want(k.Plan.RepartitionTopic(n), l.Counts[k.Plan.RepartitionTopic(n)], "delete"))
+			add(n, newTopicSpec(k.Plan.RepartitionTopic(n), l.Counts[k.Plan.RepartitionTopic(n)], "delete"))
 		}
 	}
 	return list
 }
 
-// want says how an internal topic is made. None of them may lose records by
-// their age: timestamps are event times, and a broker that compares them to its
-// clock deletes the live rows of an old year. What is not needed any more is
-// deleted by DeleteRecords.
-func want(name string, partitions int32, policy string) wanted {
+// newTopicSpec returns the spec of an internal topic. Retention is unlimited: timestamps are event times, so time-based
+// retention could delete live state. Obsolete records are purged with DeleteRecords.
+func newTopicSpec(name string, partitions int32, policy string) topicSpec {
 	far := strconv.FormatInt(math.MaxInt64, 10)
-	w := wanted{name: name, partitions: partitions, policy: policy, configs: map[string]string{
+	w := topicSpec{name: name, partitions: partitions, policy: policy, configs: map[string]string{
 		"cleanup.policy":                  policy,
 		"retention.ms":                    "-1",
 		"retention.bytes":                 "-1",
@@ -171,12 +166,11 @@ func want(name string, partitions int32, policy string) wanted {
 	return w
 }
 
-// create creates internal topics, unless another instance has just done so, and waits
-// until the brokers know of all.
-func (k *Keeper) create(ctx context.Context, missing ...wanted) error {
+// create creates internal topics, tolerating concurrent creation by other instances, and waits for their metadata.
+func (k *Keeper) create(ctx context.Context, missing ...topicSpec) error {
 	for _, w := range missing {
 		switch err := k.createTopic(ctx, w); {
-		case errors.Is(err, kerr.TopicAlreadyExists): // by another instance, just now
+		case errors.Is(err, kerr.TopicAlreadyExists): // created concurrently by another instance
 		case err != nil:
 			return fmt.Errorf("cannot create internal topic %s: %w", w.name, err)
 		default:
@@ -184,7 +178,7 @@ func (k *Keeper) create(ctx context.Context, missing ...wanted) error {
 		}
 	}
 	for _, w := range missing {
-		t, err := k.appear(ctx, w.name)
+		t, err := k.awaitCreated(ctx, w.name)
 		if err == nil {
 			err = k.check(ctx, w, t)
 		}
@@ -195,19 +189,19 @@ func (k *Keeper) create(ctx context.Context, missing ...wanted) error {
 	return nil
 }
 
-// grow gives a topic the partitions that it lacks, unless another instance has just done so.
-func (k *Keeper) grow(ctx context.Context, w wanted) (*flow.Topic, error) {
+// grow adds partitions to a topic, tolerating a concurrent increase by another instance.
+func (k *Keeper) grow(ctx context.Context, w topicSpec) (*flow.Topic, error) {
 	resp, err := k.Admin.UpdatePartitions(ctx, int(w.partitions), w.name)
 	if err == nil {
 		err = resp.Error()
 	}
 	if err != nil && !errors.Is(err, kerr.InvalidPartitions) {
-		return nil, fmt.Errorf("internal topic %s needs %d partitions, as many as there are tasks, and could not be given them; do it, as with "+
-			"kafka-topics.sh --alter --partitions: %w", w.name, w.partitions, err)
+		return nil, fmt.Errorf("cannot increase internal topic %s to %d partitions, one per task; use kafka-topics.sh --alter "+
+			"--partitions: %w", w.name, w.partitions, err)
 	}
 	for began := time.Now(); ; {
 		t, err := k.find(ctx, w.name)
-		if err != nil || t != nil && t.Partitions >= w.partitions || time.Since(began) > patience {
+		if err != nil || t != nil && t.Partitions >= w.partitions || time.Since(began) > metadataTimeout {
 			return t, err
 		}
 		if err := sleep.For(ctx, 20*time.Millisecond); err != nil {

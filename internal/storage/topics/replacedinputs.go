@@ -36,8 +36,8 @@ func (k *Keeper) checkReplacedInputs(ctx context.Context, l *Layout) error {
 			return fmt.Errorf("cannot read the committed offsets of group %s: %w", k.Plan.App, err)
 		}
 		if !slices.ContainsFunc(inputs, func(topic string) bool { return len(offsets[topic]) > 0 }) {
-			return fmt.Errorf("topic %s was not read before, nor was any other that leads to the same stores, and changelog %s holds "+
-				"state: its watermark is unknown; give the stateful operator another name, with which it starts empty, or reset the "+
+			return fmt.Errorf("topic %s and all other inputs of its state stores are new, but changelog %s already holds state "+
+				"whose watermark is unknown; rename the stateful operator to start with empty state, or reset the "+
 				"application", inputs[0], changelog)
 		}
 	}

@@ -9,41 +9,41 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A room is how many partitions a topic must have that a sub-topology is to read besides others.
-type room struct {
+// partitionRule is the partition count that a sub-topology requires of topics matched by a pattern.
+type partitionRule struct {
 	exactly int // 0 for any
 	store   string
 }
 
-// takes returns why a topic with so many partitions cannot be read, nil if it can.
-func (r room) takes(partitions int) error {
+// check returns an error if the partition count violates the rule.
+func (r partitionRule) check(partitions int) error {
 	if r.exactly > 0 && partitions != r.exactly {
-		return fmt.Errorf("it has %d partitions, and the state of %s is kept by %d: equal keys would not meet; give the topic as many, or put "+
-			"Repartition behind the pattern", partitions, r.store, r.exactly)
+		return fmt.Errorf("the topic has %d partitions, but store %s has %d, so they are not co-partitioned; match the "+
+			"partition count or add Repartition after the pattern source", partitions, r.store, r.exactly)
 	}
 	return nil
 }
 
-// roomOf finds out what a sub-topology can take. Where it keeps state, equal keys must be on equal partitions: what has been
-// made already decides, else what most of the topics have.
-func (k *Keeper) roomOf(s *graph.Sub, matching []kadm.TopicDetail, found kadm.TopicDetails) room {
+// partitionRuleFor returns the rule for a sub-topology. Stateful ones need co-partitioned inputs: the count comes from
+// the existing changelog, then from a named source, then from the majority of the matching topics.
+func (k *Keeper) partitionRuleFor(s *graph.Sub, matching []kadm.TopicDetail, found kadm.TopicDetails) partitionRule {
 	if len(s.Stores) == 0 {
-		return room{}
+		return partitionRule{}
 	}
-	r := room{store: s.Stores[0].Name, exactly: len(found[k.Plan.ChangelogTopic(s.Stores[0])].Partitions)}
+	r := partitionRule{store: s.Stores[0].Name, exactly: len(found[k.Plan.ChangelogTopic(s.Stores[0])].Partitions)}
 	for _, n := range s.Sources {
 		if r.exactly == 0 && n.Pattern == nil {
 			r.exactly = cmp.Or(int(n.Partitions), len(found[k.Plan.TopicOf(n)].Partitions))
 		}
 	}
 	if r.exactly == 0 {
-		r.exactly = usual(matching)
+		r.exactly = commonPartitionCount(matching)
 	}
 	return r
 }
 
-// usual is how many partitions most of the topics have; of several such numbers, the greatest.
-func usual(topics []kadm.TopicDetail) (n int) {
+// commonPartitionCount returns the most frequent partition count, preferring the largest on a tie.
+func commonPartitionCount(topics []kadm.TopicDetail) (n int) {
 	count := map[int]int{}
 	for _, d := range topics {
 		count[len(d.Partitions)]++

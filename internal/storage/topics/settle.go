@@ -10,21 +10,20 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// settleTimeout bounds an update of the inventory, and with it the delay of a shutdown.
-const settleTimeout = 10 * time.Second
+// usageTimeout bounds an inventory update, and therefore how long it can delay a shutdown.
+const usageTimeout = 10 * time.Second
 
-// Settle notes in the inventory what shows only when the topology runs: which inputs
-// have offsets, and which internal topics no operator uses any more. It tells the user
-// of those, once. Until it returns true it is to be called again.
+// RecordUsage records in the inventory which inputs have committed offsets and which internal topics are no longer
+// used, and warns once about the latter. The caller must repeat it until it returns true.
 func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
-	if k.holds == nil || k.told {
+	if k.current == nil || k.inventoryDenied {
 		return true, nil
 	}
-	inputs, err := k.begun(ctx, l)
+	inputs, err := k.committedInputs(ctx, l)
 	if err != nil {
 		return false, err
 	}
-	found, err := k.Admin.ListTopics(ctx, k.holds.Names()...)
+	found, err := k.Admin.ListTopics(ctx, k.current.Names()...)
 	if err != nil {
 		return false, err
 	}
@@ -32,15 +31,15 @@ func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
 	exists := func(topic string) bool { return !errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition) }
 	// Only the instance that writes a change warns of it, so a shutdown must not interrupt between the write and the warning.
 	caller := ctx
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), settleTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), usageTimeout)
 	defer cancel()
 	detach := context.AfterFunc(caller, cancel)
 	defer detach()
-	var left, back []string
-	holds, wrote, err := k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
+	var unused, reused []string
+	inv, wrote, err := k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 		next, l, b := has.Run(want, inputs, exists, time.Now())
-		if len(l)+len(b) > 0 { // else it reads what it has written
-			left, back = l, b
+		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
+			unused, reused = l, b
 			detach()
 		}
 		return next, nil
@@ -48,16 +47,16 @@ func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
 	if err != nil {
 		return denied(err), err
 	}
-	if wrote { // else another instance tells it
-		k.tellLeft(ctx, holds, left)
-		k.tellBack(back, want)
+	if wrote { // otherwise another instance warns
+		k.warnUnused(ctx, inv, unused)
+		k.warnReused(reused, want)
 	}
 	return inputs != nil, nil
 }
 
-// begun lists the topics that the topology reads, nil unless offsets are committed for
-// each of their partitions.
-func (k *Keeper) begun(ctx context.Context, l *Layout) (inputs []string, err error) {
+// committedInputs returns the topology's input topics if all their partitions have committed offsets, and nil
+// otherwise.
+func (k *Keeper) committedInputs(ctx context.Context, l *Layout) (inputs []string, err error) {
 	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
 	if err != nil {
 		return nil, err
@@ -76,40 +75,38 @@ func (k *Keeper) begun(ctx context.Context, l *Layout) (inputs []string, err err
 	return inputs, nil
 }
 
-// tellLeft warns of internal topics that no operator uses any more.
-func (k *Keeper) tellLeft(ctx context.Context, holds *inventory.Inventory, left []string) {
+// warnUnused warns about internal topics that the topology no longer uses.
+func (k *Keeper) warnUnused(ctx context.Context, inv *inventory.Inventory, unused []string) {
 	var changelogs []string
-	for _, name := range left {
-		switch holds.Topics[name].Role {
+	for _, name := range unused {
+		switch inv.Topics[name].Role {
 		case inventory.Changelog:
 			changelogs = append(changelogs, name)
 			continue
 		case inventory.DatabaseLog:
-			k.Log.Warn("no operator writes to a database's log any more: what the database did not have yet is left out unless the operator has "+
-				"its former name again", "into", holds.Topics[name].Store, "topic", name)
+			k.Log.Warn("database sink log is no longer used; unapplied records are skipped unless the operator's previous name is restored", "into", inv.Topics[name].Store, "topic", name)
 			continue
 		}
-		if lost, err := k.unread(ctx, name); err != nil {
-			k.Log.Warn("no operator uses a repartition topic any more, and it cannot be told whether all that it holds was processed",
+		if lost, err := k.hasUnprocessed(ctx, name); err != nil {
+			k.Log.Warn("repartition topic is no longer used, and the check for unprocessed records failed",
 				"topic", name, "error", err)
 		} else if lost {
-			k.Log.Warn("no operator uses a repartition topic any more, and it holds records that were not processed: they are left out "+
-				"unless the operator has its former name again", "topic", name)
+			k.Log.Warn("repartition topic is no longer used but has unprocessed records; they are skipped unless the "+
+				"operator's previous name is restored", "topic", name)
 		}
 	}
 	if len(changelogs) > 0 {
-		k.Log.Warn("no store uses these changelogs any more: a store that was renamed has started empty. Give it its former name back, "+
-			"or delete them when they are not needed", "topics", changelogs)
+		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty. Restore its previous name, or delete "+
+			"the topics if they are not needed", "topics", changelogs)
 	}
 }
 
-// tellBack warns of stores that are used again: what was processed without them is
-// not in them.
-func (k *Keeper) tellBack(back []string, want map[string]inventory.Topic) {
-	for _, name := range back {
+// warnReused warns about stores that are back in use and have missed the records processed in between.
+func (k *Keeper) warnReused(reused []string, want map[string]inventory.Topic) {
+	for _, name := range reused {
 		if t := want[name]; t.Role == inventory.Changelog {
-			k.Log.Warn("a store is used again that the version before this one did not have: what that has processed is not in it. Give "+
-				"the operator a new name to begin with an empty one", "store", t.Store, "topic", name)
+			k.Log.Warn("state store is in use again but lacks the records processed while it was removed from the topology; "+
+				"rename the operator to start with empty state", "store", t.Store, "topic", name)
 		}
 	}
 }

@@ -10,13 +10,12 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// takeStock compares what internal topics hold, by the app's inventory and the state
-// directory, with what the topology needs them for, and keeps what is new.
-func (k *Keeper) takeStock(ctx context.Context, l *Layout) error {
-	if k.Inventory == nil || k.told {
+// reconcileInventory checks the topology against the local state and the inventory, and records new internal topics.
+func (k *Keeper) reconcileInventory(ctx context.Context, l *Layout) error {
+	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
-	if err := k.fitLocal(); err != nil {
+	if err := k.checkLocalState(); err != nil {
 		return err
 	}
 	want, ids := inventory.Of(k.Plan, l.Tasks), map[string]string{}
@@ -25,21 +24,21 @@ func (k *Keeper) takeStock(ctx context.Context, l *Layout) error {
 			ids[name] = k.Catalog.ID(name).String()
 		}
 	}
-	err := k.keepInventory(ctx, len(want) > 0)
+	err := k.ensureInventoryTopic(ctx, len(want) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
-		err = heard(ctx, func() (err error) {
-			k.holds, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Fit(want, ids) })
+		err = retryUnknownTopic(ctx, func() (err error) {
+			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Fit(want, ids) })
 			return err
 		})
-		l.Added = k.added(k.holds)
+		l.Added = k.added(k.current)
 	}
 	if !denied(err) {
 		return err
 	}
-	k.told = true
-	k.Log.Warn("it cannot be kept what the internal topics hold: if a later version of the topology does not fit them, only an "+
-		"instance whose state directory has their rows will notice. Let the app create, read and write the topic, or create it, with "+
-		"one partition and cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
+	k.inventoryDenied = true
+	k.Log.Warn("cannot maintain the inventory topic, so only instances with local state will detect incompatible topology "+
+		"changes; grant Create, Read and Write on the topic, or create it with one partition and "+
+		"cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
 	return nil
 }
 
@@ -56,8 +55,8 @@ func (k *Keeper) added(has *inventory.Inventory) map[string]bool {
 	return added
 }
 
-// fitLocal sees to it that the state directory holds what the changelogs do.
-func (k *Keeper) fitLocal() error {
+// checkLocalState checks each store's local state against its descriptor and changelog.
+func (k *Keeper) checkLocalState() error {
 	if k.Fit == nil {
 		return nil
 	}
@@ -70,15 +69,15 @@ func (k *Keeper) fitLocal() error {
 	return errors.Join(errs...)
 }
 
-// keepInventory sees to it that the inventory's topic exists, if it is needed, and is
-// configured as others are. How many partitions it has does not matter.
-func (k *Keeper) keepInventory(ctx context.Context, needed bool) error {
+// ensureInventoryTopic validates the inventory topic, or creates it if needed. Any partition count is accepted.
+func (k *Keeper) ensureInventoryTopic(ctx context.Context, needed bool) error {
 	for _, name := range k.userTopics() {
 		if name == k.Inventory.Topic {
-			return fmt.Errorf("the topology reads or writes topic %s, in which Weir keeps what the app's internal topics hold: use another", name)
+			return fmt.Errorf("the topology reads or writes topic %s, which is reserved for Weir's metadata about internal "+
+				"topics; use another topic", name)
 		}
 	}
-	w := want(k.Inventory.Topic, 1, "compact")
+	w := newTopicSpec(k.Inventory.Topic, 1, "compact")
 	t, err := k.find(ctx, w.name)
 	switch {
 	case err != nil:
@@ -92,8 +91,8 @@ func (k *Keeper) keepInventory(ctx context.Context, needed bool) error {
 	return nil
 }
 
-// denied reports whether an error is for want of a right, or of what a cluster lets
-// its users do: it does not pass, and the app can do without.
+// denied reports whether err is a permanent rejection by an ACL, policy or size limit. The application then runs
+// without an inventory.
 func denied(err error) bool {
 	for _, no := range []error{
 		kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.PolicyViolation, kerr.MessageTooLarge, kerr.RecordListTooLarge,

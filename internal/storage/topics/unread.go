@@ -11,13 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// lookFor is how long unread reads.
-const lookFor = 10 * time.Second
+// scanTimeout bounds hasUnprocessed.
+const scanTimeout = 10 * time.Second
 
-// unread reports whether a repartition topic holds records behind the offsets that
-// the app has committed. Transactions and watermarks leave others there.
-func (k *Keeper) unread(ctx context.Context, topic string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookFor)
+// hasUnprocessed reports whether a repartition topic has data records after the committed offsets. It ignores
+// transaction markers and watermark records.
+func (k *Keeper) hasUnprocessed(ctx context.Context, topic string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	offsets, oerr := k.Admin.FetchOffsets(ctx, k.Plan.App)
 	ends, eerr := k.Admin.ListCommittedOffsets(ctx, topic)

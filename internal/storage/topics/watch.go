@@ -13,40 +13,39 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A Watch sees to it that an application's topics stay what they were when it
-// started. The client goes on asking for the topic that it knew when one is
-// deleted and made again, and nobody reads partitions that are added: the
-// application would stand still, or leave records out, and look healthy.
+// Watch detects topics that are deleted, recreated or given more partitions while the application runs. The client
+// would keep using the old topic ID or ignore the new partitions, so the application would stall or miss records while
+// appearing healthy.
 type Watch struct {
 	Every time.Duration // WatchEvery unless set
 
-	keeper *Keeper
-	layout *Layout
-	ids    map[string]kadm.TopicID
+	manager *Keeper
+	layout  *Layout
+	ids     map[string]kadm.TopicID
 }
 
-// WatchEvery is how often topics are looked at.
+// WatchEvery is the default interval between metadata checks.
 const WatchEvery = 5 * time.Second
 
-// sure is how many looks in a row must find a change: a broker that has just
-// started may still know of former topics.
-const sure = 3
+// confirmations is the number of consecutive checks that must show a change, because a restarted broker may serve stale
+// metadata.
+const confirmations = 3
 
-// Watch returns the watch over the topics that Prepare has found or made.
+// Watch returns a Watch for the topics that Prepare validated or created.
 func (k *Keeper) Watch(l *Layout) *Watch {
-	w := &Watch{keeper: k, layout: l, ids: map[string]kadm.TopicID{}}
+	w := &Watch{manager: k, layout: l, ids: map[string]kadm.TopicID{}}
 	for _, name := range slices.AppendSeq(k.userTopics(), maps.Keys(l.Counts)) {
 		w.ids[name] = k.Catalog.ID(name)
 	}
 	for _, n := range k.Plan.Nodes {
-		if n.Matched { // others may come and go: see Match
+		if n.Matched { // topics matched by a pattern may come and go; see Match
 			delete(w.ids, n.Topic)
 		}
 	}
 	return w
 }
 
-// Run looks at the topics until ctx ends, and returns how one has changed.
+// Run polls topic metadata until ctx is done, or returns an error that describes a confirmed change.
 func (w *Watch) Run(ctx context.Context) error {
 	every := cmp.Or(w.Every, WatchEvery)
 	next := time.NewTimer(every)
@@ -57,8 +56,8 @@ func (w *Watch) Run(ctx context.Context) error {
 			return nil
 		case <-next.C:
 		}
-		found, err := w.keeper.Admin.ListTopics(ctx, slices.Sorted(maps.Keys(w.ids))...)
-		if err != nil { // brokers that cannot be asked are the workers' concern
+		found, err := w.manager.Admin.ListTopics(ctx, slices.Sorted(maps.Keys(w.ids))...)
+		if err != nil { // the workers report broker outages
 			next.Reset(every)
 			continue
 		}
@@ -68,49 +67,50 @@ func (w *Watch) Run(ctx context.Context) error {
 			next.Reset(every)
 			continue
 		}
-		if seen++; seen == sure {
+		if seen++; seen == confirmations {
 			return change
 		}
 		next.Reset(min(every, time.Second))
 	}
 }
 
-// changed says how topics differ from what they were.
+// changed returns an error for each topic that has changed since startup.
 func (w *Watch) changed(found kadm.TopicDetails) error {
 	var errs []error
 	for _, t := range found.Sorted() {
 		switch was, ours := w.layout.Counts[t.Topic]; {
 		case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
-			errs = append(errs, fmt.Errorf("topic %s was deleted while the app ran: %s", t.Topic, w.replaced(t.Topic)))
-		case t.Err != nil: // it cannot be told now
+			errs = append(errs, fmt.Errorf("topic %s was deleted while the application was running: %s", t.Topic, w.deletionRemedy(t.Topic)))
+		case t.Err != nil: // unknown for now
 		case t.ID != w.ids[t.Topic]:
-			errs = append(errs, fmt.Errorf("topic %s was deleted and made again while the app ran (its id was %v and is %v): %s",
-				t.Topic, w.ids[t.Topic], t.ID, w.replaced(t.Topic)))
+			errs = append(errs, fmt.Errorf("topic %s was deleted and recreated while the application was running (its ID "+
+				"changed from %v to %v): %s",
+				t.Topic, w.ids[t.Topic], t.ID, w.deletionRemedy(t.Topic)))
 		case ours && int32(len(t.Partitions)) != was:
 			count := func(topic string) int32 { return int32(len(found[topic].Partitions)) }
-			errs = append(errs, &GrowthError{topic: t.Topic, from: was, to: count(t.Topic), remedy: w.resized(count)})
+			errs = append(errs, &GrowthError{topic: t.Topic, from: was, to: count(t.Topic), remedy: w.growthRemedy(count)})
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// replaced says what to do about a topic that is not there any more.
-func (w *Watch) replaced(topic string) string {
+// deletionRemedy returns the advice for a deleted topic.
+func (w *Watch) deletionRemedy(topic string) string {
 	if _, ours := w.layout.Counts[topic]; ours {
-		return "offsets and state stand for records that are gone; reset the application, then start it"
+		return "committed offsets and state refer to deleted records; reset the application, then start it"
 	}
-	return "what was written to it is gone; see that it is there, then start the application, which goes on with what comes next"
+	return "its records are lost; make sure that the topic exists, then restart the application to continue from the committed offsets"
 }
 
-// resized says what to do about topics that have other partitions.
-func (w *Watch) resized(count func(topic string) int32) string {
-	l, err := Lay(w.keeper.Plan, count)
-	unfit := func(t wanted) bool {
+// growthRemedy returns the advice for a changed partition count.
+func (w *Watch) growthRemedy(count func(topic string) int32) string {
+	l, err := Lay(w.manager.Plan, count)
+	unfit := func(t topicSpec) bool {
 		has := count(t.name)
 		return t.partitions != has && !(t.grows && t.partitions > has)
 	}
-	if err == nil && !slices.ContainsFunc(w.keeper.internal(l), unfit) {
-		return "start the application again, and it reads the new ones from their beginning"
+	if err == nil && !slices.ContainsFunc(w.manager.internal(l), unfit) {
+		return "restart the application to read the new partitions from the beginning"
 	}
-	return "equal keys would no longer meet their state; reset the application, then start it"
+	return "keys no longer map to the partitions that hold their state; reset the application, then start it"
 }

@@ -1,5 +1,4 @@
-// Package cgroup reads how much memory the container of this process lets it
-// take.
+// Package cgroup reads the memory limit of the process's container.
 package cgroup
 
 import (
@@ -11,29 +10,24 @@ import (
 	"strings"
 )
 
-// Memory returns the container's limit in bytes, and the file that says it; 0 if
-// there is none.
+// Memory returns the container's memory limit in bytes and the cgroup file that sets it. The limit is 0 if there is
+// none.
 func Memory() (limit int64, file string) { return memory(os.DirFS("/")) }
 
-// Least is the least memory that an app can plan with, in bytes.
+// MinBudget is the smallest memory budget of an application, in bytes.
 const Least = 16 << 20
 
-// ForApp is how much of a container's memory an app may plan with, if the container
-// is there for that many. The rest is for what cannot be planned: the kernel's
-// memory and that of commands that somebody runs in the container.
+// ForApp returns the memory budget of each of apps applications that share a container. It reserves 10% of the limit
+// for the kernel and for other commands run in the container.
 func ForApp(limit int64, apps int) int64 { return max((limit-limit/10)/int64(apps), Least) }
 
-// unlimited is from what on the first version of cgroups means no limit: the
-// greatest number, rounded down to pages of any size.
+// unlimited is the threshold at which a cgroup v1 value means no limit: MaxInt64, rounded down for any page size.
 const unlimited = 1<<63 - 1<<20
 
-// files are those that hold limits, by the type of file system that they are in.
-// From memory.high on, the kernel slows a process down until it has taken back what
-// it can.
+// files lists the limit files by file system type. memory.high counts because the kernel throttles a process above it.
 var files = map[string][]string{"cgroup2": {"memory.max", "memory.high"}, "cgroup": {"memory.limit_in_bytes"}}
 
-// memory looks into each control group that the process is in and may see, since
-// the limits of outer ones hold for it too.
+// memory returns the lowest limit of the process's cgroup and its visible ancestors.
 func memory(root fs.FS) (limit int64, file string) {
 	groups := read(root, "proc/self/cgroup")
 	for line := range strings.Lines(read(root, "proc/self/mountinfo")) {
@@ -45,10 +39,10 @@ func memory(root fs.FS) (limit int64, file string) {
 		if is[0] == "cgroup" && !slices.Contains(strings.Split(is[2], ","), "memory") {
 			continue
 		}
-		for dir := below(at[3], groupOf(groups, is[0])); ; dir = path.Dir(dir) {
+		for dir := relativeToMount(at[3], groupOf(groups, is[0])); ; dir = path.Dir(dir) {
 			for _, name := range files[is[0]] {
 				name = path.Join(at[4], dir, name)
-				n, err := strconv.ParseInt(strings.TrimSpace(read(root, name[1:])), 10, 64) // "max" is no number
+				n, err := strconv.ParseInt(strings.TrimSpace(read(root, name[1:])), 10, 64) // fails for "max"
 				if err == nil && n > 0 && n < unlimited && (limit == 0 || n < limit) {
 					limit, file = n, name
 				}
@@ -75,9 +69,9 @@ func groupOf(groups, version string) string {
 	return "/"
 }
 
-// below returns where a control group is in a mount that shows what is below
-// another: at its top if it is that one, or if it is not there.
-func below(top, group string) string {
+// relativeToMount returns the path of group within a mount rooted at top. It returns "/" if group is top or lies
+// outside it.
+func relativeToMount(top, group string) string {
 	rest, ok := strings.CutPrefix(group, strings.TrimSuffix(top, "/")+"/")
 	if !ok || strings.HasPrefix(rest, "..") {
 		return "/"
@@ -88,7 +82,7 @@ func below(top, group string) string {
 func read(root fs.FS, name string) string {
 	text, err := fs.ReadFile(root, name)
 	if err != nil {
-		return "" // no Linux, no such limit, or not for us to see
+		return "" // not Linux, no such limit, or no permission
 	}
 	return string(text)
 }

@@ -1,4 +1,4 @@
-// Package sleep lets a goroutine wait without missing that it is to end.
+// Package sleep provides a sleep that a context can cancel.
 package sleep
 
 import (

@@ -1,4 +1,4 @@
-// Package version says which Weir a program is made of.
+// Package version reports the Weir version that the binary was built with.
 package version
 
 import (
@@ -10,8 +10,7 @@ import (
 // Module is the path of Weir's module.
 const Module = "github.com/weirstream/weir"
 
-// Weir is the version of the module in this program, and the commit that it was
-// built from if Go knows it.
+// Weir returns the version of the Weir module, including the commit if the build info has it.
 var Weir = sync.OnceValue(func() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -20,7 +19,7 @@ var Weir = sync.OnceValue(func() string {
 	return of(info)
 })
 
-// devel is Go's version of what was built from a directory.
+// devel is the version that Go reports for a module built from a local directory.
 const devel = "(devel)"
 
 func of(info *debug.BuildInfo) string {
@@ -36,7 +35,7 @@ func of(info *debug.BuildInfo) string {
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision":
-			commit = s.Value[:min(12, len(s.Value))] // as much as Go's own versions have of it
+			commit = s.Value[:min(12, len(s.Value))] // same length as in pseudo-versions
 		case s.Key == "vcs.modified" && s.Value == "true":
 			changed = " with changes"
 		}
@@ -44,7 +43,7 @@ func of(info *debug.BuildInfo) string {
 	if version == "" || version == devel {
 		version = "devel"
 	}
-	if commit == "" || strings.Contains(version, commit) { // one that Go made up of the commit, and says of changes too
+	if commit == "" || strings.Contains(version, commit) { // a pseudo-version already shows the commit and local changes
 		return version
 	}
 	return version + ", commit " + commit + changed

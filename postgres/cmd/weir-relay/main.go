@@ -1,5 +1,6 @@
-// Command weir-relay publishes the events of an outbox in PostgreSQL, until it is told to stop. Kafka is set as for every job, by
-// WEIR_BROKERS, WEIR_ID, WEIR_TLS and so on (see stream.FromEnv); the database by DATABASE_URL, or PGHOST, PGDATABASE and so on.
+// Command weir-relay publishes events from a PostgreSQL outbox table to Kafka until it is interrupted. Configure Kafka
+// with WEIR_BROKERS, WEIR_ID, WEIR_TLS and the other variables of stream.FromEnv. Configure the database with
+// DATABASE_URL or the PG* variables.
 package main
 
 import (

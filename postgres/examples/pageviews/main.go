@@ -1,4 +1,4 @@
-// Command pageviews counts how often each page is viewed in a minute, in a table of PostgreSQL.
+// Command pageviews counts page views per minute and writes the counts to a PostgreSQL table.
 package main
 
 import (

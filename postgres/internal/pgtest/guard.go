@@ -6,9 +6,8 @@ import (
 	"syscall"
 )
 
-// guardScript waits until its standard input ends, which is when Close is called or when the process that started the server
-// has died of whatever cause, and then removes the server without a trace. A process that has the number of an earlier server is
-// told from it by its directory.
+// guardScript waits for EOF on standard input, caused by Close or by the death of the parent process, then kills the
+// server and removes its directory. It checks the process's working directory in case the PID was reused.
 const guardScript = `
 cat >/dev/null
 cd /
@@ -26,8 +25,8 @@ type guard struct {
 	lifeline io.Closer
 }
 
-// startGuard starts the guard in a session of its own: what is sent to this process's group, as by Ctrl-C, must not kill it
-// before it has done its duty.
+// startGuard starts the cleanup script in its own session, so that signals to this process group, such as Ctrl-C, do
+// not kill it.
 func startGuard(home string) (*guard, error) {
 	cmd := exec.Command("/bin/sh", "-c", guardScript, "pg-guard", home)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -43,5 +42,5 @@ func startGuard(home string) (*guard, error) {
 
 func (g *guard) release() {
 	g.lifeline.Close()
-	_ = g.cmd.Wait() // its status is that of its last command
+	_ = g.cmd.Wait() // cleanup is best effort
 }

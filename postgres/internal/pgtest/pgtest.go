@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// Missing says what has to be installed for a server to run; it is empty when there is nothing to say.
+// Missing describes what must be installed to run a server, or returns "" if nothing is missing.
 func Missing() string {
 	if _, err := program("initdb"); err != nil {
 		return "a real PostgreSQL needs Debian's package postgresql: " + err.Error()
@@ -40,8 +40,8 @@ func program(name string) (string, error) {
 	return found[len(found)-1], nil
 }
 
-// Start starts a server that lives as long as the test, and skips the test where that is impossible. Settings are written as in
-// postgresql.conf: "max_connections=10". Tests that do not hurt their server are cheaper with [Shared].
+// Start starts a server for the duration of the test, or skips the test if PostgreSQL is not installed. Settings use
+// postgresql.conf syntax, such as "max_connections=10". Tests that do not disrupt the server should use [Shared].
 func Start(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	kafkatest.Require(t, Missing())
@@ -64,7 +64,7 @@ var shared struct {
 	err    error
 }
 
-// Shared returns the server that all tests of this process share, and starts it for the first of them. It dies with the process.
+// Shared returns a server shared by all tests in the process, starting it on first use. It exits with the process.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	kafkatest.Require(t, Missing())
@@ -81,7 +81,7 @@ func Shared(t testing.TB) *Server {
 
 var databases atomic.Int64
 
-// Database makes an empty database of a name that no other test has, and returns its URL.
+// Database creates an empty database with a unique name and returns its URL.
 func (s *Server) Database(t testing.TB) string {
 	t.Helper()
 	name := fmt.Sprintf("test_%d_%d", os.Getpid(), databases.Add(1))

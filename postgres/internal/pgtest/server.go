@@ -21,8 +21,8 @@ import (
 // startTimeout bounds the start of a server, which may have to recover from a crash on a loaded machine.
 const startTimeout = 2 * time.Minute
 
-// Server is a PostgreSQL in a directory of its own, which listens on a socket there and on no network. Its superuser is
-// "postgres", who needs no password. Methods that change its state may not be called at the same time.
+// Server is a PostgreSQL server in a temporary directory that listens only on a Unix socket. The superuser is
+// "postgres", without a password. Methods that change its state must not be called concurrently.
 type Server struct {
 	home     string // holds the socket, the log and data
 	settings []string
@@ -32,8 +32,8 @@ type Server struct {
 	once     sync.Once
 }
 
-// Launch is [Start] for programs that are not tests. The caller closes the server; should it die before that, however it dies,
-// the server is killed and its directory removed.
+// Launch is like [Start] for programs other than tests. The caller must close the server. If the calling process dies
+// first, the server is killed and its directory removed.
 func Launch(settings ...string) (*Server, error) {
 	home, err := os.MkdirTemp("", "weir-pg-")
 	if err != nil {
@@ -57,7 +57,7 @@ func Launch(settings ...string) (*Server, error) {
 
 func (s *Server) data() string { return filepath.Join(s.home, "data") }
 
-// URL names a database of the server.
+// URL returns the connection URL of a database.
 func (s *Server) URL(database string) string {
 	return "postgres:///" + database + "?user=postgres&host=" + url.QueryEscape(s.home)
 }
@@ -76,7 +76,7 @@ func (s *Server) initialize() error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("pgtest: initdb: %w\n%s", err, out)
 	}
-	// What a process wrote outlives its kill without fsync, which only guards against the loss of the machine.
+	// Written data survives a process kill without fsync; only a machine crash would lose it.
 	conf := []string{"listen_addresses=''", "fsync=off", "max_connections=60", "unix_socket_directories='" + s.home + "'"}
 	conf = append(conf, s.settings...)
 	return os.WriteFile(filepath.Join(s.data(), "postgresql.auto.conf"), []byte(strings.Join(conf, "\n")+"\n"), 0o644)
@@ -93,7 +93,7 @@ func (s *Server) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// owner returns who the server runs as: this process's user, or if that is root the one that Debian's package makes.
+// owner returns the user that runs the server: the current user, or an unprivileged one if that is root.
 func owner() (uid, gid int) {
 	if os.Geteuid() != 0 {
 		return os.Geteuid(), os.Getegid()
@@ -131,7 +131,7 @@ func (s *Server) start() error {
 	return s.ready()
 }
 
-// ready waits until the server takes connections.
+// ready waits until the server accepts connections.
 func (s *Server) ready() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -144,9 +144,9 @@ func (s *Server) ready() error {
 		}
 		select {
 		case <-s.ended:
-			return fmt.Errorf("pgtest: the server ended at its start:\n%s", s.logTail())
+			return fmt.Errorf("pgtest: the server exited during startup:\n%s", s.logTail())
 		case <-ctx.Done():
-			return fmt.Errorf("pgtest: the server takes no connections: %w\n%s", err, s.logTail())
+			return fmt.Errorf("pgtest: the server does not accept connections: %w\n%s", err, s.logTail())
 		case <-tick.C:
 		}
 	}
@@ -157,7 +157,7 @@ func (s *Server) Stop() error {
 	if s.process == nil {
 		return nil
 	}
-	err := s.process.Process.Signal(syscall.SIGINT) // "fast"
+	err := s.process.Process.Signal(syscall.SIGINT) // fast shutdown
 	<-s.ended
 	s.process = nil
 	return err
@@ -174,14 +174,13 @@ func (s *Server) Kill9() error {
 	return err
 }
 
-// Pause stops the server's processes: connections stay open and are not answered.
+// Pause suspends the server's processes. Connections stay open but get no responses.
 func (s *Server) Pause() error { return s.signal(syscall.SIGSTOP) }
 
-// Resume lets a paused server go on.
+// Resume continues a paused server.
 func (s *Server) Resume() error { return s.signal(syscall.SIGCONT) }
 
-// Restart starts the server after Stop or Kill9, and stops it cleanly first if it runs. It returns when the server takes
-// connections.
+// Restart stops the server cleanly if it is running, starts it, and waits until it accepts connections.
 func (s *Server) Restart() error {
 	if err := s.Stop(); err != nil {
 		return err
@@ -195,7 +194,7 @@ func (s *Server) signal(signal syscall.Signal) error {
 		return errors.New("pgtest: the server is stopped")
 	}
 	pid := s.process.Process.Pid
-	// While the first is stopped it starts no others.
+	// Suspend the postmaster so that it cannot fork new children.
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		return err
 	}
@@ -208,7 +207,7 @@ func (s *Server) signal(signal syscall.Signal) error {
 	return errors.Join(err, syscall.Kill(pid, signal))
 }
 
-// children lists the processes that the first has started: one for each connection, and some that work in the background.
+// children lists the postmaster's child processes.
 func (s *Server) children() (pids []int, err error) {
 	pid := s.process.Process.Pid
 	list, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
@@ -219,14 +218,14 @@ func (s *Server) children() (pids []int, err error) {
 	return pids, err
 }
 
-// CPU is how much processor time the server's processes have used, those that have ended left out.
+// CPU returns the CPU time used by the server's live child processes.
 func (s *Server) CPU() time.Duration {
-	const tick = 10 * time.Millisecond // as Linux counts for everybody
+	const tick = 10 * time.Millisecond // Linux USER_HZ
 	children, _ := s.children()
 	var sum time.Duration
 	for _, child := range children {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child))
-		_, rest, _ := strings.Cut(string(stat), ") ") // behind the name
+		_, rest, _ := strings.Cut(string(stat), ") ") // skip the command name
 		if fields := strings.Fields(rest); len(fields) > 12 {
 			user, _ := strconv.Atoi(fields[11])
 			system, _ := strconv.Atoi(fields[12])

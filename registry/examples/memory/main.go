@@ -1,4 +1,4 @@
-// Command memory is a schema registry to try things with: it forgets all when it ends.
+// Command memory runs an in-memory schema registry for local experiments.
 package main
 
 import (
@@ -11,6 +11,6 @@ import (
 
 func main() {
 	server := http.Server{Addr: "localhost:8081", Handler: fake.New().Handler(), ReadHeaderTimeout: time.Minute}
-	log.Printf("a schema registry on http://%s", server.Addr)
+	log.Printf("schema registry listening on http://%s", server.Addr)
 	log.Fatal(server.ListenAndServe())
 }

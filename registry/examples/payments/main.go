@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Payment is what others read in the topic payments.
+// Payment is the value type of the payments topic.
 type Payment struct {
 	Account string `avro:"account"`
 	Cents   int64  `avro:"cents"`

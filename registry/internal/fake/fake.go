@@ -1,5 +1,5 @@
-// Package fake is a schema registry in memory, for tests and to try things with: srfake, and the rules by which Avro schemas are
-// compatible, which that leaves out. It answers with the codes of Confluent's.
+// Package fake provides an in-memory schema registry for tests and experiments. It extends srfake with Avro
+// compatibility checks and uses Confluent's error codes.
 package fake
 
 import (
@@ -18,21 +18,22 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 )
 
-// A Registry refuses Avro schemas that do not fit those before them. Its Handler speaks HTTP.
+// Registry is a fake schema registry that rejects incompatible Avro schemas. Its Handler method serves the HTTP API.
 type Registry struct {
 	*srfake.Registry
-	Refuse string // why schemas of other types are refused, if they are; set before the first request
+	Refuse string // if set, non-Avro schemas are rejected with this message; set before the first request
 }
 
 // New returns a registry without a server.
 func New(opts ...srfake.Option) *Registry {
 	r := &Registry{Registry: srfake.NewRegistry(opts...)}
-	r.Intercept(r.judge)
+	r.Intercept(r.checkCompatibility)
 	return r
 }
 
-// judge answers what depends on compatibility.
-func (r *Registry) judge(w http.ResponseWriter, req *http.Request) bool {
+// checkCompatibility handles compatibility checks and rejects incompatible registrations. It reports whether it
+// responded.
+func (r *Registry) checkCompatibility(w http.ResponseWriter, req *http.Request) bool {
 	path, isCheck := strings.CutPrefix(req.URL.Path, "/compatibility")
 	subject, ok := strings.CutSuffix(strings.TrimPrefix(path, "/subjects/"), "/versions")
 	if req.Method != http.MethodPost || !ok {
@@ -55,7 +56,7 @@ func (r *Registry) judge(w http.ResponseWriter, req *http.Request) bool {
 		if why != nil && req.URL.Query().Get("verbose") == "true" {
 			messages = append(messages, why.Error())
 		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"is_compatible": why == nil, "messages": messages}) // to the client, or it is gone
+		_ = json.NewEncoder(w).Encode(map[string]any{"is_compatible": why == nil, "messages": messages}) // fails only if the client is gone
 	case why != nil:
 		w.WriteHeader(http.StatusConflict)
 		_ = json.NewEncoder(w).Encode(map[string]any{
@@ -67,7 +68,7 @@ func (r *Registry) judge(w http.ResponseWriter, req *http.Request) bool {
 	return true
 }
 
-// conflict says why a subject does not take a schema, or returns nil.
+// conflict returns an error if schema is incompatible with the subject's earlier versions.
 func (r *Registry) conflict(subject string, schema sr.Schema) error {
 	if schema.Type != sr.TypeAvro {
 		if r.Refuse == "" {
@@ -94,7 +95,7 @@ func (r *Registry) conflict(subject string, schema sr.Schema) error {
 	return compare(r.level(subject), old, next)
 }
 
-// compare applies the definitions of the levels.
+// compare checks next against the old versions at a compatibility level.
 func compare(level string, old []*avro.Schema, next *avro.Schema) (err error) {
 	if !strings.HasSuffix(level, "_TRANSITIVE") && len(old) > 1 {
 		old = old[len(old)-1:]
@@ -113,7 +114,7 @@ func compare(level string, old []*avro.Schema, next *avro.Schema) (err error) {
 	return nil
 }
 
-// level is that of a subject, or else of the registry.
+// level returns the subject's compatibility level, defaulting to the global one.
 func (r *Registry) level(subject string) string {
 	answer := httptest.NewRecorder()
 	r.Handler().ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/config/"+url.PathEscape(subject)+"?defaultToGlobal=true", nil))
