@@ -1,20 +1,58 @@
 package client
 
 import (
-	"math/rand/v2"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Retry backoff for requests. Brokers reject the first records of a transaction with CONCURRENT_TRANSACTIONS while the
-// previous one completes, which is routine with replication and takes a few milliseconds. franz-go's default backoff of
-// 250 ms to 5 s would add that much to each commit.
+// IsTransient reports whether err indicates unavailable or busy brokers, so that a retry may succeed.
+func Passes(err error) bool {
+	var network net.Error
+	var protocol *kerr.Error
+	var file *fs.PathError
+	switch {
+	case errors.As(err, &file): // file system errors can also satisfy net.Error
+		return false
+	case errors.As(err, &network), errors.Is(err, io.EOF), kgo.IsRetryableBrokerErr(err), errors.Is(err, kerr.UnknownServerError):
+		return true
+	case errors.As(err, &protocol):
+		return protocol.Retriable
+	}
+	return false
+}
+
+// Timing of Retry.
 const (
-	minBackoff = 10 * time.Millisecond
-	maxBackoff = time.Second
-	retries    = 100 // about the same total retry time as franz-go's defaults
+	retryTimeout     = time.Minute
+	retryDelay       = 200 * time.Millisecond
+	retryLogInterval = 10 * time.Second
 )
 
-func backoff(fails int) time.Duration {
-	d := min(minBackoff<<min(max(fails-1, 0), 10), maxBackoff)
-	return d*3/4 + rand.N(d/2)
+// Retry calls do, retrying transient broker errors for up to a minute. It is used during startup, when brokers may be
+// restarting.
+func Persist(ctx context.Context, log *slog.Logger, do func() error) error {
+	began, logged := time.Now(), time.Now()
+	for {
+		err := do()
+		if err == nil || !Passes(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > retryTimeout {
+			return err
+		}
+		if time.Since(logged) > retryLogInterval {
+			logged = time.Now()
+			log.Warn("broker request failed during startup; retrying", "error", err)
+		}
+		if sleep.For(ctx, retryDelay) != nil {
+			return errors.Join(err, ctx.Err()) // lets callers recognize a requested shutdown
+		}
+	}
 }

@@ -1,0 +1,20 @@
+package client
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// Retry backoff for requests. Brokers reject the first records of a transaction with CONCURRENT_TRANSACTIONS while the
+// previous one completes, which is routine with replication and takes a few milliseconds. franz-go's default backoff of
+// 250 ms to 5 s would add that much to each commit.
+const (
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = time.Second
+	retries    = 100 // about the same total retry time as franz-go's defaults
+)
+
+func backoff(fails int) time.Duration {
+	d := min(minBackoff<<min(max(fails-1, 0), 10), maxBackoff)
+	return d*3/4 + rand.N(d/2)
+}
