@@ -13,16 +13,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// keysOf returns n keys of eight bytes, in no order.
+// keysOf returns n unsorted eight-byte keys.
 func keysOf(n int) [][]byte {
-	keys := make([][]byte, n)
-	for i := range keys {
-		keys[i] = binary.BigEndian.AppendUint64(nil, uint64(i)*0x9e3779b97f4a7c15)
+	testKeys := make([][]byte, n)
+	for i := range testKeys {
+		testKeys[i] = binary.BigEndian.AppendUint64(nil, uint64(i)*0x9e3779b97f4a7c15)
 	}
-	return keys
+	return testKeys
 }
 
 func benchDB(b *testing.B) *DB {
@@ -40,15 +41,15 @@ func benchWindow(b *testing.B) *Window[int64] {
 	return s
 }
 
-// A record that updates a key that is at hand.
+// BenchmarkWindowHotKey measures the update of a cached row.
 func BenchmarkWindowHotKey(b *testing.B) {
 	for _, n := range []int{1, 10_000} {
 		b.Run(fmt.Sprintf("keys=%d", n), func(b *testing.B) {
-			s, keys := benchWindow(b), keysOf(n)
+			s, testKeys := benchWindow(b), keysOf(n)
 			b.ReportAllocs()
 			i := 0
 			for b.Loop() {
-				r, _, err := s.Upsert(60_000, keys[i])
+				r, _, err := s.Upsert(60_000, testKeys[i])
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -62,18 +63,18 @@ func BenchmarkWindowHotKey(b *testing.B) {
 	}
 }
 
-// A record that opens a row of a new window.
+// BenchmarkWindowNewKey measures the creation of a row in a new window.
 func BenchmarkWindowNewKey(b *testing.B) {
-	s, keys := benchWindow(b), keysOf(10_000)
+	s, testKeys := benchWindow(b), keysOf(10_000)
 	b.ReportAllocs()
 	window, i := int64(0), 0
 	for b.Loop() {
-		r, _, err := s.Upsert(window, keys[i])
+		r, _, err := s.Upsert(window, testKeys[i])
 		if err != nil {
 			b.Fatal(err)
 		}
 		r.Value++
-		if i++; i == len(keys) {
+		if i++; i == len(testKeys) {
 			i, window = 0, window+60_000
 			if err := s.Discard(window, nil); err != nil {
 				b.Fatal(err)
@@ -82,17 +83,17 @@ func BenchmarkWindowNewKey(b *testing.B) {
 	}
 }
 
-// The barrier of a commit with 10,000 rows, in rows.
+// BenchmarkFlush10k measures a flush of 10,000 dirty rows.
 func BenchmarkFlush10k(b *testing.B) { benchCommit(b, false) }
 
-// The same, and all of them written to Pebble.
+// BenchmarkFlushAndWrite10k also writes the rows to Pebble.
 func BenchmarkFlushAndWrite10k(b *testing.B) { benchCommit(b, true) }
 
 func benchCommit(b *testing.B, write bool) {
-	s, keys := benchWindow(b), keysOf(10_000)
+	s, testKeys := benchWindow(b), keysOf(10_000)
 	b.ReportAllocs()
 	for n := int64(1); b.Loop(); n++ {
-		for _, k := range keys {
+		for _, k := range testKeys {
 			r, _, err := s.Upsert(60_000, k)
 			if err != nil {
 				b.Fatal(err)
@@ -112,18 +113,18 @@ func benchCommit(b *testing.B, write bool) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/10_000, "ns/row")
 }
 
-// Records whose keys come up at random among half a million, with all that commits and Pebble cost, in records.
+// BenchmarkRandomKeys measures random updates over 500,000 keys, including commits and Pebble writes.
 func BenchmarkRandomKeys(b *testing.B) {
-	const keys, commit = 500_000, 20_000
+	const testKeys, commit = 500_000, 20_000
 	p, err := benchDB(b).Lease(Descriptor{Name: "bench", Kind: "key-value"}, 0)
 	require.NoError(b, err)
 	s, err := OpenKeyValue(p, discardLog{}, serde.Int64)
 	require.NoError(b, err)
-	all, r := keysOf(keys), rand.New(rand.NewPCG(1, 2))
+	all, r := keysOf(testKeys), rand.New(rand.NewPCG(1, 2))
 	b.ReportAllocs()
 	for n := int64(1); b.Loop(); n++ {
 		for range commit {
-			row, _, err := s.Upsert(all[r.IntN(keys)])
+			row, _, err := s.Upsert(all[r.IntN(testKeys)])
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -142,13 +143,13 @@ func BenchmarkRandomKeys(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/commit, "ns/record")
 }
 
-// A key that Pebble has to be asked for: one that is there, or is not.
+// BenchmarkColdKey measures Pebble lookups that hit and that miss.
 func BenchmarkColdKey(b *testing.B) {
 	const rows = 200_000
 	for _, kind := range []string{"hit", "miss"} {
 		b.Run(kind, func(b *testing.B) {
-			s, keys := benchWindow(b), keysOf(2*rows)
-			for i, k := range keys[:rows] {
+			s, testKeys := benchWindow(b), keysOf(2*rows)
+			for i, k := range testKeys[:rows] {
 				r, _, err := s.Upsert(60_000, k)
 				require.NoError(b, err)
 				s.Touch(r)
@@ -159,12 +160,12 @@ func BenchmarkColdKey(b *testing.B) {
 			require.NoError(b, s.part.db.Checkpoint())
 			evict(b, s)
 			if kind == "miss" {
-				keys = keys[rows:]
+				testKeys = testKeys[rows:]
 			}
 			b.ReportAllocs()
 			i := 0
 			for b.Loop() {
-				if _, err := s.part.get(sortable(60_000)+string(keys[i]), func([]byte) error { return nil }); err != nil {
+				if _, err := s.part.get(keys.EncodeTime(60_000)+string(testKeys[i]), func([]byte) error { return nil }); err != nil {
 					b.Fatal(err)
 				}
 				if i++; i == rows {
@@ -182,14 +183,14 @@ func commitAndWriteInts(b *testing.B, s *Window[int64], n int64) {
 	require.NoError(b, err)
 }
 
-// A window of many rows that is closed in steps.
+// BenchmarkClose measures closing a large window in steps.
 func BenchmarkClose(b *testing.B) {
 	const rows = 100_000
-	s, keys := benchWindow(b), keysOf(rows)
+	s, testKeys := benchWindow(b), keysOf(rows)
 	b.ReportAllocs()
 	for w := int64(0); b.Loop(); w += 60_000 {
 		b.StopTimer()
-		for _, k := range keys {
+		for _, k := range testKeys {
 			if _, _, err := s.Upsert(w, k); err != nil {
 				b.Fatal(err)
 			}
@@ -206,17 +207,17 @@ func BenchmarkClose(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/rows, "ns/row")
 }
 
-// A record that makes one of 10,000 keys' sessions grow.
+// BenchmarkSessionGrows measures extending one of 10,000 sessions.
 func BenchmarkSessionGrows(b *testing.B) {
 	p, err := benchDB(b).Lease(Descriptor{Name: "bench", Kind: "session"}, 0)
 	require.NoError(b, err)
 	s, err := OpenSession(p, discardLog{}, serde.Int64, window.Gap(time.Minute), start)
 	require.NoError(b, err)
-	keys := keysOf(10_000)
+	testKeys := keysOf(10_000)
 	b.ReportAllocs()
 	i := 0
 	for ms := int64(0); b.Loop(); ms++ {
-		g, err := s.Of(keys[i])
+		g, err := s.Of(testKeys[i])
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -226,22 +227,21 @@ func BenchmarkSessionGrows(b *testing.B) {
 		r := g.Rows[0]
 		r.Value, r.Last = r.Value+1, ms
 		s.Touch(r)
-		if i++; i == len(keys) {
+		if i++; i == len(testKeys) {
 			i = 0
 		}
 	}
 }
 
-// Restoring a partition from changes of about 100 bytes, in no order: in
-// batches, and in bulk. Compactions that go on afterwards are not in it.
+// BenchmarkRestore compares batch and bulk restores of unsorted 100-byte changes, excluding later compactions.
 func BenchmarkRestore(b *testing.B) {
 	const rows = 500_000
-	keys, value := keysOf(rows), make([]byte, 92)
+	testKeys, value := keysOf(rows), make([]byte, 92)
 	binary.BigEndian.PutUint64(value[2:], 1)
 	restore := map[string]func(p *Partition) error{
 		"batches": func(p *Partition) error {
 			var changes []Change
-			for i, k := range keys {
+			for i, k := range testKeys {
 				if changes = append(changes, Change{Key: string(k), Value: value}); len(changes) == 2000 || i == rows-1 {
 					if err := p.Restore(changes, Position{Offset: int64(i + 1)}, false); err != nil {
 						return err
@@ -253,7 +253,7 @@ func BenchmarkRestore(b *testing.B) {
 		},
 		"bulk": func(p *Partition) error {
 			bulk := p.Bulk(false, 32<<20)
-			for i, k := range keys {
+			for i, k := range testKeys {
 				if bulk.Add(k, value); bulk.Full() || i == rows-1 {
 					if err := bulk.Ingest(Position{Offset: int64(i + 1)}); err != nil {
 						return err
@@ -277,15 +277,15 @@ func BenchmarkRestore(b *testing.B) {
 	}
 }
 
-// A record that updates one of a million keys, and its share of the barrier.
+// BenchmarkKeyValueManyKeys measures random updates over a million keys, including flushes.
 func BenchmarkKeyValueManyKeys(b *testing.B) {
 	p, err := benchDB(b).Lease(Descriptor{Name: "bench", Kind: "key-value"}, 0)
 	require.NoError(b, err)
 	s, err := OpenKeyValue(p, discardLog{}, serde.Int64)
 	require.NoError(b, err)
-	keys, commit := keysOf(1_000_000), int64(0)
+	testKeys, commit := keysOf(1_000_000), int64(0)
 	update := func(i int) {
-		r, _, err := s.Upsert(keys[i])
+		r, _, err := s.Upsert(testKeys[i])
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -299,12 +299,12 @@ func BenchmarkKeyValueManyKeys(b *testing.B) {
 			s.Committed(commit, Position{Offset: commit})
 		}
 	}
-	for i := range keys {
+	for i := range testKeys {
 		update(i)
 	}
 	b.ReportAllocs()
 	r := rand.New(rand.NewPCG(1, 2))
 	for b.Loop() {
-		update(r.IntN(len(keys)))
+		update(r.IntN(len(testKeys)))
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/weirstream/weir/internal/test/fuzztest"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 	"github.com/weirstream/weir/window"
 )
 
@@ -60,7 +62,7 @@ func FuzzKeyValueChangelog(f *testing.F) {
 
 func FuzzWindowChangelog(f *testing.F) {
 	w := window.Tumbling(time.Second)
-	fuzzChangelog(f, Descriptor{Name: "s", Kind: "window"}, RowsByWindow(w), sortable(0)+"k", seedRow, func(p *Partition) error {
+	fuzzChangelog(f, Descriptor{Name: "s", Kind: "window"}, RowsByWindow(w), keys.EncodeTime(0)+"k", seedRow, func(p *Partition) error {
 		s, err := OpenWindow(p, discardLog{}, serde.String, w, nothingClosed)
 		if err == nil {
 			err = s.All(visitAll)
@@ -73,8 +75,8 @@ func FuzzWindowChangelog(f *testing.F) {
 }
 
 func FuzzSessionChangelog(f *testing.F) {
-	w, row := window.Gap(time.Second), string([]byte{rowVersion, hasLast, 2, 2, 'v'})
-	fuzzChangelog(f, Descriptor{Name: "s", Kind: "session"}, RowsBySession(w), "\x01k"+sortable(0), row, func(p *Partition) error {
+	w, row := window.Gap(time.Second), string([]byte{rowcodec.Version, rowcodec.HasLast, 2, 2, 'v'})
+	fuzzChangelog(f, Descriptor{Name: "s", Kind: "session"}, RowsBySession(w), "\x01k"+keys.EncodeTime(0), row, func(p *Partition) error {
 		s, err := OpenSession(p, discardLog{}, serde.String, w, nothingClosed)
 		if err == nil {
 			err = s.All(visitAll)
@@ -87,7 +89,7 @@ func FuzzSessionChangelog(f *testing.F) {
 }
 
 func FuzzSlidingChangelog(f *testing.F) {
-	fuzzChangelog(f, Descriptor{Name: "s", Kind: SlidingKind}, nil, "\x01k"+sortable(0), seedRow, func(p *Partition) error {
+	fuzzChangelog(f, Descriptor{Name: "s", Kind: SlidingKind}, nil, "\x01k"+keys.EncodeTime(0), seedRow, func(p *Partition) error {
 		s, err := OpenSliding(p, discardLog{}, serde.String, window.Sliding(time.Second), nothingClosed)
 		if err == nil {
 			_, err = s.Close(math.MaxInt64, 10, func(*Times[string], int64) (bool, error) { return true, nil })
@@ -97,7 +99,7 @@ func FuzzSlidingChangelog(f *testing.F) {
 }
 
 func FuzzJoinChangelog(f *testing.F) {
-	key := "\x01k\x01" + sortable(0) + "\x00\x00\x00\x00"
+	key := "\x01k\x01" + keys.EncodeTime(0) + "\x00\x00\x00\x00"
 	fuzzChangelog(f, Descriptor{Name: "s", Kind: JoinKind}, nil, key, seedRow, func(p *Partition) error {
 		s, err := OpenBuffer(p, discardLog{}, serde.String, Wait{Reach: [2]int64{5, 5}}, nothingClosed)
 		if err == nil {
@@ -115,7 +117,7 @@ func FuzzProcessorChangelog(f *testing.F) {
 		return []Declared{NewMap("m", serde.String, serde.Int64), NewList("l", serde.Int64), NewTimer("t", EventTime)}
 	}
 	d := processor(declare()...)
-	fuzzChangelog(f, d, RowsByPiece(d.Pieces), "m\x00\x01ke", seedRowHead+sortable(0), func(p *Partition) error {
+	fuzzChangelog(f, d, RowsByPiece(d.Pieces), "m\x00\x01ke", seedRowHead+keys.EncodeTime(0), func(p *Partition) error {
 		s, err := OpenPieces(p, discardLog{}, declare())
 		for _, name := range []string{"m", "l", "t"} {
 			if err == nil {

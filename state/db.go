@@ -15,52 +15,57 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/state/internal/compaction"
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// Options say where and how large a DB is.
+// Options configure the location and memory budget of a DB.
+//
+// Used by the engine; applications do not need it.
 type Options struct {
-	Dir         string       // the database's own folder
-	FS          vfs.FS       // the real file system unless set
-	MemoryLimit int64        // bytes, over block cache and memtables; 128 MiB unless set
-	Logger      *slog.Logger // slog.Default unless set
-	// Owned says that the directory is known to be an app's: a database in it that
-	// is too damaged to be opened is replaced by an empty one.
+	Dir         string       // the state directory
+	FS          vfs.FS       // default: the operating system's file system
+	MemoryLimit int64        // bytes for the block cache and memtables; default: 128 MiB
+	Logger      *slog.Logger // default: slog.Default()
+	// Owned confirms that the directory belongs to the application. Open then replaces a database that is too corrupt
+	// to open with an empty one.
 	Owned bool
 }
 
-// A DB is the state of one instance: one Pebble database, in which each store
-// and partition owns a range of keys. It is safe for concurrent use.
+// A DB holds the local state of one instance in a single Pebble database, in which each store partition owns a key
+// range. It is safe for concurrent use.
+//
+// Used by the engine; applications do not need it.
 type DB struct {
-	engine  any       // *engine
-	health  *health   // of the present pebble
-	unwatch io.Closer // ends what looks after its disk
-	log     *slog.Logger
-	fs      vfs.FS
-	dir     string
+	engine      any       // *engine; untyped to keep Pebble out of the exported API
+	health      *health   // replaced whenever Pebble is reopened
+	diskMonitor io.Closer // stops the disk health checks
+	log         *slog.Logger
+	fs          vfs.FS
+	dir         string
 
-	pageSize int // of rows that are packed
+	pageSize int // page size for packed rows, in bytes
 
-	files atomic.Int64 // of this process: see scratchFile
-	views sync.Map     // of what is leased: *View by viewKey
+	files atomic.Int64 // counter for scratchFile names
+	views sync.Map     // viewKey to *View, for leased partitions
 
-	reads      atomic.Int64 // see patience
-	spilled    atomic.Int64 // bytes of all spills
+	reads      atomic.Int64 // accumulated read cost; see compaction.L0Policy
+	spilled    atomic.Int64 // total size of the spill files, in bytes
 	spillLimit int64
 
-	mu     sync.Mutex
-	leases map[string]*Partition // by prefix
-	used   map[string]Range      // by prefix: what was leased since the database was opened
+	mu     sync.Mutex            // guards the fields below
+	leases map[string]*Partition // by key prefix
+	used   map[string]Range      // partitions leased since Pebble was opened, by key prefix
 	stores map[string]storeMeta
 }
 
-// ErrLeased is returned for a partition that another task of this instance
-// still owns.
+// ErrLeased is returned when another task of this instance still owns the store partition.
 var ErrLeased = errors.New("the partition's state is still in use by another task of this instance")
 
 const defaultMemory = 128 << 20
 
-// Open opens the database, or creates it. It fails when another process has it
-// open, or when its files do not belong to a version this one can read.
+// Open opens or creates the database. It fails if another process has it open or if its format version is unsupported.
 func Open(o Options) (*DB, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
@@ -75,14 +80,14 @@ func Open(o Options) (*DB, error) {
 	e.cache = e.options.Cache
 	d := &DB{
 		engine: e, log: o.Logger, fs: o.FS, dir: o.Dir, leases: map[string]*Partition{},
-		pageSize: pageSize(o.MemoryLimit), spillLimit: spillShare * o.MemoryLimit,
+		pageSize: packed.PageSizeFor(o.MemoryLimit), spillLimit: spillFactor * o.MemoryLimit,
 	}
-	err := d.lockFolder()
+	err := d.lockDir()
 	if err == nil {
 		err = d.start()
 	}
-	if why := d.replaceable(err); why != nil && o.Owned {
-		d.tell(why, nil)
+	if failure := d.asCorruption(err); failure != nil && o.Owned {
+		d.logDiscarded(failure, nil)
 		err = d.replace()
 	}
 	if err != nil {
@@ -92,10 +97,9 @@ func Open(o Options) (*DB, error) {
 }
 
 func pebbleOptions(memoryLimit int64) *pebble.Options {
-	// Memtables are reserved out of the block cache: one no larger than they are
-	// would leave no room for blocks, and each look-up would read and decompress
-	// anew. Both are C's memory, whose allocator keeps about as much again as is
-	// in use: so they get half of the limit.
+	// Pebble reserves memtables out of the block cache, so the cache must be larger than the memtables or every lookup
+	// would read and decompress a block. Both use the C allocator, which retains about twice the memory in use, so
+	// together they get half of the limit.
 	memtable := min(max(memoryLimit/10, 256<<10), 64<<20)
 	opts := &pebble.Options{
 		Cache:                       pebble.NewCache(5 * memtable),
@@ -103,10 +107,10 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 		FormatMajorVersion:          pebble.FormatNewest,
 		MemTableSize:                uint64(memtable),
 		MemTableStopWritesThreshold: 4,
-		L0CompactionThreshold:       2 * fewRuns,
-		// Where these fall behind, as after a large state was restored, writes would soon wait for them, and so would a stop,
-		// which flushes what is in memory.
-		L0StopWritesThreshold: mostRuns + 40,
+		L0CompactionThreshold:       2 * compaction.MinSublevels,
+		// Leave headroom for when compactions fall behind, such as after a large restore. A write stall would also
+		// block shutdown, which flushes the memtables.
+		L0StopWritesThreshold: compaction.MaxSublevels + 40,
 		MaxOpenFiles:          1000,
 	}
 	for i := range opts.Levels {
@@ -115,21 +119,21 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 	return opts
 }
 
-// folder is where Pebble keeps its files.
-func (d *DB) folder() string { return d.fs.PathJoin(d.dir, "pebble") }
+// pebbleDir returns the directory of Pebble's files.
+func (d *DB) pebbleDir() string { return d.fs.PathJoin(d.dir, "pebble") }
 
-func (d *DB) lockFolder() (err error) {
-	if err := d.fs.MkdirAll(d.folder(), 0o755); err != nil {
+func (d *DB) lockDir() (err error) {
+	if err := d.fs.MkdirAll(d.pebbleDir(), 0o755); err != nil {
 		return err
 	}
 	var file *fs.PathError
-	if engineOf(d).lock, err = pebble.LockDirectory(d.folder(), d.fs); err != nil && !errors.As(err, &file) {
+	if engineOf(d).lock, err = pebble.LockDirectory(d.pebbleDir(), d.fs); err != nil && !errors.As(err, &file) {
 		err = fmt.Errorf("%w; is it in use by another process? Each needs a directory of its own", err)
 	}
 	return err
 }
 
-// unlock gives back what a database that is closed still has.
+// unlock releases the block cache and the directory lock of a closed database.
 func (d *DB) unlock() error {
 	e := engineOf(d)
 	e.cache.Unref()
@@ -139,25 +143,25 @@ func (d *DB) unlock() error {
 	return e.lock.Close()
 }
 
-// start opens Pebble's database, and reads which stores it has.
+// start opens Pebble and loads the store descriptors.
 func (d *DB) start() (err error) {
 	e := engineOf(d)
-	d.health = newHealth(d.dir, d.folder(), d.fs, d.log)
-	watched, unwatch := vfs.WithDiskHealthChecks(d.fs, slowAfter, nil, d.health.slow)
-	d.unwatch = unwatch
-	e.options.FS, e.options.Lock = fence{watched, d.health}, e.lock
+	d.health = newHealth(d.dir, d.pebbleDir(), d.fs, d.log)
+	watched, unwatch := vfs.WithDiskHealthChecks(d.fs, slowAfter, nil, d.health.onSlowDisk)
+	d.diskMonitor = unwatch
+	e.options.FS, e.options.Lock = failStopFS{watched, d.health}, e.lock
 	e.options.Logger, e.options.LoggerAndTracer, e.options.EventListener = d.health, nil, listener(d.health)
-	compactions := newScheduler()
+	compactions := compaction.NewScheduler()
 	e.options.Experimental.CompactionScheduler = compactions
-	if e.pebble, err = openPebble(d.folder(), e.options); err != nil {
+	if e.pebble, err = openPebble(d.pebbleDir(), e.options); err != nil {
 		return errors.Join(err, unwatch.Close())
 	}
-	compactions.opened(&patience{db: e.pebble, reads: &d.reads})
+	compactions.Start(compaction.NewL0Policy(e.pebble, &d.reads))
 	e.options.EnsureDefaults()
-	d.health.opened()
+	d.health.markOpen()
 	d.used = map[string]Range{}
 	if d.stores, err = readStores(e.pebble); err == nil {
-		err = d.dropTables()
+		err = d.removeScratchFiles()
 	}
 	if err != nil {
 		return errors.Join(err, d.stop())
@@ -165,7 +169,7 @@ func (d *DB) start() (err error) {
 	return nil
 }
 
-// openPebble is pebble.Open, which panics over some manifests that are damaged.
+// openPebble wraps pebble.Open, which panics on some corrupt manifests.
 func openPebble(folder string, o *pebble.Options) (db *pebble.DB, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -175,48 +179,46 @@ func openPebble(folder string, o *pebble.Options) (db *pebble.DB, err error) {
 	return pebble.Open(folder, o)
 }
 
-// stop closes Pebble's database. After a failure it has nothing more to say.
+// stop closes Pebble. Close errors are ignored if the database has already failed.
 func (d *DB) stop() error {
-	if !d.health.end() {
-		return engineOf(d).lock.Close() // for Pebble, which can never be closed
+	if !d.health.drain() {
+		return engineOf(d).lock.Close() // Pebble is stuck and cannot be closed; release its lock reference
 	}
-	err := errors.Join(d.closePebble(), d.unwatch.Close())
-	if d.health.why() != nil {
+	err := errors.Join(d.closePebble(), d.diskMonitor.Close())
+	if d.health.firstFailure() != nil {
 		return nil
 	}
 	return err
 }
 
-// closePebble is Close of Pebble's database, which panics if a failure has left
-// something open.
+// closePebble closes Pebble and recovers from the panic that occurs if a failure left resources open.
 func (d *DB) closePebble() (err error) {
-	defer d.health.afterFailure()
+	defer d.health.recoverIfFailed()
 	return pebbleOf(d).Close()
 }
 
-// Checkpoint makes everything written so far survive the end of the process.
+// Checkpoint flushes the memtables, which makes all previous writes durable.
 func (d *DB) Checkpoint() error { return d.health.wait(pebbleOf(d).Flush) }
 
-// Look finds out whether the database's folder is still there: for long after it
-// was deleted, what is open can be written to.
-func (d *DB) Look() { d.health.look() }
+// Look checks that the database directory still exists and fails the database if it does not. Writes alone do not
+// detect this, because open files stay writable after deletion.
+func (d *DB) Look() { d.health.checkDirMissing() }
 
-// Failed is closed when the database cannot go on. Failure says why.
+// Failed returns a channel that is closed when the database fails. Failure returns the cause.
 func (d *DB) Failed() <-chan struct{} { return d.health.failed }
 
-// Failure is why the database cannot go on; nil if it can.
-func (d *DB) Failure() *Failure { return d.health.why() }
+// Failure returns the error that made the database unusable, or nil if it is healthy.
+func (d *DB) Failure() *Failure { return d.health.firstFailure() }
 
-// Close releases all leases, flushes and closes the database. No store may be
-// in use. After a failure, what was not flushed is lost, and restored when it is
-// needed.
+// Close releases all leases, then flushes and closes the database. No store may be in use. If the database has failed,
+// unflushed rows are lost and are restored from the changelog when next needed.
 func (d *DB) Close() error {
 	d.releaseAll()
 	var err error
-	if d.health.why() == nil {
+	if d.health.firstFailure() == nil {
 		err = d.health.wait(pebbleOf(d).Flush)
 	}
-	d.health.leaving.Store(true)
+	d.health.closing.Store(true)
 	return errors.Join(err, d.stop(), d.unlock())
 }
 
@@ -229,22 +231,21 @@ func (d *DB) releaseAll() {
 	}
 }
 
-// Metrics returns Pebble's own metrics as a table for people.
+// Metrics returns Pebble's metrics as a human-readable table.
 func (d *DB) Metrics() string { return pebbleOf(d).Metrics().String() }
 
-// DiskBytes is the size of the database's files in bytes; 0 while it is mended.
+// DiskBytes returns the size of the database files in bytes, or 0 while the database is failed or under repair.
 func (d *DB) DiskBytes() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.health.why() != nil {
+	if d.health.firstFailure() != nil {
 		return 0
 	}
 	return pebbleOf(d).Metrics().DiskSpaceUsage() + uint64(d.spilled.Load())
 }
 
-// Lease returns the partition of a store, for one owner at a time. It fails
-// with ErrLeased while another has it, and when the store's description does
-// not fit what the database holds.
+// Lease grants exclusive use of a store partition. It returns ErrLeased if the partition already has an owner, and an
+// error if desc is incompatible with the recorded descriptor.
 func (d *DB) Lease(desc Descriptor, partition int32) (*Partition, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -269,10 +270,10 @@ func (d *DB) release(prefix []byte) {
 	delete(d.leases, string(prefix))
 }
 
-// storePrefix begins every key of one store.
+// storePrefix returns the prefix of all keys of a store.
 func storePrefix(id uint16) []byte { return binary.BigEndian.AppendUint16([]byte{'d'}, id) }
 
-// rangePrefix begins every key of one store and partition.
+// rangePrefix returns the prefix of all keys of a store partition.
 func rangePrefix(id uint16, partition int32) []byte {
 	return binary.BigEndian.AppendUint32(storePrefix(id), uint32(partition))
 }

@@ -15,52 +15,52 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A heldFS lets the first compaction wait when it is about to write.
-type heldFS struct {
+// A blockingFS blocks compaction writes until held is closed.
+type blockingFS struct {
 	vfs.FS
 	began, held chan struct{}
 	once        sync.Once
-	writes      atomic.Int64 // of compactions
+	writes      atomic.Int64 // compaction writes only
 	reads       atomic.Int64
 }
 
-func (f *heldFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (f *blockingFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(name, opts...)
 	if err != nil {
 		return nil, err
 	}
-	return heldFile{file, f}, nil
+	return blockingFile{file, f}, nil
 }
 
-func (f heldFile) ReadAt(b []byte, at int64) (int, error) {
+func (f blockingFile) ReadAt(b []byte, at int64) (int, error) {
 	f.fs.reads.Add(1)
 	return f.File.ReadAt(b, at)
 }
 
-func (f *heldFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f *blockingFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := f.FS.Create(name, c)
-	if err != nil || c != compacts {
+	if err != nil || c != compactionCategory {
 		return file, err
 	}
-	return heldFile{file, f}, nil
+	return blockingFile{file, f}, nil
 }
 
-type heldFile struct {
+type blockingFile struct {
 	vfs.File
-	fs *heldFS
+	fs *blockingFS
 }
 
-func (f heldFile) Write(b []byte) (int, error) {
+func (f blockingFile) Write(b []byte) (int, error) {
 	f.fs.once.Do(func() { close(f.fs.began) })
 	<-f.fs.held
 	f.fs.writes.Add(1)
 	return f.File.Write(b)
 }
 
-// TestCloseWaitsForNoCompaction closes a database that has begun to compact large tables. Nothing is lost.
-func TestCloseWaitsForNoCompaction(t *testing.T) {
+// Closing the database during a large compaction cancels the compaction and loses no data.
+func TestCloseCancelsCompactions(t *testing.T) {
 	tier.Integration(t, "writes large sstables")
-	fs := &heldFS{FS: vfs.NewMem(), began: make(chan struct{}), held: make(chan struct{})}
+	fs := &blockingFS{FS: vfs.NewMem(), began: make(chan struct{}), held: make(chan struct{})}
 	open := func() (*DB, *KeyValue[int64]) {
 		db, err := Open(Options{Dir: "state", FS: fs, MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
@@ -93,12 +93,12 @@ func TestCloseWaitsForNoCompaction(t *testing.T) {
 	}
 	closed := make(chan error)
 	go func() { closed <- db.Close() }()
-	require.Eventually(t, func() bool { return db.health.leaving.Load() }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return db.health.closing.Load() }, time.Minute, time.Millisecond)
 	reads := fs.reads.Load()
 	close(fs.held)
 	require.NoError(t, <-closed)
 	require.LessOrEqual(t, fs.reads.Load()-reads, int64(8))
-	require.LessOrEqual(t, fs.writes.Load(), int64(8), "each compaction ends with the write that it was in")
+	require.LessOrEqual(t, fs.writes.Load(), int64(8), "each compaction stops after its current write")
 
 	db, s = open()
 	for i := range rows {

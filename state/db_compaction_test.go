@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/state/internal/compaction"
 )
 
-// TestFlushedRowsAreMergedForReads flushes a few rows again and again. They are left as they are while nobody reads, in whichever
-// way, but for a limit.
-func TestFlushedRowsAreMergedForReads(t *testing.T) {
+// L0 is not compacted until the sublevel limit is reached, or until reads of any kind make it worthwhile.
+func TestReadsTriggerL0Compaction(t *testing.T) {
 	none := func([]byte) error { return nil }
 	for name, read := range map[string]func(*Partition, *Global, *View) error{
 		"a row": func(p *Partition, _ *Global, _ *View) error { _, err := p.get("7", none); return err },
@@ -20,10 +21,10 @@ func TestFlushedRowsAreMergedForReads(t *testing.T) {
 		},
 		"a global table": func(_ *Partition, g *Global, _ *View) error { _, err := g.Get([]byte("7"), none); return err },
 		"a query": func(_ *Partition, _ *Global, v *View) error {
-			return v.get("7", func(*moment, []byte) error { return nil })
+			return v.get("7", func(*viewSnapshot, []byte) error { return nil })
 		},
 		"a query of a range": func(_ *Partition, _ *Global, v *View) error {
-			l, err := v.look(t.Context())
+			l, err := v.newIterator(t.Context())
 			return errors.Join(err, l.close())
 		},
 	} {
@@ -33,22 +34,22 @@ func TestFlushedRowsAreMergedForReads(t *testing.T) {
 			g, at, err := db.OpenGlobal("table")
 			require.NoError(t, err)
 			g.Show(at)
-			runs := func() int { return int(pebbleOf(db).Metrics().Levels[0].Sublevels) }
-			flushRuns(t, p, mostRuns-1)
-			require.Equal(t, mostRuns-1, runs())
+			sublevels := func() int { return int(pebbleOf(db).Metrics().Levels[0].Sublevels) }
+			flushSublevels(t, p, compaction.MaxSublevels-1)
+			require.Equal(t, compaction.MaxSublevels-1, sublevels())
 			for range 10_000 {
 				require.NoError(t, read(p, g, db.GlobalView("table")))
 			}
-			p.letGo()
-			require.Eventually(t, func() bool { return runs() < fewRuns }, time.Minute, grantEvery)
-			flushRuns(t, p, mostRuns+5)
-			require.Eventually(t, func() bool { return runs() < mostRuns }, time.Minute, grantEvery)
+			p.releaseReader()
+			require.Eventually(t, func() bool { return sublevels() < compaction.MinSublevels }, time.Minute, compaction.PollInterval)
+			flushSublevels(t, p, compaction.MaxSublevels+5)
+			require.Eventually(t, func() bool { return sublevels() < compaction.MaxSublevels }, time.Minute, compaction.PollInterval)
 		})
 	}
 }
 
-// flushRuns writes the same rows, each time to another table.
-func flushRuns(t *testing.T, p *Partition, times int) {
+// flushSublevels repeatedly writes and flushes the same rows, adding one L0 sublevel each time.
+func flushSublevels(t *testing.T, p *Partition, times int) {
 	for i := range times {
 		b := p.newBatch()
 		for k := range 10 {

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,30 +10,33 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// A Descriptor says what a store holds. It is recorded beside the rows, so that
-// a topology that no longer fits them is refused instead of misreading them.
+// A Descriptor describes the kind and encoding of a state store. It is saved with the rows, so that an incompatible
+// topology is rejected instead of misreading them.
+//
+// Used by the engine; applications do not need it.
 type Descriptor struct {
 	Name   string           // the operator's name
 	Kind   string           // key-value, window, session, sliding, cumulative, join, processor or versioned
-	Window string           // of window and session stores: the window, without its grace
+	Window string           // window and session stores: the window definition, without the grace period
 	Key    string           // the encoding of keys
 	Value  string           // the encoding of values
-	Pieces map[string]Piece // of processors, by name. There may be more later.
-	TTL    int64            // ms: how long rows are kept after they were last written; 0 for ever. It may change.
+	Pieces map[string]Piece // processor stores: state variables by name; more may be added later
+	TTL    int64            // retention after the last write, in ms; 0 is unlimited; may change between runs
 }
 
-// GrowingKind is Descriptor.Kind of a Window that has a row for each step of
-// cumulative windows.
+// GrowingKind is the Descriptor.Kind of a Window store for cumulative windows, which has one row per step.
 const GrowingKind = "cumulative"
 
-// Mismatch says how d differs from what was recorded, empty if it fits.
+// Mismatch describes how d is incompatible with the recorded descriptor. It returns "" if they are compatible.
 func (d Descriptor) Mismatch(recorded Descriptor) string {
 	var diffs []string
 	diff := func(what, is, was string) {
 		if is != was {
-			diffs = append(diffs, fmt.Sprintf("its %s is %q here and %q there", what, is, was))
+			diffs = append(diffs, fmt.Sprintf("%s is now %q but was %q", what, is, was))
 		}
 	}
 	diff("kind", d.Kind, recorded.Kind)
@@ -50,12 +52,12 @@ func (d Descriptor) Mismatch(recorded Descriptor) string {
 	return strings.Join(diffs, "; ")
 }
 
-// hasDeadlines reports whether rows are ever due.
+// hasDeadlines reports whether the store's rows can have deadlines.
 func (d Descriptor) hasDeadlines() bool {
 	return d.TTL > 0 || d.Kind == JoinKind || d.Kind == SlidingKind || len(d.Pieces) > 0
 }
 
-// deadline is when a row is due, as what is encoded says.
+// deadline extracts the deadline from an encoded row.
 func (d Descriptor) deadline(key string, row []byte) (Deadline, bool, error) {
 	ttl, clock := d.TTL, Expiry
 	if name, _, ok := strings.Cut(key, "\x00"); ok && d.Kind == Processing {
@@ -70,21 +72,20 @@ func (d Descriptor) deadline(key string, row []byte) (Deadline, bool, error) {
 	if ttl == 0 && clock == Expiry {
 		return Deadline{}, false, nil
 	}
-	r := decoder{b: row}
-	r.begin()
-	ms := r.varint()
-	if d.Kind == Versions { // its rows have no headers
-		return Deadline{Expiry, later(ms, ttl)}, d.TTL > 0 && r.byte()&isDeletion != 0, r.err
+	r := rowcodec.Decoder{Rest: row}
+	r.Begin()
+	ms := r.Varint()
+	if d.Kind == Versions { // versioned rows have no headers
+		return Deadline{Expiry, saturatingAdd(ms, ttl)}, d.TTL > 0 && r.Byte()&isDeletion != 0, r.Err
 	}
 	if clock != Expiry { // a timer's row has no headers
-		return Deadline{clock, r.varint()}, true, r.err
+		return Deadline{clock, r.Varint()}, true, r.Err
 	}
-	return Deadline{Expiry, later(ms, ttl)}, true, r.err
+	return Deadline{Expiry, saturatingAdd(ms, ttl)}, true, r.Err
 }
 
-// needsHints reports whether rows that were written under d lack hints that
-// they are now to have.
-func (d Descriptor) needsHints(recorded Descriptor) bool {
+// needsReindex reports whether rows written under the recorded descriptor lack time index entries that d requires.
+func (d Descriptor) needsReindex(recorded Descriptor) bool {
 	for name, p := range d.Pieces {
 		was, ok := recorded.Pieces[name]
 		isTimer := strings.HasSuffix(p.Kind, "timer") || strings.HasSuffix(p.Kind, "schedule")
@@ -103,7 +104,7 @@ type storeMeta struct {
 	Descriptor Descriptor
 }
 
-// storeKey is where the database records a store's descriptor.
+// storeKey returns the Pebble key of a store's descriptor.
 func storeKey(name string) []byte { return append([]byte("s"), name...) }
 
 func readStores(db *pebble.DB) (map[string]storeMeta, error) {
@@ -115,30 +116,28 @@ func readStores(db *pebble.DB) (map[string]storeMeta, error) {
 	for it.First(); it.Valid(); it.Next() {
 		var m storeMeta
 		if err := msgpack.Unmarshal(it.Value(), &m); err != nil {
-			return nil, errors.Join(fmt.Errorf("description of store %s: %w", it.Key()[1:], err), it.Close())
+			return nil, errors.Join(fmt.Errorf("cannot decode the descriptor of store %s: %w", it.Key()[1:], err), it.Close())
 		}
 		stores[m.Descriptor.Name] = m
 	}
 	return stores, it.Close()
 }
 
-// storeID returns the number that stands for the store in keys, and records a
-// new store's description. The caller holds d.mu.
+// storeID returns the store's ID for key prefixes, and saves the descriptor of a new store. The caller holds d.mu.
 func (d *DB) storeID(desc Descriptor) (uint16, error) {
 	if m, ok := d.stores[desc.Name]; ok {
-		if diff := desc.Mismatch(m.Descriptor); diff != "" {
-			return 0, fmt.Errorf("store %s does not fit the state directory: %s; "+
-				"give the operator another name, or reset the application", desc.Name, diff)
+		if desc.Mismatch(m.Descriptor) != "" {
+			return 0, incompatibleError(desc, m.Descriptor)
 		}
-		return m.ID, d.changed(m, desc)
+		return m.ID, d.updateDescriptor(m, desc)
 	}
 	m := storeMeta{ID: uint16(len(d.stores) + 1), Descriptor: desc}
-	return m.ID, d.record(m)
+	return m.ID, d.saveDescriptor(m)
 }
 
-// changed records what is new in the description of a store that fits.
-func (d *DB) changed(m storeMeta, desc Descriptor) error {
-	lacking := desc.needsHints(m.Descriptor)
+// updateDescriptor saves compatible changes to a store's descriptor. The caller holds d.mu.
+func (d *DB) updateDescriptor(m storeMeta, desc Descriptor) error {
+	reindex := desc.needsReindex(m.Descriptor)
 	desc.Pieces = maps.Clone(desc.Pieces)
 	for name, p := range m.Descriptor.Pieces {
 		if _, ok := desc.Pieces[name]; !ok && desc.Pieces != nil {
@@ -149,31 +148,31 @@ func (d *DB) changed(m storeMeta, desc Descriptor) error {
 	if reflect.DeepEqual(m.Descriptor, desc) {
 		return nil
 	}
-	if lacking { // the rows are restored from the changelog, with hints
-		err := d.write(func(b writes) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
+	if reindex { // force a restore from the changelog, which rebuilds the index
+		err := d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
 		if err != nil {
 			return fmt.Errorf("store %s: %w", desc.Name, err)
 		}
 	}
-	return d.record(storeMeta{m.ID, desc})
+	return d.saveDescriptor(storeMeta{m.ID, desc})
 }
 
-// record keeps the description of a store. The caller holds d.mu.
-func (d *DB) record(m storeMeta) error {
+// saveDescriptor writes a store's descriptor to Pebble. The caller holds d.mu.
+func (d *DB) saveDescriptor(m storeMeta) error {
 	desc := m.Descriptor
 	v, err := msgpack.Marshal(&m)
 	if err != nil {
 		return err
 	}
-	if err := d.write(func(b writes) error { return b.Set(storeKey(desc.Name), v, nil) }); err != nil {
+	if err := d.write(func(b pebbleBatch) error { return b.Set(storeKey(desc.Name), v, nil) }); err != nil {
 		return fmt.Errorf("store %s: %w", desc.Name, err)
 	}
 	d.stores[desc.Name] = m
 	return nil
 }
 
-// write writes what fill puts into a batch.
-func (d *DB) write(fill func(writes) error) error {
+// write commits a batch populated by fill.
+func (d *DB) write(fill func(pebbleBatch) error) error {
 	b := pebbleOf(d).NewBatch()
 	if err := fill(b); err != nil {
 		return errors.Join(err, b.Close())
@@ -181,25 +180,46 @@ func (d *DB) write(fill func(writes) error) error {
 	return d.health.commit(b)
 }
 
-// A Position is how far along its changelog partition the rows in Pebble are.
-type Position struct {
-	Offset int64 // every change before it has been written
-	Wall   int64 // ms since the epoch: when the commit it stands for was made
-	// Log says which changelog: the id of its topic. It is set by whoever writes
-	// the position, as Partition.Follow has said.
-	Log [16]byte
-}
-
-func (p Position) encode() []byte {
-	b := binary.BigEndian.AppendUint64(nil, uint64(p.Offset))
-	return append(binary.BigEndian.AppendUint64(b, uint64(p.Wall)), p.Log[:]...)
-}
-
-func decodePosition(b []byte) (Position, error) {
-	if len(b) != 16 && len(b) != 32 {
-		return Position{}, fmt.Errorf("recorded position has %d bytes, want 32", len(b))
+// Fit checks that a store's local data is compatible with desc. log is the topic ID of the store's changelog.
+// Incompatible data is deleted if it came from an earlier topic of the same name; otherwise Fit returns an error.
+func (d *DB) Fit(desc Descriptor, log [16]byte) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	m, ok := d.stores[desc.Name]
+	if !ok || desc.Mismatch(m.Descriptor) == "" {
+		return nil
 	}
-	p := Position{Offset: int64(binary.BigEndian.Uint64(b)), Wall: int64(binary.BigEndian.Uint64(b[8:]))}
-	copy(p.Log[:], b[16:]) // the first versions did not say it: such rows are restored
-	return p, nil
+	ranges, err := d.rangesOf(desc.Name, m.ID)
+	if err != nil {
+		return err
+	}
+	for _, r := range ranges {
+		if r.Position.Log == log || r.Position.Log == [16]byte{} {
+			return incompatibleError(desc, m.Descriptor)
+		}
+	}
+	err = d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
+	if err != nil {
+		return fmt.Errorf("store %s: %w", desc.Name, err)
+	}
+	return d.saveDescriptor(storeMeta{m.ID, desc})
 }
+
+// incompatibleError returns the error for a descriptor that does not match the recorded one.
+func incompatibleError(desc, recorded Descriptor) error {
+	return fmt.Errorf("store %s is incompatible with the state directory: %s; rename the operator or reset the application",
+		desc.Name, desc.Mismatch(recorded))
+}
+
+// Format is the version that the inventory records for internal topics: the lowest format that a version of Weir must support to
+// start on them. It grows when an earlier version would misread what this one writes. Lower formats are always read.
+//
+//	1: the rows of each kind of store, and the records of repartition topics
+//	2: format 1 with extensions, listed in docs/state-format.md
+//
+// This version reads and writes format 2, but records 1. An extension is written only into the rows and records that need it, and
+// a format 1 reader either ignores it or stops with an error. Applications that need no extension can therefore be rolled back.
+//
+// Offset metadata and watermark records carry their own version, since instances
+// of two versions exchange them.
+const Format = 1

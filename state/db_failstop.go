@@ -5,81 +5,80 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A fence lets nothing reach the disk after the database has failed: what is there
-// is then what a crash at that moment would have left, from which Pebble can go
-// on. Who tries waits until the database is closed, since Pebble would try again
-// at once.
-type fence struct {
+// A failStopFS rejects all writes after the database has failed. The disk then looks as after a crash at that moment,
+// from which Pebble can recover. Create blocks until the database is closed, because Pebble would retry in a tight
+// loop.
+type failStopFS struct {
 	vfs.FS
 	h *health
 }
 
 // Unwrap implements vfs.FS.
-func (f fence) Unwrap() vfs.FS { return f.FS }
+func (f failStopFS) Unwrap() vfs.FS { return f.FS }
 
-func (f fence) closed() error {
+func (f failStopFS) blockIfFailed() error {
 	f.h.mu.Lock()
-	why, open := f.h.failure, f.h.open
+	failure, open := f.h.failure, f.h.open
 	f.h.mu.Unlock()
 	switch {
-	case why == nil:
+	case failure == nil:
 		return nil
 	case open:
 		<-f.h.ended
 	}
-	return why
+	return failure
 }
 
 // Create implements vfs.FS.
-func (f fence) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := f.closed(); err != nil {
+func (f failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if err := f.blockIfFailed(); err != nil {
 		return nil, err
 	}
 	file, err := f.FS.Create(name, c)
 	if err != nil {
 		return nil, err
 	}
-	return fencedFile{file, f.h, c == compacts}, nil
+	return failStopFile{file, f.h, c == compactionCategory}, nil
 }
 
-// compacts is what Pebble says of the tables that a compaction writes.
-const compacts vfs.DiskWriteCategory = "pebble-compaction"
+// compactionCategory is the write category of sstables produced by compactions.
+const compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
 
 // Open implements vfs.FS.
-func (f fence) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (f failStopFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(name, opts...)
 	if err != nil {
 		return nil, err
 	}
-	return readFile{file, f.h}, nil
+	return cancelableFile{file, f.h}, nil
 }
 
 // Link implements vfs.FS.
-func (f fence) Link(from, to string) error {
-	if why := f.h.why(); why != nil {
-		return why
+func (f failStopFS) Link(from, to string) error {
+	if failure := f.h.firstFailure(); failure != nil {
+		return failure
 	}
 	return f.FS.Link(from, to)
 }
 
 // Rename implements vfs.FS.
-func (f fence) Rename(from, to string) error {
-	if why := f.h.why(); why != nil {
-		return why
+func (f failStopFS) Rename(from, to string) error {
+	if failure := f.h.firstFailure(); failure != nil {
+		return failure
 	}
 	return f.FS.Rename(from, to)
 }
 
 // Remove implements vfs.FS.
-func (f fence) Remove(name string) error {
-	if why := f.h.why(); why != nil {
-		return why
+func (f failStopFS) Remove(name string) error {
+	if failure := f.h.firstFailure(); failure != nil {
+		return failure
 	}
 	return f.FS.Remove(name)
 }
 
-// GetDiskUsage implements vfs.FS. That it cannot be told is no reason to fail.
-func (f fence) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+// GetDiskUsage implements vfs.FS. Errors become ErrUnsupported so that they do not fail the database.
+func (f failStopFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	u, err := f.FS.GetDiskUsage(path)
 	if err != nil {
 		return u, vfs.ErrUnsupported
@@ -87,38 +86,38 @@ func (f fence) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	return u, nil
 }
 
-// A fencedFile is a file that Pebble writes.
-type fencedFile struct {
+// A failStopFile rejects writes after a failure, and compaction writes during Close.
+type failStopFile struct {
 	vfs.File
-	h        *health
-	compacts bool
+	h            *health
+	isCompaction bool
 }
 
-// errLeaving ends compactions when a database is closed, which would wait for them, for seconds where it is large. Nothing needs
-// them: the next process does what is left.
-var errLeaving = pebble.ErrCancelledCompaction
+// errClosing cancels running compactions during Close, which would otherwise wait seconds for them on a large database.
+// The next process redoes the work.
+var errClosing = pebble.ErrCancelledCompaction
 
 // Write implements vfs.File.
-func (f fencedFile) Write(b []byte) (int, error) {
-	if f.compacts && f.h.leaving.Load() {
-		return 0, errLeaving
+func (f failStopFile) Write(b []byte) (int, error) {
+	if f.isCompaction && f.h.closing.Load() {
+		return 0, errClosing
 	}
-	if why := f.h.why(); why != nil {
-		return 0, why
+	if failure := f.h.firstFailure(); failure != nil {
+		return 0, failure
 	}
 	return f.File.Write(b)
 }
 
-// A readFile is a file that Pebble reads.
-type readFile struct {
+// A cancelableFile rejects reads during Close, to cancel running compactions.
+type cancelableFile struct {
 	vfs.File
 	h *health
 }
 
 // ReadAt implements vfs.File.
-func (f readFile) ReadAt(b []byte, at int64) (int, error) {
-	if f.h.leaving.Load() {
-		return 0, errLeaving
+func (f cancelableFile) ReadAt(b []byte, at int64) (int, error) {
+	if f.h.closing.Load() {
+		return 0, errClosing
 	}
 	return f.File.ReadAt(b, at)
 }

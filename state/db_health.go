@@ -15,12 +15,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// An Error is a failure of a store itself, and not of the record at hand: no
-// policy for records applies to it.
+// An Error is a failure of a state store, as opposed to a problem with the current record. Error policies for records
+// do not apply to it.
 type Error struct {
 	Store     string
 	Partition int32
-	Doing     string // what could not be done
+	Doing     string // the operation that failed
 	Err       error
 }
 
@@ -30,30 +30,32 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// broken is fail for what Pebble or the disk refuses. Errors of serdes are none of
-// theirs, whatever is in them.
-func (p *Partition) broken(what string, err error) error { return p.fail(what, p.db.health.noted(err)) }
+// storageError wraps a Pebble or disk error and reports it to the health monitor. Serde errors must use fail instead,
+// even if they wrap an OS error.
+func (p *Partition) storageError(op string, err error) error {
+	return p.fail(op, p.db.health.observe(err))
+}
 
-// A Failure is why the database of a state directory cannot go on.
+// A Failure is a disk error or data corruption that makes the local database unusable.
 type Failure struct {
 	Dir     string // the state directory
-	Path    string // of the file, as far as known
-	Damaged bool   // files do not hold what was written into them: DB.Mend helps. Otherwise the disk fails
+	Path    string // the affected file, if known
+	Damaged bool   // true for corruption, which DB.Mend repairs; false for a disk error
 	Err     error
 
-	keys keySpan // that are affected; all if that is not known
+	keys keySpan // the affected keys; the zero value means all
 }
 
 func (f *Failure) Error() string {
 	if f.Damaged {
-		return fmt.Sprintf("state directory %s: a file is damaged: %s", f.Dir, f.Cause())
+		return fmt.Sprintf("state directory %s: corrupt file: %s", f.Dir, f.Cause())
 	}
 	return fmt.Sprintf("state directory %s: %s: %s", f.Dir, f.Cause(), f.advice())
 }
 
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Cause is what went wrong, on one line, with the file.
+// Cause returns the underlying error and the affected file on one line.
 func (f *Failure) Cause() string {
 	cause, _, _ := strings.Cut(f.Err.Error(), "\n")
 	if f.Path != "" && !strings.Contains(cause, f.Path) {
@@ -62,70 +64,67 @@ func (f *Failure) Cause() string {
 	return cause
 }
 
-// advice says what to do about a disk that fails. Nothing that was committed is
-// ever lost with a state directory.
+// advice returns the remedy for a disk error. Losing a state directory never loses committed data.
 func (f *Failure) advice() string {
-	const after = "and start the app again: it goes on from the last commit"
+	const after = "then restart the application; it resumes from the last commit"
 	switch {
 	case errors.Is(f.Err, syscall.ENOSPC), errors.Is(f.Err, syscall.EDQUOT):
-		return "the disk is full: make room, " + after
+		return "the disk is full: free some space, " + after
 	case errors.Is(f.Err, fs.ErrPermission), errors.Is(f.Err, syscall.EROFS):
-		return "the app may not write there: let it, or choose another directory, " + after
-	case errors.Is(f.Err, errGone):
-		return "was it deleted, or its disk taken away? Put it back or leave it, " + after
+		return "the directory is not writable: grant write access or use another directory, " + after
+	case errors.Is(f.Err, errDirMissing):
+		return "it was deleted or its disk was unmounted; restore it if possible, " + after
 	}
-	return "look after the disk, or choose another directory, " + after
+	return "check the disk or use another directory, " + after
 }
 
-// AtDirectory says of an error which state directory it is about, and what to do if
-// it is the disk's.
+// AtDirectory adds the path of the state directory to err. For a disk error it also adds the remedy.
 func AtDirectory(dir string, err error) error {
-	if isOfDisk(err) {
+	if isOSError(err) {
 		return &Failure{Dir: dir, Err: err}
 	}
 	return fmt.Errorf("state directory %s: %w", dir, err)
 }
 
-var errGone = errors.New("the database's folder does not exist any more")
+var errDirMissing = errors.New("the database directory no longer exists")
 
-// A health knows why the database cannot go on, if it cannot. What Pebble does in
-// the background ends in here; it would try again for ever.
+// health records the first fatal error of the database, including background errors that Pebble would otherwise retry
+// forever. It is safe for concurrent use; mu guards the fields below it.
 type health struct {
-	dir    string // the state directory
-	folder string // Pebble's
-	fs     vfs.FS
-	log    *slog.Logger
+	dir       string // the state directory
+	pebbleDir string
+	fs        vfs.FS
+	log       *slog.Logger
 
 	failed chan struct{} // closed by the first failure
-	ended  chan struct{} // closed when the database is to be closed
+	ended  chan struct{} // closed just before Pebble is closed
 
-	leaving atomic.Bool // all is written, and nobody waits for compactions
+	closing atomic.Bool // the final flush is done; running compactions are canceled
 
-	mu         sync.Mutex
-	failure    *Failure
-	open       bool       // Pebble is; before that, nobody would end what waits
-	committing int        // batches
-	stalled    bool       // one of them waits for memtables to be flushed
-	hangs      bool       // the disk has not answered for long
-	told       time.Time  // when it was last said that it does not answer
-	changed    *sync.Cond // committing or stalled
+	mu          sync.Mutex
+	failure     *Failure
+	open        bool       // pebble.Open has returned; until then, nothing would release a blocked call
+	committing  int        // number of batch commits in progress
+	stalled     bool       // a commit is in a write stall
+	hangs       bool       // a disk operation has exceeded hangsAfter
+	lastWarning time.Time  // time of the last slow-disk warning
+	changed     *sync.Cond // signals changes of committing, stalled and hangs
 }
 
 func newHealth(dir, folder string, fs vfs.FS, log *slog.Logger) *health {
-	h := &health{dir: dir, folder: folder, fs: fs, log: log, failed: make(chan struct{}), ended: make(chan struct{})}
+	h := &health{dir: dir, pebbleDir: folder, fs: fs, log: log, failed: make(chan struct{}), ended: make(chan struct{})}
 	h.changed = sync.NewCond(&h.mu)
 	return h
 }
 
-// why is the first failure, nil if there was none.
-func (h *health) why() *Failure {
+// firstFailure returns the recorded failure, or nil.
+func (h *health) firstFailure() *Failure {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.failure
 }
 
-// fail notes what has failed, unless something has before: the rest follows from
-// that.
+// fail records f if it is the first failure. Later failures are consequences of the first.
 func (h *health) fail(f *Failure) {
 	f.Dir = h.dir
 	h.mu.Lock()
@@ -136,64 +135,63 @@ func (h *health) fail(f *Failure) {
 	}
 }
 
-// judge notes an error if it is one of the disk, or of what is on it.
-func (h *health) judge(err error) {
+// classify records err as a failure if it is a disk error or corruption.
+func (h *health) classify(err error) {
 	info := pebble.ExtractDataCorruptionInfo(err)
 	switch {
-	case h.look(), h.why() != nil:
+	case h.checkDirMissing(), h.firstFailure() != nil:
 	case info != nil:
-		h.damaged(*info)
+		h.onCorruption(*info)
 	case pebble.IsCorruptionError(err), isUnreadable(err):
 		h.fail(&Failure{Damaged: true, Err: err})
-	case isOfDisk(err):
+	case isOSError(err):
 		h.fail(&Failure{Err: err})
 	}
 }
 
-// noted is judge for an error that is to be returned.
-func (h *health) noted(err error) error {
+// observe classifies err and returns it.
+func (h *health) observe(err error) error {
 	if err != nil {
-		h.judge(err)
+		h.classify(err)
 	}
 	return err
 }
 
-// background notes an error of what Pebble does by itself. All are fatal: it gives
-// no others.
-func (h *health) background(err error) {
-	if errors.Is(err, errLeaving) {
+// onBackgroundError records a Pebble background error. All are fatal, except a canceled compaction.
+func (h *health) onBackgroundError(err error) {
+	if errors.Is(err, errClosing) {
 		return
 	}
-	if h.judge(err); h.why() == nil {
+	if h.classify(err); h.firstFailure() == nil {
 		h.fail(&Failure{Err: err})
 	}
 }
 
-func (h *health) damaged(i pebble.DataCorruptionInfo) {
-	if h.look() { // all files of a folder that was deleted are missing
+func (h *health) onCorruption(i pebble.DataCorruptionInfo) {
+	if h.checkDirMissing() { // a deleted directory looks like corruption, as every file is missing
 		return
 	}
 	h.fail(&Failure{Path: i.Path, Damaged: true, Err: i.Details, keys: keySpan{i.Bounds.Start, i.Bounds.End.Key}})
 }
 
-// isOfDisk reports whether the operating system has refused something.
-func isOfDisk(err error) bool {
-	var number syscall.Errno
-	return errors.As(err, &number)
+// isOSError reports whether err comes from a system call.
+func isOSError(err error) bool {
+	var errno syscall.Errno
+	return errors.As(err, &errno)
 }
 
-// isUnreadable reports whether the disk cannot give back what was written, as when
-// a sector is bad. Written anew, it is elsewhere.
+// isUnreadable reports whether err is a read I/O error, such as a bad sector. It counts as corruption, because
+// rewritten data goes to other sectors.
 func isUnreadable(err error) bool {
 	var path *fs.PathError
 	return errors.Is(err, syscall.EIO) && errors.As(err, &path) && strings.HasPrefix(path.Op, "read")
 }
 
-// wait calls a function of Pebble's that may wait for what it does in the
-// background: after a failure, it would do so for ever.
+// wait calls f, a Pebble call that may block on background work. It returns early if the database fails, because f
+// would then block forever.
 func (h *health) wait(f func() error) error {
-	if why := h.why(); why != nil {
-		return why
+	if failure := h.firstFailure(); failure != nil {
+		return failure
 	}
 	return h.run(f)
 }
@@ -201,55 +199,54 @@ func (h *health) wait(f func() error) error {
 func (h *health) run(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
-		defer h.afterFailure()
+		defer h.recoverIfFailed()
 		done <- f()
 	}()
 	select {
 	case err := <-done:
-		return h.noted(err)
+		return h.observe(err)
 	case <-h.failed:
-		return h.why()
+		return h.firstFailure()
 	}
 }
 
-// afterFailure, deferred, ends a panic of Pebble's after a failure: nobody waits
-// for the call any more, and the database may be closed before it begins.
-func (h *health) afterFailure() {
-	if h.why() != nil {
+// recoverIfFailed, when deferred, suppresses a Pebble panic after a failure. The call has been abandoned by then, and
+// may start after the database is closed.
+func (h *health) recoverIfFailed() {
+	if h.firstFailure() != nil {
 		_ = recover()
 	}
 }
 
-// commit commits a batch and closes it. Pebble cannot be closed while one waits.
-func (h *health) commit(b writes) error {
-	if why := h.why(); why != nil {
-		return errors.Join(why, b.Close())
+// commit commits and closes a batch. Commits are counted because Pebble cannot be closed while one is blocked.
+func (h *health) commit(b pebbleBatch) error {
+	if failure := h.firstFailure(); failure != nil {
+		return errors.Join(failure, b.Close())
 	}
-	h.count(1)
+	h.addCommitting(1)
 	return h.run(func() error {
-		defer h.count(-1)
+		defer h.addCommitting(-1)
 		return errors.Join(b.Commit(pebble.NoSync), b.Close())
 	})
 }
 
-func (h *health) count(n int) {
+func (h *health) addCommitting(n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.committing += n
 	h.changed.Broadcast()
 }
 
-func (h *health) stall(is bool) {
+func (h *health) setStalled(stalled bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.stalled = is
+	h.stalled = stalled
 	h.changed.Broadcast()
 }
 
-// end lets what is under way end, and reports whether it has: Pebble can then be
-// closed. A batch that waits after a failure waits for ever, as does whoever writes
-// to a disk that hangs.
-func (h *health) end() bool {
+// drain waits for commits in progress and reports whether they finished, so that Pebble can be closed. A commit never
+// finishes if the disk hangs or if it is in a write stall after a failure.
+func (h *health) drain() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for h.committing > 0 && !h.hangs && !(h.stalled && h.failure != nil) {
@@ -262,51 +259,50 @@ func (h *health) end() bool {
 	return true
 }
 
-// How long a disk may take for a write before that is said, and said again, and
-// before it counts as failed.
+// Thresholds for slow disk operations: first warning, repeated warning, and failure.
 const (
-	slowAfter  = 10 * time.Second
-	slowAgain  = 30 * time.Second
-	hangsAfter = time.Minute
+	slowAfter        = 10 * time.Second
+	slowWarnInterval = 30 * time.Second
+	hangsAfter       = time.Minute
 )
 
-// slow is told every few seconds of a write that takes long.
-func (h *health) slow(i vfs.DiskSlowInfo) {
+// onSlowDisk is called every few seconds while a disk operation is slow.
+func (h *health) onSlowDisk(i vfs.DiskSlowInfo) {
 	if i.Duration >= hangsAfter {
 		h.mu.Lock()
 		h.hangs = true
 		h.changed.Broadcast()
 		h.mu.Unlock()
-		h.fail(&Failure{Path: i.Path, Err: fmt.Errorf("the disk has not answered for %v", i.Duration.Round(time.Second))})
+		h.fail(&Failure{Path: i.Path, Err: fmt.Errorf("the disk has not responded for %v", i.Duration.Round(time.Second))})
 		return
 	}
 	h.mu.Lock()
-	again := time.Since(h.told) >= slowAgain
-	if again {
-		h.told = time.Now()
+	shouldLog := time.Since(h.lastWarning) >= slowWarnInterval
+	if shouldLog {
+		h.lastWarning = time.Now()
 	}
 	h.mu.Unlock()
-	if again {
-		h.log.Warn("the disk of the state directory does not answer", "path", i.Path, "operation", i.OpType, "for", i.Duration.Round(time.Second))
+	if shouldLog {
+		h.log.Warn("state directory disk is not responding", "path", i.Path, "operation", i.OpType, "for", i.Duration.Round(time.Second))
 	}
 }
 
-// plenty is free space of which nothing is said, though a large disk may have less than a tenth of itself left: Pebble tells of
-// 10, 5, 3, 2 and 1 percent.
-const plenty = 16 << 30
+// ampleFreeBytes is the free space above which low-space warnings are suppressed until 1% is left. Pebble reports at
+// 10, 5, 3, 2 and 1%, which is too early for a large disk.
+const ampleFreeBytes = 16 << 30
 
-// listener is how Pebble tells of itself.
+// listener routes Pebble events to h.
 func listener(h *health) *pebble.EventListener {
 	return &pebble.EventListener{
-		BackgroundError: h.background,
-		DataCorruption:  h.damaged,
-		WriteStallBegin: func(pebble.WriteStallBeginInfo) { h.stall(true) },
-		WriteStallEnd:   func() { h.stall(false) },
+		BackgroundError: h.onBackgroundError,
+		DataCorruption:  h.onCorruption,
+		WriteStallBegin: func(pebble.WriteStallBeginInfo) { h.setStalled(true) },
+		WriteStallEnd:   func() { h.setStalled(false) },
 		LowDiskSpace: func(i pebble.LowDiskSpaceInfo) {
-			if i.AvailBytes >= plenty && i.PercentThreshold > 1 {
+			if i.AvailBytes >= ampleFreeBytes && i.PercentThreshold > 1 {
 				return
 			}
-			h.log.Warn("the disk of the state directory is nearly full: the app will stop when it is", "directory", h.dir,
+			h.log.Warn("state directory disk is nearly full; the application will stop when it runs out of space", "directory", h.dir,
 				"free_bytes", i.AvailBytes, "of_bytes", i.TotalBytes)
 		},
 	}
@@ -314,21 +310,21 @@ func listener(h *health) *pebble.EventListener {
 
 // Infof implements pebble.Logger.
 func (h *health) Infof(format string, args ...any) {
-	if h.why() == nil {
+	if h.firstFailure() == nil {
 		h.log.Debug(fmt.Sprintf(format, args...))
 	}
 }
 
-// Errorf implements pebble.Logger. What follows from a failure is not worth a line.
+// Errorf implements pebble.Logger. Follow-up errors after a failure are not logged.
 func (h *health) Errorf(format string, args ...any) {
-	if h.why() == nil {
+	if h.firstFailure() == nil {
 		h.log.Error(fmt.Sprintf(format, args...))
 	}
 }
 
-// Fatalf implements pebble.Logger. Pebble calls it where going on could harm what
-// is on the disk. It returns, since the process is the user's: nothing is written
-// after a failure (see fence), and nobody is given what was read.
+// Fatalf implements pebble.Logger. Pebble calls it when continuing could corrupt data. It records a failure and
+// returns, because a library must not exit the process. This is safe: after a failure nothing is written (see
+// failStopFS) and no read result is used.
 func (h *health) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	for _, a := range args {
@@ -336,21 +332,20 @@ func (h *health) Fatalf(format string, args ...any) {
 			err = cause
 		}
 	}
-	h.background(err)
+	h.onBackgroundError(err)
 }
 
-func (h *health) opened() {
+func (h *health) markOpen() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.open = true
 }
 
-// look finds out whether the database's folder is still there, and reports whether
-// it is gone.
-func (h *health) look() bool {
-	_, err := h.fs.Stat(h.folder)
+// checkDirMissing reports whether the Pebble directory is missing, and records a failure if so.
+func (h *health) checkDirMissing() bool {
+	_, err := h.fs.Stat(h.pebbleDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		h.fail(&Failure{Path: h.folder, Err: errGone})
+		h.fail(&Failure{Path: h.pebbleDir, Err: errDirMissing})
 		return true
 	}
 	return false

@@ -7,15 +7,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A Range says that the database holds rows of a store's partition.
+// A Range describes a store partition that has local state in the database.
+//
+// Used by the engine; applications do not need it.
 type Range struct {
 	Store     string
 	Partition int32
 	Position  Position
-	Leased    bool // a task uses it now
+	Leased    bool // currently in use by a task
 }
 
-// Ranges lists the partitions of stores that the database has a position of.
+// Ranges lists the store partitions that have a recorded changelog position.
 func (d *DB) Ranges() ([]Range, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -23,14 +25,14 @@ func (d *DB) Ranges() ([]Range, error) {
 	for name, m := range d.stores {
 		found, err := d.rangesOf(name, m.ID)
 		if err != nil {
-			return nil, d.health.noted(err)
+			return nil, d.health.observe(err)
 		}
 		list = append(list, found...)
 	}
 	return list, nil
 }
 
-// rangesOf skips from partition to partition of a store. The caller holds d.mu.
+// rangesOf lists the partitions of one store by seeking from prefix to prefix. The caller holds d.mu.
 func (d *DB) rangesOf(name string, id uint16) (list []Range, err error) {
 	upper := binary.BigEndian.AppendUint16([]byte{'d'}, id)
 	upper = append(upper, 0xff, 0xff, 0xff, 0xff, 0xff)
@@ -54,8 +56,7 @@ func (d *DB) rangesOf(name string, id uint16) (list []Range, err error) {
 	return list, it.Close()
 }
 
-// Discard deletes the rows of a partition that no task uses. It fails with
-// ErrLeased if one does.
+// Discard deletes the local state of a store partition. It returns ErrLeased if a task is using the partition.
 func (d *DB) Discard(r Range) error {
 	d.mu.Lock()
 	m, ok := d.stores[r.Store]

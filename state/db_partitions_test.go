@@ -38,5 +38,5 @@ func TestRangesAndDiscard(t *testing.T) {
 	ranges, err = db.Ranges()
 	require.NoError(t, err)
 	require.Len(t, ranges, 1)
-	require.EqualValues(t, 7, ranges[0].Partition, "the leased one is left alone")
+	require.EqualValues(t, 7, ranges[0].Partition, "the leased partition is kept")
 }

@@ -7,21 +7,22 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// An engine is what a DB has of Pebble. Nothing that other packages see names a type of Pebble's that leads to its database:
-// each of them would compile Pebble's generic code again, which takes more than a second.
+// An engine holds the Pebble objects of a DB. No field or method reachable from an exported type may lead to
+// *pebble.DB: every importing package would recompile Pebble's generic code, which takes over a second. The interfaces
+// below exist for the same reason.
 type engine struct {
 	pebble  *pebble.DB
 	cache   *pebble.Cache
 	lock    *pebble.Lock
-	options *pebble.Options // its own
+	options *pebble.Options
 }
 
 func engineOf(d *DB) *engine { return d.engine.(*engine) }
 
 func pebbleOf(d *DB) *pebble.DB { return engineOf(d).pebble }
 
-// writes is a *pebble.Batch.
-type writes interface {
+// A pebbleBatch is a *pebble.Batch.
+type pebbleBatch interface {
 	Set(key, value []byte, _ *pebble.WriteOptions) error
 	Delete(key []byte, _ *pebble.WriteOptions) error
 	DeleteRange(start, end []byte, _ *pebble.WriteOptions) error
@@ -31,8 +32,8 @@ type writes interface {
 	Close() error
 }
 
-// An iterator is a *pebble.Iterator.
-type iterator interface {
+// A pebbleIterator is a *pebble.Iterator.
+type pebbleIterator interface {
 	SeekGE(key []byte) bool
 	SeekPrefixGE(key []byte) bool
 	Next() bool
@@ -42,14 +43,14 @@ type iterator interface {
 	Close() error
 }
 
-// A table is an *sstable.Writer.
-type table interface {
+// A tableWriter is an *sstable.Writer.
+type tableWriter interface {
 	Set(key, value []byte) error
 	Delete(key []byte) error
 }
 
-// A tree holds rows in the order of their keys.
-type tree interface {
+// A rowTree is a B-tree of encoded rows, ordered by key.
+type rowTree interface {
 	Get(key string) (string, []byte, bool)
 	ReplaceOrInsert(key string, row []byte) (string, []byte, bool)
 	Delete(key string) (string, []byte, bool)
@@ -57,5 +58,5 @@ type tree interface {
 	Len() int
 }
 
-// clone copies a tree; what is changed later is copied then.
-func clone(t tree) tree { return t.(*btreemap.BTreeMap[string, []byte]).Clone() }
+// cloneTree returns a copy-on-write clone of t.
+func cloneTree(t rowTree) rowTree { return t.(*btreemap.BTreeMap[string, []byte]).Clone() }

@@ -13,19 +13,20 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A keySpan is keys from the first to the second, both included.
+// A keySpan is an inclusive key range.
 type keySpan struct{ first, last []byte }
 
-// Mend throws away what is damaged after a Failure that says so: the partitions
-// of which rows were in the damaged file, or everything if that is wanted, or the
-// only way. It says in the log which. Their rows are restored when they are leased
-// again. No store may be in use.
+// Mend repairs the database after a Failure that reports corruption. It discards the partitions with rows in the
+// corrupt file, or the whole database if everything is set or a partial repair is impossible. Discarded partitions are
+// logged, and are restored from their changelogs when next leased. No store may be in use.
 func (d *DB) Mend(everything bool) error {
 	d.releaseAll()
-	why := d.health.why()
-	if why == nil {
+	failure := d.health.firstFailure()
+	if failure == nil {
 		return nil
 	}
 	d.mu.Lock()
@@ -34,35 +35,33 @@ func (d *DB) Mend(everything bool) error {
 		return err
 	}
 	used := d.used
-	keys, ok := why.keys.partitions()
+	keys, ok := failure.keys.partitions()
 	if ok = ok && !everything; ok {
-		ok = d.cut(keys) == nil
+		ok = d.excise(keys) == nil
 	}
 	if !ok {
-		why.keys = keySpan{}
+		failure.keys = keySpan{}
 	}
-	d.tell(why, used)
+	d.logDiscarded(failure, used)
 	if ok {
 		return d.start()
 	}
 	return d.replace()
 }
 
-// partitions widens a span to all keys of the partitions that it touches. It
-// returns false if it touches anything else.
+// partitions widens s to whole partitions. It returns false if s includes keys outside of partitions.
 func (s keySpan) partitions() (pebble.KeyRange, bool) {
-	const length = 7 // of a range's prefix
+	const length = 7 // length of a rangePrefix
 	if len(s.first) < length || len(s.last) < length || s.first[0] != 'd' || s.last[0] != 'd' {
 		return pebble.KeyRange{}, false
 	}
-	return pebble.KeyRange{Start: s.first[:length], End: []byte(successor(string(s.last[:length])))}, true
+	return pebble.KeyRange{Start: s.first[:length], End: []byte(keys.PrefixEnd(string(s.last[:length])))}, true
 }
 
-// cut drops the tables that hold keys of whole partitions, without reading those
-// that hold nothing else.
-func (d *DB) cut(keys pebble.KeyRange) error {
+// excise removes a range of whole partitions without reading the sstables that lie entirely within it.
+func (d *DB) excise(keys pebble.KeyRange) error {
 	o := engineOf(d).options
-	o.DisableAutomaticCompactions, o.DisableTableStats = true, true // they would find the damage again
+	o.DisableAutomaticCompactions, o.DisableTableStats = true, true // both would hit the corruption again
 	defer func() { o.DisableAutomaticCompactions, o.DisableTableStats = false, false }()
 	if err := d.start(); err != nil {
 		return err
@@ -74,48 +73,46 @@ func (d *DB) cut(keys pebble.KeyRange) error {
 	return errors.Join(err, d.stop())
 }
 
-// tell says what is thrown away, by store, of what was in use.
-func (d *DB) tell(why *Failure, used map[string]Range) {
-	const message = "state is damaged: it is thrown away, and restored from its changelog"
+// logDiscarded logs which of the used partitions are discarded, one line per store.
+func (d *DB) logDiscarded(failure *Failure, used map[string]Range) {
+	const message = "discarding corrupt local state; it will be restored from the changelog"
 	lost := map[string][]int32{}
 	for prefix, p := range used {
-		keys, known := why.keys.partitions()
+		keys, known := failure.keys.partitions()
 		if !known || bytes.Compare([]byte(prefix), keys.Start) >= 0 && bytes.Compare([]byte(prefix), keys.End) < 0 {
 			lost[p.Store] = append(lost[p.Store], p.Partition)
 		}
 	}
 	if len(lost) == 0 {
-		d.log.Warn(message, "store", "all", "path", why.Path, "cause", why.Cause())
+		d.log.Warn(message, "store", "all", "path", failure.Path, "cause", failure.Cause())
 	}
 	for store, partitions := range lost {
 		slices.Sort(partitions)
-		d.log.Warn(message, "store", store, "partition", partitions, "path", why.Path, "cause", why.Cause())
+		d.log.Warn(message, "store", store, "partition", partitions, "path", failure.Path, "cause", failure.Cause())
 	}
 }
 
-// replaceable says what is damaged if a database could not be opened because of
-// that; nil if the reason is another, or nothing was wrong.
-func (d *DB) replaceable(err error) *Failure {
+// asCorruption returns a Failure if err, from opening the database, indicates corruption. Otherwise it returns nil.
+func (d *DB) asCorruption(err error) *Failure {
 	switch {
 	case err == nil || engineOf(d).lock == nil:
 		return nil
 	case pebble.IsCorruptionError(err), isUnreadable(err):
-	case isOfDisk(err) && !errors.Is(err, fs.ErrNotExist), d.isForeign():
+	case isOSError(err) && !errors.Is(err, fs.ErrNotExist), d.isForeign():
 		return nil
 	}
-	if why := d.health.why(); why != nil && why.Damaged {
-		return why
+	if failure := d.health.firstFailure(); failure != nil && failure.Damaged {
+		return failure
 	}
-	return &Failure{Dir: d.dir, Path: d.folder(), Damaged: true, Err: err}
+	return &Failure{Dir: d.dir, Path: d.pebbleDir(), Damaged: true, Err: err}
 }
 
-// isForeign reports whether the database was written by something else than Weir,
-// or by a later version of it.
+// isForeign reports whether the database was written by another program or by a newer version of Weir.
 func (d *DB) isForeign() bool {
-	if _, err := d.fs.Stat(d.fs.PathJoin(d.folder(), "CURRENT")); err == nil {
+	if _, err := d.fs.Stat(d.fs.PathJoin(d.pebbleDir(), "CURRENT")); err == nil {
 		return true
 	}
-	format, err := atomicfs.ReadMarker(d.fs, d.folder(), "format-version")
+	format, err := atomicfs.ReadMarker(d.fs, d.pebbleDir(), "format-version")
 	if err != nil {
 		return true
 	}
@@ -123,27 +120,26 @@ func (d *DB) isForeign() bool {
 	return err == nil && pebble.FormatMajorVersion(version) > pebble.FormatNewest
 }
 
-// ofPebble matches the files that Pebble makes, except for its lock.
-var ofPebble = regexp.MustCompile(`^(\d+\.(sst|log|blob|dbtmp)|\d+-\d+\.log|` +
+// pebbleFileName matches the files that Pebble creates, except its lock file.
+var pebbleFileName = regexp.MustCompile(`^(\d+\.(sst|log|blob|dbtmp)|\d+-\d+\.log|` +
 	`(MANIFEST|OPTIONS|REMOTE-OBJ-CATALOG)-\d+|temporary\.\d+\.dbtmp|marker\..+)$`)
 
-// replace begins with an empty database in the place of one that is of no use.
-// Files that are not Pebble's stay.
+// replace deletes Pebble's files and opens an empty database. Other files are kept.
 func (d *DB) replace() error {
-	names, err := d.fs.List(d.folder())
+	names, err := d.fs.List(d.pebbleDir())
 	if err != nil {
 		return err
 	}
-	// The markers go first: without them, Pebble takes the rest for leftovers.
+	// Delete the marker files first: without them, Pebble treats the remaining files as obsolete.
 	slices.SortFunc(names, func(a, b string) int {
 		return strings.Compare(strconv.FormatBool(!strings.HasPrefix(a, "marker.")), strconv.FormatBool(!strings.HasPrefix(b, "marker.")))
 	})
 	for _, name := range names {
-		if !ofPebble.MatchString(name) {
+		if !pebbleFileName.MatchString(name) {
 			continue
 		}
-		if err := d.fs.Remove(d.fs.PathJoin(d.folder(), name)); err != nil {
-			return fmt.Errorf("cannot remove a damaged database: %w", err)
+		if err := d.fs.Remove(d.fs.PathJoin(d.pebbleDir(), name)); err != nil {
+			return fmt.Errorf("cannot remove the corrupt database: %w", err)
 		}
 	}
 	return d.start()

@@ -21,29 +21,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A sayer is a log that a test reads while others write it.
-type sayer struct {
+// A logBuffer collects log output. It is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (s *sayer) Write(b []byte) (int, error) {
+func (s *logBuffer) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.text.Write(b)
 }
 
-func (s *sayer) lines() []string {
+func (s *logBuffer) lines() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return strings.Split(strings.TrimSpace(s.text.String()), "\n")
 }
 
-func (s *sayer) options(dir string) Options {
+func (s *logBuffer) options(dir string) Options {
 	return Options{Dir: dir, MemoryLimit: 4 << 20, Logger: slog.New(slog.NewTextHandler(s, nil))}
 }
 
-// put writes rows of one partition, which then have a table of their own, and returns its file.
+// put writes rows of one partition into a new sstable and returns its path.
 func put(t *testing.T, db *DB, store string, partition int32) (file string) {
 	t.Helper()
 	p, err := db.Lease(Descriptor{Name: store, Kind: "key-value"}, partition)
@@ -73,8 +73,8 @@ func tables(t *testing.T, dir string) []string {
 	return list
 }
 
-// damage changes bytes of a file.
-func damage(t *testing.T, file string) {
+// corruptFile flips bits in the first half of a file.
+func corruptFile(t *testing.T, file string) {
 	t.Helper()
 	b, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -98,17 +98,17 @@ func rows(t *testing.T, db *DB, store string, partition int32) (n int, pos int64
 }
 
 //weir:race
-func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
-	dir, said := t.TempDir(), &sayer{}
-	db, err := Open(said.options(dir))
+func TestMendDiscardsOnlyCorruptPartitions(t *testing.T) {
+	dir, logs := t.TempDir(), &logBuffer{}
+	db, err := Open(logs.options(dir))
 	require.NoError(t, err)
 	put(t, db, "a", 0)
 	file := put(t, db, "a", 1)
 	put(t, db, "b", 0)
 	require.NoError(t, db.Close())
-	damage(t, file)
+	corruptFile(t, file)
 
-	db, err = Open(said.options(dir))
+	db, err = Open(logs.options(dir))
 	require.NoError(t, err)
 	n, pos, err := rows(t, db, "a", 0)
 	require.NoError(t, err)
@@ -120,13 +120,13 @@ func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
 	<-db.Failed()
 	require.True(t, db.Failure().Damaged)
 	require.Equal(t, file, db.Failure().Path)
-	require.ErrorContains(t, db.Failure(), "state directory "+dir+": a file is damaged: "+file)
+	require.ErrorContains(t, db.Failure(), "state directory "+dir+": corrupt file: "+file)
 
 	require.NoError(t, db.Mend(false))
 	require.Nil(t, db.Failure())
-	require.Len(t, said.lines(), 1)
-	require.Contains(t, said.lines()[0], "thrown away")
-	require.Contains(t, said.lines()[0], "store=a partition=[1] path="+file+" cause=")
+	require.Len(t, logs.lines(), 1)
+	require.Contains(t, logs.lines()[0], "discarding corrupt local state")
+	require.Contains(t, logs.lines()[0], "store=a partition=[1] path="+file+" cause=")
 	for _, want := range []Range{{Store: "a", Partition: 0}, {Store: "b", Partition: 0}} {
 		n, pos, err := rows(t, db, want.Store, want.Partition)
 		require.NoError(t, err)
@@ -139,7 +139,7 @@ func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
 	put(t, db, "a", 1)
 	require.NoError(t, db.Close())
 
-	db, err = Open(said.options(dir))
+	db, err = Open(logs.options(dir))
 	require.NoError(t, err)
 	n, _, err = rows(t, db, "a", 1)
 	require.NoError(t, err)
@@ -148,39 +148,39 @@ func TestOnlyWhatIsDamagedIsThrownAway(t *testing.T) {
 }
 
 //weir:race
-func TestDatabaseThatCannotBeOpened(t *testing.T) {
+func TestOpenReplacesCorruptDatabaseIfOwned(t *testing.T) {
 	one := func(t *testing.T, dir, pattern string) string {
 		files, err := filepath.Glob(filepath.Join(dir, "pebble", pattern))
 		require.NoError(t, err)
 		require.NotEmpty(t, files)
 		return files[len(files)-1]
 	}
-	for name, harm := range map[string]func(t *testing.T, dir string) error{
-		"a table is gone":   func(t *testing.T, dir string) error { return os.Remove(one(t, dir, "*.sst")) },
-		"a table is short":  func(t *testing.T, dir string) error { return os.Truncate(one(t, dir, "*.sst"), 100) },
+	for name, fault := range map[string]func(t *testing.T, dir string) error{
+		"missing sstable":   func(t *testing.T, dir string) error { return os.Remove(one(t, dir, "*.sst")) },
+		"truncated sstable": func(t *testing.T, dir string) error { return os.Truncate(one(t, dir, "*.sst"), 100) },
 		"no manifest":       func(t *testing.T, dir string) error { return os.Remove(one(t, dir, "MANIFEST*")) },
 		"an empty manifest": func(t *testing.T, dir string) error { return os.Truncate(one(t, dir, "MANIFEST*"), 0) },
-		"a wrong manifest":  func(t *testing.T, dir string) error { damage(t, one(t, dir, "MANIFEST*")); return nil },
-		"wrong options":     func(t *testing.T, dir string) error { damage(t, one(t, dir, "OPTIONS*")); return nil },
+		"corrupt manifest":  func(t *testing.T, dir string) error { corruptFile(t, one(t, dir, "MANIFEST*")); return nil },
+		"corrupt options":   func(t *testing.T, dir string) error { corruptFile(t, one(t, dir, "OPTIONS*")); return nil },
 		"no format":         func(t *testing.T, dir string) error { return os.Remove(one(t, dir, "marker.format*")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, said := t.TempDir(), &sayer{}
-			db, err := Open(said.options(dir))
+			dir, logs := t.TempDir(), &logBuffer{}
+			db, err := Open(logs.options(dir))
 			require.NoError(t, err)
 			put(t, db, "a", 0)
 			require.NoError(t, db.Close())
 			users := filepath.Join(dir, "pebble", "notes.txt")
 			require.NoError(t, os.WriteFile(users, nil, 0o600))
-			require.NoError(t, harm(t, dir))
+			require.NoError(t, fault(t, dir))
 
-			o := said.options(dir)
+			o := logs.options(dir)
 			_, err = Open(o)
-			require.ErrorContains(t, err, "state directory "+dir+": cannot open the database: ", "whose it is, is not known")
+			require.ErrorContains(t, err, "state directory "+dir+": cannot open the database: ", "Owned is not set")
 			o.Owned = true
 			db, err = Open(o)
 			require.NoError(t, err)
-			require.Contains(t, said.lines()[len(said.lines())-1], "thrown away")
+			require.Contains(t, logs.lines()[len(logs.lines())-1], "discarding corrupt local state")
 			n, pos, err := rows(t, db, "a", 0)
 			require.NoError(t, err)
 			require.Zero(t, n)
@@ -191,13 +191,13 @@ func TestDatabaseThatCannotBeOpened(t *testing.T) {
 	}
 }
 
-// A later version's database, and one that Weir has not made, are nobody's to delete.
+// A database written by a newer version or by another program is never deleted.
 //
 //weir:race
-func TestDatabasesOfOthersStay(t *testing.T) {
+func TestOpenKeepsForeignDatabase(t *testing.T) {
 	for _, name := range []string{"CURRENT", "marker.format-version.000099.999"} {
-		dir, said := t.TempDir(), &sayer{}
-		db, err := Open(said.options(dir))
+		dir, logs := t.TempDir(), &logBuffer{}
+		db, err := Open(logs.options(dir))
 		require.NoError(t, err)
 		table := put(t, db, "a", 0)
 		require.NoError(t, db.Close())
@@ -205,7 +205,7 @@ func TestDatabasesOfOthersStay(t *testing.T) {
 		if name == "CURRENT" {
 			require.NoError(t, os.Truncate(table, 0))
 		}
-		o := said.options(dir)
+		o := logs.options(dir)
 		o.Owned = true
 		_, err = Open(o)
 		require.Error(t, err)
@@ -213,13 +213,13 @@ func TestDatabasesOfOthersStay(t *testing.T) {
 	}
 }
 
-// The disk is full while a batch waits for memtables to be flushed: it does not wait for ever, nothing is damaged, and with
-// room the database goes on.
+// The disk fills up during a write stall. The write fails instead of blocking, and the database reopens intact once
+// there is space.
 //
 //weir:race
 func TestDiskFull(t *testing.T) {
-	disk, full, said := vfs.NewMem(), make(chan struct{}), &sayer{}
-	o := said.options("state")
+	disk, full, logs := vfs.NewMem(), make(chan struct{}), &logBuffer{}
+	o := logs.options("state")
 	var filling atomic.Bool
 	o.FS = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if filling.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") {
@@ -258,11 +258,11 @@ func TestDiskFull(t *testing.T) {
 	err = <-ended
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.ErrorContains(t, err, ": create state/pebble/")
-	require.ErrorContains(t, err, ": no space left on device: the disk is full: make room, and start the app again")
+	require.ErrorContains(t, err, ": no space left on device: the disk is full: free some space, then restart the application")
 	require.False(t, db.Failure().Damaged)
 	require.ErrorIs(t, db.Checkpoint(), syscall.ENOSPC)
 	require.NoError(t, db.Close())
-	require.Equal(t, []string{""}, said.lines(), "who gets the error says it")
+	require.Equal(t, []string{""}, logs.lines(), "logging the error is left to the caller")
 
 	o.FS = disk
 	db, err = Open(o)
@@ -275,25 +275,25 @@ func TestDiskFull(t *testing.T) {
 
 //weir:race
 func TestDirectoryIsDeleted(t *testing.T) {
-	dir, said := t.TempDir(), &sayer{}
-	db, err := Open(said.options(dir))
+	dir, logs := t.TempDir(), &logBuffer{}
+	db, err := Open(logs.options(dir))
 	require.NoError(t, err)
 	put(t, db, "a", 0)
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "pebble")))
 	db.Look()
 	require.ErrorContains(t, db.Checkpoint(), "state directory "+dir+": "+filepath.Join(dir, "pebble")+
-		": the database's folder does not exist any more: was it deleted, or its disk taken away?")
+		": the database directory no longer exists: it was deleted or its disk was unmounted")
 	require.False(t, db.Failure().Damaged)
 	require.NoError(t, db.Close())
-	require.Equal(t, []string{""}, said.lines())
+	require.Equal(t, []string{""}, logs.lines())
 }
 
-// A disk that answers late is spoken of; one that does not answer fails, and nobody waits for it.
+// A slow disk causes a warning. A hung disk fails the database and unblocks callers.
 //
 //weir:race
-func TestDiskThatHangs(t *testing.T) {
-	said := &sayer{}
-	o := said.options("state")
+func TestHungDiskFailsDatabase(t *testing.T) {
+	logs := &logBuffer{}
+	o := logs.options("state")
 	hung := make(chan struct{})
 	defer close(hung)
 	var hangs atomic.Bool
@@ -311,22 +311,21 @@ func TestDiskThatHangs(t *testing.T) {
 	hangs.Store(true)
 	ended := make(chan error)
 	go func() { ended <- db.Checkpoint() }()
-	for _, took := range []time.Duration{10 * time.Second, 12 * time.Second, 60 * time.Second} { // as the file system tells it
-		db.health.slow(vfs.DiskSlowInfo{Path: "state/pebble/000007.sst", OpType: vfs.OpTypeWrite, Duration: took})
+	for _, took := range []time.Duration{10 * time.Second, 12 * time.Second, 60 * time.Second} { // simulated health checks
+		db.health.onSlowDisk(vfs.DiskSlowInfo{Path: "state/pebble/000007.sst", OpType: vfs.OpTypeWrite, Duration: took})
 	}
-	require.EqualError(t, <-ended, "state directory state: state/pebble/000007.sst: the disk has not answered for 1m0s: look after the disk, "+
-		"or choose another directory, and start the app again: it goes on from the last commit")
+	require.EqualError(t, <-ended, "state directory state: state/pebble/000007.sst: the disk has not responded for 1m0s: check "+
+		"the disk or use another directory, then restart the application; it resumes from the last commit")
 	require.NoError(t, db.Close())
-	require.Len(t, said.lines(), 1)
-	require.Contains(t, said.lines()[0], `msg="the disk of the state directory does not answer" `+
-		`path=state/pebble/000007.sst operation=write for=10s`)
+	require.Len(t, logs.lines(), 1)
+	require.Contains(t, logs.lines()[0], `msg="state directory disk is not responding" path=state/pebble/000007.sst operation=write for=10s`)
 }
 
-// After a failure nobody waits for what Pebble was asked to do. If that begins when the database is closed, Pebble panics.
+// A Pebble call abandoned after a failure may start after the database is closed, and then panics.
 //
 //weir:race
-func TestCallThatBeginsAfterFailure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // which ends when all goroutines have
+func TestPebblePanicAfterFailureIsRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // waits for all goroutines
 		h := newHealth("d", "d", vfs.NewMem(), slog.New(slog.DiscardHandler))
 		begin := make(chan struct{})
 		go h.fail(&Failure{Err: syscall.EIO})

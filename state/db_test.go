@@ -16,8 +16,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// childDir is where TestOpenInAnotherProcess tells its child which directory to
-// open.
+// childDir is the environment variable that passes the directory to the child process of TestOneProcessPerDirectory.
 const childDir = "WEIR_STATE_TEST_DIR"
 
 func TestMain(m *testing.M) {
@@ -48,12 +47,12 @@ func TestOneProcessPerDirectory(t *testing.T) {
 
 	require.NoError(t, db.Close())
 	db, err = Open(Options{Dir: dir})
-	require.NoError(t, err, "a closed one is free")
+	require.NoError(t, err, "Close releases the directory")
 	require.NoError(t, db.Close())
 }
 
 //weir:race
-func TestDirectoryThatCannotBe(t *testing.T) {
+func TestOpenFailsIfDirIsAFile(t *testing.T) {
 	file := t.TempDir() + "/file"
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	_, err := Open(Options{Dir: file})
@@ -78,13 +77,13 @@ func TestLeases(t *testing.T) {
 	p.Release()
 	again, err := db.Lease(desc, 3)
 	require.NoError(t, err)
-	p.Release() // does not take the lease of its successor away
+	p.Release() // must not release the new owner's lease
 	_, err = db.Lease(desc, 3)
 	require.ErrorIs(t, err, ErrLeased)
 	again.Release()
 }
 
-func TestDescriptorsMustFit(t *testing.T) {
+func TestLeaseRejectsIncompatibleDescriptor(t *testing.T) {
 	fs := vfs.NewMem()
 	db := openDB(t, fs)
 	desc := Descriptor{Name: "views", Kind: "window", Window: "tumbling 1m0s", Key: "string", Value: "int64"}
@@ -98,8 +97,8 @@ func TestDescriptorsMustFit(t *testing.T) {
 	changed := desc
 	changed.Window, changed.Value = "tumbling 2m0s", "string"
 	_, err = db.Lease(changed, 0)
-	require.EqualError(t, err, `store views does not fit the state directory: its window is "tumbling 2m0s" here and "tumbling 1m0s" there; `+
-		`its value encoding is "string" here and "int64" there; give the operator another name, or reset the application`)
+	require.EqualError(t, err, `store views is incompatible with the state directory: window is now "tumbling 2m0s" but was "tumbling 1m0s"; `+
+		`value encoding is now "string" but was "int64"; rename the operator or reset the application`)
 	_, err = db.Lease(desc, 1)
 	require.NoError(t, err)
 	for _, other := range []Descriptor{{}, {Name: "view"}, {Name: "viewss"}} {
@@ -109,23 +108,20 @@ func TestDescriptorsMustFit(t *testing.T) {
 	}
 }
 
-func TestPositionsThatAreNone(t *testing.T) {
+func TestMalformedPosition(t *testing.T) {
 	p := lease(t, tempDB(t), "key-value")
 	require.NoError(t, pebbleOf(p.db).Set(p.key(positionKind, ""), []byte("short"), pebble.NoSync))
 	_, _, err := p.Position()
 	require.ErrorContains(t, err, "recorded position has 5 bytes, want 32")
 }
 
-// Tasks use their partitions at the same time, hand them on, and nobody sees
-// anybody else's rows.
-//
 //weir:race
-func TestPartitionsAtTheSameTime(t *testing.T) {
+func TestConcurrentPartitionsAreIsolated(t *testing.T) {
 	db := tempDB(t)
 	var tasks sync.WaitGroup
 	for i := range 8 {
 		tasks.Go(func() {
-			k := kindsOfStores[i%len(kindsOfStores)]
+			k := storeKinds[i%len(storeKinds)]
 			r := rand.New(rand.NewPCG(uint64(i), 1))
 			for round := range 5 {
 				p, err := db.Lease(Descriptor{Name: k.name, Kind: k.name}, int32(i))
@@ -154,7 +150,7 @@ func TestPartitionsAtTheSameTime(t *testing.T) {
 	tasks.Wait()
 }
 
-func useConcurrently(r *rand.Rand, k kindOfStore, p *Partition, value string, round int) error {
+func useConcurrently(r *rand.Rand, k storeKind, p *Partition, value string, round int) error {
 	s, err := k.open(p, discardLog{}, serde.String)
 	if err != nil {
 		return err

@@ -1,16 +1,17 @@
-// Package state holds typed, keyed, fault-tolerant state.
+// Package state provides typed, keyed, fault-tolerant state stores.
 //
-// # In a processor
+// # Processor state
 //
-// A processor of a topology (Stream.Process) declares its state with the methods of stream.Operator. Each piece belongs to
-// the key of the record at hand:
+// A processor (Stream.Process) declares state variables with the methods of stream.Operator. Each variable is scoped to
+// the key of the current record:
 //
-//   - [Value]: one value
-//   - [List]: values in the order in which they came
-//   - [Map]: values under keys of their own
-//   - [Timer]: a call at a time to come, of events or of the clock
+//   - [Value]: a single value
+//   - [List]: an append-only list
+//   - [Map]: a map, with range scans through [MapRange]
+//   - [Series]: a time series
+//   - [Timer]: an event-time or wall-clock timer
 //
-// [TTL] forgets what has not changed for a while:
+// [TTL] expires entries that have not been written for a given time:
 //
 //	type reminders struct {
 //		open *state.Map[string, Order]
@@ -23,37 +24,36 @@
 //		return r
 //	}
 //
-// All else that keeps state (Count, Aggregate, windows, joins, tables) does so by itself. It survives crashes and moves
-// to other machines with its keys.
+// Built-in stateful operators (Count, Aggregate, windows, joins, tables) manage their own stores. All state survives
+// crashes and moves between instances with its partition.
 //
-// # The engine's stores
+// # Engine internals
 //
-// What follows is for those who work on Weir. Key-value, window, session, versioned and join stores share one ordered key
-// space.
+// Applications do not need the rest of this package. Key-value, window, session, versioned and join stores share one
+// ordered key space.
 //
-// A store is a write-back cache in front of a slice of a Pebble database. The
-// cache holds typed values; a record that updates a hot key costs one map
-// look-up. At a commit the rows that changed are encoded once, into the store's
-// changelog. Pebble is a checkpoint of that changelog, not a log: it runs without
-// a WAL and only ever receives committed rows, some time after their commit, and
-// behind them the changelog position that they stand for. After a crash, the rows
-// in Pebble plus the changelog from the recorded position on are exactly the
-// committed state.
+// A store is a write-back cache over a key range of a Pebble database. The cache holds decoded values, so updating a
+// hot key costs one map lookup. At each commit, changed rows are encoded once and appended to the store's changelog.
+// Pebble is a checkpoint of that changelog. It runs without a WAL and receives only committed rows, some time after
+// their commit (write-behind), followed by the changelog position that they cover. After a crash, the rows in Pebble
+// plus the changelog from that position are exactly the committed state.
 //
-// The life of a row:
+// A row goes through these states:
 //
-//	clean -> dirty (Touch) -> flushed (Flush, at the barrier; its record is in
-//	the changelog, in the open transaction) -> committed, not yet written
-//	(Committed) -> written (WriteBehind, or Evict, which makes room)
+//	dirty      changed in the cache (Touch)
+//	flushed    appended to the changelog in the open transaction (Flush)
+//	committed  not yet in Pebble (Committed)
+//	written    in Pebble (WriteBehind or Evict)
 //
-// Where memory is short, key-value stores keep rows that are not used often as
-// bytes, in pages, and decode them when they are needed; pages that there is no
-// memory for are in a file.
+// An aborted transaction leaves Pebble unchanged: the store is discarded and reopened on the same partition.
 //
-// A transaction that does not commit leaves Pebble as it was: the store is thrown
-// away and another is opened on the same partition.
+// Under memory pressure, key-value stores keep rarely used rows encoded in memory pages (packed rows) and decode them
+// on access. Pages that do not fit in memory spill to a file.
 //
-// A DB is safe for concurrent use. A store belongs to one task and must be used
-// by one goroutine at a time. Only a Global is shared: it holds a topic that is
-// read whole, for the tasks of all workers.
+// Window, session and join stores close a row when the watermark passes its deadline: the operator sees the row a last
+// time, and it is removed. A time index in Pebble locates due rows that are not cached. In key layouts, ‖ means
+// concatenation.
+//
+// A DB is safe for concurrent use. A store belongs to one task and must be used by one goroutine at a time. The
+// exception is Global, which holds a global table that all tasks read.
 package state

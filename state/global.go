@@ -12,30 +12,33 @@ import (
 // GlobalKind is the Descriptor.Kind of a Global.
 const GlobalKind = "global"
 
-// A Global holds the rows of a topic that each instance reads whole. The topic is its own changelog: rows go
-// straight to Pebble, in batches that carry the offsets which they stand for, so that a crash leaves both as they
-// were at some moment. One goroutine writes; any number look up at the same time.
+// A Global stores a global table: a topic that every instance reads in full. The topic serves as the changelog. Rows go
+// directly to Pebble in the same batch as their offsets, so both are consistent after a crash. One goroutine writes;
+// any number may read concurrently.
+//
+// Used by the engine; applications do not need it.
 type Global struct {
 	part *Partition
 	rows atomic.Int64
 }
 
-// An Extent says what of a topic a Global holds.
+// An Extent records how much of its source topic a Global contains.
+//
+// Used by the engine; applications do not need it.
 type Extent struct {
-	From string          // what the rows were read from, and how: rows from elsewhere are of no use
+	From string          // identifies the source and how it was read; rows from another source are invalid
 	Next map[int32]int64 // by partition: the offset of the next record to read
-	// Epochs are, by partition, those of the leaders that wrote the last records that
-	// were read; a partition of which that is not known is missing.
+	// Epochs holds the leader epoch of the last record read from each partition, where known.
 	Epochs map[int32]int32
-	Whole  int64 // ms since the epoch: when last nothing was left to read
-	Rows   int64 // how many there are
+	Whole  int64 // when the reader was last caught up, in Unix milliseconds
+	Rows   int64 // number of rows
 }
 
-// extentKey is where the extent stands, beside the position that every range has.
+// extentKey is the key of the Extent under positionKind.
 const extentKey = "extent"
 
-// OpenGlobal leases the rows of a topic. The extent is empty if nothing was read yet. The rows are kept apart from
-// those of an operator that is called as the topic is.
+// OpenGlobal leases the global table of a topic. The Extent is empty if nothing has been read yet. The table does not
+// collide with an operator that has the same name as the topic.
 func (d *DB) OpenGlobal(topic string) (*Global, Extent, error) {
 	part, err := d.Lease(Descriptor{Name: globalName(topic), Kind: GlobalKind}, 0)
 	if err != nil {
@@ -54,35 +57,35 @@ func (d *DB) OpenGlobal(topic string) (*Global, Extent, error) {
 
 func globalName(topic string) string { return "global/" + topic }
 
-// Close gives the lease up. Nobody may look up any more, but for views.
+// Close releases the lease. Afterwards, only methods of the table's View may still be called.
 func (g *Global) Close() { g.part.Release() }
 
-// Rows is the number of rows. It may be asked at any time.
+// Rows returns the number of rows. It is safe for concurrent use.
 func (g *Global) Rows() int64 { return g.rows.Load() }
 
-// Write applies changes, in their order, together with the extent that they lead to; it counts the rows itself.
+// Write atomically applies the changes in order and saves e, the resulting extent. It computes e.Rows itself.
 func (g *Global) Write(changes []Change, e Extent) error {
 	b := g.part.newBatch()
-	there := make(map[string]bool, len(changes)) // the rows after the changes so far
+	exists := make(map[string]bool, len(changes)) // by key, after the changes so far
 	e.Rows = g.rows.Load()
 	for _, c := range changes {
-		was, known := there[c.Key]
+		existed, known := exists[c.Key]
 		var err error
 		if !known {
-			was, err = g.Get([]byte(c.Key), func([]byte) error { return nil })
+			existed, err = g.Get([]byte(c.Key), func([]byte) error { return nil })
 		}
 		if err != nil {
 			return b.discard(err)
 		}
-		is := c.Value != nil
-		there[c.Key] = is
+		present := c.Value != nil
+		exists[c.Key] = present
 		switch {
-		case is && !was:
+		case present && !existed:
 			e.Rows++
-		case was && !is:
+		case existed && !present:
 			e.Rows--
 		}
-		if is {
+		if present {
 			err = b.set(rowKind, c.Key, c.Value)
 		} else {
 			err = b.delete(rowKind, c.Key)
@@ -102,20 +105,20 @@ func (g *Global) Write(changes []Change, e Extent) error {
 		return err
 	}
 	g.rows.Store(e.Rows)
-	if g.part.view.now.Load() != nil {
+	if g.part.view.current.Load() != nil {
 		g.Show(e)
 	}
 	return nil
 }
 
-// Clear removes every row and the extent. Nothing can be seen of them until Show.
+// Clear removes all rows and the extent. The table cannot be queried until Show is called.
 func (g *Global) Clear() error {
-	g.part.view.now.Store(nil)
+	g.part.view.current.Store(nil)
 	g.rows.Store(0)
 	return g.part.Clear()
 }
 
-// Get calls f with the bytes of a key's row, which it must not keep, if there is one.
+// Get calls f with the value of key, if it exists, and reports whether it does. f must not retain the bytes.
 func (g *Global) Get(key []byte, f func([]byte) error) (bool, error) { return g.read(rowKind, key, f) }
 
 func (g *Global) read(kind byte, key []byte, f func([]byte) error) (bool, error) {
@@ -125,7 +128,7 @@ func (g *Global) read(kind byte, key []byte, f func([]byte) error) (bool, error)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
-		return false, p.broken("read a row", err)
+		return false, p.storageError("read a row", err)
 	}
 	defer closer.Close()
 	if err := f(v); err != nil {
@@ -134,8 +137,7 @@ func (g *Global) read(kind byte, key []byte, f func([]byte) error) (bool, error)
 	return true, nil
 }
 
-// All calls f with the key and the bytes of every row, which it must not keep, in the order of the keys until it
-// returns false.
+// All calls f for every row in key order until f returns false. f must not retain its arguments.
 func (g *Global) All(f func(key, row []byte) (bool, error)) error {
 	return g.part.scan(rowKind, "", "", f)
 }

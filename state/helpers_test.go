@@ -16,7 +16,7 @@ import (
 // start is the progress of a store that has closed nothing.
 var start = Progress{Closed: math.MinInt64}
 
-// discardLog is a changelog that nobody reads.
+// discardLog is a changelog that discards all changes.
 type discardLog struct{}
 
 func (discardLog) Append(string, []byte, int64) {}
@@ -28,7 +28,7 @@ func openDB(t testing.TB, fs vfs.FS) *DB {
 	return db
 }
 
-// tempDB is a database in memory that is closed with the test.
+// tempDB returns an in-memory database that is closed when the test ends.
 func tempDB(t testing.TB) *DB {
 	db := openDB(t, vfs.NewMem())
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
@@ -42,7 +42,7 @@ func lease(t testing.TB, db *DB, kind string) *Partition {
 	return p
 }
 
-// A store is what all kinds have in common.
+// A store is the interface common to all kinds of store.
 type store interface {
 	Flush(commit int64, visit func(*Row[string]) error) error
 	Committed(commit int64, pos Position)
@@ -54,15 +54,15 @@ type store interface {
 	All(f func(key string, r *Row[string]) bool) error
 }
 
-// evict drops all that may leave the cache, and returns the bytes freed.
+// evict evicts as much as possible and returns the bytes freed.
 func evict(t testing.TB, s interface{ Evict(int64) (int64, error) }) int64 {
 	freed, err := s.Evict(math.MaxInt64)
 	require.NoError(t, err)
 	return freed
 }
 
-// A kindOfStore opens stores of a kind, and puts a row into one.
-type kindOfStore struct {
+// A storeKind adapts one kind of store to table-driven tests.
+type storeKind struct {
 	name string
 	open func(p *Partition, log Changelog, s serde.Serde[string]) (store, error)
 	put  func(s store, key, value string) (*Row[string], error)
@@ -74,7 +74,7 @@ var (
 	wait5Ms = Wait{Reach: [2]int64{5, 5}}
 )
 
-var kindsOfStores = []kindOfStore{
+var storeKinds = []storeKind{
 	{"key-value", func(p *Partition, log Changelog, s serde.Serde[string]) (store, error) {
 		return OpenKeyValue(p, log, s)
 	}, func(s store, key, value string) (*Row[string], error) {
@@ -136,7 +136,7 @@ func commit(t testing.TB, s store, n int64) {
 	s.Committed(n, Position{Offset: n * 10, Wall: n})
 }
 
-// written commits and writes everything behind.
+// commitAndWrite commits and writes all rows to Pebble.
 func commitAndWrite(t testing.TB, s store, n int64) {
 	t.Helper()
 	commit(t, s, n)

@@ -6,82 +6,87 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A Wait says how long the rows of a Buffer are kept, in ms. A row closes when
-// the watermark is past its time + its side's reach + grace.
+// A Wait defines how long a Buffer retains rows, in milliseconds. A row closes (expires) when the watermark passes the
+// row's timestamp plus the Reach of its side plus Grace.
+//
+// Used by the engine; applications do not need it.
 type Wait struct {
-	Reach [2]int64 // by side
+	Reach [2]int64 // how far the join window extends after a row's timestamp, per side
 	Grace int64
-	Quiet [2]bool // nobody wants to see the rows of a side when they close
-	// Apart says that nobody looks at the rows of a key together: they are added by Add, and not by Of and Insert. Each then
-	// comes into the cache and leaves it alone. With few keys, and many rows of each, all would come and go with every record
-	// where memory is short.
+	Quiet [2]bool // per side: closing a row emits nothing, so the row need not be visited
+	// Apart caches and evicts rows individually instead of grouped by key. Rows are then added with Add, not with Of
+	// and Insert. With few keys and many rows per key, this avoids reloading a whole group for every record when memory
+	// is short.
 	Apart bool
 }
 
-// due is when a row stops waiting, without grace.
-func (w Wait) due(side int, ms int64) int64 { return later(ms, w.Reach[side]) }
+// due returns the end of a row's join window, excluding the grace period.
+func (w Wait) due(side int, ms int64) int64 { return saturatingAdd(ms, w.Reach[side]) }
 
-// OverAt is the watermark at which a row of a side at ms closes.
+// OverAt returns the watermark at which a row with the given side and timestamp expires.
 func (w Wait) OverAt(side int, ms int64) int64 { return w.closesAt(w.due(side, ms)) }
 
-// closesAt is the watermark at which a row closes that is due at ms.
-func (w Wait) closesAt(ms int64) int64 { return later(later(ms, w.Grace), 1) }
+// closesAt returns the watermark that closes a row whose join window ends at ms.
+func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, w.Grace), 1) }
 
-// A Buffer is a store of the rows of two sides that wait for each other, under
-// their key and time; several rows may have the same. Rows are laid out key ‖
-// side ‖ time ‖ number, so that those of a key stand together.
+// A Buffer is the state store of a stream-stream join. It holds the records of both sides until their join windows
+// close. Row keys are key ‖ side ‖ time ‖ sequence number, so the rows of a key are adjacent and may share a
+// timestamp.
 //
-// Beside each row, Pebble has a hint laid out side ‖ time ‖ row key, which leads
-// to it when it is due.
+// Each row in Pebble has a time index entry, side ‖ time ‖ row key, which locates the row when it expires.
+//
+// Used by the engine; applications do not need it.
 type Buffer[V any] struct {
 	Writeback[V]
 	waits Wait
 
-	keys   map[string]*Buffered[V]
-	arenas [2]arena // of the row keys of each side: those of one leave in the order in which they came, nearly
-	due    wheel[V] // of all rows in the cache
-	away   evicted  // keys that Pebble may hold rows of and the cache does not
+	keys    map[string]*Buffered[V]
+	arenas  [2]keys.Arena // row keys, per side: the rows of one side are freed roughly in arrival order
+	due     wheel[V]      // all cached rows, by due time
+	evicted keys.Filter   // keys that may have rows in Pebble but not in the cache
 
-	hinted [2]bool   // there may be hints of a side that lead to rows outside the cache
-	hints  [2]string // none of those is less
-	unseen [2]span   // of hints that led to closed rows which nobody wanted to see: they are still to be deleted
+	hasIndexed [2]bool       // per side: the time index may have entries for uncached rows
+	indexFrom  [2]string     // lower bound of those entries
+	skipped    [2]indexRange // index ranges of rows that closed unread and are not deleted yet
 
-	closedTo int64
-	base     string  // order keys below it were closed by closings that have ended
-	last     *Row[V] // the last row closed by a Close that has not ended; else nil
-	resumed  string  // the order key of the last one that a Close of a former process closed which has not ended; else empty
+	closedTo    int64
+	closedBelow string  // order keys below this were closed by completed Close passes
+	last        *Row[V] // last row closed by an unfinished Close pass, or nil
+	resumed     string  // order key at which a Close pass stopped before the store was opened, or empty
 
-	fresh   int   // hints written since hints were last trimmed
-	enough  int   // how many of them are worth a trim
-	left    bool  // Pebble may hold hints
-	trimmed int64 // there are none of rows that close at this watermark or before
+	indexWrites   int   // index entries written since the last trim
+	trimThreshold int   // value of indexWrites that triggers a trim
+	indexNonEmpty bool  // Pebble may hold index entries
+	trimmed       int64 // watermark up to which the index has been trimmed
 }
 
-// Buffered are the waiting rows of one key.
+// Buffered holds the buffered join records of one key.
+//
+// Used by the engine; applications do not need it.
 type Buffered[V any] struct {
-	// Rows are those of each side, in the order of time, then of arrival. They
-	// must not be changed but by their owner, who must ask Of for them anew for
-	// each record.
+	// Rows holds each side's rows, ordered by timestamp, then by arrival. Only the owning operator may modify them, and
+	// it must call Of again for every record.
 	Rows [2][]*Row[V]
 
 	key    string // uvarint(len) ‖ key
 	cached bool
-	recent bool          // used since Evict last passed
-	first  [2][1]*Row[V] // room for the first row of each side
+	recent bool          // accessed since the last eviction sweep
+	inline [2][1]*Row[V] // backing array while a side has a single row
 }
 
-// JoinKind is Descriptor.Kind of a Buffer.
+// JoinKind is the Descriptor.Kind of a Buffer.
 const JoinKind = "join"
 
-// The length of what follows the key in a row's key: side, time and number.
-const buffSuffix = 1 + 8 + 4
+// joinKeySuffixLen is the length of side ‖ time ‖ sequence number at the end of a row key.
+const joinKeySuffixLen = 1 + 8 + 4
 
-// OpenBuffer opens the store on a partition whose rows are restored, and drops
-// what was closed by then.
+// OpenBuffer opens a join buffer on a restored partition and deletes the rows that at reports as closed.
 func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait, at Progress) (*Buffer[V], error) {
 	wb, err := newWriteback(p, log, value)
 	if err != nil {
@@ -89,60 +94,60 @@ func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait
 	}
 	s := &Buffer[V]{
 		Writeback: wb, waits: w, keys: map[string]*Buffered[V]{}, closedTo: at.Closed, resumed: at.After,
-		enough: trimAfter, trimmed: math.MinInt64,
+		trimThreshold: defaultTrimThreshold, trimmed: math.MinInt64,
 	}
 	s.due = newWheel[V](max(w.Reach[0], w.Reach[1]))
-	s.base = s.openFrom(s.closedTo)
+	s.closedBelow = s.openFrom(s.closedTo)
 	s.hooks = hooks[V]{
-		start:    func(k string) int64 { return fromSortable(k[max(0, len(k)-12):]) },
-		deadline: func(r *Row[V]) int64 { return w.closesAt(r.Last) },
-		wrote:    s.writeHint,
-		edge:     func() string { return sortable(s.closedTo) },
-		passed:   s.trim,
-		drop:     s.dropUnseen,
+		start:          func(k string) int64 { return keys.DecodeTime(k[max(0, len(k)-12):]) },
+		deadline:       func(r *Row[V]) int64 { return w.closesAt(r.Last) },
+		onWrite:        s.writeIndexEntry,
+		closedBound:    func() string { return keys.EncodeTime(s.closedTo) },
+		onCheckpoint:   s.trimIndex,
+		deleteObsolete: s.deleteSkipped,
 	}
 	return s, s.dropClosed()
 }
 
-// Of returns the waiting rows of a key.
+// Of returns the buffered rows of key, loading them from Pebble if necessary.
 func (s *Buffer[V]) Of(key []byte) (*Buffered[V], error) {
 	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
-	return s.of(s.scratch)
+	return s.group(s.scratch)
 }
 
-// groupOf is the key of the Buffered that a row is one of.
-func (s *Buffer[V]) groupOf(rowKey string) string {
+// groupKey returns the cache key of the Buffered that contains a row.
+func (s *Buffer[V]) groupKey(rowKey string) string {
 	if s.waits.Apart {
 		return rowKey
 	}
-	return rowKey[:len(rowKey)-buffSuffix]
+	return rowKey[:len(rowKey)-joinKeySuffixLen]
 }
 
-func (s *Buffer[V]) of(prefixed []byte) (*Buffered[V], error) {
+func (s *Buffer[V]) group(prefixed []byte) (*Buffered[V], error) {
 	if g, ok := s.keys[string(prefixed)]; ok {
 		g.recent = true
 		return g, nil
 	}
-	if !s.away.has(prefixed, s.closedTo) {
+	if !s.evicted.MayContain(prefixed, s.closedTo) {
 		return &Buffered[V]{key: string(prefixed)}, nil
 	}
 	return s.read(string(prefixed))
 }
 
-// read returns the rows that Pebble has of a key which is not in the cache.
+// read loads the rows of an uncached key from Pebble.
 func (s *Buffer[V]) read(key string) (*Buffered[V], error) {
 	g := &Buffered[V]{key: key}
-	// Lengths come first: no other key's rows begin with this key, nor any other row with a whole row's.
+	// Keys are length-prefixed, so this prefix cannot match the rows of another group.
 	err := s.part.scan(rowKind, g.key, g.key+"\x02", func(k, v []byte) (bool, error) {
 		side, _, err := splitBuffered(string(k))
 		if err != nil {
-			return false, s.part.fail("read waiting rows", err)
+			return false, s.part.fail("read buffered join rows", err)
 		}
 		r, err := s.load(string(k), v)
 		if err != nil {
 			return false, err
 		}
-		if r.Last = s.waits.due(side, r.Start); !s.isClosed(orderKey(r.Last, r.key)) { // else it is about to be deleted
+		if r.Last = s.waits.due(side, r.Start); !s.isClosed(orderKey(r.Last, r.key)) { // closed rows await deletion
 			s.add(g, side, len(g.Rows[side]), r)
 		}
 		return true, nil
@@ -150,13 +155,12 @@ func (s *Buffer[V]) read(key string) (*Buffered[V], error) {
 	return g, err
 }
 
-// splitBuffered returns the side of a row key, and the length of the key in it
-// with what is before it.
+// splitBuffered parses a row key and returns its side and the length of its length-prefixed record key.
 func splitBuffered(rowKey string) (side, n int, err error) {
 	size, l := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
-	n = len(rowKey) - buffSuffix
+	n = len(rowKey) - joinKeySuffixLen
 	if l <= 0 || n < l || uint64(n-l) != size || rowKey[n] > 1 {
-		return 0, 0, fmt.Errorf("row key %q names no waiting row", rowKey)
+		return 0, 0, fmt.Errorf("malformed join buffer row key %q", rowKey)
 	}
 	return int(rowKey[n]), n, nil
 }
@@ -169,17 +173,17 @@ func (s *Buffer[V]) add(g *Buffered[V], side, i int, r *Row[V]) {
 		s.bytes += groupSize(g.key)
 	}
 	if g.Rows[side] == nil {
-		g.Rows[side] = g.first[side][:0]
+		g.Rows[side] = g.inline[side][:0]
 	}
 	if g.Rows[side] = slices.Insert(g.Rows[side], i, r); len(g.Rows[side]) > 1 {
-		g.first[side][0] = nil // they have moved: it would hold on to a row
+		g.inline[side][0] = nil // the slice was reallocated; drop the stale reference
 	}
 	s.bytes += int64(r.size)
 	s.due.add(r, g)
 }
 
-// leave takes a key without rows out of the cache.
-func (s *Buffer[V]) leave(g *Buffered[V]) {
+// uncacheIfEmpty removes a key from the cache if it has no rows.
+func (s *Buffer[V]) uncacheIfEmpty(g *Buffered[V]) {
 	if g.cached && len(g.Rows[0])+len(g.Rows[1]) == 0 {
 		g.cached = false
 		delete(s.keys, g.key)
@@ -187,8 +191,8 @@ func (s *Buffer[V]) leave(g *Buffered[V]) {
 	}
 }
 
-// Insert adds a row with a zero value to a side of a key, behind those of the
-// same time. Touch must then be called. The row must not be closed already.
+// Insert adds a zero-valued row to one side of g, after any rows with the same timestamp. The caller must then call
+// Touch. The row must not be expired already; see ClosedAt.
 func (s *Buffer[V]) Insert(g *Buffered[V], side int, ms int64) *Row[V] {
 	rows, number := g.Rows[side], uint32(0)
 	i := len(rows)
@@ -200,16 +204,16 @@ func (s *Buffer[V]) Insert(g *Buffered[V], side int, ms int64) *Row[V] {
 		number = binary.BigEndian.Uint32([]byte(k[len(k)-4:])) + 1
 	}
 	s.scratch = append(append(s.scratch[:0], g.key...), byte(side))
-	s.scratch = binary.BigEndian.AppendUint32(appendSortable(s.scratch, ms), number)
+	s.scratch = binary.BigEndian.AppendUint32(keys.AppendTime(s.scratch, ms), number)
 	r := s.newRow(side, ms)
 	s.add(g, side, i, r)
 	return r
 }
 
-// newRow makes a row with the key in scratch.
+// newRow creates a row whose key is s.scratch.
 func (s *Buffer[V]) newRow(side int, ms int64) *Row[V] {
-	k := s.arenas[side].copy(s.scratch)
-	return &Row[V]{Start: ms, Time: ms, Last: s.waits.due(side, ms), key: k, size: s.sizes.of(k, nil)}
+	k := s.arenas[side].Copy(s.scratch)
+	return &Row[V]{Start: ms, Time: ms, Last: s.waits.due(side, ms), key: k, size: s.sizes.estimate(k, nil)}
 }
 
 // Key returns the encoded key of a row.
@@ -217,34 +221,34 @@ func (s *Buffer[V]) Key(r *Row[V]) string { return bufferedKey(r.key) }
 
 func bufferedKey(rowKey string) string {
 	_, l := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
-	return rowKey[l : len(rowKey)-buffSuffix]
+	return rowKey[l : len(rowKey)-joinKeySuffixLen]
 }
 
-// Side returns the side of a row.
+// Side returns the join side of a row, 0 or 1.
 func (s *Buffer[V]) Side(r *Row[V]) int { return sideOf(r.key) }
 
-func sideOf(rowKey string) int { return int(rowKey[len(rowKey)-buffSuffix]) }
+func sideOf(rowKey string) int { return int(rowKey[len(rowKey)-joinKeySuffixLen]) }
 
-// Evict drops keys from the cache that have not been used of late, until n bytes
-// are free, and returns the bytes freed. See eviction for which may go.
+// Evict removes keys that were not used recently from the cache until n bytes are freed, and returns the bytes freed.
+// Rows with uncommitted changes are never evicted.
 func (s *Buffer[V]) Evict(n int64) (int64, error) {
-	e, before := s.evict(), s.bytes
+	e, before := s.newEviction(), s.bytes
 	for range 2 {
 		for _, g := range s.keys {
 			if before-s.bytes >= n {
-				return before - s.bytes, e.end()
+				return before - s.bytes, e.finish()
 			}
 			if g.recent {
 				g.recent = false
-			} else if e.takeAll(g.Rows[0], g.Rows[1]) {
+			} else if e.prepareAll(g.Rows[0], g.Rows[1]) {
 				s.drop(g)
 			}
 		}
 	}
-	return before - s.bytes, e.end()
+	return before - s.bytes, e.finish()
 }
 
-// drop drops a key whose rows Pebble holds.
+// drop evicts a key whose rows are all in Pebble.
 func (s *Buffer[V]) drop(g *Buffered[V]) {
 	until := int64(math.MinInt64)
 	for side, rows := range g.Rows {
@@ -254,24 +258,23 @@ func (s *Buffer[V]) drop(g *Buffered[V]) {
 		}
 		g.Rows[side] = nil
 	}
-	s.leave(g)
-	s.away.add(g.key, until, s.closedTo)
+	s.uncacheIfEmpty(g)
+	s.evicted.Add(g.key, until, s.closedTo)
 }
 
-// dropRow drops a row. Its hint leads back to it.
+// dropRow evicts a row. The time index locates it again when it is due.
 func (s *Buffer[V]) dropRow(side int, r *Row[V]) {
-	if hint := sideHint(side, r.Start, r.key); !s.hinted[side] || hint < s.hints[side] {
-		s.hinted[side], s.hints[side] = true, hint
+	if entry := sideIndexKey(side, r.Start, r.key); !s.hasIndexed[side] || entry < s.indexFrom[side] {
+		s.hasIndexed[side], s.indexFrom[side] = true, entry
 	}
 	var zero V
-	r.Value, r.Headers = zero, nil // the wheel may keep the row for long
+	r.Value, r.Headers = zero, nil // the wheel may reference the row for a long time
 	r.status |= dead
 	s.resize(r, 0)
-	s.due.bury()
+	s.due.noteEvicted()
 }
 
-// All calls f with every row in the order of its row's key until it returns
-// false. It sees the changes of the open transaction.
+// All calls f for every row in row key order until f returns false. Uncommitted changes are visible.
 func (s *Buffer[V]) All(f func(key string, r *Row[V]) bool) error {
 	var cached []*Row[V]
 	for _, g := range s.keys {
@@ -280,8 +283,54 @@ func (s *Buffer[V]) All(f func(key string, r *Row[V]) bool) error {
 	slices.SortFunc(cached, byKey[V])
 	return s.merge("", "", cached, func(r *Row[V]) (bool, error) {
 		if r.Last = s.waits.due(sideOf(r.key), r.Start); s.isClosed(orderKey(r.Last, r.key)) {
-			return true, nil // about to be deleted
+			return true, nil // awaits deletion
 		}
 		return f(s.Key(r), r), nil
 	})
+}
+
+// Add inserts a zero-valued row without loading the other rows of its key. It replaces Insert when Wait.Apart is set.
+func (s *Buffer[V]) Add(key []byte, side int, ms int64) (*Row[V], error) {
+	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
+	s.scratch = keys.AppendTime(append(s.scratch, byte(side)), ms)
+	n := len(s.scratch)
+	number := func(i int) { s.scratch = binary.BigEndian.AppendUint32(s.scratch[:n], uint32(i)) }
+	var failed error
+	free := firstFree(func(i int) (taken bool) {
+		if number(i); failed == nil {
+			taken, failed = s.rowExists()
+		}
+		return taken
+	})
+	if failed != nil {
+		return nil, failed
+	}
+	number(free)
+	r := s.newRow(side, ms)
+	s.add(&Buffered[V]{key: r.key}, side, 0, r)
+	return r, nil
+}
+
+// firstFree returns the smallest number that is not taken. Taken numbers must be contiguous from 0.
+func firstFree(taken func(int) bool) int {
+	if !taken(0) {
+		return 0
+	}
+	end := 1
+	for taken(end) {
+		end *= 2
+	}
+	begin := end/2 + 1
+	return begin + sort.Search(end-begin, func(i int) bool { return !taken(begin + i) })
+}
+
+// rowExists reports whether a row with the key in s.scratch exists.
+func (s *Buffer[V]) rowExists() (bool, error) {
+	if s.keys[string(s.scratch)] != nil {
+		return true, nil
+	}
+	if !s.evicted.MayContain(s.scratch, s.closedTo) {
+		return false, nil
+	}
+	return s.part.get(string(s.scratch), func([]byte) error { return nil })
 }

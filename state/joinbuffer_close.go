@@ -3,24 +3,25 @@ package state
 import (
 	"math"
 	"slices"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// ClosedAt reports whether a row of a side at ms is closed here.
+// ClosedAt reports whether a row with the given side and timestamp has already expired in this store.
 func (s *Buffer[V]) ClosedAt(side int, ms int64) bool {
 	return s.waits.closesAt(s.waits.due(side, ms)) <= s.closedTo
 }
 
-// isClosed is ClosedAt for an order key, also while a Close is under way.
+// isClosed is ClosedAt for an order key. It also accounts for an unfinished Close pass.
 func (s *Buffer[V]) isClosed(order string) bool {
-	if order < s.base {
+	if order < s.closedBelow {
 		return true
 	}
-	after := s.after()
+	after := s.lastClosedKey()
 	return after != "" && order <= after
 }
 
-// openFrom returns the order key that no row is below which closes after the
-// watermark.
+// openFrom returns a lower bound for the order keys of rows that are still open at the watermark.
 func (s *Buffer[V]) openFrom(watermark int64) string {
 	wait := s.waits.Grace + 1
 	switch {
@@ -29,29 +30,27 @@ func (s *Buffer[V]) openFrom(watermark int64) string {
 	case watermark < math.MinInt64+wait:
 		return ""
 	}
-	return sortable(watermark - wait + 1)
+	return keys.EncodeTime(watermark - wait + 1)
 }
 
-// Deadline is the watermark at which the next row closes, or one before that;
-// MaxInt64 if there is none.
+// Deadline returns a lower bound for the watermark at which the next row expires, or MaxInt64 if there are no rows.
 func (s *Buffer[V]) Deadline() int64 {
 	d, next := int64(math.MaxInt64), s.due.next
 	if s.quiet(0) {
-		next = s.due.least
+		next = s.due.lowerBound
 	}
 	if due, ok := next(); ok {
 		d = s.waits.closesAt(due)
 	}
-	for side, hinted := range s.hinted {
-		if hinted {
-			d = min(d, s.waits.closesAt(s.waits.due(side, hintTime(s.hints[side]))))
+	for side, indexed := range s.hasIndexed {
+		if indexed {
+			d = min(d, s.waits.closesAt(s.waits.due(side, indexTime(s.indexFrom[side]))))
 		}
 	}
 	return d
 }
 
-// Resume is the least watermark that a closing which was interrupted goes on at;
-// MinInt64 if none was.
+// Resume returns the lowest watermark at which an interrupted Close can resume, or MinInt64 if none was interrupted.
 func (s *Buffer[V]) Resume() int64 {
 	if due, ok := s.Progress().Time(); ok {
 		return s.waits.closesAt(due)
@@ -59,37 +58,39 @@ func (s *Buffer[V]) Resume() int64 {
 	return math.MinInt64
 }
 
-// Progress is how far closing has come.
-func (s *Buffer[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.after()} }
+// Progress returns the point up to which Close has removed rows.
+func (s *Buffer[V]) Progress() Progress {
+	return Progress{Closed: s.closedTo, After: s.lastClosedKey()}
+}
 
-// Close shows visit every row that closes at the watermark or before, in the
-// order in which they are due, then of their keys, and forgets it. Of a quiet side
-// it shows only those that are in the cache, and none if both are. visit says
-// whether it made a result of it: Close stops after limit of those and then
-// returns true. It must then be called again, before any other change.
+// Close removes every row that expires at or before the watermark and passes it to visit, ordered by due time, then by
+// key. For a side with Wait.Quiet set, only cached rows are visited; if both sides are quiet, none are.
+//
+// visit reports whether it emitted a result. After limit results Close returns true, and must be called again before
+// any other change to the store.
 func (s *Buffer[V]) Close(watermark int64, limit int, visit func(*Row[V]) (bool, error)) (bool, error) {
 	if s.quiet(watermark) {
 		s.closeQuietly(watermark)
 	} else if more, err := s.closeInOrder(watermark, limit, visit); more || err != nil {
 		return more, err
 	}
-	s.passOver(watermark)
-	if watermark == math.MaxInt64 { // the end of a bounded run: time stands where the last row closed
+	s.skipQuiet(watermark)
+	if watermark == math.MaxInt64 { // end of a bounded run: advance only to where the last row closed
 		watermark = max(s.closedTo, s.Resume())
 	}
 	s.closedTo, s.last, s.resumed = max(s.closedTo, watermark), nil, ""
-	s.base = s.openFrom(s.closedTo)
+	s.closedBelow = s.openFrom(s.closedTo)
 	return false, nil
 }
 
-// closeInOrder closes the rows that somebody may want to see, and reports whether more are due.
+// closeInOrder closes the rows that must be visited, and reports whether more are due.
 func (s *Buffer[V]) closeInOrder(watermark int64, limit int, visit func(*Row[V]) (bool, error)) (more bool, err error) {
 	for s.isDue(watermark) {
 		if limit <= 0 {
 			return true, nil
 		}
-		if s.hintIsNext(watermark) {
-			if err := s.followHints(watermark); err != nil {
+		if s.indexIsNext(watermark) {
+			if err := s.loadDue(watermark); err != nil {
 				return false, err
 			}
 		}
@@ -102,80 +103,118 @@ func (s *Buffer[V]) closeInOrder(watermark int64, limit int, visit func(*Row[V])
 	return false, nil
 }
 
-// isDue reports whether there are rows to show.
+// isDue reports whether any row must be visited at the watermark.
 func (s *Buffer[V]) isDue(watermark int64) bool {
-	if due, some := s.due.next(); some && s.waits.closesAt(due) <= watermark {
+	if due, ok := s.due.next(); ok && s.waits.closesAt(due) <= watermark {
 		return true
 	}
-	for side, hint := range s.hints {
-		if s.mustRead(side, watermark) && s.waits.closesAt(s.waits.due(side, hintTime(hint))) <= watermark {
+	for side, entry := range s.indexFrom {
+		if s.mustRead(side, watermark) && s.waits.closesAt(s.waits.due(side, indexTime(entry))) <= watermark {
 			return true
 		}
 	}
 	return false
 }
 
-// hintIsNext reports whether no row in the cache is to be closed before one that a hint leads to.
-func (s *Buffer[V]) hintIsNext(watermark int64) bool {
-	bar, barred := s.nextHint(watermark)
-	if !barred {
+// indexIsNext reports whether the next row to close may be an uncached one.
+func (s *Buffer[V]) indexIsNext(watermark int64) bool {
+	bound, bounded := s.nextIndexed(watermark)
+	if !bounded {
 		return false
 	}
-	next, some := s.due.first()
-	return !some || orderKey(next.due, next.row.key) >= bar
+	next, ok := s.due.first()
+	return !ok || orderKey(next.due, next.row.key) >= bound
 }
 
-// closeCached closes rows that are in the cache, until limit of them have made a
-// result. Those that come after a hint must wait until that has been followed.
+// closeCached closes cached rows until limit of them have emitted a result. To preserve order, it stops at the first
+// index entry that has not been loaded.
 func (s *Buffer[V]) closeCached(watermark int64, limit int, visit func(*Row[V]) (bool, error)) (n int, err error) {
-	bar, barred := s.nextHint(watermark)
+	bound, bounded := s.nextIndexed(watermark)
 	for n < limit {
-		next, some := s.due.first()
-		if !some || s.waits.closesAt(next.due) > watermark || barred && orderKey(next.due, next.row.key) >= bar {
+		next, ok := s.due.first()
+		if !ok || s.waits.closesAt(next.due) > watermark || bounded && orderKey(next.due, next.row.key) >= bound {
 			break
 		}
 		r := next.row
 		s.due.remove()
 		s.last, s.closing = r, true
-		s.forget(r, next.of)
-		shown, err := visit(r)
+		s.forget(r, next.group)
+		emitted, err := visit(r)
 		if err != nil {
 			return n, err
 		}
-		if shown {
+		if emitted {
 			n++
 		}
 	}
 	return n, nil
 }
 
-// after is the order key of the last row closed by a Close that has not ended;
-// else empty.
-func (s *Buffer[V]) after() string {
+// lastClosedKey returns the order key of the last row closed by an unfinished Close pass, or "".
+func (s *Buffer[V]) lastClosedKey() string {
 	if s.last != nil {
 		return orderKey(s.last.Last, s.last.key)
 	}
 	return s.resumed
 }
 
-// forget takes a closed row out of the cache.
+// forget removes a closed row from the cache.
 func (s *Buffer[V]) forget(r *Row[V], g *Buffered[V]) {
-	s.bury(r)
+	s.markClosed(r)
 	side := sideOf(r.key)
-	if rows := g.Rows[side]; rows[0] == r { // rows of a side close in their order
+	if rows := g.Rows[side]; rows[0] == r { // common case: the rows of a side close in order
 		rows[0] = nil
 		g.Rows[side] = rows[1:]
 	} else {
 		i := slices.Index(rows, r)
 		g.Rows[side] = slices.Delete(rows, i, i+1)
 	}
-	s.leave(g)
+	s.uncacheIfEmpty(g)
 }
 
-// bury takes a closed row out of the books. It is deleted from Pebble once that is committed.
-func (s *Buffer[V]) bury(r *Row[V]) {
+// markClosed stops tracking a closed row and schedules its deletion from Pebble for after the commit.
+func (s *Buffer[V]) markClosed(r *Row[V]) {
 	s.Writeback.forget(r)
 	if r.status.has(written) {
-		s.doomed = append(s.doomed, r.key)
+		s.closedKeys = append(s.closedKeys, r.key)
 	}
+}
+
+// quiet reports whether rows can be closed without visiting them. That is never so at the end of a bounded run, because
+// the last row determines the final watermark.
+func (s *Buffer[V]) quiet(watermark int64) bool {
+	return s.waits.Quiet == [2]bool{true, true} && watermark < math.MaxInt64
+}
+
+// closeQuietly closes the cached rows that expire at or before the watermark. Order does not matter, so it skips
+// sorting and removes the rows of a key together.
+func (s *Buffer[V]) closeQuietly(watermark int64) {
+	due := watermark - s.waits.closesAt(0)
+	if due > watermark { // underflow
+		return
+	}
+	closed := 0
+	removed := s.due.take(due, func(e wheelEntry[V]) {
+		if !e.row.status.has(dead) {
+			closed += s.closeDue(e.group, due)
+		}
+	})
+	s.due.dead -= removed - closed // the difference is evicted rows
+	s.closing = s.closing || closed > 0
+}
+
+// closeDue closes the rows of a key that are due at or before due, and returns their count.
+func (s *Buffer[V]) closeDue(g *Buffered[V], due int64) (closed int) {
+	for side, rows := range g.Rows {
+		n := 0
+		for n < len(rows) && rows[n].Last <= due {
+			s.markClosed(rows[n])
+			rows[n] = nil
+			n++
+		}
+		g.Rows[side] = rows[n:]
+		closed += n
+	}
+	s.uncacheIfEmpty(g)
+	return closed
 }

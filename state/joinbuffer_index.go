@@ -1,106 +1,107 @@
 package state
 
-import "math"
+import (
+	"math"
 
-// sideHint is where Pebble has the hint that leads to a row of a side.
-func sideHint(side int, ms int64, rowKey string) string {
-	return hintKey(Deadline{Clock(side), ms}, rowKey)
+	"github.com/weirstream/weir/state/internal/keys"
+)
+
+// sideIndexKey returns the time index key of a join row.
+func sideIndexKey(side int, ms int64, rowKey string) string {
+	return indexKey(Deadline{Clock(side), ms}, rowKey)
 }
 
-// ofSide is the range of the hints of a side from a time on.
-func ofSide(side int, ms int64) (lo, hi string) {
-	return sideHint(side, ms, ""), string([]byte{byte(side) + 1})
+// sideIndexRange returns the range of a side's index entries with timestamps from ms on.
+func sideIndexRange(side int, ms int64) (lo, hi string) {
+	return sideIndexKey(side, ms, ""), string([]byte{byte(side) + 1})
 }
 
-// dropClosed deletes the rows in Pebble that were closed before, and finds the
-// first hint of the others.
+// dropClosed deletes already closed rows from Pebble and finds the first index entry of an open row on each side.
 func (s *Buffer[V]) dropClosed() error {
 	b := s.part.newBatch()
-	latest, any := int64(math.MinInt64), false
-	for side := range s.hints {
-		lo, hi := ofSide(side, math.MinInt64)
+	latest, hasOpenRows := int64(math.MinInt64), false
+	for side := range s.indexFrom {
+		lo, hi := sideIndexRange(side, math.MinInt64)
 		err := s.part.scan(indexKind, lo, hi, func(k, _ []byte) (bool, error) {
-			hint := string(k)
-			if !s.isClosed(s.orderOf(side, hint)) {
-				s.hinted[side], s.hints[side] = true, hint
+			entry := string(k)
+			if !s.isClosed(s.orderOf(side, entry)) {
+				s.hasIndexed[side], s.indexFrom[side] = true, entry
 				return false, nil
 			}
-			if err := b.delete(indexKind, hint); err != nil {
+			if err := b.delete(indexKind, entry); err != nil {
 				return false, err
 			}
-			return true, b.delete(rowKind, hint[9:])
+			return true, b.delete(rowKind, entry[9:])
 		})
 		if err != nil {
 			return b.discard(err)
 		}
-		if !s.hinted[side] {
+		if !s.hasIndexed[side] {
 			continue
 		}
 		last, _, err := s.part.lastBelow(indexKind, hi)
 		if err != nil {
 			return b.discard(err)
 		}
-		latest, any = max(latest, s.waits.closesAt(s.waits.due(side, hintTime(last)))), true
+		latest, hasOpenRows = max(latest, s.waits.closesAt(s.waits.due(side, indexTime(last)))), true
 	}
-	s.away.before = latest
-	if any {
-		if err := s.segments.open(s.part, s.waitOfRows(), latest); err != nil {
+	s.evicted.MatchAllBefore = latest
+	if hasOpenRows {
+		if err := s.segments.open(s.part, s.retention(), latest); err != nil {
 			return b.discard(err)
 		}
-		s.fresh, s.left = s.enough, true
+		s.indexWrites, s.indexNonEmpty = s.trimThreshold, true
 	}
 	return b.commit(nil)
 }
 
-// orderOf is the order key of the row that a hint of a side leads to.
-func (s *Buffer[V]) orderOf(side int, hint string) string {
-	return orderKey(s.waits.due(side, hintTime(hint)), hint[9:])
+// orderOf returns the order key of the row that an index entry refers to.
+func (s *Buffer[V]) orderOf(side int, entry string) string {
+	return orderKey(s.waits.due(side, indexTime(entry)), entry[9:])
 }
 
-// mustRead reports whether rows of a side that only Pebble has must be read to be
-// closed at a watermark. At the end of a bounded run, the last of them says where
-// time stands.
+// mustRead reports whether a side's uncached rows must be loaded to close them. At the end of a bounded run this
+// includes quiet sides, because the last row determines the final watermark.
 func (s *Buffer[V]) mustRead(side int, watermark int64) bool {
-	return s.hinted[side] && (!s.waits.Quiet[side] || watermark == math.MaxInt64)
+	return s.hasIndexed[side] && (!s.waits.Quiet[side] || watermark == math.MaxInt64)
 }
 
-// nextHint is the least order key that a hint leads to which must be followed,
-// false if none does.
-func (s *Buffer[V]) nextHint(watermark int64) (order string, some bool) {
-	for side := range s.hints {
+// nextIndexed returns the smallest order key among the index entries that must be loaded, or false if there are none.
+func (s *Buffer[V]) nextIndexed(watermark int64) (order string, ok bool) {
+	for side := range s.indexFrom {
 		if s.mustRead(side, watermark) {
-			if o := s.orderOf(side, s.hints[side]); !some || o < order {
-				order, some = o, true
+			if o := s.orderOf(side, s.indexFrom[side]); !ok || o < order {
+				order, ok = o, true
 			}
 		}
 	}
-	return order, some
+	return order, ok
 }
 
-// followHints loads the keys of hints that are due, some of each side.
-func (s *Buffer[V]) followHints(watermark int64) error {
-	for side := range s.hints {
+// loadDue loads the keys of up to indexBatchSize due index entries per side.
+func (s *Buffer[V]) loadDue(watermark int64) error {
+	for side := range s.indexFrom {
 		if !s.mustRead(side, watermark) {
 			continue
 		}
 		var found []string
 		next, more := "", false
-		_, hi := ofSide(side, 0)
-		err := s.part.scan(indexKind, s.hints[side], hi, func(k, _ []byte) (bool, error) {
-			hint := string(k)
-			if len(found) >= followAtOnce || s.waits.closesAt(s.waits.due(side, hintTime(hint))) > watermark {
-				next, more = hint, true
+		_, hi := sideIndexRange(side, 0)
+		err := s.part.scan(indexKind, s.indexFrom[side], hi, func(k, _ []byte) (bool, error) {
+			entry := string(k)
+			if len(found) >= indexBatchSize || s.waits.closesAt(s.waits.due(side, indexTime(entry))) > watermark {
+				next, more = entry, true
 				return false, nil
 			}
-			found = append(found, hint)
+			found = append(found, entry)
 			return true, nil
 		})
 		if err != nil {
 			return err
 		}
-		s.hinted[side], s.hints[side] = more, next
-		for _, hint := range found {
-			key := s.groupOf(hint[9:])
+		s.hasIndexed[side], s.indexFrom[side] = more, next
+		for _, entry := range found {
+			key := s.groupKey(entry[9:])
 			if s.keys[key] != nil {
 				continue
 			}
@@ -112,71 +113,68 @@ func (s *Buffer[V]) followHints(watermark int64) error {
 	return nil
 }
 
-// A span is a range of hints; empty if it has no end.
-type span struct{ from, to string }
+// An indexRange is a range of time index keys. It is empty if to is "".
+type indexRange struct{ from, to string }
 
-// passOver closes the rows that only Pebble has and that nobody wants to see: they
-// will be deleted without having been read.
-func (s *Buffer[V]) passOver(watermark int64) {
-	for side, hint := range s.hints {
-		to := sideHint(side, s.openTime(side, watermark), "")
-		if !s.hinted[side] || to <= hint {
+// skipQuiet closes the uncached rows of quiet sides. They are deleted later without being read.
+func (s *Buffer[V]) skipQuiet(watermark int64) {
+	for side, entry := range s.indexFrom {
+		to := sideIndexKey(side, s.openTime(side, watermark), "")
+		if !s.hasIndexed[side] || to <= entry {
 			continue
 		}
-		if s.unseen[side].to == "" {
-			s.unseen[side].from = hint
+		if s.skipped[side].to == "" {
+			s.skipped[side].from = entry
 		}
-		s.unseen[side].to, s.hints[side], s.closing = to, to, true
+		s.skipped[side].to, s.indexFrom[side], s.closing = to, to, true
 	}
 }
 
-// dropUnseen deletes the rows that were passed over, and finds the first hint
-// after them.
-func (s *Buffer[V]) dropUnseen(b *batch) error {
-	for side, unseen := range s.unseen {
-		if unseen.to == "" {
+// deleteSkipped deletes the rows closed by skipQuiet and finds the first index entry after them.
+func (s *Buffer[V]) deleteSkipped(b *batch) error {
+	for side, skipped := range s.skipped {
+		if skipped.to == "" {
 			continue
 		}
 		next, more := "", false
-		_, hi := ofSide(side, 0)
-		err := s.part.scan(indexKind, unseen.from, hi, func(k, _ []byte) (bool, error) {
-			if hint := string(k); hint >= unseen.to {
-				next, more = hint, true
+		_, hi := sideIndexRange(side, 0)
+		err := s.part.scan(indexKind, skipped.from, hi, func(k, _ []byte) (bool, error) {
+			if entry := string(k); entry >= skipped.to {
+				next, more = entry, true
 				return false, nil
-			} else if err := b.delete(rowKind, hint[9:]); err != nil {
+			} else if err := b.delete(rowKind, entry[9:]); err != nil {
 				return false, err
 			}
-			return true, b.spill()
+			return true, b.commitIfFull()
 		})
 		if err != nil {
 			return err
 		}
-		if s.hints[side] == unseen.to {
-			s.hinted[side], s.hints[side] = more, next
+		if s.indexFrom[side] == skipped.to {
+			s.hasIndexed[side], s.indexFrom[side] = more, next
 		}
-		s.unseen[side] = span{}
+		s.skipped[side] = indexRange{}
 	}
 	return nil
 }
 
-// writeHint adds the hint that leads to a row. While the row is in the cache,
-// nobody need follow it.
-func (s *Buffer[V]) writeHint(b *batch, r *Row[V]) error {
-	s.fresh, s.left = s.fresh+1, true
-	return b.set(indexKind, sideHint(sideOf(r.key), r.Start, r.key), nil)
+// writeIndexEntry adds a row's time index entry to b. The entry is not read while the row is cached.
+func (s *Buffer[V]) writeIndexEntry(b *batch, r *Row[V]) error {
+	s.indexWrites, s.indexNonEmpty = s.indexWrites+1, true
+	return b.set(indexKind, sideIndexKey(sideOf(r.key), r.Start, r.key), nil)
 }
 
-// trim deletes the hints of rows that were closed at a commit up to which
-// everything is in Pebble: the rows themselves are deleted there by then.
-func (s *Buffer[V]) trim(b *batch, edge string) error {
-	to := fromSortable(edge)
-	empty := len(s.keys) == 0 && !s.hinted[0] && !s.hinted[1] && to == s.closedTo // then, all hints are of closed rows
-	if !s.left || s.fresh < s.enough && !empty || to <= s.trimmed {
+// trimIndex deletes the index entries of rows that were closed as of a commit that is fully written to Pebble. The rows
+// themselves are already deleted.
+func (s *Buffer[V]) trimIndex(b *batch, bound string) error {
+	to := keys.DecodeTime(bound)
+	empty := len(s.keys) == 0 && !s.hasIndexed[0] && !s.hasIndexed[1] && to == s.closedTo // only closed rows are indexed
+	if !s.indexNonEmpty || s.indexWrites < s.trimThreshold && !empty || to <= s.trimmed {
 		return nil
 	}
-	s.fresh, s.left = 0, !empty
-	for side := range s.hints {
-		lo, hi := sideHint(side, s.openTime(side, s.trimmed), ""), sideHint(side, s.openTime(side, to), "")
+	s.indexWrites, s.indexNonEmpty = 0, !empty
+	for side := range s.indexFrom {
+		lo, hi := sideIndexKey(side, s.openTime(side, s.trimmed), ""), sideIndexKey(side, s.openTime(side, to), "")
 		if lo >= hi {
 			continue
 		}
@@ -188,7 +186,7 @@ func (s *Buffer[V]) trim(b *batch, edge string) error {
 	return nil
 }
 
-// openTime is the least time of a row of a side that closes after the watermark.
+// openTime returns the earliest timestamp on a side that is still open at the watermark.
 func (s *Buffer[V]) openTime(side int, watermark int64) int64 {
 	wait := s.waits.Reach[side] + s.waits.Grace + 1
 	if watermark < math.MinInt64+wait {

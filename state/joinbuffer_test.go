@@ -11,9 +11,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// TestManyRowsOfOneKey lets rows of one key wait that have no room in the cache: one that is added, or closed, brings none of
-// the others back. Those of one time keep their order.
-func TestManyRowsOfOneKey(t *testing.T) {
+// Adding or closing a row must not reload the evicted rows of its key, and rows with equal timestamps keep their order.
+func TestBufferApartLoadsRowsIndividually(t *testing.T) {
 	db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 4 << 20, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, db.Close()) }()
@@ -22,7 +21,7 @@ func TestManyRowsOfOneKey(t *testing.T) {
 	s, err := OpenBuffer(p, discardLog{}, serde.Int64, Wait{Apart: true}, Progress{Closed: math.MinInt64})
 	require.NoError(t, err)
 
-	const rows, each = 20_000, 20 // of each time
+	const rows, each = 20_000, 20 // each is the number of rows per timestamp
 	add := func(from, to int64) {
 		for n := from; n < to; n++ {
 			r, err := s.Add([]byte("k"), 0, n/each)
@@ -42,7 +41,7 @@ func TestManyRowsOfOneKey(t *testing.T) {
 	}
 	add(0, rows-7)
 	evict()
-	add(rows-7, rows) // of a time that others have
+	add(rows-7, rows) // same timestamp as some evicted rows
 	require.Len(t, s.keys, 7)
 	evict()
 
@@ -54,7 +53,7 @@ func TestManyRowsOfOneKey(t *testing.T) {
 			return true, nil
 		})
 		require.NoError(t, err)
-		require.LessOrEqual(t, len(s.keys), 2*followAtOnce)
+		require.LessOrEqual(t, len(s.keys), 2*indexBatchSize)
 	}
 	require.EqualValues(t, rows, next)
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWheelForgetsBursts lets many rows wait for a while, then few: the room of the many is given back.
-func TestWheelForgetsBursts(t *testing.T) {
+func TestWheelReleasesMemoryAfterBurst(t *testing.T) {
 	w, taken := newWheel[int64](1000), 0
 	for ms := range int64(10_000) {
 		rows := 1
@@ -17,13 +16,13 @@ func TestWheelForgetsBursts(t *testing.T) {
 		for range rows {
 			w.add(&Row[int64]{Last: ms}, nil)
 		}
-		taken += w.take(ms-1000, func(e turn[int64]) { require.LessOrEqual(t, e.due, ms-1000) })
+		taken += w.take(ms-1000, func(e wheelEntry[int64]) { require.LessOrEqual(t, e.due, ms-1000) })
 	}
 	require.Equal(t, 2000*100+7000, taken)
 	require.Equal(t, 1000, w.n)
-	room := cap(w.spare)
+	capacity := cap(w.spare)
 	for _, s := range w.slots {
-		room += cap(s.rows)
+		capacity += cap(s.rows)
 	}
-	require.Less(t, room, 5000)
+	require.Less(t, capacity, 5000)
 }

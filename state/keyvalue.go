@@ -6,83 +6,83 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// A KeyValue is a store of one row per key. Rows may have a time to live.
+// A KeyValue is a state store with one row per key and an optional TTL.
+//
+// Used by the engine; applications do not need it.
 type KeyValue[V any] struct {
 	Writeback[V]
-	due  *deadlines[V] // nil if rows are never due
-	rows map[string]*Row[V]
-	ring []*Row[V] // of the clock that chooses what to evict
-	hand int
-	dead int       // rows in the ring that are not in the cache any more
-	idle []*Row[V] // those of them that other rows may be made of
-	made int       // rows since the last barrier
-	busy int       // how many were made between two barriers of late: so many may be idle
-	cold bool      // Pebble may hold rows that neither the cache nor a page does
+	due        *deadlines[V] // nil if rows have no deadlines
+	rows       map[string]*Row[V]
+	ring       []*Row[V] // ring for CLOCK eviction
+	hand       int
+	dead       int       // number of ring rows that are no longer cached
+	freeRows   []*Row[V] // dead ring rows available for reuse
+	created    int       // rows created since the last flush
+	freeTarget int       // decaying maximum of created: the number of free rows to keep
+	cold       bool      // Pebble may hold rows that are neither cached nor packed
 
-	peak  int   // of rows in the cache since the map was made
-	stays int64 // bytes of rows that could not be packed when it was last tried
-	tight int64 // barriers up to this commit pack rows that are not used often
+	peak       int   // maximum size of rows since the map was allocated
+	unpackable int64 // bytes that the last attempt could not pack
+	packUntil  int64 // flushes up to this commit pack rarely used rows
 
-	// What more may be done about a row, nil if nothing is.
-	loaded  func(*Row[V]) error // it was read from Pebble
-	entered func(*Row[V])       // it was put into the cache
-	left    func(*Row[V])       // it has left the cache
+	// Optional callbacks.
+	onLoad    func(*Row[V]) error // a row was read from Pebble
+	onCache   func(*Row[V])       // a row was added to the cache
+	onUncache func(*Row[V])       // a row was removed from the cache
 }
 
-// OpenKeyValue opens the store on a partition whose rows are restored.
+// OpenKeyValue opens a key-value store on a restored partition.
 func OpenKeyValue[V any](p *Partition, log Changelog, value serde.Serde[V]) (*KeyValue[V], error) {
 	w, err := newWriteback(p, log, value)
 	if err != nil {
 		return nil, err
 	}
 	s := &KeyValue[V]{Writeback: w, rows: map[string]*Row[V]{}}
-	s.hooks.gone, s.hooks.flushed = s.deleted, s.rest
+	s.hooks.onDelete, s.hooks.afterFlush = s.onDelete, s.afterFlush
 	if _, s.cold, err = p.last(rowKind); err != nil {
 		return nil, err
 	}
 	ttl := p.desc.TTL
 	if p.desc.Kind == "key-value" {
-		p.view.shows(RowsByKey(ttl), func() Progress { return Progress{} })
+		p.view.enable(RowsByKey(ttl), func() Progress { return Progress{} })
 		if ttl == 0 {
-			s.packed, s.hooks.encoded = newPacked(p.db.pageSize), s.encoded
-			s.packed.file = p.newSpill(p.db.pageSize)
+			s.packed, s.hooks.onEncode = packed.New(p.db.pageSize, p.newSpill(p.db.pageSize)), s.packOnFlush
 		}
 	}
 	if ttl > 0 && p.desc.Kind != Versions {
-		err = s.schedule(func(r *Row[V]) (Deadline, bool) { return Deadline{Expiry, later(r.Time, ttl)}, true })
+		err = s.enableDeadlines(func(r *Row[V]) (Deadline, bool) { return Deadline{Expiry, saturatingAdd(r.Time, ttl)}, true })
 	}
 	return s, err
 }
 
-// schedule lets rows be due at what of says, which must follow from the row's
-// key, time and value as Descriptor.deadline finds it in what is encoded.
-func (s *KeyValue[V]) schedule(of func(*Row[V]) (Deadline, bool)) error {
-	s.due = &deadlines[V]{of: of}
-	s.hooks.wrote = s.due.wrote
-	s.hooks.drop = func(b *batch) error { return s.due.drop(s, b) }
+// enableDeadlines turns on deadline tracking. deadlineOf must agree with what Descriptor.deadline derives from the
+// encoded row.
+func (s *KeyValue[V]) enableDeadlines(deadlineOf func(*Row[V]) (Deadline, bool)) error {
+	s.due = &deadlines[V]{deadlineOf: deadlineOf}
+	s.hooks.onWrite = s.due.updateIndex
+	s.hooks.deleteObsolete = func(b *batch) error { return s.due.deleteStale(s, b) }
 	return s.due.open(s.part)
 }
 
-// Touch marks the row as changed since the last barrier.
+// Touch marks the row as dirty, so that the next Flush appends it to the changelog.
 func (s *KeyValue[V]) Touch(r *Row[V]) {
 	s.Writeback.Touch(r)
 	if s.due != nil {
-		s.due.enter(r)
+		s.due.schedule(r)
 	}
 }
 
-// IsExpired reports whether a row has outlived its time at a watermark, be it
-// deleted already or not.
+// IsExpired reports whether the row's TTL has elapsed at the watermark, whether or not the row has been deleted yet.
 func (s *KeyValue[V]) IsExpired(r *Row[V], watermark int64) bool {
 	ttl := s.part.desc.TTL
-	return ttl > 0 && later(r.Time, ttl) <= watermark
+	return ttl > 0 && saturatingAdd(r.Time, ttl) <= watermark
 }
 
-// Due returns a row that is due by a clock at that time or before, the first of
-// them, and when it was due; nil if none is. It is due again and again until it
-// is changed, deleted or dismissed.
+// Due returns the row with the earliest deadline on clock c at or before time, and that deadline. The row is nil if
+// none is due. The same row is returned until it is changed, deleted or dismissed.
 func (s *KeyValue[V]) Due(c Clock, time int64) (*Row[V], int64, error) {
 	if s.due == nil {
 		return nil, 0, nil
@@ -90,11 +90,10 @@ func (s *KeyValue[V]) Due(c Clock, time int64) (*Row[V], int64, error) {
 	return s.due.first(s, c, time)
 }
 
-// Dismiss lets the row that Due has just returned not be due any more, for as
-// long as it is in the cache and does not change.
+// Dismiss stops Due from returning r again until r is changed or reloaded. r must be the row that Due just returned.
 func (s *KeyValue[V]) Dismiss(r *Row[V]) { s.due.dismiss(r) }
 
-// NextDue is a time before which nothing is due by a clock; MaxInt64 for never.
+// NextDue returns a lower bound for the next deadline on clock c, or MaxInt64 if there is none.
 func (s *KeyValue[V]) NextDue(c Clock) int64 {
 	if s.due == nil {
 		return math.MaxInt64
@@ -102,16 +101,7 @@ func (s *KeyValue[V]) NextDue(c Clock) int64 {
 	return s.due.next(c)
 }
 
-// later is the time d ms after ms, both of which may be very great.
-func later(ms, d int64) int64 {
-	if ms > math.MaxInt64-d {
-		return math.MaxInt64
-	}
-	return ms + d
-}
-
-// Get returns the key's row, nil if it has none. The row may be changed; Touch
-// must then be called.
+// Get returns the row of key, or nil. A caller that modifies the row must call Touch.
 func (s *KeyValue[V]) Get(key []byte) (*Row[V], error) {
 	r, err := s.find(key)
 	if err != nil || r == nil || r.Deleted {
@@ -120,8 +110,8 @@ func (s *KeyValue[V]) Get(key []byte) (*Row[V], error) {
 	return r, nil
 }
 
-// Upsert returns the key's row, one with a zero value if it has none, and
-// whether it had one. Touch or, if it had none, Undo must then be called.
+// Upsert returns the row of key, creating a zero-valued one if necessary, and reports whether it existed. The caller
+// must then call Touch, or Undo to discard a new row.
 func (s *KeyValue[V]) Upsert(key []byte) (*Row[V], bool, error) {
 	r, err := s.find(key)
 	if err != nil {
@@ -137,18 +127,18 @@ func (s *KeyValue[V]) Upsert(key []byte) (*Row[V], bool, error) {
 	return r, existed, nil
 }
 
-// Undo takes back an Upsert that found no row and was not followed by Touch.
+// Undo discards a row that Upsert created and that has not been passed to Touch.
 func (s *KeyValue[V]) Undo(r *Row[V]) {
 	var zero V
 	r.Value, r.Deleted = zero, true
-	if r.place == 0 && !r.status.has(dirty) { // there is no deletion that it stands for
+	if r.queuePos == 0 && !r.status.has(dirty) { // the row is not a pending tombstone
 		s.forget(r)
 		s.resize(r, 0)
 	}
 }
 
-// Delete removes the key's row and returns whether it had one. The row is kept
-// as a deleted one until Pebble knows.
+// Delete deletes the row of key and returns it, or nil if there was none. The row stays cached as a tombstone until the
+// deletion is written to Pebble.
 func (s *KeyValue[V]) Delete(key []byte) (*Row[V], error) {
 	r, err := s.find(key)
 	if err != nil || r == nil || r.Deleted {
@@ -158,7 +148,7 @@ func (s *KeyValue[V]) Delete(key []byte) (*Row[V], error) {
 	return r, nil
 }
 
-// Remove removes a row, as Delete does.
+// Remove is Delete for a row that the caller already holds.
 func (s *KeyValue[V]) Remove(r *Row[V]) {
 	var zero V
 	r.Value, r.Deleted = zero, true
@@ -170,7 +160,7 @@ func (s *KeyValue[V]) Key(r *Row[V]) string { return r.key }
 
 func (s *KeyValue[V]) find(key []byte) (*Row[V], error) {
 	if r, ok := s.rows[string(key)]; ok {
-		r.status |= recent | again
+		r.status |= recent | cacheHit
 		return r, nil
 	}
 	if r, err := s.unpack(key); r != nil || err != nil {
@@ -184,8 +174,8 @@ func (s *KeyValue[V]) find(key []byte) (*Row[V], error) {
 		r = s.newRow(key)
 		return s.decode(r, v)
 	})
-	if err == nil && r != nil && s.loaded != nil {
-		err = s.loaded(r)
+	if err == nil && r != nil && s.onLoad != nil {
+		err = s.onLoad(r)
 	}
 	if err != nil {
 		if r != nil {
@@ -196,121 +186,120 @@ func (s *KeyValue[V]) find(key []byte) (*Row[V], error) {
 	if r != nil {
 		s.insert(r)
 		if s.due != nil {
-			s.due.loaded(r)
-			s.due.enter(r)
+			s.due.onLoad(r)
+			s.due.schedule(r)
 		}
 	}
 	return r, nil
 }
 
-// newRow returns an empty row, which is in the ring already. It must be inserted, or retired.
+// newRow returns an empty row that is already in the ring. The caller must insert or retire it.
 func (s *KeyValue[V]) newRow(key []byte) *Row[V] {
-	s.made++
-	if last := len(s.idle) - 1; last >= 0 {
-		r := s.idle[last]
-		s.idle = s.idle[:last]
+	s.created++
+	if last := len(s.freeRows) - 1; last >= 0 {
+		r := s.freeRows[last]
+		s.freeRows = s.freeRows[:last]
 		s.dead--
-		*r = Row[V]{key: string(key)} // others may still have the old one
+		*r = Row[V]{key: string(key)} // the old key's memory may still be referenced
 		return r
 	}
-	r := rowOf[V](key)
+	r := allocRow[V](key)
 	s.ring = append(s.ring, r)
 	return r
 }
 
 func (s *KeyValue[V]) insert(r *Row[V]) {
 	if r.size == 0 {
-		r.size = s.sizes.of(r.key, nil)
+		r.size = s.sizes.estimate(r.key, nil)
 	}
 	r.status |= recent
 	s.rows[r.key] = r
 	s.bytes += int64(r.size)
-	if s.entered != nil {
-		s.entered(r)
+	if s.onCache != nil {
+		s.onCache(r)
 	}
 }
 
-// deleted is called when a row's deletion goes to Pebble.
-func (s *KeyValue[V]) deleted(b *batch, r *Row[V]) error {
-	s.vacate(r)
+// onDelete is called when a tombstone is written to Pebble.
+func (s *KeyValue[V]) onDelete(b *batch, r *Row[V]) error {
+	s.freeSlot(r)
 	s.forget(r)
 	if s.due == nil {
 		return nil
 	}
-	return s.due.wrote(b, r)
+	return s.due.updateIndex(b, r)
 }
 
-// forget drops a row that was packed, or a deleted one that Pebble has been told of.
+// forget removes a row from the cache after it was packed or its tombstone was written.
 func (s *KeyValue[V]) forget(r *Row[V]) {
-	s.leave(r)
+	s.uncache(r)
 	s.retire(r)
 }
 
-// retire notes that a row in the ring is none of the cache any more. Another may be made of it.
+// retire marks a ring row as dead, which makes it available for reuse.
 func (s *KeyValue[V]) retire(r *Row[V]) {
 	r.status |= dead
 	s.dead++
 	if s.packed != nil {
-		s.idle = append(s.idle, r)
+		s.freeRows = append(s.freeRows, r)
 	} else {
-		s.tidy()
+		s.compactRing()
 	}
 }
 
-// rest is called when a barrier is over: nobody has rows any more that were retired before. They let go of their values.
-func (s *KeyValue[V]) rest() {
+// afterFlush zeroes retired rows so that their values can be garbage collected. Callers no longer reference them after
+// a flush.
+func (s *KeyValue[V]) afterFlush() {
 	if s.packed == nil {
 		return
 	}
-	for i := len(s.idle) - 1; i >= 0 && s.idle[i].status != dead; i-- {
-		*s.idle[i] = Row[V]{status: dead}
+	for i := len(s.freeRows) - 1; i >= 0 && s.freeRows[i].status != dead; i-- {
+		*s.freeRows[i] = Row[V]{status: dead}
 	}
-	s.busy = max(s.made, s.busy-s.busy/16)
-	s.made = 0
-	s.tidy()
+	s.freeTarget = max(s.created, s.freeTarget-s.freeTarget/16)
+	s.created = 0
+	s.compactRing()
 }
 
-// tidy lets rows leave the ring that are none of the cache any more, when half of it is such rows, but for as many as will be
-// needed soon.
-func (s *KeyValue[V]) tidy() {
-	if s.dead <= 1024 || s.dead <= len(s.ring)/2 || s.dead <= 2*s.busy {
+// compactRing removes dead rows from the ring once they are the majority, keeping freeTarget of them for reuse.
+func (s *KeyValue[V]) compactRing() {
+	if s.dead <= 1024 || s.dead <= len(s.ring)/2 || s.dead <= 2*s.freeTarget {
 		return
 	}
 	s.ring = slices.DeleteFunc(s.ring, func(r *Row[V]) bool { return r.status.has(dead) })
-	kept := min(s.busy, len(s.idle))
-	clear(s.idle[kept:])
-	s.idle = s.idle[:kept]
-	s.ring = append(s.ring, s.idle...)
+	kept := min(s.freeTarget, len(s.freeRows))
+	clear(s.freeRows[kept:])
+	s.freeRows = s.freeRows[:kept]
+	s.ring = append(s.ring, s.freeRows...)
 	s.hand, s.dead = 0, kept
 }
 
-// leave takes a row out of the cache.
-func (s *KeyValue[V]) leave(r *Row[V]) {
+// uncache removes a row from the cache.
+func (s *KeyValue[V]) uncache(r *Row[V]) {
 	delete(s.rows, r.key)
 	if s.due != nil {
-		s.due.leave(r)
+		s.due.unschedule(r)
 	}
-	if s.left != nil {
-		s.left(r)
+	if s.onUncache != nil {
+		s.onUncache(r)
 	}
 }
 
-// Evict drops rows that have not been used of late from the cache, until n bytes
-// are free or none is left to drop, and returns the bytes freed. See eviction for
-// which may go. Before any leaves memory, they are packed.
+// Evict frees up to about n bytes of cache memory and returns the bytes freed. Rows that were not used recently are
+// first kept in encoded form, then removed from memory. Rows with uncommitted changes are never evicted.
 func (s *KeyValue[V]) Evict(n int64) (int64, error) {
-	if !s.packed.pays(s.bytes) {
-		return s.drop(n)
+	if !s.packed.WorthPacking(s.bytes) {
+		return s.evictDecoded(n)
 	}
-	s.tight = s.committed + tightFor
+	s.packUntil = s.committed + packCommits
 	before := s.size()
 	s.pack()
-	if left := min(n-(before-s.size()), s.size()); left > 0 { // decoded and packed rows leave in proportion
-		if _, err := s.drop(int64(float64(left) * float64(s.bytes) / float64(s.size()))); err != nil {
+	if left := min(n-(before-s.size()), s.size()); left > 0 { // evict decoded and packed rows proportionally
+		if _, err := s.evictDecoded(int64(float64(left) * float64(s.bytes) / float64(s.size()))); err != nil {
 			return 0, err
 		}
-		for range 4 { // rows that are used stay in memory, and need room elsewhere
-			if err := s.giveBack(before - n); err != nil {
+		for range 4 { // repeat, because recently used rows move to other pages instead of leaving
+			if err := s.evictPages(before - n); err != nil {
 				return 0, err
 			}
 		}
@@ -318,63 +307,62 @@ func (s *KeyValue[V]) Evict(n int64) (int64, error) {
 	return before - s.size(), nil
 }
 
-// size is the memory that rows take, decoded or packed.
-func (s *KeyValue[V]) size() int64 { return s.bytes + s.packed.bytes() }
+// size returns the memory used by decoded and packed rows.
+func (s *KeyValue[V]) size() int64 { return s.bytes + s.packed.Bytes() }
 
-// drop drops decoded rows, until n bytes are free.
-func (s *KeyValue[V]) drop(n int64) (int64, error) {
-	e, before := s.evict(), s.bytes
+// evictDecoded evicts decoded rows until n bytes are freed.
+func (s *KeyValue[V]) evictDecoded(n int64) (int64, error) {
+	e, before := s.newEviction(), s.bytes
 	s.sweep(func() bool { return before-s.bytes >= n }, func(r *Row[V]) bool {
 		switch {
-		case r.status.has(asPacked):
-			return s.stow(r)
-		case s.packed.spills() && s.stow(r): // it goes to the file from there
-		case !e.take(r):
+		case r.status.has(matchesSlot):
+			return s.packRow(r)
+		case s.packed.CanSpill() && s.packRow(r): // spills with its page later
+		case !e.prepare(r):
 			return false
-		case !r.status.has(dead): // else it was a deletion, and is forgotten now
-			s.vacate(r)
+		case !r.status.has(dead): // a dead row was a tombstone and is already removed
+			s.freeSlot(r)
 			s.cold = true
 		}
 		return true
 	})
-	return before - s.bytes, e.end()
+	return before - s.bytes, e.finish()
 }
 
-// sweep goes round the rows in the cache, twice at most, until that is enough, and lets those leave it that have not been used
-// since it last came by and that may. It reports whether it came to the end.
-func (s *KeyValue[V]) sweep(enough func() bool, may func(*Row[V]) bool) (end bool) {
+// sweep runs the CLOCK hand for at most two rounds, or until done returns true. It removes rows that were not used
+// since the previous round and for which tryEvict succeeds. It reports whether it completed both rounds.
+func (s *KeyValue[V]) sweep(done func() bool, tryEvict func(*Row[V]) bool) (end bool) {
 	left := 2 * len(s.ring)
-	for ; left > 0 && len(s.ring) > 0 && !enough(); left-- {
+	for ; left > 0 && len(s.ring) > 0 && !done(); left-- {
 		s.hand %= len(s.ring)
 		switch r := s.ring[s.hand]; {
 		case r.status.has(dead) && s.packed == nil:
-			s.unring()
+			s.removeAtHand()
 			s.dead--
-		case r.status.has(dead): // it is idle
+		case r.status.has(dead): // kept for reuse
 			s.hand++
 		case r.status.has(recent):
 			r.status &^= recent
 			s.hand++
-		case !may(r):
+		case !tryEvict(r):
 			s.hand++
 		case !r.status.has(dead):
-			s.leave(r)
+			s.uncache(r)
 			s.resize(r, 0)
-			s.unring()
+			s.removeAtHand()
 		}
 	}
 	return left == 0
 }
 
-func (s *KeyValue[V]) unring() {
+func (s *KeyValue[V]) removeAtHand() {
 	last := len(s.ring) - 1
 	s.ring[s.hand] = s.ring[last]
 	s.ring[last] = nil
 	s.ring = s.ring[:last]
 }
 
-// All calls f with every row in the order of its encoded keys until it returns
-// false. It sees the changes of the open transaction.
+// All calls f for every row in encoded key order until f returns false. Uncommitted changes are visible.
 func (s *KeyValue[V]) All(f func(key string, r *Row[V]) bool) error {
 	cached, err := s.withPacked(slices.Collect(maps.Values(s.rows)))
 	if err != nil {

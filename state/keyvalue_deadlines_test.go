@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Rows expire as they are to now, though they were written when they lived for less time.
-func TestRowsOfBeforeExpire(t *testing.T) {
+func TestIncreasedTTLAppliesToExistingRows(t *testing.T) {
 	db := tempDB(t)
 	open := func(ttl int64) (*Partition, *KeyValue[string]) {
 		p, err := db.Lease(Descriptor{Name: "keys", Kind: "key-value", TTL: ttl}, 0)

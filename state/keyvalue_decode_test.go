@@ -10,38 +10,37 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A moody serde fails when it is told to.
-type moody struct {
+// A flakySerde fails to decode while err is set.
+type flakySerde struct {
 	serde.Serde[string]
 	err error
 }
 
-func (m *moody) Decode(b []byte) (string, error) {
+func (m *flakySerde) Decode(b []byte) (string, error) {
 	if m.err != nil {
 		return "", m.err
 	}
 	return m.Serde.Decode(b)
 }
 
-// TestRowThatCannotBeDecodedForNow changes a row after it could not be read at first, from Pebble, from a page, and from the file
-// of pages.
-func TestRowThatCannotBeDecodedForNow(t *testing.T) {
+// A row can be updated after a failed read from Pebble, from a packed page or from the spill file.
+func TestRowSurvivesTransientDecodeError(t *testing.T) {
 	const rows = 1000
 	where := func(s *KeyValue[string], key string) string {
-		at, slot := s.packed.find([]byte(key))
+		e, found := s.packed.Find([]byte(key))
 		switch {
 		case s.rows[key] != nil:
 			return "in the cache"
-		case slot == nil:
+		case !found:
 			return "in Pebble"
-		case s.packed.all[at.page()].mem == nil:
+		case e.Spilled:
 			return "in the file"
 		}
 		return "packed"
 	}
 	for _, name := range []string{"in Pebble", "in the file", "packed"} {
 		t.Run(name, func(t *testing.T) {
-			value := &moody{Serde: serde.String}
+			value := &flakySerde{Serde: serde.String}
 			s, err := OpenKeyValue(lease(t, tempDB(t), "key-value"), discardLog{}, value)
 			require.NoError(t, err)
 			set := func(key, value string) {
@@ -61,7 +60,7 @@ func TestRowThatCannotBeDecodedForNow(t *testing.T) {
 			}
 			commit(1)
 			if name == "in Pebble" {
-				s.packed.file = nil
+				s.part.spill.failed = true
 			}
 			key := ""
 			for range 10 {
@@ -78,7 +77,7 @@ func TestRowThatCannotBeDecodedForNow(t *testing.T) {
 			}
 			require.NotEmpty(t, key)
 
-			value.err = errors.New("the registry is away")
+			value.err = errors.New("the registry is unavailable")
 			_, err = s.Get([]byte(key))
 			require.ErrorIs(t, err, value.err)
 			value.err = nil

@@ -1,29 +1,31 @@
 package state
 
 import (
-	"hash/maphash"
+	"bytes"
 	"maps"
-	"math"
 	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// tightFor is for how many commits after an eviction rows are packed that are not used often.
-const tightFor = 1000
+// packCommits is the number of commits after an eviction during which flushes pack rarely used rows.
+const packCommits = 1000
 
-// pack packs rows that have not been used of late, until decoded ones take no more than an eighth of the memory. Some rows are
-// too large: it does not look at all of them again before there are more.
+// pack packs rows that were not used recently until decoded rows use at most an eighth of the store's memory. Rows too
+// large to pack are not rescanned until the cache has grown.
 func (s *KeyValue[V]) pack() {
 	s.peak = max(s.peak, len(s.rows))
-	most := max(s.size()/8, s.stays+s.stays/8)
-	s.stays = 0
-	if s.sweep(func() bool { return s.bytes <= most }, s.stow) {
-		s.stays = s.bytes
+	target := max(s.size()/8, s.unpackable+s.unpackable/8)
+	s.unpackable = 0
+	if s.sweep(func() bool { return s.bytes <= target }, s.packRow) {
+		s.unpackable = s.bytes
 	}
-	s.shrink()
+	s.shrinkMap()
 }
 
-// shrink makes anew what leads to rows, when most of them have gone: Go's maps keep their size.
-func (s *KeyValue[V]) shrink() {
+// shrinkMap reallocates the map and the ring after most rows have left, because Go maps never shrink.
+func (s *KeyValue[V]) shrinkMap() {
 	const small = 1 << 12
 	if s.peak < small || len(s.rows) > s.peak/4 {
 		return
@@ -34,135 +36,160 @@ func (s *KeyValue[V]) shrink() {
 	s.ring = slices.Clone(s.ring)
 }
 
-// stow packs a row that is to leave the cache, and reports whether it could.
-func (s *KeyValue[V]) stow(r *Row[V]) bool {
-	if r.Deleted || r.status.has(dirty) || int(r.size) > s.packed.size {
+// packRow packs a row that is about to leave the cache, and reports whether it succeeded.
+func (s *KeyValue[V]) packRow(r *Row[V]) bool {
+	if r.Deleted || r.status.has(dirty) || int(r.size) > s.packed.PageSize() {
 		return false
 	}
-	if r.status.has(asPacked) {
-		s.packed.at(r.home - 1)[0] &^= isLent
-		r.home = 0
+	if r.status.has(matchesSlot) {
+		s.packed.Return(r.loan)
+		r.loan = 0
 		return true
 	}
 	row, err := s.encode(r)
-	if err != nil { // it was encoded before: whoever writes it next will see
+	if err != nil { // the next write of the row reports the error
 		return false
 	}
-	if r.place == 0 {
-		return r.status.has(written) && s.place(r, row, 0, 0)
+	if r.queuePos == 0 {
+		return r.status.has(written) && s.putPacked(r, row, packed.UpToDate)
 	}
-	if !s.place(r, row, isWaiting, s.waiting.since(r)) {
+	if !s.putPacked(r, row, s.queue.since(r)) {
 		return false
 	}
-	s.waiting.remove(r)
+	s.queue.remove(r)
 	return true
 }
 
-// encoded packs a row that a barrier has just encoded, if memory is short and the row is not one that is used again and again.
-// It reports whether the row has left the cache.
-func (s *KeyValue[V]) encoded(commit int64, r *Row[V], row []byte) bool {
-	if r.home != 0 {
-		s.packed.at(r.home - 1)[0] |= isStale
+// packOnFlush packs a row that Flush has just encoded, if memory is short and the row is not hot. It reports whether
+// the row left the cache.
+func (s *KeyValue[V]) packOnFlush(commit int64, r *Row[V], row []byte) bool {
+	if r.loan != 0 {
+		s.packed.MarkStale(r.loan)
 	}
-	hot := r.status.has(again)
-	r.status &^= again
-	if commit > s.tight || hot || r.Deleted {
+	hot := r.status.has(cacheHit)
+	r.status &^= cacheHit
+	if commit > s.packUntil || hot || r.Deleted {
 		return false
 	}
 	since := commit
-	if r.place != 0 {
-		since = s.waiting.since(r)
+	if r.queuePos != 0 {
+		since = s.queue.since(r)
 	}
-	if !s.place(r, row, isWaiting, since) {
+	if !s.putPacked(r, row, since) {
 		return false
 	}
-	if r.place != 0 {
-		s.waiting.remove(r)
+	if r.queuePos != 0 {
+		s.queue.remove(r)
 	}
 	s.forget(r)
 	s.resize(r, 0)
 	return true
 }
 
-// place packs an encoded row in the slot that is lent to it, or in another.
-func (s *KeyValue[V]) place(r *Row[V], row []byte, flags byte, since int64) bool {
-	row = s.packed.short(row)
-	if r.status.has(written) {
-		flags |= isKnown
+// putPacked stores the encoding of r in a page, and reports whether it fit. See packed.Store.Put for since.
+func (s *KeyValue[V]) putPacked(r *Row[V], row []byte, since int64) bool {
+	if !s.packed.Put(r.key, row, r.loan, r.status.has(written), since) {
+		return false
 	}
-	if r.home == 0 {
-		return s.packed.put(r.key, row, flags, since)
-	}
-	at := r.home - 1
-	if first := s.packed.waits(at); first < math.MaxInt64 { // the position must not pass the first change that Pebble lacks
-		flags, since = flags|isWaiting, min(since, first)
-	}
-	if !s.packed.fits(at, r.key, row) {
-		if !s.packed.put(r.key, row, flags, since) {
-			return false // the slot still waits for what it holds
-		}
-		s.vacate(r)
-		return true
-	}
-	s.packed.settle(at)
-	s.packed.fill(at, row, flags|isUsed, since)
-	r.home = 0
+	r.loan = 0
 	return true
 }
 
-// vacate frees the slot that is lent to a row.
-func (s *KeyValue[V]) vacate(r *Row[V]) {
-	if r.home != 0 {
-		s.packed.remove(r.home - 1)
-		r.home = 0
-		r.status &^= asPacked
+// freeSlot frees the packed slot lent to r, if any.
+func (s *KeyValue[V]) freeSlot(r *Row[V]) {
+	if r.loan != 0 {
+		s.packed.Remove(r.loan)
+		r.loan = 0
+		r.status &^= matchesSlot
 	}
 }
 
-// unpack returns the row of a key that is packed, nil if it is not.
+// unpack decodes the packed row of key into the cache. It returns nil if the key is not packed.
 func (s *KeyValue[V]) unpack(key []byte) (*Row[V], error) {
-	at, b := s.packed.find(key)
-	if b == nil {
-		s.cold = s.cold || s.packed != nil && s.packed.lost
+	e, ok := s.packed.Find(key)
+	if !ok {
+		s.cold = s.cold || s.packed.HasDropped()
 		return nil, nil
 	}
-	_, row := split(b)
 	r := s.newRow(key)
-	if err := s.decode(r, s.packed.whole(row)); err != nil {
+	if err := s.decode(r, e.Row); err != nil {
 		s.retire(r)
 		return nil, err
 	}
-	if b[0]&isKnown == 0 {
+	if !e.InPebble {
 		r.status &^= written
 	}
-	if s.packed.all[at.page()].mem == nil {
-		s.packed.leave(maphash.Bytes(s.packed.seed, key), at)
-	} else {
-		b[0] |= isLent
-		r.home = at + 1
-		r.status |= asPacked
+	if r.loan = s.packed.Lend(key, e); r.loan != 0 {
+		r.status |= matchesSlot
 	}
 	s.insert(r)
 	return r, nil
 }
 
-// withPacked adds the packed rows that Pebble does not hold as they are to those of the cache.
+// withPacked appends decoded copies of the packed rows that are neither cached nor up to date in Pebble.
 func (s *KeyValue[V]) withPacked(rows []*Row[V]) ([]*Row[V], error) {
-	if s.packed.unwritten() == 0 {
-		return rows, nil
-	}
 	var failed error
-	for n := range s.packed.all {
-		s.packed.each(n, func(_ spot, b []byte) {
-			if b[0]&isWaiting == 0 || b[0]&isLent != 0 {
-				return
-			}
-			key, row := split(b)
-			r, err := s.load(string(key), s.packed.whole(row))
-			if rows = append(rows, r); err != nil {
-				failed = err
-			}
-		})
-	}
+	s.packed.EachUnwritten(func(key, row []byte) {
+		r, err := s.load(string(key), row)
+		if rows = append(rows, r); err != nil {
+			failed = err
+		}
+	})
 	return rows, failed
+}
+
+// setPacked is the packed.WriteFunc that adds a row to the batch.
+func (b *batch) setPacked(key string, row []byte, stale bool) error {
+	if b.p.view.tracking && !stale {
+		b.p.view.writing(strings.Clone(key), false)
+	}
+	if err := b.set(rowKind, key, row); err != nil {
+		return err
+	}
+	return b.commitIfFull()
+}
+
+// evictPages writes pages to Pebble and evicts them, to shrink the store to target bytes. It does nothing while the
+// store has uncommitted changes.
+func (s *KeyValue[V]) evictPages(target int64) error {
+	if s.size() <= target || !s.allCommitted() {
+		return nil
+	}
+	s.packed.Defragment()
+	victims := s.packed.ChooseVictims(s.size() - target)
+	if len(victims) == 0 {
+		return nil
+	}
+	b := s.part.newBatch()
+	if err := s.deleteClosed(b); err != nil {
+		return b.discard(err)
+	}
+	if err := s.packed.WritePages(victims, b.setPacked); err != nil {
+		return b.discard(err)
+	}
+	if err := b.commit(nil); err != nil {
+		return err
+	}
+	for _, n := range victims {
+		s.packed.EvictPage(n, s.recallLoan)
+	}
+	s.packed.TrimIndex(s.size())
+	return nil
+}
+
+// recallLoan detaches a cached row from its slot, whose page is being evicted.
+func (s *KeyValue[V]) recallLoan(key string, inPebble bool) {
+	r := s.rows[key]
+	if inPebble {
+		r.status |= written
+	}
+	r.loan = 0
+	r.status &^= matchesSlot
+}
+
+// copyPackedToView copies some unwritten packed rows to a view that is being opened, and reports whether more remain.
+func (w *Writeback[V]) copyPackedToView() (more bool) {
+	v := &w.part.view
+	v.page, more = w.packed.ScanUnwritten(v.page, viewStep, func(key, row []byte) { v.put(string(key), bytes.Clone(row)) })
+	return more
 }

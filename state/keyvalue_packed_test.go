@@ -15,64 +15,25 @@ import (
 
 	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// TestPackedAgainstMap takes many rows of all sizes in and out.
-func TestPackedAgainstMap(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
-	p, want := newPacked(pageBytes), map[string]string{}
-	for n := range 200_000 {
-		key := fmt.Sprint("key", r.IntN(20_000))
-		at, slot := p.find([]byte(key))
-		row, had := want[key]
-		require.Equal(t, had, slot != nil, key)
-		if slot != nil {
-			_, got := split(slot)
-			require.Equal(t, row, string(got))
-			if p.remove(at); r.IntN(2) == 0 {
-				delete(want, key)
-				continue
-			}
-		}
-		size := r.IntN(60)
-		if r.IntN(100) == 0 {
-			size = r.IntN(5000)
-		}
-		row = fmt.Sprintf("%-*d", size, n)
-		if want[key] = row; !p.put(key, []byte(row), 0, 0) {
-			require.Greater(t, slotSize(key, []byte(row)), slotSizes[classes-1])
-			delete(want, key)
-		}
-	}
-	rows := 0
-	for n := range p.all {
-		p.each(n, func(at spot, b []byte) {
-			key, row := split(b)
-			require.Equal(t, want[string(key)], string(row))
-			found, slot := p.find(key)
-			require.NotNil(t, slot)
-			require.Equal(t, at, found)
-			rows++
-		})
-	}
-	require.Len(t, want, rows)
-}
-
-// TestPackedRows counts many keys in little memory, so that rows go back and forth between the cache, pages, the file and Pebble.
+// TestPackedRows counts many keys with little memory, so that rows move between the cache, pages, the spill file and
+// Pebble.
 func TestPackedRows(t *testing.T) {
 	tier.Integration(t, "takes about ten CPU-seconds")
 	for name, c := range map[string]struct {
 		keys   int
-		onDisk int64 // bytes that the file may take
-		harm   func(*testing.T, *spill)
-		cold   bool // rows can only be had from Pebble in the end
+		onDisk int64 // spill limit in bytes
+		fault  func(*testing.T, *spillFile)
+		cold   bool // some rows end up only in Pebble
 	}{
-		"all in the file":          {keys: 30_000, onDisk: 8 << 20},
-		"more than can be found":   {keys: 300_000, onDisk: 64 << 20, cold: true},
-		"a file that is too small": {keys: 30_000, onDisk: 128 << 10, cold: true},
-		"no file":                  {keys: 30_000, cold: true},
-		"a file that is damaged":   {keys: 30_000, onDisk: 8 << 20, harm: damageSpill, cold: true},
-		"a file that is gone":      {keys: 30_000, onDisk: 8 << 20, harm: closeSpill, cold: true},
+		"all in the file":      {keys: 30_000, onDisk: 8 << 20},
+		"index exceeds memory": {keys: 300_000, onDisk: 64 << 20, cold: true},
+		"spill limit reached":  {keys: 30_000, onDisk: 128 << 10, cold: true},
+		"no file":              {keys: 30_000, cold: true},
+		"corrupt spill file":   {keys: 30_000, onDisk: 8 << 20, fault: corruptSpill, cold: true},
+		"failing spill file":   {keys: 30_000, onDisk: 8 << 20, fault: failSpill, cold: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
@@ -83,7 +44,7 @@ func TestPackedRows(t *testing.T) {
 			require.NoError(t, err)
 			s, err := OpenKeyValue(p, discardLog{}, serde.Int64)
 			require.NoError(t, err)
-			countPacked(t, s, c.keys, c.harm)
+			countPacked(t, s, c.keys, c.fault)
 			require.Equal(t, c.cold, s.cold)
 			require.LessOrEqual(t, db.spilled.Load(), c.onDisk)
 			require.Equal(t, c.onDisk > 0, p.spill.pages > 0)
@@ -98,20 +59,19 @@ func TestPackedRows(t *testing.T) {
 	}
 }
 
-// spillsIn lists the files for rows that there is no memory for.
+// spillsIn lists the spill files.
 func spillsIn(t *testing.T, db *DB) []string {
-	names, err := db.fs.List(db.fs.PathJoin(db.dir, bulkDir))
+	names, err := db.fs.List(db.fs.PathJoin(db.dir, scratchDir))
 	if !errors.Is(err, fs.ErrNotExist) {
 		require.NoError(t, err)
 	}
 	return names
 }
 
-// TestSpillOfDeadProcess finds a file that a process has left that was killed.
-func TestSpillOfDeadProcess(t *testing.T) {
+func TestOpenRemovesLeftoverSpillFile(t *testing.T) {
 	disk := vfs.NewMem()
-	require.NoError(t, disk.MkdirAll(disk.PathJoin("state", bulkDir), 0o755))
-	f, err := disk.OpenReadWrite(disk.PathJoin("state", bulkDir, "17.dbtmp"), "spill")
+	require.NoError(t, disk.MkdirAll(disk.PathJoin("state", scratchDir), 0o755))
+	f, err := disk.OpenReadWrite(disk.PathJoin("state", scratchDir, "17.dbtmp"), "spill")
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	db, err := Open(Options{Dir: "state", FS: disk, Logger: slog.New(slog.DiscardHandler)})
@@ -120,61 +80,57 @@ func TestSpillOfDeadProcess(t *testing.T) {
 	require.NoError(t, db.Close())
 }
 
-// TestNothingIsSpilledAfterFailure holds the promise that the disk stays as a failure has left it.
-//
 //weir:race
 func TestNothingIsSpilledAfterFailure(t *testing.T) {
 	db := openDB(t, vfs.NewMem())
 	s, err := OpenKeyValue(lease(t, db, "key-value"), discardLog{}, serde.String)
 	require.NoError(t, err)
 	page := make([]byte, db.pageSize)
-	_, ok := s.packed.file.put(page, slotSizes[0])
+	_, ok := s.part.spill.WritePage(page, packed.MinSlotSize)
 	require.True(t, ok)
-	require.Error(t, db.health.noted(&fs.PathError{Op: "write", Path: "state", Err: syscall.ENOSPC}))
+	require.Error(t, db.health.observe(&fs.PathError{Op: "write", Path: "state", Err: syscall.ENOSPC}))
 	require.NotNil(t, db.Failure())
-	_, ok = s.packed.file.put(page, slotSizes[0])
+	_, ok = s.part.spill.WritePage(page, packed.MinSlotSize)
 	require.False(t, ok)
 }
 
-// roomy is a disk with so much room.
-type roomy struct {
+// freeSpaceFS reports a fixed amount of free space.
+type freeSpaceFS struct {
 	vfs.FS
 	left uint64
 }
 
-func (d *roomy) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (d *freeSpaceFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: d.left, TotalBytes: 1 << 40}, nil
 }
 
-// TestSpillTakesWhatTheDiskHas lets files become twice as large where that leaves the disk enough room.
-//
 //weir:race
-func TestSpillTakesWhatTheDiskHas(t *testing.T) {
-	disk := &roomy{FS: vfs.NewMem(), left: 4000}
+func TestSpillLimitDoublesWithFreeSpace(t *testing.T) {
+	disk := &freeSpaceFS{FS: vfs.NewMem(), left: 4000}
 	db := openDB(t, disk)
 	db.spillLimit = 1000
-	require.True(t, db.maySpill(1000))
-	require.True(t, db.maySpill(999))
-	require.False(t, db.maySpill(2))
-	require.True(t, db.maySpill(1))
+	require.True(t, db.reserveSpill(1000))
+	require.True(t, db.reserveSpill(999))
+	require.False(t, db.reserveSpill(2))
+	require.True(t, db.reserveSpill(1))
 	require.EqualValues(t, 2000, db.spilled.Load())
 	db.spilled.Store(1000)
 	disk.left = 3996
-	require.False(t, db.maySpill(1))
+	require.False(t, db.reserveSpill(1))
 	require.EqualValues(t, 1000, db.spilled.Load())
 	db.spilled.Store(0)
 }
 
-// damageSpill overwrites some of the file.
-func damageSpill(t *testing.T, f *spill) {
+// corruptSpill overwrites part of the spill file.
+func corruptSpill(t *testing.T, f *spillFile) {
 	if f.pages > 0 {
 		_, err := f.file.WriteAt(make([]byte, 1000), f.stride/2)
 		require.NoError(t, err)
 	}
 }
 
-// closeSpill lets all that is done with the file fail.
-func closeSpill(t *testing.T, f *spill) {
+// failSpill makes all I/O on the spill file fail.
+func failSpill(t *testing.T, f *spillFile) {
 	if f.pages > 100 {
 		f.file = failingFile{f.file}
 	}
@@ -182,11 +138,11 @@ func closeSpill(t *testing.T, f *spill) {
 
 type failingFile struct{ vfs.File }
 
-func (failingFile) ReadAt([]byte, int64) (int, error)  { return 0, errors.New("it is gone") }
-func (failingFile) WriteAt([]byte, int64) (int, error) { return 0, errors.New("it is gone") }
+func (failingFile) ReadAt([]byte, int64) (int, error)  { return 0, errors.New("injected read error") }
+func (failingFile) WriteAt([]byte, int64) (int, error) { return 0, errors.New("injected write error") }
 
-// countPacked counts keys, holds each row against what it should be, and all of them in the end. Some have headers.
-func countPacked(t *testing.T, s *KeyValue[int64], keys int, harm func(*testing.T, *spill)) {
+// countPacked counts random keys, some with headers, and checks each row on access and at the end.
+func countPacked(t *testing.T, s *KeyValue[int64], keys int, fault func(*testing.T, *spillFile)) {
 	const limit = 1 << 20
 	r, want, headers := rand.New(rand.NewPCG(3, 4)), make([]int64, keys), make([][]kgo.RecordHeader, keys)
 	for commit := int64(1); commit < 200; commit++ {
@@ -229,12 +185,13 @@ func countPacked(t *testing.T, s *KeyValue[int64], keys int, harm func(*testing.
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, freed, over)
 		}
-		if harm != nil {
-			harm(t, s.packed.file)
+		if fault != nil {
+			fault(t, s.part.spill)
 		}
 	}
-	require.NotZero(t, s.packed.count)
-	require.Len(t, s.packed.blocks, 3)
+	pages, headerSets := s.packed.Stats()
+	require.NotZero(t, pages)
+	require.Equal(t, 3, headerSets)
 	rows := 0
 	require.NoError(t, s.All(func(key string, row *Row[int64]) bool {
 		var k int
@@ -253,9 +210,9 @@ func countPacked(t *testing.T, s *KeyValue[int64], keys int, harm func(*testing.
 	require.Zero(t, rows)
 }
 
-// TestRowsAreMadeOfOldOnes counts keys where memory is short: each commit packs its rows, and the next ones are made of them. Meanwhile
-// they hold on to nothing.
-func TestRowsAreMadeOfOldOnes(t *testing.T) {
+// Under memory pressure, each commit packs its rows and the next one reuses their structs. Free structs must hold no
+// references.
+func TestRowStructsAreReused(t *testing.T) {
 	s, err := OpenKeyValue(lease(t, tempDB(t), "key-value"), discardLog{}, serde.String)
 	require.NoError(t, err)
 	const each, commits = 2000, 30
@@ -275,7 +232,7 @@ func TestRowsAreMadeOfOldOnes(t *testing.T) {
 			_, err := s.Evict(s.Bytes() / 2)
 			require.NoError(t, err)
 		}
-		for _, r := range s.idle {
+		for _, r := range s.freeRows {
 			require.Equal(t, Row[string]{status: dead}, *r)
 		}
 	}

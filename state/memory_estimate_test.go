@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// alive is how many bytes of the heap are in use.
-func alive() int64 {
-	for range 3 { // pools are emptied by the second
+// liveHeapBytes returns the heap size after garbage collection.
+func liveHeapBytes() int64 {
+	for range 3 { // the second cycle empties sync.Pools
 		runtime.GC()
 	}
 	var m runtime.MemStats
@@ -23,18 +23,18 @@ func alive() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// A MemoryLimit is kept, and used, if stores know what they take.
-func TestBytesAreThoseOfTheHeap(t *testing.T) {
+// MemoryLimit depends on accurate size estimates.
+func TestBytesMatchesHeapUsage(t *testing.T) {
 	for _, length := range []int{8, 100} {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
-			forKinds(t, func(t *testing.T, k kindOfStore, _ *Partition, s store) {
-				before := alive()
+			forKinds(t, func(t *testing.T, k storeKind, _ *Partition, s store) {
+				before := liveHeapBytes()
 				for i := range 50_000 {
 					_, err := k.put(s, fmt.Sprintf("key-%08d", i), strings.Repeat("x", length))
 					require.NoError(t, err)
 				}
 				commit(t, s, 1)
-				took := alive() - before
+				took := liveHeapBytes() - before
 				t.Logf("%d bytes a row, %d estimated", took/50_000, s.Bytes()/50_000)
 				require.InEpsilon(t, took, s.Bytes(), 0.3)
 			})
@@ -42,11 +42,11 @@ func TestBytesAreThoseOfTheHeap(t *testing.T) {
 	}
 }
 
-// The same of rows that are packed, and they take less than half of what decoded ones do.
-func TestPackedBytesAreThoseOfTheHeap(t *testing.T) {
+// Packed rows are estimated accurately too, and use less than half the memory of decoded rows.
+func TestPackedBytesMatchesHeapUsage(t *testing.T) {
 	s, err := OpenKeyValue(lease(t, tempDB(t), "key-value"), discardLog{}, serde.String)
 	require.NoError(t, err)
-	before := alive()
+	before := liveHeapBytes()
 	for i := range 50_000 {
 		r, _, err := s.Upsert(fmt.Appendf(nil, "key-%08d", i))
 		require.NoError(t, err)
@@ -58,16 +58,16 @@ func TestPackedBytesAreThoseOfTheHeap(t *testing.T) {
 	freed, err := s.Evict(1)
 	require.NoError(t, err)
 	require.Equal(t, decoded-freed, s.Bytes())
-	lists := 16*cap(s.waiting.places) + 8*cap(s.dirty) // of the interval: the next ones use them again
-	took := alive() - before - int64(lists)
+	lists := 16*cap(s.queue.entries) + 8*cap(s.dirty) // buffers that later commits reuse
+	took := liveHeapBytes() - before - int64(lists)
 	t.Logf("%d bytes a row, %d estimated, %d decoded", took/50_000, s.Bytes()/50_000, decoded/50_000)
 	require.InEpsilon(t, took, s.Bytes(), 0.3)
 	require.Less(t, took, decoded/2)
-	require.Equal(t, 50_000, s.Unwritten(), "none has left memory")
+	require.Equal(t, 50_000, s.Unwritten(), "all rows are still in memory")
 }
 
-// A key that always has a row waiting does not hold on to rows of others.
-func TestKeysThatNeverRestHoldNothing(t *testing.T) {
+// A key that always has a buffered row must not pin the memory of other keys' rows.
+func TestLongLivedJoinKeysDoNotPinMemory(t *testing.T) {
 	s, err := OpenBuffer(lease(t, tempDB(t), "join"), discardLog{}, serde.String, wait5Ms, start)
 	require.NoError(t, err)
 	put := func(key string, side int, ms int64) {
@@ -75,7 +75,7 @@ func TestKeysThatNeverRestHoldNothing(t *testing.T) {
 		require.NoError(t, err)
 		s.Touch(s.Insert(g, side, ms))
 	}
-	before := alive()
+	before := liveHeapBytes()
 	for i := range 300 {
 		put(fmt.Sprint("lasting ", i), 0, 0)
 		for n := range 700 {
@@ -91,11 +91,11 @@ func TestKeysThatNeverRestHoldNothing(t *testing.T) {
 	require.False(t, more)
 	commitAndWrite(t, s, 301)
 	require.Len(t, s.keys, 300)
-	require.Less(t, alive()-before, int64(4<<20), "two are the queue of rows that waited to be written, 16 KiB for each key five more")
+	require.Less(t, liveHeapBytes()-before, int64(4<<20), "the write queue uses 2 MiB; pinning 16 KiB per key would add 5 MiB")
 	require.Positive(t, s.Bytes())
 }
 
-func TestSpread(t *testing.T) {
+func TestHeapFactor(t *testing.T) {
 	type order struct {
 		ID    string
 		Cents [2]int64
@@ -106,7 +106,7 @@ func TestSpread(t *testing.T) {
 		{reflect.TypeFor[[]int32](), reflect.TypeFor[*order](), reflect.TypeFor[map[string]int](), reflect.TypeFor[struct{ Of any }]()},
 	} {
 		for _, typ := range types {
-			require.Equal(t, want, spread(typ), typ)
+			require.Equal(t, want, heapFactor(typ), typ)
 		}
 	}
 }

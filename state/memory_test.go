@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What is put and deleted leaves nothing behind.
+// Deleted rows retain no memory.
 func TestC51_PutAndDeleteDoesNotGrow(t *testing.T) {
 	p := lease(t, tempDB(t), "key-value")
 	s, err := OpenKeyValue(p, discardLog{}, serde.String)
@@ -27,7 +27,7 @@ func TestC51_PutAndDeleteDoesNotGrow(t *testing.T) {
 		_, err = s.Delete(key)
 		require.NoError(t, err)
 		commitIfDue(t, s, i)
-		if r, _, err = s.Upsert(key); err != nil || i%3 > 0 { // sometimes it is taken back
+		if r, _, err = s.Upsert(key); err != nil || i%3 > 0 { // sometimes undo the insert
 			s.Undo(r)
 		} else {
 			_, err = s.Delete(key)
@@ -37,9 +37,9 @@ func TestC51_PutAndDeleteDoesNotGrow(t *testing.T) {
 	commitAndWrite(t, s, 1<<20)
 	require.Empty(t, s.rows)
 	require.Zero(t, s.Bytes())
-	require.LessOrEqual(t, len(s.ring), 2100, "rows that are gone leave the ring")
-	require.LessOrEqual(t, len(s.ends), 1)
-	require.Less(t, cap(s.waiting.places), 10_000)
+	require.LessOrEqual(t, len(s.ring), 2100, "dead rows are removed from the ring")
+	require.LessOrEqual(t, len(s.commits), 1)
+	require.Less(t, cap(s.queue.entries), 10_000)
 	rows, err := rowsOf(p)
 	require.NoError(t, err)
 	require.Empty(t, rows)
@@ -51,8 +51,7 @@ func commitIfDue(t *testing.T, s store, i int) {
 	}
 }
 
-// Records that come in falling order make a new session each, and take the last
-// one away.
+// With descending timestamps, each record replaces the previous session with a new one.
 func TestMergingSessionsDoesNotGrow(t *testing.T) {
 	p := lease(t, tempDB(t), "session")
 	s, err := OpenSession(p, discardLog{}, serde.String, gap5Ms, start)
@@ -75,8 +74,7 @@ func TestMergingSessionsDoesNotGrow(t *testing.T) {
 	require.Len(t, rows, 1)
 }
 
-// Asking for keys that have no sessions keeps nothing.
-func TestAskingForSessionsDoesNotGrow(t *testing.T) {
+func TestSessionLookupMissesAreNotCached(t *testing.T) {
 	p := lease(t, tempDB(t), "session")
 	s, err := OpenSession(p, discardLog{}, serde.String, gap5Ms, start)
 	require.NoError(t, err)
@@ -88,8 +86,7 @@ func TestAskingForSessionsDoesNotGrow(t *testing.T) {
 	require.Zero(t, s.Bytes())
 }
 
-// Evicted sessions are not kept by what will be due.
-func TestEvictedSessionsAreGone(t *testing.T) {
+func TestEvictedSessionsLeaveTheHeap(t *testing.T) {
 	p := lease(t, tempDB(t), "session")
 	s, err := OpenSession(p, discardLog{}, serde.String, gap5Ms, start)
 	require.NoError(t, err)
@@ -114,7 +111,7 @@ func TestEvictedSessionsAreGone(t *testing.T) {
 	require.Equal(t, 500, n)
 }
 
-// Windows that come and go leave nothing behind.
+// Closed windows retain no memory.
 func TestWindowsDoNotGrow(t *testing.T) {
 	p := lease(t, tempDB(t), "window")
 	s, err := OpenWindow(p, discardLog{}, serde.String, tenMs, start)
@@ -134,8 +131,8 @@ func TestWindowsDoNotGrow(t *testing.T) {
 	commitAndWrite(t, s, 1<<20)
 	require.Zero(t, s.Bytes())
 	require.Empty(t, s.panes)
-	require.Empty(t, s.gone)
-	require.EqualValues(t, 1<<20*10, s.NeededFrom(1<<40), "all of the log can go")
+	require.Empty(t, s.toDelete)
+	require.EqualValues(t, 1<<20*10, s.NeededFrom(1<<40), "the whole log can be purged")
 	require.Empty(t, s.segments.list)
 	rows, err := rowsOf(p)
 	require.NoError(t, err)
@@ -153,13 +150,13 @@ func TestSegmentsAreMerged(t *testing.T) {
 	for w := int64(900); w < 7000; w += 10 {
 		from := s.neededFrom(w)
 		require.GreaterOrEqual(t, from, last)
-		require.LessOrEqual(t, from, max(0, 10*(w-1000+1)), "what closes after %d is still needed", w)
+		require.LessOrEqual(t, from, max(0, 10*(w-1000+1)), "rows that close after %d are still needed", w)
 		last = from
 	}
 	require.EqualValues(t, 50_000, last)
 }
 
-// Rows that wait for far more commits than there may be segments do not keep the head of the log when they are closed.
+// The changelog can still be purged when rows stay open for many more commits than maxSegments.
 func TestSegmentsAreClosedOneByOne(t *testing.T) {
 	const wait = 50_000
 	var s segments
@@ -174,16 +171,16 @@ func TestSegmentsAreClosedOneByOne(t *testing.T) {
 		require.GreaterOrEqual(t, from, i-wait-wait/50)
 		require.LessOrEqual(t, len(s.list), maxSegments)
 	}
-	for i := range int64(100) { // rows that wait for less have short segments again
+	for i := range int64(100) { // segments shrink again with shorter retention
 		s.flushed(4*wait + i)
 		s.committed(4*wait + i + 1)
 		s.neededFrom(5*wait + i)
 	}
-	require.Zero(t, s.each)
+	require.Zero(t, s.commitsPerSegment)
 }
 
-// A store that is opened again before its rows are closed, time after time, lets the head of its log go all the same.
-func TestHeadIsNotNeededThoughOpenedOften(t *testing.T) {
+// The changelog can be purged even if the store is always reopened before its newest rows close.
+func TestNeededFromAdvancesAcrossReopens(t *testing.T) {
 	const wait = 400
 	w := window.Tumbling(10 * time.Millisecond).Grace(wait * time.Millisecond)
 	db := tempDB(t)

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// audit checks what Pebble holds: each row is what it was at the position, or
-// at a committed offset after it; or it is closed.
+// audit checks that each row in Pebble is closed, or has its value as of the recorded position or of a later committed
+// offset.
 func (h *harness) audit() error {
 	pos, ok, err := h.part.Position()
 	if err != nil {
@@ -42,19 +42,19 @@ func (h *harness) audit() error {
 		allowed[rec.Key] = append(allowed[rec.Key], rec.Value)
 		later[rec.Key] = true
 	}
-	if h.log.compacted { // what a later record supersedes may never have been read
+	if h.log.compacted { // a superseded record may never have been restored
 		for k := range later {
 			allowed[k] = append(append(allowed[k], ever[k]...), nil)
 		}
 	}
 	for k, v := range rows {
 		if !h.plausible(k, v, allowed[k], ever[k]) {
-			return fmt.Errorf("position %d: row %q holds %q, which it may not, allowed %q", pos.Offset, k, v, allowed[k])
+			return fmt.Errorf("position %d: row %q is %q, want one of %q", pos.Offset, k, v, allowed[k])
 		}
 	}
 	for k, vs := range allowed {
 		if _, ok := rows[k]; !ok && !h.plausible(k, nil, vs, ever[k]) {
-			return fmt.Errorf("position %d: row %q is not there, allowed %q", pos.Offset, k, vs)
+			return fmt.Errorf("position %d: row %q is missing, want one of %q", pos.Offset, k, vs)
 		}
 	}
 	return nil
@@ -89,11 +89,10 @@ func (h *harness) auditOpened() error {
 			return fmt.Errorf("closed row %q is still in Pebble: %q", k, v)
 		}
 	}
-	return h.sameOpen(rows)
+	return h.checkOpenRows(rows)
 }
 
-// end closes everything, commits and writes: nothing may be left in Pebble or
-// in the cache's books.
+// end closes, commits and writes all rows, and checks that Pebble and the cache retain nothing closed.
 func (h *harness) end() error {
 	if h.s.kind() != "key-value" {
 		for to := int64(math.MinInt64); h.s.closing() || h.s.watermark() < to || to == math.MinInt64; {
@@ -121,30 +120,29 @@ func (h *harness) end() error {
 		err = fmt.Errorf("everything is written, but the position is %d of %d", pos.Offset, h.log.end)
 	}
 	rows, err2 := rowsOf(h.part)
-	if err := errors.Join(err, err2, h.sameOpen(rows), h.check()); err != nil {
+	if err := errors.Join(err, err2, h.checkOpenRows(rows), h.check()); err != nil {
 		return err
 	}
 	if e, ok := h.s.(*expiringSubject); ok {
-		return h.hintsLead(e)
+		return h.checkIndex(e)
 	}
 	if h.s.kind() == "key-value" {
 		return nil
 	}
-	hints := 0
-	err = h.part.scan(indexKind, "", "", func(_, _ []byte) (bool, error) { hints++; return true, nil })
-	if w := h.s.core(); len(rows) > 0 || hints > 0 || w.Bytes() != 0 {
-		return fmt.Errorf("all is closed, but %d rows, %d hints and %d cached bytes are left", len(rows), hints, w.Bytes())
+	entries := 0
+	err = h.part.scan(indexKind, "", "", func(_, _ []byte) (bool, error) { entries++; return true, nil })
+	if w := h.s.core(); len(rows) > 0 || entries > 0 || w.Bytes() != 0 {
+		return fmt.Errorf("after closing everything, %d rows, %d index entries and %d cached bytes remain", len(rows), entries, w.Bytes())
 	}
 	return err
 }
 
-// hintsLead checks that there is a hint to each row, when all is written, and
-// no other once those that restores left have been followed.
-func (h *harness) hintsLead(e *expiringSubject) error {
-	want, got, err := e.hints()
-	for _, hint := range want {
-		if !slices.Contains(got, hint) {
-			return errors.Join(err, fmt.Errorf("no hint %q, there are %q", hint, got))
+// checkIndex checks that every written row has a time index entry, and that no entries remain after all rows expire.
+func (h *harness) checkIndex(e *expiringSubject) error {
+	want, got, err := e.indexEntries()
+	for _, entry := range want {
+		if !slices.Contains(got, entry) {
+			return errors.Join(err, fmt.Errorf("index entry %q is missing from %q", entry, got))
 		}
 	}
 	if err := errors.Join(err, e.expire(1000), h.commit()); err != nil {
@@ -155,8 +153,8 @@ func (h *harness) hintsLead(e *expiringSubject) error {
 			return err
 		}
 	}
-	if _, got, err = e.hints(); len(got) > 0 {
-		err = errors.Join(err, fmt.Errorf("all rows have expired, but there are hints: %q", got))
+	if _, got, err = e.indexEntries(); len(got) > 0 {
+		err = errors.Join(err, fmt.Errorf("all rows have expired, but index entries remain: %q", got))
 	}
 	return err
 }

@@ -11,12 +11,12 @@ type record struct {
 	Change
 }
 
-// A fakeLog is one partition of a changelog: committed records with gaps
-// between them, where markers, aborted and compacted records were.
+// A fakeLog is one changelog partition. Its offsets have gaps for transaction markers and for aborted and compacted
+// records.
 type fakeLog struct {
 	r          *rand.Rand
-	open       []Change // of the open transaction
-	records    []record // what a reader gets
+	open       []Change // records of the open transaction
+	records    []record // records visible to a consumer
 	history    []record // every committed record, for audits
 	start, end int64
 	compacted  bool
@@ -34,7 +34,7 @@ func (l *fakeLog) commit() int64 {
 		l.end++
 	}
 	if len(l.open) > 0 || l.r.IntN(4) == 0 {
-		l.end += 1 + l.r.Int64N(3) // the marker, and others' aborted records
+		l.end += 1 + l.r.Int64N(3) // the transaction marker, and aborted records of other producers
 	}
 	l.open = nil
 	return l.end

@@ -29,7 +29,7 @@ func (s *expiringSubject) change(r *rand.Rand) error {
 	return s.expire(s.now + r.Int64N(5))
 }
 
-// expire deletes what is due, in the order in which it is, and compares.
+// expire deletes the due rows and compares their order with the model.
 func (s *expiringSubject) expire(to int64) error {
 	s.now = to
 	var want []string
@@ -77,11 +77,10 @@ func (s *expiringSubject) revert() {
 	s.now = s.savedNow
 }
 
-// hints lists the hints that there must be, when all is written, and those that
-// there are.
-func (s *expiringSubject) hints() (want, got []string, err error) {
+// indexEntries returns the expected and actual time index entries. All rows must be written.
+func (s *expiringSubject) indexEntries() (want, got []string, err error) {
 	for k, m := range maps.All(s.live) {
-		want = append(want, hintKey(Deadline{Expiry, m.time + modelTTL}, k))
+		want = append(want, indexKey(Deadline{Expiry, m.time + modelTTL}, k))
 	}
 	err = s.part.scan(indexKind, "", "", func(k, _ []byte) (bool, error) {
 		got = append(got, string(k))

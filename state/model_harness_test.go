@@ -14,11 +14,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 1, "the first seed of the random tests of stores")
-	casesFlag = flag.Int("cases", 0, "how many seeds to try; 0 for the test's own number")
+	seedFlag  = flag.Uint64("seed", 1, "first seed of the randomized store tests")
+	casesFlag = flag.Int("cases", 0, "number of seeds to run; 0 uses each test's default")
 )
 
 // A harness drives one store through commits, aborts, crashes and restores.
@@ -34,8 +36,8 @@ type harness struct {
 
 	compacts bool // the changelog is compacted now and then
 	commits  int64
-	at       Progress // of the last commit
-	clean    bool     // nothing has happened since the last commit
+	at       Progress // as of the last commit
+	clean    bool     // there are no uncommitted changes
 	seen     map[string]int
 }
 
@@ -48,11 +50,11 @@ func newHarness(seed uint64, s subject, seen map[string]int) (*harness, error) {
 	return h, h.openDB()
 }
 
-func (h *harness) note(format string, args ...any) {
+func (h *harness) tracef(format string, args ...any) {
 	h.trace = append(h.trace, fmt.Sprintf(format, args...))
 }
 
-// openDB opens the database on the present file system, and the store.
+// openDB opens the database on the current file system, then the store.
 func (h *harness) openDB() error {
 	if err := h.reopen(); err != nil {
 		return err
@@ -101,22 +103,22 @@ func (h *harness) openStore() (err error) {
 	return nil
 }
 
-// restore replays the changelog from the recorded position on, or all of it if
-// its head is gone.
+// restore replays the changelog from the recorded position, or rebuilds the store if that is before the log start
+// offset.
 func (h *harness) restore() error {
 	pos, ok, err := h.part.Position()
 	if err != nil {
 		return err
 	}
 	if !ok || pos.Offset < h.log.start {
-		h.note("rebuild from %d (position %v %v)", h.log.start, pos, ok)
+		h.tracef("rebuild from %d (position %v %v)", h.log.start, pos, ok)
 		h.seen["rebuilt"]++
 		if err := h.part.Clear(); err != nil {
 			return err
 		}
 		pos = Position{Offset: h.log.start}
 	}
-	h.note("restore from %d to %d", pos.Offset, h.log.end)
+	h.tracef("restore from %d to %d", pos.Offset, h.log.end)
 	if h.r.IntN(2) == 0 {
 		return h.restoreInBulk(pos)
 	}
@@ -141,8 +143,7 @@ func (h *harness) restore() error {
 	return h.part.Restore(chunk, Position{Offset: h.log.end, Wall: h.commits}, h.s.kind() == "session")
 }
 
-// restoreInBulk is restore as it is done where much is to be replayed. One time
-// in four the process dies in the middle of it.
+// restoreInBulk restores by sstable ingestion, with random crashes in between.
 func (h *harness) restoreInBulk(pos Position) error {
 	b := h.part.Bulk(h.s.kind() == "session", 1<<20)
 	h.seen["restored in bulk"]++
@@ -165,7 +166,7 @@ func (h *harness) restoreInBulk(pos Position) error {
 			}
 		case 1:
 			h.seen["crashed in a bulk restore"]++
-			if err := errors.Join(h.die(), h.lease(), h.audit()); err != nil {
+			if err := errors.Join(h.crashAndReopen(), h.lease(), h.audit()); err != nil {
 				return fmt.Errorf("after a crash in a bulk restore: %w", err)
 			}
 			return h.restore()
@@ -174,10 +175,10 @@ func (h *harness) restoreInBulk(pos Position) error {
 	return b.Ingest(Position{Offset: h.log.end, Wall: h.commits})
 }
 
-// step does one random thing, and checks everything that must hold after it.
-// One seed in four has many faults, the others few, so that stores grow old.
+// step performs one random operation and checks all invariants. One seed in four injects many faults; the others inject
+// few, so that stores live long.
 func (h *harness) step() error {
-	h.ask()
+	h.randomizeLastQuery()
 	faults := 1
 	if h.seed%4 == 0 {
 		faults = 5
@@ -190,14 +191,14 @@ func (h *harness) step() error {
 		err = h.crash()
 	case n < 50:
 		if !h.s.closing() {
-			h.note("change")
+			h.tracef("change")
 			h.clean = false
 			err = h.s.change(h.r)
 		}
 	case n < 62:
 		err = h.advance()
 	case n < 64:
-		h.note("flush within commit %d", h.commits+1)
+		h.tracef("flush within commit %d", h.commits+1)
 		h.clean = false
 		err = h.s.flush(h.commits + 1)
 	case n < 82:
@@ -209,14 +210,14 @@ func (h *harness) step() error {
 	case n < 93:
 		err = h.evict()
 	case n < 96:
-		h.note("checkpoint")
+		h.tracef("checkpoint")
 		err = h.db.Checkpoint()
 	case n < 97:
 		if h.compacts {
 			h.log.compact()
 		}
 	default:
-		err = h.cut()
+		err = h.purgeLog()
 	}
 	if err != nil {
 		return err
@@ -230,7 +231,7 @@ func (h *harness) check() error {
 	}
 	w := h.s.core()
 	if cached := h.s.cached(); w.bytes != cached {
-		return fmt.Errorf("the cache says it takes %d bytes; counted anew it is %d", w.bytes, cached)
+		return fmt.Errorf("cache reports %d bytes, recount gives %d", w.bytes, cached)
 	}
 	return h.checkView()
 }
@@ -247,7 +248,7 @@ func (h *harness) advance() error {
 }
 
 func (h *harness) advanceTo(to int64) error {
-	h.note("advance to %d", to)
+	h.tracef("advance to %d", to)
 	h.clean = false
 	if err := h.s.advance(h.r, to); err != nil {
 		return err
@@ -258,7 +259,7 @@ func (h *harness) advanceTo(to int64) error {
 	if !h.s.over() {
 		return nil
 	}
-	h.note("the run is over: another follows")
+	h.tracef("bounded run ended; starting the next")
 	h.seen["run again"]++
 	if err := h.commit(); err != nil {
 		return err
@@ -280,15 +281,15 @@ func (h *harness) commit() error {
 	h.at = h.s.progress()
 	h.s.save()
 	h.clean = true
-	h.note("commit %d to offset %d, progress %d %q", h.commits, end, h.at.Closed, h.at.After)
+	h.tracef("commit %d to offset %d, progress %d %q", h.commits, end, h.at.Closed, h.at.After)
 	if h.s.closing() {
 		h.seen["committed while closing"]++
 	}
-	return h.headNotNeeded()
+	return h.checkNeededFrom()
 }
 
-// headNotNeeded checks that the log from NeededFrom on gives the same rows.
-func (h *harness) headNotNeeded() error {
+// checkNeededFrom checks that replaying the log from NeededFrom yields all open rows.
+func (h *harness) checkNeededFrom() error {
 	if h.s.kind() == "key-value" {
 		return nil
 	}
@@ -297,17 +298,17 @@ func (h *harness) headNotNeeded() error {
 		h.seen["head not needed"]++
 	}
 	rows := fold(h.log.records, from, h.log.end)
-	if err := h.sameOpen(rows); err != nil {
-		return fmt.Errorf("with the log from offset %d on only: %w", from, err)
+	if err := h.checkOpenRows(rows); err != nil {
+		return fmt.Errorf("replaying from offset %d: %w", from, err)
 	}
 	return nil
 }
 
-// sameOpen compares the open ones of some rows with the committed model.
-func (h *harness) sameOpen(rows map[string][]byte) error {
+// checkOpenRows compares the open rows among rows with the committed model.
+func (h *harness) checkOpenRows(rows map[string][]byte) error {
 	want := h.s.expected()
 	for k, v := range rows {
-		if h.s.closed(k, v, h.at) || h.s.kind() == "session" && k[len(k)-8:] == sortable(math.MinInt64) {
+		if h.s.closed(k, v, h.at) || h.s.kind() == "session" && k[len(k)-8:] == keys.EncodeTime(math.MinInt64) {
 			continue
 		}
 		got, err := h.describe(k, v)
@@ -322,27 +323,27 @@ func (h *harness) sameOpen(rows map[string][]byte) error {
 	for k, v := range want {
 		return fmt.Errorf("row %q is missing: %s", k, v)
 	}
-	return h.s.besides(rows, h.at)
+	return h.s.checkAuxiliary(rows, h.at)
 }
 
 func (h *harness) describe(key string, value []byte) (string, error) {
 	r := &Row[string]{key: key}
 	switch h.s.kind() {
 	case "window":
-		r.Start = fromSortable([]byte(key))
+		r.Start = keys.DecodeTime([]byte(key))
 	case "session":
-		r.Start = fromSortable([]byte(key[len(key)-8:]))
+		r.Start = keys.DecodeTime([]byte(key[len(key)-8:]))
 	}
-	err := decodeRow(value, r, serde.String, new(headerMemo))
+	err := decodeRow(value, r, serde.String, new(rowcodec.HeaderCache))
 	if s, ok := h.s.(*bufferSubject); ok {
-		r.Start = fromSortable(key[len(key)-12:])
+		r.Start = keys.DecodeTime(key[len(key)-12:])
 		r.Last = s.w.due(sideOf(key), r.Start)
 	}
 	if s, ok := h.s.(*slidingSubject); ok {
-		r.Start = fromSortable(key[timeAt(key):])
-		s.placed(r)
+		r.Start = keys.DecodeTime(key[timeOffset(key):])
+		s.parseFirstWindow(r)
 	}
-	return described(r), err
+	return formatRow(r), err
 }
 
 func (h *harness) writeBehind() error {
@@ -354,7 +355,7 @@ func (h *harness) writeBehind() error {
 		due, limit = h.commits, math.MaxInt
 	}
 	n, err := h.s.core().WriteBehind(due, limit)
-	h.note("write behind due %d limit %d: %d", due, limit, n)
+	h.tracef("write behind due %d limit %d: %d", due, limit, n)
 	h.seen["written"] += n
 	if err == nil {
 		err = h.audit()
@@ -368,7 +369,7 @@ func (h *harness) evict() error {
 		n = math.MaxInt64
 	}
 	freed, err := h.s.Evict(n)
-	h.note("evict %d: %d", n, freed)
+	h.tracef("evict %d: %d", n, freed)
 	if freed > 0 {
 		h.seen["evicted"]++
 		if h.s.closing() {
@@ -381,8 +382,8 @@ func (h *harness) evict() error {
 	return err
 }
 
-// cut moves the log's start to where rows are still needed.
-func (h *harness) cut() error {
+// purgeLog advances the log start offset to NeededFrom.
+func (h *harness) purgeLog() error {
 	if h.s.kind() == "key-value" || !h.clean {
 		return nil
 	}
@@ -391,18 +392,18 @@ func (h *harness) cut() error {
 		h.seen["cut"]++
 	}
 	h.log.cut(from)
-	h.note("cut at %d", from)
+	h.tracef("cut at %d", from)
 	return nil
 }
 
-// abort drops the open transaction and the store with it.
+// abort aborts the open transaction and reopens the store.
 func (h *harness) abort() error {
 	if h.r.IntN(2) == 0 {
 		if err := h.s.flush(h.commits + 1); err != nil {
 			return err
 		}
 	}
-	h.note("abort")
+	h.tracef("abort")
 	h.seen["aborted"]++
 	h.commits++ // the number is not used again
 	h.log.abort()
@@ -411,22 +412,22 @@ func (h *harness) abort() error {
 	return h.openStore()
 }
 
-// crash loses what was not synced, or some of it.
+// crash simulates a process crash and reopens the store.
 func (h *harness) crash() error {
 	h.seen["crashed"]++
 	h.log.abort()
 	h.s.revert()
-	if err := h.die(); err != nil {
+	if err := h.crashAndReopen(); err != nil {
 		return err
 	}
 	return h.openStore()
 }
 
-// die loses what was not synced, or most of it, and opens the database again.
-func (h *harness) die() error {
+// crashAndReopen discards a random share of unsynced data and reopens the database.
+func (h *harness) crashAndReopen() error {
 	percent := [...]int{0, 10, 50, 100}[h.r.IntN(4)]
 	clone := h.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(h.r.Uint64(), 3))})
-	h.note("crash, %d %% of what was not synced survives", percent)
+	h.tracef("crash, %d %% of what was not synced survives", percent)
 	h.part.Release()
 	if err := h.db.Close(); err != nil {
 		return err
@@ -435,8 +436,7 @@ func (h *harness) die() error {
 	return h.reopen()
 }
 
-// run drives the store through steps, and at the end closes and writes
-// everything, so that nothing may be left over.
+// run performs the given number of steps, then closes and writes everything and checks for leftovers.
 func (h *harness) run(steps int) error {
 	for range steps {
 		if err := h.step(); err != nil {
@@ -449,7 +449,7 @@ func (h *harness) run(steps int) error {
 	return h.db.Close()
 }
 
-// runSeeds runs cases of a kind of store.
+// runSeeds runs the model test for a range of seeds. must lists events that have to occur at least once.
 func runSeeds(t *testing.T, cases, steps int, subjects func(seed uint64) subject, must ...string) {
 	switch {
 	case *casesFlag > 0:
@@ -482,7 +482,7 @@ func runSeeds(t *testing.T, cases, steps int, subjects func(seed uint64) subject
 		must = append(must, "crashed", "aborted", "rebuilt", "replayed", "written", "evicted", "restored in bulk", "crashed in a bulk restore")
 		for _, what := range must {
 			if seen[what] == 0 {
-				t.Errorf("nothing was ever %s: the test shows nothing", what)
+				t.Errorf("no seed covered the event: %s", what)
 			}
 		}
 	}

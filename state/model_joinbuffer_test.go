@@ -10,9 +10,10 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// bufferSubject drives a Buffer as a join does, beside a map.
+// bufferSubject drives a Buffer like a join operator and mirrors it in a map.
 type bufferSubject struct {
 	*Buffer[string]
 	w           Wait
@@ -25,7 +26,7 @@ type bufferModel struct {
 	watermark int64
 	closedTo  int64
 	closing   bool
-	latest    int64 // when the last row of the closing under way closes
+	latest    int64 // deadline of the last row closed in the current pass
 	over      bool  // a bounded run has ended
 }
 
@@ -41,7 +42,7 @@ func (s *bufferSubject) kind() string { return JoinKind }
 func (s *bufferSubject) open(p *Partition, log Changelog, at Progress) (err error) {
 	s.live.over = false
 	if s.Buffer, err = OpenBuffer(p, log, serde.String, s.w, at); err == nil {
-		s.enough = 3
+		s.trimThreshold = 3
 	}
 	return err
 }
@@ -68,8 +69,8 @@ func (s *bufferSubject) change(r *rand.Rand) error {
 			return fmt.Errorf("key %q has %d rows of side %d, want %d", key, len(rows), side, len(want))
 		}
 		for i, row := range rows {
-			if row.key != want[i] || described(row) != s.live.rows[want[i]].String() {
-				return fmt.Errorf("row %d of %q is %s, want %s", i, key, described(row), s.live.rows[want[i]])
+			if row.key != want[i] || formatRow(row) != s.live.rows[want[i]].String() {
+				return fmt.Errorf("row %d of %q is %s, want %s", i, key, formatRow(row), s.live.rows[want[i]])
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func (s *bufferSubject) change(r *rand.Rand) error {
 		return fmt.Errorf("a row of side %d at %d is closed: %v, want %v", side, ms, !late, late)
 	}
 	switch rows := g.Rows[side]; {
-	case len(rows) > 0 && r.IntN(3) == 0: // it meets another
+	case len(rows) > 0 && r.IntN(3) == 0: // update a row, as a match does
 		s.put(r, rows[r.IntN(len(rows))])
 	case !late:
 		row := s.Insert(g, side, ms)
@@ -91,7 +92,7 @@ func (s *bufferSubject) change(r *rand.Rand) error {
 	return nil
 }
 
-// add adds a row that stands for itself.
+// add adds a row in Wait.Apart mode.
 func (s *bufferSubject) add(r *rand.Rand, key string, side int, ms int64) error {
 	if s.ClosedAt(side, ms) {
 		return nil
@@ -102,7 +103,7 @@ func (s *bufferSubject) add(r *rand.Rand, key string, side int, ms int64) error 
 		return err
 	}
 	if i, taken := slices.BinarySearch(before, row.key); taken || i < len(before) && s.live.rows[before[i]].start == ms {
-		return fmt.Errorf("row %q comes before another of its time, or in its place", row.key)
+		return fmt.Errorf("row %q does not sort after the existing rows with its timestamp", row.key)
 	}
 	row.Time = ms
 	s.put(r, row)
@@ -124,16 +125,16 @@ func (s *bufferSubject) advance(r *rand.Rand, to int64) error {
 	due := s.live.due(s.w)
 	limit, shown, n := 1+r.IntN(4), 0, 0
 	more, err := s.Close(s.live.watermark, limit, func(row *Row[string]) (bool, error) {
-		for n < len(due) && row.key != due[n] && s.w.Quiet[sideOf(due[n])] { // it need not be shown
+		for n < len(due) && row.key != due[n] && s.w.Quiet[sideOf(due[n])] { // quiet rows may be skipped
 			delete(s.live.rows, due[n])
 			n++
 		}
 		if n == len(due) || shown == limit {
-			return false, fmt.Errorf("closing shows row %d of %d (limit %d, %d shown): %s", n+1, len(due), limit, shown, described(row))
+			return false, fmt.Errorf("Close visited row %d of %d (limit %d, %d shown): %s", n+1, len(due), limit, shown, formatRow(row))
 		}
 		want := s.live.rows[due[n]]
-		if row.key != due[n] || described(row) != want.String() {
-			return false, fmt.Errorf("closing shows %q: %s, want %q: %s", row.key, described(row), due[n], want)
+		if row.key != due[n] || formatRow(row) != want.String() {
+			return false, fmt.Errorf("Close visited %q: %s, want %q: %s", row.key, formatRow(row), due[n], want)
 		}
 		delete(s.live.rows, due[n])
 		s.live.latest = s.w.closesAt(row.Last)
@@ -152,7 +153,7 @@ func (s *bufferSubject) advance(r *rand.Rand, to int64) error {
 		n++
 	}
 	if n < len(due) && (!more || shown < limit) || more && n == len(due) && shown < limit {
-		return fmt.Errorf("closing showed %d of %d rows, limit %d, more %v", n, len(due), limit, more)
+		return fmt.Errorf("Close visited %d of %d rows, limit %d, more %v", n, len(due), limit, more)
 	}
 	if s.live.closing = more; more {
 		return nil
@@ -173,7 +174,7 @@ func (m *bufferModel) due(w Wait) (due []string) {
 	return due
 }
 
-// ended checks what a closing left.
+// ended checks the state after a completed Close pass.
 func (s *bufferSubject) ended() error {
 	if s.live.watermark == math.MaxInt64 {
 		s.live.closedTo = max(s.live.closedTo, s.live.latest)
@@ -206,7 +207,7 @@ func (m bufferModel) clone() bufferModel {
 }
 
 func (s *bufferSubject) closed(key string, _ []byte, at Progress) bool {
-	due := s.w.due(sideOf(key), fromSortable(key[len(key)-12:]))
+	due := s.w.due(sideOf(key), keys.DecodeTime(key[len(key)-12:]))
 	return s.w.closesAt(due) <= at.Closed || orderKey(due, key) <= at.After
 }
 
@@ -214,7 +215,7 @@ func (s *bufferSubject) verify() error {
 	var keys, rows []string
 	nearest := int64(math.MaxInt64)
 	err := s.All(func(key string, r *Row[string]) bool {
-		keys, rows = append(keys, r.key), append(rows, described(r))
+		keys, rows = append(keys, r.key), append(rows, formatRow(r))
 		nearest = min(nearest, s.w.closesAt(r.Last))
 		return true
 	})
@@ -227,8 +228,8 @@ func (s *bufferSubject) verify() error {
 	return sameRows(keys, rows, describeAll(s.live.rows))
 }
 
-func (s *bufferSubject) besides(map[string][]byte, Progress) error { return nil }
-func (s *bufferSubject) expected() map[string]string               { return describeAll(s.saved.rows) }
+func (s *bufferSubject) checkAuxiliary(map[string][]byte, Progress) error { return nil }
+func (s *bufferSubject) expected() map[string]string                      { return describeAll(s.saved.rows) }
 
 func (s *bufferSubject) cached() (n int64) {
 	for k, g := range s.keys {

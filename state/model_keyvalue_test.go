@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// keyValueSubject drives a KeyValue store beside a map.
+// keyValueSubject drives a KeyValue store and mirrors it in a map.
 type keyValueSubject struct {
 	*KeyValue[string]
 	live, saved map[string]modelRow
 	ops         int
-	packs       bool // its pages are so small that a few rows are worth them
+	packs       bool // use pages small enough that a few rows get packed
 }
 
 func newKeyValueSubject(packs bool) *keyValueSubject {
@@ -25,7 +26,7 @@ func (s *keyValueSubject) kind() string { return "key-value" }
 
 func (s *keyValueSubject) open(p *Partition, log Changelog, _ Progress) (err error) {
 	if s.KeyValue, err = OpenKeyValue(p, log, serde.String); err == nil && s.packs {
-		s.packed.size = leastPage
+		s.packed = packed.New(packed.MinPageSize, p.spill)
 	}
 	return err
 }
@@ -41,8 +42,8 @@ func (s *keyValueSubject) change(r *rand.Rand) error {
 		row, err := s.Get([]byte(key))
 		if err == nil && (row != nil) != had {
 			return fmt.Errorf("get %q: found %v, want %v", key, row != nil, had)
-		} else if err == nil && had && described(row) != was.String() {
-			return fmt.Errorf("get %q: %s, want %s", key, described(row), was)
+		} else if err == nil && had && formatRow(row) != was.String() {
+			return fmt.Errorf("get %q: %s, want %s", key, formatRow(row), was)
 		}
 		return err
 	}
@@ -59,7 +60,7 @@ func (s *keyValueSubject) change(r *rand.Rand) error {
 	}
 	row.Value = fmt.Sprintf("%.*s%d", r.IntN(20), "....................", s.ops)
 	if s.packs && r.IntN(8) == 0 {
-		row.Value += strings.Repeat(".", leastPage) // too large to be packed
+		row.Value += strings.Repeat(".", packed.MinPageSize) // too large to be packed
 	}
 	row.Time, row.Headers = r.Int64N(100)-50, randomHeaders(r)
 	s.Touch(row)
@@ -86,14 +87,14 @@ func (s *keyValueSubject) revert()                         { s.live = maps.Clone
 func (s *keyValueSubject) progress() Progress              { return Progress{} }
 func (s *keyValueSubject) core() *Writeback[string]        { return &s.Writeback }
 
-func (s *keyValueSubject) besides(map[string][]byte, Progress) error { return nil }
+func (s *keyValueSubject) checkAuxiliary(map[string][]byte, Progress) error { return nil }
 
 func (s *keyValueSubject) closed(string, []byte, Progress) bool { return false }
 
 func (s *keyValueSubject) verify() error {
 	var keys, rows []string
 	err := s.All(func(key string, r *Row[string]) bool {
-		keys, rows = append(keys, key), append(rows, described(r))
+		keys, rows = append(keys, key), append(rows, formatRow(r))
 		return true
 	})
 	if err != nil {

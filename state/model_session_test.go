@@ -11,11 +11,12 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// sessionSubject drives a Session store as the session operator does, beside a
-// map of sessions. It also keeps what someone downstream of its updates knows.
+// sessionSubject drives a Session store like the session operator and mirrors it in a map. It also tracks the emitted
+// updates.
 type sessionSubject struct {
 	*Session[string]
 	w           window.Session
@@ -26,24 +27,24 @@ type sessionSubject struct {
 
 type sessionModel struct {
 	rows      map[string]modelRow // by row key
-	told      map[string]string   // values by key and window, as updates told them; those of closed sessions are taken out
+	emitted   map[string]string   // last emitted value of each open session, by key and window
 	markers   map[string]marker   // by row key without its time
 	watermark int64
 	closedTo  int64
 	closing   bool
-	latest    int64 // when the last session of the closing under way closes
+	latest    int64 // deadline of the last session closed in the current pass
 	over      bool  // a bounded run has ended
 }
 
-// A marker is what a key remembers of its last closed session.
+// A marker models the marker row of a key's last closed session.
 type marker struct {
-	end int64 // when it ended
-	due int64 // the marker itself closes as a session does that ends then
+	end int64 // end of that session
+	due int64 // the marker closes like a session with this end
 }
 
 func newSessionSubject(w window.Session) *sessionSubject {
 	s := &sessionSubject{w: w, live: sessionModel{
-		rows: map[string]modelRow{}, told: map[string]string{}, markers: map[string]marker{},
+		rows: map[string]modelRow{}, emitted: map[string]string{}, markers: map[string]marker{},
 		watermark: -40, closedTo: math.MinInt64, latest: math.MinInt64,
 	}}
 	s.save()
@@ -55,14 +56,14 @@ func (s *sessionSubject) kind() string { return "session" }
 func (s *sessionSubject) open(p *Partition, log Changelog, at Progress) (err error) {
 	s.live.over = false
 	if s.Session, err = OpenSession(p, log, serde.String, s.w, at); err == nil {
-		s.enough = 3
+		s.trimThreshold = 3
 	}
 	return err
 }
 
-// rowKey is a session's key in the store.
+// sessionKey returns the row key of a session.
 func sessionKey(key string, first int64) string {
-	return string(binary.AppendUvarint(nil, uint64(len(key)))) + key + sortable(first)
+	return string(binary.AppendUvarint(nil, uint64(len(key)))) + key + keys.EncodeTime(first)
 }
 
 // of returns the row keys of the open sessions of a key, in order.
@@ -71,7 +72,7 @@ func (m *sessionModel) of(key string) []string {
 	return keysUnder(m.rows, prefix[:len(prefix)-8], 8)
 }
 
-// keysUnder returns the keys that are a prefix and so many bytes more, in order.
+// keysUnder returns the sorted keys that consist of prefix and exactly more further bytes.
 func keysUnder[V any](rows map[string]V, prefix string, more int) (ks []string) {
 	for _, k := range slices.Sorted(maps.Keys(rows)) {
 		if len(k) == len(prefix)+more && strings.HasPrefix(k, prefix) {
@@ -85,7 +86,7 @@ func (s *sessionSubject) change(r *rand.Rand) error {
 	s.ops++
 	key := [...]string{"", "a", "aa", "\xff"}[r.IntN(4)]
 	ms := s.live.watermark + r.Int64N(60) - 40
-	if s.live.closedTo > math.MinInt64 && r.IntN(3) == 0 { // about where the line between late and not is
+	if s.live.closedTo > math.MinInt64 && r.IntN(3) == 0 { // near the lateness boundary
 		ms = s.live.closedTo - s.w.GapMs() - s.w.GraceMs() + r.Int64N(3*s.w.GapMs()) - s.w.GapMs()
 	}
 	g, err := s.Of([]byte(key))
@@ -99,8 +100,8 @@ func (s *sessionSubject) change(r *rand.Rand) error {
 	var touched []*Row[string]
 	first, last, sum, newest := ms, ms, s.ops, ms
 	for i, row := range g.Rows {
-		if described(row) != s.live.rows[want[i]].String() || row.key != want[i] {
-			return fmt.Errorf("session %d of %q is %s, want %s", i, key, described(row), s.live.rows[want[i]])
+		if formatRow(row) != s.live.rows[want[i]].String() || row.key != want[i] {
+			return fmt.Errorf("session %d of %q is %s, want %s", i, key, formatRow(row), s.live.rows[want[i]])
 		}
 		if s.w.Touches(row.Start, row.Last, ms) {
 			touched = append(touched, row)
@@ -122,14 +123,14 @@ func (s *sessionSubject) change(r *rand.Rand) error {
 	if s.ClosedAt(last) != late {
 		return fmt.Errorf("a session that ends at %d is closed: %v, want %v", last, !late, late)
 	}
-	if late || r.IntN(10) == 0 { // some records are refused
+	if late || r.IntN(10) == 0 { // some records are rejected
 		return nil
 	}
 	s.fold(r, g, touched, modelRow{value: strconv.Itoa(sum), time: newest, start: first, last: last})
 	return nil
 }
 
-// fold does to the store what the operator does for a record.
+// fold applies a record to the store as the operator does.
 func (s *sessionSubject) fold(r *rand.Rand, g *Sessions[string], touched []*Row[string], m modelRow) {
 	var row *Row[string]
 	m.shown = Unshown
@@ -151,20 +152,20 @@ func (s *sessionSubject) fold(r *rand.Rand, g *Sessions[string], touched []*Row[
 	s.live.rows[row.key] = m
 }
 
-// update is what the operator does at the barrier with a row that changed.
+// update handles a flushed row as the operator does.
 func (s *sessionSubject) update(row *Row[string]) error {
-	told := func(last int64) string { return fmt.Sprintf("%q [%d,%d]", s.Key(row), row.Start, last) }
+	id := func(last int64) string { return fmt.Sprintf("%q [%d,%d]", s.Key(row), row.Start, last) }
 	if row.Shown != Unshown && (row.Deleted || row.Shown != row.Last) {
-		if _, ok := s.live.told[told(row.Shown)]; !ok {
-			return fmt.Errorf("takes back %s, which nobody was told of", told(row.Shown))
+		if _, ok := s.live.emitted[id(row.Shown)]; !ok {
+			return fmt.Errorf("retraction of %s, which was never emitted", id(row.Shown))
 		}
-		delete(s.live.told, told(row.Shown))
+		delete(s.live.emitted, id(row.Shown))
 	}
 	if row.Deleted {
 		return nil
 	}
 	row.Shown = row.Last
-	s.live.told[told(row.Last)] = row.Value
+	s.live.emitted[id(row.Last)] = row.Value
 	if m, ok := s.live.rows[row.key]; ok {
 		m.shown = row.Last
 		s.live.rows[row.key] = m
@@ -180,13 +181,13 @@ func (s *sessionSubject) flush(commit int64) error {
 	for _, m := range s.live.rows {
 		want[m.value] = m.value
 	}
-	for told, v := range s.live.told {
+	for id, v := range s.live.emitted {
 		if _, ok := want[v]; !ok {
-			return fmt.Errorf("after the barrier %s is still told downstream", told)
+			return fmt.Errorf("%s was not retracted by the flush", id)
 		}
 	}
-	if len(s.live.told) != len(s.live.rows) {
-		return fmt.Errorf("%d sessions are told downstream, want %d", len(s.live.told), len(s.live.rows))
+	if len(s.live.emitted) != len(s.live.rows) {
+		return fmt.Errorf("%d sessions are visible downstream, want %d", len(s.live.emitted), len(s.live.rows))
 	}
 	return nil
 }
@@ -200,12 +201,12 @@ func (s *sessionSubject) save()                    { s.saved = s.live.clone() }
 func (s *sessionSubject) revert()                  { s.live = s.saved.clone() }
 
 func (m sessionModel) clone() sessionModel {
-	m.rows, m.told, m.markers = maps.Clone(m.rows), maps.Clone(m.told), maps.Clone(m.markers)
+	m.rows, m.emitted, m.markers = maps.Clone(m.rows), maps.Clone(m.emitted), maps.Clone(m.markers)
 	return m
 }
 
 func (s *sessionSubject) closed(key string, row []byte, at Progress) bool {
-	last, err := rowLast(key, row)
+	last, err := sessionEnd(key, row)
 	return err == nil && (s.w.ClosesAt(last) <= at.Closed || orderKey(last, key) <= at.After)
 }
 
@@ -213,7 +214,7 @@ func (s *sessionSubject) verify() error {
 	var keys, rows []string
 	nearest := int64(math.MaxInt64)
 	err := s.All(func(key string, r *Row[string]) bool {
-		keys, rows = append(keys, sessionKey(key, r.Start)), append(rows, described(r))
+		keys, rows = append(keys, sessionKey(key, r.Start)), append(rows, formatRow(r))
 		nearest = min(nearest, s.w.ClosesAt(r.Last))
 		return true
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
@@ -24,7 +25,7 @@ func TestSlidingAgainstModel(t *testing.T) {
 		"interrupted", "committed while closing", "evicted while closing", "cut", "head not needed", "opened with segments", "run again")
 }
 
-// slidingSubject drives a Sliding as its operator does, beside a map.
+// slidingSubject drives a Sliding store like its operator and mirrors it in a map.
 type slidingSubject struct {
 	*Sliding[string]
 	w           window.Slide
@@ -37,7 +38,7 @@ type slidingModel struct {
 	watermark int64
 	closedTo  int64
 	closing   bool
-	shown     string // order key of the last window of the closing under way; else empty
+	shown     string // order key of the last window closed in the current pass, or empty
 	over      bool   // a bounded run has ended
 }
 
@@ -52,7 +53,7 @@ func (s *slidingSubject) kind() string { return SlidingKind }
 func (s *slidingSubject) open(p *Partition, log Changelog, at Progress) (err error) {
 	s.live.over = false
 	if s.Sliding, err = OpenSliding(p, log, serde.String, s.w, at); err == nil {
-		s.enough = 3
+		s.trimThreshold = 3
 	}
 	return err
 }
@@ -76,7 +77,7 @@ func (s *slidingSubject) change(r *rand.Rand) error {
 	prefix := string(binary.AppendUvarint(nil, uint64(len(key)))) + key
 	known := 0
 	for k, m := range s.live.rows {
-		if k[:timeAt(k)] == prefix {
+		if k[:timeOffset(k)] == prefix {
 			known++
 			if m.start == ms && (m.last == from || max(m.last, from) <= open) && s.Find(g, ms, from, open) == nil {
 				return fmt.Errorf("row %q is not found for a record at %d from %d", k, ms, from)
@@ -89,8 +90,8 @@ func (s *slidingSubject) change(r *rand.Rand) error {
 	row := s.Find(g, ms, from, open)
 	if row == nil {
 		row = s.Insert(g, ms, from)
-	} else if m, ok := s.live.rows[row.key]; !ok || described(row) != m.String() {
-		return fmt.Errorf("row %q is %s, want %s", row.key, described(row), m)
+	} else if m, ok := s.live.rows[row.key]; !ok || formatRow(row) != m.String() {
+		return fmt.Errorf("row %q is %s, want %s", row.key, formatRow(row), m)
 	}
 	row.Value, row.Headers = strconv.Itoa(s.ops), randomHeaders(r)
 	s.Touch(row)
@@ -101,11 +102,11 @@ func (s *slidingSubject) change(r *rand.Rand) error {
 	return nil
 }
 
-// held is what a window of a key holds, by row key.
-func (s *slidingSubject) held(last int64, prefix string) map[string]string {
+// windowRows returns the expected rows of a key's window, by row key.
+func (s *slidingSubject) windowRows(last int64, prefix string) map[string]string {
 	rows := map[string]string{}
 	for k, m := range s.live.rows {
-		if k[:timeAt(k)] == prefix && s.w.EndingAt(last).Contains(m.start) && m.last <= last {
+		if k[:timeOffset(k)] == prefix && s.w.EndingAt(last).Contains(m.start) && m.last <= last {
 			rows[k] = m.String()
 		}
 	}
@@ -117,12 +118,12 @@ func (s *slidingSubject) next() (next string) {
 	for k, m := range s.live.rows {
 		with, after := s.w.Ends(m.start)
 		for _, last := range []int64{with, after} {
-			o := orderKey(last, k[:timeAt(k)])
+			o := orderKey(last, k[:timeOffset(k)])
 			isDue := s.w.ClosesAt(last) > s.live.closedTo && s.w.ClosesAt(last) <= s.live.watermark && o > s.live.shown
 			if last == with && m.last > m.start || !isDue || next != "" && o >= next {
 				continue
 			}
-			if len(s.held(last, o[8:])) > 0 {
+			if len(s.windowRows(last, o[8:])) > 0 {
 				next = o
 			}
 		}
@@ -139,16 +140,16 @@ func (s *slidingSubject) advance(r *rand.Rand, to int64) error {
 		rows := map[string]string{}
 		for _, row := range g.In() {
 			if row.Last <= last {
-				rows[row.key] = described(row)
+				rows[row.key] = formatRow(row)
 			}
 		}
 		if len(rows) == 0 {
 			return false, nil
 		}
 		shown++
-		if o := orderKey(last, g.key); shown > limit || o != s.next() || !maps.Equal(rows, s.held(last, g.key)) {
-			return false, fmt.Errorf("closing shows window %d (limit %d) %q with %q, want %q with %q",
-				shown, limit, o, rows, s.next(), s.held(last, g.key))
+		if o := orderKey(last, g.key); shown > limit || o != s.next() || !maps.Equal(rows, s.windowRows(last, g.key)) {
+			return false, fmt.Errorf("Close visited window %d (limit %d) %q with %q, want %q with %q",
+				shown, limit, o, rows, s.next(), s.windowRows(last, g.key))
 		}
 		s.live.shown = orderKey(last, g.key)
 		return true, nil
@@ -163,14 +164,14 @@ func (s *slidingSubject) advance(r *rand.Rand, to int64) error {
 	return err
 }
 
-// ended checks what a closing left.
+// ended checks the state after a completed Close pass.
 func (s *slidingSubject) ended() error {
 	if next := s.next(); next != "" {
 		return fmt.Errorf("after the closing, window %q is due", next)
 	}
 	if s.live.watermark == math.MaxInt64 {
 		if s.live.shown != "" {
-			s.live.closedTo = max(s.live.closedTo, s.w.ClosesAt(fromSortable(s.live.shown)))
+			s.live.closedTo = max(s.live.closedTo, s.w.ClosesAt(keys.DecodeTime(s.live.shown)))
 		}
 		s.live.watermark, s.live.over = max(-40, s.live.closedTo), true
 		if s.Deadline() != math.MaxInt64 {
@@ -201,8 +202,8 @@ func (m slidingModel) clone() slidingModel {
 }
 
 func (s *slidingSubject) closed(key string, _ []byte, at Progress) bool {
-	n := timeAt(key)
-	_, after := s.w.Ends(fromSortable(key[n:]))
+	n := timeOffset(key)
+	_, after := s.w.Ends(keys.DecodeTime(key[n:]))
 	return s.w.ClosesAt(after) <= at.Closed || at.After != "" && orderKey(after, key[:n]) <= at.After
 }
 
@@ -210,7 +211,7 @@ func (s *slidingSubject) verify() error {
 	var keys, rows []string
 	err := s.All(func(g *Times[string]) bool {
 		for _, r := range g.Rows {
-			keys, rows = append(keys, r.key), append(rows, described(r))
+			keys, rows = append(keys, r.key), append(rows, formatRow(r))
 		}
 		return true
 	})
@@ -220,12 +221,12 @@ func (s *slidingSubject) verify() error {
 	return sameRows(keys, rows, describeAll(s.live.rows))
 }
 
-func (s *slidingSubject) expected() map[string]string               { return describeAll(s.saved.rows) }
-func (s *slidingSubject) besides(map[string][]byte, Progress) error { return nil }
+func (s *slidingSubject) expected() map[string]string                      { return describeAll(s.saved.rows) }
+func (s *slidingSubject) checkAuxiliary(map[string][]byte, Progress) error { return nil }
 
 func (s *slidingSubject) cached() (n int64) {
 	for k, g := range s.keys {
-		n += groupSize(k) + g.weight
+		n += groupSize(k) + g.memoBytes
 		for _, r := range g.Rows {
 			n += int64(r.size)
 		}

@@ -9,32 +9,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A subject is a store together with a model of it: plain maps that are changed
-// in the same way, by the most direct code.
+// A subject pairs a store with a simple map-based reference model.
 type subject interface {
 	kind() string
 	open(p *Partition, log Changelog, at Progress) error
 
-	change(r *rand.Rand) error            // does something to both
-	advance(r *rand.Rand, to int64) error // closes what is due, or goes on closing
-	closing() bool                        // a closing was interrupted
+	change(r *rand.Rand) error            // applies a random change to both
+	advance(r *rand.Rand, to int64) error // starts or resumes a Close pass
+	closing() bool                        // a Close pass is unfinished
 	over() bool                           // a bounded run has ended
 	watermark() int64
-	flush(commit int64) error                          // the barrier
-	verify() error                                     // everything that can be read is as in the model
-	save()                                             // the model as it is now is committed
-	revert()                                           // back to the committed model
-	progress() Progress                                // of the store
-	closed(key string, row []byte, at Progress) bool   // whether a row is closed at some progress
-	expected() map[string]string                       // the committed model's rows, described
-	besides(rows map[string][]byte, at Progress) error // what there must be besides them
+	flush(commit int64) error
+	verify() error // compares the store with the model
+	save()         // commits the model
+	revert()       // rolls the model back
+	progress() Progress
+	closed(key string, row []byte, at Progress) bool          // reports whether a row is closed as of at
+	expected() map[string]string                              // the committed model's rows, formatted
+	checkAuxiliary(rows map[string][]byte, at Progress) error // checks additional rows, such as session markers
 	core() *Writeback[string]
-	cached() int64 // the bytes of what is in the cache, counted anew
+	cached() int64 // recounts the cached bytes
 	Committed(commit int64, pos Position)
 	Evict(n int64) (int64, error)
 }
 
-// A modelRow is what a row should be.
+// A modelRow is the expected content of a row.
 type modelRow struct {
 	value   string
 	headers string
@@ -48,7 +47,7 @@ func (m modelRow) String() string {
 	return fmt.Sprintf("%q time %d start %d last %d shown %d headers %s", m.value, m.time, m.start, m.last, m.shown, m.headers)
 }
 
-func described(r *Row[string]) string {
+func formatRow(r *Row[string]) string {
 	m := modelRow{r.Value, printHeaders(r.Headers), r.Time, r.Start, r.Last, r.Shown}
 	return m.String()
 }
@@ -70,7 +69,7 @@ func randomHeaders(r *rand.Rand) []kgo.RecordHeader {
 	return hs
 }
 
-// sameRows compares what an All gave, in order, with a model's rows by key.
+// sameRows checks that the output of All is sorted and equals the model's rows.
 func sameRows(gotKeys, got []string, want map[string]string) error {
 	if !slices.IsSorted(gotKeys) {
 		return fmt.Errorf("rows are not in order: %q", gotKeys)

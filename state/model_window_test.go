@@ -8,25 +8,26 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// windowSubject drives a Window store beside a map.
+// windowSubject drives a Window store and mirrors it in a map.
 type windowSubject struct {
 	*Window[string]
 	w           window.Fixed
 	live, saved windowModel
 	ops         int
-	changed     map[string]bool // rows since the last barrier
+	changed     map[string]bool // rows changed since the last flush
 }
 
 type windowModel struct {
 	rows      map[string]modelRow // by start and key
-	touched   []string            // rows in the order in which they changed since the barrier
+	touched   []string            // row keys in order of first change
 	watermark int64
 	closedTo  int64
 	closing   bool
-	latest    int64 // when the last window of the closing under way closes
+	latest    int64 // deadline of the last window closed in the current pass
 	over      bool  // a bounded run has ended
 }
 
@@ -63,14 +64,14 @@ func (s *windowSubject) change(r *rand.Rand) error {
 }
 
 func (s *windowSubject) upsert(r *rand.Rand, start int64, key string, ms int64) error {
-	k := sortable(start) + key
+	k := keys.EncodeTime(start) + key
 	was, had := s.live.rows[k]
 	row, existed, err := s.Upsert(start, []byte(key))
 	if err != nil {
 		return err
 	}
-	if existed != had || had && described(row) != was.String() {
-		return fmt.Errorf("upsert %d %q: existed %v: %s, want %v: %s", start, key, existed, described(row), had, was)
+	if existed != had || had && formatRow(row) != was.String() {
+		return fmt.Errorf("upsert %d %q: existed %v: %s, want %v: %s", start, key, existed, formatRow(row), had, was)
 	}
 	if !existed && r.IntN(5) == 0 {
 		s.Forget(row)
@@ -91,11 +92,11 @@ func (s *windowSubject) advance(r *rand.Rand, to int64) error {
 	if !s.live.closing {
 		s.live.watermark = max(s.live.watermark, to)
 	} else if r.IntN(3) == 0 {
-		s.live.watermark = max(s.live.watermark, to) // it may move on while closing
+		s.live.watermark = max(s.live.watermark, to) // the watermark may advance during a pass
 	}
 	var due []string
 	for _, k := range slices.Sorted(maps.Keys(s.live.rows)) {
-		if s.w.ClosesAt(fromSortable([]byte(k))) <= s.live.watermark {
+		if s.w.ClosesAt(keys.DecodeTime([]byte(k))) <= s.live.watermark {
 			due = append(due, k)
 		}
 	}
@@ -108,11 +109,11 @@ func (s *windowSubject) advance(r *rand.Rand, to int64) error {
 	limit, n := 1+r.IntN(6), 0
 	more, err := s.Close(s.live.watermark, limit, func(row *Row[string]) error {
 		if n >= min(limit, len(due)) {
-			return fmt.Errorf("closing shows row %d of %d (limit %d): %s", n+1, len(due), limit, described(row))
+			return fmt.Errorf("Close visited row %d of %d (limit %d): %s", n+1, len(due), limit, formatRow(row))
 		}
 		want := s.live.rows[due[n]]
-		if row.key != due[n] || s.Key(row) != due[n][8:] || described(row) != want.String() {
-			return fmt.Errorf("closing shows %q: %s, want %q: %s", row.key, described(row), due[n], want)
+		if row.key != due[n] || s.Key(row) != due[n][8:] || formatRow(row) != want.String() {
+			return fmt.Errorf("Close visited %q: %s, want %q: %s", row.key, formatRow(row), due[n], want)
 		}
 		delete(s.live.rows, due[n])
 		s.live.latest = s.w.ClosesAt(row.Start)
@@ -123,7 +124,7 @@ func (s *windowSubject) advance(r *rand.Rand, to int64) error {
 		return err
 	}
 	if n != min(limit, len(due)) || !more && n < len(due) {
-		return fmt.Errorf("closing showed %d of %d rows, limit %d, more %v", n, len(due), limit, more)
+		return fmt.Errorf("Close visited %d of %d rows, limit %d, more %v", n, len(due), limit, more)
 	}
 	if s.live.closing = more; more {
 		return nil
@@ -131,20 +132,20 @@ func (s *windowSubject) advance(r *rand.Rand, to int64) error {
 	return s.closedAll()
 }
 
-// discard closes what is due without showing it, but for what changed.
+// discard calls Discard and checks that it visits exactly the dirty rows.
 func (s *windowSubject) discard(due []string) error {
 	want := map[string]modelRow{}
 	for _, k := range due {
 		if s.changed[k] {
 			want[k] = s.live.rows[k]
 		}
-		s.live.latest = max(s.live.latest, s.w.ClosesAt(fromSortable([]byte(k))))
+		s.live.latest = max(s.live.latest, s.w.ClosesAt(keys.DecodeTime([]byte(k))))
 		delete(s.live.rows, k)
 	}
 	err := s.Discard(s.live.watermark, func(row *Row[string]) error {
 		w, ok := want[row.key]
-		if delete(want, row.key); !ok || described(row) != w.String() {
-			return fmt.Errorf("discarding shows %q: %s, want %s", row.key, described(row), w)
+		if delete(want, row.key); !ok || formatRow(row) != w.String() {
+			return fmt.Errorf("Discard visited %q: %s, want %s", row.key, formatRow(row), w)
 		}
 		return nil
 	})
@@ -152,13 +153,13 @@ func (s *windowSubject) discard(due []string) error {
 		return err
 	}
 	if len(want) > 0 {
-		return fmt.Errorf("discarding did not show %v", want)
+		return fmt.Errorf("Discard did not visit %v", want)
 	}
 	s.live.closing = false
 	return s.closedAll()
 }
 
-// closedAll takes note that nothing is due any more.
+// closedAll updates the model and checks the state after a completed Close pass.
 func (s *windowSubject) closedAll() error {
 	if s.live.watermark == math.MaxInt64 {
 		s.live.closedTo = max(s.live.closedTo, s.live.latest)
@@ -198,14 +199,14 @@ func (s *windowSubject) revert() {
 }
 
 func (s *windowSubject) closed(key string, _ []byte, at Progress) bool {
-	return s.w.ClosesAt(fromSortable([]byte(key))) <= at.Closed || key <= at.After
+	return s.w.ClosesAt(keys.DecodeTime([]byte(key))) <= at.Closed || key <= at.After
 }
 
 func (s *windowSubject) verify() error {
-	var keys, rows []string
+	var rowKeys, rows []string
 	nearest := int64(math.MaxInt64)
 	err := s.All(func(key string, r *Row[string]) bool {
-		keys, rows = append(keys, sortable(r.Start)+key), append(rows, described(r))
+		rowKeys, rows = append(rowKeys, keys.EncodeTime(r.Start)+key), append(rows, formatRow(r))
 		nearest = min(nearest, s.w.ClosesAt(r.Start))
 		return true
 	})
@@ -215,10 +216,10 @@ func (s *windowSubject) verify() error {
 	if s.Deadline() > nearest {
 		return fmt.Errorf("deadline %d, but a window closes at %d", s.Deadline(), nearest)
 	}
-	return sameRows(keys, rows, describeAll(s.live.rows))
+	return sameRows(rowKeys, rows, describeAll(s.live.rows))
 }
 
-func (s *windowSubject) besides(map[string][]byte, Progress) error { return nil }
+func (s *windowSubject) checkAuxiliary(map[string][]byte, Progress) error { return nil }
 
 func (s *windowSubject) expected() map[string]string { return describeAll(s.saved.rows) }
 

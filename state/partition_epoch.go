@@ -8,49 +8,51 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A Mark is the last record of a changelog that rows in Pebble stand for, and who wrote it. A log that lost its tail and
-// grew again has another record in its place: rows that came from the lost ones must not stay. The position does not
-// tell, since rows may be newer than it.
+// A Mark identifies the newest changelog record that rows in Pebble may reflect, by offset and producer. It detects log
+// truncation: if the changelog now has a different record at that offset, the local rows must be discarded. Position is
+// not sufficient for this, because rows may be newer than it.
+//
+// Used by the engine; applications do not need it.
 type Mark struct {
 	Next     int64 // the offset after the record; 0 if there is none
-	Producer int64 // the id of its producer, and that one's epoch; negative if it had none
+	Producer int64 // producer ID, to which Epoch belongs; negative if the record had none
 	Epoch    int16
 }
 
-// markKey is where the mark stands, beside the position.
+// markKey is the key of the Mark under positionKind.
 const markKey = "mark"
 
 const markBytes = 18
 
-// Mark returns what Reach last said, in this process or another, of rows that are there.
+// Mark returns the Mark saved with the partition's rows, or the zero Mark if there is none.
 func (p *Partition) Mark() (Mark, error) {
 	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, markKey))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return Mark{}, nil
 	} else if err != nil {
-		return Mark{}, p.broken("read the mark of the changelog", err)
+		return Mark{}, p.storageError("read the changelog truncation marker", err)
 	}
 	defer closer.Close()
 	if len(v) != markBytes {
-		return Mark{}, p.fail("read the mark of the changelog", fmt.Errorf("it has %d bytes, want %d", len(v), markBytes))
+		return Mark{}, p.fail("read the changelog truncation marker", fmt.Errorf("got %d bytes, want %d", len(v), markBytes))
 	}
 	return Mark{
 		Next: int64(binary.BigEndian.Uint64(v)), Producer: int64(binary.BigEndian.Uint64(v[8:])), Epoch: int16(binary.BigEndian.Uint16(v[16:])),
 	}, nil
 }
 
-// Reach says which record is the last that rows may stand for which are written from now on. Nothing else may use the
-// partition meanwhile.
+// Reach advances the partition's Mark to m. It is saved with the next write. Reach must not be called concurrently with
+// other uses of the partition.
 func (p *Partition) Reach(m Mark) {
 	if m.Next > p.mark.Next {
 		p.mark = m
 	}
 }
 
-// setMark adds the mark to a batch, if it is another than Pebble has.
+// setMark adds the mark to the batch if it has changed.
 func (b *batch) setMark() error {
 	m := b.p.mark
-	if m == b.p.marked {
+	if m == b.p.savedMark {
 		return nil
 	}
 	v := binary.BigEndian.AppendUint64(make([]byte, 0, markBytes), uint64(m.Next))

@@ -13,55 +13,55 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A Bulk restores many changes of a changelog into a partition: it sorts them in
-// memory, writes them as a table and hands that to Pebble as a whole, which
-// costs a fraction of what batches do.
+// A Bulk restores a long changelog into a partition by sorting the changes in memory and ingesting them as an sstable,
+// which is much cheaper than write batches.
 //
-// Tables and batches do not survive a crash in the order in which they were
-// written. It does not matter here: a table is safe before the position that
-// stands for it is written at all, and rows newer than the position are replayed
-// with the same end result. Only what was cleared must stay so, for which memory
-// is flushed before the first table.
+// A crash does not preserve the order of ingestions relative to batches. This is safe: an sstable is durable before its
+// position is written, and replaying rows newer than the position is idempotent. Only a preceding Clear must not be
+// lost, so the memtable is flushed before the first ingestion.
+//
+// Used by the engine; applications do not need it.
 type Bulk struct {
 	p        *Partition
 	sessions bool
 	limit    int64
-	data     []byte  // changes, end to end: lengths, key, value
-	entries  []entry // where they are
-	common   int     // the bytes that all keys begin with alike
-	first    []byte  // the first key
-	flushed  bool    // memory was flushed
-	key      []byte  // scratch
+	data     []byte      // concatenated changes: lengths, key, value
+	entries  []bulkEntry // offsets into data
+	common   int         // length of the prefix shared by all keys
+	first    []byte      // the first key
+	flushed  bool        // the memtable has been flushed
+	key      []byte      // scratch
 }
 
-// An entry is a change in data. Its prefix is the first eight bytes of its key
-// that tell keys apart: most comparisons look no further.
-type entry struct {
+// A bulkEntry locates a change in Bulk.data. prefix holds the first eight key bytes after the shared prefix, which
+// decide most comparisons.
+type bulkEntry struct {
 	prefix uint64
 	at     uint32
 }
 
-const entryBytes = 16
+const bulkEntryBytes = 16
 
-// maxBulk bounds what is sorted at a time, in bytes. More gains little.
+// maxBulk limits the bytes sorted at a time. Larger sizes gain little.
 const maxBulk = 64 << 20
 
-// Bulk returns a bulk for changes of the partition's changelog, which is full
-// when they take about so many bytes. sessions says that the rows are a session
-// store's.
+// Bulk returns a bulk loader for the partition that buffers approximately the given number of bytes. sessions must be
+// true for a session store.
 func (p *Partition) Bulk(sessions bool, bytes int64) *Bulk {
 	return &Bulk{p: p, sessions: sessions, limit: min(bytes, maxBulk)}
 }
 
-// Add takes a change, of which it keeps nothing. A nil value deletes the key.
+// Add buffers a copy of a changelog record. A nil value deletes the key.
 func (b *Bulk) Add(key, value []byte) {
 	if len(b.entries) == 0 {
 		b.first, b.common = append(b.first[:0], key...), len(key)
 	}
-	b.common = sharedPrefix(b.first[:b.common], key)
-	b.entries = append(b.entries, entry{at: uint32(len(b.data))})
+	b.common = keys.SharedPrefixLen(b.first[:b.common], key)
+	b.entries = append(b.entries, bulkEntry{at: uint32(len(b.data))})
 	b.data = binary.AppendUvarint(b.data, uint64(len(key)))
 	length := uint64(0)
 	if value != nil {
@@ -71,28 +71,28 @@ func (b *Bulk) Add(key, value []byte) {
 	b.data = append(append(b.data, key...), value...)
 }
 
-// Full reports whether it is time for Ingest.
-func (b *Bulk) Full() bool { return int64(len(b.data)+entryBytes*len(b.entries)) >= b.limit }
+// Full reports whether the buffer has reached its limit, so that Ingest should be called.
+func (b *Bulk) Full() bool { return int64(len(b.data)+bulkEntryBytes*len(b.entries)) >= b.limit }
 
-// change is the key and the value of an entry.
-func (b *Bulk) change(e entry) (key, value []byte) {
+// change returns the key and value of an entry.
+func (b *Bulk) change(e bulkEntry) (key, value []byte) {
 	d := b.data[e.at:]
-	keys, n := binary.Uvarint(d)
+	keyLen, n := binary.Uvarint(d)
 	d = d[n:]
-	values, n := binary.Uvarint(d)
+	valueLen, n := binary.Uvarint(d)
 	d = d[n:]
-	if key = d[:keys]; values == 0 {
+	if key = d[:keyLen]; valueLen == 0 {
 		return key, nil
 	}
-	return key, d[keys : keys+values-1]
+	return key, d[keyLen : keyLen+valueLen-1]
 }
 
-// Ingest hands the changes to Pebble and then writes the position after the last
-// of them. The bulk can then be used again.
+// Ingest ingests the buffered changes into Pebble and then records pos, the changelog position after the last change.
+// The Bulk can then be reused.
 func (b *Bulk) Ingest(pos Position) error {
 	if len(b.entries) > 0 {
 		if err := b.ingest(); err != nil {
-			return b.p.fail("restore in bulk", err)
+			return b.p.fail("ingest restored rows", err)
 		}
 		b.data, b.entries = b.data[:0], b.entries[:0]
 	}
@@ -108,17 +108,17 @@ func (b *Bulk) ingest() error {
 		b.flushed = true
 	}
 	b.sort()
-	rows, err := db.writeTable(b.rows)
+	rows, err := db.writeTable(b.writeRows)
 	if err != nil {
 		return err
 	}
 	paths := []string{rows}
-	hints, err := b.hints()
+	entries, err := b.indexEntries()
 	if err != nil {
 		return err
 	}
-	if len(hints) > 0 {
-		path, err := db.writeTable(func(w table) error { return b.writeHints(w, hints) })
+	if len(entries) > 0 {
+		path, err := db.writeTable(func(w tableWriter) error { return b.writeIndex(w, entries) })
 		if err != nil {
 			return err
 		}
@@ -127,13 +127,13 @@ func (b *Bulk) ingest() error {
 	return b.p.ingest(paths)
 }
 
-// sort orders the changes by key and drops those that later ones replace.
+// sort orders the changes by key and keeps only the last change of each key.
 func (b *Bulk) sort() {
 	for i := range b.entries {
 		key, _ := b.change(b.entries[i])
-		b.entries[i].prefix = partFrom(key, b.common)
+		b.entries[i].prefix = keys.Abbreviate(key, b.common)
 	}
-	slices.SortFunc(b.entries, func(x, y entry) int {
+	slices.SortFunc(b.entries, func(x, y bulkEntry) int {
 		if x.prefix != y.prefix {
 			return cmp.Compare(x.prefix, y.prefix)
 		}
@@ -155,19 +155,19 @@ func (b *Bulk) sort() {
 	b.entries = kept
 }
 
-// at is a key of the database.
-func (b *Bulk) at(kind byte, key []byte) []byte {
+// dbKey returns the full Pebble key, valid until the next call.
+func (b *Bulk) dbKey(kind byte, key []byte) []byte {
 	b.key = append(append(append(b.key[:0], b.p.prefix...), kind), key...)
 	return b.key
 }
 
-func (b *Bulk) rows(w table) error {
+func (b *Bulk) writeRows(w tableWriter) error {
 	for _, e := range b.entries {
 		var err error
 		if key, value := b.change(e); value == nil {
-			err = w.Delete(b.at(rowKind, key))
+			err = w.Delete(b.dbKey(rowKind, key))
 		} else {
-			err = w.Set(b.at(rowKind, key), value)
+			err = w.Set(b.dbKey(rowKind, key), value)
 		}
 		if err != nil {
 			return err
@@ -176,84 +176,83 @@ func (b *Bulk) rows(w table) error {
 	return nil
 }
 
-// hints are those that lead to the rows among the changes, in order.
-func (b *Bulk) hints() ([]string, error) {
+// indexEntries returns the sorted time index keys of the buffered rows.
+func (b *Bulk) indexEntries() ([]string, error) {
 	if !b.sessions && !b.p.desc.hasDeadlines() {
 		return nil, nil
 	}
-	var hints []string
+	var entries []string
 	for _, e := range b.entries {
 		key, value := b.change(e)
 		if value == nil {
 			continue
 		}
-		hint, ok, err := b.p.hint(b.sessions, string(key), value)
+		entry, ok, err := b.p.indexKeyOf(b.sessions, string(key), value)
 		if err != nil {
 			return nil, fmt.Errorf("key %q: %w", key, err)
 		}
 		if ok {
-			hints = append(hints, hint)
+			entries = append(entries, entry)
 		}
 	}
-	slices.Sort(hints)
-	return hints, nil
+	slices.Sort(entries)
+	return entries, nil
 }
 
-func (b *Bulk) writeHints(w table, hints []string) error {
-	for _, h := range hints {
-		if err := w.Set(b.at(indexKind, []byte(h)), nil); err != nil {
+func (b *Bulk) writeIndex(w tableWriter, entries []string) error {
+	for _, h := range entries {
+		if err := w.Set(b.dbKey(indexKind, []byte(h)), nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ingest hands tables to Pebble while the lease is held. They are safe on disk
-// when it returns.
+// ingest ingests sstables if the lease is still held. They are durable when it returns.
 func (p *Partition) ingest(paths []string) error {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !p.held {
-		return errors.New("its lease was given up")
+		return errors.New("the partition lease was released")
 	}
 	p.closeReader()
 	return p.db.health.wait(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })
 }
 
-// bulkDir is where files are that belong to one process, within the database's folder.
-const bulkDir = "restoring"
+// scratchDir is the subdirectory for temporary files: sstables to ingest, and spill files.
+const scratchDir = "restoring"
 
-// scratchFile names a file for this process. Its name is one of Pebble's, so that the next process deletes it, be that of an older
-// version.
-func (d *DB) scratchFile(ending string) (string, error) {
-	dir := d.fs.PathJoin(d.dir, bulkDir)
-	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ending), d.fs.MkdirAll(dir, 0o755)
+// scratchFile returns a new temporary file path. The name follows Pebble's pattern, so that older Weir versions also
+// delete the file at startup.
+func (d *DB) scratchFile(ext string) (string, error) {
+	dir := d.fs.PathJoin(d.dir, scratchDir)
+	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ext), d.fs.MkdirAll(dir, 0o755)
 }
 
-// writeTable writes a table for ingest.
-func (d *DB) writeTable(fill func(table) error) (path string, err error) {
+// writeTable writes an sstable for ingestion.
+func (d *DB) writeTable(fill func(tableWriter) error) (path string, err error) {
 	path, err = d.scratchFile(".sst")
 	if err != nil {
-		return "", d.health.noted(err)
+		return "", d.health.observe(err)
 	}
 	f, err := d.fs.Create(path, "restore")
 	if err != nil {
-		return "", d.health.noted(err)
+		return "", d.health.observe(err)
 	}
 	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), engineOf(d).options.MakeWriterOptions(0, pebbleOf(d).TableFormat()))
 	err = fill(w)
-	return path, d.health.noted(errors.Join(err, w.Close()))
+	return path, d.health.observe(errors.Join(err, w.Close()))
 }
 
-// dropTables removes files that a process left behind when it died.
-func (d *DB) dropTables() error {
-	dir := d.fs.PathJoin(d.dir, bulkDir)
+// removeScratchFiles deletes temporary files left by a crashed process.
+func (d *DB) removeScratchFiles() error {
+	dir := d.fs.PathJoin(d.dir, scratchDir)
 	names, err := d.fs.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, name := range names {
-		if err == nil && ofPebble.MatchString(name) {
+		if err == nil && pebbleFileName.MatchString(name) {
 			err = d.fs.Remove(d.fs.PathJoin(dir, name))
 		}
 	}

@@ -5,14 +5,15 @@ import (
 	"io"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/state/internal/compaction"
 )
 
-// get calls f with the row's bytes, which it must not keep, if there is one.
+// get calls f with the encoded row, if it exists. f must not retain the bytes.
 //
-// It asks an iterator that is kept until something is written or committed:
-// unlike a Get, that may use the filters of the largest level, where most rows
-// are, so that asking for a key that is not there costs a tenth. It must not
-// live longer, since it holds on to all files and memtables of its time.
+// It uses an iterator because, unlike Get, an iterator can use the Bloom filters of L6, where most rows are. That makes
+// a miss ten times cheaper. The iterator pins sstables and memtables, so it is kept only until the next write or
+// commit.
 func (p *Partition) get(k string, f func([]byte) error) (bool, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -22,60 +23,59 @@ func (p *Partition) get(k string, f func([]byte) error) (bool, error) {
 	}
 	if p.reader == nil {
 		it, err := pebbleOf(p.db).NewIter(&pebble.IterOptions{
-			LowerBound: p.key(rowKind, ""), UpperBound: p.end(rowKind, ""), UseL6Filters: true,
+			LowerBound: p.key(rowKind, ""), UpperBound: p.upperBound(rowKind, ""), UseL6Filters: true,
 		})
 		if err != nil {
-			return false, p.broken("read a row", err)
+			return false, p.storageError("read a row", err)
 		}
 		p.reader = it
 	}
-	p.db.reads.Add(readsOfRow)
+	p.db.reads.Add(compaction.GetCost)
 	if !p.reader.SeekPrefixGE(p.seek) {
 		if err := p.reader.Error(); err != nil {
-			return false, p.broken("read a row", err)
+			return false, p.storageError("read a row", err)
 		}
 		return false, nil
 	}
 	v, err := p.reader.ValueAndErr()
 	if err != nil {
-		return false, p.broken("read a row", err)
+		return false, p.storageError("read a row", err)
 	}
 	return true, f(v)
 }
 
-// getOnce is get where nobody would close the iterator.
+// getOnce is get for a released partition, where a cached iterator would leak.
 func (p *Partition) getOnce(f func([]byte) error) (bool, error) {
 	v, closer, err := lookUp(p, p.seek)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
-		return false, p.broken("read a row", err)
+		return false, p.storageError("read a row", err)
 	}
 	defer closer.Close()
 	return true, f(v)
 }
 
-// lookUp is Pebble's Get, counted as a read.
+// lookUp calls Pebble's Get and counts the read cost.
 func lookUp(p *Partition, key []byte) ([]byte, io.Closer, error) {
-	p.db.reads.Add(readsOfRow)
+	p.db.reads.Add(compaction.GetCost)
 	return pebbleOf(p.db).Get(key)
 }
 
-// iterate makes an iterator over the keys of a kind from lo (included) to hi (excluded; "" for the end), counted as a read.
+// iterate opens an iterator over the keys of a kind in [lo, hi) and counts the read cost. An empty hi is unbounded.
 func iterate(p *Partition, kind byte, lo, hi string) (*pebble.Iterator, error) {
-	p.db.reads.Add(readsOfScan)
-	return pebbleOf(p.db).NewIter(&pebble.IterOptions{LowerBound: p.key(kind, lo), UpperBound: p.end(kind, hi)})
+	p.db.reads.Add(compaction.ScanCost)
+	return pebbleOf(p.db).NewIter(&pebble.IterOptions{LowerBound: p.key(kind, lo), UpperBound: p.upperBound(kind, hi)})
 }
 
-// letGo closes what get has kept.
-func (p *Partition) letGo() {
+// releaseReader closes the iterator cached by get.
+func (p *Partition) releaseReader() {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	p.closeReader()
 }
 
-// closeReader is letGo for callers that hold the mutex. Errors of the iterator
-// have been returned by get.
+// closeReader is releaseReader for callers that hold p.mu. Any iterator error was already returned by get.
 func (p *Partition) closeReader() {
 	if p.reader != nil {
 		_ = p.reader.Close()

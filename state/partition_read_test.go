@@ -10,13 +10,12 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// What is read through one iterator for a while is what was written last.
-func TestReadsSeeWhatWasWritten(t *testing.T) {
+func TestCachedIteratorSeesLatestWrites(t *testing.T) {
 	db := openDB(t, vfs.NewMem())
 	p := lease(t, db, "key-value")
 	s, err := OpenKeyValue(p, discardLog{}, serde.String)
 	require.NoError(t, err)
-	put := kindsOfStores[0].put
+	put := storeKinds[0].put
 	get := func(key string) bool {
 		r, err := s.Get([]byte(key))
 		require.NoError(t, err)
@@ -29,14 +28,14 @@ func TestReadsSeeWhatWasWritten(t *testing.T) {
 	_, err = put(s, "b", "1")
 	require.NoError(t, err)
 	commit(t, s, 2)
-	require.Nil(t, p.reader, "a commit lets go")
+	require.Nil(t, p.reader, "a commit closes the iterator")
 	require.False(t, get("c"))
 	require.NotNil(t, p.reader)
 	_, err = s.WriteBehind(2, math.MaxInt)
 	require.NoError(t, err)
 	evict(t, s)
 	require.True(t, get("a"))
-	require.True(t, get("b"), "it was written after the iterator was made")
+	require.True(t, get("b"), "b was written after the iterator was opened")
 	require.False(t, get(""))
 
 	require.NotNil(t, p.reader)
@@ -50,5 +49,5 @@ func TestReadsSeeWhatWasWritten(t *testing.T) {
 	s, err = OpenKeyValue(p, discardLog{}, serde.String)
 	require.NoError(t, err)
 	require.True(t, get("a"))
-	require.NoError(t, db.Close(), "which also lets go")
+	require.NoError(t, db.Close(), "Close also closes the iterator")
 }

@@ -3,19 +3,22 @@ package state
 import (
 	"errors"
 	"fmt"
+
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 // A Change is one record of a changelog. A nil Value deletes the key.
+//
+// Used by the engine; applications do not need it.
 type Change struct {
 	Key   string
 	Value []byte
 }
 
-// Restore writes changes of the changelog, in its order, into the partition,
-// with the position after the last of them. Changes that were written before
-// may be written again: the end result is the same. Hints to rows whose
-// deadline changed are left behind, and found to be stale later. sessions says
-// that the rows are a session store's.
+// Restore applies changelog records in order and saves pos, the position after the last one. Replaying records is
+// idempotent. Outdated time index entries are left in place and removed later. sessions must be true for a session
+// store.
 func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error {
 	b := p.newBatch()
 	for _, c := range changes {
@@ -25,12 +28,12 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 			}
 			continue
 		}
-		hint, ok, err := p.hint(sessions, c.Key, c.Value)
+		entry, ok, err := p.indexKeyOf(sessions, c.Key, c.Value)
 		if err != nil {
 			return p.fail(fmt.Sprintf("restore key %q", c.Key), b.discard(err))
 		}
 		if ok {
-			if err := b.set(indexKind, hint, nil); err != nil {
+			if err := b.set(indexKind, entry, nil); err != nil {
 				return b.discard(err)
 			}
 		}
@@ -41,40 +44,40 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 	return b.commit(&pos)
 }
 
-// hint is the key of the hint that leads to a row, if there is to be one.
-func (p *Partition) hint(sessions bool, key string, row []byte) (hint string, ok bool, err error) {
+// indexKeyOf returns the time index key of an encoded row, or false if it needs none.
+func (p *Partition) indexKeyOf(sessions bool, key string, row []byte) (entry string, ok bool, err error) {
 	if sessions {
-		last, err := rowLast(key, row)
+		last, err := sessionEnd(key, row)
 		return orderKey(last, key), true, err
 	}
 	if p.desc.Kind == JoinKind {
 		side, _, err := splitBuffered(key)
-		return sideHint(side, fromSortable(key[max(0, len(key)-12):]), key), err == nil, err
+		return sideIndexKey(side, keys.DecodeTime(key[max(0, len(key)-12):]), key), err == nil, err
 	}
 	if p.desc.Kind == SlidingKind {
-		n := timeAt(key)
+		n := timeOffset(key)
 		if n == len(key) {
-			return "", false, fmt.Errorf("row key %q names no time", key)
+			return "", false, fmt.Errorf("malformed sliding window row key %q", key)
 		}
-		return orderKey(fromSortable(key[n:]), key), true, nil
+		return orderKey(keys.DecodeTime(key[n:]), key), true, nil
 	}
 	at, ok, err := p.desc.deadline(key, row)
 	if !ok || err != nil {
 		return "", false, err
 	}
-	return hintKey(at, key), true, nil
+	return indexKey(at, key), true, nil
 }
 
-// rowLast reads when a session ended from its row's key and bytes.
-func rowLast(key string, row []byte) (int64, error) {
+// sessionEnd returns the timestamp of the last record of an encoded session.
+func sessionEnd(key string, row []byte) (int64, error) {
 	if _, err := splitSession(key); err != nil {
 		return 0, err
 	}
-	d := decoder{b: row}
-	if flags := d.begin(); flags&hasLast == 0 {
-		return 0, errors.Join(d.err, errors.New("row is not a session's"))
+	d := rowcodec.Decoder{Rest: row}
+	if flags := d.Begin(); flags&rowcodec.HasLast == 0 {
+		return 0, errors.Join(d.Err, errors.New("row is not a session row"))
 	}
-	d.varint() // the time
-	last := fromSortable(key[len(key)-8:]) + d.varint()
-	return last, d.err
+	d.Varint() // skip the timestamp
+	last := keys.DecodeTime(key[len(key)-8:]) + d.Varint()
+	return last, d.Err
 }

@@ -6,36 +6,39 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/state/internal/packed"
 )
 
-// A spill is a file for pages of packed rows that there is no memory for. Pebble holds those rows too, but to find one there, it
-// looks into many tables and decompresses a block. Nothing depends on the file: what cannot be written to it or read from it is
-// Pebble's alone, and when the partition is released it is deleted.
+// A spillFile implements packed.SpillFile. Pebble holds the same rows, but a lookup there probes many sstables and
+// decompresses a block. The file is only a cache: after an error, reads fall back to Pebble. It is deleted when the
+// partition is released.
 //
-// A nil one takes nothing.
-type spill struct {
-	part   *Partition
-	file   vfs.File // nil if there is none yet
-	path   string
-	stride int64 // bytes of a page
-	pages  int64 // that the file has room for
-	vacant []int64
-	failed bool
-	page   []byte // scratch
-	one    []byte // scratch
+// The store's goroutine uses it, and holds the partition's read lock during I/O.
+type spillFile struct {
+	part    *Partition
+	file    vfs.File // nil until the first write
+	path    string
+	stride  int64 // bytes per page, including checksums
+	pages   int64 // number of pages allocated in the file
+	vacant  []int64
+	failed  bool
+	pageBuf []byte // scratch
+	slotBuf []byte // scratch
 }
 
-// sumBytes is what follows each slot in the file: a checksum.
-const sumBytes = 4
+// checksumBytes is the size of the checksum that follows each slot in the file.
+const checksumBytes = 4
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// spillShare is how large all files may become, in times of what Pebble may have of the memory; twice as large where the disk has
-// room for four times as much besides.
-const spillShare = 8
+// spillFactor limits the total size of spill files, as a multiple of Pebble's memory limit. The limit doubles while the
+// disk has four times that much space free.
+const spillFactor = 8
 
-// maySpill takes so much of the disk for a file, if it may, which somebody must then give back.
-func (d *DB) maySpill(n int64) bool {
+// reserveSpill reserves n bytes of the spill quota and reports whether it could. The caller must eventually subtract
+// them from d.spilled.
+func (d *DB) reserveSpill(n int64) bool {
 	switch total := d.spilled.Add(n); {
 	case total <= d.spillLimit:
 		return true
@@ -48,19 +51,20 @@ func (d *DB) maySpill(n int64) bool {
 	return false
 }
 
-// newSpill returns a file of pages of a size, in the place of one that the partition had.
-func (p *Partition) newSpill(pageSize int) *spill {
+// newSpill replaces the partition's spill file with an empty one.
+func (p *Partition) newSpill(pageSize int) *spillFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.spill.remove()
-	p.spill = &spill{part: p, stride: int64(pageSize + pageSize/slotSizes[0]*sumBytes)}
+	p.spill = &spillFile{part: p, stride: int64(pageSize + pageSize/packed.MinSlotSize*checksumBytes)}
 	return p.spill
 }
 
-func (f *spill) usable() bool { return f != nil && !f.failed }
+// Usable implements packed.SpillFile.
+func (f *spillFile) Usable() bool { return !f.failed }
 
-// open makes the file, unless it is there, and reports whether it is. The partition's mutex is held.
-func (f *spill) open() bool {
+// open creates the file if necessary and reports whether it is open. The caller holds the partition's mutex.
+func (f *spillFile) open() bool {
 	if f.file != nil || f.failed || !f.part.held {
 		return f.file != nil
 	}
@@ -69,23 +73,23 @@ func (f *spill) open() bool {
 		f.path = path
 		f.file, err = f.part.db.fs.OpenReadWrite(path, "spill")
 	}
-	f.note(err)
+	f.disableOnError(err)
 	return err == nil
 }
 
-// note lets a file that fails be used no more.
-func (f *spill) note(err error) {
+// disableOnError logs the first error and disables further writes.
+func (f *spillFile) disableOnError(err error) {
 	if err == nil || f.failed {
 		return
 	}
 	f.failed = true
-	f.part.db.log.Warn("rows for which there is no memory are read from Pebble, which takes longer: the file for them failed",
+	f.part.db.log.Warn("spill file failed; rows that do not fit in memory will be read from Pebble, which is slower",
 		"store", f.part.name, "partition", f.part.number, "path", f.path, "error", err)
 }
 
-// put writes a page, and returns its place.
-func (f *spill) put(mem []byte, slot int) (at int64, ok bool) {
-	if !f.usable() || f.part.db.health.why() != nil { // after a failure nothing is written any more
+// WritePage implements packed.SpillFile.
+func (f *spillFile) WritePage(mem []byte, slot int) (at int64, ok bool) {
+	if !f.Usable() || f.part.db.health.firstFailure() != nil { // a failed database must not write to disk
 		return 0, false
 	}
 	f.part.mu.RLock()
@@ -95,78 +99,78 @@ func (f *spill) put(mem []byte, slot int) (at int64, ok bool) {
 	}
 	if v := len(f.vacant); v > 0 {
 		at, f.vacant = f.vacant[v-1], f.vacant[:v-1]
-	} else if f.part.db.maySpill(f.stride) {
+	} else if f.part.db.reserveSpill(f.stride) {
 		at = f.pages
 		f.pages++
 	} else {
 		return 0, false
 	}
-	f.page = f.page[:0]
+	f.pageBuf = f.pageBuf[:0]
 	for ; len(mem) >= slot; mem = mem[slot:] {
-		f.page = append(f.page, mem[:slot]...)
-		f.page = binary.LittleEndian.AppendUint32(f.page, crc32.Checksum(mem[:slot], castagnoli))
+		f.pageBuf = append(f.pageBuf, mem[:slot]...)
+		f.pageBuf = binary.LittleEndian.AppendUint32(f.pageBuf, crc32.Checksum(mem[:slot], castagnoli))
 	}
-	if _, err := f.file.WriteAt(f.page, at*f.stride); err != nil {
-		f.note(err)
+	if _, err := f.file.WriteAt(f.pageBuf, at*f.stride); err != nil {
+		f.disableOnError(err)
 		f.vacant = append(f.vacant, at)
 		return 0, false
 	}
 	return at, true
 }
 
-// free gives back the place of a page.
-func (f *spill) free(at int64) { f.vacant = append(f.vacant, at) }
+// FreePage implements packed.SpillFile.
+func (f *spillFile) FreePage(at int64) { f.vacant = append(f.vacant, at) }
 
-// slot reads a slot of a page; it returns nil if it cannot. The result is good until the next call.
-func (f *spill) slot(at int64, place, size int) []byte {
-	f.one = slices.Grow(f.one[:0], size+sumBytes)[:size+sumBytes]
-	if !f.read(f.one, at*f.stride+int64(place*len(f.one))) {
+// ReadSlot implements packed.SpillFile.
+func (f *spillFile) ReadSlot(at int64, index, size int) []byte {
+	f.slotBuf = slices.Grow(f.slotBuf[:0], size+checksumBytes)[:size+checksumBytes]
+	if !f.read(f.slotBuf, at*f.stride+int64(index*len(f.slotBuf))) {
 		return nil
 	}
-	return f.sound(f.one)
+	return f.verify(f.slotBuf)
 }
 
-// each calls fn with the first n slots of a page, those that are taken, as far as they can be read.
-func (f *spill) each(at int64, n, size int, fn func(place int, b []byte)) {
-	size += sumBytes
-	f.page = slices.Grow(f.page[:0], n*size)[:n*size]
-	if !f.read(f.page, at*f.stride) {
+// ReadPage implements packed.SpillFile.
+func (f *spillFile) ReadPage(at int64, n, size int, fn func(index int, b []byte)) {
+	size += checksumBytes
+	f.pageBuf = slices.Grow(f.pageBuf[:0], n*size)[:n*size]
+	if !f.read(f.pageBuf, at*f.stride) {
 		return
 	}
-	for place := range n {
-		if b := f.sound(f.page[place*size : (place+1)*size]); b != nil && b[0] != 0 {
-			fn(place, b)
+	for index := range n {
+		if b := f.verify(f.pageBuf[index*size : (index+1)*size]); b != nil {
+			fn(index, b)
 		}
 	}
 }
 
-func (f *spill) read(b []byte, at int64) bool {
+func (f *spillFile) read(b []byte, at int64) bool {
 	f.part.mu.RLock()
 	defer f.part.mu.RUnlock()
 	if !f.open() {
 		return false
 	}
 	_, err := f.file.ReadAt(b, at)
-	f.note(err)
+	f.disableOnError(err)
 	return err == nil
 }
 
-// sound returns a slot without its checksum, nil if that is wrong.
-func (f *spill) sound(b []byte) []byte {
-	slot := b[:len(b)-sumBytes]
+// verify returns a slot without its checksum, or nil if the checksum does not match.
+func (f *spillFile) verify(b []byte) []byte {
+	slot := b[:len(b)-checksumBytes]
 	if crc32.Checksum(slot, castagnoli) != binary.LittleEndian.Uint32(b[len(slot):]) {
 		return nil
 	}
 	return slot
 }
 
-// remove deletes the file. The partition's mutex is held.
-func (f *spill) remove() {
+// remove deletes the file. The caller holds the partition's mutex.
+func (f *spillFile) remove() {
 	if f == nil || f.file == nil {
 		return
 	}
 	_ = f.file.Close()
-	_ = f.part.db.fs.Remove(f.path) // or the next start does
+	_ = f.part.db.fs.Remove(f.path) // on error, the next startup removes it
 	f.part.db.spilled.Add(-f.pages * f.stride)
 	f.file, f.failed = nil, true
 }

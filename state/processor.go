@@ -10,152 +10,155 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Processing is the kind of a Pieces store.
+// Processing is the Descriptor.Kind of a processor's store; see Pieces.
 const Processing = "processor"
 
-// A Piece describes a piece of a processor's state.
+// A Piece describes one state variable of a processor.
+//
+// Used by the engine; applications do not need it.
 type Piece struct {
 	Kind     string // value, list, map, series, timer or wall-timer; task-map, schedule or wall-schedule
-	Encoding string // of its values; of maps, also of its keys
-	TTL      int64  // ms; 0 for ever. It may change.
-	Gone     bool   // it was declared once, but was not the last time
+	Encoding string // encoding of the values and, for maps, of the keys
+	TTL      int64  // in ms; 0 is unlimited; may change between runs
+	Gone     bool   // declared in an earlier run, but not in the latest one
 }
 
-// A Declared is a piece of a processor's state as the processor uses it: a
-// *Value, *List, *Map or *Timer.
+// A Declared is a state variable of a processor: a *Value, *List, *Map, *Series or *Timer.
+//
+// Used by the engine; applications do not need it.
 type Declared interface {
-	base() *piece
-	// decode decodes the value of a row whose key ends with rest.
-	decode(rest string, raw []byte) (cell, error)
+	base() *variable
+	// decode decodes the value of the row with the given key suffix.
+	decode(suffix string, raw []byte) (cell, error)
 }
 
-// A piece is what all of them have in common.
-type piece struct {
+// A variable holds the fields common to all state variables.
+type variable struct {
 	Piece
-	name  string
-	ttl   int64   // ms
-	task  bool    // it is the task's, and not each key's
-	store *Pieces // nil until it is opened
+	name       string
+	ttl        int64   // ms
+	taskScoped bool    // shared by all keys of the task
+	store      *Pieces // nil until the store is opened
 }
 
-func newPiece(name, kind, encoding string, opts []Option) piece {
+func newVariable(name, kind, encoding string, opts []Option) variable {
 	ttl := SettingsOf(opts).TTL.Milliseconds()
-	return piece{Piece: Piece{Kind: kind, Encoding: encoding, TTL: ttl}, name: name, ttl: ttl}
+	return variable{Piece: Piece{Kind: kind, Encoding: encoding, TTL: ttl}, name: name, ttl: ttl}
 }
 
-func (p *piece) base() *piece { return p }
+func (p *variable) base() *variable { return p }
 
-// Name returns the piece's name and description.
+// Name returns the name and description of a state variable.
 func Name(d Declared) (string, Piece) { return d.base().name, d.base().Piece }
 
-// OfTask reports whether a piece is the task's, and not each key's.
-func OfTask(d Declared) bool { return d.base().task }
+// OfTask reports whether a state variable is shared by the whole task instead of being scoped to a key.
+func OfTask(d Declared) bool { return d.base().taskScoped }
 
-// A cell is the value of a row. Cells are not changed, but replaced: a call that
-// fails puts the old ones back.
+// A cell is the value of a row. Cells are replaced instead of modified, so that a failed call can be rolled back.
 type cell interface {
 	encode(dst []byte) ([]byte, error)
-	// deadline is when a row is due that was written at that time, ms.
+	// deadline returns the deadline of a row written at the given event time, in ms.
 	deadline(written int64) (Deadline, bool)
-	// shown is what audits and tests see.
-	shown() any
+	// inspect returns the value for tests and consistency checks.
+	inspect() any
 }
 
-// cells encodes cells. What it decodes is not typed yet.
-type cells struct{}
+// cellSerde encodes cells. It decodes to a rawCell, because the type depends on the row key.
+type cellSerde struct{}
 
-func (cells) Append(dst []byte, c cell) ([]byte, error) { return c.encode(dst) }
-func (cells) Decode(src []byte) (cell, error)           { return raw(src), nil }
+func (cellSerde) Append(dst []byte, c cell) ([]byte, error) { return c.encode(dst) }
+func (cellSerde) Decode(src []byte) (cell, error)           { return rawCell(src), nil }
 
-// raw is a cell of a piece that is not declared any more.
-type raw string
+// A rawCell is a value that is not decoded yet, or whose variable is no longer declared.
+type rawCell string
 
-func (r raw) encode(dst []byte) ([]byte, error) { return append(dst, r...), nil }
-func (r raw) shown() any                        { return []byte(r) }
-func (raw) deadline(int64) (Deadline, bool)     { return Deadline{}, false }
+func (r rawCell) encode(dst []byte) ([]byte, error) { return append(dst, r...), nil }
+func (r rawCell) inspect() any                      { return []byte(r) }
+func (rawCell) deadline(int64) (Deadline, bool)     { return Deadline{}, false }
 
-// Pieces is a store of all the state that a processor has declared, in rows laid
-// out name ‖ 0 ‖ uvarint(len(key)) ‖ key ‖ rest, where rest tells the entries of
-// a list or map apart.
+// Pieces is the state store that holds all state variables of a processor. Row keys are name ‖ 0 ‖
+// uvarint(len(key)) ‖ key ‖ suffix, where the suffix identifies a list element or map entry.
+//
+// Used by the engine; applications do not need it.
 type Pieces struct {
 	*KeyValue[cell]
 	declared map[string]Declared
-	groups   map[string]*sorted[cell] // cached rows of lists and maps, by what their keys begin with
+	groups   map[string]*sortedRows[cell] // cached rows of lists and maps, by row key prefix
 
 	callHeaders *[]kgo.RecordHeader // see UseHeaders
-	deferred    int                 // timers that the end of a bounded run has left for a later one
+	deferred    int                 // number of timers that a bounded run left for the next run
 
-	// Of the present call.
+	// State of the current processor call.
 	active    bool
-	ringing   *Timer // that it is a call of; nil if of none
-	rungAt    int64  // ms
-	wall      int64  // the engine's clock, ms
-	ending    bool   // time is at its end
-	refused   error  // what it did that cannot be
+	firing    *Timer // the timer whose callback is running, or nil
+	firedAt   int64  // ms
+	wall      int64  // wall-clock time, ms
+	ending    bool   // a bounded run has reached the end of its input
+	rejected  error  // first invalid state operation of the call
 	key       []byte // uvarint(len(key)) ‖ key
-	keyless   bool   // there is none
+	keyless   bool   // the call has no key
 	time      int64  // event time, ms
-	now       int64  // the watermark by which rows have expired
-	journal   []change
-	scans     []*scan // loops that are under way
+	now       int64  // watermark for TTL checks
+	journal   []undoEntry
+	scans     []*scan // iterations in progress
 	journaled bool
 	err       error
 	rowKeys   []byte // scratch
 }
 
-// A change is what a row was before the present call changed it.
-type change struct {
+// An undoEntry is the state of a row before the current call changed it.
+type undoEntry struct {
 	row     *Row[cell]
 	value   cell
 	time    int64
 	existed bool
 }
 
-// OpenPieces opens the store on a partition whose rows are restored.
+// OpenPieces opens a processor's store on a restored partition and binds the declared state variables to it.
 func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, error) {
-	kv, err := OpenKeyValue[cell](p, log, cells{})
+	kv, err := OpenKeyValue[cell](p, log, cellSerde{})
 	if err != nil {
 		return nil, err
 	}
-	p.view.shows(RowsByPiece(p.desc.Pieces), func() Progress { return Progress{} })
-	s := &Pieces{KeyValue: kv, declared: map[string]Declared{}, groups: map[string]*sorted[cell]{}}
+	p.view.enable(RowsByPiece(p.desc.Pieces), func() Progress { return Progress{} })
+	s := &Pieces{KeyValue: kv, declared: map[string]Declared{}, groups: map[string]*sortedRows[cell]{}}
 	for _, d := range declared {
 		d.base().store = s
 		s.declared[d.base().name] = d
 	}
-	kv.loaded, kv.entered, kv.left = s.loaded, s.entered, s.left
-	return s, kv.schedule(func(r *Row[cell]) (Deadline, bool) { return r.Value.deadline(r.Time) })
+	kv.onLoad, kv.onCache, kv.onUncache = s.decodeLoaded, s.addToGroup, s.removeFromGroup
+	return s, kv.enableDeadlines(func(r *Row[cell]) (Deadline, bool) { return r.Value.deadline(r.Time) })
 }
 
-// Join lets another value of a piece that is declared be used as well.
+// Join binds an additional handle of an already declared state variable to the store.
 func (s *Pieces) Join(d Declared) { d.base().store = s }
 
-// Begin lets pieces be used for a key, at an event time, with the watermark by
-// which rows have expired. revocable says that Revoke may follow. Without a key, which
-// is nil then, only the task's own pieces can be used.
+// Begin starts a processor call for the given key and event time. now is the watermark for TTL checks, and revocable
+// enables rollback with Revoke. If key is nil, only task-scoped state variables may be used.
 func (s *Pieces) Begin(key []byte, time, now int64, revocable bool) {
-	s.ringing, s.refused, s.scans = nil, nil, s.scans[:0]
+	s.firing, s.rejected, s.scans = nil, nil, s.scans[:0]
 	s.key = append(binary.AppendUvarint(s.key[:0], uint64(len(key))), key...)
 	s.time, s.now, s.active, s.journaled, s.keyless = time, now, true, revocable, key == nil
 }
 
-// Clock tells what time the engine's clock shows, ms.
+// Clock sets the current wall-clock time, in Unix milliseconds.
 func (s *Pieces) Clock(now int64) { s.wall = now }
 
-// Broken is why some piece could not be read: what the present call did is worth
-// nothing then. It is an Error.
+// Broken returns the *Error of a failed state read, or nil. After such an error, the results of the current call must
+// be discarded.
 func (s *Pieces) Broken() error { return s.err }
 
-// Refused is what the present call tried to do that cannot be, nil if nothing.
-func (s *Pieces) Refused() error { return s.refused }
+// Refused returns the error of the first invalid state operation in the current call, such as a map key that cannot be
+// encoded, or nil.
+func (s *Pieces) Refused() error { return s.rejected }
 
-func (s *Pieces) refuse(err error) {
-	if s.refused == nil {
-		s.refused = err
+func (s *Pieces) reject(err error) {
+	if s.rejected == nil {
+		s.rejected = err
 	}
 }
 
-// Revoke puts everything back as it was at Begin.
+// Revoke rolls back all state changes since Begin.
 func (s *Pieces) Revoke() {
 	for _, c := range slices.Backward(s.journal) {
 		if !c.existed {
@@ -165,18 +168,17 @@ func (s *Pieces) Revoke() {
 		c.row.Value, c.row.Time, c.row.Deleted = c.value, c.time, false
 		s.Touch(c.row)
 	}
-	s.journal, s.refused = s.journal[:0], nil
+	s.journal, s.rejected = s.journal[:0], nil
 }
 
-// End ends the use of pieces, and returns the error that kept some from being
-// read.
+// End finishes the processor call started by Begin, and returns the first state read error, if any.
 func (s *Pieces) End() error {
 	clear(s.journal)
 	s.journal, s.active = s.journal[:0], false
 	return s.err
 }
 
-// fail notes an error, which ends the task.
+// fail records an error that stops the task.
 func (s *Pieces) fail(err error) {
 	if s.err != nil {
 		return
@@ -188,30 +190,29 @@ func (s *Pieces) fail(err error) {
 	s.err = err
 }
 
-// rowKey is the key of a row of a piece for the present key, good until the next
-// call.
-func (p *piece) rowKey(rest string) []byte {
+// rowKey returns the variable's row key for the current key and a suffix. The result is valid until the next call.
+func (p *variable) rowKey(suffix string) []byte {
 	if p.store == nil || !p.store.active {
-		panic(fmt.Sprintf("state %s is used outside of Process and of timers, or after its task has ended", p.name))
+		panic(fmt.Sprintf("state %s is used outside of Process or a timer callback, or after its task has closed", p.name))
 	}
 	s, key := p.store, p.store.key
-	if p.task {
+	if p.taskScoped {
 		key = noKey
 	} else if s.keyless {
-		panic(fmt.Sprintf("state %s is kept for each key, and there is none here: neither schedules nor records without a key have one; "+
-			"what they are to use, declare as a TaskMap", p.name))
+		panic(fmt.Sprintf("state %s is scoped to a key, but schedules and keyless records have no key; declare it as a TaskMap "+
+			"to use it there", p.name))
 	}
 	s.rowKeys = append(append(append(s.rowKeys[:0], p.name...), 0), key...)
-	s.rowKeys = append(s.rowKeys, rest...)
+	s.rowKeys = append(s.rowKeys, suffix...)
 	return s.rowKeys
 }
 
-// noKey is in the row keys of the task's own pieces: the length of a key.
+// noKey is the zero key length that task-scoped variables have in their row keys.
 var noKey = []byte{0}
 
-// get returns a row of the piece that has not expired, nil if there is none.
-func (p *piece) get(rest string) *Row[cell] {
-	key := p.rowKey(rest)
+// get returns a row of the variable, or nil if it is missing or expired.
+func (p *variable) get(suffix string) *Row[cell] {
+	key := p.rowKey(suffix)
 	r, err := p.store.Get(key)
 	if err != nil {
 		p.store.fail(err)
@@ -223,64 +224,66 @@ func (p *piece) get(rest string) *Row[cell] {
 	return r
 }
 
-func (p *piece) expired(r *Row[cell]) bool { return p.ttl > 0 && later(r.Time, p.ttl) <= p.store.now }
+func (p *variable) expired(r *Row[cell]) bool {
+	return p.ttl > 0 && saturatingAdd(r.Time, p.ttl) <= p.store.now
+}
 
 // put replaces a row's value.
-func (p *piece) put(rest string, c cell) {
-	p.change(rest, func(r *Row[cell], existed bool) {
+func (p *variable) put(suffix string, c cell) {
+	p.update(suffix, func(r *Row[cell], existed bool) {
 		if r.Value = c; !existed || p.expired(r) || r.Time < p.store.time {
 			r.Time = p.store.time
 		}
 	})
 }
 
-// change changes a row, or makes one.
-func (p *piece) change(rest string, f func(r *Row[cell], existed bool)) {
-	key, s := p.rowKey(rest), p.store
+// update applies f to a row, creating the row if necessary.
+func (p *variable) update(suffix string, f func(r *Row[cell], existed bool)) {
+	key, s := p.rowKey(suffix), p.store
 	r, existed, err := s.Upsert(key)
 	if err != nil {
 		s.fail(err)
 		return
 	}
-	s.changing(r, existed)
+	s.beforeChange(r, existed)
 	f(r, existed)
 	s.Touch(r)
 }
 
 // remove deletes a row.
-func (p *piece) remove(rest string) {
-	key := p.rowKey(rest)
+func (p *variable) remove(suffix string) {
+	key := p.rowKey(suffix)
 	r, err := p.store.Get(key)
 	if err != nil {
 		p.store.fail(err)
 	}
 	if r != nil {
-		p.store.changing(r, true)
+		p.store.beforeChange(r, true)
 		p.store.Remove(r)
 	}
 }
 
-func (s *Pieces) note(r *Row[cell], existed bool) {
+func (s *Pieces) logUndo(r *Row[cell], existed bool) {
 	if s.journaled {
-		s.journal = append(s.journal, change{r, r.Value, r.Time, existed})
+		s.journal = append(s.journal, undoEntry{r, r.Value, r.Time, existed})
 	}
 }
 
-// splitPiece takes a row key apart: what the rows of one key and piece begin with,
-// and the rest.
-func splitPiece(rowKey string) (name, prefix, rest string, err error) {
+// splitVariableKey parses a row key. prefix is the part shared by all rows of one variable and record key.
+func splitVariableKey(rowKey string) (name, prefix, suffix string, err error) {
 	name, after, ok := strings.Cut(rowKey, "\x00")
 	size, n := binary.Uvarint([]byte(after[:min(len(after), binary.MaxVarintLen64)]))
 	if !ok || n <= 0 || size > uint64(len(after)-n) {
-		return "", "", "", fmt.Errorf("row key %q names no piece of state", rowKey)
+		return "", "", "", fmt.Errorf("malformed processor state row key %q", rowKey)
 	}
 	begin := len(name) + 1 + n + int(size)
 	return name, rowKey[:begin], rowKey[begin:], nil
 }
 
-// PieceKey returns the encoded key that a row belongs to.
+// PieceKey extracts the encoded record key from a row key of a processor's store. It returns "" if the row key is
+// malformed.
 func PieceKey(rowKey string) string {
-	_, prefix, _, err := splitPiece(rowKey)
+	_, prefix, _, err := splitVariableKey(rowKey)
 	if err != nil {
 		return ""
 	}
@@ -289,9 +292,9 @@ func PieceKey(rowKey string) string {
 	return after[n:]
 }
 
-// loaded gives a row that was read from Pebble its type.
-func (s *Pieces) loaded(r *Row[cell]) error {
-	name, _, rest, err := splitPiece(r.key)
+// decodeLoaded decodes a row read from Pebble with the serde of its variable.
+func (s *Pieces) decodeLoaded(r *Row[cell]) error {
+	name, _, suffix, err := splitVariableKey(r.key)
 	if err != nil {
 		return s.part.fail("read a row", err)
 	}
@@ -299,26 +302,26 @@ func (s *Pieces) loaded(r *Row[cell]) error {
 	if d == nil {
 		return nil
 	}
-	if r.Value, err = d.decode(rest, []byte(r.Value.(raw))); err != nil {
+	if r.Value, err = d.decode(suffix, []byte(r.Value.(rawCell))); err != nil {
 		return s.part.fail(fmt.Sprintf("decode the row of key %q", r.key), err)
 	}
 	return nil
 }
 
-// entered and left keep account of what is in the cache of lists and maps.
-func (s *Pieces) entered(r *Row[cell]) {
-	name, prefix, _, err := splitPiece(r.key)
-	if d := s.declared[name]; err != nil || d == nil || !isGroup(d) {
+// addToGroup adds a newly cached list or map row to s.groups.
+func (s *Pieces) addToGroup(r *Row[cell]) {
+	name, prefix, _, err := splitVariableKey(r.key)
+	if d := s.declared[name]; err != nil || d == nil || !isCollection(d) {
 		return
 	}
 	if s.groups[prefix] == nil {
-		s.groups[prefix] = &sorted[cell]{}
+		s.groups[prefix] = &sortedRows[cell]{}
 	}
 	s.groups[prefix].add(r)
 }
 
-func (s *Pieces) left(r *Row[cell]) {
-	_, prefix, _, _ := splitPiece(r.key)
+func (s *Pieces) removeFromGroup(r *Row[cell]) {
+	_, prefix, _, _ := splitVariableKey(r.key)
 	if g := s.groups[prefix]; g != nil {
 		if g.remove(r); g.isEmpty() {
 			delete(s.groups, prefix)
@@ -326,7 +329,7 @@ func (s *Pieces) left(r *Row[cell]) {
 	}
 }
 
-func isGroup(d Declared) bool {
+func isCollection(d Declared) bool {
 	switch d.base().Kind {
 	case "list", "map", "task-map", "series":
 		return true
@@ -334,51 +337,40 @@ func isGroup(d Declared) bool {
 	return false
 }
 
-// Each calls f with the encoded key and the value of every row of a piece, or of
-// all pieces if it has no name, in the order of row keys, until it returns
-// false: with each entry of a list or map, and with the time of a timer.
+// Each calls f with the encoded key and the value of every row of the named state variable, in row key order, until f
+// returns false. An empty name selects all variables. Lists and maps yield each entry, and timers yield their firing
+// time.
 func (s *Pieces) Each(piece string, f func(key string, value any) bool) error {
 	return s.Entries(piece, func(key string, _, value any) bool { return f(key, value) })
 }
 
-// Entries is Each for maps of the task too: own is the key of the entry there, else nil.
+// Entries is like Each, but also passes own: the map key for entries of task-scoped maps, and nil for per-key state.
 func (s *Pieces) Entries(piece string, f func(key string, own, value any) bool) error {
 	var bad error
 	err := s.All(func(rowKey string, r *Row[cell]) bool {
-		name, _, rest, err := splitPiece(rowKey)
+		name, _, suffix, err := splitVariableKey(rowKey)
 		d, c := s.declared[name], r.Value
-		if untyped, ok := c.(raw); ok && d != nil && err == nil {
-			c, err = d.decode(rest, []byte(untyped))
+		if untyped, ok := c.(rawCell); ok && d != nil && err == nil {
+			c, err = d.decode(suffix, []byte(untyped))
 		}
 		if err != nil {
 			bad = s.part.fail("read a row", err)
 			return false
 		}
-		isLength := d != nil && d.base().Kind == "list" && rest == ""
+		isLength := d != nil && d.base().Kind == "list" && suffix == ""
 		if isLength || piece != "" && piece != name {
 			return true
 		}
 		var own any
 		if m, ok := d.(interface {
-			entryKey(rest string) (any, error)
-		}); ok && d.base().task {
-			if own, err = m.entryKey(rest); err != nil {
+			entryKey(suffix string) (any, error)
+		}); ok && d.base().taskScoped {
+			if own, err = m.entryKey(suffix); err != nil {
 				bad = s.part.fail("read a row", err)
 				return false
 			}
 		}
-		return f(PieceKey(rowKey), own, c.shown())
+		return f(PieceKey(rowKey), own, c.inspect())
 	})
 	return errors.Join(err, bad)
-}
-
-// successor is the least string that is greater than all that begin with s.
-func successor(s string) string {
-	b := []byte(s)
-	for n := len(b); n > 0; n-- {
-		if b[n-1]++; b[n-1] != 0 {
-			return string(b[:n])
-		}
-	}
-	return ""
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/keyorder"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
 // Limits on the entries, and on the bytes of their keys, that one pass over a map sorts.
@@ -46,7 +47,7 @@ func (r MapRange[K, V]) withBound(kind boundKind, k K) MapRange[K, V] {
 		key.Encoded = string(b)
 	}
 	if _, ok := keyText(k); kind == boundPrefix && !ok {
-		r.err = fmt.Errorf("keys of type %T have no prefixes", k)
+		r.err = fmt.Errorf("keys of type %T do not support Prefix", k)
 	}
 	r.bounds = &keyBound{kind, key, r.bounds}
 	return r
@@ -54,7 +55,7 @@ func (r MapRange[K, V]) withBound(kind boundKind, k K) MapRange[K, V] {
 
 func (r MapRange[K, V]) eachDecoded(f func(encoded string, c cell) bool) {
 	t := reflect.TypeFor[K]()
-	d := decodedRange{piece: r.m, decode: r.m.entryKey, compare: keyorder.Of(t), bounds: r.bounds, backward: r.backward}
+	d := decodedRange{variable: r.m, decode: r.m.entryKey, compare: keyorder.Of(t), bounds: r.bounds, backward: r.backward}
 	if keyorder.IsFloat64(t, serde.Describe(r.m.key)) {
 		d.eachFloat(f)
 	} else {
@@ -91,7 +92,7 @@ func (b *keyBound) admits(compare keyorder.Compare, k keyorder.Key) bool {
 
 // A decodedRange is a MapRange that compares decoded keys. It has no type parameters, so it is compiled only once.
 type decodedRange struct {
-	piece    Declared
+	variable Declared
 	decode   func(encoded string) (any, error)
 	compare  keyorder.Compare
 	bounds   *keyBound
@@ -100,7 +101,7 @@ type decodedRange struct {
 
 // run calls f with the entries of a scan that are within the bounds. It reports whether the scan reached its end.
 func (d decodedRange) run(sc *scan, f func(keyorder.Key, cell) bool) bool {
-	p := d.piece.base()
+	p := d.variable.base()
 	return p.run(sc, func(encoded string, c cell) bool {
 		decoded, err := d.decode(encoded)
 		if err != nil {
@@ -120,11 +121,11 @@ func (d decodedRange) run(sc *scan, f func(keyorder.Key, cell) bool) bool {
 // snapshot registers a scan of the whole map that never advances. It records the previous value of every entry that the loop
 // changes, so its copies all see the map as it is now.
 func (d decodedRange) snapshot() (sc *scan, release func()) {
-	p := d.piece.base()
+	p := d.variable.base()
 	prefix := string(p.rowKey(""))
-	sc = &scan{piece: d.piece, prefix: prefix, lo: prefix, hi: successor(prefix), before: map[string]change{}}
+	sc = &scan{variable: d.variable, prefix: prefix, lo: prefix, hi: keys.PrefixEnd(prefix), before: map[string]undoEntry{}}
 	p.store.scans = append(p.store.scans, sc)
-	return sc, func() { p.store.ended([]*scan{sc}) }
+	return sc, func() { p.store.unregister([]*scan{sc}) }
 }
 
 // eachFloat reads only the requested range, and negative numbers against the order of their bytes.

@@ -68,8 +68,8 @@ func TestSortedMapRangeIsSnapshotAcrossPasses(t *testing.T) {
 		m.Put(k, k)
 		want = append(want, k)
 	}
-	d := decodedRange{piece: m, decode: m.entryKey, compare: keyorder.Of(reflect.TypeFor[int64]())}
-	d.eachSorted(3, m.show(func(k, v int64) bool {
+	d := decodedRange{variable: m, decode: m.entryKey, compare: keyorder.Of(reflect.TypeFor[int64]())}
+	d.eachSorted(3, m.visitor(func(k, v int64) bool {
 		got = append(got, v)
 		m.Put(k+9, 99)
 		m.Put(k+10, 99)

@@ -11,15 +11,16 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A rangeModel is a map for two keys, and what it is to hold.
+// A rangeModel pairs a Map with its expected contents for two record keys.
 type rangeModel[K any] struct {
 	store   *Pieces
 	m       *Map[K, int64]
 	compare func(a, b K) int
 	keys    *rapid.Generator[K]
-	held    [2][]pair[K] // in order
+	want    [2][]pair[K] // sorted by map key
 	commit  int64
 }
 
@@ -28,34 +29,34 @@ type pair[K any] struct {
 	v int64
 }
 
-func (r *rangeModel[K]) put(of int, k K, v int64) {
+func (r *rangeModel[K]) put(recordKey int, k K, v int64) {
 	r.m.Put(k, v)
-	at, found := slices.BinarySearchFunc(r.held[of], k, func(p pair[K], k K) int { return r.compare(p.k, k) })
-	r.held[of] = slices.Clone(r.held[of]) // a loop may go over it
+	at, found := slices.BinarySearchFunc(r.want[recordKey], k, func(p pair[K], k K) int { return r.compare(p.k, k) })
+	r.want[recordKey] = slices.Clone(r.want[recordKey]) // an iteration may be using the old slice
 	if found {
-		r.held[of][at].v = v
+		r.want[recordKey][at].v = v
 		return
 	}
-	r.held[of] = slices.Insert(r.held[of], at, pair[K]{k, v})
+	r.want[recordKey] = slices.Insert(r.want[recordKey], at, pair[K]{k, v})
 }
 
-func (r *rangeModel[K]) remove(of int, k K) {
+func (r *rangeModel[K]) remove(recordKey int, k K) {
 	r.m.Delete(k)
-	r.held[of] = slices.DeleteFunc(slices.Clone(r.held[of]), func(p pair[K]) bool { return r.compare(p.k, k) == 0 })
+	r.want[recordKey] = slices.DeleteFunc(slices.Clone(r.want[recordKey]), func(p pair[K]) bool { return r.compare(p.k, k) == 0 })
 }
 
-// change changes something, as the body of a loop may.
-func (r *rangeModel[K]) change(t *rapid.T, of int) {
+// change puts or deletes a random entry.
+func (r *rangeModel[K]) change(t *rapid.T, recordKey int) {
 	if k := r.keys.Draw(t, "key"); rapid.Bool().Draw(t, "put") {
-		r.put(of, k, rapid.Int64().Draw(t, "value"))
+		r.put(recordKey, k, rapid.Int64().Draw(t, "value"))
 	} else {
-		r.remove(of, k)
+		r.remove(recordKey, k)
 	}
 }
 
-// look compares a range, which the loop changes, with the model.
-func (r *rangeModel[K]) look(t *rapid.T, of int) {
-	have, want := r.m.Range(), r.held[of]
+// checkRange compares a random range with the model while the loop modifies the map.
+func (r *rangeModel[K]) checkRange(t *rapid.T, recordKey int) {
+	have, want := r.m.Range(), r.want[recordKey]
 	keep := func(f func(K) bool) {
 		want = slices.DeleteFunc(slices.Clone(want), func(p pair[K]) bool { return !f(p.k) })
 	}
@@ -80,42 +81,42 @@ func (r *rangeModel[K]) look(t *rapid.T, of int) {
 		have, want = have.Backward(), slices.Clone(want)
 		slices.Reverse(want)
 	}
-	r.same(t, of, want, have.All())
+	r.checkEntries(t, recordKey, want, have.All())
 }
 
-func (r *rangeModel[K]) same(t *rapid.T, of int, want []pair[K], have iter.Seq2[K, int64]) {
-	most := rapid.IntRange(1, 200).Draw(t, "most")
+func (r *rangeModel[K]) checkEntries(t *rapid.T, recordKey int, want []pair[K], have iter.Seq2[K, int64]) {
+	limit := rapid.IntRange(1, 200).Draw(t, "most")
 	var got []pair[K]
 	for k, v := range have {
-		if got = append(got, pair[K]{k, v}); len(got) == most {
+		if got = append(got, pair[K]{k, v}); len(got) == limit {
 			break
 		}
 		if rapid.IntRange(0, 4).Draw(t, "changes") == 0 {
-			r.change(t, of)
+			r.change(t, recordKey)
 		}
 	}
-	if want = want[:min(most, len(want))]; len(want)+len(got) > 0 {
+	if want = want[:min(limit, len(want))]; len(want)+len(got) > 0 {
 		require.Equal(t, want, got)
 	}
 }
 
-// call is what a call of Process does.
+// call simulates one Process call.
 func (r *rangeModel[K]) call(t *rapid.T) {
-	of := rapid.IntRange(0, 1).Draw(t, "of")
-	before := r.held
-	r.store.Begin([]byte{byte(of)}, 0, 0, true)
+	recordKey := rapid.IntRange(0, 1).Draw(t, "of")
+	before := r.want
+	r.store.Begin([]byte{byte(recordKey)}, 0, 0, true)
 	for range rapid.IntRange(1, 40).Draw(t, "changes") {
-		r.change(t, of)
+		r.change(t, recordKey)
 	}
-	r.look(t, of)
+	r.checkRange(t, recordKey)
 	if rapid.IntRange(0, 3).Draw(t, "fails") == 0 {
 		r.store.Revoke()
-		r.held = before
+		r.want = before
 	}
 	require.NoError(t, r.store.End())
 }
 
-// write commits, and lets Pebble have some rows.
+// write commits, then writes and evicts a random number of rows.
 func (r *rangeModel[K]) write(t *rapid.T) {
 	r.commit++
 	require.NoError(t, r.store.Flush(r.commit, nil))
@@ -126,7 +127,7 @@ func (r *rangeModel[K]) write(t *rapid.T) {
 	require.NoError(t, err)
 }
 
-func playRanges[K any](test *testing.T, s serde.Serde[K], keys *rapid.Generator[K], compare func(a, b K) int) {
+func checkRanges[K any](test *testing.T, s serde.Serde[K], keys *rapid.Generator[K], compare func(a, b K) int) {
 	rapid.Check(test, func(t *rapid.T) {
 		db := openDB(test, vfs.NewMem())
 		r := &rangeModel[K]{m: NewMap("m", s, serde.Int64), keys: keys, compare: compare}
@@ -147,14 +148,14 @@ func playRanges[K any](test *testing.T, s serde.Serde[K], keys *rapid.Generator[
 
 func TestRangesOfNumbers(t *testing.T) {
 	near := rapid.OneOf(rapid.Int64Range(-60, 60), rapid.Int64())
-	playRanges(t, serde.Int64, near, func(a, b int64) int { return compare(string(appendSortable(nil, a)), string(appendSortable(nil, b))) })
+	checkRanges(t, serde.Int64, near, func(a, b int64) int { return compare(keys.EncodeTime(a), keys.EncodeTime(b)) })
 }
 
 func TestRangesOfStrings(t *testing.T) {
-	playRanges(t, serde.String, rapid.StringMatching(`[a-c\x00]{0,4}`), compare)
+	checkRanges(t, serde.String, rapid.StringMatching(`[a-c\x00]{0,4}`), compare)
 }
 
-func TestPrefixes(t *testing.T) {
+func TestMapRangePrefix(t *testing.T) {
 	m, numbers := NewMap("m", serde.Bytes, serde.Int64), NewMap("n", serde.Int32, serde.Int64)
 	pairs := NewMap("f", serde.JSON[[2]int](), serde.Int64)
 	pieces := []Declared{m, numbers, pairs}
@@ -166,27 +167,27 @@ func TestPrefixes(t *testing.T) {
 	for i, k := range []string{"", "a", "ab", "a\xff", "a\xff\xff", "b", "\xff", "\xff\xffz"} {
 		m.Put([]byte(k), int64(i))
 	}
-	of := func(prefix string) []int64 {
+	recordKey := func(prefix string) []int64 {
 		var list []int64
 		for _, v := range m.Range().Prefix([]byte(prefix)).All() {
 			list = append(list, v)
 		}
 		return list
 	}
-	require.Equal(t, []int64{0, 1, 2, 3, 4, 5, 6, 7}, of(""))
-	require.Equal(t, []int64{1, 2, 3, 4}, of("a"))
-	require.Equal(t, []int64{3, 4}, of("a\xff"))
-	require.Equal(t, []int64{6, 7}, of("\xff"))
-	require.Empty(t, of("c"))
+	require.Equal(t, []int64{0, 1, 2, 3, 4, 5, 6, 7}, recordKey(""))
+	require.Equal(t, []int64{1, 2, 3, 4}, recordKey("a"))
+	require.Equal(t, []int64{3, 4}, recordKey("a\xff"))
+	require.Equal(t, []int64{6, 7}, recordKey("\xff"))
+	require.Empty(t, recordKey("c"))
 
 	pairs.Put([2]int{1, 2}, 1)
 	require.Len(t, maps.Collect(pairs.Range().Backward().All()), 1)
 	require.Empty(t, maps.Collect(pairs.Range().From([2]int{}).All()))
-	require.ErrorContains(t, s.End(), "store p, partition 0: cannot look for a range of map f: keys encoded as json are not in an order")
+	require.ErrorContains(t, s.End(), "store p, partition 0: cannot scan a range of map f: keys encoded as json are unordered")
 	s.err = nil
 	s.Begin([]byte("k"), 0, 0, false)
 	require.Empty(t, maps.Collect(numbers.Range().Prefix(0).All()))
-	require.ErrorContains(t, s.End(), "keys encoded as int32 have no prefixes")
+	require.ErrorContains(t, s.End(), "keys encoded as int32 do not support Prefix")
 	s.err = nil
 	require.Panics(t, func() {
 		for range m.Range().All() {

@@ -3,67 +3,66 @@ package state
 import (
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A scan is a loop over rows of a piece. It reads some at a time, and remembers what
-// those were that the loop changes: it sees all as they were when it began.
+// A scan iterates over the rows of a variable in batches. It saves the previous state of rows that the loop changes,
+// and so sees a snapshot.
 type scan struct {
-	piece    Declared
-	prefix   string // of all rows of the piece and key
-	lo, hi   string // row keys: what is left is in [lo, hi)
+	variable Declared
+	prefix   string // shared by all rows of the variable and record key
+	lo, hi   string // remaining row keys: [lo, hi)
 	backward bool
-	before   map[string]change
+	before   map[string]undoEntry
 }
 
-// An element is a row that a scan has found.
+// An element is a row returned by a scan.
 type element struct {
-	rest string // what its key ends with
-	cell cell
+	suffix string // row key after the scan's prefix
+	cell   cell
 }
 
-// The number of rows that a scan reads at a time grows from the first to the last of
-// these, as long as they do not hold too many bytes.
+// A scan's batch size doubles from minScanRows to maxScanRows, subject to maxScanBytes.
 const (
-	firstRows, mostRows = 16, 512
-	mostBytes           = 256 << 10
+	minScanRows, maxScanRows = 16, 512
+	maxScanBytes             = 256 << 10
 )
 
-// changing notes what a row was before the present call changes it.
-func (s *Pieces) changing(r *Row[cell], existed bool) {
-	s.note(r, existed)
+// beforeChange saves the current state of a row for rollback and for scans in progress.
+func (s *Pieces) beforeChange(r *Row[cell], existed bool) {
+	s.logUndo(r, existed)
 	for _, sc := range s.scans {
 		if _, known := sc.before[r.key]; !known && sc.lo <= r.key && r.key < sc.hi {
 			if sc.before == nil {
-				sc.before = map[string]change{}
+				sc.before = map[string]undoEntry{}
 			}
-			sc.before[r.key] = change{r, r.Value, r.Time, existed}
+			sc.before[r.key] = undoEntry{r, r.Value, r.Time, existed}
 		}
 	}
 }
 
-// A stretch is where row keys end with something from lo on and less than hi, or to
-// their end if that is empty.
-type stretch struct{ lo, hi string }
+// A suffixRange is the range [lo, hi) of row key suffixes. An empty hi is unbounded.
+type suffixRange struct{ lo, hi string }
 
-var whole = []stretch{{}}
+var fullRange = []suffixRange{{}}
 
-// each calls f with what the row keys of the piece and the present key end with, and
-// with what the rows hold, unless they have expired: one stretch after the other, each
-// in the order of row keys or backward. It sees all as it was when it was called.
-func (p *piece) each(d Declared, stretches []stretch, backward bool, f func(rest string, c cell) bool) {
+// each calls f with the suffix and value of the variable's unexpired rows for the current key. It scans the ranges in
+// the given order, each ascending or backward, from a snapshot.
+func (p *variable) each(d Declared, ranges []suffixRange, backward bool, f func(suffix string, c cell) bool) {
 	s, prefix := p.store, string(p.rowKey(""))
 	var scans []*scan
-	for _, at := range stretches {
-		sc := &scan{piece: d, prefix: prefix, lo: prefix + at.lo, hi: prefix + at.hi, backward: backward}
+	for _, at := range ranges {
+		sc := &scan{variable: d, prefix: prefix, lo: prefix + at.lo, hi: prefix + at.hi, backward: backward}
 		if at.hi == "" {
-			sc.hi = successor(prefix)
+			sc.hi = keys.PrefixEnd(prefix)
 		}
 		if sc.lo < sc.hi {
 			scans = append(scans, sc)
 		}
 	}
 	s.scans = append(s.scans, scans...)
-	defer s.ended(scans)
+	defer s.unregister(scans)
 	for _, sc := range scans {
 		if !p.run(sc, f) {
 			return
@@ -71,17 +70,17 @@ func (p *piece) each(d Declared, stretches []stretch, backward bool, f func(rest
 	}
 }
 
-// run goes through one scan, and returns false if f has.
-func (p *piece) run(sc *scan, f func(rest string, c cell) bool) bool {
-	for size := firstRows; ; size = min(2*size, mostRows) {
+// run executes one scan and reports whether it reached the end.
+func (p *variable) run(sc *scan, f func(suffix string, c cell) bool) bool {
+	for size := minScanRows; ; size = min(2*size, maxScanRows) {
 		p.rowKey("") // panics if the loop outlives the call
-		found, more, err := p.store.some(sc, size)
+		found, more, err := p.store.nextBatch(sc, size)
 		if err != nil {
 			p.store.fail(err)
 			return false
 		}
 		for _, e := range found {
-			if !f(e.rest, e.cell) {
+			if !f(e.suffix, e.cell) {
 				return false
 			}
 		}
@@ -91,31 +90,31 @@ func (p *piece) run(sc *scan, f func(rest string, c cell) bool) bool {
 	}
 }
 
-func (s *Pieces) ended(scans []*scan) {
+func (s *Pieces) unregister(scans []*scan) {
 	s.scans = slices.DeleteFunc(s.scans, func(sc *scan) bool { return slices.Contains(scans, sc) })
 }
 
-// some returns the next rows of a scan, and whether there may be more.
-func (s *Pieces) some(sc *scan, size int) (found []element, more bool, err error) {
-	p, bytes := sc.piece.base(), 0
+// nextBatch returns the next rows of a scan and whether there may be more.
+func (s *Pieces) nextBatch(sc *scan, size int) (found []element, more bool, err error) {
+	p, bytes := sc.variable.base(), 0
 	last := ""
 	err = s.walk(sc, func(r *Row[cell], encoded int) (bool, error) {
-		was := change{r, r.Value, r.Time, !r.Deleted}
+		was := undoEntry{r, r.Value, r.Time, !r.Deleted}
 		if before, changed := sc.before[r.key]; changed {
 			was = before
 		}
-		if !was.existed || p.ttl > 0 && later(was.time, p.ttl) <= s.now {
+		if !was.existed || p.ttl > 0 && saturatingAdd(was.time, p.ttl) <= s.now {
 			return true, nil
 		}
-		c, rest := was.value, r.key[len(sc.prefix):]
-		if untyped, ok := c.(raw); ok {
-			if c, err = sc.piece.decode(rest, []byte(untyped)); err != nil {
+		c, suffix := was.value, r.key[len(sc.prefix):]
+		if untyped, ok := c.(rawCell); ok {
+			if c, err = sc.variable.decode(suffix, []byte(untyped)); err != nil {
 				return false, fmt.Errorf("decode the row of key %q: %w", r.key, err)
 			}
 		}
-		found, last = append(found, element{rest, c}), r.key
+		found, last = append(found, element{suffix, c}), r.key
 		bytes += encoded
-		more = len(found) >= size || bytes >= mostBytes
+		more = len(found) >= size || bytes >= maxScanBytes
 		return !more, nil
 	})
 	if sc.backward {
@@ -126,14 +125,13 @@ func (s *Pieces) some(sc *scan, size int) (found []element, more bool, err error
 	return found, more, err
 }
 
-// walk calls f with the rows that are left for a scan, in its order, until it returns
-// false: those in the cache, also if they are deleted, and those that only Pebble has,
-// with how many bytes they take there. The latter are made for the call.
+// walk calls f for the remaining rows of a scan, in scan order, until f returns false. It merges cached rows, including
+// tombstones, with rows from Pebble. The latter are passed with their encoded size and are not added to the cache.
 func (s *Pieces) walk(sc *scan, f func(r *Row[cell], encoded int) (bool, error)) error {
 	next := s.groups[sc.prefix].within(sc.lo, sc.hi, sc.backward)
 	cached, more := next(), true
 	var err error
-	show := func() bool {
+	emit := func() bool {
 		r := cached
 		cached = next()
 		more, err = f(r, 0)
@@ -143,12 +141,12 @@ func (s *Pieces) walk(sc *scan, f func(r *Row[cell], encoded int) (bool, error))
 	if s.cold {
 		failed := s.part.walk(rowKind, sc.lo, sc.hi, sc.backward, func(k, v []byte) (bool, error) {
 			for cached != nil && cached.key != string(k) && (cached.key < string(k)) != sc.backward {
-				if !show() {
+				if !emit() {
 					return false, err
 				}
 			}
 			if cached != nil && cached.key == string(k) {
-				show()
+				emit()
 				return more, err
 			}
 			r, failed := s.load(string(k), v)
@@ -162,7 +160,7 @@ func (s *Pieces) walk(sc *scan, f func(r *Row[cell], encoded int) (bool, error))
 		}
 	}
 	for more && cached != nil {
-		show()
+		emit()
 	}
 	return err
 }

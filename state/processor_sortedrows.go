@@ -2,15 +2,14 @@ package state
 
 import "slices"
 
-// sorted keeps rows in the order of their keys. They are in blocks, so that one more
-// among many moves few.
-type sorted[V any] struct{ blocks [][]*Row[V] } // none is empty
+// sortedRows keeps rows in key order, split into blocks so that an insert moves few elements.
+type sortedRows[V any] struct{ blocks [][]*Row[V] } // no block is empty
 
-// blockSize is how many rows a block has at most.
+// blockSize is the maximum number of rows per block.
 const blockSize = 256
 
-// find returns the place of the first row whose key is not less than key.
-func (s *sorted[V]) find(key string) (block, at int) {
+// find returns the position of the first row whose key is >= key.
+func (s *sortedRows[V]) find(key string) (block, at int) {
 	block, _ = slices.BinarySearchFunc(s.blocks, key, func(b []*Row[V], key string) int { return compare(b[len(b)-1].key, key) })
 	if block < len(s.blocks) {
 		at, _ = slices.BinarySearchFunc(s.blocks[block], key, func(r *Row[V], key string) int { return compare(r.key, key) })
@@ -28,8 +27,8 @@ func compare(a, b string) int {
 	return 0
 }
 
-// add adds a row whose key is not there.
-func (s *sorted[V]) add(r *Row[V]) {
+// add inserts a row whose key is not present.
+func (s *sortedRows[V]) add(r *Row[V]) {
 	if len(s.blocks) == 0 {
 		s.blocks = [][]*Row[V]{{r}}
 		return
@@ -42,7 +41,7 @@ func (s *sorted[V]) add(r *Row[V]) {
 	b := s.blocks[block]
 	if len(b) == blockSize {
 		half := blockSize / 2
-		if at == blockSize { // keys that only grow leave full blocks behind
+		if at == blockSize { // keep blocks full when keys are ascending
 			half = blockSize - 1
 		}
 		s.blocks = slices.Insert(s.blocks, block+1, slices.Clone(b[half:]))
@@ -55,8 +54,8 @@ func (s *sorted[V]) add(r *Row[V]) {
 	s.blocks[block] = slices.Insert(s.blocks[block], at, r)
 }
 
-// remove removes a row, if it is there.
-func (s *sorted[V]) remove(r *Row[V]) {
+// remove removes a row if it is present.
+func (s *sortedRows[V]) remove(r *Row[V]) {
 	block, at := s.find(r.key)
 	if block == len(s.blocks) || s.blocks[block][at] != r {
 		return
@@ -66,11 +65,11 @@ func (s *sorted[V]) remove(r *Row[V]) {
 	}
 }
 
-func (s *sorted[V]) isEmpty() bool { return s == nil || len(s.blocks) == 0 }
+func (s *sortedRows[V]) isEmpty() bool { return s == nil || len(s.blocks) == 0 }
 
-// within returns a function that returns the rows whose keys are in [lo, hi), one
-// after the other, and then nil. The rows must not change meanwhile.
-func (s *sorted[V]) within(lo, hi string, backward bool) func() *Row[V] {
+// within returns an iterator over the rows with keys in [lo, hi), which returns nil at the end. s must not change
+// during iteration.
+func (s *sortedRows[V]) within(lo, hi string, backward bool) func() *Row[V] {
 	if s.isEmpty() {
 		return func() *Row[V] { return nil }
 	}

@@ -9,24 +9,23 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-func processor(pieces ...Declared) Descriptor {
+func processor(variables ...Declared) Descriptor {
 	d := Descriptor{Name: "p", Kind: Processing, Key: "string", Pieces: map[string]Piece{}}
-	for _, p := range pieces {
+	for _, p := range variables {
 		name, piece := Name(p)
 		d.Pieces[name] = piece
 	}
 	return d
 }
 
-// A processor may have more state tomorrow than today, or less, but none of
-// another kind.
-func TestPiecesMayBeAdded(t *testing.T) {
+// State variables can be added and removed between runs, but cannot change their kind or encoding.
+func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 	db := tempDB(t)
 	value := func(opts ...Option) Declared { return NewValue("a", serde.String, opts...) }
-	leased := func(pieces ...Declared) (*Pieces, *Partition) {
-		p, err := db.Lease(processor(pieces...), 0)
+	leased := func(variables ...Declared) (*Pieces, *Partition) {
+		p, err := db.Lease(processor(variables...), 0)
 		require.NoError(t, err)
-		s, err := OpenPieces(p, discardLog{}, pieces)
+		s, err := OpenPieces(p, discardLog{}, variables)
 		require.NoError(t, err)
 		return s, p
 	}
@@ -49,12 +48,12 @@ func TestPiecesMayBeAdded(t *testing.T) {
 	write(s, 1, func() { timer.Set(7) })
 	p.Release()
 
-	v = value().(*Value[string]) // the timer is left out for a while
+	v = value().(*Value[string]) // this run does not declare the timer
 	s, p = leased(v)
-	require.EqualValues(t, 7, s.NextEvent(), "there is a hint to what was left out")
+	require.EqualValues(t, 7, s.NextEvent(), "the undeclared timer is still indexed")
 	_, ok, _, err := s.Ring(EventTime, 10, 5)
 	require.NoError(t, err)
-	require.False(t, ok, "which does not ring")
+	require.False(t, ok, "an undeclared timer does not fire")
 	s.Begin([]byte("k"), 6, 0, false)
 	kept, ok := v.Get()
 	require.True(t, ok)
@@ -63,30 +62,29 @@ func TestPiecesMayBeAdded(t *testing.T) {
 	p.Release()
 
 	_, err = db.Lease(processor(NewList("a", serde.String)), 0)
-	require.ErrorContains(t, err, `its kind of a is "list" here and "value" there`)
+	require.ErrorContains(t, err, `kind of a is now "list" but was "value"`)
 	_, err = db.Lease(processor(NewValue("a", serde.Int64)), 0)
-	require.ErrorContains(t, err, `its encoding of a is "int64" here and "string" there`)
+	require.ErrorContains(t, err, `encoding of a is now "int64" but was "string"`)
 
-	for _, pieces := range [][]Declared{
-		{value(), NewTimer("t", EventTime)}, // what was left out has come back
-		{value(TTL(time.Second))},           // it has a time to live now
+	for _, variables := range [][]Declared{
+		{value(), NewTimer("t", EventTime)}, // the timer is declared again
+		{value(TTL(time.Second))},           // the value gains a TTL
 	} {
-		_, p := leased(pieces...)
+		_, p := leased(variables...)
 		_, ok, err = p.Position()
 		require.NoError(t, err)
-		require.False(t, ok, "rows that lack hints are restored anew")
+		require.False(t, ok, "missing index entries force a restore")
 		require.NoError(t, p.Restore(nil, Position{Offset: 1}, false))
 		p.Release()
 	}
 	_, p = leased(value(TTL(time.Hour)))
 	_, ok, err = p.Position()
 	require.NoError(t, err)
-	require.True(t, ok, "another time to live takes no restore")
+	require.True(t, ok, "a longer TTL needs no restore")
 }
 
-// What is read of a row's bytes when it is restored is what the store says of the
-// row itself.
-func TestDeadlinesAsEncoded(t *testing.T) {
+// The deadline that a restore derives from an encoded row equals the deadline of the decoded row.
+func TestEncodedDeadlinesMatchDecoded(t *testing.T) {
 	db := tempDB(t)
 	v, plain := NewValue("v", serde.String, TTL(7*time.Millisecond)), NewValue("plain", serde.String)
 	l, m := NewList("l", serde.String, TTL(9*time.Millisecond)), NewMap("m", serde.String, serde.String, TTL(3*time.Millisecond))
@@ -94,10 +92,10 @@ func TestDeadlinesAsEncoded(t *testing.T) {
 	series := NewSeries("s", serde.String, 4*time.Millisecond)
 	shared := NewTaskMap("shared", serde.String, serde.String, TTL(5*time.Millisecond))
 	event, clock := NewSchedule("event", EventTime, 7), NewSchedule("clock", WallTime, 9)
-	pieces := []Declared{v, plain, l, m, timer, wall, series, shared, event, clock}
-	p, err := db.Lease(processor(pieces...), 0)
+	variables := []Declared{v, plain, l, m, timer, wall, series, shared, event, clock}
+	p, err := db.Lease(processor(variables...), 0)
 	require.NoError(t, err)
-	s, err := OpenPieces(p, discardLog{}, pieces)
+	s, err := OpenPieces(p, discardLog{}, variables)
 	require.NoError(t, err)
 	s.Clock(1000)
 	require.NoError(t, s.Arm(12))
@@ -125,7 +123,7 @@ func TestDeadlinesAsEncoded(t *testing.T) {
 		if due {
 			require.Equal(t, want, got, key)
 		}
-		if name, _, _, _ := splitPiece(key); !OfTask(s.declared[name]) {
+		if name, _, _, _ := splitVariableKey(key); !OfTask(s.declared[name]) {
 			require.Equal(t, "key\x00with zero", PieceKey(key))
 		}
 		return true

@@ -7,40 +7,41 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// A Timer is one durable alarm per key. It is a piece of state as others are:
-// set, moved and cancelled with the transaction of the record that does so, and
-// rung once.
+// A Timer is a durable timer with one firing time per key. Like other state, it is set, moved and canceled in the
+// transaction of the current record, and it fires exactly once.
 type Timer struct {
-	piece
+	variable
 	clock Clock
-	every int64 // ms, of a schedule
+	every int64 // period of a schedule, ms; 0 for a per-key timer
 }
 
-// NewTimer declares a Timer called name, by EventTime or WallTime. Processors
-// use Operator.Timer and Operator.WallTimer.
+// NewTimer declares a Timer with the given name on the EventTime or WallTime clock. Processors should use
+// Operator.Timer or Operator.WallTimer.
 func NewTimer(name string, c Clock) *Timer {
 	kind := "timer"
 	if c == WallTime {
 		kind = "wall-timer"
 	}
-	return &Timer{piece: newPiece(name, kind, "", nil), clock: c}
+	return &Timer{variable: newVariable(name, kind, "", nil), clock: c}
 }
 
-// NewSchedule declares a Timer that is not a key's but the task's, and rings at the
-// multiples of a period. Processors use Operator.Schedule and Operator.WallSchedule.
+// NewSchedule declares a schedule (punctuator): a task-scoped Timer that fires at multiples of every, in milliseconds.
+// Processors should use Operator.Schedule or Operator.WallSchedule.
 func NewSchedule(name string, c Clock, every int64) *Timer {
 	t := NewTimer(name, c)
-	t.task, t.every = true, every
+	t.taskScoped, t.every = true, every
 	if t.Kind = "schedule"; c == WallTime {
 		t.Kind = "wall-schedule"
 	}
 	return t
 }
 
-// Arm sets the schedules that are not set yet, or to another period, from an event time
-// on. It is called with the first record of a task that has just begun.
+// Arm starts the schedules (punctuators) that are not running yet or whose period has changed. It is called with the
+// event time of the first record after a task opens.
 func (s *Pieces) Arm(time int64) error {
 	for _, d := range s.declared {
 		t, ok := d.(*Timer)
@@ -48,7 +49,7 @@ func (s *Pieces) Arm(time int64) error {
 			continue
 		}
 		s.Begin(nil, time, time, false)
-		if r := t.get(""); r == nil || r.Value.(*alarm).period != t.every {
+		if r := t.get(""); r == nil || r.Value.(*timerCell).period != t.every {
 			t.Every(t.every)
 		}
 		if err := s.End(); err != nil {
@@ -58,11 +59,10 @@ func (s *Pieces) Arm(time int64) error {
 	return nil
 }
 
-// Set sets the alarm, or moves it.
-func (t *Timer) Set(at int64) { t.set(&alarm{timer: t, at: at}) }
+// Set sets the timer to fire at the given Unix millisecond, replacing any previous setting.
+func (t *Timer) Set(at int64) { t.set(&timerCell{timer: t, at: at}) }
 
-// Every sets the alarm to ring at the next multiple of period, and again and
-// again.
+// Every sets the timer to fire at every multiple of period, in milliseconds, starting with the next one.
 func (t *Timer) Every(period int64) {
 	t.rowKey("") // panics outside of a call
 	from := t.store.time
@@ -70,25 +70,26 @@ func (t *Timer) Every(period int64) {
 		from = t.store.wall
 	}
 	if period <= 0 {
-		t.store.refuse(fmt.Errorf("timer %s: a period of %v: it must be at least a millisecond", t.name, time.Duration(period)*time.Millisecond))
+		t.store.reject(fmt.Errorf("timer %s: invalid period %v: must be at least a millisecond",
+			t.name, time.Duration(period)*time.Millisecond))
 		return
 	}
-	t.set(&alarm{timer: t, at: from - modulo(from, period) + period, period: period})
+	t.set(&timerCell{timer: t, at: from - modulo(from, period) + period, period: period})
 }
 
 func modulo(a, b int64) int64 { return ((a % b) + b) % b }
 
-// Cancel unsets the alarm.
+// Cancel cancels the timer for the current key.
 func (t *Timer) Cancel() { t.remove("") }
 
-func (t *Timer) set(a *alarm) {
+func (t *Timer) set(a *timerCell) {
 	s := t.store
-	if s != nil && s.ringing == t && a.at <= s.rungAt {
-		s.refuse(fmt.Errorf("timer %s was set, when it rang for %d ms, to ring for %d ms: it would never end", t.name, s.rungAt, a.at))
+	if s != nil && s.firing == t && a.at <= s.firedAt {
+		s.reject(fmt.Errorf("timer %s fired at %d ms and its callback set it to %d ms, which would loop forever; set a later time", t.name, s.firedAt, a.at))
 		return
 	}
-	a.ended = s != nil && s.ending
-	if s != nil && s.callHeaders != nil && len(*s.callHeaders) > 0 && !t.task {
+	a.setAtEnd = s != nil && s.ending
+	if s != nil && s.callHeaders != nil && len(*s.callHeaders) > 0 && !t.taskScoped {
 		a.headers = encodeTimerHeaders(*s.callHeaders)
 	}
 	t.put("", a)
@@ -96,60 +97,61 @@ func (t *Timer) set(a *alarm) {
 
 func (t *Timer) entryKey(string) (any, error) { return t.name, nil }
 
-// An alarm is the cell of a timer that is set.
-type alarm struct {
-	timer  *Timer
-	at     int64 // ms
-	period int64 // ms; 0 for once
-	ended  bool  // it was set by a timer that rang at the end of time
+// A timerCell is the stored value of a pending timer.
+type timerCell struct {
+	timer    *Timer
+	at       int64 // ms
+	period   int64 // ms; 0 for a one-shot timer
+	setAtEnd bool  // set by a timer callback at the end of a bounded run
 
 	headers string // see encodeTimerHeaders
 }
 
-func (a *alarm) encode(dst []byte) ([]byte, error) {
+func (a *timerCell) encode(dst []byte) ([]byte, error) {
 	dst = binary.AppendVarint(dst, a.at)
 	dst = binary.AppendUvarint(dst, uint64(a.period))
 	ended := byte(0)
-	if a.ended {
+	if a.setAtEnd {
 		ended = 1
 	}
 	return append(append(dst, ended), a.headers...), nil
 }
 
-func (a *alarm) shown() any { return time.UnixMilli(a.at).UTC() }
+func (a *timerCell) inspect() any { return time.UnixMilli(a.at).UTC() }
 
-func (a *alarm) deadline(int64) (Deadline, bool) { return Deadline{a.timer.clock, a.at}, true }
+func (a *timerCell) deadline(int64) (Deadline, bool) { return Deadline{a.timer.clock, a.at}, true }
 
 func (t *Timer) decode(_ string, raw []byte) (cell, error) {
-	d := decoder{b: raw}
-	a := &alarm{timer: t, at: d.varint(), period: int64(d.uvarint())}
-	a.ended = d.byte() == 1
-	a.headers = string(d.b)
-	return a, d.err
+	d := rowcodec.Decoder{Rest: raw}
+	a := &timerCell{timer: t, at: d.Varint(), period: int64(d.Uvarint())}
+	a.setAtEnd = d.Byte() == 1
+	a.headers = string(d.Rest)
+	return a, d.Err
 }
 
-// An Alarm is a timer that is due.
+// An Alarm describes a timer that is due to fire.
+//
+// Used by the engine; applications do not need it.
 type Alarm struct {
 	Timer *Timer
-	Key   []byte // encoded; nil of a schedule
-	At    int64  // ms: what it rings for
-	Set   int64  // ms: the event time at which it was set
+	Key   []byte // encoded key; nil for a schedule
+	At    int64  // scheduled firing time, ms
+	Set   int64  // event time at which the timer was set, ms
 	row   *Row[cell]
 
 	Headers []kgo.RecordHeader // the correlation IDs and trace context of the call that set it
 }
 
-// Ring returns the next timer that is due by a clock at that time or before, and
-// false if none is. On the way, up to limit entries are forgotten that expire
-// before it; their number is returned. At the end of time, when Ending was
-// called, nothing expires, and no timer rings that a timer has set.
+// Ring returns the next timer that is due on clock c at or before now, or false if there is none. It first deletes up
+// to limit entries whose TTL expires before that timer, and returns their count. After Ending, entries do not expire,
+// and timers newly set by timer callbacks do not fire.
 func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotten int, err error) {
 	for forgotten < limit {
 		timer, at, err := s.Due(c, now)
 		if err != nil {
 			return Alarm{}, false, forgotten, err
 		}
-		if old, err := s.expires(c, now, timer, at); err != nil {
+		if old, err := s.expiredBefore(c, now, timer, at); err != nil {
 			return Alarm{}, false, forgotten, err
 		} else if old != nil {
 			s.Remove(old)
@@ -159,19 +161,19 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 		if timer == nil {
 			break
 		}
-		set := timer.Value.(*alarm)
-		if s.ending && set.ended {
+		set := timer.Value.(*timerCell)
+		if s.ending && set.setAtEnd {
 			s.Dismiss(timer)
 			s.deferred++
 			continue
 		}
-		if last := set.last(now, s.ending); last > at { // others come before that
-			timer.Value = &alarm{timer: set.timer, at: last, period: set.period, headers: set.headers}
+		if last := set.latestDue(now, s.ending); last > at { // skip missed periods; other timers may now come first
+			timer.Value = &timerCell{timer: set.timer, at: last, period: set.period, headers: set.headers}
 			s.Touch(timer)
 			continue
 		}
 		key := []byte(PieceKey(timer.key))
-		if set.timer.task {
+		if set.timer.taskScoped {
 			key = nil
 		}
 		headers, err := decodeTimerHeaders(set.headers)
@@ -183,8 +185,8 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 	return Alarm{}, false, forgotten, nil
 }
 
-// expires returns an entry that has expired when a timer rings, if there is one.
-func (s *Pieces) expires(c Clock, now int64, timer *Row[cell], at int64) (*Row[cell], error) {
+// expiredBefore returns an entry that expires no later than the timer fires, or nil.
+func (s *Pieces) expiredBefore(c Clock, now int64, timer *Row[cell], at int64) (*Row[cell], error) {
 	if c != EventTime || s.ending {
 		return nil, nil
 	}
@@ -195,30 +197,29 @@ func (s *Pieces) expires(c Clock, now int64, timer *Row[cell], at int64) (*Row[c
 	return old, err
 }
 
-// last is the last of the times that have come at which the alarm was to ring.
-func (a *alarm) last(now int64, ending bool) int64 {
+// latestDue returns the latest scheduled firing time that is not after now.
+func (a *timerCell) latestDue(now int64, ending bool) int64 {
 	if a.period == 0 || ending {
 		return a.at
 	}
 	return a.at + (now-a.at)/a.period*a.period
 }
 
-// Take begins the call for an alarm that Ring has returned, as Begin does; ms is
-// its event time. The alarm is not set any more, or set for the next time: also if the call is
-// revoked.
+// Take is like Begin for the callback of a timer returned by Ring; ms is the event time of the call. It clears the
+// timer, or advances a periodic one. Revoke does not undo that.
 func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
-	set := a.row.Value.(*alarm)
+	set := a.row.Value.(*timerCell)
 	if set.period == 0 {
 		s.Remove(a.row)
 	} else {
-		a.row.Value = &alarm{timer: set.timer, at: a.At + set.period, period: set.period, ended: s.ending, headers: set.headers}
+		a.row.Value = &timerCell{timer: set.timer, at: a.At + set.period, period: set.period, setAtEnd: s.ending, headers: set.headers}
 		s.Touch(a.row)
 	}
 	s.Begin(a.Key, ms, now, revocable)
-	s.ringing, s.rungAt = a.Timer, a.At
+	s.firing, s.firedAt = a.Timer, a.At
 }
 
-// Ending tells that time is at its end, as when a bounded run is over.
+// Ending signals that a bounded run has reached the end of its input. See Ring for the effect on timers.
 func (s *Pieces) Ending() { s.ending = true }
 
 // PendingTimers returns what is left at the end of a bounded run: when the first wall-clock timer is due (MaxInt64 if
@@ -231,9 +232,9 @@ func (s *Pieces) PendingTimers() (nextWall int64, deferred int, err error) {
 	return at, s.deferred, err
 }
 
-// NextEvent is the watermark at which Ring has something to do; MaxInt64 for
-// never.
+// NextEvent returns the watermark at which the next event-time timer or TTL expiry may be due, or MaxInt64 if there is
+// none.
 func (s *Pieces) NextEvent() int64 { return min(s.NextDue(EventTime), s.NextDue(Expiry)) }
 
-// NextWall is the time of the engine's clock at which Ring has something to do.
+// NextWall returns the time at which the next wall-clock timer may be due, or MaxInt64 if there is none.
 func (s *Pieces) NextWall() int64 { return s.NextDue(WallTime) }

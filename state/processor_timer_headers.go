@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 // A timer stores the tracing headers of the call that set it. They follow the timer's other fields, where format 1 ignores
@@ -31,7 +33,7 @@ func encodeTimerHeaders(all []kgo.RecordHeader) string {
 	for _, i := range kept {
 		h := all[i]
 		b = append(binary.AppendUvarint(b, uint64(len(h.Key))), h.Key...)
-		b = append(binary.AppendVarint(b, int64(headerLen(h.Value))), h.Value...)
+		b = append(binary.AppendVarint(b, int64(rowcodec.HeaderLen(h.Value))), h.Value...)
 	}
 	return string(b)
 }
@@ -40,7 +42,7 @@ func decodeTimerHeaders(encoded string) ([]kgo.RecordHeader, error) {
 	if encoded == "" {
 		return nil, nil
 	}
-	d := decoder{b: []byte(encoded)}
-	headers := d.headers()
-	return headers, d.err
+	d := rowcodec.Decoder{Rest: []byte(encoded)}
+	headers := d.Headers()
+	return headers, d.Err
 }

@@ -14,7 +14,7 @@ func TestTimerHeadersGolden(t *testing.T) {
 		format1:                                  nil,
 		format1 + "\x01\x0ecorrelation-id\x04id": {{Key: "correlation-id", Value: []byte("id")}},
 	} {
-		want := &alarm{timer: timer, at: 1000, period: 60, headers: encodeTimerHeaders(headers)}
+		want := &timerCell{timer: timer, at: 1000, period: 60, headers: encodeTimerHeaders(headers)}
 		encoded, err := want.encode(nil)
 		require.NoError(t, err)
 		require.Equal(t, stored, string(encoded))

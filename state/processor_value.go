@@ -7,25 +7,23 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A Value is one value of type T for the key being processed.
+// A Value is a single value of type T scoped to the current key.
 //
-// It is read and written without errors: when it cannot be read, the task stops
-// after the present call, and nothing that the call did is committed. Get and Set
-// copy the value, so a change takes effect only through Set. It may be used in
-// Process and in timers only, by their goroutine.
+// Its methods return no errors: if a read fails, the task stops after the current call and nothing from that call is
+// committed. Get and Set copy the value, so a change takes effect only through Set. Use it only from Process and timer
+// callbacks, on their goroutine.
 type Value[T any] struct {
-	piece
+	variable
 	serde serde.Serde[T]
 	copy  *deepcopy.Func[T] // a pointer keeps the struct comparable
 }
 
-// NewValue declares a Value called name. Processors use Operator.Value, which
-// also finds the serde.
+// NewValue declares a Value with the given name. Processors should use Operator.Value, which also selects the serde.
 func NewValue[T any](name string, s serde.Serde[T], opts ...Option) *Value[T] {
-	return &Value[T]{newPiece(name, "value", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
+	return &Value[T]{newVariable(name, "value", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
 }
 
-// Get returns the value, and whether there is one.
+// Get returns the value and whether it is set.
 func (v *Value[T]) Get() (t T, ok bool) {
 	if r := v.get(""); r != nil {
 		return v.copy.Of(valueOf[T](r)), true
@@ -40,50 +38,50 @@ func (v *Value[T]) Set(t T) { Adopt(v, v.copy.Of(t)) }
 // through the pointer must be followed by Adopt, and is not rolled back if the call fails.
 func Borrow[T any](v *Value[T]) *T {
 	if r := v.get(""); r != nil {
-		return &r.Value.(*content[T]).value
+		return &r.Value.(*valueCell[T]).value
 	}
 	return nil
 }
 
 // Adopt stores t without copying it. It is for the engine's own operators.
-func Adopt[T any](v *Value[T], t T) { v.put("", &content[T]{t, v.serde, v.ttl}) }
+func Adopt[T any](v *Value[T], t T) { v.put("", &valueCell[T]{t, v.serde, v.ttl}) }
 
 // Clear removes the value.
 func (v *Value[T]) Clear() { v.remove("") }
 
 func (v *Value[T]) decode(_ string, raw []byte) (cell, error) {
-	return decodeContent(raw, v.serde, v.ttl)
+	return decodeValueCell(raw, v.serde, v.ttl)
 }
 
-// A content is the cell of a value, or of an entry of a list or map.
-type content[T any] struct {
+// A valueCell holds a Value, a list element or a map entry.
+type valueCell[T any] struct {
 	value T
 	serde serde.Serde[T]
 	ttl   int64 // ms
 }
 
-func (c *content[T]) encode(dst []byte) ([]byte, error) { return c.serde.Append(dst, c.value) }
+func (c *valueCell[T]) encode(dst []byte) ([]byte, error) { return c.serde.Append(dst, c.value) }
 
-func (c *content[T]) deadline(written int64) (Deadline, bool) {
-	return Deadline{Expiry, later(written, c.ttl)}, c.ttl > 0
+func (c *valueCell[T]) deadline(written int64) (Deadline, bool) {
+	return Deadline{Expiry, saturatingAdd(written, c.ttl)}, c.ttl > 0
 }
 
-func (c *content[T]) shown() any { return deepcopy.For[any]().Of(c.value) }
+func (c *valueCell[T]) inspect() any { return deepcopy.For[any]().Of(c.value) }
 
-func decodeContent[T any](raw []byte, s serde.Serde[T], ttl int64) (cell, error) {
-	v, err := decodeQuietly(s, raw)
-	return &content[T]{v, s, ttl}, err
+func decodeValueCell[T any](raw []byte, s serde.Serde[T], ttl int64) (cell, error) {
+	v, err := safeDecode(s, raw)
+	return &valueCell[T]{v, s, ttl}, err
 }
 
-// decodeQuietly decodes what a row holds. It is called within user functions, whose
-// panics are judged by a policy for records, and a row is none.
-func decodeQuietly[T any](s serde.Serde[T], raw []byte) (t T, err error) {
+// safeDecode decodes stored bytes and converts a serde panic into an error. It runs inside user functions, where a
+// panic would wrongly be handled by the error policy for records.
+func safeDecode[T any](s serde.Serde[T], raw []byte) (t T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("its serde panics: %v", p)
+			err = fmt.Errorf("serde panicked: %v", p)
 		}
 	}()
 	return s.Decode(raw)
 }
 
-func valueOf[T any](r *Row[cell]) T { return r.Value.(*content[T]).value }
+func valueOf[T any](r *Row[cell]) T { return r.Value.(*valueCell[T]).value }

@@ -2,5 +2,5 @@
 
 package state
 
-// underRace says that tests run under the race detector, and so slowly.
+// underRace reports whether the race detector is enabled.
 const underRace = false

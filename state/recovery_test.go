@@ -15,7 +15,7 @@ import (
 )
 
 // Deleted rows do not come back in scans.
-func TestC49_DeletedRowsStayAway(t *testing.T) {
+func TestC49_DeletedRowsDoNotReappear(t *testing.T) {
 	p := lease(t, tempDB(t), "key-value")
 	s, err := OpenKeyValue(p, discardLog{}, serde.String)
 	require.NoError(t, err)
@@ -49,9 +49,8 @@ func TestC49_DeletedRowsStayAway(t *testing.T) {
 	require.Nil(t, r)
 }
 
-// A delete is in the changelog, and what was not committed
-// is nowhere.
-func TestC51C72_ReplayGivesWhatWasCommitted(t *testing.T) {
+// Deletions reach the changelog, and aborted changes reach neither the changelog nor Pebble.
+func TestC51C72_ReplayRestoresCommittedState(t *testing.T) {
 	db := tempDB(t)
 	p := lease(t, db, "key-value")
 	log := &fakeLog{r: rand.New(rand.NewPCG(1, 1))}
@@ -94,15 +93,15 @@ func TestC51C72_ReplayGivesWhatWasCommitted(t *testing.T) {
 	require.NoError(t, p.Clear())
 	_, ok, err := p.Position()
 	require.NoError(t, err)
-	require.False(t, ok, "a cleared partition stands for nothing")
+	require.False(t, ok, "a cleared partition has no position")
 	for _, rec := range log.records {
 		require.NoError(t, p.Restore([]Change{rec.Change}, Position{Offset: rec.offset + 1}, false))
 	}
 	check(p)
 }
 
-// Case C74: windows that were restored, and that nobody touches again, still
-// have their finals, once, and leave the disk.
+// Case C74: restored windows that receive no more records still emit their final results once, and are deleted from
+// disk.
 func TestRestoredWindowsStillClose(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	log := &fakeLog{r: rand.New(rand.NewPCG(1, 1))}
@@ -153,9 +152,8 @@ func TestRestoredWindowsStillClose(t *testing.T) {
 	require.Len(t, rows, 1)
 }
 
-// A session that begins where a closed one did is not deleted with it, however
-// late that is written.
-func TestSessionsThatBeginWhereClosedOnesDid(t *testing.T) {
+// The delayed deletion of a closed session must not delete a new session with the same start.
+func TestSessionCanReuseClosedRowKey(t *testing.T) {
 	p := lease(t, tempDB(t), "session")
 	s, err := OpenSession(p, discardLog{}, serde.String, gap5Ms, start)
 	require.NoError(t, err)
@@ -180,9 +178,8 @@ func TestSessionsThatBeginWhereClosedOnesDid(t *testing.T) {
 	require.Equal(t, []string{"k=new"}, all(t, s))
 }
 
-// At the very end of time several windows close at once; an interrupted closing
-// shows each once, also after a restart.
-func TestClosingAtTheEndOfTime(t *testing.T) {
+// Several windows close at the maximum watermark. An interrupted Close visits each row once, even across restarts.
+func TestCloseResumesAtMaxWatermark(t *testing.T) {
 	db := tempDB(t)
 	p := lease(t, db, "window")
 	w := window.Hopping(20*time.Millisecond, 10*time.Millisecond).Grace(time.Hour)
@@ -219,9 +216,9 @@ func TestClosingAtTheEndOfTime(t *testing.T) {
 	require.Equal(t, []string{"17a", "17b", "7a", "7b"}, finals)
 }
 
-// A session that was merged away does not come back from Pebble while its
-// deletion waits, though all that is left of its key is written.
-func TestMergedSessionsStayAway(t *testing.T) {
+// A session removed by a merge is not reloaded from Pebble while its tombstone is unwritten, even if the key's other
+// rows are written.
+func TestMergedSessionsDoNotReappear(t *testing.T) {
 	p := lease(t, tempDB(t), "session")
 	s, err := OpenSession(p, discardLog{}, serde.String, gap5Ms, start)
 	require.NoError(t, err)

@@ -5,44 +5,42 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// ClosedAt reports whether a session that ended at last is closed here.
+// ClosedAt reports whether a session whose last record has the given timestamp is already closed in this store.
 func (s *Session[V]) ClosedAt(last int64) bool { return s.window.ClosesAt(last) <= s.closedTo }
 
-// isClosed is ClosedAt for an order key, also while a Close is under way.
+// isClosed is ClosedAt for an order key. It also accounts for an unfinished Close pass.
 func (s *Session[V]) isClosed(order string) bool {
-	return order < s.base || s.after != "" && order <= s.after
+	return order < s.closedBelow || s.lastClosed != "" && order <= s.lastClosed
 }
 
-// Deadline is a watermark before which no session closes; MaxInt64 if none is
-// open.
+// Deadline returns a lower bound for the watermark at which the next session closes, or MaxInt64 if none is open.
 func (s *Session[V]) Deadline() int64 {
 	d := int64(math.MaxInt64)
 	if len(s.due) > 0 {
 		d = s.window.ClosesAt(s.due[0].last)
 	}
-	if s.hinted {
-		d = min(d, s.window.ClosesAt(fromSortable(s.hints)))
+	if s.hasIndexed {
+		d = min(d, s.window.ClosesAt(keys.DecodeTime(s.indexFrom)))
 	}
 	return d
 }
 
-// Progress is how far closing has come.
-func (s *Session[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.after} }
+// Progress returns the point up to which sessions have been closed.
+func (s *Session[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.lastClosed} }
 
-// Close shows visit every session that closes at the watermark or before, in
-// the order of their ends and keys, and forgets it. It stops after limit
-// sessions and then returns true: Close must be called again, before any other
-// change.
+// Close removes every session that closes at or before the watermark and passes it to visit, ordered by end, then by
+// key. After limit sessions it returns true, and must be called again before any other change to the store.
 func (s *Session[V]) Close(watermark int64, limit int, visit func(*Row[V]) error) (bool, error) {
-	s.aside = s.aside[:0]
+	s.deferred = s.deferred[:0]
 	for s.isDue(watermark) {
 		if limit <= 0 {
 			return true, nil
 		}
-		if err := s.followHints(watermark, limit); err != nil {
+		if err := s.loadDue(watermark, limit); err != nil {
 			return false, err
 		}
 		n, err := s.closeCached(watermark, limit, visit)
@@ -51,33 +49,33 @@ func (s *Session[V]) Close(watermark int64, limit int, visit func(*Row[V]) error
 		}
 		limit -= n
 	}
-	if watermark == math.MaxInt64 { // the end of a bounded run: time stands where the last session closed
+	if watermark == math.MaxInt64 { // end of a bounded run: advance only to where the last session closed
 		watermark = s.closedTo
-		if s.after != "" {
-			watermark = s.window.ClosesAt(fromSortable(s.after))
+		if s.lastClosed != "" {
+			watermark = s.window.ClosesAt(keys.DecodeTime(s.lastClosed))
 		}
 	}
-	s.closedTo, s.after = max(s.closedTo, watermark), ""
-	s.base = openFrom(s.window, s.closedTo)
+	s.closedTo, s.lastClosed = max(s.closedTo, watermark), ""
+	s.closedBelow = openFrom(s.window, s.closedTo)
 	return false, nil
 }
 
 func (s *Session[V]) isDue(watermark int64) bool {
-	return (len(s.due) > 0 || s.hinted) && s.Deadline() <= watermark
+	return (len(s.due) > 0 || s.hasIndexed) && s.Deadline() <= watermark
 }
 
-// closeCached closes up to limit sessions that are in the cache. Those that
-// come after a hint must wait until that has been followed.
+// closeCached closes up to limit cached sessions. To preserve order, it stops at the first index entry that has not
+// been loaded.
 func (s *Session[V]) closeCached(watermark int64, limit int, visit func(*Row[V]) error) (n int, err error) {
 	for n < limit && len(s.due) > 0 && s.window.ClosesAt(s.due[0].last) <= watermark {
 		top := s.due[0]
 		order := orderKey(top.last, top.row.key)
-		if s.hinted && order >= s.hints {
+		if s.hasIndexed && order >= s.indexFrom {
 			break
 		}
 		heap.Pop(&s.due)
 		if !top.isLive() {
-			s.enterAgain(top.row)
+			s.reschedule(top.row)
 			continue
 		}
 		if top.row.isMarker() {
@@ -85,13 +83,13 @@ func (s *Session[V]) closeCached(watermark int64, limit int, visit func(*Row[V])
 			continue
 		}
 		n++
-		for _, m := range s.aside {
+		for _, m := range s.deferred {
 			s.forget(m)
 		}
-		s.aside = s.aside[:0]
-		s.after, s.closing = order, true
+		s.deferred = s.deferred[:0]
+		s.lastClosed, s.closing = order, true
 		s.forget(top.row)
-		s.mark(top.row)
+		s.updateMarker(top.row)
 		if err := visit(top.row); err != nil {
 			return n, err
 		}
@@ -99,8 +97,7 @@ func (s *Session[V]) closeCached(watermark int64, limit int, visit func(*Row[V])
 	return n, nil
 }
 
-// forget takes a closed session out of the cache. Its row is deleted from
-// Pebble once that is committed.
+// forget removes a closed session from the cache and schedules its deletion from Pebble for after the commit.
 func (s *Session[V]) forget(r *Row[V]) {
 	s.Writeback.forget(r)
 	g := s.keys[r.key[:len(r.key)-8]]
@@ -110,14 +107,13 @@ func (s *Session[V]) forget(r *Row[V]) {
 		i := slices.Index(g.Rows, r)
 		g.Rows = slices.Delete(g.Rows, i, i+1)
 	}
-	s.leave(g)
+	s.uncacheIfEmpty(g)
 	if r.status.has(written) {
-		s.doomed = append(s.doomed, r.key)
+		s.closedKeys = append(s.closedKeys, r.key)
 	}
 }
 
-// openFrom returns the order key that no session is below which closes after
-// the watermark.
+// openFrom returns a lower bound for the order keys of sessions that are still open at the watermark.
 func openFrom(w window.Session, watermark int64) string {
 	wait := w.ClosesAt(0) - 1 // gap and grace
 	switch {
@@ -126,62 +122,57 @@ func openFrom(w window.Session, watermark int64) string {
 	case watermark < math.MinInt64+wait:
 		return ""
 	}
-	return sortable(watermark - wait)
+	return keys.EncodeTime(watermark - wait)
 }
 
-// orderKey orders sessions by their ends, then by row key.
-func orderKey(last int64, rowKey string) string { return sortable(last) + rowKey }
-
-// A due is when a session will be due, if it does not grow.
-type due[V any] struct {
+// A sessionEntry is a heap entry. last is the end of the session when it was scheduled.
+type sessionEntry[V any] struct {
 	last int64
 	row  *Row[V]
 }
 
-// isLive tells an entry whose session is still as it says from one whose
-// session has grown or gone since.
-func (d due[V]) isLive() bool {
+// isLive reports whether the session has been neither extended nor removed since it was scheduled.
+func (d sessionEntry[V]) isLive() bool {
 	return !d.row.Deleted && !d.row.status.has(dead) && d.row.Last == d.last
 }
 
-// enter enters a session among those that will be due.
-func (s *Session[V]) enter(r *Row[V]) { heap.Push(&s.due, due[V]{r.Last, r}) }
+// schedule adds a session to the heap.
+func (s *Session[V]) schedule(r *Row[V]) { heap.Push(&s.due, sessionEntry[V]{r.Last, r}) }
 
-// enterAgain enters a session again, if it has grown since it was entered.
-func (s *Session[V]) enterAgain(r *Row[V]) {
+// reschedule handles a popped stale entry: an extended session is scheduled again, and a removed one is dropped.
+func (s *Session[V]) reschedule(r *Row[V]) {
 	if r.Deleted || r.status.has(dead) {
 		s.dead--
 		return
 	}
-	s.enter(r)
+	s.schedule(r)
 }
 
-// bury notes that an entry of the heap has become one of no session, and drops
-// such entries when half of the heap is.
-func (s *Session[V]) bury() {
+// noteStale counts a stale heap entry, and purges stale entries once they are the majority.
+func (s *Session[V]) noteStale() {
 	if s.dead++; s.dead <= 1024 || s.dead <= len(s.due)/2 {
 		return
 	}
-	s.due = slices.DeleteFunc(s.due, func(d due[V]) bool { return d.row.Deleted || d.row.status.has(dead) })
+	s.due = slices.DeleteFunc(s.due, func(d sessionEntry[V]) bool { return d.row.Deleted || d.row.status.has(dead) })
 	heap.Init(&s.due)
 	s.dead = 0
 }
 
-type dueHeap[V any] []due[V]
+type sessionHeap[V any] []sessionEntry[V]
 
-func (h dueHeap[V]) Len() int { return len(h) }
-func (h dueHeap[V]) Less(i, j int) bool {
+func (h sessionHeap[V]) Len() int { return len(h) }
+func (h sessionHeap[V]) Less(i, j int) bool {
 	if h[i].last != h[j].last {
 		return h[i].last < h[j].last
 	}
 	return h[i].row.key < h[j].row.key
 }
-func (h dueHeap[V]) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *dueHeap[V]) Push(x any)   { *h = append(*h, x.(due[V])) }
-func (h *dueHeap[V]) Pop() any {
+func (h sessionHeap[V]) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *sessionHeap[V]) Push(x any)   { *h = append(*h, x.(sessionEntry[V])) }
+func (h *sessionHeap[V]) Pop() any {
 	n := len(*h) - 1
 	x := (*h)[n]
-	(*h)[n] = due[V]{}
+	(*h)[n] = sessionEntry[V]{}
 	*h = (*h)[:n]
 	return x
 }

@@ -1,22 +1,25 @@
 package state
 
-import "math"
+import (
+	"math"
 
-// dropClosed deletes the sessions in Pebble that were closed before, and finds
-// the first hint of the others.
+	"github.com/weirstream/weir/state/internal/keys"
+)
+
+// dropClosed deletes already closed sessions from Pebble and finds the first index entry of an open one.
 func (s *Session[V]) dropClosed() error {
 	b := s.part.newBatch()
 	err := s.part.scan(indexKind, "", "", func(k, _ []byte) (bool, error) {
 		order := string(k)
 		if !s.isClosed(order) {
-			s.hinted, s.hints = true, order
+			s.hasIndexed, s.indexFrom = true, order
 			return false, nil
 		}
 		if err := b.delete(indexKind, order); err != nil {
 			return false, err
 		}
 		_, err := s.part.get(order[8:], func(v []byte) error {
-			last, err := rowLast(order[8:], v)
+			last, err := sessionEnd(order[8:], v)
 			if err == nil && s.isClosed(orderKey(last, order[8:])) {
 				err = b.delete(rowKind, order[8:])
 			}
@@ -27,30 +30,30 @@ func (s *Session[V]) dropClosed() error {
 	if err != nil {
 		return b.discard(err)
 	}
-	s.away.before = math.MinInt64
-	if s.hinted {
+	s.evicted.MatchAllBefore = math.MinInt64
+	if s.hasIndexed {
 		order, _, err := s.part.last(indexKind)
 		if err != nil {
 			return b.discard(err)
 		}
-		s.away.before = s.window.ClosesAt(fromSortable(order))
-		if err := s.segments.open(s.part, s.waitOfRows(), s.away.before); err != nil {
+		s.evicted.MatchAllBefore = s.window.ClosesAt(keys.DecodeTime(order))
+		if err := s.segments.open(s.part, s.retention(), s.evicted.MatchAllBefore); err != nil {
 			return b.discard(err)
 		}
-		s.fresh, s.left = s.enough, true
+		s.indexWrites, s.indexNonEmpty = s.trimThreshold, true
 	}
 	return b.commit(nil)
 }
 
-// followHints loads the keys of up to limit hints that are due.
-func (s *Session[V]) followHints(watermark int64, limit int) error {
-	if !s.hinted || s.window.ClosesAt(fromSortable(s.hints)) > watermark {
+// loadDue loads the keys of up to limit due index entries.
+func (s *Session[V]) loadDue(watermark int64, limit int) error {
+	if !s.hasIndexed || s.window.ClosesAt(keys.DecodeTime(s.indexFrom)) > watermark {
 		return nil
 	}
 	var found []string
 	next, more := "", false
-	err := s.part.scan(indexKind, s.hints, "", func(k, _ []byte) (bool, error) {
-		if s.window.ClosesAt(fromSortable(k)) > watermark || len(found) >= limit {
+	err := s.part.scan(indexKind, s.indexFrom, "", func(k, _ []byte) (bool, error) {
+		if s.window.ClosesAt(keys.DecodeTime(k)) > watermark || len(found) >= limit {
 			next, more = string(k), true
 			return false, nil
 		}
@@ -69,38 +72,32 @@ func (s *Session[V]) followHints(watermark int64, limit int) error {
 			return err
 		}
 	}
-	s.hinted, s.hints = more, next
+	s.hasIndexed, s.indexFrom = more, next
 	return nil
 }
 
-// writeHint adds the hint that leads to a row. While the row is in the cache,
-// nobody need follow it.
-func (s *Session[V]) writeHint(b *batch, r *Row[V]) error {
-	s.fresh, s.left = s.fresh+1, true
+// writeIndexEntry adds a row's time index entry to b. The entry is not read while the row is cached.
+func (s *Session[V]) writeIndexEntry(b *batch, r *Row[V]) error {
+	s.indexWrites, s.indexNonEmpty = s.indexWrites+1, true
 	return b.set(indexKind, orderKey(r.Last, r.key), nil)
 }
 
-// trimAfter is how many hints are written before closed ones are deleted: each
-// time is a range deletion, which all reads near it have to look at.
-const trimAfter = 500
-
-// edge is how far closings have come: order keys below it are closed.
-func (s *Session[V]) edge() string {
-	if s.after == "" {
-		return s.base
+// closedBound returns the order key below which all sessions are closed.
+func (s *Session[V]) closedBound() string {
+	if s.lastClosed == "" {
+		return s.closedBelow
 	}
-	return max(s.base, s.after+"\x00")
+	return max(s.closedBelow, s.lastClosed+"\x00")
 }
 
-// trim deletes the hints below the edge of a commit up to which everything is
-// in Pebble. The sessions that they led to are then deleted there, or have
-// grown and have other hints.
-func (s *Session[V]) trim(b *batch, edge string) error {
-	empty := len(s.keys) == 0 && !s.hinted && edge == s.edge() // then, all hints are below it
-	if !s.left || s.fresh < s.enough && !empty || edge <= s.trimmed {
+// trimIndex deletes the index entries below the closedBound of a commit that is fully written to Pebble. Their sessions
+// are already deleted, or were extended and have newer entries.
+func (s *Session[V]) trimIndex(b *batch, bound string) error {
+	empty := len(s.keys) == 0 && !s.hasIndexed && bound == s.closedBound() // only closed rows are indexed
+	if !s.indexNonEmpty || s.indexWrites < s.trimThreshold && !empty || bound <= s.trimmed {
 		return nil
 	}
 	lo := s.trimmed
-	s.fresh, s.left, s.trimmed = 0, !empty, edge
-	return b.deleteRange(indexKind, lo, edge)
+	s.indexWrites, s.indexNonEmpty, s.trimmed = 0, !empty, bound
+	return b.deleteRange(indexKind, lo, bound)
 }

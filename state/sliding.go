@@ -8,99 +8,101 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// A Sliding is a store for windows that slide over the records of a key. It has
-// one row for each time at which a key has records. Windows are put together from
-// them when they close, and are no rows themselves. Rows are laid out key ‖ time,
-// so that those of a key stand together.
+// A Sliding is the state store for sliding windows. It has one row per key and record timestamp. Windows are not
+// stored; they are computed from the rows when they close. Row keys are key ‖ time, so the rows of a key are
+// adjacent.
 //
-// A record may be too late for windows that are still open here, since another
-// partition is behind. It must not show up in those: its row then stands under
-// key ‖ time ‖ from, where from is when the first window ends that may hold it.
+// A record can be late for windows that are still open in this store because another input partition lags, and must not
+// count toward them. Its row key is then key ‖ time ‖ from, where from is the end of the first window that may
+// include it.
 //
-// Beside each row, Pebble has a hint laid out time ‖ row key, which leads to it
-// when a window is due that there is because of it.
+// Each row in Pebble has a time index entry, time ‖ row key, which locates the row when a window that it defines
+// closes.
+//
+// Used by the engine; applications do not need it.
 type Sliding[V any] struct {
 	Writeback[V]
 	window window.Slide
 
 	keys    map[string]*Times[V]
-	rowKeys arena
-	due     agenda[V]  // of all keys in the cache
-	away    evicted    // keys that Pebble may hold rows of and the cache does not
-	hints   [2]leading // to those, by why a window is due: it ends with a record, or begins after one
+	rowKeys keys.Arena
+	due     windowSchedule[V] // all cached keys, by next window end
+	evicted keys.Filter       // keys that may have rows in Pebble but not in the cache
+	cursors [2]indexCursor    // time index positions, for withRecord and afterRecord windows
 
 	closedTo int64
-	last     int64  // while a Close has not ended: when the last window ends that it has closed
-	lastKey  string // and its key, as Times has it; else empty
-	aside    []passed[V]
+	last     int64  // end of the last window closed by an unfinished Close pass
+	lastKey  string // length-prefixed key of that window; empty if no pass is unfinished
+	expired  []expiredRow[V]
 
-	fresh   int   // hints written since hints were last trimmed
-	enough  int   // how many of them are worth a trim
-	left    bool  // Pebble may hold hints
-	trimmed int64 // there are none of rows that are not needed any more at this watermark
+	indexWrites   int   // index entries written since the last trim
+	trimThreshold int   // value of indexWrites that triggers a trim
+	indexNonEmpty bool  // Pebble may hold index entries
+	trimmed       int64 // watermark up to which the index has been trimmed
 }
 
-// Times are the rows of one key.
+// Times holds the rows of one key in a Sliding store.
+//
+// Used by the engine; applications do not need it.
 type Times[V any] struct {
-	// Rows are in the order of time. The Last of a row is when the first window
-	// ends that may hold it. They must not be changed but by their owner, who must
-	// ask Of for them anew for each record.
+	// Rows are ordered by timestamp. A row's Last is the end of the first window that may include it. Only the owning
+	// operator may modify them, and it must call Of again for every record.
 	Rows []*Row[V]
-	Gone int   // how many have left at the front
-	Lack int64 // windows that end before it lack some of the rows
-	New  bool  // the window under way begins right after a row that no commit has seen: there was none before
+	Gone int   // number of rows removed from the front
+	Lack int64 // windows that end before this time exclude some late rows
+	New  bool  // the current window starts right after a row that was never flushed, so it is new
 
-	Memo    any  // what their owner keeps beside them, as long as they are in the cache
-	Changed bool // for their owner to set
+	Memo    any  // operator data, kept while the key is cached
+	Changed bool // for use by the operator
 
-	key    string // uvarint(len) ‖ key
-	done   int64  // windows that end at this time or before are closed
-	past   int    // so many rows are no later than that
-	next   int64  // when the next window ends, as it stands in the agenda; never if it does not
-	kept   int64  // a later time at which it stands there too; never if it does not
-	latest int64  // time of the last row
-	room   [1]*Row[V]
-	weight int64 // of the memo, in bytes
-	cached bool
-	recent bool // used since Evict last passed
+	key       string // uvarint(len) ‖ key
+	done      int64  // windows that end at this time or before are closed
+	past      int    // number of rows with timestamps <= done
+	next      int64  // scheduled end of the next window, or never
+	following int64  // a second, later entry in the schedule, or never
+	latest    int64  // time of the last row
+	inline    [1]*Row[V]
+	memoBytes int64 // estimated size of Memo
+	cached    bool
+	recent    bool // accessed since the last eviction sweep
 }
 
-// never is the end of no window.
+// never is the window end that means "no window".
 const never = math.MaxInt64
 
-// SlidingKind is Descriptor.Kind of a Sliding.
+// SlidingKind is the Descriptor.Kind of a Sliding store.
 const SlidingKind = "sliding"
 
-// OpenSliding opens the store on a partition whose rows are restored, and drops
-// what no open window needs.
+// OpenSliding opens a sliding window store on a restored partition and deletes the rows that no open window needs.
 func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Slide, at Progress) (*Sliding[V], error) {
 	wb, err := newWriteback(p, log, value)
 	if err != nil {
 		return nil, err
 	}
 	s := &Sliding[V]{
-		Writeback: wb, window: w, keys: map[string]*Times[V]{}, due: newAgenda[V](),
-		closedTo: at.Closed, enough: trimAfter, trimmed: math.MinInt64,
+		Writeback: wb, window: w, keys: map[string]*Times[V]{}, due: newWindowSchedule[V](),
+		closedTo: at.Closed, trimThreshold: defaultTrimThreshold, trimmed: math.MinInt64,
 	}
 	if last, ok := at.Time(); ok {
 		s.last, s.lastKey = last, at.After[8:]
 	}
 	s.hooks = hooks[V]{
-		start:    func(k string) int64 { return fromSortable(k[timeAt(k):]) },
-		deadline: func(r *Row[V]) int64 { return w.ClosesAt(s.until(r.Start)) },
-		wrote:    s.writeHint,
-		edge:     func() string { return sortable(s.closedTo) },
-		passed:   s.trim,
-		split:    s.splitRow,
+		start:        func(k string) int64 { return keys.DecodeTime(k[timeOffset(k):]) },
+		deadline:     func(r *Row[V]) int64 { return w.ClosesAt(s.lastWindowEnd(r.Start)) },
+		onWrite:      s.writeIndexEntry,
+		closedBound:  func() string { return keys.EncodeTime(s.closedTo) },
+		onCheckpoint: s.trimIndex,
+		split:        s.splitRow,
 	}
 	return s, s.dropClosed()
 }
 
-// timeAt is where the time begins in a row's key, its length if there is none.
-func timeAt(rowKey string) int {
+// timeOffset returns the offset of the timestamp in a row key, or len(rowKey) if the key is malformed.
+func timeOffset(rowKey string) int {
 	size, n := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
 	rest := uint64(len(rowKey) - n)
 	if n <= 0 || size > rest || rest-size != 8 && rest-size != 16 && rest-size != continuedKeyBytes {
@@ -109,58 +111,56 @@ func timeAt(rowKey string) int {
 	return n + int(size)
 }
 
-// until is when the last window ends that there is because of a row: the one that
-// begins right after it.
-func (s *Sliding[V]) until(ms int64) int64 {
+// lastWindowEnd returns the end of the last window that a row at ms defines: the one that starts right after it.
+func (s *Sliding[V]) lastWindowEnd(ms int64) int64 {
 	_, after := s.window.Ends(ms)
 	return after
 }
 
-// Of returns the rows of a key.
+// Of returns the rows of key, loading them from Pebble if necessary.
 func (s *Sliding[V]) Of(key []byte) (*Times[V], error) {
 	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
 	if g, ok := s.keys[string(s.scratch)]; ok {
 		g.recent = true
 		return g, nil
 	}
-	if !s.away.has(s.scratch, s.closedTo) {
-		return s.none(string(s.scratch)), nil
+	if !s.evicted.MayContain(s.scratch, s.closedTo) {
+		return s.newGroup(string(s.scratch)), nil
 	}
 	return s.read(string(s.scratch))
 }
 
-// none is a key without rows.
-func (s *Sliding[V]) none(key string) *Times[V] {
-	return &Times[V]{key: key, done: s.doneOf(key), next: never, kept: never, latest: math.MinInt64, Lack: math.MinInt64}
+// newGroup returns an empty, uncached Times.
+func (s *Sliding[V]) newGroup(key string) *Times[V] {
+	return &Times[V]{key: key, done: s.lastClosedEnd(key), next: never, following: never, latest: math.MinInt64, Lack: math.MinInt64}
 }
 
-// read returns the rows that Pebble has of a key which is not in the cache.
+// read loads the rows of an uncached key from Pebble.
 func (s *Sliding[V]) read(key string) (*Times[V], error) {
-	g := s.none(key)
-	// Lengths come first: no other key's rows begin with this key.
+	g := s.newGroup(key)
+	// Keys are length-prefixed, so this prefix cannot match the rows of another key.
 	err := s.part.scan(rowKind, key, key+"\xff\xff\xff\xff\xff\xff\xff\xff\xff", func(k, v []byte) (bool, error) {
 		r, err := s.load(string(k), v)
 		if err != nil {
 			return false, err
 		}
-		if !s.placed(r) {
-			return false, s.part.fail("read rows", fmt.Errorf("row key %q names no time", k))
+		if !s.parseFirstWindow(r) {
+			return false, s.part.fail("read rows", fmt.Errorf("malformed sliding window row key %q", k))
 		}
-		if !s.isClosed(s.until(r.Start), key) { // else it is about to be deleted
+		if !s.isClosed(s.lastWindowEnd(r.Start), key) { // closed rows await deletion
 			s.add(g, len(g.Rows), r)
 		}
 		return true, nil
 	})
-	s.due.enter(g, s.nextOf(g))
+	s.due.schedule(g, s.nextOf(g))
 	return g, err
 }
 
-// placed notes which is the first window that may hold a row, as its key says. It
-// reports whether the key says it.
-func (s *Sliding[V]) placed(r *Row[V]) bool {
-	n := timeAt(r.key)
+// parseFirstWindow sets r.Last from the row key, and reports whether the key is well formed.
+func (s *Sliding[V]) parseFirstWindow(r *Row[V]) bool {
+	n := timeOffset(r.key)
 	if r.Last = r.Start; len(r.key) >= n+16 {
-		r.Last = fromSortable(r.key[n+8:])
+		r.Last = keys.DecodeTime(r.key[n+8:])
 	}
 	return n < len(r.key)
 }
@@ -173,7 +173,7 @@ func (s *Sliding[V]) add(g *Times[V], i int, r *Row[V]) {
 		s.bytes += groupSize(g.key)
 	}
 	if g.Rows == nil {
-		g.Rows = g.room[:0]
+		g.Rows = g.inline[:0]
 	}
 	g.Rows = slices.Insert(g.Rows, i, r)
 	g.latest = max(g.latest, r.Start)
@@ -186,8 +186,8 @@ func (s *Sliding[V]) add(g *Times[V], i int, r *Row[V]) {
 	}
 }
 
-// leave takes a key without rows out of the cache.
-func (s *Sliding[V]) leave(g *Times[V]) {
+// uncacheIfEmpty removes a key from the cache if it has no rows.
+func (s *Sliding[V]) uncacheIfEmpty(g *Times[V]) {
 	if g.cached && len(g.Rows) == 0 {
 		s.Weigh(g, 0)
 		g.cached, g.Memo = false, nil
@@ -196,22 +196,21 @@ func (s *Sliding[V]) leave(g *Times[V]) {
 	}
 }
 
-// Weigh tells that the memo of a key holds about as much as so many of its rows.
+// Weigh sets the estimated memory of g.Memo, for cache accounting, to the size of the given number of rows.
 func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
-	if !g.cached { // it is good for one call only
+	if !g.cached { // a temporary copy
 		return
 	}
 	weight := int64(0)
 	if rows > 0 {
 		weight = int64(rows) * int64(g.Rows[0].size)
 	}
-	s.bytes += weight - g.weight
-	g.weight = weight
+	s.bytes += weight - g.memoBytes
+	g.memoBytes = weight
 }
 
-// Find returns the row of a key for a record at ms that windows may hold which
-// end at from or later, nil if there is none. All windows that end before open are
-// closed: whether a record could be in those makes no difference any more.
+// Find returns the row for a record with timestamp ms that counts toward windows ending at or after from, or nil.
+// Windows ending before open are closed, so all values of from up to open are equivalent.
 func (s *Sliding[V]) Find(g *Times[V], ms, from, open int64) *Row[V] {
 	i := len(g.Rows)
 	if i == 0 || g.latest < ms {
@@ -225,7 +224,7 @@ func (s *Sliding[V]) Find(g *Times[V], ms, from, open int64) *Row[V] {
 	return nil
 }
 
-// search is the place of the first row that comes after a time and a Last.
+// search returns the index of the first row whose (Start, Last) is greater than (ms, last).
 func search[V any](rows []*Row[V], ms, last int64) int {
 	i, _ := slices.BinarySearchFunc(rows, ms, func(r *Row[V], ms int64) int {
 		return cmp.Or(cmp.Compare(r.Start, ms), cmp.Compare(r.Last, last), -1)
@@ -233,90 +232,88 @@ func search[V any](rows []*Row[V], ms, last int64) int {
 	return i
 }
 
-// Insert adds a row with a zero value where Find has found none. Touch must then
-// be called.
+// Insert adds a zero-valued row after Find has returned nil. The caller must then call Touch.
 func (s *Sliding[V]) Insert(g *Times[V], ms, from int64) *Row[V] {
-	s.scratch = appendSortable(append(s.scratch[:0], g.key...), ms)
+	s.scratch = keys.AppendTime(append(s.scratch[:0], g.key...), ms)
 	if from > ms {
-		s.scratch = appendSortable(s.scratch, from)
+		s.scratch = keys.AppendTime(s.scratch, from)
 	}
-	k := s.rowKeys.copy(s.scratch)
-	r := &Row[V]{Start: ms, Time: ms, Last: from, key: k, size: s.sizes.of(k, nil)}
+	k := s.rowKeys.Copy(s.scratch)
+	r := &Row[V]{Start: ms, Time: ms, Last: from, key: k, size: s.sizes.estimate(k, nil)}
 	i := len(g.Rows)
 	if i > 0 && g.latest >= ms {
 		i = search(g.Rows, ms, from)
 	}
 	s.add(g, i, r)
-	next := ms // when the first window ends that there is because of it
+	next := ms // end of the first window that the row defines
 	if from > ms {
-		next = s.until(ms)
+		next = s.lastWindowEnd(ms)
 	}
-	s.due.enter(g, next)
+	s.due.schedule(g, next)
 	return r
 }
 
-// Key returns the encoded key of rows.
+// Key returns the encoded record key of g.
 func (s *Sliding[V]) Key(g *Times[V]) string {
 	_, n := binary.Uvarint([]byte(g.key[:min(len(g.key), binary.MaxVarintLen64)]))
 	return g.key[n:]
 }
 
-// Evict drops keys from the cache that have not been used of late, until n bytes
-// are free, and returns the bytes freed. See eviction for which may go.
+// Evict removes keys that were not used recently from the cache until n bytes are freed, and returns the bytes freed.
+// Rows with uncommitted changes are never evicted.
 func (s *Sliding[V]) Evict(n int64) (int64, error) {
-	e, before := s.evict(), s.bytes
+	e, before := s.newEviction(), s.bytes
 	for range 2 {
 		for _, g := range s.keys {
 			if before-s.bytes >= n {
-				return before - s.bytes, e.end()
+				return before - s.bytes, e.finish()
 			}
 			if g.recent {
 				g.recent = false
-			} else if e.takeAll(g.Rows) {
+			} else if e.prepareAll(g.Rows) {
 				s.drop(g)
 			}
 		}
 	}
-	return before - s.bytes, e.end()
+	return before - s.bytes, e.finish()
 }
 
-// drop drops a key whose rows Pebble holds. Their hints lead back to them.
+// drop evicts a key whose rows are all in Pebble. The time index locates them again when they are due.
 func (s *Sliding[V]) drop(g *Times[V]) {
 	first := g.Rows[0]
-	s.hints[afterRecord].lower(orderKey(first.Start, first.key))
+	s.cursors[afterRecord].rewind(orderKey(first.Start, first.key))
 	if g.past < len(g.Rows) {
 		next := g.Rows[g.past]
-		s.hints[withRecord].lower(orderKey(next.Start, next.key))
+		s.cursors[withRecord].rewind(orderKey(next.Start, next.key))
 	}
-	until := s.window.ClosesAt(s.until(g.Rows[len(g.Rows)-1].Start))
+	until := s.window.ClosesAt(s.lastWindowEnd(g.Rows[len(g.Rows)-1].Start))
 	for _, r := range g.Rows {
 		r.status |= dead
 		s.resize(r, 0)
 	}
-	s.due.leave(g)
+	s.due.unschedule(g)
 	g.Rows, g.past = nil, 0
-	s.leave(g)
-	s.away.add(g.key, until, s.closedTo)
+	s.uncacheIfEmpty(g)
+	s.evicted.Add(g.key, until, s.closedTo)
 }
 
-// All calls f with the rows of every key in the order of keys until it returns
-// false. It sees the changes of the open transaction.
+// All calls f with the rows of each key, in key order, until f returns false. Uncommitted changes are visible.
 func (s *Sliding[V]) All(f func(*Times[V]) bool) error {
 	var cached []*Row[V]
 	for _, g := range s.keys {
 		cached = append(cached, g.Rows...)
 	}
 	slices.SortFunc(cached, byKey[V])
-	g, stopped := s.none(""), false
+	g, stopped := s.newGroup(""), false
 	err := s.merge("", "", cached, func(r *Row[V]) (bool, error) {
-		s.placed(r)
-		if key := r.key[:timeAt(r.key)]; key != g.key {
+		s.parseFirstWindow(r)
+		if key := r.key[:timeOffset(r.key)]; key != g.key {
 			if stopped = len(g.Rows) > 0 && !f(g); stopped {
 				return false, nil
 			}
-			g = s.none(key)
+			g = s.newGroup(key)
 		}
-		if !s.isClosed(s.until(r.Start), g.key) { // else it is about to be deleted
+		if !s.isClosed(s.lastWindowEnd(r.Start), g.key) { // closed rows await deletion
 			g.Rows = append(g.Rows, r)
 			if r.Start <= g.done {
 				g.past++

@@ -3,19 +3,20 @@ package state
 import (
 	"math"
 	"slices"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// ClosedTo is the watermark up to which everything has been closed.
+// ClosedTo returns the watermark up to which all windows have been closed.
 func (s *Sliding[V]) ClosedTo() int64 { return s.closedTo }
 
-// isClosed reports whether the window of a key that ends at last is closed, also
-// while a Close is under way.
+// isClosed reports whether the key's window ending at last is closed. It also accounts for an unfinished Close pass.
 func (s *Sliding[V]) isClosed(last int64, key string) bool {
 	return s.window.ClosesAt(last) <= s.closedTo || s.lastKey != "" && (last < s.last || last == s.last && key <= s.lastKey)
 }
 
-// doneOf is when the last window of a key ends that is closed.
-func (s *Sliding[V]) doneOf(key string) int64 {
+// lastClosedEnd returns the latest window end that is closed for a key.
+func (s *Sliding[V]) lastClosedEnd(key string) int64 {
 	done := s.window.FirstOpen(s.closedTo)
 	if done > math.MinInt64 {
 		done--
@@ -29,39 +30,36 @@ func (s *Sliding[V]) doneOf(key string) int64 {
 	return max(done, s.last-1)
 }
 
-// Deadline is a watermark before which no window closes; MaxInt64 if there is
-// nothing to close.
+// Deadline returns a lower bound for the watermark at which the next window closes, or MaxInt64 if none is open.
 func (s *Sliding[V]) Deadline() int64 { return s.window.ClosesAt(s.nextEnd()) }
 
-// nextEnd is a time before which no open window ends.
+// nextEnd returns a lower bound for the end of the next open window.
 func (s *Sliding[V]) nextEnd() int64 {
 	last := s.due.next()
-	for why := range s.hints {
-		last = min(last, s.hinted(why))
+	for kind := range s.cursors {
+		last = min(last, s.nextIndexedEnd(kind))
 	}
 	return last
 }
 
-// Progress is how far closing has come.
+// Progress returns the point up to which windows have been closed.
 func (s *Sliding[V]) Progress() Progress {
 	if s.lastKey == "" {
 		return Progress{Closed: s.closedTo}
 	}
-	return Progress{Closed: s.closedTo, After: sortable(s.last) + s.lastKey}
+	return Progress{Closed: s.closedTo, After: keys.EncodeTime(s.last) + s.lastKey}
 }
 
-// In returns the rows that the window under way may hold: no other rows are as
-// old, and none older is left.
+// In returns the rows whose timestamps fall within the window being visited.
 func (g *Times[V]) In() []*Row[V] { return g.Rows[:g.past] }
 
-// nextOf is when the next window of a key ends. Such there are because of each
-// row: one that ends with it, unless the row came too late for that, and one that
-// begins after it.
+// nextOf returns the end of a key's next window. Each row defines two windows: one that ends with it, unless the row
+// was late for that window, and one that starts right after it.
 func (s *Sliding[V]) nextOf(g *Times[V]) int64 {
 	if len(g.Rows) == 0 {
 		return never
 	}
-	next := s.until(g.Rows[0].Start)
+	next := s.lastWindowEnd(g.Rows[0].Start)
 	for _, r := range g.Rows[g.past:] {
 		if r.Start >= next {
 			break
@@ -73,15 +71,14 @@ func (s *Sliding[V]) nextOf(g *Times[V]) int64 {
 	return next
 }
 
-// pass moves a key on to the window that ends at last, and returns the rows that
-// are older than that and all that follow.
-func (s *Sliding[V]) pass(g *Times[V], last int64) []*Row[V] {
+// advanceKey moves a key to the window ending at last. It removes and returns the rows that precede that window.
+func (s *Sliding[V]) advanceKey(g *Times[V], last int64) []*Row[V] {
 	g.done = last
 	for g.past < len(g.Rows) && g.Rows[g.past].Start <= last {
 		g.past++
 	}
 	n := 0
-	for n < g.past && s.until(g.Rows[n].Start) <= last {
+	for n < g.past && s.lastWindowEnd(g.Rows[n].Start) <= last {
 		n++
 	}
 	old := g.Rows[:n]
@@ -90,34 +87,31 @@ func (s *Sliding[V]) pass(g *Times[V], last int64) []*Row[V] {
 	return old
 }
 
-// isNew reports whether a row was made since the last barrier.
-func isNew[V any](r *Row[V]) bool { return r.place == 0 && !r.status.has(written) }
+// isNew reports whether a row was created since the last flush.
+func isNew[V any](r *Row[V]) bool { return r.queuePos == 0 && !r.status.has(written) }
 
-// Windows calls f with every open window of a key in the order of their ends until
-// it returns false: with when it ends, and the rows, of which In may be in it. They
-// are good until f returns.
+// Windows calls f for each open window of a key, ordered by end, until f returns false. last is the window end and
+// g.In() returns its candidate rows. g is valid only during the call.
 func (s *Sliding[V]) Windows(of *Times[V], f func(g *Times[V], last int64) bool) {
 	g := *of
 	g.Memo, g.cached = nil, false
 	for last := s.nextOf(&g); last != never; last = s.nextOf(&g) {
-		s.pass(&g, last)
+		s.advanceKey(&g, last)
 		if g.past > 0 && !f(&g, last) {
 			return
 		}
 	}
 }
 
-// A passed is a row that was older than all open windows.
-type passed[V any] struct {
+// An expiredRow is a row that precedes all open windows.
+type expiredRow[V any] struct {
 	g   *Times[V]
 	row *Row[V]
 }
 
-// Close calls visit for every window that closes at the watermark or before, in
-// the order of their ends and keys, and forgets rows that no window needs any more.
-// visit reports whether there is such a window: it may hold nothing. Close stops
-// after limit windows and then returns true: it must be called again, before any
-// other change.
+// Close calls visit for every window that closes at or before the watermark, ordered by end, then by key, and removes
+// rows that are no longer needed. visit reports whether the window was non-empty. After limit non-empty windows Close
+// returns true, and must be called again before any other change to the store.
 func (s *Sliding[V]) Close(watermark int64, limit int, visit func(g *Times[V], last int64) (bool, error)) (bool, error) {
 	for {
 		last := s.nextEnd()
@@ -127,10 +121,10 @@ func (s *Sliding[V]) Close(watermark int64, limit int, visit func(g *Times[V], l
 		if limit <= 0 {
 			return true, nil
 		}
-		if err := s.followHints(last, watermark); err != nil {
+		if err := s.loadDue(last, watermark); err != nil {
 			return false, err
 		}
-		if s.due.next() != last { // the hints were stale
+		if s.due.next() != last { // the index entries were stale
 			continue
 		}
 		n, err := s.closeAt(last, limit, watermark == math.MaxInt64, visit)
@@ -139,8 +133,8 @@ func (s *Sliding[V]) Close(watermark int64, limit int, visit func(g *Times[V], l
 		}
 		limit -= n
 	}
-	if watermark == math.MaxInt64 { // the end of a bounded run: time stands where the last window closed
-		s.putBack()
+	if watermark == math.MaxInt64 { // end of a bounded run: advance only to where the last window closed
+		s.reinstateExpired()
 		watermark = s.closedTo
 		if s.lastKey != "" {
 			watermark = s.window.ClosesAt(s.last)
@@ -150,55 +144,54 @@ func (s *Sliding[V]) Close(watermark int64, limit int, visit func(g *Times[V], l
 	return false, nil
 }
 
-// closeAt closes up to limit windows that end at last. At the end of a bounded run,
-// rows are kept until a later window is closed: the run that follows may need them.
+// closeAt closes up to limit windows that end at last. At the end of a bounded run, expired rows are kept until a later
+// window closes, because the next run may need them.
 func (s *Sliding[V]) closeAt(last int64, limit int, ending bool, visit func(*Times[V], int64) (bool, error)) (n int, err error) {
 	for n < limit {
 		g := s.due.take(last)
 		if g == nil {
 			break
 		}
-		old, some := s.pass(g, last), false
+		old, nonEmpty := s.advanceKey(g, last), false
 		if s.closing = true; g.past > 0 {
-			if some, err = visit(g, last); err != nil {
+			if nonEmpty, err = visit(g, last); err != nil {
 				return n, err
 			}
 		}
 		for _, r := range old {
-			s.aside = append(s.aside, passed[V]{g, r})
+			s.expired = append(s.expired, expiredRow[V]{g, r})
 		}
 		clear(old)
-		if some {
+		if nonEmpty {
 			n++
 		}
-		if some || !ending {
+		if nonEmpty || !ending {
 			s.last, s.lastKey = last, g.key
-			s.forgetPassed()
+			s.removeExpired()
 		}
-		s.due.enter(g, s.nextOf(g))
+		s.due.schedule(g, s.nextOf(g))
 	}
 	return n, nil
 }
 
-// forgetPassed takes rows out of the cache that are not needed any more. They are
-// deleted from Pebble once that is committed.
-func (s *Sliding[V]) forgetPassed() {
-	for _, p := range s.aside {
+// removeExpired removes expired rows from the cache and schedules their deletion from Pebble for after the commit.
+func (s *Sliding[V]) removeExpired() {
+	for _, p := range s.expired {
 		s.forget(p.row)
 		if p.row.status.has(written) {
-			s.doomed = append(s.doomed, p.row.key)
+			s.closedKeys = append(s.closedKeys, p.row.key)
 		}
-		s.leave(p.g)
+		s.uncacheIfEmpty(p.g)
 	}
-	clear(s.aside)
-	s.aside = s.aside[:0]
+	clear(s.expired)
+	s.expired = s.expired[:0]
 }
 
-// putBack gives keys their rows back that the next run may need.
-func (s *Sliding[V]) putBack() {
-	for _, p := range slices.Backward(s.aside) {
+// reinstateExpired returns expired rows to their keys, for the next run.
+func (s *Sliding[V]) reinstateExpired() {
+	for _, p := range slices.Backward(s.expired) {
 		p.g.Rows, p.g.past = slices.Insert(p.g.Rows, 0, p.row), p.g.past+1
 	}
-	clear(s.aside)
-	s.aside = s.aside[:0]
+	clear(s.expired)
+	s.expired = s.expired[:0]
 }

@@ -1,50 +1,52 @@
 package state
 
-import "math"
+import (
+	"math"
 
-// Why a window is due: it ends with a record, or begins after one.
+	"github.com/weirstream/weir/state/internal/keys"
+)
+
+// The two kinds of sliding window: one ends with a record, the other starts right after one.
 const (
 	withRecord = iota
 	afterRecord
 )
 
-// A leading is how far the hints that lead to rows outside the cache have been
-// followed.
-type leading struct {
-	some bool   // there may be such hints
-	from string // none of them is less
+// An indexCursor is the position up to which the time index has been loaded.
+type indexCursor struct {
+	valid bool   // entries for uncached rows may exist
+	from  string // lower bound of those entries
 }
 
-// lower notes that a row has left the cache to which a hint leads.
-func (l *leading) lower(hint string) {
-	if !l.some || hint < l.from {
-		l.some, l.from = true, hint
+// rewind moves the cursor back to include the index entry of an evicted row.
+func (l *indexCursor) rewind(entry string) {
+	if !l.valid || entry < l.from {
+		l.valid, l.from = true, entry
 	}
 }
 
-// endOf is when the window ends that a hint leads to.
-func (s *Sliding[V]) endOf(why int, hint string) int64 {
-	with, after := s.window.Ends(fromSortable(hint))
-	if why == withRecord {
+// endOf returns the end of the window of the given kind that an index entry defines.
+func (s *Sliding[V]) endOf(kind int, entry string) int64 {
+	with, after := s.window.Ends(keys.DecodeTime(entry))
+	if kind == withRecord {
 		return with
 	}
 	return after
 }
 
-// hinted is a time before which no window ends that a hint leads to.
-func (s *Sliding[V]) hinted(why int) int64 {
-	if l := s.hints[why]; l.some {
-		return s.endOf(why, l.from)
+// nextIndexedEnd returns a lower bound for the next window end among uncached rows.
+func (s *Sliding[V]) nextIndexedEnd(kind int) int64 {
+	if l := s.cursors[kind]; l.valid {
+		return s.endOf(kind, l.from)
 	}
 	return never
 }
 
-// followHints loads the keys outside the cache that have a window which ends at
-// last, and some of those that follow and close at the watermark too.
-func (s *Sliding[V]) followHints(last, watermark int64) error {
-	for why := range s.hints {
-		for s.hinted(why) <= last && s.hints[why].some {
-			if err := s.followSome(why, watermark); err != nil {
+// loadDue loads the uncached keys with a window ending at last, and reads ahead some that also close at the watermark.
+func (s *Sliding[V]) loadDue(last, watermark int64) error {
+	for kind := range s.cursors {
+		for s.nextIndexedEnd(kind) <= last && s.cursors[kind].valid {
+			if err := s.loadBatch(kind, watermark); err != nil {
 				return err
 			}
 		}
@@ -52,25 +54,25 @@ func (s *Sliding[V]) followHints(last, watermark int64) error {
 	return nil
 }
 
-func (s *Sliding[V]) followSome(why int, watermark int64) error {
+func (s *Sliding[V]) loadBatch(kind int, watermark int64) error {
 	var found []string
-	next := leading{}
-	err := s.part.scan(indexKind, s.hints[why].from, "", func(k, _ []byte) (bool, error) {
-		hint := string(k)
-		if len(found) >= followAtOnce || s.window.ClosesAt(s.endOf(why, hint)) > watermark {
-			next = leading{true, hint}
+	next := indexCursor{}
+	err := s.part.scan(indexKind, s.cursors[kind].from, "", func(k, _ []byte) (bool, error) {
+		entry := string(k)
+		if len(found) >= indexBatchSize || s.window.ClosesAt(s.endOf(kind, entry)) > watermark {
+			next = indexCursor{true, entry}
 			return false, nil
 		}
-		found = append(found, hint)
+		found = append(found, entry)
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
-	s.hints[why] = next
-	for _, hint := range found {
-		key := hint[8:]
-		if key = key[:timeAt(key)]; s.keys[key] != nil {
+	s.cursors[kind] = next
+	for _, entry := range found {
+		key := entry[8:]
+		if key = key[:timeOffset(key)]; s.keys[key] != nil {
 			continue
 		}
 		if _, err := s.read(key); err != nil {
@@ -80,61 +82,59 @@ func (s *Sliding[V]) followSome(why int, watermark int64) error {
 	return nil
 }
 
-// dropClosed deletes the rows in Pebble that no open window needs, and finds the
-// first hint of the others.
+// dropClosed deletes the rows that no open window needs from Pebble, and positions the index cursors.
 func (s *Sliding[V]) dropClosed() error {
 	b := s.part.newBatch()
 	err := s.part.scan(indexKind, "", "", func(k, _ []byte) (bool, error) {
-		hint := string(k)
-		if row := hint[8:]; !s.isClosed(s.endOf(afterRecord, hint), row[:timeAt(row)]) {
-			s.hints[afterRecord] = leading{true, hint}
+		entry := string(k)
+		if row := entry[8:]; !s.isClosed(s.endOf(afterRecord, entry), row[:timeOffset(row)]) {
+			s.cursors[afterRecord] = indexCursor{true, entry}
 			return false, nil
 		}
-		if err := b.delete(indexKind, hint); err != nil {
+		if err := b.delete(indexKind, entry); err != nil {
 			return false, err
 		}
-		return true, b.delete(rowKind, hint[8:])
+		return true, b.delete(rowKind, entry[8:])
 	})
 	if err != nil {
 		return b.discard(err)
 	}
-	s.away.before = math.MinInt64
-	if first := s.hints[afterRecord]; first.some {
+	s.evicted.MatchAllBefore = math.MinInt64
+	if first := s.cursors[afterRecord]; first.valid {
 		open := s.window.FirstOpen(s.closedTo)
 		if s.lastKey != "" {
-			open = s.last // of keys after that
+			open = s.last // still open for keys after lastKey
 		}
-		s.hints[withRecord] = leading{true, max(first.from, sortable(open))}
+		s.cursors[withRecord] = indexCursor{true, max(first.from, keys.EncodeTime(open))}
 		latest, _, err := s.part.last(indexKind)
 		if err != nil {
 			return b.discard(err)
 		}
-		s.away.before = s.window.ClosesAt(s.endOf(afterRecord, latest))
-		if err := s.segments.open(s.part, s.waitOfRows(), s.away.before); err != nil {
+		s.evicted.MatchAllBefore = s.window.ClosesAt(s.endOf(afterRecord, latest))
+		if err := s.segments.open(s.part, s.retention(), s.evicted.MatchAllBefore); err != nil {
 			return b.discard(err)
 		}
-		s.fresh, s.left = s.enough, true
+		s.indexWrites, s.indexNonEmpty = s.trimThreshold, true
 	}
 	return b.commit(nil)
 }
 
-// writeHint adds the hint that leads to a row. While the row is in the cache,
-// nobody need follow it.
-func (s *Sliding[V]) writeHint(b *batch, r *Row[V]) error {
-	s.fresh, s.left = s.fresh+1, true
+// writeIndexEntry adds a row's time index entry to b. The entry is not read while the row is cached.
+func (s *Sliding[V]) writeIndexEntry(b *batch, r *Row[V]) error {
+	s.indexWrites, s.indexNonEmpty = s.indexWrites+1, true
 	return b.set(indexKind, orderKey(r.Start, r.key), nil)
 }
 
-// trim deletes the hints of rows that were not needed any more at a commit up to
-// which everything is in Pebble: the rows themselves are deleted there by then.
-func (s *Sliding[V]) trim(b *batch, edge string) error {
-	to := fromSortable(edge)
-	empty := len(s.keys) == 0 && !s.hints[withRecord].some && !s.hints[afterRecord].some && to == s.closedTo // then, no row is needed
-	if !s.left || s.fresh < s.enough && !empty || to <= s.trimmed {
+// trimIndex deletes the index entries of rows that had expired as of a commit that is fully written to Pebble. The rows
+// themselves are already deleted.
+func (s *Sliding[V]) trimIndex(b *batch, bound string) error {
+	to := keys.DecodeTime(bound)
+	empty := len(s.keys) == 0 && !s.cursors[withRecord].valid && !s.cursors[afterRecord].valid && to == s.closedTo
+	if !s.indexNonEmpty || s.indexWrites < s.trimThreshold && !empty || to <= s.trimmed {
 		return nil
 	}
-	s.fresh, s.left = 0, !empty
-	lo, hi := sortable(s.window.Needed(s.trimmed)), sortable(s.window.Needed(to))
+	s.indexWrites, s.indexNonEmpty = 0, !empty
+	lo, hi := keys.EncodeTime(s.window.Needed(s.trimmed)), keys.EncodeTime(s.window.Needed(to))
 	s.trimmed = to
 	if lo >= hi {
 		return nil

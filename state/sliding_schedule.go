@@ -5,84 +5,84 @@ import (
 	"strings"
 )
 
-// An agenda leads to the keys of a Sliding by when their next windows end. Many
-// windows of many keys end soon, so that a heap of the times costs less than one of
-// the keys.
-type agenda[V any] struct {
-	at    map[int64]*ending[V]
-	ends  []int64 // a heap of the times that there are
-	spare []*ending[V]
-	n     int // keys
-	dead  int // about how many of them are entered elsewhere by now
+// A windowSchedule orders the keys of a Sliding store by the end of their next window. Many keys share an end time, so
+// a heap of times is cheaper than a heap of keys.
+type windowSchedule[V any] struct {
+	buckets map[int64]*scheduleBucket[V]
+	ends    []int64 // min-heap of the bucket times
+	spare   []*scheduleBucket[V]
+	n       int // number of entries, including stale ones
+	stale   int // approximate number of stale entries
 }
 
-// An ending is the keys whose next windows end at one time.
-type ending[V any] struct {
+// A scheduleBucket holds the keys whose next windows end at the same time.
+type scheduleBucket[V any] struct {
 	keys   []*Times[V]
-	taken  int // of them, from the front
+	taken  int // number of leading keys already consumed
 	sorted bool
 }
 
-func newAgenda[V any]() agenda[V] { return agenda[V]{at: map[int64]*ending[V]{}} }
+func newWindowSchedule[V any]() windowSchedule[V] {
+	return windowSchedule[V]{buckets: map[int64]*scheduleBucket[V]{}}
+}
 
-// next is the earliest time, never if there is none.
-func (a *agenda[V]) next() int64 {
+// next returns the earliest scheduled time, or never.
+func (a *windowSchedule[V]) next() int64 {
 	if len(a.ends) == 0 {
 		return never
 	}
 	return a.ends[0]
 }
 
-// enter lets the next window of a key end at a time, if that is earlier than it was.
-// Its entry at the later time stays, since that is most often the next one after: a
-// record comes between an older one and the window that begins after that.
-func (a *agenda[V]) enter(g *Times[V], next int64) {
+// schedule moves a key's next window end to next, if that is earlier. The entry for the previous time is kept, because
+// it is usually the following window end: a record tends to arrive between an older record and the window that starts
+// after it.
+func (a *windowSchedule[V]) schedule(g *Times[V], next int64) {
 	if next >= g.next {
 		return
 	}
 	if g.next != never {
-		if g.kept != never {
-			a.bury()
+		if g.following != never {
+			a.noteStale()
 		}
-		g.kept = g.next
+		g.following = g.next
 	}
-	if g.next = next; g.kept == next {
-		g.kept = never
+	if g.next = next; g.following == next {
+		g.following = never
 	} else {
 		a.add(g)
 	}
 }
 
-// leave forgets a key.
-func (a *agenda[V]) leave(g *Times[V]) {
-	for _, entry := range []*int64{&g.next, &g.kept} {
+// unschedule invalidates both entries of a key.
+func (a *windowSchedule[V]) unschedule(g *Times[V]) {
+	for _, entry := range []*int64{&g.next, &g.following} {
 		if *entry != never {
 			*entry = never
-			a.bury()
+			a.noteStale()
 		}
 	}
 }
 
-// add enters a key at its next.
-func (a *agenda[V]) add(g *Times[V]) {
-	e := a.at[g.next]
+// add appends a key to the bucket for g.next.
+func (a *windowSchedule[V]) add(g *Times[V]) {
+	e := a.buckets[g.next]
 	if e == nil {
 		if n := len(a.spare); n > 0 {
 			e, a.spare = a.spare[n-1], a.spare[:n-1]
 		} else {
-			e = &ending[V]{}
+			e = &scheduleBucket[V]{}
 		}
-		a.at[g.next] = e
+		a.buckets[g.next] = e
 		a.push(g.next)
 	}
 	e.keys, e.sorted = append(e.keys, g), false
 	a.n++
 }
 
-// take returns the least key of a time, which must be the earliest, and takes it
-// out; nil if there is none.
-func (a *agenda[V]) take(end int64) *Times[V] {
-	e := a.at[end]
+// take removes and returns the smallest key scheduled at end, or nil. end must be the earliest scheduled time.
+func (a *windowSchedule[V]) take(end int64) *Times[V] {
+	e := a.buckets[end]
 	if e == nil {
 		return nil
 	}
@@ -99,13 +99,13 @@ func (a *agenda[V]) take(end int64) *Times[V] {
 		case g.next:
 			g.next = never
 			return g
-		case g.kept:
-			g.kept = never
+		case g.following:
+			g.following = never
 		default:
-			a.dead--
+			a.stale--
 		}
 	}
-	delete(a.at, end)
+	delete(a.buckets, end)
 	a.pop()
 	if e.keys, e.taken = e.keys[:0], 0; len(a.spare) < 64 && cap(e.keys) <= 1024 {
 		a.spare = append(a.spare, e)
@@ -113,21 +113,20 @@ func (a *agenda[V]) take(end int64) *Times[V] {
 	return nil
 }
 
-// bury notes that an entry has become one of no key, and drops such entries when
-// half of all are.
-func (a *agenda[V]) bury() {
-	if a.dead++; a.dead <= 1024 || a.dead <= a.n/2 {
+// noteStale counts a stale entry, and purges stale entries once they are the majority.
+func (a *windowSchedule[V]) noteStale() {
+	if a.stale++; a.stale <= 1024 || a.stale <= a.n/2 {
 		return
 	}
-	a.n, a.dead = 0, 0
-	for end, e := range a.at {
-		e.keys, e.taken = slices.DeleteFunc(e.keys[e.taken:], func(g *Times[V]) bool { return g.next != end && g.kept != end }), 0
+	a.n, a.stale = 0, 0
+	for end, e := range a.buckets {
+		e.keys, e.taken = slices.DeleteFunc(e.keys[e.taken:], func(g *Times[V]) bool { return g.next != end && g.following != end }), 0
 		a.n += len(e.keys)
 	}
 }
 
 // push adds a time to the heap.
-func (a *agenda[V]) push(end int64) {
+func (a *windowSchedule[V]) push(end int64) {
 	a.ends = append(a.ends, end)
 	i := len(a.ends) - 1
 	for i > 0 && a.ends[(i-1)/2] > end {
@@ -138,7 +137,7 @@ func (a *agenda[V]) push(end int64) {
 }
 
 // pop removes the earliest time.
-func (a *agenda[V]) pop() {
+func (a *windowSchedule[V]) pop() {
 	n := len(a.ends) - 1
 	last := a.ends[n]
 	a.ends = a.ends[:n]

@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 // forKinds runs a test for each kind of store, opened on an empty partition.
-func forKinds(t *testing.T, f func(t *testing.T, k kindOfStore, p *Partition, s store)) {
-	for _, k := range kindsOfStores {
+func forKinds(t *testing.T, f func(t *testing.T, k storeKind, p *Partition, s store)) {
+	for _, k := range storeKinds {
 		t.Run(k.name, func(t *testing.T) {
 			p := lease(t, tempDB(t), k.name)
 			s, err := k.open(p, discardLog{}, serde.String)
@@ -24,8 +25,8 @@ func forKinds(t *testing.T, f func(t *testing.T, k kindOfStore, p *Partition, s 
 }
 
 func TestScansSeeTheOpenTransaction(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, _ *Partition, s store) {
-		neverPacks(s)
+	forKinds(t, func(t *testing.T, k storeKind, _ *Partition, s store) {
+		disablePacking(s)
 		for _, key := range []string{"d", "b", "a"} {
 			_, err := k.put(s, key, "1")
 			require.NoError(t, err)
@@ -39,16 +40,17 @@ func TestScansSeeTheOpenTransaction(t *testing.T) {
 		require.Equal(t, []string{"a=1", "b=2", "c=2", "d=1"}, all(t, s))
 		n := 0
 		require.NoError(t, s.All(func(string, *Row[string]) bool { n++; return n < 2 }))
-		require.Equal(t, 2, n, "a scan stops when it is told to")
+		require.Equal(t, 2, n, "the scan stops when the callback returns false")
 	})
 }
 
 func TestWriteBehindNeedsACommit(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, p *Partition, s store) {
+	forKinds(t, func(t *testing.T, k storeKind, p *Partition, s store) {
 		refused := func() {
 			t.Helper()
 			_, err := s.WriteBehind(9, math.MaxInt)
-			require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write behind: changes since commit 0 are not committed")
+			require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write cached rows to disk: changes since "+
+				"commit 0 are not committed")
 		}
 		_, err := k.put(s, "a", "1")
 		require.NoError(t, err)
@@ -61,21 +63,20 @@ func TestWriteBehindNeedsACommit(t *testing.T) {
 	})
 }
 
-func TestCommitNumbersRise(t *testing.T) {
-	forKinds(t, func(t *testing.T, _ kindOfStore, _ *Partition, s store) {
-		require.ErrorContains(t, s.Flush(0, nil), "cannot flush: commit 0 follows 0")
+func TestFlushRequiresIncreasingCommitNumbers(t *testing.T) {
+	forKinds(t, func(t *testing.T, _ storeKind, _ *Partition, s store) {
+		require.ErrorContains(t, s.Flush(0, nil), "cannot flush: commit number 0 is out of order after 0")
 		commit(t, s, 3)
 		require.Error(t, s.Flush(3, nil))
 		require.NoError(t, s.Flush(5, nil))
 		require.Error(t, s.Flush(4, nil))
-		require.NoError(t, s.Flush(5, nil), "a commit may have several barriers")
+		require.NoError(t, s.Flush(5, nil), "a commit may flush several times")
 	})
 }
 
-// The position passes a key that changes in every commit, and stops before one
-// that is not written yet.
+// The position advances past a key that changes in every commit, and stops at the oldest unwritten change.
 func TestPositionPassesHotKeys(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, p *Partition, s store) {
+	forKinds(t, func(t *testing.T, k storeKind, p *Partition, s store) {
 		for n := int64(1); n <= 5; n++ {
 			_, err := k.put(s, "hot", fmt.Sprint(n))
 			require.NoError(t, err)
@@ -98,18 +99,18 @@ func TestPositionPassesHotKeys(t *testing.T) {
 }
 
 func TestNothingIsWrittenAfterRelease(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, p *Partition, s store) {
+	forKinds(t, func(t *testing.T, k storeKind, p *Partition, s store) {
 		_, err := k.put(s, "a", "1")
 		require.NoError(t, err)
 		commit(t, s, 1)
 		p.Release()
-		p.Release() // once is enough, twice does no harm
+		p.Release() // Release is idempotent
 		again, err := p.db.Lease(Descriptor{Name: k.name + "s", Kind: k.name}, 0)
 		require.NoError(t, err)
 		_, err = s.WriteBehind(1, 10)
-		require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write: its lease was given up")
-		require.ErrorContains(t, p.Restore(nil, Position{}, false), "its lease was given up")
-		require.ErrorContains(t, p.Clear(), "its lease was given up")
+		require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write: the partition lease was released")
+		require.ErrorContains(t, p.Restore(nil, Position{}, false), "the partition lease was released")
+		require.ErrorContains(t, p.Clear(), "the partition lease was released")
 		rows, err := rowsOf(again)
 		require.NoError(t, err)
 		require.Empty(t, rows)
@@ -128,7 +129,7 @@ func (brokenSerde) Append(dst []byte, v string) ([]byte, error) {
 func (brokenSerde) Decode([]byte) (string, error) { return "", errors.New("not what I wrote") }
 
 func TestErrorsNameStoreAndKey(t *testing.T) {
-	for _, k := range kindsOfStores {
+	for _, k := range storeKinds {
 		t.Run(k.name, func(t *testing.T) {
 			p := lease(t, tempDB(t), k.name)
 			s, err := k.open(p, discardLog{}, brokenSerde{})
@@ -153,12 +154,12 @@ func TestErrorsNameStoreAndKey(t *testing.T) {
 	}
 }
 
-// Rows of a changelog that are no rows are errors, not panics.
+// Malformed changelog records must not cause panics.
 func TestCorruptRows(t *testing.T) {
-	for _, k := range kindsOfStores {
+	for _, k := range storeKinds {
 		t.Run(k.name, func(t *testing.T) {
 			for _, c := range []Change{
-				{"", nil}, {"", []byte{}}, {"k", []byte{}}, {"k", []byte{9, 9, 9}}, {"\x0099999999", []byte{rowVersion, 0, 0}},
+				{"", nil}, {"", []byte{}}, {"k", []byte{}}, {"k", []byte{9, 9, 9}}, {"\x0099999999", []byte{rowcodec.Version, 0, 0}},
 			} {
 				p := lease(t, tempDB(t), k.name)
 				err := p.Restore([]Change{c}, Position{Offset: 1}, k.name == "session")
@@ -176,16 +177,16 @@ func TestCorruptRows(t *testing.T) {
 	}
 }
 
-// neverPacks lets rows leave memory when they leave the cache.
-func neverPacks(s store) {
+// disablePacking makes evicted rows leave memory directly.
+func disablePacking(s store) {
 	if kv, ok := s.(*KeyValue[string]); ok {
 		kv.packed = nil
 	}
 }
 
 func TestBytesReturnToZero(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, _ *Partition, s store) {
-		neverPacks(s) // that frees what there is to free at once
+	forKinds(t, func(t *testing.T, k storeKind, _ *Partition, s store) {
+		disablePacking(s) // packing would free more than requested
 		for i := range 100 {
 			_, err := k.put(s, fmt.Sprint(i), "some value")
 			require.NoError(t, err)
@@ -199,18 +200,18 @@ func TestBytesReturnToZero(t *testing.T) {
 		freed, err := s.Evict(1000)
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, freed, int64(1000))
-		require.Less(t, freed, int64(2000), "no more than was asked for")
+		require.Less(t, freed, int64(2000), "Evict frees little more than requested")
 		require.Equal(t, before-freed, s.Bytes())
 		evict(t, s)
-		require.Zero(t, s.Bytes(), "what was not written yet is")
+		require.Zero(t, s.Bytes(), "unwritten rows are written and evicted")
 		require.Zero(t, s.Unwritten())
 		require.Len(t, all(t, s), 100)
 	})
 }
 
-// What was closed before it was written does not hold the position.
-func TestClosedRowsDoNotHoldThePosition(t *testing.T) {
-	forKinds(t, func(t *testing.T, k kindOfStore, p *Partition, s store) {
+// A row that closes before it is written does not hold back the position.
+func TestClosedRowsDoNotBlockPosition(t *testing.T) {
+	forKinds(t, func(t *testing.T, k storeKind, p *Partition, s store) {
 		closer, ok := s.(interface {
 			Close(watermark int64, limit int, visit func(*Row[string]) error) (bool, error)
 		})

@@ -6,77 +6,80 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// Versions is Descriptor.Kind of a Versioned store. Its TTL is how long a
-// version is kept after another has taken its place, and a deleted key after its
-// deletion.
+// Versions is the Descriptor.Kind of a Versioned store. The descriptor's TTL is the history retention: how long a
+// superseded version or a deleted key is kept.
 const Versions = "versioned"
 
-// A Version is a value that a key had from a time on, until the next version.
+// A Version is the value of a key from Time until the next version.
+//
+// Used by the engine; applications do not need it.
 type Version[V any] struct {
 	Value   V
 	Time    int64 // ms
-	Carried int64 // the watermark that the record carried which brought it
-	Deleted bool  // the key had no value from then on
+	Carried int64 // watermark carried by the record that wrote this version
+	Deleted bool  // the version is a tombstone
 
 	link chunkLink // only in the first version of a row
 }
 
-// known is the least watermark by which a version is a fact: it was not late.
-func (v *Version[V]) known() int64 { return max(v.Time, v.Carried) }
+// visibleAt returns the lowest watermark at which lookups see the version.
+func (v *Version[V]) visibleAt() int64 { return max(v.Time, v.Carried) }
 
-// A Versioned is a store of the recent history of every key: one row holds all
-// versions of its key, in the order of their times, then of arrival. A change
-// writes the whole row, so that history is cheap where it is short. A long history is
-// split into chunks, of which only those that change are written.
+// A Versioned is a versioned key-value store. One row holds the recent versions of a key, ordered by timestamp, then by
+// arrival. Each change rewrites the row, which is cheap for short histories. A long history is split into chunks, and
+// only changed chunks are written.
+//
+// Used by the engine; applications do not need it.
 type Versioned[V any] struct {
 	*KeyValue[[]Version[V]]
 	retention int64
 }
 
-// OpenVersioned opens the store on a partition whose rows are restored.
+// OpenVersioned opens a versioned store on a restored partition.
 func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*Versioned[V], error) {
 	kv, err := OpenKeyValue[[]Version[V]](p, log, historySerde[V]{value})
 	if err != nil {
 		return nil, err
 	}
-	p.view.shows(RowsByVersion(), func() Progress { return Progress{} })
+	p.view.enable(RowsByVersion(), func() Progress { return Progress{} })
 	s := &Versioned[V]{kv, p.desc.TTL}
 	kv.hooks.split = s.splitRow
-	return s, kv.schedule(func(r *Row[[]Version[V]]) (Deadline, bool) {
-		return Deadline{Expiry, later(r.Time, s.retention)}, expires(r.Value)
+	return s, kv.enableDeadlines(func(r *Row[[]Version[V]]) (Deadline, bool) {
+		return Deadline{Expiry, saturatingAdd(r.Time, s.retention)}, expires(r.Value)
 	})
 }
 
-// TooOld reports whether a version comes too late to be of use: when it was
-// written, its time was out of the reach of history already.
-func (s *Versioned[V]) TooOld(v Version[V]) bool { return later(v.Time, s.retention) < v.Carried }
+// TooOld reports whether v was already older than the history retention when it arrived.
+func (s *Versioned[V]) TooOld(v Version[V]) bool {
+	return saturatingAdd(v.Time, s.retention) < v.Carried
+}
 
-// Put adds a version to a key, and drops those that nobody asks for any more who
-// asks for times since the horizon.
+// Put adds a version to key and drops the versions that no lookup at or after horizon can return.
 func (s *Versioned[V]) Put(key []byte, v Version[V], horizon int64) (*Row[[]Version[V]], error) {
 	r, _, err := s.Upsert(key)
 	if err != nil {
 		return nil, err
 	}
 	if linkOf(r.Value).older == 0 {
-		r.Value = since(inserted(r.Value, v), horizon)
+		r.Value = dropSuperseded(insertVersion(r.Value, v), horizon)
 	} else if err := s.putChunked(r, v, horizon); err != nil {
 		return nil, err
 	}
-	r.Time = r.Value[len(r.Value)-1].known()
+	r.Time = r.Value[len(r.Value)-1].visibleAt()
 	return r, nil
 }
 
-// inserted adds v to a history, in place.
-func inserted[V any](h []Version[V], v Version[V]) []Version[V] {
+// insertVersion adds v to a history, in place.
+func insertVersion[V any](h []Version[V], v Version[V]) []Version[V] {
 	v.link = chunkLink{}
 	i := len(h)
 	for i > 0 && h[i-1].Time > v.Time {
 		i--
 	}
-	if i > 0 && h[i-1].Time == v.Time && v.known() == v.Time { // who asks for this time sees it
+	if i > 0 && h[i-1].Time == v.Time && v.visibleAt() == v.Time { // v shadows the previous version for every lookup
 		h[i-1] = v
 	} else {
 		h = append(h, Version[V]{})
@@ -86,11 +89,10 @@ func inserted[V any](h []Version[V], v Version[V]) []Version[V] {
 	return h
 }
 
-// since drops versions that others have taken the place of for all who ask for
-// times since the horizon. The newest stays.
-func since[V any](h []Version[V], horizon int64) []Version[V] {
+// dropSuperseded removes the versions that no lookup at or after horizon can return. The newest version is always kept.
+func dropSuperseded[V any](h []Version[V], horizon int64) []Version[V] {
 	for i := len(h) - 1; i > 0; i-- {
-		if h[i].known() <= horizon {
+		if h[i].visibleAt() <= horizon {
 			n := copy(h, h[i:])
 			clear(h[n:])
 			return h[:n]
@@ -99,8 +101,8 @@ func since[V any](h []Version[V], horizon int64) []Version[V] {
 	return h
 }
 
-// AsOf returns the version of a key at a time, as it was known at a watermark;
-// nil if the key had no value.
+// AsOf returns the version of key that was valid at timestamp ms, ignoring versions that arrived after the watermark.
+// It returns nil if the key had no value.
 func (s *Versioned[V]) AsOf(key []byte, ms, watermark int64) (*Version[V], error) {
 	r, err := s.Get(key)
 	if err != nil || r == nil {
@@ -122,16 +124,16 @@ func (s *Versioned[V]) AsOf(key []byte, ms, watermark int64) (*Version[V], error
 	return found, nil
 }
 
-// historySerde is how a history is kept:
+// historySerde encodes a history as
 //
 //	flags | [uvarint chunk ID] | uvarint versions | for each: flags | varint time | varint carried - time | [uvarint length | value]
 //
-// The flags at the head are those of the newest version, for Descriptor.deadline.
+// The leading flags repeat those of the newest version, for Descriptor.deadline.
 type historySerde[V any] struct{ value serde.Serde[V] }
 
 const isDeletion = 1
 
-func deletion(deleted bool) byte {
+func deletionFlag(deleted bool) byte {
 	if deleted {
 		return isDeletion
 	}
@@ -140,11 +142,11 @@ func deletion(deleted bool) byte {
 
 // Append implements serde.Serde.
 func (s historySerde[V]) Append(dst []byte, h []Version[V]) ([]byte, error) {
-	out := linkOf(h).append(dst, deletion(expires(h)))
+	out := linkOf(h).append(dst, deletionFlag(expires(h)))
 	out = binary.AppendUvarint(out, uint64(len(h)))
 	var value []byte
 	for _, v := range h {
-		out = append(out, deletion(v.Deleted))
+		out = append(out, deletionFlag(v.Deleted))
 		out = binary.AppendVarint(binary.AppendVarint(out, v.Time), v.Carried-v.Time)
 		if v.Deleted {
 			continue
@@ -160,24 +162,24 @@ func (s historySerde[V]) Append(dst []byte, h []Version[V]) ([]byte, error) {
 
 // Decode implements serde.Serde.
 func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
-	d := decoder{b: src}
-	link, head := d.chunkLink()
-	n := d.uvarint()
-	if d.err == nil && (head&^isDeletion != 0 || n == 0 && link != (chunkLink{}) || n > uint64(len(d.b)/3)) {
-		return nil, fmt.Errorf("history with flags %#x, of %d versions in %d bytes", head, n, len(d.b))
+	d := rowcodec.Decoder{Rest: src}
+	link, head := readChunkLink(&d)
+	n := d.Uvarint()
+	if d.Err == nil && (head&^isDeletion != 0 || n == 0 && link != (chunkLink{}) || n > uint64(len(d.Rest)/3)) {
+		return nil, fmt.Errorf("malformed version history: flags %#x, %d versions in %d bytes", head, n, len(d.Rest))
 	}
 	h = make([]Version[V], 0, n)
 	for range n {
-		flags := d.byte()
-		v := Version[V]{Time: d.varint(), Deleted: flags&isDeletion != 0}
-		v.Carried = v.Time + d.varint()
+		flags := d.Byte()
+		v := Version[V]{Time: d.Varint(), Deleted: flags&isDeletion != 0}
+		v.Carried = v.Time + d.Varint()
 		if !v.Deleted {
-			value := d.take(int64(d.uvarint()))
-			if d.err == nil {
+			value := d.Take(int64(d.Uvarint()))
+			if d.Err == nil {
 				v.Value, err = s.value.Decode(value)
 			}
 		}
-		if err := errors.Join(d.err, err); err != nil {
+		if err := errors.Join(d.Err, err); err != nil {
 			return nil, err
 		}
 		h = append(h, v)
@@ -185,5 +187,5 @@ func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 	if len(h) > 0 {
 		h[0].link = link
 	}
-	return h, d.err
+	return h, d.Err
 }

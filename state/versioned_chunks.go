@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 // A long history is a linked list of rows. The key's own row has the newest versions, and the first version of each row has the
@@ -45,10 +46,10 @@ func (l chunkLink) append(dst []byte, flags byte) []byte {
 	return binary.AppendUvarint(append(dst, flags|hasOlderChunk), uint64(l.older))
 }
 
-// chunkLink reads the link of a history, and returns it with the remaining flags.
-func (d *decoder) chunkLink() (l chunkLink, flags byte) {
-	if flags = d.byte(); flags&hasOlderChunk != 0 {
-		l.older = uint32(d.uvarint())
+// readChunkLink reads the link of a history, and returns it with the remaining flags.
+func readChunkLink(d *rowcodec.Decoder) (l chunkLink, flags byte) {
+	if flags = d.Byte(); flags&hasOlderChunk != 0 {
+		l.older = uint32(d.Uvarint())
 	}
 	l.isChunk = flags&isHistoryChunk != 0
 	return l, flags &^ (hasOlderChunk | isHistoryChunk)
@@ -78,7 +79,7 @@ func (s *Versioned[V]) walk(r *Row[[]Version[V]], f func(*Row[[]Version[V]]) boo
 			return nil
 		}
 		if cycle.repeats(older) {
-			return s.part.fail("read a history", errChunkCycle)
+			return s.part.fail("read a version history", errChunkCycle)
 		}
 		r, err = s.Get(subkey.New(subkey.Parent(r.key), "", older))
 	}
@@ -97,7 +98,7 @@ func (s *Versioned[V]) putChunked(head *Row[[]Version[V]], v Version[V], horizon
 	}
 	link := target.Value[0].link
 	target.Value[0].link = chunkLink{}
-	target.Value = inserted(target.Value, v)
+	target.Value = insertVersion(target.Value, v)
 	target.Value[0].link = link
 	s.Touch(target)
 	return s.trim(head, horizon)
@@ -112,7 +113,7 @@ func (s *Versioned[V]) trim(head *Row[[]Version[V]], horizon int64) error {
 			s.Remove(r)
 			return true
 		}
-		obsolete = r.Value[0].Time <= horizon && slices.ContainsFunc(r.Value, func(v Version[V]) bool { return v.known() <= horizon })
+		obsolete = r.Value[0].Time <= horizon && slices.ContainsFunc(r.Value, func(v Version[V]) bool { return v.visibleAt() <= horizon })
 		if obsolete && r.Value[0].link.older != 0 {
 			r.Value[0].link.older = 0
 			s.Touch(r)
@@ -198,8 +199,8 @@ func (versionRows) hides(Progress, int64) func(string, []byte) bool {
 }
 
 // joinChunks completes the history of the current row from the same snapshot. It does nothing in other kinds of store.
-func (l *look) joinChunks(r *Selected) error {
-	if _, ok := l.moment.layout.(versionRows); !ok || len(r.Value) == 0 || r.Value[0]&hasOlderChunk == 0 {
+func (l *viewIterator) joinChunks(r *Selected) error {
+	if _, ok := l.snapshot.layout.(versionRows); !ok || len(r.Value) == 0 || r.Value[0]&hasOlderChunk == 0 {
 		return nil
 	}
 	histories := historySerde[[]byte]{serde.Bytes}
@@ -224,7 +225,7 @@ func (l *look) joinChunks(r *Selected) error {
 		if row == nil {
 			break
 		}
-		if err := l.moment.layout.fill(&chunk, row); err != nil {
+		if err := l.snapshot.layout.decode(&chunk, row); err != nil {
 			return err
 		}
 	}
@@ -238,8 +239,8 @@ func (l *look) joinChunks(r *Selected) error {
 }
 
 // lookUp returns a row of the snapshot, or nil. It moves the Pebble iterator.
-func (l *look) lookUp(key string) ([]byte, error) {
-	if _, row, found := l.moment.rows.Get(key); found {
+func (l *viewIterator) lookUp(key string) ([]byte, error) {
+	if _, row, found := l.snapshot.rows.Get(key); found {
 		return row, nil
 	}
 	if !l.disk.SeekGE(l.view.part.key(rowKind, key)) || string(l.disk.Key()[l.prefix:]) != key {

@@ -33,7 +33,7 @@ func TestChunkedHistoryMatchesSingleRow(t *testing.T) {
 		r, err := s.Put(key, v, v.Carried-retention)
 		require.NoError(t, err)
 		s.Touch(r)
-		model = inserted(model, v)
+		model = insertVersion(model, v)
 	}
 	for now := int64(1); now <= 1000; now++ {
 		put(Version[string]{Value: fmt.Sprintf("%01000d", now), Time: now + 20 - random.Int64N(80), Carried: now, Deleted: now%7 == 0})

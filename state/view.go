@@ -11,130 +11,134 @@ import (
 	"github.com/RaduBerinde/btreemap"
 )
 
-// A View shows the committed rows of a partition to others, while its task goes on changing them. Its exported methods
-// may be called from any goroutine.
+// A View gives interactive queries read access to the committed rows of a partition while its task keeps running. Its
+// exported methods are safe for concurrent use.
 //
-// Pebble has committed rows only, but not all of them: some wait in the cache, where the task changes them in place. So
-// the view keeps a copy of those that wait, as bytes and as they were committed. It does so only while somebody asks.
+// Pebble lacks the committed rows that are still in the write-back cache, where the task modifies them in place. The
+// view therefore keeps an overlay with encoded copies of those rows. It is opened on the first query and closed when
+// idle.
+//
+// Used by the engine; applications do not need it.
 type View struct {
-	part  *Partition
-	asked atomic.Int64           // when somebody last did, ms since the epoch; 0 if nobody has
-	now   atomic.Pointer[moment] // nil while there is nothing to be seen
+	part      *Partition
+	lastQuery atomic.Int64                 // Unix milliseconds; 0 if never queried
+	current   atomic.Pointer[viewSnapshot] // nil while the view is not open
 
 	mu     sync.Mutex
-	opened chan struct{} // closed when that changes; nil if nobody waits for it
-	failed error         // why it did not the last time
+	opened chan struct{} // closed when an attempt to open ends; nil without waiters; guarded by mu
+	failed error         // error of the last attempt to open; guarded by mu
 
-	ahead // the task's side
+	overlay // owned by the task's goroutine
 }
 
-// A moment is what the view adds to Pebble as of one commit. Nobody changes it.
-type moment struct {
+// A viewSnapshot is the immutable overlay as of one commit.
+type viewSnapshot struct {
 	commit    int64
 	watermark int64
-	reached   []int64
+	offsets   []int64
 	layout    Layout
-	rows      tree                              // a nil row is one that was deleted
-	hides     func(key string, row []byte) bool // rows that are closed or have expired, and not deleted yet; nil if there are none
+	rows      rowTree                           // a nil row is a tombstone
+	hides     func(key string, row []byte) bool // matches closed or expired rows that await deletion; may be nil
 }
 
-// ahead is how far Pebble is behind the last commit. Only the goroutine of the store uses it.
-type ahead struct {
-	shown         // what does not change when the view is closed
-	on       bool // changes are noted
-	whole    bool // all rows that wait are there
-	rows     tree
+// An overlay tracks the committed rows that are not in Pebble yet. Only the store's goroutine uses it.
+type overlay struct {
+	viewMeta      // preserved when the view is closed
+	tracking bool // changes are being recorded
+	complete bool // all unwritten rows have been copied
+	rows     rowTree
 	bytes    int64
-	staged   []staged // by the open transaction
-	wrote    []wrote  // on their way to Pebble
-	from, to int64    // places in the queue: rows between them are still to be copied
-	page     int      // and then those that wait in pages, from this one on
+	staged   []stagedChange  // changes of the open transaction
+	inFlight []inFlightWrite // rows in the current Pebble batch
+	from, to int64           // write queue positions that remain to be copied
+	page     int             // next page of packed rows to copy
 }
 
-// Shown is what is known of a store whether or not somebody looks.
-type shown struct {
-	layout    Layout          // nil if the store cannot be asked
-	closings  func() Progress // how far they have come
+// viewMeta is the store metadata that is maintained even while the view is closed.
+type viewMeta struct {
+	layout    Layout          // nil if the store cannot be queried
+	progress  func() Progress // returns how far windows have been closed
 	commit    int64
-	watermark int64   // event time at that commit
-	reached   []int64 // and the positions of the task's inputs
+	watermark int64   // watermark at that commit
+	offsets   []int64 // input offsets of the task at that commit
 }
 
-// A staged change is one that the open transaction holds.
-type staged struct {
+// A stagedChange is an uncommitted change.
+type stagedChange struct {
 	key    string
 	row    []byte
-	closed bool // the row has left the store, without a deletion
+	closed bool // the row was closed, which writes no tombstone
 }
 
 const (
-	unaskedFor  = time.Minute // until a view that nobody asks is closed
-	viewDegree  = 16          // of its tree
-	viewRowSize = 72          // about what a row costs there, besides its key and value
-	viewStep    = 50_000      // rows that are copied at a time while a view is opened
+	viewIdleTimeout = time.Minute // a view is closed after this long without queries
+	viewDegree      = 16          // B-tree degree
+	viewRowSize     = 72          // approximate B-tree overhead per row, in bytes
+	viewStep        = 50_000      // rows copied per step while a view is being opened
 )
 
-// Errors of views.
+// Errors returned by View queries: ErrUnseen if the view is not open yet, and ErrReleased if the partition's lease has
+// ended.
 var (
-	ErrUnseen   = errors.New("nothing can be seen of the store yet")
-	ErrReleased = errors.New("the partition was given up")
+	ErrUnseen   = errors.New("the store is not ready for queries yet")
+	ErrReleased = errors.New("the store partition was released")
 )
 
-// shows lets the store be asked.
-func (v *View) shows(l Layout, closings func() Progress) { v.layout, v.closings = l, closings }
+// enable makes the store queryable.
+func (v *View) enable(l Layout, progress func() Progress) { v.layout, v.progress = l, progress }
 
-// changed notes a change, which is in the open transaction. A nil row is a deletion.
-func (v *View) changed(key string, row []byte) {
-	if v.on {
-		v.staged = append(v.staged, staged{key: key, row: bytes.Clone(row)})
+// stageChange records an uncommitted change. A nil row is a deletion.
+func (v *View) stageChange(key string, row []byte) {
+	if v.tracking {
+		v.staged = append(v.staged, stagedChange{key: key, row: bytes.Clone(row)})
 	}
 }
 
-// closed notes that a row has left the store, in the open transaction.
-func (v *View) closed(key string) {
-	if v.on {
-		v.staged = append(v.staged, staged{key: key, closed: true})
+// stageClose records that the open transaction closed a row.
+func (v *View) stageClose(key string) {
+	if v.tracking {
+		v.staged = append(v.staged, stagedChange{key: key, closed: true})
 	}
 }
 
-// A wrote is a row, or a deletion, that a batch holds.
-type wrote struct {
+// An inFlightWrite is a row or tombstone in an uncommitted Pebble batch.
+type inFlightWrite struct {
 	key     string
 	deleted bool
 }
 
-// writing notes that a batch holds a row as it was committed.
+// writing records that the current batch contains the committed value of a row.
 func (v *View) writing(key string, deleted bool) {
-	if v.on {
-		v.wrote = append(v.wrote, wrote{key, deleted})
+	if v.tracking {
+		v.inFlight = append(v.inFlight, inFlightWrite{key, deleted})
 	}
 }
 
-// written tells that the batch is in Pebble.
+// written removes the rows of the batch just committed to Pebble from the overlay.
 func (v *View) written() {
-	if len(v.wrote) == 0 {
+	if len(v.inFlight) == 0 {
 		return
 	}
-	for _, w := range v.wrote {
-		// Where a row was deleted another may have come since, which is still to be written.
+	for _, w := range v.inFlight {
+		// A deleted key may have been reinserted since; keep the newer, unwritten row.
 		if _, row, had := v.rows.Get(w.key); had && (row == nil) == w.deleted {
 			v.drop(w.key)
 		}
 	}
-	clear(v.wrote)
-	v.wrote = v.wrote[:0]
+	clear(v.inFlight)
+	v.inFlight = v.inFlight[:0]
 	v.publish()
 }
 
-// committed tells that what was noted is committed.
+// committed applies the staged changes and publishes them, or closes an idle view.
 func (v *View) committed(commit int64) {
 	v.commit = commit
-	if !v.on {
+	if !v.tracking {
 		return
 	}
-	if time.Since(time.UnixMilli(v.asked.Load())) > unaskedFor {
-		v.ahead = ahead{shown: v.shown}
-		v.now.Store(nil)
+	if time.Since(time.UnixMilli(v.lastQuery.Load())) > viewIdleTimeout {
+		v.overlay = overlay{viewMeta: v.viewMeta}
+		v.current.Store(nil)
 		return
 	}
 	for _, s := range v.staged {
@@ -163,20 +167,20 @@ func (v *View) drop(key string) {
 	}
 }
 
-// publish lets others see the state after the last commit.
+// publish makes the last commit visible to queries.
 func (v *View) publish() {
-	if !v.whole {
+	if !v.complete {
 		return
 	}
-	m := &moment{commit: v.commit, watermark: v.watermark, reached: v.reached, layout: v.layout, rows: clone(v.rows)}
-	m.hides = v.layout.hides(v.closings(), v.watermark)
-	if v.now.Swap(m) == nil {
-		v.tell(nil)
+	m := &viewSnapshot{commit: v.commit, watermark: v.watermark, offsets: v.offsets, layout: v.layout, rows: cloneTree(v.rows)}
+	m.hides = v.layout.hides(v.progress(), v.watermark)
+	if v.current.Swap(m) == nil {
+		v.notify(nil)
 	}
 }
 
-// tell wakes those who wait for the view to be opened.
-func (v *View) tell(failed error) {
+// notify wakes the queries that wait for the view to open.
+func (v *View) notify(failed error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.failed = failed; v.opened != nil {
@@ -185,14 +189,14 @@ func (v *View) tell(failed error) {
 	}
 }
 
-// end closes the view for good. The caller has waited for those who look.
-func (v *View) end() {
+// release closes the view permanently. The caller has already waited for running queries.
+func (v *View) release() {
 	v.part.db.views.CompareAndDelete(viewKey{v.part.name, v.part.number}, v)
-	v.now.Store(nil)
-	v.tell(ErrReleased)
+	v.current.Store(nil)
+	v.notify(ErrReleased)
 }
 
-// Opened returns a channel that is closed when a view that was asked, and is not open, may be asked again.
+// Opened returns a channel that is closed when a query that failed with ErrUnseen can be retried.
 func (v *View) Opened() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -200,47 +204,47 @@ func (v *View) Opened() <-chan struct{} {
 		v.opened = make(chan struct{})
 	}
 	ch := v.opened
-	if v.now.Load() != nil {
+	if v.current.Load() != nil {
 		close(v.opened)
 		v.opened = nil
 	}
 	return ch
 }
 
-// isWanted reports whether somebody has asked a view that is not open.
-func (v *View) isWanted() bool { return !v.whole && v.layout != nil && v.asked.Load() != 0 }
+// isWanted reports whether the view has been queried but is not open.
+func (v *View) isWanted() bool { return !v.complete && v.layout != nil && v.lastQuery.Load() != 0 }
 
-// Show opens the partition's view, if somebody has asked it, and reports whether it must be called again for that. It
-// does nothing unless all is committed.
+// Show performs one step of opening the partition's View for interactive queries, and reports whether more steps are
+// needed. It does nothing if the view has not been queried or the store has uncommitted changes.
 func (w *Writeback[V]) Show() (more bool) {
 	v := &w.part.view
-	if !v.isWanted() || !w.settled() {
+	if !v.isWanted() || !w.allCommitted() {
 		return false
 	}
-	if !v.on {
-		v.on, v.rows, v.commit = true, btreemap.New[string, []byte](viewDegree, strings.Compare), w.committed
-		v.from, v.to = 0, w.waiting.end()
+	if !v.tracking {
+		v.tracking, v.rows, v.commit = true, btreemap.New[string, []byte](viewDegree, strings.Compare), w.committed
+		v.from, v.to = 0, w.queue.end()
 	}
 	for range viewStep {
-		r := w.waiting.after(v.from)
-		if r == nil || r.place > v.to {
-			if w.showPacked() {
+		r := w.queue.after(v.from)
+		if r == nil || r.queuePos > v.to {
+			if w.copyPackedToView() {
 				return true
 			}
-			v.whole = true
+			v.complete = true
 			v.publish()
 			return false
 		}
-		v.from = r.place
+		v.from = r.queuePos
 		if r.Deleted {
 			v.put(r.key, nil)
 			continue
 		}
 		row, err := w.encode(r)
-		if err != nil { // a serde that fails for now
-			v.ahead = ahead{shown: v.shown}
-			v.asked.Store(0)
-			v.tell(err)
+		if err != nil { // transient serde error
+			v.overlay = overlay{viewMeta: v.viewMeta}
+			v.lastQuery.Store(0)
+			v.notify(err)
 			return false
 		}
 		v.put(r.key, bytes.Clone(row))
@@ -248,38 +252,38 @@ func (w *Writeback[V]) Show() (more bool) {
 	return true
 }
 
-// Passed says how far the task is at the commit that Committed tells of next, or was when it began: event time at the
-// store, and the positions of the task's inputs, which are kept.
+// Passed sets the watermark and input offsets that queries report. Call it when the task opens and before each
+// Committed. It retains inputs.
 func (p *Partition) Passed(watermark int64, inputs []int64) {
-	p.view.watermark, p.view.reached = watermark, inputs
+	p.view.watermark, p.view.offsets = watermark, inputs
 }
 
-// Reached returns the positions of the task's inputs as of the commit that can be seen; nil if none can.
+// Reached returns the task's input offsets as of the commit visible to queries, or nil if the view is not open.
 func (v *View) Reached() []int64 {
-	v.asked.Store(time.Now().UnixMilli())
-	if m := v.now.Load(); m != nil {
-		return m.reached
+	v.lastQuery.Store(time.Now().UnixMilli())
+	if m := v.current.Load(); m != nil {
+		return m.offsets
 	}
 	return nil
 }
 
-// CopyView shows a partition that no task runs on: a copy, which has committed rows only. at is how far the store's
-// closings are known to have come, and watermark how far event time is.
+// CopyView returns a View of a standby replica, whose committed rows are all in Pebble. at and watermark determine
+// which closed or expired rows are hidden.
 func CopyView(p *Partition, l Layout, at Progress, watermark int64) *View {
 	v := &View{part: p}
-	v.now.Store(&moment{
+	v.current.Store(&viewSnapshot{
 		watermark: watermark, layout: l, hides: l.hides(at, watermark), rows: btreemap.New[string, []byte](viewDegree, strings.Compare),
 	})
 	return v
 }
 
-// A viewKey says which partition a view is of.
+// A viewKey identifies a store partition.
 type viewKey struct {
 	store  string
 	number int32
 }
 
-// View returns what shows the rows of a store's partition, nil if nobody has leased that.
+// View returns the query view of a store partition, or nil if the partition is not leased.
 func (d *DB) View(store string, partition int32) *View {
 	v, _ := d.views.Load(viewKey{store, partition})
 	view, _ := v.(*View)

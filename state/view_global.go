@@ -7,29 +7,29 @@ import (
 	"github.com/RaduBerinde/btreemap"
 )
 
-// GlobalView returns what shows the rows of a topic's Global; nil if nobody has opened that.
+// GlobalView returns the query view of a topic's global table, or nil if the table is not open.
 func (d *DB) GlobalView(topic string) *View { return d.View(globalName(topic), 0) }
 
-// Show lets others see the rows, as Pebble has them from now on. e is the extent that they have: View.Reached tells its
-// offsets, by partition.
+// Show makes the global table available to interactive queries. View.Reached then returns the offsets in e, indexed by
+// partition.
 func (g *Global) Show(e Extent) {
 	v := &g.part.view
-	m := &moment{watermark: math.MinInt64, layout: globalRows{}, rows: btreemap.New[string, []byte](viewDegree, strings.Compare)}
+	m := &viewSnapshot{watermark: math.MinInt64, layout: globalRows{}, rows: btreemap.New[string, []byte](viewDegree, strings.Compare)}
 	for p, next := range e.Next {
-		for int(p) >= len(m.reached) {
-			m.reached = append(m.reached, 0)
+		for int(p) >= len(m.offsets) {
+			m.offsets = append(m.offsets, 0)
 		}
-		m.reached[p] = next
+		m.offsets[p] = next
 	}
-	if v.now.Swap(m) == nil {
-		v.tell(nil)
+	if v.current.Swap(m) == nil {
+		v.notify(nil)
 	}
 }
 
-// globalRows are values as the topic has them, by key.
+// globalRows is the Layout of a global table: raw record values by key.
 type globalRows struct{ plainRows }
 
-func (globalRows) fill(r *Selected, row []byte) error {
+func (globalRows) decode(r *Selected, row []byte) error {
 	r.Value, r.Time = append([]byte{}, row...), NoTime
 	return nil
 }

@@ -10,31 +10,31 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A look is a walk through the rows of a partition as of one commit, in the order of their keys. While it lasts, the
-// partition cannot be given up.
-type look struct {
-	view   *View
-	moment *moment
-	disk   iterator
-	prefix int    // of Pebble's keys
-	seekTo []byte // scratch
+// A viewIterator iterates over the rows of a partition as of one commit, in key order, by merging the overlay with
+// Pebble. It holds the partition's read lock, which blocks Release.
+type viewIterator struct {
+	view     *View
+	snapshot *viewSnapshot
+	disk     pebbleIterator
+	prefix   int    // length of the Pebble key prefix
+	seekTo   []byte // scratch
 
-	key    string // of the row at hand, and its bytes, which are valid until the next step
-	row    []byte
-	ahead  string // the row of the moment that comes next, and whether there is one
-	value  []byte
-	more   bool
-	onDisk bool // there is one of Pebble's
+	key        string // current row; row is valid until the next step
+	row        []byte
+	overlayKey string // next overlay row, valid if inOverlay
+	overlayRow []byte
+	inOverlay  bool
+	onDisk     bool // the Pebble iterator is valid
 
-	ctx   context.Context
-	steps int
-	until time.Time
+	ctx      context.Context
+	steps    int
+	deadline time.Time
 }
 
-// look begins a walk. It fails with ErrUnseen if the view has to be opened first: who looked after its task is then to be
-// woken, and Opened to be waited for.
-func (v *View) look(ctx context.Context) (*look, error) {
-	v.asked.Store(time.Now().UnixMilli())
+// newIterator opens an iterator. It returns ErrUnseen if the view is not open; the caller should then wake the task's
+// worker and wait for Opened.
+func (v *View) newIterator(ctx context.Context) (*viewIterator, error) {
+	v.lastQuery.Store(time.Now().UnixMilli())
 	p := v.part
 	p.mu.RLock()
 	if !p.held {
@@ -42,7 +42,7 @@ func (v *View) look(ctx context.Context) (*look, error) {
 		return nil, ErrReleased
 	}
 	for {
-		m := v.now.Load()
+		m := v.current.Load()
 		if m == nil {
 			p.mu.RUnlock()
 			return nil, ErrUnseen
@@ -50,144 +50,145 @@ func (v *View) look(ctx context.Context) (*look, error) {
 		it, err := iterate(p, rowKind, "", "")
 		if err != nil {
 			p.mu.RUnlock()
-			return nil, p.broken("read rows", err)
+			return nil, p.storageError("read rows", err)
 		}
-		// Rows that were committed after the moment are written to Pebble after the next one was published.
-		if after := v.now.Load(); after != nil && after.commit == m.commit {
-			return &look{view: v, moment: m, disk: it, prefix: len(p.prefix) + 1, ctx: ctx, until: time.Now().Add(lookFor)}, nil
+		// Rows of a later commit reach Pebble only after that commit is published, so an unchanged commit means a
+		// consistent read.
+		if after := v.current.Load(); after != nil && after.commit == m.commit {
+			return &viewIterator{view: v, snapshot: m, disk: it, prefix: len(p.prefix) + 1, ctx: ctx, deadline: time.Now().Add(maxScanTime)}, nil
 		}
 		if err := it.Close(); err != nil {
 			p.mu.RUnlock()
-			return nil, p.broken("read rows", err)
+			return nil, p.storageError("read rows", err)
 		}
 	}
 }
 
 const (
-	lookFor   = 200 * time.Millisecond // bounds one answer: a task that is to be given up waits for it
-	lookEvery = 256                    // steps between two looks at the clock
+	maxScanTime     = 200 * time.Millisecond // per page of results; a scan delays the release of its task
+	clockCheckSteps = 256                    // steps between deadline checks
 )
 
-func (l *look) close() error {
-	err := l.disk.Close()
-	l.view.part.mu.RUnlock()
+func (it *viewIterator) close() error {
+	err := it.disk.Close()
+	it.view.part.mu.RUnlock()
 	if err != nil {
-		return l.view.part.broken("read rows", err)
+		return it.view.part.storageError("read rows", err)
 	}
 	return nil
 }
 
-// seek goes to the first row whose key is not less than key, and reports whether there is one.
-func (l *look) seek(key string) (bool, error) {
-	l.seekTo = append(append(append(l.seekTo[:0], l.view.part.prefix...), rowKind), key...)
-	l.onDisk = l.disk.SeekGE(l.seekTo)
-	l.peek(btreemap.GE(key))
-	return l.settle()
+// seek moves to the first row whose key is >= key, and reports whether there is one.
+func (it *viewIterator) seek(key string) (bool, error) {
+	it.seekTo = append(append(append(it.seekTo[:0], it.view.part.prefix...), rowKind), key...)
+	it.onDisk = it.disk.SeekGE(it.seekTo)
+	it.peek(btreemap.GE(key))
+	return it.findVisible()
 }
 
-// next goes to the row after the one at hand.
-func (l *look) next() (bool, error) {
-	if l.onDisk && string(l.disk.Key()[l.prefix:]) == l.key {
-		l.onDisk = l.disk.Next()
+// next moves to the next row.
+func (it *viewIterator) next() (bool, error) {
+	if it.onDisk && string(it.disk.Key()[it.prefix:]) == it.key {
+		it.onDisk = it.disk.Next()
 	}
-	if l.more && l.ahead == l.key {
-		l.peek(btreemap.GT(l.key))
+	if it.inOverlay && it.overlayKey == it.key {
+		it.peek(btreemap.GT(it.key))
 	}
-	return l.settle()
+	return it.findVisible()
 }
 
-// peek finds the moment's first row from a bound on.
-func (l *look) peek(from btreemap.LowerBound[string]) {
-	l.more = false
-	for k, row := range l.moment.rows.Ascend(from, btreemap.Max[string]()) {
-		l.ahead, l.value, l.more = k, row, true
+// peek finds the first overlay row within the bound.
+func (it *viewIterator) peek(from btreemap.LowerBound[string]) {
+	it.inOverlay = false
+	for k, row := range it.snapshot.rows.Ascend(from, btreemap.Max[string]()) {
+		it.overlayKey, it.overlayRow, it.inOverlay = k, row, true
 		return
 	}
 }
 
-// settle chooses the next row out of both, and passes over those that are not there.
-func (l *look) settle() (bool, error) {
-	for l.onDisk || l.more {
-		if err := l.pause(); err != nil {
+// findVisible moves to the smaller of the overlay and Pebble rows, skipping tombstones and hidden rows.
+func (it *viewIterator) findVisible() (bool, error) {
+	for it.onDisk || it.inOverlay {
+		if err := it.checkDeadline(); err != nil {
 			return false, err
 		}
-		order := 1 // the moment's row comes first
-		if l.onDisk {
+		order := 1 // the overlay row comes first
+		if it.onDisk {
 			order = -1
-			if l.more {
-				order = bytes.Compare(l.disk.Key()[l.prefix:], []byte(l.ahead))
+			if it.inOverlay {
+				order = bytes.Compare(it.disk.Key()[it.prefix:], []byte(it.overlayKey))
 			}
 		}
 		if order < 0 {
-			row, err := l.disk.ValueAndErr()
+			row, err := it.disk.ValueAndErr()
 			if err != nil {
-				return false, l.view.part.broken("read rows", err)
+				return false, it.view.part.storageError("read rows", err)
 			}
-			l.key, l.row = string(l.disk.Key()[l.prefix:]), there(row)
+			it.key, it.row = string(it.disk.Key()[it.prefix:]), nonNil(row)
 		} else {
-			l.key, l.row = l.ahead, l.value
+			it.key, it.row = it.overlayKey, it.overlayRow
 		}
-		if l.row != nil && (l.moment.hides == nil || !l.moment.hides(l.key, l.row)) {
+		if it.row != nil && (it.snapshot.hides == nil || !it.snapshot.hides(it.key, it.row)) {
 			return true, nil
 		}
 		if order <= 0 {
-			l.onDisk = l.disk.Next()
+			it.onDisk = it.disk.Next()
 		}
 		if order >= 0 {
-			l.peek(btreemap.GT(l.ahead))
+			it.peek(btreemap.GT(it.overlayKey))
 		}
 	}
-	if err := l.disk.Error(); err != nil {
-		return false, l.view.part.broken("read rows", err)
+	if err := it.disk.Error(); err != nil {
+		return false, it.view.part.storageError("read rows", err)
 	}
 	return false, nil
 }
 
-// there tells an empty row of Pebble's from one that is not there.
-func there(row []byte) []byte {
+// nonNil turns a nil Pebble value into an empty one, because nil means a missing row.
+func nonNil(row []byte) []byte {
 	if row == nil {
 		return []byte{}
 	}
 	return row
 }
 
-// errPause says that a walk has taken as long as one may. It can go on after the key at hand, which is that of no row.
-var errPause = errors.New("the answer takes too long")
+// errScanTimeout ends a scan that has exceeded maxScanTime. The scan can resume after the current key.
+var errScanTimeout = errors.New("the scan exceeded its time limit")
 
-func (l *look) pause() error {
-	if l.steps++; l.steps%lookEvery != 0 {
+func (it *viewIterator) checkDeadline() error {
+	if it.steps++; it.steps%clockCheckSteps != 0 {
 		return nil
 	}
-	if l.key != "" && time.Now().After(l.until) {
-		return errPause
+	if it.key != "" && time.Now().After(it.deadline) {
+		return errScanTimeout
 	}
-	return l.ctx.Err()
+	return it.ctx.Err()
 }
 
-// get calls f with the bytes of one row, which it must not keep, if it is there.
-func (v *View) get(key string, f func(m *moment, row []byte) error) error {
-	v.asked.Store(time.Now().UnixMilli())
+// get calls f with an encoded row, or with nil if it does not exist. f must not retain the bytes.
+func (v *View) get(key string, f func(m *viewSnapshot, row []byte) error) error {
+	v.lastQuery.Store(time.Now().UnixMilli())
 	p := v.part
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !p.held {
 		return ErrReleased
 	}
-	m := v.now.Load()
+	m := v.current.Load()
 	if m == nil {
 		return ErrUnseen
 	}
 	_, row, found := m.rows.Get(key)
 	if !found {
-		// Pebble may have the row as of a later commit by now, which is as good: the next question would be answered so.
+		// Pebble may already hold the row of a later commit. That is fine: the next query would return it too.
 		value, closer, err := lookUp(p, p.key(rowKind, key))
 		if errors.Is(err, pebble.ErrNotFound) {
 			return f(m, nil)
 		} else if err != nil {
-			return p.broken("read a row", err)
+			return p.storageError("read a row", err)
 		}
 		defer closer.Close()
-		row = there(value)
+		row = nonNil(value)
 	}
 	if row != nil && m.hides != nil && m.hides(key, row) {
 		row = nil

@@ -3,82 +3,87 @@ package state
 import (
 	"encoding/binary"
 	"math"
+	"strings"
 
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 	"github.com/weirstream/weir/window"
 )
 
-// A Layout is how a kind of store makes keys of its rows, for those who look for some.
+// A Layout describes the row key format of a kind of store, so that queries can locate and decode its rows.
+//
+// Used by the engine; applications do not need it.
 type Layout interface {
-	// begin is the least key that a row can have which is selected.
-	begin(s *Selection) string
-	// pick reports whether the row at hand is selected. If not, it returns a key that no selected row is before which comes
-	// after it, "" if none does.
-	pick(s *Selection, l *look, r *Selected) (ok bool, next string)
-	// hides returns what picks rows that are stored and not there any more: closed, or expired. It may be nil.
+	// lowerBound returns the smallest row key that s can select.
+	lowerBound(s *Selection) string
+	// match reports whether s selects the current row. If not, next is the key to seek to, or "" to end the scan.
+	match(s *Selection, it *viewIterator, r *Selected) (ok bool, next string)
+	// hides returns a predicate for rows that are still stored but closed or expired. It may return nil.
 	hides(at Progress, watermark int64) func(key string, row []byte) bool
-	// fill takes the bytes of a row apart, and keeps nothing of them.
-	fill(r *Selected, row []byte) error
+	// decode decodes row into r without retaining it.
+	decode(r *Selected, row []byte) error
 }
 
-// RowsByKey is the Layout of a key-value store. ttl is that of its descriptor.
+// RowsByKey returns the Layout of a key-value store whose Descriptor.TTL is ttl.
 func RowsByKey(ttl int64) Layout { return plainRows{ttl: ttl} }
 
-// RowsByWindow is the Layout of a window store.
+// RowsByWindow returns the Layout of a window store.
 func RowsByWindow(w window.Fixed) Layout { return windowRows{fixed: w} }
 
-// RowsBySession is the Layout of a session store.
+// RowsBySession returns the Layout of a session store.
 func RowsBySession(w window.Session) Layout { return sessionRows{window: w} }
 
-// plainRows are laid out by key.
+// plainRows is the Layout whose row key is the record key.
 type plainRows struct {
 	storedRows
 	ttl int64
 }
 
-func (plainRows) begin(s *Selection) string { return string(s.From) }
+func (plainRows) lowerBound(s *Selection) string { return string(s.From) }
 
-func (plainRows) pick(s *Selection, l *look, r *Selected) (bool, string) {
-	if s.To != nil && l.key >= string(s.To) {
+func (plainRows) match(s *Selection, it *viewIterator, r *Selected) (bool, string) {
+	if s.To != nil && it.key >= string(s.To) {
 		return false, ""
 	}
-	r.Key = []byte(l.key)
+	r.Key = []byte(it.key)
 	return true, ""
 }
 
-// windowRows are laid out start ‖ key.
+// windowRows is the Layout window start ‖ key.
 type windowRows struct {
 	storedRows
 	fixed window.Fixed
 }
 
-func (windowRows) begin(s *Selection) string { return sortable(s.Start) + s.least() }
+func (windowRows) lowerBound(s *Selection) string { return keys.EncodeTime(s.Start) + s.firstKey() }
 
-func (w windowRows) pick(s *Selection, l *look, r *Selected) (bool, string) {
-	start, key := fromSortable(l.key), l.key[min(8, len(l.key)):]
+func (w windowRows) match(s *Selection, it *viewIterator, r *Selected) (bool, string) {
+	start, key := keys.DecodeTime(it.key), it.key[min(8, len(it.key)):]
 	switch {
 	case start >= s.End:
 		return false, ""
-	case key < s.least():
-		return false, sortable(start) + s.least()
+	case key < s.firstKey():
+		return false, keys.EncodeTime(start) + s.firstKey()
 	case s.isPast(key):
 		if start == math.MaxInt64 {
 			return false, ""
 		}
-		return false, sortable(start+1) + s.least()
+		return false, keys.EncodeTime(start+1) + s.firstKey()
 	}
 	r.Key, r.Window = []byte(key), window.Millis(start, w.fixed.EndOf(start))
 	return true, ""
 }
 
-// least is the first key that is selected.
-func (s *Selection) least() string {
+// firstKey returns the smallest selected key.
+func (s *Selection) firstKey() string {
 	if s.ByKey {
 		return string(s.Key)
 	}
 	return string(s.From)
 }
 
-// isPast reports whether a key comes after all that are selected.
+// isPast reports whether key is greater than all selected keys.
 func (s *Selection) isPast(key string) bool {
 	if s.ByKey {
 		return key != string(s.Key)
@@ -86,37 +91,37 @@ func (s *Selection) isPast(key string) bool {
 	return s.To != nil && key >= string(s.To)
 }
 
-// sessionRows are laid out uvarint(len) ‖ key ‖ first.
+// sessionRows is the Layout uvarint(len) ‖ key ‖ session start.
 type sessionRows struct {
 	storedRows
 	window window.Session
 }
 
-func (sessionRows) begin(s *Selection) string {
+func (sessionRows) lowerBound(s *Selection) string {
 	if s.ByKey {
 		return string(append(binary.AppendUvarint(nil, uint64(len(s.Key))), s.Key...))
 	}
 	return ""
 }
 
-func (sessionRows) pick(s *Selection, l *look, r *Selected) (bool, string) {
-	key, err := splitSession(l.key)
+func (sessionRows) match(s *Selection, it *viewIterator, r *Selected) (bool, string) {
+	key, err := splitSession(it.key)
 	if err != nil {
-		return false, nextKey(l.key)
+		return false, nextKey(it.key)
 	}
 	if s.ByKey && key != string(s.Key) {
 		return false, ""
 	}
-	first := fromSortable(l.key[len(l.key)-8:])
-	last, err := rowLast(l.key, l.row)
+	first := keys.DecodeTime(it.key[len(it.key)-8:])
+	last, err := sessionEnd(it.key, it.row)
 	if err != nil || first >= s.End || last < s.Start || !s.ByKey && (key < string(s.From) || s.isPast(key)) {
-		return false, nextKey(l.key)
+		return false, nextKey(it.key)
 	}
 	r.Key, r.Window = []byte(key), window.Millis(first, last+1)
 	return true, ""
 }
 
-// nextKey is the least key that comes after another.
+// nextKey returns the immediate successor of key.
 func nextKey(key string) string { return key + "\x00" }
 
 func (p plainRows) hides(_ Progress, watermark int64) func(string, []byte) bool {
@@ -130,25 +135,99 @@ func (p plainRows) expired(row []byte, watermark int64) bool {
 	if p.ttl <= 0 {
 		return false
 	}
-	d := decoder{b: row}
-	d.begin()
-	ms := d.varint()
-	return d.err == nil && later(ms, p.ttl) <= watermark
+	d := rowcodec.Decoder{Rest: row}
+	d.Begin()
+	ms := d.Varint()
+	return d.Err == nil && saturatingAdd(ms, p.ttl) <= watermark
 }
 
 func (w windowRows) hides(at Progress, _ int64) func(string, []byte) bool {
 	return func(key string, _ []byte) bool {
-		return at.After != "" && key <= at.After || w.fixed.ClosesAt(fromSortable(key)) <= at.Closed
+		return at.After != "" && key <= at.After || w.fixed.ClosesAt(keys.DecodeTime(key)) <= at.Closed
 	}
 }
 
 func (s sessionRows) hides(at Progress, _ int64) func(string, []byte) bool {
-	edge := openFrom(s.window, at.Closed)
+	bound := openFrom(s.window, at.Closed)
 	if at.After != "" {
-		edge = max(edge, nextKey(at.After))
+		bound = max(bound, nextKey(at.After))
 	}
 	return func(key string, row []byte) bool {
-		last, err := rowLast(key, row)
-		return err != nil || row[1]&isMarker != 0 || orderKey(last, key) < edge
+		last, err := sessionEnd(key, row)
+		return err != nil || row[1]&rowcodec.IsMarker != 0 || orderKey(last, key) < bound
 	}
+}
+
+// RowsByPiece returns the Layout of a processor's store, given its Descriptor.Pieces. Selection.Piece names the state
+// variable to query, and Selected.Key is then the key of a list or map entry.
+func RowsByPiece(pieces map[string]Piece) Layout { return processorRows{variables: pieces} }
+
+// processorRows is the Layout variable name ‖ 0 ‖ uvarint(len) ‖ key ‖ entry.
+type processorRows struct {
+	storedRows
+	variables map[string]Piece
+}
+
+func (processorRows) lowerBound(s *Selection) string {
+	s.prefix = s.Piece + "\x00" + string(binary.AppendUvarint(nil, uint64(len(s.Key)))) + string(s.Key)
+	return s.prefix + string(s.From)
+}
+
+func (p processorRows) match(s *Selection, it *viewIterator, r *Selected) (bool, string) {
+	entry, ok := strings.CutPrefix(it.key, s.prefix)
+	switch {
+	case !ok || s.To != nil && entry >= string(s.To):
+		return false, ""
+	case entry == "" && p.variables[s.Piece].Kind == "list": // the list's append counter
+		return false, nextKey(it.key)
+	}
+	r.Key = []byte(entry)
+	return true, ""
+}
+
+func (p processorRows) hides(_ Progress, watermark int64) func(string, []byte) bool {
+	return func(key string, row []byte) bool {
+		name, _, _ := strings.Cut(key, "\x00")
+		return plainRows{ttl: p.variables[name].TTL}.expired(row, watermark)
+	}
+}
+
+// RowsByVersion returns the Layout of a Versioned store. Use History to decode Selected.Value.
+func RowsByVersion() Layout { return versionRows{} }
+
+// A Past is a historical value of a key, with the time interval in which it was valid.
+//
+// Used by the engine; applications do not need it.
+type Past struct {
+	Value       []byte
+	From, Until int64 // ms; Until is math.MaxInt64 for the latest
+}
+
+// History decodes a row of a Versioned store and returns the values that were valid at some time in [from, to), oldest
+// first. Among versions with equal timestamps, the last one wins.
+func History(row []byte, from, to int64) ([]Past, error) {
+	versions, err := historySerde[[]byte]{serde.Bytes}.Decode(row)
+	if err != nil {
+		return nil, err
+	}
+	var list []Past
+	for i, v := range versions {
+		until := int64(math.MaxInt64)
+		if i+1 < len(versions) {
+			until = versions[i+1].Time
+		}
+		if !v.Deleted && v.Time < until && v.Time < to && until > from {
+			list = append(list, Past{v.Value, v.Time, until})
+		}
+	}
+	return list, nil
+}
+
+// Since returns the earliest timestamp for which a Versioned store has complete history at the watermark. The final
+// watermark of a bounded run (MaxInt64) expires no history.
+func Since(watermark, retention int64) int64 {
+	if watermark < math.MinInt64+retention || watermark == math.MaxInt64 {
+		return math.MinInt64
+	}
+	return watermark - retention
 }

@@ -15,13 +15,13 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// While a task changes, commits, writes, evicts, aborts and is opened again, others see whole commits only, and time never
-// goes back for them: each commit gives all keys one value.
-func TestViewsAreWholeAndNeverGoBack(t *testing.T) {
+// Concurrent queries see only whole commits, in order, while the task commits, writes, evicts, aborts and reopens. Each
+// commit sets all keys to the same value.
+func TestViewReadsAreAtomicAndMonotonic(t *testing.T) {
 	db := tempDB(t)
 	const keys, commits = 40, 400
-	var committed atomic.Int64 // the last commit, noted before anybody can see it
-	var answers atomic.Int64
+	var committed atomic.Int64 // the last commit, stored before it becomes visible
+	var results atomic.Int64
 	var wg sync.WaitGroup
 	over := make(chan struct{})
 	for range 3 {
@@ -38,19 +38,19 @@ func TestViewsAreWholeAndNeverGoBack(t *testing.T) {
 				}
 				n, err := oneValue(t, v)
 				if err != nil {
-					continue // it is being opened, or was given up
+					continue // the view is opening or was released
 				}
 				if n < seen || n > committed.Load() {
 					t.Errorf("commit %d was seen after %d; the last is %d", n, seen, committed.Load())
 					return
 				}
 				seen = n
-				answers.Add(1)
+				results.Add(1)
 			}
 		})
 	}
 	rng := rand.New(rand.NewPCG(1, 1))
-	for n := int64(0); n < commits || answers.Load() <= 100; { // on a busy machine it takes longer until they have had their turn
+	for n := int64(0); n < commits || results.Load() <= 100; { // readers need longer on a busy machine
 		p, err := db.Lease(Descriptor{Name: "stores", Kind: "key-value"}, 0)
 		require.NoError(t, err)
 		s, err := OpenKeyValue(p, discardLog{}, serde.Int64)
@@ -72,9 +72,9 @@ func TestViewsAreWholeAndNeverGoBack(t *testing.T) {
 				evict(t, s)
 			}
 		}
-		_, err = s.WriteBehind(n, math.MaxInt) // what a restore would do
+		_, err = s.WriteBehind(n, math.MaxInt) // stands in for a restore
 		require.NoError(t, err)
-		r, _, err := s.Upsert([]byte("k00")) // and this is never committed
+		r, _, err := s.Upsert([]byte("k00")) // never committed
 		require.NoError(t, err)
 		r.Value = math.MaxInt64
 		s.Touch(r)
@@ -85,7 +85,7 @@ func TestViewsAreWholeAndNeverGoBack(t *testing.T) {
 	wg.Wait()
 }
 
-// oneValue returns the value of all keys, or of one of them.
+// oneValue queries one key or all keys, checks that the values are equal, and returns that value.
 func oneValue(t *testing.T, v *View) (int64, error) {
 	var p Page
 	var err error
@@ -106,13 +106,13 @@ func oneValue(t *testing.T, v *View) (int64, error) {
 		if i == 0 {
 			first = n
 		} else if n != first {
-			t.Errorf("key %s is of commit %d, and %s of %d", p.Rows[0].Key, first, r.Key, n)
+			t.Errorf("key %s is from commit %d, but %s is from commit %d", p.Rows[0].Key, first, r.Key, n)
 		}
 	}
 	return first, nil
 }
 
-// BenchmarkView reads rows of which most are in Pebble, beside Pebble's own Get, while the task commits.
+// BenchmarkView compares View.Get with Pebble's Get when most rows are in Pebble.
 func BenchmarkView(b *testing.B) {
 	db := tempDB(b)
 	p := lease(b, db, "key-value")
@@ -143,14 +143,14 @@ func BenchmarkView(b *testing.B) {
 		measure(b, keys, func(key string) error {
 			_, closer, err := pebbleOf(db).Get(p.key(rowKind, key))
 			if err != nil {
-				return nil // it waits to be written
+				return nil // not written yet
 			}
 			return closer.Close()
 		})
 	})
 }
 
-// measure reads keys at random, and reports the time that one in a hundred takes longer than.
+// measure reads random keys and reports the p99 latency.
 func measure(b *testing.B, keys int, read func(key string) error) {
 	names := make([]string, 4096)
 	for i := range names {

@@ -5,136 +5,136 @@ import (
 	"errors"
 	"math"
 
+	"github.com/weirstream/weir/state/internal/rowcodec"
 	"github.com/weirstream/weir/window"
 )
 
-// A Selection says which rows of a View are wanted.
+// A Selection specifies the rows that View.Select returns.
+//
+// Used by the engine; applications do not need it.
 type Selection struct {
-	ByKey      bool   // those of Key only
-	Key        []byte //
-	From, To   []byte // else those whose keys are in [From, To); nil is open
-	Start, End int64  // and of windows those that begin in [Start, End), of sessions those that have a part in it; ms
-	Piece      string // of a Pieces store: the entries that Key has in that piece, whose own keys are in [From, To)
-	After      []byte // Page.Next, to go on
-	Limit      int    // rows; at most MaxSelected, which 0 stands for
+	ByKey      bool // select only the rows of Key
+	Key        []byte
+	From, To   []byte // otherwise, select keys in [From, To); nil is unbounded
+	Start, End int64  // select windows that start in, or sessions that overlap, [Start, End), in ms
+	Piece      string // processor stores: select the entries of Key in this state variable, within [From, To)
+	After      []byte // Page.Next of the previous page
+	Limit      int    // maximum rows; 0 or more than MaxSelected means MaxSelected
 
-	prefix string // of the keys of such entries
+	prefix string // row key prefix for Piece and Key
 }
 
-// Bounds of one page.
+// Size limits for one page of query results.
 const (
 	MaxSelected      = 10_000  // rows
-	maxSelectedBytes = 4 << 20 // of keys and values, unless the first row has more
+	maxSelectedBytes = 4 << 20 // keys and values; the last row may exceed it
 )
 
-// A Selected is a row as it was committed.
+// A Selected is a committed row returned by a query.
+//
+// Used by the engine; applications do not need it.
 type Selected struct {
 	Key    []byte
-	Window window.Span // of windows and sessions
+	Window window.Span // set for window and session stores
 	Value  []byte
-	Time   int64 // event time of the latest record that went in, ms; NoTime if the store does not keep it
+	Time   int64 // event time of the latest update, ms; NoTime if the store has no timestamps
 }
 
-// NoTime is Selected.Time of rows without one.
+// NoTime is the Selected.Time of rows that have no timestamp.
 const NoTime = math.MinInt64
 
-// A Page is what one look at a View shows: rows as of one commit.
+// A Page is one page of query results, consistent as of a single commit.
+//
+// Used by the engine; applications do not need it.
 type Page struct {
 	Rows      []Selected
-	Next      []byte // where to go on; nil if that was all
-	Watermark int64  // of that commit, ms; math.MinInt64 if there was none
+	Next      []byte // cursor for Selection.After; nil on the last page
+	Watermark int64  // watermark at that commit, ms; math.MinInt64 if there was none
 }
 
-// Select returns committed rows, in the order in which they are stored: by key, or by window and key. It fails with
-// ErrUnseen if the view has to be opened first: whoever runs the task is then to call Show, and Opened to be waited for.
+// Select returns a page of committed rows in storage order: by key, or by window and key. It returns ErrUnseen if the
+// view is not open yet. The task's goroutine must then call Show, and the caller can wait on Opened and retry.
 func (v *View) Select(ctx context.Context, s Selection) (Page, error) {
 	if s.Limit <= 0 || s.Limit > MaxSelected {
 		s.Limit = MaxSelected
 	}
-	l, err := v.look(ctx)
+	it, err := v.newIterator(ctx)
 	if err != nil {
 		return Page{}, err
 	}
-	p, err := l.page(&s)
-	return p, errors.Join(err, l.close())
+	p, err := it.page(&s)
+	return p, errors.Join(err, it.close())
 }
 
-// Get is Select for the one row that a key has in a key-value store.
+// Get looks up a single key in a key-value store. It returns the same errors as Select.
 func (v *View) Get(key string) (p Page, err error) {
-	err = v.get(key, func(m *moment, row []byte) error {
+	err = v.get(key, func(m *viewSnapshot, row []byte) error {
 		p.Watermark = m.watermark
 		if row == nil {
 			return nil
 		}
 		r := Selected{Key: []byte(key)}
-		err := m.layout.fill(&r, row)
+		err := m.layout.decode(&r, row)
 		p.Rows = []Selected{r}
 		return err
 	})
 	return p, err
 }
 
-// page collects the rows of a selection until there are enough.
-func (l *look) page(s *Selection) (Page, error) {
-	p, size := Page{Watermark: l.moment.watermark}, 0
-	from := l.moment.layout.begin(s)
+// page collects selected rows until a row, byte or time limit is reached.
+func (it *viewIterator) page(s *Selection) (Page, error) {
+	p, size := Page{Watermark: it.snapshot.watermark}, 0
+	from := it.snapshot.layout.lowerBound(s)
 	if s.After != nil {
 		from = max(from, nextKey(string(s.After)))
 	}
 	last := "" // the key of the last row
-	ok, err := l.seek(from)
+	ok, err := it.seek(from)
 	for ok && err == nil {
 		var r Selected
-		picked, next := l.moment.layout.pick(s, l, &r)
+		matched, next := it.snapshot.layout.match(s, it, &r)
 		switch {
-		case picked && (len(p.Rows) == s.Limit || size >= maxSelectedBytes):
+		case matched && (len(p.Rows) == s.Limit || size >= maxSelectedBytes):
 			p.Next = []byte(last)
 			return p, nil
-		case picked:
-			if err := l.moment.layout.fill(&r, l.row); err != nil {
-				return p, l.view.part.fail("read a row", err)
+		case matched:
+			if err := it.snapshot.layout.decode(&r, it.row); err != nil {
+				return p, it.view.part.fail("read a row", err)
 			}
-			if err := l.joinChunks(&r); err != nil {
-				return p, l.view.part.fail("read a history", err)
+			if err := it.joinChunks(&r); err != nil {
+				return p, it.view.part.fail("read a version history", err)
 			}
-			p.Rows, last = append(p.Rows, r), l.key
+			p.Rows, last = append(p.Rows, r), it.key
 			size += len(r.Key) + len(r.Value)
-			ok, err = l.next()
+			ok, err = it.next()
 		case next == "":
 			return p, nil
 		default:
-			ok, err = l.seek(max(next, nextKey(l.key)))
+			ok, err = it.seek(max(next, nextKey(it.key)))
 		}
 	}
-	if errors.Is(err, errPause) {
-		p.Next, err = []byte(l.key), nil
+	if errors.Is(err, errScanTimeout) {
+		p.Next, err = []byte(it.key), nil
 	}
 	return p, err
 }
 
-// storedRows are as appendRow makes them.
+// storedRows decodes rows encoded by appendRow.
 type storedRows struct{}
 
-func (storedRows) fill(r *Selected, row []byte) error {
-	d := decoder{b: row}
-	flags := d.begin()
-	r.Time = d.varint()
-	if flags&hasLast != 0 {
-		d.varint()
+func (storedRows) decode(r *Selected, row []byte) error {
+	d := rowcodec.Decoder{Rest: row}
+	flags := d.Begin()
+	r.Time = d.Varint()
+	if flags&rowcodec.HasLast != 0 {
+		d.Varint()
 	}
-	if flags&hasShown != 0 {
-		d.varint()
+	if flags&rowcodec.HasShown != 0 {
+		d.Varint()
 	}
-	if flags&hasHeaders != 0 {
-		d.skipHeaders()
+	if flags&rowcodec.HasHeaders != 0 {
+		d.SkipHeaders()
 	}
-	r.Value = append([]byte{}, d.b...)
-	return d.err
-}
-
-func (d *decoder) skipHeaders() {
-	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
-		d.take(int64(d.uvarint()))
-		d.take(max(d.varint(), 0))
-	}
+	r.Value = append([]byte{}, d.Rest...)
+	return d.Err
 }

@@ -7,54 +7,40 @@ import (
 	"sort"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// A Window is a store of one row per window and key, grouped by window: rows
-// are laid out start ‖ key, so that closing a window walks one map and drops
-// one range.
+// A Window is the state store for fixed-size windows, with one row per window and key. Row keys are window start ‖
+// key, so closing a window iterates over one map and deletes one key range.
+//
+// Used by the engine; applications do not need it.
 type Window[V any] struct {
 	Writeback[V]
 	fixed window.Fixed
 
 	panes  map[int64]*pane[V]
-	starts []int64  // of the panes, ascending
-	recent *pane[V] // the one that was used last; may be nil
+	starts []int64  // pane start times, ascending
+	recent *pane[V] // most recently used pane, or nil
 
-	closedTo int64  // all windows that close at this watermark or before are closed
-	after    string // the last row shown by a Close that has not ended; else empty
+	closedTo   int64  // all windows that close at this watermark or before are closed
+	lastClosed string // key of the last row visited by an unfinished Close pass, or empty
 
-	closed []int64 // windows closed since the last commit that Pebble may hold rows of
-	gone   []int64 // windows closed and committed, still in Pebble
+	closed   []int64 // windows closed since the last commit that may have rows in Pebble
+	toDelete []int64 // windows closed and committed, still in Pebble
 }
 
-// A pane is one open window.
+// A pane holds the rows of one open window or slice.
 type pane[V any] struct {
 	start  int64
 	rows   map[string]*Row[V] // by row key
-	keys   arena
+	keys   keys.Arena
 	cold   bool      // Pebble may hold rows that the map does not
-	sorted []*Row[V] // the rows of the map, once the window is being closed
-	order  []*Row[V] // of a slice: the same, since the first window closed that it has a part in
+	sorted []*Row[V] // rows in key order; set while the window is being closed
+	order  []*Row[V] // slices only: rows in key order, cached across the slice's windows
 }
 
-// Progress is how far a store's closings had come at a commit.
-type Progress struct {
-	Closed int64  // everything that closes at this watermark or before is closed
-	After  string // where a closing at a later watermark was interrupted; empty if it was not
-}
-
-// Time is the start of the window, or the end of the session, that a closing was
-// interrupted at, in ms since the epoch; false if it was not.
-func (p Progress) Time() (int64, bool) {
-	if len(p.After) < 8 {
-		return 0, false
-	}
-	return fromSortable(p.After), true
-}
-
-// OpenWindow opens the store on a partition whose rows are restored, and drops
-// what was closed by then.
+// OpenWindow opens a window store on a restored partition and deletes the windows that at reports as closed.
 func OpenWindow[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) (*Window[V], error) {
 	s := &Window[V]{}
 	return s, s.init(p, log, value, w, at)
@@ -65,21 +51,20 @@ func (s *Window[V]) init(p *Partition, log Changelog, value serde.Serde[V], w wi
 	if s.Writeback, err = newWriteback(p, log, value); err != nil {
 		return err
 	}
-	s.sliced, s.fixed, s.panes, s.closedTo, s.after = sliced, w, map[int64]*pane[V]{}, at.Closed, at.After
+	s.sliced, s.fixed, s.panes, s.closedTo, s.lastClosed = sliced, w, map[int64]*pane[V]{}, at.Closed, at.After
 	s.hooks = hooks[V]{
-		start:    fromSortable[string],
-		deadline: func(r *Row[V]) int64 { return w.ClosesAt(s.lastOf(r.Start)) },
-		drop:     s.writeDrops,
-		split:    s.splitRow,
+		start:          keys.DecodeTime[string],
+		deadline:       func(r *Row[V]) int64 { return w.ClosesAt(s.lastOf(r.Start)) },
+		deleteObsolete: s.writeDrops,
+		split:          s.splitRow,
 	}
 	if !sliced {
-		p.view.shows(RowsByWindow(w), s.Progress)
+		p.view.enable(RowsByWindow(w), s.Progress)
 	}
 	return s.findPanes()
 }
 
-// lastOf is the start of the last window that a pane is needed for: its own,
-// unless it is a slice.
+// lastOf returns the start of the last window that needs a pane. It differs from the pane's own start only for slices.
 func (s *Window[V]) lastOf(pane int64) int64 {
 	if s.sliced {
 		return s.fixed.Last(pane)
@@ -87,16 +72,16 @@ func (s *Window[V]) lastOf(pane int64) int64 {
 	return pane
 }
 
-// findPanes looks for the windows in Pebble. Those closed before are dropped.
+// findPanes discovers the windows in Pebble and deletes those that are already closed.
 func (s *Window[V]) findPanes() error {
 	lo := ""
 	for {
 		start, found := int64(0), false
 		err := s.part.scan(rowKind, lo, "", func(k, _ []byte) (bool, error) {
 			if len(k) < 8 {
-				return false, s.part.fail("open", fmt.Errorf("row key %q names no window", k))
+				return false, s.part.fail("open", fmt.Errorf("malformed window row key %q", k))
 			}
-			start, found = fromSortable(k), true
+			start, found = keys.DecodeTime(k), true
 			return false, nil
 		})
 		if err != nil {
@@ -106,20 +91,20 @@ func (s *Window[V]) findPanes() error {
 			break
 		}
 		if s.Closed(s.lastOf(start)) {
-			s.gone = append(s.gone, start)
+			s.toDelete = append(s.toDelete, start)
 		} else {
 			s.open(start).cold = true
 		}
-		if lo = after(start); lo == "" {
+		if lo = paneUpperBound(start); lo == "" {
 			break
 		}
 	}
 	if n := len(s.starts); n > 0 {
-		if err := s.segments.open(s.part, s.waitOfRows(), s.fixed.ClosesAt(s.lastOf(s.starts[n-1]))); err != nil {
+		if err := s.segments.open(s.part, s.retention(), s.fixed.ClosesAt(s.lastOf(s.starts[n-1]))); err != nil {
 			return err
 		}
 	}
-	if len(s.gone) == 0 {
+	if len(s.toDelete) == 0 {
 		return nil
 	}
 	b := s.part.newBatch()
@@ -129,14 +114,13 @@ func (s *Window[V]) findPanes() error {
 	return b.commit(nil)
 }
 
-// Closed reports whether the window that begins at start has been closed here.
+// Closed reports whether the window with the given start is already closed in this store.
 func (s *Window[V]) Closed(start int64) bool {
-	return s.fixed.ClosesAt(start) <= s.closedTo || s.after != "" && start < fromSortable(s.after)
+	return s.fixed.ClosesAt(start) <= s.closedTo || s.lastClosed != "" && start < keys.DecodeTime(s.lastClosed)
 }
 
-// Upsert returns the row of a window and key, a new one with a zero value if
-// there is none, and whether there was one. Touch or, if there was none, Forget
-// must then be called. The window must not be closed.
+// Upsert returns the row of a window and key, creating a zero-valued one if necessary, and reports whether it existed.
+// The caller must then call Touch, or Forget to discard a new row. The window must be open.
 func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 	p := s.recent
 	if p == nil || p.start != start {
@@ -145,11 +129,11 @@ func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 		}
 		s.recent = p
 	}
-	s.scratch = append(appendSortable(s.scratch[:0], start), key...)
+	s.scratch = append(keys.AppendTime(s.scratch[:0], start), key...)
 	if r, ok := p.rows[string(s.scratch)]; ok {
 		return r, true, nil
 	}
-	k := p.keys.copy(s.scratch)
+	k := p.keys.Copy(s.scratch)
 	if p.cold {
 		var r *Row[V]
 		found, err := s.part.get(k, func(v []byte) (err error) {
@@ -164,7 +148,7 @@ func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 			return r, true, nil
 		}
 	}
-	r := &Row[V]{Start: start, key: k, size: s.sizes.of(k, nil)}
+	r := &Row[V]{Start: start, key: k, size: s.sizes.estimate(k, nil)}
 	s.insert(p, r)
 	return r, false, nil
 }
@@ -175,7 +159,7 @@ func (s *Window[V]) Key(r *Row[V]) string { return r.key[8:] }
 // StartOf returns the start of the window of the row.
 func (s *Window[V]) StartOf(r *Row[V]) int64 { return r.Start }
 
-// Forget takes back a row that Upsert made and that was not touched.
+// Forget discards a row that Upsert created and that has not been passed to Touch.
 func (s *Window[V]) Forget(r *Row[V]) {
 	if p := s.panes[r.Start]; p != nil {
 		delete(p.rows, r.key)
@@ -196,37 +180,36 @@ func (s *Window[V]) open(start int64) *pane[V] {
 	return p
 }
 
-// after is the end of the range of a window's rows, empty for that of all rows.
-func after(start int64) string {
+// paneUpperBound returns the exclusive upper bound of a pane's row keys, or "" if it is unbounded.
+func paneUpperBound(start int64) string {
 	if start == math.MaxInt64 {
 		return ""
 	}
-	return sortable(start + 1)
+	return keys.EncodeTime(start + 1)
 }
 
-// Committed is Writeback.Committed.
+// Committed calls Writeback.Committed and schedules the windows closed in this commit for deletion from Pebble.
 func (s *Window[V]) Committed(commit int64, pos Position) {
-	s.gone = append(s.gone, s.closed...)
+	s.toDelete = append(s.toDelete, s.closed...)
 	s.closed = s.closed[:0]
 	s.Writeback.Committed(commit, pos)
 }
 
 // writeDrops drops closed windows from Pebble.
 func (s *Window[V]) writeDrops(b *batch) error {
-	for _, start := range s.gone {
-		if err := b.deleteRange(rowKind, sortable(start), after(start)); err != nil {
+	for _, start := range s.toDelete {
+		if err := b.deleteRange(rowKind, keys.EncodeTime(start), paneUpperBound(start)); err != nil {
 			return err
 		}
 	}
-	s.gone = s.gone[:0]
+	s.toDelete = s.toDelete[:0]
 	return nil
 }
 
-// Evict drops rows from the cache, the oldest windows first, until n bytes are
-// free, and returns the bytes freed. See eviction for which may go. A window that
-// is being closed is left alone.
+// Evict removes rows from the cache, oldest windows first, until n bytes are freed, and returns the bytes freed. It
+// skips rows with uncommitted changes and any window that is being closed.
 func (s *Window[V]) Evict(n int64) (int64, error) {
-	e, before := s.evict(), s.bytes
+	e, before := s.newEviction(), s.bytes
 	for _, start := range s.starts {
 		p := s.panes[start]
 		if p.sorted != nil {
@@ -236,24 +219,23 @@ func (s *Window[V]) Evict(n int64) (int64, error) {
 			if before-s.bytes >= n {
 				break
 			}
-			if e.take(r) {
+			if e.prepare(r) {
 				delete(p.rows, k)
 				p.cold, p.order = true, nil
 				s.resize(r, 0)
 			}
 		}
 		if len(p.rows) == 0 {
-			p.keys = arena{}
+			p.keys = keys.Arena{}
 		}
 		if before-s.bytes >= n {
 			break
 		}
 	}
-	return before - s.bytes, e.end()
+	return before - s.bytes, e.finish()
 }
 
-// All calls f with every row in the order of window and key until it returns
-// false. It sees the changes of the open transaction.
+// All calls f for every row, ordered by window and key, until f returns false. Uncommitted changes are visible.
 func (s *Window[V]) All(f func(key string, r *Row[V]) bool) error {
 	var cached []*Row[V]
 	for _, p := range s.panes {
@@ -263,9 +245,33 @@ func (s *Window[V]) All(f func(key string, r *Row[V]) bool) error {
 	}
 	slices.SortFunc(cached, byKey[V])
 	return s.merge("", "", cached, func(r *Row[V]) (bool, error) {
-		if _, open := s.panes[r.Start]; !open || r.key <= s.after {
-			return true, nil // closed, and about to be dropped
+		if _, open := s.panes[r.Start]; !open || r.key <= s.lastClosed {
+			return true, nil // closed; awaits deletion
 		}
 		return f(s.Key(r), r), nil
 	})
+}
+
+// Get returns the row of a window and key, nil if there is none or if the window
+// is closed.
+func (s *Window[V]) Get(start int64, key []byte) (*Row[V], error) {
+	p := s.panes[start]
+	if p == nil || s.Closed(start) {
+		return nil, nil
+	}
+	s.scratch = append(keys.AppendTime(s.scratch[:0], start), key...)
+	if r := p.rows[string(s.scratch)]; r != nil || !p.cold {
+		return r, nil
+	}
+	var r *Row[V]
+	k := p.keys.Copy(s.scratch)
+	found, err := s.part.get(k, func(v []byte) (err error) {
+		r, err = s.load(k, v)
+		return err
+	})
+	if err != nil || !found {
+		return nil, err
+	}
+	s.insert(p, r)
+	return r, nil
 }

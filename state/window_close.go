@@ -4,10 +4,11 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// Deadline is the watermark at which the next window closes; MaxInt64 if none
-// is open.
+// Deadline returns the watermark at which the next window closes, or MaxInt64 if none is open.
 func (s *Window[V]) Deadline() int64 {
 	if len(s.starts) == 0 {
 		return math.MaxInt64
@@ -15,13 +16,11 @@ func (s *Window[V]) Deadline() int64 {
 	return s.fixed.ClosesAt(s.starts[0])
 }
 
-// Progress is how far closing has come.
-func (s *Window[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.after} }
+// Progress returns the point up to which windows have been closed.
+func (s *Window[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.lastClosed} }
 
-// Close shows visit the rows of every window that closes at the watermark or
-// before, in the order of their ends and keys, and forgets them. It stops after
-// limit rows and then returns true: Close must be called again, before any
-// Upsert.
+// Close removes the rows of every window that closes at or before the watermark and passes them to visit, ordered by
+// window end, then by key. After limit rows it returns true, and must be called again before any Upsert.
 func (s *Window[V]) Close(watermark int64, limit int, visit func(*Row[V]) error) (bool, error) {
 	for len(s.starts) > 0 && s.Deadline() <= watermark {
 		if limit <= 0 {
@@ -37,22 +36,21 @@ func (s *Window[V]) Close(watermark int64, limit int, visit func(*Row[V]) error)
 	return false, nil
 }
 
-// closedUpTo notes that everything is closed that closes at the watermark or
-// before. At the end of a bounded run time stands where the last window closed.
+// closedUpTo records that all windows up to the watermark are closed. At the end of a bounded run, it advances only to
+// where the last window closed.
 func (s *Window[V]) closedUpTo(watermark int64) {
 	if watermark == math.MaxInt64 {
 		watermark = s.closedTo
-		if s.after != "" {
-			watermark = s.fixed.ClosesAt(fromSortable(s.after))
+		if s.lastClosed != "" {
+			watermark = s.fixed.ClosesAt(keys.DecodeTime(s.lastClosed))
 		}
 	}
-	s.closedTo, s.after = max(s.closedTo, watermark), ""
+	s.closedTo, s.lastClosed = max(s.closedTo, watermark), ""
 }
 
-// Discard forgets every window that closes at the watermark or before, where
-// nobody wants to see all its rows: it shows visit only those that changed since
-// the last barrier, in the order in which they first did. It neither sorts rows
-// nor reads them back.
+// Discard is a cheaper Close for operators that emit no final results. It removes every window that closes at or before
+// the watermark, but visits only dirty rows, in order of first change. It neither sorts rows nor reads them from
+// Pebble.
 func (s *Window[V]) Discard(watermark int64, visit func(*Row[V]) error) error {
 	if s.Deadline() > watermark {
 		s.closedUpTo(watermark)
@@ -70,7 +68,7 @@ func (s *Window[V]) Discard(watermark int64, visit func(*Row[V]) error) error {
 		start := s.starts[0]
 		p := s.panes[start]
 		if p.cold || len(p.rows) > 0 {
-			s.after = sortable(start)
+			s.lastClosed = keys.EncodeTime(start)
 		}
 		s.dropPane(start, p)
 	}
@@ -78,41 +76,41 @@ func (s *Window[V]) Discard(watermark int64, visit func(*Row[V]) error) error {
 	return nil
 }
 
-// closePane shows up to limit rows of a window, from where the last call
-// stopped, and drops the window if that was all.
+// closePane visits up to limit rows of a window, resuming after the previous call, and drops the window when it is
+// done.
 func (s *Window[V]) closePane(start int64, limit int, visit func(*Row[V]) error) (int, error) {
 	p := s.panes[start]
 	s.closing = true
 	if p.sorted == nil {
 		p.sorted = inKeyOrder(p.rows)
 	}
-	lo, n, rest := sortable(start), 0, false
-	if s.after >= lo {
-		lo = s.after + "\x00"
+	lo, n, more := keys.EncodeTime(start), 0, false
+	if s.lastClosed >= lo {
+		lo = s.lastClosed + "\x00"
 	}
-	show := func(r *Row[V]) (bool, error) {
+	emit := func(r *Row[V]) (bool, error) {
 		if n == limit {
-			rest = true
+			more = true
 			return false, nil
 		}
 		n++
 		s.skip(r)
-		s.after = r.key
+		s.lastClosed = r.key
 		return true, visit(r)
 	}
 	var err error
 	if p.cold {
-		err = s.merge(lo, after(start), p.sorted, show)
+		err = s.merge(lo, paneUpperBound(start), p.sorted, emit)
 	} else {
-		err = p.from(lo, show)
+		err = p.from(lo, emit)
 	}
-	if err == nil && !rest {
+	if err == nil && !more {
 		s.dropPane(start, p)
 	}
 	return n, err
 }
 
-// from calls f with the sorted rows from a key on, until it returns false.
+// from calls f for the sorted rows with keys >= lo until f returns false.
 func (p *pane[V]) from(lo string, f func(*Row[V]) (bool, error)) error {
 	i, _ := slices.BinarySearchFunc(p.sorted, lo, func(r *Row[V], k string) int { return strings.Compare(r.key, k) })
 	for _, r := range p.sorted[i:] {
@@ -123,7 +121,7 @@ func (p *pane[V]) from(lo string, f func(*Row[V]) (bool, error)) error {
 	return nil
 }
 
-// dropPane forgets the first window, all of whose rows have been shown.
+// dropPane removes the oldest pane after its rows have been visited.
 func (s *Window[V]) dropPane(start int64, p *pane[V]) {
 	wasWritten := p.cold
 	for _, r := range p.rows {

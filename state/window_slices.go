@@ -6,43 +6,44 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/window"
 )
 
-// Slices is a store for windows that overlap, of aggregates that can be merged.
-// A record goes into one row, that of its slice: the stretch from one window's
-// start to the next. A window is put together from its slices when it closes.
+// Slices is the state store for overlapping (hopping) windows with mergeable aggregates. A record updates a single row,
+// that of its slice: the interval between two consecutive window starts. A window is merged from its slices when it
+// closes.
 //
-// Late records make it less simple: a record may have missed some of its windows
-// that are open here still, since another partition is behind. It must not show
-// up in those. Rows therefore stand under slice + missed, in ms, where missed is
-// how many of the slice's windows, the earliest ones, they have no part in.
+// A record can be late for windows that are still open in this store because another input partition lags, and must not
+// count toward them. Rows are therefore stored under slice start + missed, in ms, where missed is the number of the
+// slice's earliest windows that exclude the row.
+//
+// Used by the engine; applications do not need it.
 type Slices[V any] struct {
 	Window[V]
 	zero  func() V
 	merge func(a, b V) V
 
-	from int64     // while closing: the start of the first window that is not closed
-	sums []*Row[V] // of the window that is being closed, in the order of their keys
-	keys int       // how many the last one had
+	from         int64     // while closing: the start of the first window that is not closed
+	sums         []*Row[V] // merged rows of the window being closed, in key order
+	lastKeyCount int       // number of keys in the previous window; a capacity hint
 
-	due   int64 // Deadline, as long as no slice comes or goes
-	known bool  // it is
+	due      int64 // cached result of Deadline
+	dueValid bool  // false after a slice is added or removed
 }
 
-// BySlices ends Descriptor.Window of a Slices store.
+// BySlices is the suffix of Descriptor.Window for a Slices store.
 const BySlices = ", by slices"
 
-// Sliceable reports whether windows can be kept by slices: they must overlap, by
-// so little that the slices can be told apart.
+// Sliceable reports whether w can use a Slices store: the windows must overlap, and the number of windows per record
+// must not exceed the advance in milliseconds.
 func Sliceable(w window.Fixed) bool {
 	n, advance := w.Overlap()
 	return n > 1 && n <= advance
 }
 
-// OpenSlices opens the store on a partition whose rows are restored, and drops
-// what was closed by then. merge may change and return its first argument, which
-// comes from zero or from merge; it must leave the second alone.
+// OpenSlices opens a Slices store on a restored partition and deletes the slices that at reports as closed. merge may
+// modify and return its first argument, which comes from zero or merge. It must not modify the second.
 func OpenSlices[V any](
 	p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, zero func() V, merge func(a, b V) V, at Progress,
 ) (*Slices[V], error) {
@@ -51,20 +52,20 @@ func OpenSlices[V any](
 	return s, s.init(p, log, value, w, at)
 }
 
-// Add returns the row of a key for a record at ms that missed so many of the
-// windows that hold it, as Upsert does. Not all of them may be closed.
+// Add is like Upsert for the slice of a record with timestamp ms. missed is the number of windows for which the record
+// is late. At least one of its windows must be open.
 func (s *Slices[V]) Add(ms, missed int64, key []byte) (*Row[V], bool, error) {
 	pane := s.fixed.Last(ms)
-	if pane <= math.MaxInt64-missed { // else it is beyond the end of time
+	if pane <= math.MaxInt64-missed { // avoid overflow
 		pane += missed
 	}
 	slices := len(s.starts)
 	r, existed, err := s.Upsert(pane, key)
-	s.known = s.known && len(s.starts) == slices
+	s.dueValid = s.dueValid && len(s.starts) == slices
 	return r, existed, err
 }
 
-// first is the start of the first window that a pane has a part in.
+// first returns the start of the first window that includes a pane.
 func (s *Slices[V]) first(pane int64) int64 {
 	last := s.fixed.Last(pane)
 	start := s.fixed.First(last)
@@ -74,7 +75,7 @@ func (s *Slices[V]) first(pane int64) int64 {
 	return start
 }
 
-// next is the first open window, from a start on, with anything in it.
+// next returns the first open, non-empty window that starts at or after from.
 func (s *Slices[V]) next(from int64) (start int64, ok bool) {
 	for _, pane := range s.starts {
 		last := s.fixed.Last(pane)
@@ -92,11 +93,10 @@ func (s *Slices[V]) next(from int64) (start int64, ok bool) {
 	return start, ok
 }
 
-// Deadline is the watermark at which the next window closes; MaxInt64 if none
-// is open.
+// Deadline returns the watermark at which the next window closes, or MaxInt64 if none is open.
 func (s *Slices[V]) Deadline() int64 {
-	if !s.known {
-		s.due, s.known = math.MaxInt64, true
+	if !s.dueValid {
+		s.due, s.dueValid = math.MaxInt64, true
 		if w, ok := s.next(s.from); ok {
 			s.due = s.fixed.ClosesAt(w)
 		}
@@ -104,10 +104,9 @@ func (s *Slices[V]) Deadline() int64 {
 	return s.due
 }
 
-// Close is Window.Close. The rows that it shows are made for the call; their
-// Start is the window's.
+// Close is like Window.Close, but visits temporary rows merged from the slices. Their Start is the window start.
 func (s *Slices[V]) Close(watermark int64, limit int, visit func(*Row[V]) error) (bool, error) {
-	defer func() { s.known = false }()
+	defer func() { s.dueValid = false }()
 	for {
 		w, ok := s.next(s.from)
 		if !ok || s.fixed.ClosesAt(w) > watermark {
@@ -127,8 +126,8 @@ func (s *Slices[V]) Close(watermark int64, limit int, visit func(*Row[V]) error)
 	return false, nil
 }
 
-// closeWindow shows up to limit rows of a window, from where the last call
-// stopped, and drops the slices that it was the last to need if that was all.
+// closeWindow visits up to limit rows of a window, resuming after the previous call. When the window is done, it drops
+// the slices that no later window needs.
 func (s *Slices[V]) closeWindow(w int64, limit int, visit func(*Row[V]) error) (n int, err error) {
 	s.closing = true
 	if s.sums == nil {
@@ -136,7 +135,7 @@ func (s *Slices[V]) closeWindow(w int64, limit int, visit func(*Row[V]) error) (
 			return 0, err
 		}
 	}
-	i, found := slices.BinarySearchFunc(s.sums, s.after, func(r *Row[V], k string) int { return strings.Compare(r.key, k) })
+	i, found := slices.BinarySearchFunc(s.sums, s.lastClosed, func(r *Row[V], k string) int { return strings.Compare(r.key, k) })
 	if found {
 		i++
 	}
@@ -145,7 +144,7 @@ func (s *Slices[V]) closeWindow(w int64, limit int, visit func(*Row[V]) error) (
 			return n, nil
 		}
 		n++
-		s.after = r.key
+		s.lastClosed = r.key
 		if err := visit(r); err != nil {
 			return n, err
 		}
@@ -157,21 +156,20 @@ func (s *Slices[V]) closeWindow(w int64, limit int, visit func(*Row[V]) error) (
 	return n, nil
 }
 
-// sum puts the rows of a window together.
+// sum merges the slices of a window into one row per key.
 func (s *Slices[V]) sum(w int64) (sums []*Row[V], err error) {
-	panes, cold := s.partsOf(w)
+	panes, cold := s.panesOf(w)
 	if cold {
 		sums, err = s.sumCold(w, panes)
 	} else {
 		sums = s.sumSorted(w, panes)
 	}
-	s.keys = len(sums)
+	s.lastKeyCount = len(sums)
 	return sums, err
 }
 
-// partsOf returns the panes that have a part in a window, in their order, and whether Pebble may hold rows of them that the
-// cache does not.
-func (s *Slices[V]) partsOf(w int64) (panes []*pane[V], cold bool) {
+// panesOf returns the panes of a window in order, and whether any may have uncached rows.
+func (s *Slices[V]) panesOf(w int64) (panes []*pane[V], cold bool) {
 	end := s.fixed.EndOf(w)
 	for _, start := range s.starts {
 		if last := s.fixed.Last(start); last >= w && last < end && s.first(start) <= w {
@@ -182,7 +180,7 @@ func (s *Slices[V]) partsOf(w int64) (panes []*pane[V], cold bool) {
 	return panes, cold
 }
 
-// fold adds a part to the sum of its key.
+// fold merges a slice's row into the window's row.
 func (s *Slices[V]) fold(r, part *Row[V]) {
 	r.Value = s.merge(r.Value, part.Value)
 	if part.Time >= r.Time {
@@ -190,15 +188,16 @@ func (s *Slices[V]) fold(r, part *Row[V]) {
 	}
 }
 
-// sumCold is sum where rows have to be read. They are not kept, since memory is short, and so come in no order.
+// sumCold is sum for panes with uncached rows. Memory is short, so those rows are streamed from Pebble without caching,
+// and the result is sorted afterwards.
 func (s *Slices[V]) sumCold(w int64, panes []*pane[V]) ([]*Row[V], error) {
-	sums := make([]*Row[V], 0, s.keys)
-	rows := make(map[string]*Row[V], s.keys)
-	made := sumsOf[V]{prefix: sortable(w), start: w}
+	sums := make([]*Row[V], 0, s.lastKeyCount)
+	rows := make(map[string]*Row[V], s.lastKeyCount)
+	alloc := sumAllocator[V]{prefix: keys.EncodeTime(w), start: w}
 	add := func(part *Row[V]) {
 		r := rows[s.Key(part)]
 		if r == nil {
-			r = made.add(s.zero(), s.Key(part))
+			r = alloc.add(s.zero(), s.Key(part))
 			rows[s.Key(r)] = r
 			sums = append(sums, r)
 		}
@@ -213,22 +212,22 @@ func (s *Slices[V]) sumCold(w int64, panes []*pane[V]) ([]*Row[V], error) {
 	return sums, nil
 }
 
-// sumSorted is sum of panes whose rows are all at hand. Each is sorted once, for all windows that it has a part in: what comes
-// late for the first of them has a pane of its own.
+// sumSorted is sum for fully cached panes, as a k-way merge. Each pane is sorted once for all its windows, because
+// records that miss its first window go to a separate pane.
 func (s *Slices[V]) sumSorted(w int64, panes []*pane[V]) []*Row[V] {
-	sums := make([]*Row[V], 0, s.keys)
-	made := sumsOf[V]{prefix: sortable(w), start: w}
-	var heads heads[V]
+	sums := make([]*Row[V], 0, s.lastKeyCount)
+	alloc := sumAllocator[V]{prefix: keys.EncodeTime(w), start: w}
+	var heads cursorHeap[V]
 	for i, p := range panes {
 		if rows := s.inOrder(p); len(rows) > 0 {
-			heads = append(heads, head[V]{s.Key(rows[0]), i, rows})
+			heads = append(heads, paneCursor[V]{s.Key(rows[0]), i, rows})
 		}
 	}
 	heads.init()
 	for len(heads) > 0 {
 		h := &heads[0]
 		if n := len(sums); n == 0 || s.Key(sums[n-1]) != h.key {
-			sums = append(sums, made.add(s.zero(), h.key))
+			sums = append(sums, alloc.add(s.zero(), h.key))
 		}
 		s.fold(sums[len(sums)-1], h.rows[0])
 		if h.rows = h.rows[1:]; len(h.rows) > 0 {
@@ -242,15 +241,15 @@ func (s *Slices[V]) sumSorted(w int64, panes []*pane[V]) []*Row[V] {
 	return sums
 }
 
-// inOrder returns the rows of a pane in the order of their keys.
+// inOrder returns the rows of a pane sorted by key.
 func (s *Slices[V]) inOrder(p *pane[V]) []*Row[V] {
-	if len(p.order) != len(p.rows) { // rows only come
+	if len(p.order) != len(p.rows) { // rows are only added, so equal lengths mean no change
 		p.order = inKeyOrder(p.rows)
 	}
 	return p.order
 }
 
-// eachOf calls f with every row of a pane, in no order.
+// eachOf calls f for every row of a pane, in unspecified order.
 func (s *Slices[V]) eachOf(p *pane[V], f func(*Row[V])) error {
 	for _, r := range p.rows {
 		f(r)
@@ -258,7 +257,7 @@ func (s *Slices[V]) eachOf(p *pane[V], f func(*Row[V])) error {
 	if !p.cold {
 		return nil
 	}
-	return s.part.scan(rowKind, sortable(p.start), after(p.start), func(k, v []byte) (bool, error) {
+	return s.part.scan(rowKind, keys.EncodeTime(p.start), paneUpperBound(p.start), func(k, v []byte) (bool, error) {
 		if p.rows[string(k)] != nil {
 			return true, nil
 		}
@@ -270,8 +269,8 @@ func (s *Slices[V]) eachOf(p *pane[V], f func(*Row[V])) error {
 	})
 }
 
-// All calls f with every row of every open window, in the order of window and
-// key, until it returns false. It sees the changes of the open transaction.
+// All calls f for every row of every open window, ordered by window and key, until f returns false. Uncommitted changes
+// are visible.
 func (s *Slices[V]) All(f func(key string, r *Row[V]) bool) error {
 	for w, ok := s.next(s.from); ok; w, ok = s.next(s.fixed.Next(w)) {
 		rows, err := s.sum(w)
@@ -279,7 +278,7 @@ func (s *Slices[V]) All(f func(key string, r *Row[V]) bool) error {
 			return err
 		}
 		for _, r := range rows {
-			if r.key > s.after && !f(s.Key(r), r) {
+			if r.key > s.lastClosed && !f(s.Key(r), r) {
 				return nil
 			}
 		}

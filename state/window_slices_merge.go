@@ -3,49 +3,51 @@ package state
 import (
 	"math"
 	"strings"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// sumsOf makes the rows of a window that is put together, many at a time: they go together.
-type sumsOf[V any] struct {
-	prefix string // of their keys
+// A sumAllocator allocates the merged rows of a window in blocks, since they share a lifetime.
+type sumAllocator[V any] struct {
+	prefix string // row key prefix
 	start  int64
-	keys   arena
+	keys   keys.Arena
 	rows   []Row[V]
 	key    []byte // scratch
 }
 
-// sumsAtOnce is how many rows are made at a time.
-const sumsAtOnce = 256
+// sumBlockRows is the number of rows per allocation.
+const sumBlockRows = 256
 
-func (m *sumsOf[V]) add(zero V, key string) *Row[V] {
+func (m *sumAllocator[V]) add(zero V, key string) *Row[V] {
 	if len(m.rows) == 0 {
-		m.rows = make([]Row[V], sumsAtOnce)
+		m.rows = make([]Row[V], sumBlockRows)
 	}
 	r := &m.rows[0]
 	m.rows = m.rows[1:]
 	m.key = append(append(m.key[:0], m.prefix...), key...)
-	r.Value, r.Start, r.Time, r.key = zero, m.start, math.MinInt64, m.keys.copy(m.key)
+	r.Value, r.Start, r.Time, r.key = zero, m.start, math.MinInt64, m.keys.Copy(m.key)
 	return r
 }
 
-// A head is where a pane stands while the rows of several are merged.
-type head[V any] struct {
-	key  string // of the next row, without its pane
+// A paneCursor is the position of one pane in a k-way merge.
+type paneCursor[V any] struct {
+	key  string // record key of the next row
 	pane int
 	rows []*Row[V]
 }
 
-// heads are a heap: the least key comes first, and of equal ones that of the earliest pane.
-type heads[V any] []head[V]
+// cursorHeap is a min-heap ordered by key, then by pane.
+type cursorHeap[V any] []paneCursor[V]
 
-func (h heads[V]) init() {
+func (h cursorHeap[V]) init() {
 	for i := len(h)/2 - 1; i >= 0; i-- {
 		h.down(i)
 	}
 }
 
-// down lets a head whose key has risen sink to its place.
-func (h heads[V]) down(i int) {
+// down restores the heap order after the key at i has increased.
+func (h cursorHeap[V]) down(i int) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(h); child++ {
@@ -61,7 +63,7 @@ func (h heads[V]) down(i int) {
 	}
 }
 
-func (h heads[V]) less(i, j int) bool {
+func (h cursorHeap[V]) less(i, j int) bool {
 	c := strings.Compare(h[i].key, h[j].key)
 	return c < 0 || c == 0 && h[i].pane < h[j].pane
 }

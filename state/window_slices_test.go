@@ -18,15 +18,14 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A part is what one record adds to a window: windows put parts together in the order of their slices, then of arrival.
+// A part is one record's contribution to a window. Parts are merged in slice order, then in arrival order.
 type part struct {
 	key  string
 	pane int64
 	text string
 }
 
-// TestSlicesAgainstWindows closes windows that overlap, after late records and evictions, and compares them with windows that
-// are kept whole.
+// TestSlicesAgainstWindows compares sliced windows with a model of whole windows, under late records and evictions.
 func TestSlicesAgainstWindows(t *testing.T) {
 	db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 4 << 20, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
@@ -66,12 +65,12 @@ func TestSlicesAgainstWindows(t *testing.T) {
 			next = min(next, w.ClosesAt(start))
 		}
 		require.Equal(t, next, s.Deadline())
-		if n%20 == 10 { // who looks at the rows keeps none from coming
+		if n%20 == 10 { // a scan must not hide rows that are added later
 			require.NoError(t, s.All(func(string, *Row[string]) bool { return true }))
 		}
 		if n%20 == 0 {
 			if watermark += r.Int64N(15); r.IntN(5) == 0 {
-				watermark += 200 // all windows close, and the next may come in any order
+				watermark += 200 // closes all windows; new ones may open in any order
 			}
 			closeSlices(t, s, w, watermark, whole)
 			commit := int64(n + 1)
@@ -85,7 +84,7 @@ func TestSlicesAgainstWindows(t *testing.T) {
 	}
 }
 
-// closeSlices closes what is due, a few rows at a time, and takes it out of the windows that are kept whole.
+// closeSlices closes the due windows a few rows at a time, compares them with the model and removes them from it.
 func closeSlices(t *testing.T, s *Slices[string], w window.Fixed, watermark int64, whole map[int64][]part) {
 	got, want := map[int64][]string{}, map[int64][]string{}
 	for more := true; more; {

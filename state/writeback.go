@@ -7,117 +7,126 @@ import (
 	"sort"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/packed"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// A Changelog takes the changes of one store and partition, in order.
+// A Changelog receives the changes of one store partition, in order.
+//
+// Used by the engine; applications do not need it.
 type Changelog interface {
-	// Append adds a change at an event time in ms. It copies what it is given. A
-	// nil value deletes the key.
+	// Append adds a change with an event time in ms. It must copy its arguments. A nil value deletes the key.
 	Append(key string, value []byte, time int64)
 }
 
-// Writeback is the part that all stores share: which rows are dirty, which are
-// committed and wait to be written, and up to which changelog position all
-// have been. After an error the store must be thrown away.
+// Writeback is the write-back cache logic shared by all stores. It tracks dirty rows, committed rows that are not yet
+// in Pebble, and the changelog position that Pebble covers. It is not safe for concurrent use. After an error, the
+// store must be discarded.
+//
+// Used by the engine; applications do not need it.
 type Writeback[V any] struct {
-	part    *Partition
-	log     Changelog
-	serde   serde.Serde[V]
-	session bool
-	sizes   sizes
-	sliced  bool                // its rows are of slices
-	tells   bool                // Flush shows only rows whose value is another
-	shows   func([]byte) []byte // the part of the value that counts there; nil: all
+	part         *Partition
+	log          Changelog
+	serde        serde.Serde[V]
+	session      bool
+	sizes        sizeEstimator
+	sliced       bool                // rows are window slices
+	emitOnChange bool                // Flush visits only rows whose value changed
+	comparedPart func([]byte) []byte // part of the value that emitOnChange compares; nil means all
 
-	dirty   []*Row[V]
-	waiting queue[V]
-	going   []keyed[*Row[V]] // scratch: rows on their way to Pebble
-	doomed  []string         // row keys: Pebble may hold them, and they were closed
-	ends    []end            // of commits, oldest first; the first is the present position's
-	scratch []byte
-	memo    headerMemo
-	bytes   int64
+	dirty      []*Row[V]
+	queue      writeQueue[V]
+	writeBuf   []keys.Item[*Row[V]] // scratch: rows being written to Pebble
+	closedKeys []string             // closed rows that must be deleted from Pebble
+	commits    []commitPoint        // oldest first; never empty; the first has the current position
+	scratch    []byte
+	headers    rowcodec.HeaderCache
+	bytes      int64
 
-	flushed   int64 // the commit of the last barrier
+	flushed   int64 // commit number of the last Flush
 	committed int64 // the last commit
-	closing   bool  // rows were closed since the last barrier
+	closing   bool  // rows were closed since the last Flush
 
 	hooks    hooks[V]
 	segments segments
-	packed   *packed // rows that have left the cache; nil if none may be packed
+	packed   *packed.Store // nil if the store does not pack rows
 }
 
-// hooks are what a kind of store adds. Each may be nil.
+// hooks customize a Writeback for one kind of store. Each may be nil.
 type hooks[V any] struct {
-	start    func(rowKey string) int64         // the row's Start
-	deadline func(*Row[V]) int64               // the watermark at which the row is closed for good
-	wrote    func(*batch, *Row[V]) error       // a row goes to Pebble: adds what belongs beside it
-	gone     func(*batch, *Row[V]) error       // a deletion goes to Pebble: the row can be forgotten, and what was beside it
-	drop     func(*batch) error                // deletes what else has left the store
-	edge     func() string                     // how far closings have come, kept with the commit
-	passed   func(b *batch, edge string) error // everything up to a commit with that edge is in Pebble
-	encoded  func(int64, *Row[V], []byte) bool // at a barrier: a row was encoded; reports whether it has left the cache
-	flushed  func()                            // a barrier is over
+	start          func(rowKey string) int64          // derives Row.Start
+	deadline       func(*Row[V]) int64                // returns the watermark at which the row closes
+	onWrite        func(*batch, *Row[V]) error        // a row is being written; adds its index entry
+	onDelete       func(*batch, *Row[V]) error        // a tombstone is being written; removes the row and its index entry
+	deleteObsolete func(*batch) error                 // adds store-specific deletions
+	closedBound    func() string                      // returns the closing progress to remember with a commit
+	onCheckpoint   func(b *batch, bound string) error // the commit with that closedBound is fully in Pebble
+	onEncode       func(int64, *Row[V], []byte) bool  // Flush encoded a row; reports whether it left the cache
+	afterFlush     func()
 
 	split func(commit int64, r *Row[V]) (changed bool, err error) // moves parts of a large row into other rows
 }
 
-// An end is where a commit left the changelog, and the closings.
-type end struct {
-	commit int64
-	at     Position
-	edge   string
+// A commitPoint is the changelog position and closing progress after a commit.
+type commitPoint struct {
+	commit      int64
+	at          Position
+	closedBound string
 }
 
 func newWriteback[V any](p *Partition, log Changelog, s serde.Serde[V]) (Writeback[V], error) {
 	pos, _, err := p.Position()
-	w := Writeback[V]{part: p, log: log, serde: s, ends: []end{{at: pos}}, sizes: sizesOf(reflect.TypeFor[Row[V]](), reflect.TypeFor[V]())}
+	w := Writeback[V]{part: p, log: log, serde: s, commits: []commitPoint{{at: pos}}}
+	w.sizes = newSizeEstimator(reflect.TypeFor[Row[V]](), reflect.TypeFor[V]())
 	w.segments.from = pos.Offset
 	return w, err
 }
 
-// Touch marks the row as changed since the last barrier.
+// Touch marks the row as dirty, so that the next Flush appends it to the changelog.
 func (w *Writeback[V]) Touch(r *Row[V]) {
 	if !r.status.has(dirty) {
-		r.status = r.status&^asPacked | dirty
+		r.status = r.status&^matchesSlot | dirty
 		w.dirty = append(w.dirty, r)
 	}
 }
 
-// IsDirty reports whether a row changed since the last barrier.
+// IsDirty reports whether a row has changed since the last Flush.
 func (w *Writeback[V]) IsDirty(r *Row[V]) bool { return r.status.has(dirty) }
 
-// Dirty is the number of rows that changed since the last barrier.
+// Dirty returns the number of rows changed since the last Flush.
 func (w *Writeback[V]) Dirty() int { return len(w.dirty) }
 
-// Bytes is about the memory that the store's cache takes.
-func (w *Writeback[V]) Bytes() int64 { return w.bytes + w.packed.bytes() + w.part.view.bytes }
+// Bytes returns the estimated memory used by the store's cache.
+func (w *Writeback[V]) Bytes() int64 { return w.bytes + w.packed.Bytes() + w.part.view.bytes }
 
-// Unwritten is the number of changes that Pebble does not hold yet.
-func (w *Writeback[V]) Unwritten() int { return w.waiting.len() + w.packed.unwritten() + len(w.doomed) }
+// Unwritten returns the number of changes not yet written to Pebble.
+func (w *Writeback[V]) Unwritten() int {
+	return w.queue.len() + w.packed.Unwritten() + len(w.closedKeys)
+}
 
-// Flush is the barrier of a commit: every dirty row is shown to visit, if there
-// is one, in the order in which the rows were first changed, and then appended
-// to the changelog. visit must not touch rows of this store. Commit numbers are
-// positive and rise; within a commit Flush may be called more than once.
-// Nothing may be closed between the last Flush of a commit and Committed.
+// Flush passes each dirty row to visit, if not nil, and appends it to the changelog, in order of first change. visit
+// must not call Touch on this store.
+//
+// Commit numbers must be positive and increasing, but Flush may be called repeatedly for one commit. No rows may be
+// closed between the last Flush of a commit and Committed.
 func (w *Writeback[V]) Flush(commit int64, visit func(*Row[V]) error) error {
 	if commit <= w.committed || commit < w.flushed {
-		return w.part.fail("flush", fmt.Errorf("commit %d follows %d", commit, max(w.committed, w.flushed)))
+		return w.part.fail("flush", fmt.Errorf("commit number %d is out of order after %d", commit, max(w.committed, w.flushed)))
 	}
 	w.flushed, w.closing = commit, false
 	for i, r := range w.dirty {
-		if i%atATime == 0 {
-			clean(w.dirty[i:min(i+atATime, len(w.dirty))])
+		if i%prefetchRows == 0 {
+			markClean(w.dirty[i:min(i+prefetchRows, len(w.dirty))])
 		}
 		if r.status.has(dead) {
 			continue
 		}
-		row, news, err := w.news(r)
+		row, emit, err := w.shouldEmit(r)
 		if err != nil {
 			return err
 		}
-		if visit != nil && news {
+		if visit != nil && emit {
 			if err := visit(r); err != nil {
 				return err
 			}
@@ -128,24 +137,23 @@ func (w *Writeback[V]) Flush(commit int64, visit func(*Row[V]) error) error {
 	}
 	clear(w.dirty)
 	w.dirty = w.dirty[:0]
-	if w.hooks.flushed != nil {
-		w.hooks.flushed()
+	if w.hooks.afterFlush != nil {
+		w.hooks.afterFlush()
 	}
 	return nil
 }
 
-// atATime is for how many rows a barrier waits at a time. With many, each has left the processor's caches since it changed: what is
-// done to several, and depends on none of them, has all fetched from memory at once.
-const atATime = 32
+// prefetchRows is the number of rows that Flush marks clean at a time. In a large flush the rows are no longer in the
+// CPU cache, and touching several independently lets the CPU fetch them in parallel.
+const prefetchRows = 32
 
-// clean marks rows as not dirty.
-func clean[V any](rows []*Row[V]) {
+func markClean[V any](rows []*Row[V]) {
 	for _, r := range rows {
 		r.status &^= dirty
 	}
 }
 
-// flush appends a row to the changelog. Its value is nil if it was not encoded yet.
+// flush appends a row to the changelog. value is nil if the row has not been encoded yet.
 func (w *Writeback[V]) flush(commit int64, r *Row[V], value []byte) error {
 	if value == nil && !r.Deleted {
 		var err error
@@ -160,23 +168,23 @@ func (w *Writeback[V]) flush(commit int64, r *Row[V], value []byte) error {
 		}
 	}
 	w.log.Append(r.key, value, r.Time)
-	w.part.view.changed(r.key, value)
-	if w.hooks.encoded != nil && w.hooks.encoded(commit, r, value) {
+	w.part.view.stageChange(r.key, value)
+	if w.hooks.onEncode != nil && w.hooks.onEncode(commit, r, value) {
 		return nil
 	}
-	w.resize(r, w.sizes.of(r.key, value))
-	w.wait(commit, r)
+	w.resize(r, w.sizes.estimate(r.key, value))
+	w.enqueue(commit, r)
 	if w.hooks.deadline != nil {
 		w.segments.flushed(w.hooks.deadline(r))
 	}
 	return nil
 }
 
-// wait queues a row to be written to Pebble. One that waits already keeps its
-// place: the position must not pass the first of its changes.
-func (w *Writeback[V]) wait(commit int64, r *Row[V]) {
-	if r.place == 0 {
-		w.waiting.push(r, commit)
+// enqueue queues a row for writing to Pebble. A queued row keeps its place, because the position must not pass its
+// oldest unwritten change.
+func (w *Writeback[V]) enqueue(commit int64, r *Row[V]) {
+	if r.queuePos == 0 {
+		w.queue.push(r, commit)
 	}
 }
 
@@ -192,34 +200,33 @@ func (w *Writeback[V]) encode(r *Row[V]) ([]byte, error) {
 		return nil, w.part.fail(fmt.Sprintf("encode the value of key %q", r.key), err)
 	}
 	if w.sliced {
-		value[1] |= isSlice
+		value[1] |= rowcodec.IsSlice
 	}
 	w.scratch = value
 	return value, nil
 }
 
-// Committed tells that the commit is final and left the changelog at pos.
+// Committed records that a commit succeeded and that the changelog now ends at pos.
 func (w *Writeback[V]) Committed(commit int64, pos Position) {
-	pos.Offset = max(pos.Offset, w.ends[len(w.ends)-1].at.Offset) // less if nothing was appended
-	e := end{commit: commit, at: pos}
-	if w.hooks.edge != nil {
-		e.edge = w.hooks.edge()
+	pos.Offset = max(pos.Offset, w.commits[len(w.commits)-1].at.Offset) // pos may be lower if nothing was appended
+	e := commitPoint{commit: commit, at: pos}
+	if w.hooks.closedBound != nil {
+		e.closedBound = w.hooks.closedBound()
 	}
-	w.part.letGo()
+	w.part.releaseReader()
 	w.committed = commit
-	w.ends = append(w.ends, e)
+	w.commits = append(w.commits, e)
 	w.segments.committed(pos.Offset)
 	w.part.view.committed(commit)
 	w.Show()
 }
 
-// WriteBehind writes up to limit rows to Pebble that have waited since commit due
-// or longer, with the position that then holds, and returns how many. It deletes
-// what was closed. It must be called when nothing has happened since the last
-// commit.
+// WriteBehind writes up to limit rows to Pebble whose oldest unwritten change is from commit due or earlier, and
+// returns their count. It also deletes closed rows and saves the resulting changelog position. The store must have no
+// uncommitted changes.
 func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
-	if !w.settled() {
-		return 0, w.part.fail("write behind", fmt.Errorf("changes since commit %d are not committed", w.committed))
+	if !w.allCommitted() {
+		return 0, w.part.fail("write cached rows to disk", fmt.Errorf("changes since commit %d are not committed", w.committed))
 	}
 	b := w.part.newBatch()
 	n, err := w.fill(b, due, limit)
@@ -227,13 +234,13 @@ func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
 		return 0, b.discard(err)
 	}
 	pos, moved := w.position()
-	if moved && w.hooks.passed != nil {
-		if err := w.hooks.passed(b, w.ends[0].edge); err != nil {
+	if moved && w.hooks.onCheckpoint != nil {
+		if err := w.hooks.onCheckpoint(b, w.commits[0].closedBound); err != nil {
 			return 0, b.discard(err)
 		}
 	}
 	if moved && w.hooks.deadline != nil {
-		if err := w.segments.keep(b, w.waitOfRows(), pos.Offset); err != nil {
+		if err := w.segments.save(b, w.retention(), pos.Offset); err != nil {
 			return 0, b.discard(err)
 		}
 	}
@@ -243,12 +250,11 @@ func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
 	return n, b.commit(&pos)
 }
 
-// waitOfRows is the deadline of a row of time 0.
-func (w *Writeback[V]) waitOfRows() int64 { return w.hooks.deadline(&Row[V]{}) }
+// retention returns the deadline of a row with timestamp 0.
+func (w *Writeback[V]) retention() int64 { return w.hooks.deadline(&Row[V]{}) }
 
-// settled reports whether nothing has happened since the last commit, so that
-// every value in the cache is a committed one.
-func (w *Writeback[V]) settled() bool {
+// allCommitted reports whether the store has no uncommitted changes.
+func (w *Writeback[V]) allCommitted() bool {
 	return len(w.dirty) == 0 && !w.closing && w.flushed <= w.committed
 }
 
@@ -257,11 +263,11 @@ func (w *Writeback[V]) fill(b *batch, due int64, limit int) (n int, err error) {
 	if err := w.deleteClosed(b); err != nil {
 		return 0, err
 	}
-	w.going = w.waiting.upTo(due, limit, w.going[:0])
-	defer func() { clear(w.going) }()
-	sortKeyed(w.going, func(r *Row[V]) string { return r.key })
-	for _, r := range w.going {
-		if err := w.writeOut(b, r.of); err != nil {
+	w.writeBuf = w.queue.upTo(due, limit, w.writeBuf[:0])
+	defer func() { clear(w.writeBuf) }()
+	keys.Sort(w.writeBuf, func(r *Row[V]) string { return r.key })
+	for _, r := range w.writeBuf {
+		if err := w.writeOut(b, r.Value); err != nil {
 			return n, err
 		}
 		n++
@@ -269,62 +275,62 @@ func (w *Writeback[V]) fill(b *batch, due int64, limit int) (n int, err error) {
 	if n >= limit {
 		return n, nil
 	}
-	packed, err := w.writePacked(b, due, limit-n)
-	return n + packed, err
+	packedRows, err := w.packed.WriteDue(due, limit-n, b.setPacked)
+	return n + packedRows, err
 }
 
-// writeOut writes a row that waits.
+// writeOut dequeues a row and adds it to b.
 func (w *Writeback[V]) writeOut(b *batch, r *Row[V]) error {
-	w.waiting.remove(r)
-	if r.home != 0 {
-		w.packed.settle(r.home - 1)
+	w.queue.remove(r)
+	if r.loan != 0 {
+		w.packed.MarkWritten(r.loan)
 	}
 	if err := w.write(b, r); err != nil {
 		return err
 	}
-	return b.spill()
+	return b.commitIfFull()
 }
 
-// deleteClosed deletes what was closed and has left the store. That comes before
-// rows are written: one may have taken the place of one that was closed.
+// deleteClosed adds the deletions of closed rows to b. They must precede writes, because a new row may reuse a closed
+// row's key.
 func (w *Writeback[V]) deleteClosed(b *batch) error {
-	for _, k := range w.doomed {
+	for _, k := range w.closedKeys {
 		if err := b.delete(rowKind, k); err != nil {
 			return err
 		}
-		if err := b.spill(); err != nil {
+		if err := b.commitIfFull(); err != nil {
 			return err
 		}
 	}
-	clear(w.doomed)
-	w.doomed = w.doomed[:0]
-	if w.hooks.drop != nil {
-		return w.hooks.drop(b)
+	clear(w.closedKeys)
+	w.closedKeys = w.closedKeys[:0]
+	if w.hooks.deleteObsolete != nil {
+		return w.hooks.deleteObsolete(b)
 	}
 	return nil
 }
 
-// forget takes a closed row out of the books.
+// forget removes a closed row from the write queue and from the memory accounting.
 func (w *Writeback[V]) forget(r *Row[V]) {
 	w.skip(r)
 	w.resize(r, 0)
 }
 
-// skip notes that a row was closed: it need not be written any more.
+// skip marks a row as closed, so that it is never written.
 func (w *Writeback[V]) skip(r *Row[V]) {
 	r.status |= dead
-	w.part.view.closed(r.key)
-	if r.place != 0 {
-		w.waiting.remove(r)
+	w.part.view.stageClose(r.key)
+	if r.queuePos != 0 {
+		w.queue.remove(r)
 	}
 }
 
 func (w *Writeback[V]) write(b *batch, r *Row[V]) error {
 	w.part.view.writing(r.key, r.Deleted)
 	if r.Deleted {
-		// Also when this process never put it: the row may be from before a restart.
-		if w.hooks.gone != nil {
-			if err := w.hooks.gone(b, r); err != nil {
+		// Delete even if this process never wrote the row: it may predate a restart.
+		if w.hooks.onDelete != nil {
+			if err := w.hooks.onDelete(b, r); err != nil {
 				return err
 			}
 		}
@@ -336,39 +342,37 @@ func (w *Writeback[V]) write(b *batch, r *Row[V]) error {
 		return err
 	}
 	r.status |= written
-	if w.hooks.wrote != nil {
-		if err := w.hooks.wrote(b, r); err != nil {
+	if w.hooks.onWrite != nil {
+		if err := w.hooks.onWrite(b, r); err != nil {
 			return err
 		}
 	}
 	return b.set(rowKind, r.key, value)
 }
 
-// position is the changelog position up to which everything is in Pebble, and
-// whether it is another than the one recorded last.
+// position returns the changelog position up to which all changes are in Pebble, and whether it has advanced.
 func (w *Writeback[V]) position() (Position, bool) {
-	before := w.packed.since()
-	if r, since := w.waiting.first(); r != nil {
+	before := w.packed.OldestUnwritten()
+	if r, since := w.queue.first(); r != nil {
 		before = min(before, since)
 	}
-	n := sort.Search(len(w.ends), func(i int) bool { return w.ends[i].commit >= before })
-	if n <= 1 { // not past the commit whose end is recorded already
-		return w.ends[0].at, false
+	n := sort.Search(len(w.commits), func(i int) bool { return w.commits[i].commit >= before })
+	if n <= 1 { // still at the recorded commit
+		return w.commits[0].at, false
 	}
-	w.ends = append(w.ends[:0], w.ends[n-1:]...)
-	return w.ends[0].at, true
+	w.commits = append(w.commits[:0], w.commits[n-1:]...)
+	return w.commits[0].at, true
 }
 
-// NeededFrom is the changelog offset before which no record matters any more
-// once everything is closed that closes at the watermark or before. The
-// watermark must be one at which, as of the last commit, it is.
+// NeededFrom returns the first changelog offset that a restore still needs; earlier records can be purged. All windows
+// up to the watermark must have been closed as of the last commit.
 func (w *Writeback[V]) NeededFrom(watermark int64) int64 { return w.segments.neededFrom(watermark) }
 
-// errLayout is what a changelog leads to that was written for another layout.
-var errLayout = errors.New("it was written for windows that are kept in another way (whole, or by slices, which depends on " +
-	"whether the windows overlap, and on whether updates are asked for): give the operator another name, or reset the application")
+// errLayout reports a changelog that was written with the other window layout.
+var errLayout = errors.New("the row was written with a different window layout (whole windows or slices, depending on whether " +
+	"windows overlap and whether updates are emitted); rename the operator or reset the application")
 
-// load decodes a row of Pebble into a new row.
+// load decodes an encoded row into a new Row.
 func (w *Writeback[V]) load(key string, value []byte) (*Row[V], error) {
 	r := &Row[V]{key: key}
 	if err := w.decode(r, value); err != nil {
@@ -377,21 +381,21 @@ func (w *Writeback[V]) load(key string, value []byte) (*Row[V], error) {
 	return r, nil
 }
 
-// decode decodes a row of Pebble into one that has no more than its key.
+// decode decodes value into r, which must have only its key set.
 func (w *Writeback[V]) decode(r *Row[V], value []byte) error {
-	r.status, r.size = written, w.sizes.of(r.key, value)
+	r.status, r.size = written, w.sizes.estimate(r.key, value)
 	if w.hooks.start != nil {
 		r.Start = w.hooks.start(r.key)
 	}
-	err := decodeRow(value, r, w.serde, &w.memo)
-	if err == nil && w.sliced != (value[1]&isSlice != 0) {
+	err := decodeRow(value, r, w.serde, &w.headers)
+	if err == nil && w.sliced != (value[1]&rowcodec.IsSlice != 0) {
 		err = errLayout
 	}
 	if err != nil {
 		return w.part.fail(fmt.Sprintf("decode the row of key %q", r.key), err)
 	}
-	if w.tells {
-		r.Shown = w.told(value)
+	if w.emitOnChange {
+		r.Shown = w.valueHash(value)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/subkey"
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
 // Rows that collect records are split into chunks at a flush, when their size is known without extra work. Chunks reach the
@@ -65,16 +66,16 @@ func (s *Sliding[V]) splitRow(commit int64, r *Row[V]) (bool, error) {
 	if err != nil || len(chunks) < 2 {
 		return false, err
 	}
-	n, index := timeAt(r.key), uint32(0)
+	n, index := timeOffset(r.key), uint32(0)
 	if len(r.key) == n+continuedKeyBytes {
 		index = binary.BigEndian.Uint32([]byte(r.key[n+16:]))
 	}
 	g := s.keys[r.key[:n]]
-	prefix := slices.Clip(appendSortable([]byte(r.key[:n+8]), r.Last))
+	prefix := slices.Clip(keys.AppendTime([]byte(r.key[:n+8]), r.Last))
 	r.Value = chunks[0]
 	for _, chunk := range chunks[1:] {
 		index++
-		key := s.rowKeys.copy(binary.BigEndian.AppendUint32(prefix, index))
+		key := s.rowKeys.Copy(binary.BigEndian.AppendUint32(prefix, index))
 		next := &Row[V]{Value: chunk, Headers: r.Headers, Time: r.Time, Start: r.Start, Last: r.Last, key: key}
 		s.add(g, search(g.Rows, r.Start, r.Last), next)
 		if err := s.flush(commit, next, nil); err != nil {

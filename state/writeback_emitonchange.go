@@ -1,56 +1,61 @@
 package state
 
-import "hash/maphash"
+import (
+	"hash/maphash"
 
-// TellChanges lets Flush show only rows whose value is another than when they
-// were last shown, and deletions only of rows that were. What a row showed last is
-// its committed value, so it is known after a restart too. Of it a hash of 64 bits
-// is kept, in Shown: that two values of one key, one after the other, have the
-// same is not to be feared. It must be called before anything else.
-func (s *KeyValue[V]) TellChanges() { s.tells = true }
+	"github.com/weirstream/weir/state/internal/rowcodec"
+)
 
-// TellChangesOf is TellChanges of a part of the encoded value, which part returns.
-// A row of which it returns nil counts as one that is not there.
-func (s *KeyValue[V]) TellChangesOf(part func(value []byte) []byte) { s.tells, s.shows = true, part }
+// TellChanges enables emit-on-change: Flush visits a row only if its value differs from the last emitted one, and a
+// deletion only if the row was emitted. The last emitted value is the committed value, so this also holds across
+// restarts. Values are compared by a 64-bit hash, kept in Row.Shown; the risk of a collision is negligible. Call it
+// before using the store.
+func (s *KeyValue[V]) TellChanges() { s.emitOnChange = true }
 
-// untold is the Shown of a row that nobody was told of.
-const untold = 0
+// TellChangesOf enables emit-on-change like TellChanges, but compares only the bytes that part extracts from the
+// encoded value. If part returns nil, the row counts as absent.
+func (s *KeyValue[V]) TellChangesOf(part func(value []byte) []byte) {
+	s.emitOnChange, s.comparedPart = true, part
+}
 
-var seed = maphash.MakeSeed()
+// notEmitted is the Row.Shown value of a row that is absent downstream.
+const notEmitted = 0
 
-// news reports whether a row is to be shown at a barrier, and notes that it was. It returns the row's bytes, if it had to encode
-// it to find out.
-func (w *Writeback[V]) news(r *Row[V]) (row []byte, news bool, err error) {
-	if !w.tells {
+var valueHashSeed = maphash.MakeSeed()
+
+// shouldEmit reports whether Flush should visit r, and records the value as emitted. If it had to encode the row, it
+// returns the encoding.
+func (w *Writeback[V]) shouldEmit(r *Row[V]) (row []byte, emit bool, err error) {
+	if !w.emitOnChange {
 		return nil, !(w.session && r.isMarker()), nil
 	}
-	shown := int64(untold)
+	hash := int64(notEmitted)
 	if !r.Deleted {
 		if row, err = w.encode(r); err != nil {
 			return nil, false, err
 		}
-		shown = w.told(row)
+		hash = w.valueHash(row)
 	}
-	news = shown != r.Shown
-	r.Shown = shown
-	return row, news, nil
+	emit = hash != r.Shown
+	r.Shown = hash
+	return row, emit, nil
 }
 
-// told is what Shown is of an encoded row.
-func (w *Writeback[V]) told(row []byte) int64 {
-	d := decoder{b: row}
-	flags := d.begin()
-	d.varint()
-	if flags&hasHeaders != 0 {
-		w.memo.headers(&d)
+// valueHash returns the Row.Shown value for an encoded row.
+func (w *Writeback[V]) valueHash(row []byte) int64 {
+	d := rowcodec.Decoder{Rest: row}
+	flags := d.Begin()
+	d.Varint()
+	if flags&rowcodec.HasHeaders != 0 {
+		w.headers.Decode(&d)
 	}
-	value := d.b
-	if w.shows != nil {
-		if value = w.shows(value); value == nil {
-			return untold
+	value := d.Rest
+	if w.comparedPart != nil {
+		if value = w.comparedPart(value); value == nil {
+			return notEmitted
 		}
 	}
-	if h := int64(maphash.Bytes(seed, value)); h != untold {
+	if h := int64(maphash.Bytes(valueHashSeed, value)); h != notEmitted {
 		return h
 	}
 	return 1

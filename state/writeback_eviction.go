@@ -1,23 +1,24 @@
 package state
 
-// An eviction drops rows from a cache to make room. One that waits to be written
-// to Pebble is written first. While anything has happened since the last commit,
-// only rows may go that Pebble holds as they are.
+// An eviction is one pass that removes rows from a cache. Unwritten rows are written to Pebble first. While the store
+// has uncommitted changes, only rows that are up to date in Pebble can be evicted.
 type eviction[V any] struct {
-	w     *Writeback[V]
-	may   bool // rows may be written
-	batch *batch
-	err   error
+	w        *Writeback[V]
+	mayWrite bool // the store has no uncommitted changes
+	batch    *batch
+	err      error
 }
 
-func (w *Writeback[V]) evict() eviction[V] { return eviction[V]{w: w, may: w.settled()} }
+func (w *Writeback[V]) newEviction() eviction[V] {
+	return eviction[V]{w: w, mayWrite: w.allCommitted()}
+}
 
-// take readies a row to be dropped, and reports whether it may be.
-func (e *eviction[V]) take(r *Row[V]) bool {
+// prepare writes r to Pebble if necessary, and reports whether it can be evicted.
+func (e *eviction[V]) prepare(r *Row[V]) bool {
 	if !e.allows(r) {
 		return false
 	}
-	if r.place == 0 {
+	if r.queuePos == 0 {
 		return true
 	}
 	if e.batch == nil {
@@ -31,11 +32,11 @@ func (e *eviction[V]) take(r *Row[V]) bool {
 }
 
 func (e *eviction[V]) allows(r *Row[V]) bool {
-	return e.err == nil && !r.status.has(dirty) && (e.may && r.place != 0 || r.place == 0 && r.status.has(written))
+	return e.err == nil && !r.status.has(dirty) && (e.mayWrite && r.queuePos != 0 || r.queuePos == 0 && r.status.has(written))
 }
 
-// takeAll is take for rows that can only leave together.
-func (e *eviction[V]) takeAll(groups ...[]*Row[V]) bool {
+// prepareAll is prepare for rows that must be evicted together.
+func (e *eviction[V]) prepareAll(groups ...[]*Row[V]) bool {
 	for _, rows := range groups {
 		for _, r := range rows {
 			if !e.allows(r) {
@@ -45,7 +46,7 @@ func (e *eviction[V]) takeAll(groups ...[]*Row[V]) bool {
 	}
 	for _, rows := range groups {
 		for _, r := range rows {
-			if !e.take(r) {
+			if !e.prepare(r) {
 				return false
 			}
 		}
@@ -53,8 +54,8 @@ func (e *eviction[V]) takeAll(groups ...[]*Row[V]) bool {
 	return true
 }
 
-// end writes the rest. If it fails, the store must be thrown away.
-func (e *eviction[V]) end() error {
+// finish commits the remaining writes. If it fails, the store must be discarded.
+func (e *eviction[V]) finish() error {
 	if e.batch == nil {
 		return nil
 	}

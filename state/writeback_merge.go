@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// merge calls f with the rows whose keys are in [lo, hi), in their order, until
-// it returns false: those given, which are sorted, and those that only Pebble
-// has. The latter are made for the call. Deleted rows are not shown; they hide
-// what Pebble still has.
+// merge calls f for the rows with keys in [lo, hi), in key order, until f returns false. It merges cached, which must
+// be sorted, with the rows in Pebble, which are decoded but not added to the cache. Tombstones are skipped and shadow
+// the row in Pebble.
 func (w *Writeback[V]) merge(lo, hi string, cached []*Row[V], f func(*Row[V]) (bool, error)) error {
 	next := sort.Search(len(cached), func(i int) bool { return cached[i].key >= lo })
 	stopped := false
-	show := func(r *Row[V]) (bool, error) {
+	emit := func(r *Row[V]) (bool, error) {
 		if r.Deleted {
 			return true, nil
 		}
@@ -27,7 +26,7 @@ func (w *Writeback[V]) merge(lo, hi string, cached []*Row[V], f func(*Row[V]) (b
 		for next < len(cached) && cached[next].key <= string(k) {
 			hidden = cached[next].key == string(k)
 			next++
-			if more, err := show(cached[next-1]); !more || err != nil {
+			if more, err := emit(cached[next-1]); !more || err != nil {
 				return false, err
 			}
 		}
@@ -38,18 +37,18 @@ func (w *Writeback[V]) merge(lo, hi string, cached []*Row[V], f func(*Row[V]) (b
 		if err != nil {
 			return false, err
 		}
-		return show(r)
+		return emit(r)
 	})
 	for err == nil && !stopped && next < len(cached) && (hi == "" || cached[next].key < hi) {
 		next++
-		_, err = show(cached[next-1])
+		_, err = emit(cached[next-1])
 	}
 	return err
 }
 
 func byKey[V any](a, b *Row[V]) int { return strings.Compare(a.key, b.key) }
 
-// inKeyOrder returns the rows of a map in the order of their keys.
+// inKeyOrder returns the rows of a map sorted by key.
 func inKeyOrder[V any](rows map[string]*Row[V]) []*Row[V] {
 	list := slices.Collect(maps.Values(rows))
 	slices.SortFunc(list, byKey[V])

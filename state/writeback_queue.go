@@ -1,81 +1,85 @@
 package state
 
-import "slices"
+import (
+	"slices"
 
-// A queue holds the rows that wait to be written to Pebble, in the order of the
-// commits since which they do. Any of them may leave before its turn.
-type queue[V any] struct {
-	places []place[V]
-	head   int   // the first that is taken; len(places) if none is
-	gone   int64 // how many places were dropped from the front
-	taken  int
+	"github.com/weirstream/weir/state/internal/keys"
+)
+
+// A writeQueue holds the rows that are not yet written to Pebble, ordered by the commit of their oldest unwritten
+// change. Rows can be removed from any position.
+type writeQueue[V any] struct {
+	entries []queueEntry[V]
+	head    int   // index of the first live entry, or len(entries)
+	trimmed int64 // number of entries dropped from the front
+	count   int
 }
 
-type place[V any] struct {
-	row   *Row[V] // nil once it has left
+type queueEntry[V any] struct {
+	row   *Row[V] // nil once removed
 	since int64
 }
 
-func (q *queue[V]) len() int { return q.taken }
+func (q *writeQueue[V]) len() int { return q.count }
 
-// first is the row that has waited longest, nil if none does, and since when.
-func (q *queue[V]) first() (*Row[V], int64) {
-	if q.taken == 0 {
+// first returns the oldest row and its commit, or nil if the queue is empty.
+func (q *writeQueue[V]) first() (*Row[V], int64) {
+	if q.count == 0 {
 		return nil, 0
 	}
-	p := q.places[q.head]
+	p := q.entries[q.head]
 	return p.row, p.since
 }
 
-// upTo adds the rows that have waited since a commit or longer, those that did longest, until there are so many.
-func (q *queue[V]) upTo(commit int64, limit int, to []keyed[*Row[V]]) []keyed[*Row[V]] {
-	for i := q.head; i < len(q.places) && len(to) < limit; i++ {
-		switch p := q.places[i]; {
+// upTo appends the rows queued at or before commit, oldest first, until the result has limit elements.
+func (q *writeQueue[V]) upTo(commit int64, limit int, to []keys.Item[*Row[V]]) []keys.Item[*Row[V]] {
+	for i := q.head; i < len(q.entries) && len(to) < limit; i++ {
+		switch p := q.entries[i]; {
 		case p.row == nil:
 		case p.since > commit:
 			return to
 		default:
-			to = append(to, keyed[*Row[V]]{of: p.row})
+			to = append(to, keys.Item[*Row[V]]{Value: p.row})
 		}
 	}
 	return to
 }
 
-// after returns the first row whose place comes after one, nil if there is none.
-func (q *queue[V]) after(place int64) *Row[V] {
-	for i := max(place-q.gone, int64(q.head)); i < int64(len(q.places)); i++ {
-		if r := q.places[i].row; r != nil {
+// after returns the first row queued after position pos, or nil.
+func (q *writeQueue[V]) after(pos int64) *Row[V] {
+	for i := max(pos-q.trimmed, int64(q.head)); i < int64(len(q.entries)); i++ {
+		if r := q.entries[i].row; r != nil {
 			return r
 		}
 	}
 	return nil
 }
 
-// end is the last place that was given.
-func (q *queue[V]) end() int64 { return q.gone + int64(len(q.places)) }
+// end returns the last position assigned.
+func (q *writeQueue[V]) end() int64 { return q.trimmed + int64(len(q.entries)) }
 
-func (q *queue[V]) push(r *Row[V], since int64) {
-	q.places = append(q.places, place[V]{r, since})
-	q.taken++
-	r.place = q.gone + int64(len(q.places)) // never 0
+func (q *writeQueue[V]) push(r *Row[V], since int64) {
+	q.entries = append(q.entries, queueEntry[V]{r, since})
+	q.count++
+	r.queuePos = q.trimmed + int64(len(q.entries)) // never 0
 }
 
-// since is since when a row waits.
-func (q *queue[V]) since(r *Row[V]) int64 { return q.places[r.place-q.gone-1].since }
+// since returns the commit at which r was queued.
+func (q *writeQueue[V]) since(r *Row[V]) int64 { return q.entries[r.queuePos-q.trimmed-1].since }
 
-func (q *queue[V]) remove(r *Row[V]) {
-	q.places[r.place-q.gone-1] = place[V]{}
-	q.taken--
-	r.place = 0
-	for q.head < len(q.places) && q.places[q.head].row == nil {
+func (q *writeQueue[V]) remove(r *Row[V]) {
+	q.entries[r.queuePos-q.trimmed-1] = queueEntry[V]{}
+	q.count--
+	r.queuePos = 0
+	for q.head < len(q.entries) && q.entries[q.head].row == nil {
 		q.head++
 	}
-	if q.head >= 1024 && q.head*2 >= len(q.places) {
-		n := copy(q.places, q.places[q.head:])
-		clear(q.places[n:])
-		q.places, q.gone, q.head = q.places[:n], q.gone+int64(q.head), 0
-		if cap(q.places) > 1<<14 && n < cap(q.places)/4 {
-			q.places = slices.Clone(q.places)
+	if q.head >= 1024 && q.head*2 >= len(q.entries) {
+		n := copy(q.entries, q.entries[q.head:])
+		clear(q.entries[n:])
+		q.entries, q.trimmed, q.head = q.entries[:n], q.trimmed+int64(q.head), 0
+		if cap(q.entries) > 1<<14 && n < cap(q.entries)/4 {
+			q.entries = slices.Clone(q.entries)
 		}
 	}
 }

@@ -2,206 +2,176 @@ package state
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
+	"reflect"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/packed"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// A Row is one entry of a store. Its owner changes Value, Time, Headers (and
-// Last, in sessions) in place and then calls the store's Touch.
+// A Row is one entry of a state store. The owning operator modifies Value, Time, Headers and (for sessions) Last in
+// place, then calls the store's Touch.
+//
+// Used by the engine; applications do not need it.
 type Row[V any] struct {
 	Value   V
-	Headers []kgo.RecordHeader // of the latest record that went in
-	Time    int64              // event time of the latest record that went in, ms
-	Start   int64              // window stores: the window's start; session stores: the first record's time; sliding stores: the records' time
-	Last    int64              // session stores: the last record's time; sliding stores: see Times
-	Shown   int64              // session stores: Last as it was last told downstream; Unshown if never. Key-value stores: see TellChanges
+	Headers []kgo.RecordHeader // headers of the latest record that updated the row
+	Time    int64              // event time of that record, ms
+	Start   int64              // window start, session start, or the record timestamp in sliding and join stores
+	Last    int64              // session stores: timestamp of the last record; sliding stores: see Times
+	Shown   int64              // session stores: Last as last emitted, or Unshown; key-value stores: see TellChanges
 
-	key    string       // the row's key in the store
-	due    *appointment // key-value stores: when it is due; nil if it never was
-	place  int64        // in the queue of those that wait to be written to Pebble; 0 if it does not
-	size   int32        // bytes, as counted into the store's size
-	home   spot         // key-value stores: one more than the spot that is lent to it; 0 if none is
-	status status
+	key      string         // the row's key in the store
+	due      *deadlineState // key-value stores: nil if the row never had a deadline
+	queuePos int64          // position in the write queue; 0 if not queued
+	size     int32          // estimated memory, in bytes
+	loan     packed.Loan    // key-value stores: the packed slot reserved for the row, or 0
+	status   rowStatus
 
-	Deleted bool // the row has no value any more; it stands here for the row to be small
+	Deleted bool // the row is a tombstone; declared last to minimize padding
 }
 
-// Unshown is Row.Shown of a session that was never told downstream.
+// Unshown is the Row.Shown value of a session that has never been emitted downstream.
 const Unshown = math.MinInt64
 
-type status uint8
+type rowStatus uint8
 
 const (
-	dirty    status = 1 << iota // changed since the last barrier
-	dead                        // closed, evicted or taken back: it is no row of the store any more
-	written                     // Pebble may hold a row for it
-	recent                      // used since the clock hand last passed
-	again                       // found in the cache since the last barrier
-	asPacked                    // the slot that is lent to it holds it as it is
+	dirty       rowStatus = 1 << iota // changed since the last flush
+	dead                              // closed, evicted or undone: no longer part of the cache
+	written                           // Pebble may hold a version of the row
+	recent                            // accessed since the CLOCK hand last passed
+	cacheHit                          // found in the cache since the last flush
+	matchesSlot                       // unchanged since it was decoded from its packed slot
 )
 
-func (s status) has(f status) bool { return s&f != 0 }
+func (s rowStatus) has(f rowStatus) bool { return s&f != 0 }
 
-const rowVersion = 1
-
-// The flags of an encoded row.
-const (
-	hasLast    = 1 << iota // it is a session's
-	hasHeaders             // it has headers
-	hasShown               // the session was told downstream
-	isMarker               // it is no session, but says when the key's last one closed; it has no value
-	isSlice                // it is a slice's, of overlapping windows: see Slices
-	allFlags   = hasLast | hasHeaders | hasShown | isMarker | isSlice
-)
-
-// appendRow encodes what a changelog record and a row of Pebble hold:
-//
-//	version | flags | varint time | [varint last-start] | [varint shown-start] | [headers] | value
+// appendRow encodes a row for the changelog and for Pebble. See package rowcodec for the format.
 func appendRow[V any](dst []byte, r *Row[V], session bool, s serde.Serde[V]) ([]byte, error) {
 	flags := byte(0)
 	if session {
-		flags |= hasLast
+		flags |= rowcodec.HasLast
 		if r.Shown != Unshown {
-			flags |= hasShown
+			flags |= rowcodec.HasShown
 		}
 		if r.isMarker() {
-			flags |= isMarker
+			flags |= rowcodec.IsMarker
 		}
 	}
 	if len(r.Headers) > 0 {
-		flags |= hasHeaders
+		flags |= rowcodec.HasHeaders
 	}
-	dst = append(dst, rowVersion, flags)
+	dst = append(dst, rowcodec.Version, flags)
 	dst = binary.AppendVarint(dst, r.Time)
-	if flags&hasLast != 0 {
+	if flags&rowcodec.HasLast != 0 {
 		dst = binary.AppendVarint(dst, r.Last-r.Start)
 	}
-	if flags&hasShown != 0 {
+	if flags&rowcodec.HasShown != 0 {
 		dst = binary.AppendVarint(dst, r.Shown-r.Start)
 	}
-	if flags&hasHeaders != 0 {
-		dst = binary.AppendUvarint(dst, uint64(len(r.Headers)))
-		for _, h := range r.Headers {
-			dst = binary.AppendUvarint(dst, uint64(len(h.Key)))
-			dst = append(dst, h.Key...)
-			dst = binary.AppendVarint(dst, int64(headerLen(h.Value)))
-			dst = append(dst, h.Value...)
-		}
+	if flags&rowcodec.HasHeaders != 0 {
+		dst = rowcodec.AppendHeaders(dst, r.Headers)
 	}
-	if flags&isMarker != 0 {
+	if flags&rowcodec.IsMarker != 0 {
 		return dst, nil
 	}
 	return s.Append(dst, r.Value)
 }
 
-func headerLen(v []byte) int {
-	if v == nil {
-		return -1
+// decodeRow is the inverse of appendRow. r.Start must be set. It does not retain src. Rows decoded with the same cache
+// may share their headers.
+func decodeRow[V any](src []byte, r *Row[V], s serde.Serde[V], cache *rowcodec.HeaderCache) (err error) {
+	d := rowcodec.Decoder{Rest: src}
+	flags := d.Begin()
+	r.Time = d.Varint()
+	if flags&rowcodec.HasLast != 0 {
+		r.Last, r.Shown = r.Start+d.Varint(), Unshown
 	}
-	return len(v)
-}
-
-// decodeRow is appendRow's inverse for a row whose Start is set. It keeps
-// nothing of src. Rows decoded with one memo share their headers.
-func decodeRow[V any](src []byte, r *Row[V], s serde.Serde[V], memo *headerMemo) (err error) {
-	d := decoder{b: src}
-	flags := d.begin()
-	r.Time = d.varint()
-	if flags&hasLast != 0 {
-		r.Last, r.Shown = r.Start+d.varint(), Unshown
+	if flags&rowcodec.HasShown != 0 {
+		r.Shown = r.Start + d.Varint()
 	}
-	if flags&hasShown != 0 {
-		r.Shown = r.Start + d.varint()
+	if flags&rowcodec.HasHeaders != 0 {
+		r.Headers = cache.Decode(&d)
 	}
-	if flags&hasHeaders != 0 {
-		r.Headers = memo.headers(&d)
+	if d.Err != nil || flags&rowcodec.IsMarker != 0 {
+		return d.Err
 	}
-	if d.err != nil || flags&isMarker != 0 {
-		return d.err
-	}
-	r.Value, err = s.Decode(d.b)
+	r.Value, err = s.Decode(d.Rest)
 	return err
-}
-
-// begin reads the version and returns the flags.
-func (d *decoder) begin() byte {
-	version, flags := d.byte(), d.byte()
-	if d.err == nil && (version != rowVersion || flags&^allFlags != 0) {
-		d.err = fmt.Errorf("row of version %d, flags %#x: written by a newer version of Weir", version, flags)
-	}
-	return flags
-}
-
-func (d *decoder) headers() []kgo.RecordHeader {
-	n := d.uvarint()
-	if n > uint64(len(d.b)/2) { // each takes two bytes at least
-		d.short()
-		return nil
-	}
-	hs := make([]kgo.RecordHeader, 0, n)
-	for range n {
-		h := kgo.RecordHeader{Key: string(d.take(int64(d.uvarint())))}
-		if l := d.varint(); l >= 0 {
-			h.Value = append([]byte{}, d.take(l)...)
-		}
-		hs = append(hs, h)
-	}
-	return hs
-}
-
-// A decoder takes a row apart and remembers the first error.
-type decoder struct {
-	b   []byte
-	err error
-}
-
-func (d *decoder) short() {
-	if d.err == nil {
-		d.err = fmt.Errorf("row is cut short")
-	}
-	d.b = nil
-}
-
-func (d *decoder) byte() byte {
-	if b := d.take(1); len(b) == 1 {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *decoder) take(n int64) []byte {
-	if n < 0 || n > int64(len(d.b)) {
-		d.short()
-		return nil
-	}
-	b := d.b[:n]
-	d.b = d.b[n:]
-	return b
-}
-
-func (d *decoder) varint() int64 {
-	v, n := binary.Varint(d.b)
-	if n <= 0 {
-		d.short()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.b)
-	if n <= 0 {
-		d.short()
-		return 0
-	}
-	d.b = d.b[n:]
-	return v
 }
 
 // Key returns the key that the row is stored under.
 func (r *Row[V]) Key() string { return r.key }
+
+// allocRow returns an empty row for key. A short key is allocated together with its row, so that the key comparison and
+// the update that follows touch the same CPU cache lines.
+func allocRow[V any](key []byte) *Row[V] {
+	switch n := len(key); {
+	case n == 0:
+	case n <= 16:
+		b := &struct {
+			row Row[V]
+			key [16]byte
+		}{}
+		b.row.key = unsafe.String(&b.key[0], copy(b.key[:], key))
+		return &b.row
+	case n <= 40: // fits a UUID in text form
+		b := &struct {
+			row Row[V]
+			key [40]byte
+		}{}
+		b.row.key = unsafe.String(&b.key[0], copy(b.key[:], key))
+		return &b.row
+	}
+	return &Row[V]{key: string(key)}
+}
+
+// A sizeEstimator estimates the memory used by cached rows, in bytes.
+type sizeEstimator struct {
+	row        int // fixed size per row, excluding the key
+	heapFactor int // heap bytes referenced by a value, per byte of its encoding
+}
+
+// indexOverhead is the approximate size of a row's entries in maps and queues.
+const indexOverhead = 48
+
+// newSizeEstimator returns an estimator for the given row and value types.
+func newSizeEstimator(row, value reflect.Type) sizeEstimator {
+	return sizeEstimator{int(row.Size()) + indexOverhead, heapFactor(value)}
+}
+
+func heapFactor(t reflect.Type) int {
+	switch t.Kind() {
+	case reflect.String:
+		return 1
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return 1
+		}
+	case reflect.Array:
+		return heapFactor(t.Elem())
+	case reflect.Struct:
+		largest := 0
+		for f := range t.Fields() {
+			largest = max(largest, heapFactor(f.Type))
+		}
+		return largest
+	case reflect.Pointer, reflect.Map, reflect.Interface, reflect.Func, reflect.Chan, reflect.UnsafePointer:
+	default:
+		return 0 // stored inline
+	}
+	return 2
+}
+
+// estimate returns the size of a row. value is nil if the row has not been encoded yet.
+func (s sizeEstimator) estimate(key string, value []byte) int32 {
+	return int32(min(s.row+len(key)+s.heapFactor*len(value), math.MaxInt32))
+}
+
+// groupSize estimates the memory used by a cached key, excluding its rows, in bytes.
+func groupSize(key string) int64 { return int64(3*indexOverhead + len(key)) }

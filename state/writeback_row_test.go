@@ -3,20 +3,19 @@ package state
 import (
 	"fmt"
 	"math"
-	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 // Rows that have the same headers share them, and others get their own.
 func TestRowsShareHeaders(t *testing.T) {
 	one, other := []kgo.RecordHeader{{Key: "k", Value: []byte("v")}}, []kgo.RecordHeader{{Key: "k", Value: []byte("v")}, {Key: "k2"}}
-	var memo headerMemo
+	var memo rowcodec.HeaderCache
 	var last []kgo.RecordHeader
 	for i, hs := range [][]kgo.RecordHeader{one, one, other, one, nil, one} {
 		b, err := appendRow(nil, &Row[string]{Value: "value", Headers: hs}, false, serde.String)
@@ -34,7 +33,7 @@ func TestRowsShareHeaders(t *testing.T) {
 	}
 }
 
-func TestRowsComeBack(t *testing.T) {
+func TestRowRoundTrip(t *testing.T) {
 	times := []int64{0, -1, 1, math.MinInt64, math.MaxInt64, 1700000000000}
 	headers := [][]kgo.RecordHeader{nil, {{Key: "k", Value: []byte("v")}}, {{}, {Key: "nil"}, {Key: "empty", Value: []byte{}}}}
 	for _, ms := range times {
@@ -45,13 +44,13 @@ func TestRowsComeBack(t *testing.T) {
 					b, err := appendRow([]byte("before"), in, true, serde.String)
 					require.NoError(t, err)
 					out := &Row[string]{Start: ms}
-					require.NoError(t, decodeRow(b[len("before"):], out, serde.String, new(headerMemo)))
+					require.NoError(t, decodeRow(b[len("before"):], out, serde.String, new(rowcodec.HeaderCache)))
 					if in.isMarker() {
 						in.Value = ""
 					}
 					require.Equal(t, in, out)
 
-					got, err := rowLast(sessionKey("k", ms), b[len("before"):])
+					got, err := sessionEnd(sessionKey("k", ms), b[len("before"):])
 					require.NoError(t, err)
 					require.Equal(t, last, got)
 				}
@@ -69,15 +68,15 @@ func TestRowsWithoutSessionsAreSmall(t *testing.T) {
 	require.Len(t, b, 5)
 }
 
-func TestRowsCutShort(t *testing.T) {
+func TestDecodeRejectsTruncatedRows(t *testing.T) {
 	r := &Row[int64]{Value: 7, Time: 500, Start: 400, Last: 900, Shown: 800, Headers: []kgo.RecordHeader{{Key: "key", Value: []byte("value")}}}
 	b, err := appendRow(nil, r, true, serde.Int64)
 	require.NoError(t, err)
 	for n := range b {
-		require.Error(t, decodeRow(b[:n], &Row[int64]{}, serde.Int64, new(headerMemo)), "%d of %d bytes", n, len(b))
+		require.Error(t, decodeRow(b[:n], &Row[int64]{}, serde.Int64, new(rowcodec.HeaderCache)), "%d of %d bytes", n, len(b))
 	}
-	for _, bad := range [][]byte{{rowVersion + 1, 0, 0}, {rowVersion, 0x80, 0}} {
-		require.ErrorContains(t, decodeRow(bad, &Row[int64]{}, serde.Int64, new(headerMemo)), "newer version of Weir")
+	for _, bad := range [][]byte{{rowcodec.Version + 1, 0, 0}, {rowcodec.Version, 0x80, 0}} {
+		require.ErrorContains(t, decodeRow(bad, &Row[int64]{}, serde.Int64, new(rowcodec.HeaderCache)), "newer version of Weir")
 	}
 }
 
@@ -88,45 +87,26 @@ func FuzzDecodeRow(f *testing.F) {
 		require.NoError(f, err)
 		f.Add(b)
 	}
-	f.Add([]byte{rowVersion, hasHeaders, 0, 0xff, 0xff, 0xff, 0xff, 0x0f, 0})
+	f.Add([]byte{rowcodec.Version, rowcodec.HasHeaders, 0, 0xff, 0xff, 0xff, 0xff, 0x0f, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := &Row[string]{Start: 3}
-		if decodeRow(b, r, serde.String, new(headerMemo)) != nil {
-			_, _ = rowLast(sessionKey("k", 3), b)
+		if decodeRow(b, r, serde.String, new(rowcodec.HeaderCache)) != nil {
+			_, _ = sessionEnd(sessionKey("k", 3), b)
 			return
 		}
-		session := b[1]&hasLast != 0
+		session := b[1]&rowcodec.HasLast != 0
 		again, err := appendRow(nil, r, session, serde.String)
 		require.NoError(t, err)
 		back := &Row[string]{Start: 3}
-		require.NoError(t, decodeRow(again, back, serde.String, new(headerMemo)))
+		require.NoError(t, decodeRow(again, back, serde.String, new(rowcodec.HeaderCache)))
 		if !session {
-			r.Shown = back.Shown // what others leave out
+			r.Shown = back.Shown // only session rows encode Shown
 		}
 		require.Equal(t, fmt.Sprint(r), fmt.Sprint(back))
 	})
 }
 
-func TestTimesSortAsBytes(t *testing.T) {
-	times := []int64{math.MinInt64, math.MinInt64 + 1, -1 << 40, -256, -255, -1, 0, 1, 255, 256, 1 << 40, math.MaxInt64 - 1, math.MaxInt64}
-	r := rand.New(rand.NewPCG(1, 1))
-	for range 1000 {
-		times = append(times, int64(r.Uint64()))
-	}
-	keys := make([]string, 0, len(times))
-	for _, ms := range times {
-		require.Equal(t, ms, fromSortable(sortable(ms)+"anything"))
-		keys = append(keys, sortable(ms))
-	}
-	slices.Sort(times)
-	slices.Sort(keys)
-	for i, ms := range times {
-		require.Equal(t, ms, fromSortable(keys[i]))
-	}
-	require.Equal(t, int64(math.MinInt64), fromSortable(""), "what is too short is no panic")
-}
-
-func TestSessionKeysComeApart(t *testing.T) {
+func TestSplitSessionKey(t *testing.T) {
 	for _, key := range []string{"", "a", string(make([]byte, 300))} {
 		got, err := splitSession(sessionKey(key, -7))
 		require.NoError(t, err)

@@ -8,76 +8,76 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// segments tells which head of a changelog can be cut off: a stretch of it is
-// no longer needed once every row in it is closed, since a row that was written
-// again later stands in a later stretch.
+// segments tracks how far a changelog's log start offset can advance. An offset range is obsolete once all its rows are
+// closed; a row that was updated later also appears in a later range.
 type segments struct {
-	list  []segment
-	from  int64 // where the present stretch begins
-	until int64 // the latest deadline in the present stretch
-	some  bool
-	each  int   // commits of a segment, where there are many; 0: one
-	last  int   // those of the last segment
-	kept  int64 // the offset up to which Pebble has them
+	list              []segment
+	from              int64 // first offset of the open transaction
+	until             int64 // latest row deadline in the open transaction
+	hasRows           bool
+	commitsPerSegment int   // grows when segments are merged; 0 means one
+	commitsInLast     int   // commits in the last segment
+	savedTo           int64 // offset up to which the list is saved in Pebble
 }
 
-// A segment is a stretch of the changelog: its first offset, and when the last
-// of its rows is closed.
+// A segment is an offset range of the changelog: its first offset, and the watermark at which its last row closes.
 type segment struct{ from, until int64 }
 
-// maxSegments bounds the list; beyond it, neighbours are merged, and those that follow are as long as they are: with short ones
-// behind it, the first would take in another each time, and never be closed as a whole.
+// maxSegments bounds the list. Beyond it, adjacent segments are merged and new segments become equally long. Otherwise
+// every merge would extend the first segment, and it would never become obsolete.
 const maxSegments = 1024
 
 func (s *segments) flushed(deadline int64) {
-	if !s.some || deadline > s.until {
+	if !s.hasRows || deadline > s.until {
 		s.until = deadline
 	}
-	s.some = true
+	s.hasRows = true
 }
 
-// A segmentsRow is how Pebble has them, beside the position. Rows alone only tell when the last of them is closed: if a store were
-// opened again and again before that, none of the log could ever be cut off.
+// A segmentsRow is the stored form of segments; its field names are part of the format. The rows alone reveal only the
+// latest deadline, so without it a frequently reopened store could never purge its changelog.
 type segmentsRow struct {
-	Wait        int64 // the deadline of a row of time 0, since grace may be another now
-	End         int64 // the offset up to which they are known
+	Wait        int64 // deadline of a row with timestamp 0; detects a changed grace period
+	End         int64 // offset up to which the segments are known
 	Each        int
 	From, Until []int64
 }
 
 const segmentsKey = "segments"
 
-// open says that the log may hold rows up to that deadline, besides what was kept. wait is the deadline of a row of time 0.
-func (s *segments) open(p *Partition, wait, deadline int64) error {
+// open loads the saved segments and adds one with the given deadline for the rest of the log. retention is the deadline
+// of a row with timestamp 0.
+func (s *segments) open(p *Partition, retention, deadline int64) error {
 	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, segmentsKey))
 	if errors.Is(err, pebble.ErrNotFound) {
 		s.list = append(s.list, segment{0, deadline})
 		return nil
 	} else if err != nil {
-		return p.broken("read what is needed of the changelog", err)
+		return p.storageError("read the changelog retention metadata", err)
 	}
 	defer closer.Close()
 	var r segmentsRow
 	if err := msgpack.Unmarshal(v, &r); err != nil {
-		return p.fail("read what is needed of the changelog", err)
+		return p.fail("read the changelog retention metadata", err)
 	}
-	if r.Wait != wait || r.End > s.from || len(r.From) != len(r.Until) {
+	if r.Wait != retention || r.End > s.from || len(r.From) != len(r.Until) {
 		r = segmentsRow{}
 	}
 	for i := range r.From {
 		s.list = append(s.list, segment{r.From[i], r.Until[i]})
 	}
 	s.list = append(s.list, segment{r.End, deadline})
-	s.each, s.last, s.kept = r.Each, r.Each, r.End
+	s.commitsPerSegment, s.commitsInLast, s.savedTo = r.Each, r.Each, r.End
 	return nil
 }
 
-// keep adds them to a batch that takes Pebble to an offset, each time that the log has grown by a sixteenth of what is needed of it.
-func (s *segments) keep(b *batch, wait, end int64) error {
-	if len(s.list) < 4 || end-s.kept <= (end-s.list[0].from)/16 {
+// save adds the segments to a batch that advances the position to end, whenever the needed part of the log has grown by
+// a sixteenth.
+func (s *segments) save(b *batch, retention, end int64) error {
+	if len(s.list) < 4 || end-s.savedTo <= (end-s.list[0].from)/16 {
 		return nil
 	}
-	r := segmentsRow{Wait: wait, End: end, Each: s.each}
+	r := segmentsRow{Wait: retention, End: end, Each: s.commitsPerSegment}
 	for _, g := range s.list {
 		if g.from < end {
 			r.From, r.Until = append(r.From, g.from), append(r.Until, g.until)
@@ -87,28 +87,28 @@ func (s *segments) keep(b *batch, wait, end int64) error {
 	if err != nil {
 		return err
 	}
-	s.kept = end
+	s.savedTo = end
 	return b.set(positionKind, segmentsKey, v)
 }
 
 func (s *segments) committed(end int64) {
-	if s.some {
+	if s.hasRows {
 		s.add(segment{s.from, s.until})
 	}
-	s.from, s.some = end, false
+	s.from, s.hasRows = end, false
 }
 
-// add adds the stretch of a commit.
+// add appends the offset range of one commit.
 func (s *segments) add(next segment) {
-	if n := len(s.list); n > 0 && s.last < s.each {
+	if n := len(s.list); n > 0 && s.commitsInLast < s.commitsPerSegment {
 		s.list[n-1].until = max(s.list[n-1].until, next.until)
-		s.last++
+		s.commitsInLast++
 		return
 	}
-	if len(s.list) < maxSegments/4 { // event time stood still for a while, and has gone on
-		s.each /= 2
+	if len(s.list) < maxSegments/4 { // event time has resumed after a stall
+		s.commitsPerSegment /= 2
 	}
-	s.list, s.last = append(s.list, next), 1
+	s.list, s.commitsInLast = append(s.list, next), 1
 	if len(s.list) <= maxSegments {
 		return
 	}
@@ -120,7 +120,7 @@ func (s *segments) add(next segment) {
 		}
 		half = append(half, m)
 	}
-	s.list, s.each = half, 2*max(s.each, 1)
+	s.list, s.commitsPerSegment = half, 2*max(s.commitsPerSegment, 1)
 }
 
 func (s *segments) neededFrom(watermark int64) int64 {

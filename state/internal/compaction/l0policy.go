@@ -1,4 +1,4 @@
-package state
+package compaction
 
 import (
 	"sync/atomic"
@@ -6,35 +6,41 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Patience lets what was flushed lie in level 0 of Pebble, run by run. The more runs are merged at a time, the less each row costs:
-// where many rows change at random, merging is most of what they cost. But every read looks into each run. So level 0 is merged when
-// there are too many runs, or when reads have cost as much as that does. A scheduler asks it one thing at a time.
-type patience struct {
-	db    *pebble.DB
-	reads *atomic.Int64 // filters of one run that were asked, or what took as long
-	began int64         // how many it were when there were few runs
+// An L0Policy delays L0 compactions, trading read amplification for lower write amplification, which dominates under
+// random updates. It allows a compaction at MaxSublevels, or earlier once the estimated cost of reads exceeds the cost
+// of compacting. The Scheduler serializes calls to it.
+type L0Policy struct {
+	db       *pebble.DB
+	reads    *atomic.Int64 // accumulated read cost, in Bloom filter probes per sublevel
+	baseline int64         // value of reads when L0 was last below MinSublevels
 }
 
+// Parameters of the L0Policy cost model.
 const (
-	fewRuns  = 4 // are not worth being merged: L0CompactionThreshold says so to Pebble
-	mostRuns = 32
+	MinSublevels = 4 // fewer are not worth compacting; determines Pebble's L0CompactionThreshold
+	MaxSublevels = 32
 
-	readsOfRow  = 1  // a key is looked for
-	readsOfScan = 15 // an iterator is made and placed
+	GetCost  = 1  // read cost of a point lookup
+	ScanCost = 15 // read cost of creating and positioning an iterator
 
-	mergedForRead = 5 // bytes of level 0 that are merged, with what is in their way, in the time in which a filter is asked
+	bytesPerProbe = 5 // L0 bytes compacted, including overlapping data, in the time of one filter probe
 )
 
-// waits reports whether a compaction had better wait.
-func (p *patience) waits(c pebble.WaitingCompaction) bool {
+// NewL0Policy returns a policy for db. The caller adds GetCost or ScanCost to reads for every read.
+func NewL0Policy(db *pebble.DB, reads *atomic.Int64) *L0Policy {
+	return &L0Policy{db: db, reads: reads}
+}
+
+// shouldDelay reports whether compaction c should be postponed.
+func (p *L0Policy) shouldDelay(c pebble.WaitingCompaction) bool {
 	if p == nil || c.Optional {
 		return false
 	}
-	runs, reads := p.db.Metrics().Levels[0], p.reads.Load()
-	if runs.Sublevels < fewRuns {
-		p.began = reads
+	l0, reads := p.db.Metrics().Levels[0], p.reads.Load()
+	if l0.Sublevels < MinSublevels {
+		p.baseline = reads
 		return false
 	}
-	paid := (reads - p.began) * int64(runs.Sublevels) * mergedForRead
-	return runs.Sublevels < mostRuns && paid <= runs.TablesSize
+	readCost := (reads - p.baseline) * int64(l0.Sublevels) * bytesPerProbe
+	return l0.Sublevels < MaxSublevels && readCost <= l0.TablesSize
 }

@@ -1,4 +1,8 @@
-package state
+// Package compaction decides when Pebble may run compactions.
+//
+// Its types reference *pebble.DB, so no exported type of package state may lead to them: every importer would recompile
+// Pebble's generic code.
+package compaction
 
 import (
 	"sync"
@@ -7,73 +11,74 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A scheduler lets Pebble run as many compactions at a time as it wants to, as Pebble's own does, but none before the database is
-// open. Opening one whose files are damaged can fail after it has begun to compact them, and Pebble's scheduler would go on with that
-// in a database that is given up, until the process crashes. Some had better wait longer: see patience. A scheduler serves one
-// database, once.
-type scheduler struct {
-	db       pebble.DBForCompaction
-	patience *patience // nil if nothing waits longer than it must
+// A Scheduler is a pebble.CompactionScheduler that grants no compaction until the database is open, and then applies an
+// L0Policy. Opening a corrupt database can fail after compactions have started; Pebble's default scheduler would keep
+// compacting the abandoned database until the process crashes. A Scheduler serves one database and cannot be reused.
+type Scheduler struct {
+	db     pebble.DBForCompaction
+	policy *L0Policy // nil if compactions are never delayed
 
-	poked chan struct{}
-	ended chan struct{}
+	wake chan struct{}
+	done chan struct{}
 
-	granting sync.Mutex // held while Pebble is asked what it has to do; never locked under mu
+	granting sync.Mutex // held while calling into Pebble; never acquired under mu
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards the fields below
 	open    bool
 	running int
 }
 
-func newScheduler() *scheduler {
-	return &scheduler{poked: make(chan struct{}, 1), ended: make(chan struct{})}
+// NewScheduler returns a Scheduler that grants nothing until Start is called.
+func NewScheduler() *Scheduler {
+	return &Scheduler{wake: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// grantEvery is how often it is looked whether Pebble wants more compactions at a time than before, which it does not always say, and
-// whether one has waited long enough.
-const grantEvery = 100 * time.Millisecond
+// PollInterval is how often the Scheduler rechecks delayed compactions and Pebble's concurrency limit. Pebble does not
+// always signal a change of that limit.
+const PollInterval = 100 * time.Millisecond
 
-// opened is called once the database is open.
-func (s *scheduler) opened(p *patience) {
+// Start begins granting compactions. Call it once, after the database is open. p may be nil.
+func (s *Scheduler) Start(p *L0Policy) {
 	s.mu.Lock()
-	s.open, s.patience = true, p
+	s.open, s.policy = true, p
 	s.mu.Unlock()
 	go func() {
-		t := time.NewTicker(grantEvery)
+		t := time.NewTicker(PollInterval)
 		defer t.Stop()
 		for {
 			s.grant()
 			select {
-			case <-s.ended:
+			case <-s.done:
 				return
 			case <-t.C:
-			case <-s.poked:
+			case <-s.wake:
 			}
 		}
 	}()
 }
 
 // Register implements pebble.CompactionScheduler.
-func (s *scheduler) Register(_ int, db pebble.DBForCompaction) { s.db = db }
+func (s *Scheduler) Register(_ int, db pebble.DBForCompaction) { s.db = db }
 
-// Unregister implements pebble.CompactionScheduler: nothing is asked of the database any more.
-func (s *scheduler) Unregister() {
+// Unregister implements pebble.CompactionScheduler. The database is not called after it returns.
+func (s *Scheduler) Unregister() {
 	s.mu.Lock()
 	s.open = false
 	s.mu.Unlock()
-	close(s.ended)
+	close(s.done)
 	s.granting.Lock()
 	defer s.granting.Unlock()
 }
 
-// TrySchedule implements pebble.CompactionScheduler. Which compaction it is about, only grant finds out.
-func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+// TrySchedule implements pebble.CompactionScheduler. It always defers to the background goroutine, which can inspect
+// the waiting compaction.
+func (s *Scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s.UpdateGetAllowedWithoutPermission()
 	return false, nil
 }
 
-// begin takes the place of one more compaction, if there is one.
-func (s *scheduler) begin() bool {
+// acquire reserves a concurrency slot and reports whether one was free.
+func (s *Scheduler) acquire() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.open || s.running >= s.db.GetAllowedWithoutPermission() {
@@ -83,43 +88,43 @@ func (s *scheduler) begin() bool {
 	return true
 }
 
-// grant has Pebble run the compactions that it had to put off, as far as there is room.
-func (s *scheduler) grant() {
+// grant starts waiting compactions while concurrency slots are free and the policy allows it.
+func (s *Scheduler) grant() {
 	s.granting.Lock()
 	defer s.granting.Unlock()
-	for s.begin() {
-		if wanted, c := s.db.GetWaitingCompaction(); !wanted || s.patience.waits(c) || !s.db.Schedule(s) {
-			s.end()
+	for s.acquire() {
+		if wanted, c := s.db.GetWaitingCompaction(); !wanted || s.policy.shouldDelay(c) || !s.db.Schedule(s) {
+			s.release()
 			return
 		}
 	}
 }
 
-func (s *scheduler) end() {
+func (s *Scheduler) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running--
 }
 
 // UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler.
-func (s *scheduler) UpdateGetAllowedWithoutPermission() {
+func (s *Scheduler) UpdateGetAllowedWithoutPermission() {
 	select {
-	case s.poked <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
 // Started implements pebble.CompactionGrantHandle.
-func (s *scheduler) Started() {}
+func (s *Scheduler) Started() {}
 
 // MeasureCPU implements pebble.CompactionGrantHandle.
-func (s *scheduler) MeasureCPU(pebble.CompactionGoroutineKind) {}
+func (s *Scheduler) MeasureCPU(pebble.CompactionGoroutineKind) {}
 
 // CumulativeStats implements pebble.CompactionGrantHandle.
-func (s *scheduler) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+func (s *Scheduler) CumulativeStats(pebble.CompactionGrantHandleStats) {}
 
 // Done implements pebble.CompactionGrantHandle.
-func (s *scheduler) Done() {
-	s.end()
+func (s *Scheduler) Done() {
+	s.release()
 	s.grant()
 }

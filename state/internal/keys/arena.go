@@ -1,13 +1,14 @@
-package state
+package keys
 
 import "unsafe"
 
-// An arena holds strings that are dropped together, many to an allocation.
-type arena struct{ free []byte }
+// An Arena packs strings with similar lifetimes into shared allocations. The zero value is ready to use.
+type Arena struct{ free []byte }
 
 const arenaChunk = 16 << 10
 
-func (a *arena) copy(b []byte) string {
+// Copy returns b as a string allocated in the arena.
+func (a *Arena) Copy(b []byte) string {
 	if len(b) > len(a.free) {
 		a.free = make([]byte, max(arenaChunk, len(b)))
 	}

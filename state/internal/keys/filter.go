@@ -1,4 +1,4 @@
-package state
+package keys
 
 import (
 	"hash/maphash"
@@ -6,89 +6,86 @@ import (
 	"slices"
 )
 
-// evicted remembers the keys that Pebble may hold rows of and the cache does not.
-// Most keys that a join or a session comes upon are new, and to find that out in
-// Pebble would cost more than all the rest.
+// A Filter is a Bloom filter whose keys expire with the watermark. Stores use it to track evicted keys: most keys in a
+// join or session are new, and confirming that in Pebble would dominate the cost of a record.
 //
-// It may take a key for evicted that is not, one of some hundreds. It forgets keys once
-// everything is closed that they had.
-type evicted struct {
-	before int64 // until this watermark, any key may be: its rows were there when the store was opened
-	sets   []keySet
-	seed   maphash.Seed
+// The false positive rate is one in several hundred.
+type Filter struct {
+	MatchAllBefore int64 // every key matches below this watermark; covers rows that predate the filter
+	sets           []bloomSet
+	seed           maphash.Seed
 }
 
-// A keySet is a Bloom filter.
-type keySet struct {
-	bits  []uint64
-	room  int   // for so many more keys
-	until int64 // the watermark at which all that these keys had is closed
+// A bloomSet is a fixed-size Bloom filter.
+type bloomSet struct {
+	bits      []uint64
+	remaining int   // number of keys that can still be added
+	until     int64 // watermark at which all its keys have expired
 }
 
 const (
-	firstRoom   = 8 << 10 // keys
-	bitsPerKey  = 16
-	probesOfKey = 5
+	minCapacity  = 8 << 10 // keys
+	bitsPerKey   = 16
+	probesPerKey = 5
 )
 
-// add adds a key all of whose rows close at until or before, everything being closed that closes at the watermark or before.
-func (e *evicted) add(key string, until, watermark int64) {
+// Add adds a key that expires when the watermark reaches until. watermark is the current watermark.
+func (e *Filter) Add(key string, until, watermark int64) {
 	if len(e.sets) == 0 {
 		e.seed = maphash.MakeSeed()
-		e.grow(firstRoom)
+		e.grow(minCapacity)
 	}
 	s := &e.sets[len(e.sets)-1]
-	if s.room == 0 {
-		s = e.grow(e.enough(watermark))
+	if s.remaining == 0 {
+		s = e.grow(e.nextCapacity(watermark))
 	}
-	s.room--
+	s.remaining--
 	s.until = max(s.until, until)
 	for i := range s.probes(maphash.String(e.seed, key)) {
 		s.bits[i/64] |= 1 << (i % 64)
 	}
 }
 
-func (e *evicted) grow(room int) *keySet {
-	e.sets = append(e.sets, keySet{bits: make([]uint64, room*bitsPerKey/64), room: room, until: math.MinInt64})
+func (e *Filter) grow(capacity int) *bloomSet {
+	e.sets = append(e.sets, bloomSet{bits: make([]uint64, capacity*bitsPerKey/64), remaining: capacity, until: math.MinInt64})
 	return &e.sets[len(e.sets)-1]
 }
 
-// has reports whether a key may be one, everything being closed that closes at
-// the watermark or before.
-func (e *evicted) has(key []byte, watermark int64) bool {
-	if watermark < e.before {
+// MayContain reports whether key may have been added and has not expired at the watermark.
+func (e *Filter) MayContain(key []byte, watermark int64) bool {
+	if watermark < e.MatchAllBefore {
 		return true
 	}
 	if len(e.sets) == 0 {
 		return false
 	}
 	if e.sets[0].until <= watermark {
-		e.forget(watermark)
+		e.dropExpired(watermark)
 	}
 	h := maphash.Bytes(e.seed, key)
-	return slices.ContainsFunc(e.sets, func(s keySet) bool { return s.has(h) })
+	return slices.ContainsFunc(e.sets, func(s bloomSet) bool { return s.has(h) })
 }
 
-// forget drops the sets of whose keys nothing is open any more.
-func (e *evicted) forget(watermark int64) {
-	e.sets = slices.DeleteFunc(e.sets, func(s keySet) bool { return s.until <= watermark })
+// dropExpired removes the sets whose keys have all expired.
+func (e *Filter) dropExpired(watermark int64) {
+	e.sets = slices.DeleteFunc(e.sets, func(s bloomSet) bool { return s.until <= watermark })
 }
 
-// enough is the room of the next set: about as much as those have together that are still needed. Keys may come and go for ever,
-// and what leads to them must not grow with all that there were.
-func (e *evicted) enough(watermark int64) int {
-	e.forget(watermark)
-	keys, room := 0, firstRoom
+// nextCapacity returns the capacity of the next set: about the total of the unexpired sets. Memory is thus proportional
+// to the live keys, not to all keys ever added.
+func (e *Filter) nextCapacity(watermark int64) int {
+	e.dropExpired(watermark)
+	keys, capacity := 0, minCapacity
 	for _, s := range e.sets {
 		keys += len(s.bits) * 64 / bitsPerKey
 	}
-	for 2*room <= keys { // sizes are powers of two
-		room *= 2
+	for 2*capacity <= keys { // sizes are powers of two
+		capacity *= 2
 	}
-	return room
+	return capacity
 }
 
-func (s *keySet) has(hash uint64) bool {
+func (s *bloomSet) has(hash uint64) bool {
 	for i := range s.probes(hash) {
 		if s.bits[i/64]&(1<<(i%64)) == 0 {
 			return false
@@ -97,11 +94,11 @@ func (s *keySet) has(hash uint64) bool {
 	return true
 }
 
-// probes are the bits that a key sets.
-func (s *keySet) probes(hash uint64) func(func(uint64) bool) {
+// probes yields the bit positions for a hash.
+func (s *bloomSet) probes(hash uint64) func(func(uint64) bool) {
 	return func(yield func(uint64) bool) {
 		size, step := uint64(len(s.bits))*64, hash>>32|1
-		for range probesOfKey {
+		for range probesPerKey {
 			if !yield(hash & (size - 1)) { // sizes are powers of two
 				return
 			}

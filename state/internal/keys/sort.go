@@ -1,4 +1,4 @@
-package state
+package keys
 
 import (
 	"cmp"
@@ -7,35 +7,34 @@ import (
 	"strings"
 )
 
-// A keyed is something that has a key, with the part of the key that tells it from most others: to compare those takes no look at
-// the keys.
-type keyed[T any] struct {
-	part uint64
-	of   T
+// An Item is an element for Sort. It caches an abbreviated key, so that most comparisons do not read the full key.
+type Item[T any] struct {
+	abbreviated uint64
+	Value       T
 }
 
-// sortKeyed puts things in the order of their keys: Pebble's memtables take them at half the cost then.
-func sortKeyed[T any](all []keyed[T], key func(T) string) {
+// Sort sorts items by key. Sorted inserts into a Pebble memtable cost half as much as unsorted ones.
+func Sort[T any](all []Item[T], key func(T) string) {
 	if len(all) == 0 {
 		return
 	}
-	common := key(all[0].of)
+	common := key(all[0].Value)
 	for i := range all {
-		common = common[:sharedPrefix(common, key(all[i].of))]
+		common = common[:SharedPrefixLen(common, key(all[i].Value))]
 	}
 	for i := range all {
-		all[i].part = partFrom(key(all[i].of), len(common))
+		all[i].abbreviated = Abbreviate(key(all[i].Value), len(common))
 	}
-	slices.SortFunc(all, func(a, b keyed[T]) int {
-		if a.part != b.part {
-			return cmp.Compare(a.part, b.part)
+	slices.SortFunc(all, func(a, b Item[T]) int {
+		if a.abbreviated != b.abbreviated {
+			return cmp.Compare(a.abbreviated, b.abbreviated)
 		}
-		return strings.Compare(key(a.of), key(b.of))
+		return strings.Compare(key(a.Value), key(b.Value))
 	})
 }
 
-// sharedPrefix is how many bytes two keys begin with alike.
-func sharedPrefix[K string | []byte](a, b K) int {
+// SharedPrefixLen returns the length of the common prefix of a and b.
+func SharedPrefixLen[K string | []byte](a, b K) int {
 	n := min(len(a), len(b))
 	for i := range n {
 		if a[i] != b[i] {
@@ -45,8 +44,8 @@ func sharedPrefix[K string | []byte](a, b K) int {
 	return n
 }
 
-// partFrom is what eight bytes of a key say of its order.
-func partFrom[K string | []byte](key K, at int) uint64 {
+// Abbreviate returns eight bytes of key, starting at the given offset and zero-padded, as an order-preserving integer.
+func Abbreviate[K string | []byte](key K, at int) uint64 {
 	var eight [8]byte
 	copy(eight[:], key[at:])
 	return binary.BigEndian.Uint64(eight[:])

@@ -1,84 +1,87 @@
-package state
+package packed
 
-import "bytes"
+import (
+	"bytes"
 
-// commonHeaders are headers that many rows of a store have. Where rows are packed, one byte stands for all of a row's headers,
-// which often take more than the rest of it.
-type commonHeaders struct {
-	blocks  [][]byte        // encoded headers, by number
-	numbers map[string]byte // leads to them
-	latest  int             // the number that was used last
-	once    []byte          // what came last, if it has no number
-	cut     []byte          // scratch
-	full    []byte          // scratch
-}
-
-// isShort is a flag of rows in memory: a number stands for their headers.
-const isShort = 1 << 7
-
-const (
-	mostCommon = 256 // headers, in all
-	mostShared = 256 // bytes of those of a row
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// short returns a row with a number for its headers, if they have one. They get it when two rows in a row have them. The result
-// is good until the next call.
-func (c *commonHeaders) short(row []byte) []byte {
-	if len(row) < 2 || row[1]&hasHeaders == 0 || row[1]&hasLast != 0 {
+// A headerDict replaces recurring header sets with a one-byte ID. Headers are often larger than the rest of a row.
+type headerDict struct {
+	blocks     [][]byte        // encoded header sets, by ID
+	ids        map[string]byte // inverse of blocks
+	latest     int             // most recently used ID
+	candidate  []byte          // most recent header set without an ID
+	compressed []byte          // scratch
+	expanded   []byte          // scratch
+}
+
+// hasHeaderID is a row flag that only packed rows have: an ID replaces the headers.
+const hasHeaderID = 1 << 7
+
+const (
+	maxDictEntries    = 256
+	maxDictEntryBytes = 256
+)
+
+// compress replaces the headers of row with their ID, if they have one. A header set gets an ID when it occurs twice in
+// succession. The result is valid until the next call.
+func (c *headerDict) compress(row []byte) []byte {
+	if len(row) < 2 || row[1]&rowcodec.HasHeaders == 0 || row[1]&rowcodec.HasLast != 0 {
 		return row
 	}
-	d := decoder{b: row[2:]}
-	d.varint() // its time
-	at := len(row) - len(d.b)
-	n, size := c.number(d)
+	d := rowcodec.Decoder{Rest: row[2:]}
+	d.Varint() // skip the timestamp
+	at := len(row) - len(d.Rest)
+	n, size := c.lookup(d)
 	if size == 0 {
 		return row
 	}
-	c.cut = append(append(append(c.cut[:0], row[:at]...), byte(n)), row[at+size:]...)
-	c.cut[1] |= isShort
-	return c.cut
+	c.compressed = append(append(append(c.compressed[:0], row[:at]...), byte(n)), row[at+size:]...)
+	c.compressed[1] |= hasHeaderID
+	return c.compressed
 }
 
-// number returns the number of the headers that are next, and how many bytes they take; zero if they have none.
-func (c *commonHeaders) number(d decoder) (n, size int) {
-	// Encoded headers say where they end: if those are next, nothing but them is.
-	if c.latest < len(c.blocks) && bytes.HasPrefix(d.b, c.blocks[c.latest]) {
+// lookup returns the ID and encoded size of the headers at the start of d. The size is 0 if they have no ID.
+func (c *headerDict) lookup(d rowcodec.Decoder) (n, size int) {
+	// Encoded headers are self-delimiting, so a prefix match is an exact match.
+	if c.latest < len(c.blocks) && bytes.HasPrefix(d.Rest, c.blocks[c.latest]) {
 		return c.latest, len(c.blocks[c.latest])
 	}
-	from := d.b
-	if d.skipHeaders(); d.err != nil {
+	from := d.Rest
+	if d.SkipHeaders(); d.Err != nil {
 		return 0, 0
 	}
-	block := from[:len(from)-len(d.b)]
-	known, ok := c.numbers[string(block)]
+	block := from[:len(from)-len(d.Rest)]
+	known, ok := c.ids[string(block)]
 	switch {
 	case ok:
 		c.latest = int(known)
-	case len(c.blocks) == mostCommon || len(block) > mostShared:
+	case len(c.blocks) == maxDictEntries || len(block) > maxDictEntryBytes:
 		return 0, 0
-	case !bytes.Equal(block, c.once):
-		c.once = append(c.once[:0], block...)
+	case !bytes.Equal(block, c.candidate):
+		c.candidate = append(c.candidate[:0], block...)
 		return 0, 0
 	default:
-		if c.numbers == nil {
-			c.numbers = map[string]byte{}
+		if c.ids == nil {
+			c.ids = map[string]byte{}
 		}
 		c.latest = len(c.blocks)
 		c.blocks = append(c.blocks, bytes.Clone(block))
-		c.numbers[string(block)] = byte(c.latest)
+		c.ids[string(block)] = byte(c.latest)
 	}
 	return c.latest, len(block)
 }
 
-// whole returns a row as it was before short, good until the next call.
-func (c *commonHeaders) whole(row []byte) []byte {
-	if len(row) < 2 || row[1]&isShort == 0 {
+// expand reverses compress. The result is valid until the next call.
+func (c *headerDict) expand(row []byte) []byte {
+	if len(row) < 2 || row[1]&hasHeaderID == 0 {
 		return row
 	}
-	d := decoder{b: row[2:]}
-	d.varint()
-	at := len(row) - len(d.b)
-	c.full = append(append(append(c.full[:0], row[:at]...), c.blocks[row[at]]...), row[at+1:]...)
-	c.full[1] &^= isShort
-	return c.full
+	d := rowcodec.Decoder{Rest: row[2:]}
+	d.Varint()
+	at := len(row) - len(d.Rest)
+	c.expanded = append(append(append(c.expanded[:0], row[:at]...), c.blocks[row[at]]...), row[at+1:]...)
+	c.expanded[1] &^= hasHeaderID
+	return c.expanded
 }

@@ -1,59 +1,48 @@
-package state
+package packed
 
 import (
+	"encoding/binary"
 	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// TestCommonHeaders packs rows whose headers recur, and some whose headers never do.
-func TestCommonHeaders(t *testing.T) {
-	var c commonHeaders
+func TestHeaderDictCompressesRecurringHeaders(t *testing.T) {
+	var c headerDict
 	encode := func(n int, hs ...kgo.RecordHeader) []byte {
-		row, err := appendRow(nil, &Row[int64]{Value: int64(n), Time: int64(n) * 1e10, Headers: hs}, false, serde.Int64)
-		require.NoError(t, err)
-		return row
+		row := binary.AppendVarint([]byte{rowcodec.Version, 0}, int64(n)*1e10)
+		if len(hs) > 0 {
+			row[1] |= rowcodec.HasHeaders
+			row = rowcodec.AppendHeaders(row, hs)
+		}
+		return binary.BigEndian.AppendUint64(row, uint64(n))
 	}
-	same := func(row []byte) (saved int) {
-		whole, short := string(row), string(c.short(row))
-		require.Equal(t, whole, string(c.whole([]byte(short))))
-		require.Equal(t, whole, string(row), "a row is not changed where it stands")
+	roundTrip := func(row []byte) (saved int) {
+		whole, short := string(row), string(c.compress(row))
+		require.Equal(t, whole, string(c.expand([]byte(short))))
+		require.Equal(t, whole, string(row), "the input must not be modified")
 		return len(whole) - len(short)
 	}
 	source := func(of string) kgo.RecordHeader { return kgo.RecordHeader{Key: "source", Value: []byte(of)} }
 
-	require.Zero(t, same(encode(1)), "it has no headers")
-	require.Zero(t, same(encode(2, source("web"))), "they are new")
+	require.Zero(t, roundTrip(encode(1)), "row without headers")
+	require.Zero(t, roundTrip(encode(2, source("web"))), "first occurrence of the headers")
 	for n := range 5 {
-		require.Equal(t, 11, same(encode(n, source("web"))))
-		require.Zero(t, same(encode(n, source("web"), kgo.RecordHeader{Key: "trace", Value: fmt.Append(nil, n)})))
+		require.Equal(t, 11, roundTrip(encode(n, source("web"))))
+		require.Zero(t, roundTrip(encode(n, source("web"), kgo.RecordHeader{Key: "trace", Value: fmt.Append(nil, n)})))
 	}
-	require.Len(t, c.blocks, 1, "headers that never recur have no number")
-	for n := range 2 * mostCommon {
-		same(encode(n, source(fmt.Sprint(n))))
-		same(encode(n, source(fmt.Sprint(n))))
+	require.Len(t, c.blocks, 1, "unique headers get no ID")
+	for n := range 2 * maxDictEntries {
+		roundTrip(encode(n, source(fmt.Sprint(n))))
+		roundTrip(encode(n, source(fmt.Sprint(n))))
 	}
-	require.Len(t, c.blocks, mostCommon)
-	require.Equal(t, 11, same(encode(7, source("web"))))
-	require.Zero(t, same(encode(7, source(fmt.Sprint(2*mostCommon-1)))), "there are no more numbers")
-	long := encode(7, source(string(make([]byte, mostShared))))
-	require.Zero(t, same(long)+same(long))
-}
-
-func TestSlot(t *testing.T) {
-	for _, keys := range []int{0, 1, 127, 128, 1000} {
-		for _, rows := range []int{0, 1, 127, 128, 3000} {
-			key, row := string(make([]byte, keys)), make([]byte, rows)
-			slot := make([]byte, slotSize(key, row))
-			setKey(slot, key)
-			setRow(slot, row)
-			k, r := split(slot)
-			require.Len(t, k, keys)
-			require.Len(t, r, rows)
-		}
-	}
+	require.Len(t, c.blocks, maxDictEntries)
+	require.Equal(t, 11, roundTrip(encode(7, source("web"))))
+	require.Zero(t, roundTrip(encode(7, source(fmt.Sprint(2*maxDictEntries-1)))), "the dictionary is full")
+	long := encode(7, source(string(make([]byte, maxDictEntryBytes))))
+	require.Zero(t, roundTrip(long)+roundTrip(long))
 }

@@ -1,4 +1,4 @@
-package state
+package packed
 
 import (
 	"math/rand/v2"
@@ -7,31 +7,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPackedIndex takes slots in and out under hashes that are all alike, that crowd the end of their table, or that are far apart.
+// TestPackedIndex adds and removes slots whose hashes are identical, clustered at the end of a table, or well
+// distributed.
 func TestPackedIndex(t *testing.T) {
 	for name, mask := range map[string]uint64{"one": 0, "last": 3 << 36, "few": 0xff << 48, "all": 1<<64 - 1} {
 		t.Run(name, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(1, mask))
-			var x packedIndex
+			var x hashIndex
 			type slot struct {
 				hash uint64
-				at   spot
+				at   slotRef
 			}
-			var there []slot
+			var present []slot
 			for n := range 60_000 {
-				if grows := n < 20_000; len(there) > 0 && r.IntN(3) > 0 != grows {
-					i := r.IntN(len(there))
-					x.remove(there[i].hash, there[i].at)
-					require.False(t, x.has(there[i].hash, there[i].at))
-					there[i] = there[len(there)-1]
-					there = there[:len(there)-1]
+				if grows := n < 20_000; len(present) > 0 && r.IntN(3) > 0 != grows {
+					i := r.IntN(len(present))
+					x.remove(present[i].hash, present[i].at)
+					require.False(t, x.has(present[i].hash, present[i].at))
+					present[i] = present[len(present)-1]
+					present = present[:len(present)-1]
 				} else {
-					s := slot{r.Uint64()&mask | ^mask, spotOf(n, r.IntN(1<<placeBits))}
+					s := slot{r.Uint64()&mask | ^mask, makeRef(n, r.IntN(1<<slotBits))}
 					x.add(s.hash, s.at)
-					there = append(there, s)
+					present = append(present, s)
 				}
-				if len(there) > 0 {
-					s := there[r.IntN(len(there))]
+				if len(present) > 0 {
+					s := present[r.IntN(len(present))]
 					require.True(t, x.has(s.hash, s.at))
 				}
 				if n%5_000 != 0 {
@@ -43,12 +44,12 @@ func TestPackedIndex(t *testing.T) {
 					taken += x.tables[i].taken
 				}
 				require.EqualValues(t, bytes, x.bytes)
-				require.Equal(t, []int{len(there), len(there)}, []int{taken, x.taken})
-				for _, s := range there {
+				require.Equal(t, []int{len(present), len(present)}, []int{taken, x.taken})
+				for _, s := range present {
 					require.True(t, x.has(s.hash, s.at))
 				}
 			}
-			for _, s := range there {
+			for _, s := range present {
 				x.remove(s.hash, s.at)
 			}
 			require.Zero(t, x.bytes)

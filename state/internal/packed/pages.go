@@ -1,86 +1,91 @@
-package state
+package packed
 
 import (
 	"encoding/binary"
 	"slices"
 )
 
-// pages are memory for rows that are packed.
+// pages is a slab allocator for slots.
 type pages struct {
-	size   int // of a page, in bytes
+	size   int // page size in bytes
 	all    []page
-	vacant []int            // numbers of pages that were given back
-	spare  [][]byte         // memory of the last of those
-	open   [classes][]int32 // pages with room
-	count  int              // of pages in memory
-	hand   int              // of the clock that chooses pages to be given back
+	vacant []int               // page numbers available for reuse
+	spare  [][]byte            // page buffers available for reuse
+	open   [numClasses][]int32 // pages with free slots, by size class
+	count  int                 // number of pages in memory
+	hand   int                 // round-robin cursor of ChooseVictims
 }
 
 // A page has slots of one size.
 type page struct {
-	mem     []byte // nil if it is in the file, or there is no such page
-	at      int64  // one more than its place in the file; 0 if it is not there
-	class   int
-	taken   int   // slots
-	fresh   int   // slots from here on were never used
-	free    int   // one more than the first of those that are free again; they lead to each other
-	waiting int   // rows
-	since   int64 // they wait since that commit or later
-	open    bool  // it is among those with room
+	mem        []byte // nil if the page is spilled or vacant
+	filePos    int64  // position in the spill file + 1; 0 if not spilled
+	class      int
+	taken      int   // number of occupied slots
+	nextUnused int   // slots from here on were never used
+	free       int   // head of the free slot list + 1; 0 if the list is empty
+	unwritten  int   // number of rows that are not up to date in Pebble
+	since      int64 // lower bound for the commit of their oldest change
+	open       bool  // listed in pages.open, or sealed
 }
 
-// Pages are as large as suits the memory that a database may take: a store of few rows has one for each size that its rows have.
+// Page limits. The page size scales with the memory limit, because even a small store needs one page per size class in
+// use.
 const (
-	pageBytes = 16 << 10 // at most
-	leastPage = 256
-	mostPages = 1<<(spotBits-placeBits) - 1 // that the index can tell apart: 8 GB of a store and partition
-	spares    = 32                          // so many pages' memory is kept for others
+	maxPageSize   = 16 << 10
+	MinPageSize   = 256
+	maxPages      = 1<<(refBits-slotBits) - 1 // addressable by the index: 8 GB per store partition
+	maxSparePages = 32
 )
 
-// slotSizes are the sizes of slots. What is larger is not packed.
+// MinSlotSize is the size of the smallest slot, in bytes.
+const MinSlotSize = 32
+
+// slotSizes lists the size classes in bytes. Larger rows are not packed.
 var slotSizes = [...]int{
-	32, 40, 48, 56, 64, 72, 80, 88, 96, 112, 128, 144, 160, 192, 224, 256, 320, 384, 448, 512, 640, 768, 1024, 1280, 1536, 2048, 3072, 4096,
+	MinSlotSize, 40, 48, 56, 64, 72, 80, 88, 96, 112, 128, 144, 160, 192, 224, 256,
+	320, 384, 448, 512, 640, 768, 1024, 1280, 1536, 2048, 3072, 4096,
 }
 
-const classes = len(slotSizes)
+const numClasses = len(slotSizes)
 
-// pageSize is the size of pages in a database that may take so much memory.
-func pageSize(memoryLimit int64) int {
-	size := leastPage
-	for size < pageBytes && int64(size)*16384 < memoryLimit {
+// PageSizeFor returns the page size for a database with the given memory limit.
+func PageSizeFor(memoryLimit int64) int {
+	size := MinPageSize
+	for size < maxPageSize && int64(size)*16384 < memoryLimit {
 		size *= 2
 	}
 	return size
 }
 
-func (p *pages) at(s spot) []byte {
+func (p *pages) at(s slotRef) []byte {
 	g := &p.all[s.page()]
 	size := slotSizes[g.class]
-	return g.mem[s.place()*size : (s.place()+1)*size]
+	return g.mem[s.slot()*size : (s.slot()+1)*size]
 }
 
-// slots is how many a page has.
+// slots returns the number of slots per page of a size class.
 func (p *pages) slots(class int) int { return p.size / slotSizes[class] }
 
-// take finds a free slot.
-func (p *pages) take(class int) (spot, bool) {
+// alloc allocates a slot. It fails if the page limit is reached.
+func (p *pages) alloc(class int) (slotRef, bool) {
 	if len(p.open[class]) == 0 && !p.add(class) {
 		return 0, false
 	}
 	last := len(p.open[class]) - 1
 	n := int(p.open[class][last])
 	g := &p.all[n]
-	place := g.free - 1
-	if place >= 0 {
-		g.free = int(binary.LittleEndian.Uint16(g.mem[place*slotSizes[class]+1:]))
+	slot := g.free - 1
+	if slot >= 0 {
+		g.free = int(binary.LittleEndian.Uint16(g.mem[slot*slotSizes[class]+1:]))
 	} else {
-		place = g.fresh
-		g.fresh++
+		slot = g.nextUnused
+		g.nextUnused++
 	}
-	if g.taken++; g.free == 0 && g.fresh == p.slots(class) {
+	if g.taken++; g.free == 0 && g.nextUnused == p.slots(class) {
 		g.open, p.open[class] = false, p.open[class][:last]
 	}
-	return spotOf(n, place), true
+	return makeRef(n, slot), true
 }
 
 // add adds a page.
@@ -88,7 +93,7 @@ func (p *pages) add(class int) bool {
 	n := len(p.all)
 	if v := len(p.vacant); v > 0 {
 		n, p.vacant = p.vacant[v-1], p.vacant[:v-1]
-	} else if n == mostPages {
+	} else if n == maxPages {
 		return false
 	} else {
 		p.all = append(p.all, page{})
@@ -106,11 +111,11 @@ func (p *pages) add(class int) bool {
 }
 
 // free empties a slot.
-func (p *pages) free(s spot) {
+func (p *pages) free(s slotRef) {
 	g, b := &p.all[s.page()], p.at(s)
 	b[0] = 0
 	binary.LittleEndian.PutUint16(b[1:], uint16(g.free))
-	g.free = s.place() + 1
+	g.free = s.slot() + 1
 	g.taken--
 	if !g.open {
 		g.open = true
@@ -118,17 +123,17 @@ func (p *pages) free(s spot) {
 	}
 }
 
-// shut lets nothing more into a page.
-func (p *pages) shut(n int) {
+// seal stops allocations from page n.
+func (p *pages) seal(n int) {
 	g := &p.all[n]
 	if g.open {
 		i := slices.Index(p.open[g.class], int32(n))
 		p.open[g.class] = slices.Delete(p.open[g.class], i, i+1)
 	}
-	g.open = true // or what is freed there would open it
+	g.open = true // keeps free from listing the page again
 }
 
-// release gives back a page that is shut and empty, or none of whose rows is looked for any more.
+// release frees a sealed page that has no indexed rows.
 func (p *pages) release(n int) {
 	if p.all[n].mem != nil {
 		p.unload(n)
@@ -137,32 +142,33 @@ func (p *pages) release(n int) {
 	p.vacant = append(p.vacant, n)
 }
 
-// unload gives the memory of a page back.
+// unload frees the memory of a page.
 func (p *pages) unload(n int) {
 	g := &p.all[n]
-	if len(p.spare) < spares {
+	if len(p.spare) < maxSparePages {
 		p.spare = append(p.spare, g.mem)
 	}
 	g.mem = nil
 	p.count--
 }
 
-// each calls f with the taken slots of a page.
-func (p *pages) each(n int, f func(s spot, b []byte)) {
+// each calls f for the occupied slots of page n, if it is in memory.
+func (p *pages) each(n int, f func(s slotRef, b []byte)) {
 	g := &p.all[n]
 	if g.mem == nil {
 		return
 	}
 	size := slotSizes[g.class]
-	for place := range g.fresh {
-		if b := g.mem[place*size : (place+1)*size]; b[0] != 0 {
-			f(spotOf(n, place), b)
+	for slot := range g.nextUnused {
+		if b := g.mem[slot*size : (slot+1)*size]; b[0] != 0 {
+			f(makeRef(n, slot), b)
 		}
 	}
 }
 
-// choose shuts pages of n bytes, in turn, and returns their numbers.
-func (p *pages) choose(n int64) (chosen []int) {
+// ChooseVictims selects pages totaling n bytes, round-robin, and stops allocating from them. The caller must pass them
+// to WritePages and then to EvictPage.
+func (p *pages) ChooseVictims(n int64) (chosen []int) {
 	for range p.all {
 		if int64(len(chosen)*p.size) >= n {
 			break
@@ -172,7 +178,7 @@ func (p *pages) choose(n int64) (chosen []int) {
 		}
 		if p.all[p.hand].mem != nil {
 			chosen = append(chosen, p.hand)
-			p.shut(p.hand)
+			p.seal(p.hand)
 		}
 	}
 	return chosen

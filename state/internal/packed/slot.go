@@ -1,25 +1,23 @@
-package state
+package packed
 
 import (
 	"encoding/binary"
 	"math/bits"
 )
 
-// A slot of a page holds
+// Slot flags. A slot without flags is free; an occupied slot holds
 //
-//	flags | uvarint length of the key | key | uvarint length of the row | row
-//
-// and is free if it has no flags.
+//	flags | uvarint key length | key | uvarint row length | row
 const (
-	isTaken   = 1 << iota
-	isWaiting // Pebble does not hold the row as it is
-	isKnown   // Pebble may hold a row for the key
-	isLent    // the row is decoded
-	isStale   // and has changed since
-	isUsed    // it has come back since the clock hand last passed
+	slotOccupied  = 1 << iota
+	slotUnwritten // the row is not up to date in Pebble
+	slotInPebble  // Pebble may hold a version of the row
+	slotLent      // the cache holds a decoded copy
+	slotStale     // the decoded copy has a newer flushed value
+	slotRecent    // updated in place since it was last moved
 )
 
-// slotSize is how many bytes a row takes.
+// slotSize returns the number of bytes needed for a key and row.
 func slotSize(key string, row []byte) int {
 	return 1 + uvarintSize(len(key)) + len(key) + uvarintSize(len(row)) + len(row)
 }
@@ -30,27 +28,27 @@ func setKey(slot []byte, key string) {
 	copy(slot[1+binary.PutUvarint(slot[1:], uint64(len(key))):], key)
 }
 
-// setRow sets the row of a slot that has its key.
+// setRow writes the row into a slot whose key is already set.
 func setRow(slot, row []byte) {
-	key, at := sized(slot, 1)
+	key, at := lengthPrefixed(slot, 1)
 	at += len(key)
 	copy(slot[at+binary.PutUvarint(slot[at:], uint64(len(row))):], row)
 }
 
-func keyIn(slot []byte) []byte {
-	key, _ := sized(slot, 1)
+func slotKey(slot []byte) []byte {
+	key, _ := lengthPrefixed(slot, 1)
 	return key
 }
 
-// split takes a slot apart.
-func split(slot []byte) (key, row []byte) {
-	key, at := sized(slot, 1)
-	row, _ = sized(slot, at+len(key))
+// splitSlot returns the key and row of a slot.
+func splitSlot(slot []byte) (key, row []byte) {
+	key, at := lengthPrefixed(slot, 1)
+	row, _ = lengthPrefixed(slot, at+len(key))
 	return key, row
 }
 
-// sized returns what begins at a place of a slot with its length, and where it stands itself.
-func sized(slot []byte, at int) ([]byte, int) {
+// lengthPrefixed returns the length-prefixed field at an offset, and the offset of its data.
+func lengthPrefixed(slot []byte, at int) ([]byte, int) {
 	n, size := binary.Uvarint(slot[at:])
 	at += size
 	return slot[at : at+int(n)], at

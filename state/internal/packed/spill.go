@@ -1,104 +1,139 @@
-package state
+package packed
 
 import (
 	"hash/maphash"
 	"unsafe"
 )
 
-// spills reports whether there are pages that can go to a file, and rows with them.
-func (p *packed) spills() bool { return p != nil && p.count > 0 && p.file.usable() }
+// A SpillFile stores pages that do not fit in memory. It may fail at any time, because Pebble holds every spilled row.
+type SpillFile interface {
+	// Usable reports whether the file accepts writes.
+	Usable() bool
+	// WritePage writes a page of equal-sized slots and returns its position, or false on failure.
+	WritePage(page []byte, slotSize int) (pos int64, ok bool)
+	// FreePage makes a position available for reuse.
+	FreePage(pos int64)
+	// ReadSlot returns one slot of a page, or nil if it is unreadable. The result is valid until the next call.
+	ReadSlot(pos int64, index, slotSize int) []byte
+	// ReadPage calls f for each readable slot among the first n of a page.
+	ReadPage(pos int64, n, slotSize int, f func(index int, slot []byte))
+}
 
-// spill moves a page to the file that is shut and whose rows Pebble holds, and reports whether it could.
-func (p *packed) spill(n int) bool {
+// EvictPage removes a page returned by ChooseVictims from memory. Recently updated rows move to other pages if
+// there is space; the others spill or are dropped. Loans of the page's slots end, and recall is called for each.
+func (p *Store) EvictPage(n int, recall func(key string, inPebble bool)) {
+	p.each(n, func(s slotRef, b []byte) {
+		switch {
+		case b[0]&slotLent != 0:
+			recall(p.key(s), b[0]&slotInPebble != 0)
+			p.remove(s)
+		case b[0]&slotRecent != 0:
+			p.move(s)
+		}
+	})
+	if !p.spill(n) {
+		p.drop(n)
+	}
+}
+
+// CanSpill reports whether there are pages in memory and a usable spill file for them.
+func (p *Store) CanSpill() bool { return p != nil && p.count > 0 && p.file.Usable() }
+
+// spill moves a sealed, fully written page to the spill file, and reports whether it succeeded.
+func (p *Store) spill(n int) bool {
 	g := &p.all[n]
 	if g.taken == 0 {
 		p.release(n)
 		return true
 	}
-	at, ok := p.file.put(g.mem[:g.fresh*slotSizes[g.class]], slotSizes[g.class]) // beyond are slots of pages that had the memory before
+	at, ok := p.file.WritePage(g.mem[:g.nextUnused*slotSizes[g.class]], slotSizes[g.class]) // the rest is stale data
 	if !ok {
 		return false
 	}
-	g.at = at + 1
+	g.filePos = at + 1
 	p.unload(n)
 	return true
 }
 
-// drop forgets a page in memory whose rows Pebble holds.
-func (p *packed) drop(n int) {
-	p.each(n, func(s spot, b []byte) {
-		p.index.remove(maphash.Bytes(p.seed, keyIn(b)), s)
-		p.lost = true
+// drop discards a fully written page from memory.
+func (p *Store) drop(n int) {
+	p.each(n, func(s slotRef, b []byte) {
+		p.index.remove(maphash.Bytes(p.seed, slotKey(b)), s)
+		p.dropped = true
 	})
 	p.release(n)
 }
 
-// leave forgets a row of a page in the file.
-func (p *packed) leave(hash uint64, s spot) {
+// removeSpilled removes a row of a spilled page.
+func (p *Store) removeSpilled(hash uint64, s slotRef) {
 	p.index.remove(hash, s)
 	g := &p.all[s.page()]
 	g.taken--
 	switch g.taken {
 	case 0:
-		p.file.free(g.at - 1)
+		p.file.FreePage(g.filePos - 1)
 		p.release(s.page())
-	case p.few(g.class):
-		p.thin = append(p.thin, s.page())
+	case p.sparseThreshold(g.class):
+		p.sparse = append(p.sparse, s.page())
 	}
 }
 
-// few is of how many rows a page in the file is too large a place.
-func (p *packed) few(class int) int { return p.slots(class) / 4 }
+// sparseThreshold returns the row count at which a spilled page is worth defragmenting.
+func (p *Store) sparseThreshold(class int) int { return p.slots(class) / 4 }
 
-// eachLeft calls f with the rows of a page in the file that have not left it. If it cannot be read, nothing is known of them; they
-// stay, and whoever looks for one asks Pebble.
-func (p *packed) eachLeft(n int, f func(hash uint64, s spot, b []byte)) {
+// eachSpilled calls f for the live rows of a spilled page. Unreadable rows are skipped and stay indexed; a lookup of
+// one falls back to Pebble.
+func (p *Store) eachSpilled(n int, f func(hash uint64, s slotRef, b []byte)) {
 	g := p.all[n]
-	p.file.each(g.at-1, g.fresh, slotSizes[g.class], func(place int, b []byte) {
-		s := spotOf(n, place)
-		if hash := maphash.Bytes(p.seed, keyIn(b)); p.index.has(hash, s) {
+	p.file.ReadPage(g.filePos-1, g.nextUnused, slotSizes[g.class], func(slot int, b []byte) {
+		if b[0] == 0 { // free slot
+			return
+		}
+		s := makeRef(n, slot)
+		if hash := maphash.Bytes(p.seed, slotKey(b)); p.index.has(hash, s) {
 			f(hash, s, b)
 		}
 	})
 }
 
-// gather takes the last rows of pages in the file back into memory, from where they go to it closer together.
-func (p *packed) gather() {
-	for _, n := range p.thin {
-		if g := &p.all[n]; g.at == 0 || g.taken > p.few(g.class) { // it is another page by now
+// Defragment moves the remaining rows of sparse spilled pages back into memory, so that they spill again in denser
+// pages.
+func (p *Store) Defragment() {
+	for _, n := range p.sparse {
+		if g := &p.all[n]; g.filePos == 0 || g.taken > p.sparseThreshold(g.class) { // the page number was reused
 			continue
 		}
-		p.eachLeft(n, func(hash uint64, s spot, b []byte) {
-			if to, ok := p.take(p.all[n].class); ok {
+		p.eachSpilled(n, func(hash uint64, s slotRef, b []byte) {
+			if to, ok := p.alloc(p.all[n].class); ok {
 				copy(p.at(to), b)
-				p.at(to)[0] = isTaken | isKnown
-				p.leave(hash, s)
+				p.at(to)[0] = slotOccupied | slotInPebble
+				p.removeSpilled(hash, s)
 				p.index.add(hash, to)
 			}
 		})
 	}
-	p.thin = p.thin[:0]
+	p.sparse = p.sparse[:0]
 }
 
-// leads is about how much memory leads to rows, in memory or not.
-func (p *packed) leads() int64 {
-	return int64(p.index.taken)*indexedBytes + int64(len(p.all)-len(p.vacant))*int64(unsafe.Sizeof(page{}))
+// indexBytes estimates the memory used by the index and page metadata, including that of spilled rows.
+func (p *Store) indexBytes() int64 {
+	return int64(p.index.taken)*indexBytesPerRow + int64(len(p.all)-len(p.vacant))*int64(unsafe.Sizeof(page{}))
 }
 
-// forgetSome forgets pages in the file, in turn, while what leads to rows takes more than four fifths of the memory for them: it
-// saves more than what it leads to would in its place.
-func (p *packed) forgetSome(size int64) {
+// TrimIndex drops spilled pages, round-robin, while the index uses more than about four fifths of size, the memory of
+// the whole state store. The share is high because a byte of index saves more Pebble reads than a byte of rows.
+func (p *Store) TrimIndex(size int64) {
 	for range p.all {
-		if p.leads() <= size/16*13 {
+		if p.indexBytes() <= size/16*13 {
 			return
 		}
-		if p.tail++; p.tail >= len(p.all) {
-			p.tail = 0
+		if p.spillHand++; p.spillHand >= len(p.all) {
+			p.spillHand = 0
 		}
-		if p.all[p.tail].at > 0 {
-			p.eachLeft(p.tail, func(hash uint64, s spot, _ []byte) {
-				p.leave(hash, s)
-				p.lost = true
+		if p.all[p.spillHand].filePos > 0 {
+			p.eachSpilled(p.spillHand, func(hash uint64, s slotRef, _ []byte) {
+				p.removeSpilled(hash, s)
+				p.dropped = true
 			})
 		}
 	}

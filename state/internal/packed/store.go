@@ -1,62 +1,75 @@
-package state
+// Package packed keeps encoded rows in pages of equal-sized slots, as a tier between a store's cache and Pebble. Packed
+// rows use less than half the memory of decoded rows, and the garbage collector does not scan them.
+//
+// To use a row, the store finds it, decodes it and takes a [Loan] on its slot until the row is packed again. Pages that
+// do not fit in memory move to a [SpillFile].
+//
+// Keys and rows passed to callbacks, including strings, alias internal buffers and must be copied to be retained.
+package packed
 
 import (
 	"hash/maphash"
 	"math"
 	"slices"
 	"unsafe"
+
+	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// packed holds rows of a store as bytes, in pages of equal slots. They take a third of the memory that decoded rows take, and the
-// garbage collector never looks into them.
-//
-// A row that is read is decoded, and changed there. Its slot is lent to it meanwhile: it keeps what it held, and waits for the
-// row to come back.
-//
-// Pages that there is no memory for go to a file: see spill.
-//
-// A nil one holds nothing.
-type packed struct {
+// A Store holds the packed rows of one store partition. It is not safe for concurrent use. A nil Store is empty: its
+// lookups, scans and counters work, but rows cannot be added.
+type Store struct {
 	seed  maphash.Seed
-	index packedIndex
+	index hashIndex
 	pages
-	waiting int           // rows that Pebble does not hold as they are
-	parcels []keyed[spot] // scratch: rows on their way to Pebble
-	commonHeaders
+	unwritten int                  // number of rows that are not up to date in Pebble
+	writeBuf  []keys.Item[slotRef] // scratch: rows being written to Pebble
+	headerDict
 
-	file *spill // nil if there is none
-	thin []int  // pages in the file of which little is left
-	tail int    // of the clock that chooses pages in the file to be forgotten
-	lost bool   // there were rows that only Pebble holds now
+	file      SpillFile
+	sparse    []int // spilled pages with few live rows
+	spillHand int   // round-robin cursor of TrimIndex
+	dropped   bool  // see HasDropped
 }
 
-func newPacked(pageSize int) *packed {
-	return &packed{seed: maphash.MakeSeed(), pages: pages{size: pageSize}}
+// New returns an empty Store that spills to file. pageSize must come from PageSizeFor.
+func New(pageSize int, file SpillFile) *Store {
+	return &Store{seed: maphash.MakeSeed(), pages: pages{size: pageSize}, file: file}
 }
 
-// pays reports whether so many bytes of rows are worth being packed: a few would take no less memory.
-func (p *packed) pays(bytes int64) bool {
+// PageSize returns the page size in bytes.
+func (p *Store) PageSize() int { return p.size }
+
+// HasDropped reports whether the Store has ever discarded a row, so that a miss must be looked up in Pebble.
+func (p *Store) HasDropped() bool { return p != nil && p.dropped }
+
+// Stats returns the number of pages in memory and of header sets in the dictionary.
+func (p *Store) Stats() (pages, headerSets int) { return p.count, len(p.blocks) }
+
+// WorthPacking reports whether packing decoded rows of the given total size saves memory. A few rows do not fill their
+// pages.
+func (p *Store) WorthPacking(bytes int64) bool {
 	return p != nil && (p.index.taken > 0 || bytes > int64(2*p.size))
 }
 
-// bytes is the memory that pages and what leads to them take.
-func (p *packed) bytes() int64 {
+// Bytes returns the memory used by pages and the index.
+func (p *Store) Bytes() int64 {
 	if p == nil {
 		return 0
 	}
 	return int64(p.count*p.size) + int64(len(p.all))*int64(unsafe.Sizeof(page{})) + p.index.bytes
 }
 
-// unwritten is how many rows wait to be written to Pebble.
-func (p *packed) unwritten() int {
+// Unwritten returns the number of rows that are not up to date in Pebble.
+func (p *Store) Unwritten() int {
 	if p == nil {
 		return 0
 	}
-	return p.waiting
+	return p.unwritten
 }
 
-// find returns the slot of a key, and what it holds: nil if there is none. What comes from the file is good until the next call.
-func (p *packed) find(key []byte) (s spot, slot []byte) {
+// find returns the slot of key, or nil. A slot read from the spill file is valid until the next call.
+func (p *Store) find(key []byte) (s slotRef, slot []byte) {
 	if p == nil || p.index.taken == 0 {
 		return 0, nil
 	}
@@ -66,29 +79,30 @@ func (p *packed) find(key []byte) (s spot, slot []byte) {
 		return 0, nil
 	}
 	first := entryOf(hash, 0)
-	for i := t.from(first); t.like(i, first); i++ {
-		s = t.at(i).spot()
+	for i := t.seek(first); t.sameHash(i, first); i++ {
+		s = t.at(i).ref()
 		if g := &p.all[s.page()]; g.mem != nil {
 			slot = p.at(s)
-		} else if slot = p.file.slot(g.at-1, s.place(), slotSizes[g.class]); slot == nil {
-			p.leave(hash, s) // Pebble holds it
-			p.lost = true
+		} else if slot = p.file.ReadSlot(g.filePos-1, s.slot(), slotSizes[g.class]); slot == nil {
+			p.removeSpilled(hash, s) // unreadable; Pebble has the row
+			p.dropped = true
 			return p.find(key)
 		}
-		if string(keyIn(slot)) == string(key) {
+		if string(slotKey(slot)) == string(key) {
 			return s, slot
 		}
 	}
 	return 0, nil
 }
 
-// put packs a row whose key is not there, and reports whether it could. The row waits since a commit, or never if Pebble holds it.
-func (p *packed) put(key string, row []byte, flags byte, since int64) bool {
+// insert stores a row in a new slot and reports whether it fit. If flags has slotUnwritten, since is the commit of its
+// oldest unwritten change.
+func (p *Store) insert(key string, row []byte, flags byte, since int64) bool {
 	class, _ := slices.BinarySearch(slotSizes[:], slotSize(key, row))
-	if class == classes || slotSizes[class] > p.size/2 {
+	if class == numClasses || slotSizes[class] > p.size/2 {
 		return false
 	}
-	s, ok := p.take(class)
+	s, ok := p.alloc(class)
 	if !ok {
 		return false
 	}
@@ -98,78 +112,80 @@ func (p *packed) put(key string, row []byte, flags byte, since int64) bool {
 	return true
 }
 
-// fill writes a row into its slot, which is large enough.
-func (p *packed) fill(s spot, row []byte, flags byte, since int64) {
+// fill writes a row into its slot, which must be large enough.
+func (p *Store) fill(s slotRef, row []byte, flags byte, since int64) {
 	b := p.at(s)
 	setRow(b, row)
-	b[0] = isTaken | flags
-	if flags&isWaiting != 0 {
-		p.wait(s, since)
+	b[0] = slotOccupied | flags
+	if flags&slotUnwritten != 0 {
+		p.addUnwritten(s, since)
 	}
 }
 
-// fits reports whether a row has room in the slot that was lent to it.
-func (p *packed) fits(s spot, key string, row []byte) bool { return slotSize(key, row) <= len(p.at(s)) }
+// fits reports whether a row fits into slot s.
+func (p *Store) fits(s slotRef, key string, row []byte) bool {
+	return slotSize(key, row) <= len(p.at(s))
+}
 
-func (p *packed) wait(s spot, since int64) {
+func (p *Store) addUnwritten(s slotRef, since int64) {
 	g := &p.all[s.page()]
-	if g.waiting == 0 {
+	if g.unwritten == 0 {
 		g.since = since
 	}
 	g.since = min(g.since, since)
-	g.waiting++
-	p.waiting++
+	g.unwritten++
+	p.unwritten++
 }
 
-// settle notes that a row does not wait any more.
-func (p *packed) settle(s spot) {
-	if b := p.at(s); b[0]&isWaiting != 0 {
-		b[0] &^= isWaiting
-		p.all[s.page()].waiting--
-		p.waiting--
+// markWritten clears the unwritten flag of a slot.
+func (p *Store) markWritten(s slotRef) {
+	if b := p.at(s); b[0]&slotUnwritten != 0 {
+		b[0] &^= slotUnwritten
+		p.all[s.page()].unwritten--
+		p.unwritten--
 	}
 }
 
-// waits is a commit since which the row in a slot waits, or an earlier one; MaxInt64 if it does not.
-func (p *packed) waits(s spot) int64 {
-	if p.at(s)[0]&isWaiting == 0 {
-		return math.MaxInt64
+// unwrittenSince returns a lower bound for the commit of a slot's oldest unwritten change, or UpToDate.
+func (p *Store) unwrittenSince(s slotRef) int64 {
+	if p.at(s)[0]&slotUnwritten == 0 {
+		return UpToDate
 	}
 	return p.all[s.page()].since
 }
 
-// since is a commit since which the first rows wait, or an earlier one; MaxInt64 if none does.
-func (p *packed) since() int64 {
+// OldestUnwritten returns a lower bound for the commit of the oldest unwritten change, or MaxInt64 if there is none.
+func (p *Store) OldestUnwritten() int64 {
 	first := int64(math.MaxInt64)
-	if p.unwritten() == 0 {
+	if p.Unwritten() == 0 {
 		return first
 	}
 	for i := range p.all {
-		if g := &p.all[i]; g.waiting > 0 {
+		if g := &p.all[i]; g.unwritten > 0 {
 			first = min(first, g.since)
 		}
 	}
 	return first
 }
 
-// remove empties a slot, and forgets the key.
-func (p *packed) remove(s spot) {
-	p.settle(s)
-	p.index.remove(maphash.Bytes(p.seed, keyIn(p.at(s))), s)
+// remove frees a slot and its index entry.
+func (p *Store) remove(s slotRef) {
+	p.markWritten(s)
+	p.index.remove(maphash.Bytes(p.seed, slotKey(p.at(s))), s)
 	p.free(s)
 }
 
-// move moves a row that does not wait to another page, if one has room.
-func (p *packed) move(from spot) bool {
+// move relocates a written row to another page, and reports whether one had a free slot.
+func (p *Store) move(from slotRef) bool {
 	class := p.all[from.page()].class
 	if len(p.open[class]) == 0 {
 		return false
 	}
-	to, _ := p.take(class)
+	to, _ := p.alloc(class)
 	b := p.at(to)
 	copy(b, p.at(from))
-	b[0] &^= isUsed
+	b[0] &^= slotRecent
 	p.remove(from)
-	p.index.add(maphash.Bytes(p.seed, keyIn(b)), to)
+	p.index.add(maphash.Bytes(p.seed, slotKey(b)), to)
 	return true
 }

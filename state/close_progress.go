@@ -1,0 +1,23 @@
+package state
+
+import "github.com/weirstream/weir/state/internal/keys"
+
+// Progress records how far a store had closed its windows at a commit, so that closing can resume after a restart.
+//
+// Used by the engine; applications do not need it.
+type Progress struct {
+	Closed int64  // everything that closes at this watermark or before is closed
+	After  string // key at which a Close at a later watermark was interrupted, or empty
+}
+
+// Time returns the window start or session end at which Close was interrupted, in Unix milliseconds. It returns false
+// if Close was not interrupted.
+func (p Progress) Time() (int64, bool) {
+	if len(p.After) < 8 {
+		return 0, false
+	}
+	return keys.DecodeTime(p.After), true
+}
+
+// orderKey returns a key that sorts rows in closing order: by time, then by row key.
+func orderKey(last int64, rowKey string) string { return keys.EncodeTime(last) + rowKey }

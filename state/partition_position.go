@@ -1,0 +1,50 @@
+package state
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A Position is the changelog checkpoint of a store partition: the offset up to which Pebble holds all changes.
+//
+// Used by the engine; applications do not need it.
+type Position struct {
+	Offset int64 // all changes before this offset are in Pebble
+	Wall   int64 // time of the corresponding commit, in Unix milliseconds
+	// Log is the topic ID of the changelog. It is filled in on write with the ID passed to Partition.Follow.
+	Log [16]byte
+}
+
+func (p Position) encode() []byte {
+	b := binary.BigEndian.AppendUint64(nil, uint64(p.Offset))
+	return append(binary.BigEndian.AppendUint64(b, uint64(p.Wall)), p.Log[:]...)
+}
+
+func decodePosition(b []byte) (Position, error) {
+	if len(b) != 16 && len(b) != 32 {
+		return Position{}, fmt.Errorf("recorded position has %d bytes, want 32", len(b))
+	}
+	p := Position{Offset: int64(binary.BigEndian.Uint64(b)), Wall: int64(binary.BigEndian.Uint64(b[8:]))}
+	copy(p.Log[:], b[16:]) // missing from 16-byte positions, which forces a restore
+	return p, nil
+}
+
+// Position returns the recorded changelog position, and whether there is one.
+func (p *Partition) Position() (Position, bool, error) {
+	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, ""))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return Position{}, false, nil
+	} else if err != nil {
+		return Position{}, false, p.storageError("read the changelog position", err)
+	}
+	defer closer.Close()
+	pos, err := decodePosition(v)
+	return pos, err == nil, err
+}
+
+// Follow sets the changelog topic ID that is saved with subsequent positions. It must not be called concurrently with
+// other uses of the partition.
+func (p *Partition) Follow(log [16]byte) { p.log = log }
