@@ -7,17 +7,16 @@ import (
 	"time"
 )
 
-// Answers is what the job must make of clicks.
+// Answers holds the expected output of the job.
 type Answers struct {
-	Views  []PageViews // by page and start
-	Visits []Visit     // by visitor and first click
-	Late   []string    // ids of clicks, sorted
+	Views  []PageViews // sorted by page and window start
+	Visits []Visit     // sorted by visitor and first click
+	Late   []string    // sorted IDs of late clicks
 	Dead   int
 }
 
-// Answer computes what the job must make of events, without Weir and all at
-// once: what is late follows from the clicks that came before in the same
-// partition.
+// Answer computes the expected output for events as a batch, without using Weir. Whether a click is late depends only
+// on earlier clicks in the same partition.
 func Answer(events []Event) Answers {
 	var a Answers
 	newest := map[int32]time.Time{} // by partition
@@ -58,7 +57,7 @@ func Answer(events []Event) Answers {
 	return a
 }
 
-// visitsOf cuts the clicks of one visitor where a pause is too long.
+// visitsOf splits one visitor's clicks into visits at gaps longer than Pause.
 func visitsOf(visitor string, times []time.Time) (list []Visit) {
 	slices.SortFunc(times, time.Time.Compare)
 	for _, t := range times {
@@ -72,7 +71,7 @@ func visitsOf(visitor string, times []time.Time) (list []Visit) {
 	return list
 }
 
-// Sort puts answers into an order in which they can be compared.
+// Sort puts the results in a canonical order for comparison.
 func (a *Answers) Sort() {
 	slices.SortFunc(a.Views, func(x, y PageViews) int { return cmp.Or(cmp.Compare(x.Page, y.Page), x.Start.Compare(y.Start)) })
 	slices.SortFunc(a.Visits, func(x, y Visit) int { return cmp.Or(cmp.Compare(x.Visitor, y.Visitor), x.First.Compare(y.First)) })

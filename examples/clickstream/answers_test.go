@@ -12,9 +12,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// TestAnswers compares the job with the computation that the tests of packaged
-// jobs trust.
-func TestAnswers(t *testing.T) {
+// The streamrun tests use the same batch computation as their oracle.
+func TestJobMatchesBatchComputation(t *testing.T) {
 	tier.Integration(t, "restarts the job hundreds of times")
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		events := clickstream.Generate(7, 400, 3)

@@ -1,7 +1,7 @@
-// Package clickstream counts the views of each page of a web site per minute,
-// and cuts the clicks of each visitor into visits. Clicks that come too late for
-// their minute go to a topic of their own, and those that cannot be read or make
-// no sense become dead letters.
+// Package clickstream is an example job that counts page views per minute and
+// groups each visitor's clicks into sessions (visits).
+//
+// Late clicks go to a separate topic, and invalid clicks to a dead-letter topic.
 package clickstream
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Click is one page that one visitor has opened.
+// A Click is one page view by one visitor.
 type Click struct {
 	ID      string    `json:"id"`
 	Visitor string    `json:"visitor"`
@@ -22,14 +22,14 @@ type Click struct {
 	At      time.Time `json:"at"`
 }
 
-// PageViews is how often a page was opened in a minute.
+// PageViews is the number of views of a page in a one-minute window.
 type PageViews struct {
 	Page  string    `json:"page"`
 	Start time.Time `json:"start"`
 	Views int64     `json:"views"`
 }
 
-// A Visit is clicks of one visitor with no pause longer than half an hour.
+// A Visit is a session of clicks by one visitor, with no gap longer than Pause.
 type Visit struct {
 	Visitor string    `json:"visitor"`
 	First   time.Time `json:"first"`
@@ -37,7 +37,7 @@ type Visit struct {
 	Clicks  int64     `json:"clicks"`
 }
 
-// What the job reads and writes.
+// Input and output topics.
 var (
 	Clicks = stream.NewTopic("clicks", serde.String, serde.JSON[Click]()).Timestamps(Click.When)
 	Views  = stream.NewTopic("page-views", serde.String, serde.JSON[PageViews]())
@@ -45,17 +45,17 @@ var (
 	Late   = stream.NewTopic("clicks-late", serde.String, serde.JSON[Click]())
 )
 
-// Dead is the topic of clicks that cannot be processed.
+// Dead is the name of the dead-letter topic.
 const Dead = "clicks-dead"
 
-// How much disorder is tolerated, and what a visit is.
+// Disorder is the out-of-orderness bound, Grace the grace period of the windows, and Pause the session gap.
 const (
 	Disorder = 10 * time.Second
 	Grace    = 30 * time.Second
 	Pause    = 30 * time.Minute
 )
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func Topology() *stream.Topology {
 	top := stream.New("clickstream")
 
@@ -81,16 +81,16 @@ func Topology() *stream.Topology {
 	return top
 }
 
-// When is the click's event time.
+// When returns the click's event time.
 func (c Click) When() time.Time { return c.At }
 
-// ByPage is the page that was opened.
+// ByPage returns the page, for use as a grouping key.
 func (c Click) ByPage() string { return c.Page }
 
-// ByVisitor is who opened it.
+// ByVisitor returns the visitor, for use as a grouping key.
 func (c Click) ByVisitor() string { return c.Visitor }
 
-// Checked refuses clicks that say nothing.
+// Checked returns c, with a permanent error if its visitor or page is missing.
 func (c Click) Checked() (Click, error) {
 	if c.Visitor == "" || c.Page == "" {
 		return c, stream.Permanent(errors.New("a click needs a visitor and a page"))

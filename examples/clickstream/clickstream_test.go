@@ -34,7 +34,7 @@ func TestClicks(t *testing.T) {
 	require.Equal(t, []clickstream.Visit{
 		{Visitor: "bob", First: late.At, Last: nine.Add(59 * time.Second), Clicks: 2},
 		{Visitor: "ann", First: nine, Last: nine.Add(20 * time.Minute), Clicks: 2},
-	}, d.Values(clickstream.Visits), "the click was late for its minute, not for the visit")
+	}, d.Values(clickstream.Visits), "the click is late for its tumbling window but not for its session")
 }
 
 func TestPoisonBecomesDeadLetters(t *testing.T) {

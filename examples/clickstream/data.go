@@ -9,20 +9,19 @@ import (
 	"time"
 )
 
-// An Event is a record of the topic of clicks.
+// An Event is a serialized record of the clicks topic.
 type Event struct {
 	Partition int32
 	Key       string
 	Value     []byte
 }
 
-// pages are those of the site; the first are opened most.
+// pages lists the site's pages, most popular first.
 var pages = []string{"home", "search", "shoes", "coats", "basket", "pay", "help", "jobs"}
 
-// Generate makes about n clicks of a morning, spread over partitions by visitor.
-// They are out of order by less than Disorder, except those of stragglers,
-// visitors whose one click comes hours late. One in a hundred is poison: it is
-// no JSON, or has no page. The same arguments make the same clicks.
+// Generate deterministically generates about n clicks over six hours, partitioned by visitor. Clicks are out of order
+// by less than Disorder, except for a few that arrive three hours late. About 1% are poison pills: invalid JSON or
+// clicks without a page.
 func Generate(seed uint64, n int, partitions int32) []Event {
 	r := rand.New(rand.NewPCG(seed, 1))
 	begin := time.Date(2026, 3, 2, 6, 0, 0, 0, time.UTC)
@@ -55,17 +54,17 @@ func Generate(seed uint64, n int, partitions int32) []Event {
 		if poison == 0 {
 			s.click.Page = ""
 		}
-		value, _ := json.Marshal(s.click) // strings and a time
+		value, _ := json.Marshal(s.click) // cannot fail for this type
 		if poison == 1 {
 			value = value[:len(value)/2]
 		}
-		events[i] = Event{Partition: place(s.click.Visitor, partitions), Key: s.click.Visitor, Value: value}
+		events[i] = Event{Partition: partitionOf(s.click.Visitor, partitions), Key: s.click.Visitor, Value: value}
 	}
 	return events
 }
 
-func place(visitor string, partitions int32) int32 {
+func partitionOf(visitor string, partitions int32) int32 {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(visitor)) // it never fails
+	_, _ = h.Write([]byte(visitor)) // hash writes never fail
 	return int32(h.Sum32() % uint32(partitions))
 }

@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// An Answer is what a windowed count of flights comes to, as testdata/answers.json
-// has it from an independent program.
+// An Answer holds the parameters and the expected result of one windowed count. Answers are computed independently by
+// oracle.py and stored in testdata/answers.json.
 type Answer struct {
-	Data         string `json:"data"`    // file
+	Data         string `json:"data"`    // input file name
 	Windows      string `json:"windows"` // tumbling or session
 	SizeMin      int    `json:"size_min"`
 	GapMin       int    `json:"gap_min"`
 	GraceMin     int    `json:"grace_min"`
 	BoundMin     int    `json:"bound_min"`
-	Key          string `json:"key"` // column
+	Key          string `json:"key"` // grouping column
 	Partitions   int    `json:"partitions"`
-	PartitionKey string `json:"partition_key"` // column; "flight" is the flight's number
+	PartitionKey string `json:"partition_key"` // partitioning column; "flight" is the flight number
 	Tally
 }
 
-// A Tally is the size and the checksum of the results of windows.
+// A Tally summarizes the output of a windowed count as record counts and a checksum.
 type Tally struct {
 	Records int64  `json:"records"` // counted or late
 	Finals  int64  `json:"finals"`
@@ -34,7 +34,7 @@ type Tally struct {
 	SHA256  string `json:"sha256"` // of the sorted lines key,start,end,count, joined by newlines
 }
 
-// Answers returns all known answers.
+// Answers returns all expected results from testdata/answers.json.
 func Answers() ([]Answer, error) {
 	raw, err := files.ReadFile("testdata/answers.json")
 	if err != nil {
@@ -47,21 +47,19 @@ func Answers() ([]Answer, error) {
 	return list, nil
 }
 
-// HoursAnswer returns what the hours of the job come to with the given data,
-// spread over so many partitions by the flights' numbers, if that is known.
+// HoursAnswer returns the expected hourly counts for a data set that is partitioned by flight number. It returns false
+// if no result is recorded for these parameters.
 func (j Job) HoursAnswer(data string, partitions int) (Tally, bool) {
-	return answer(Answer{
+	return findAnswer(Answer{
 		Data: bundled[data], Windows: "tumbling", SizeMin: 60, GraceMin: minutes(j.Grace), BoundMin: minutes(j.Bound), Key: "origin",
 		Partitions: partitions, PartitionKey: "flight",
 	})
 }
 
-// SessionsAnswer is HoursAnswer for the sessions of aircraft. With several
-// partitions there is none: an aircraft's flights are then on any of them, and
-// which of its late flights still find their session depends on how the
-// partitions' records arrive between each other.
+// SessionsAnswer is like HoursAnswer for aircraft sessions. No result exists for multiple partitions: an aircraft's
+// flights then span partitions, so which flights are late depends on how the partitions interleave.
 func (j Job) SessionsAnswer(data string, partitions int) (Tally, bool) {
-	return answer(Answer{
+	return findAnswer(Answer{
 		Data: bundled[data], Windows: "session", GapMin: minutes(j.Gap), GraceMin: minutes(j.SessionGrace), BoundMin: minutes(j.Bound),
 		Key: "tailnum", Partitions: partitions, PartitionKey: "flight",
 	})
@@ -69,33 +67,33 @@ func (j Job) SessionsAnswer(data string, partitions int) (Tally, bool) {
 
 func minutes(d time.Duration) int { return int(d / time.Minute) }
 
-func answer(question Answer) (Tally, bool) {
+func findAnswer(params Answer) (Tally, bool) {
 	list, err := Answers()
 	if err != nil {
 		return Tally{}, false
 	}
 	for _, a := range list {
 		t := a.Tally
-		if a.Tally = (Tally{}); a == question {
+		if a.Tally = (Tally{}); a == params {
 			return t, true
 		}
 	}
 	return Tally{}, false
 }
 
-// A Counter adds results up to a Tally.
+// A Counter accumulates the job's results into a Tally.
 type Counter struct {
 	lines   []string
 	counted int64
 	late    int64
 }
 
-// Hour adds an hour.
+// Hour adds the result of an hourly window.
 func (c *Counter) Hour(h Hour) {
 	c.add(h.Origin, h.Start, h.Start.Add(time.Hour), h.Flights)
 }
 
-// Session adds a session.
+// Session adds the result of a session window.
 func (c *Counter) Session(s Session) { c.add(s.Aircraft, s.First, s.Last, s.Flights) }
 
 // Late adds a late flight.
@@ -106,7 +104,7 @@ func (c *Counter) add(key string, start, end time.Time, n int64) {
 	c.counted += n
 }
 
-// Tally returns what was added so far.
+// Tally summarizes the results added so far.
 func (c *Counter) Tally() Tally {
 	lines := slices.Sorted(slices.Values(c.lines))
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// trialOf is the trial of which an answer speaks.
+// trialOf returns a trial with the parameters of a.
 func trialOf(a flights.Answer) trial {
 	tr := trial{job: flights.Default, data: dataOf(a), partitions: int32(a.Partitions), partitionKey: a.PartitionKey}
 	tr.job.Bound = minutes(a.BoundMin)
@@ -39,9 +39,8 @@ func (tr *trial) result(t *testing.T, a flights.Answer) flights.Tally {
 	return tr.sessions(t)
 }
 
-// TestAnswers compares the job over January to the known answers of four
-// partitions. TestWholeYear takes all others too, without the race detector.
-func TestAnswers(t *testing.T) {
+// This test covers January on four partitions. TestWholeYear covers all configurations, without the race detector.
+func TestMonthMatchesOracle(t *testing.T) {
 	answers, err := flights.Answers()
 	require.NoError(t, err)
 	require.NotEmpty(t, answers)

@@ -19,12 +19,11 @@ import (
 //go:embed data/*.csv.gz testdata/answers.json
 var files embed.FS
 
-// bundled are the data that come with the package, by the names that Open takes.
+// bundled maps the data set names that Open accepts to embedded files.
 var bundled = map[string]string{"month": "flights-2013-01.csv.gz", "full": "flights-2013.csv.gz"}
 
-// Open returns the flights of January ("month"), of the whole year ("full"), or
-// of a file with the columns that data/README.md describes (.csv or .csv.gz), in
-// the order in which they departed.
+// Open returns flights in order of actual departure. data is "month" (January), "full" (the whole year), or the path of
+// a .csv or .csv.gz file with the columns described in data/README.md.
 func Open(data string) ([]Flight, error) {
 	var raw []byte
 	var err error
@@ -36,7 +35,7 @@ func Open(data string) ([]Flight, error) {
 		raw, err = os.ReadFile(data)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("flights to load: %w (there are also \"month\" and \"full\")", err)
+		return nil, fmt.Errorf("cannot load flights: %w (the built-in data sets are \"month\" and \"full\")", err)
 	}
 	var r io.Reader = bytes.NewReader(raw)
 	if strings.HasSuffix(name, ".gz") {
@@ -51,14 +50,14 @@ func Open(data string) ([]Flight, error) {
 	return list, nil
 }
 
-// Read reads flights as CSV with a line of column names, and returns those that
-// departed, ordered by departure and, where that is equal, by line.
+// Read parses flights from CSV with a header row. It skips canceled flights and sorts the rest by actual departure,
+// then by line.
 func Read(r io.Reader) ([]Flight, error) {
 	c := csv.NewReader(r)
 	c.ReuseRecord = true
 	head, err := c.Read()
 	if err != nil {
-		return nil, fmt.Errorf("no line of column names: %w", err)
+		return nil, fmt.Errorf("cannot read the CSV header: %w", err)
 	}
 	column := map[string]int{}
 	for i, name := range head {
@@ -66,7 +65,7 @@ func Read(r io.Reader) ([]Flight, error) {
 	}
 	for _, name := range []string{"time_hour", "minute", "dep_delay", "origin", "dest", "tailnum", "carrier", "flight"} {
 		if _, ok := column[name]; !ok {
-			return nil, fmt.Errorf("no column %s", name)
+			return nil, fmt.Errorf("missing column %s", name)
 		}
 	}
 	var list []Flight
@@ -80,9 +79,9 @@ func Read(r io.Reader) ([]Flight, error) {
 		}
 		at := func(name string) string { return row[column[name]] }
 		if at("dep_delay") == "NA" {
-			continue // it never departed
+			continue // canceled flight
 		}
-		f, err := flight(at)
+		f, err := parseFlight(at)
 		if err != nil {
 			line, _ := c.FieldPos(0)
 			return nil, fmt.Errorf("line %d: %w", line, err)
@@ -93,7 +92,7 @@ func Read(r io.Reader) ([]Flight, error) {
 	return list, nil
 }
 
-func flight(at func(string) string) (Flight, error) {
+func parseFlight(at func(string) string) (Flight, error) {
 	hour, err1 := time.Parse(time.RFC3339, at("time_hour"))
 	minute, err2 := strconv.Atoi(at("minute"))
 	delay, err3 := strconv.Atoi(at("dep_delay"))

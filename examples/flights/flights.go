@@ -1,50 +1,48 @@
-// Package flights is an example job: what left New York's airports in 2013,
-// hour by hour, and how each aircraft was kept busy.
+// Package flights is an example job that counts hourly departures from New York's airports in 2013 and groups each
+// aircraft's flights into sessions.
 //
-// The records are real ones (see data/README.md). A flight becomes known when
-// it departs, while its event time is the departure that was planned: so
-// records are out of order by minutes, often by hours, and some are late.
+// The data is real (see data/README.md). A record arrives at the actual departure time, but its event time is the
+// scheduled departure. Records are therefore out of order by minutes or hours, and some are late.
 package flights
 
 import "time"
 
 // A Flight is one departure.
 type Flight struct {
-	Number    string    `json:"number"` // carrier and flight number, as UA1545
+	Number    string    `json:"number"` // carrier and flight number, such as UA1545
 	Origin    string    `json:"origin"` // airport
 	Dest      string    `json:"dest"`   // airport
 	Aircraft  string    `json:"aircraft"`
-	Scheduled time.Time `json:"scheduled"` // the departure as planned: the event time
-	Delay     int       `json:"delay"`     // of the departure in minutes, negative if it was early
+	Scheduled time.Time `json:"scheduled"` // scheduled departure; the event time
+	Delay     int       `json:"delay"`     // departure delay in minutes; negative if early
 }
 
-// ByNumber is the flight's number.
+// ByNumber returns the flight number, for use as a key.
 func (f Flight) ByNumber() string { return f.Number }
 
-// ByOrigin is the airport that the flight left.
+// ByOrigin returns the departure airport, for use as a key.
 func (f Flight) ByOrigin() string { return f.Origin }
 
-// ByAircraft is the tail number of the flight's aircraft.
+// ByAircraft returns the aircraft's tail number, for use as a key.
 func (f Flight) ByAircraft() string { return f.Aircraft }
 
-// Planned is when the flight should have departed.
+// Planned returns the scheduled departure time.
 func (f Flight) Planned() time.Time { return f.Scheduled }
 
-// Departed is when the flight did depart.
+// Departed returns the actual departure time.
 func (f Flight) Departed() time.Time { return f.Scheduled.Add(time.Duration(f.Delay) * time.Minute) }
 
-// An Hour is how many flights were to leave an airport in one hour.
+// An Hour is the number of flights scheduled to leave an airport in a one-hour window.
 type Hour struct {
 	Origin  string    `json:"origin"`
 	Start   time.Time `json:"start"`
 	Flights int64     `json:"flights"`
 }
 
-// A Session is a time in which there was never a long wait between two
-// departures of one aircraft.
+// A Session is a series of departures by one aircraft that are at most Job.Gap apart.
 type Session struct {
 	Aircraft string    `json:"aircraft"`
-	First    time.Time `json:"first"` // departure
-	Last     time.Time `json:"last"`  // departure
+	First    time.Time `json:"first"` // first scheduled departure
+	Last     time.Time `json:"last"`  // last scheduled departure
 	Flights  int64     `json:"flights"`
 }

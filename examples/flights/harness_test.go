@@ -26,23 +26,23 @@ type trial struct {
 	cfg          stream.Config
 }
 
-// columns are the keys of answers.
+// columns maps the column names in answers.json to key functions.
 var columns = map[string]func(flights.Flight) string{
 	"flight": flights.Flight.ByNumber, "origin": flights.Flight.ByOrigin, "tailnum": flights.Flight.ByAircraft,
 }
 
-// setUp gives the trial topics of its own.
+// setUp creates uniquely named topics for the trial.
 func (tr *trial) setUp(t *testing.T, addrs []string) {
 	t.Helper()
 	tr.job.Prefix = path.Base(t.Name()) + "-" + fmt.Sprint(time.Now().UnixNano()) + "-"
 	tr.job.Name = tr.job.Prefix + "app"
 	tr.cfg.Brokers, tr.cfg.StateDir = addrs, t.TempDir()
 	for _, topic := range tr.job.Topics() {
-		kafkatest.CreateTopic(t, addrs, topic, tr.partitions, map[string]string{"retention.ms": "-1"}) // or 2013 is deleted
+		kafkatest.CreateTopic(t, addrs, topic, tr.partitions, map[string]string{"retention.ms": "-1"}) // keep records from 2013
 	}
 }
 
-// records are the trial's data.
+// records returns the trial's input records.
 func (tr *trial) records(t *testing.T) []*kgo.Record {
 	t.Helper()
 	list, err := flights.Open(tr.data)
@@ -64,7 +64,7 @@ func (tr *trial) build(t *testing.T) *stream.App {
 	return app
 }
 
-// finish processes what there is, and closes all windows.
+// finish runs the job to the end of its input and closes all windows.
 func (tr *trial) finish(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -72,8 +72,7 @@ func (tr *trial) finish(t *testing.T) {
 	require.NoError(t, tr.build(t).RunUntilEnd(ctx))
 }
 
-// hours and sessions are what the job has written, as readers of committed
-// records see it.
+// hours summarizes the committed output of the hourly windows.
 func (tr *trial) hours(t *testing.T) flights.Tally {
 	var c flights.Counter
 	read(t, tr.cfg.Brokers, tr.job.Hours(), c.Hour)
@@ -99,8 +98,7 @@ func read[V any](t *testing.T, addrs []string, topic stream.Topic[string, V], ea
 	}
 }
 
-// caughtUp returns an error as long as the job has not committed all records of
-// some partitions.
+// caughtUp returns an error unless the job has committed the end offset of every partition other than except.
 func (tr *trial) caughtUp(ctx context.Context, admin *kadm.Client, except int32) error {
 	source := tr.job.Flights().Name
 	ends, err := admin.ListEndOffsets(ctx, source)

@@ -9,56 +9,53 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Job is the topology's parameters. Change a copy of Default.
+// A Job holds the topology's parameters. To customize it, modify a copy of Default.
 type Job struct {
-	Name         string              // of the app; the topics' names are "flights" and those of results, after Prefix
-	Prefix       string              // of all topics
-	Bound        time.Duration       // by which records of one partition may be out of order without being late
-	Grace        time.Duration       // that hours stay open for late flights
-	SessionOf    func(Flight) string // whose sessions there are
-	Gap          time.Duration       // between departures that ends a session
-	SessionGrace time.Duration       // that sessions stay open for late flights
+	Name         string              // application name
+	Prefix       string              // prefix of all input and output topic names
+	Bound        time.Duration       // out-of-orderness bound of the watermark
+	Grace        time.Duration       // grace period of the hourly windows
+	SessionOf    func(Flight) string // grouping key of the session windows
+	Gap          time.Duration       // session inactivity gap
+	SessionGrace time.Duration       // grace period of the session windows
 }
 
-// Default counts hours with two hours of grace, and sessions of aircraft that
-// end when an aircraft has not left New York for twelve hours.
+// Default uses hourly windows with a two-hour grace period, and per-aircraft sessions with a twelve-hour gap.
 var Default = Job{
 	Name: "flights", Grace: 2 * time.Hour, SessionOf: Flight.ByAircraft, Gap: 12 * time.Hour, SessionGrace: time.Hour,
 }
 
-// Flights is the topic that the job reads, in the order of departures. Its keys
-// are the flights' numbers.
+// Flights returns the input topic, which is keyed by flight number and ordered by actual departure.
 func (j Job) Flights() stream.Topic[string, Flight] {
 	return stream.NewTopic(j.Prefix+"flights", serde.String, serde.JSON[Flight]()).Timestamps(Flight.Planned)
 }
 
-// Hours is the topic of what left each airport in each hour.
+// Hours returns the output topic of hourly departure counts per airport.
 func (j Job) Hours() stream.Topic[string, Hour] {
 	return stream.NewTopic(j.Prefix+"departures-per-hour", serde.String, serde.JSON[Hour]())
 }
 
-// LateForHour is the topic of flights that left after their hour was closed.
+// LateForHour returns the output topic for flights received after their hourly window closed.
 func (j Job) LateForHour() stream.Topic[string, Flight] {
 	return stream.NewTopic(j.Prefix+"late-for-hour", serde.String, serde.JSON[Flight]())
 }
 
-// Sessions is the topic of aircraft's sessions.
+// Sessions returns the output topic of aircraft sessions.
 func (j Job) Sessions() stream.Topic[string, Session] {
 	return stream.NewTopic(j.Prefix+"aircraft-sessions", serde.String, serde.JSON[Session]())
 }
 
-// LateForSession is the topic of flights that left after their aircraft's
-// session was closed.
+// LateForSession returns the output topic for flights received after their session window closed.
 func (j Job) LateForSession() stream.Topic[string, Flight] {
 	return stream.NewTopic(j.Prefix+"late-for-session", serde.String, serde.JSON[Flight]())
 }
 
-// Topics are the names of all topics that the job's user must create.
+// Topics returns the names of the topics that must exist before the job starts.
 func (j Job) Topics() []string {
 	return []string{j.Flights().Name, j.Hours().Name, j.LateForHour().Name, j.Sessions().Name, j.LateForSession().Name}
 }
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func (j Job) Topology() *stream.Topology {
 	top := stream.New(j.Name)
 	departures := top.Stream(j.Flights(), stream.Watermarks(watermark.Bounded(j.Bound)))

@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestOptionsDoNotChangeResults runs the job with options that are about speed
-// and memory alone.
+// Performance and memory settings must not affect the results.
 func TestOptionsDoNotChangeResults(t *testing.T) {
 	for name, cfg := range map[string]stream.Config{
 		"commit-10ms":   {CommitInterval: 10 * time.Millisecond},
@@ -24,7 +23,7 @@ func TestOptionsDoNotChangeResults(t *testing.T) {
 		"much-memory":   {MemoryLimit: 1 << 30},
 		"tiny-fetches":  {FetchMaxBytes: 1 << 10},
 		"large-fetches": {FetchMaxBytes: 5 << 20},
-		"at-least-once": {Guarantee: stream.AtLeastOnce}, // nothing fails here
+		"at-least-once": {Guarantee: stream.AtLeastOnce}, // no failures, so no duplicates
 	} {
 		if kafkatest.LeaveOut() {
 			continue
@@ -39,7 +38,7 @@ func TestOptionsDoNotChangeResults(t *testing.T) {
 	}
 }
 
-// requireAnswers compares what the default job has written with its answers.
+// requireAnswers compares the default job's output with the expected results.
 func requireAnswers(t *testing.T, tr *trial) {
 	t.Helper()
 	hours, ok := tr.job.HoursAnswer(tr.data, int(tr.partitions))
@@ -50,14 +49,14 @@ func requireAnswers(t *testing.T, tr *trial) {
 	}
 }
 
-// TestOnePartitionADayBehind delivers one partition a day behind the others: what
-// is late is a matter of each partition's order, not of when records arrive.
+// One partition is delivered a day behind the others. Lateness depends only on the order within each partition, so the
+// results must not change.
 func TestOnePartitionADayBehind(t *testing.T) {
 	const slow = 2
 	tr := trial{job: flights.Default, data: "month", partitions: 4, partitionKey: "flight"}
 	tr.cfg.Workers = 2
 	tr.setUp(t, kafkatest.Fake(t).ListenAddrs())
-	days := map[int][]*kgo.Record{} // by the day on which they are delivered
+	days := map[int][]*kgo.Record{} // by delivery day
 	last := 0
 	for _, r := range tr.records(t) {
 		day := int(r.Timestamp.UnixMilli() / (24 * time.Hour).Milliseconds())

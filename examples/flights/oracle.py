@@ -1,32 +1,31 @@
 #!/usr/bin/env python3
-"""Computes what a windowed count of the flights must come to, independently of the engine and of its language.
+"""Computes the expected results of windowed flight counts, independently of Weir and Go.
 
     ./oracle.py data/flights-2013.csv.gz --windows tumbling --size 60 --grace 120 --key origin
     ./oracle.py data/flights-2013.csv.gz --windows session --gap 720 --grace 60 --key tailnum --partitions 4 --partition-key tailnum
     ./oracle.py --answers testdata/answers.json
 
-The first forms print one answer as JSON (with --finals, the finals as lines key,start_ms,end_ms,count instead); the last
-one rewrites the file of all answers that the tests use. Python 3 and its standard library are enough.
+The first two forms print one result summary as JSON, or with --finals each window as key,start_ms,end_ms,count. The last
+form regenerates the expected results that the tests use. Only the Python 3 standard library is required.
 
-The stream. A flight's record becomes known when it departs, at its scheduled departure + dep_delay minutes; a flight
-without dep_delay never departed and is no record. Records are ordered by (actual departure, row of the file). Event time
-is the scheduled departure, time_hour + minute minutes.
+Input. A record arrives at the actual departure: the scheduled departure + dep_delay minutes. Flights without dep_delay
+were canceled and are skipped. Records are ordered by (actual departure, row number). Event time is the scheduled
+departure, time_hour + minute minutes.
 
-The rules. Records are spread over the input's partitions by Kafka's murmur2 of --partition-key (default: the flight,
-carrier and number, as in "UA1545"). Each partition has its own watermark: the greatest event time seen in it, less the
-bound. A record carries the watermark of its partition as it was before that record, and is late
+Semantics. Records are partitioned by Kafka's murmur2 hash of --partition-key (default: the flight number, such as
+"UA1545"). A partition's watermark is its maximum event time minus the bound. Each record is checked against the watermark
+that its partition had just before it, and is late
 
-    tumbling  if the end of its window + grace <= that watermark,
-    session   if a session that it touches has closed by that watermark, or if it touches none and one of its own would
-              have. Sessions touch if they are at most a gap apart; one has closed when its last event time + gap + grace
-              < the watermark.
+    tumbling  if its window end + grace <= that watermark,
+    session   if any session within one gap of it is closed or, when there is no such session, if a new session would
+              already be closed. A session is closed when its last event time + gap + grace < the watermark.
 
-A late record changes no window. Everything closes when the input ends. The end of a session is the time of its last
-record; the end of a tumbling window is the first millisecond after it.
+Late records update no window. All windows close at the end of the input. A session ends at the time of its last record.
+The end of a tumbling window is exclusive.
 
-Whether a record is late in a session depends on the sessions that are there already. So the answer for sessions is one
-that every correct engine must reach only if each key's records come from one partition (--partition-key is the key), or if
-no record is further behind than --bound. For tumbling windows it is one in any case.
+Session lateness depends on the existing sessions. Session results are therefore deterministic only if each key's records
+come from one partition (--partition-key equals --key), or if no record is out of order by more than --bound. Tumbling
+window results are always deterministic.
 """
 
 import argparse
@@ -66,7 +65,7 @@ def partition_of(key, partitions):
     return (murmur2(key.encode()) & 0x7FFFFFFF) % partitions
 
 
-# Values that Kafka's own tests pin.
+# Test vectors from Kafka's own tests.
 for text, hash_ in {
     "21": -973932308,
     "foobar": -790332482,
@@ -79,7 +78,7 @@ for text, hash_ in {
 
 
 def read(path):
-    """The records of a .csv, .csv.gz or .zip in the order of the stream: (event time in ms, row as a dict)."""
+    """Returns the records of a .csv, .csv.gz or .zip file in arrival order, as (event time in ms, row dict)."""
     if path.endswith(".zip"):
         archive = zipfile.ZipFile(path)
         raw = archive.open(archive.namelist()[0])
@@ -120,7 +119,7 @@ class Sessions:
 
     def add(self, key, time, watermark):
         sessions = self.of.setdefault(key, [])
-        # Those that the record touches are neighbours: the first that does not end too early, to the first that starts too late.
+        # The sessions within one gap of the record form a contiguous range.
         low = bisect.bisect_left(sessions, time - self.gap, key=lambda s: s[1])
         high = bisect.bisect_right(sessions, time + self.gap, key=lambda s: s[0])
         touched = sessions[low:high]
@@ -135,7 +134,7 @@ class Sessions:
 
 
 def run(records, o):
-    """The answer as a dict, and the finals as sorted lines."""
+    """Returns the result summary as a dict, and the final window results as sorted lines."""
     if o["windows"] == "tumbling":
         windows = Tumbling(o["size_min"] * MINUTE, o["grace_min"] * MINUTE)
     else:
@@ -155,7 +154,7 @@ def run(records, o):
     return o | {"records": len(records), "finals": len(finals), "late": late, "counted": counted, "sha256": sha256}, lines
 
 
-def question(windows, minutes, grace, key, partitions=1, partition_key="flight", bound=0):
+def scenario(windows, minutes, grace, key, partitions=1, partition_key="flight", bound=0):
     length = "size_min" if windows == "tumbling" else "gap_min"
     return {
         "windows": windows,
@@ -168,17 +167,17 @@ def question(windows, minutes, grace, key, partitions=1, partition_key="flight",
     }
 
 
-QUESTIONS = [
-    question("tumbling", 60, 120, "origin"),
-    question("tumbling", 60, 0, "origin"),
-    question("session", 30, 60, "origin"),
-    question("session", 720, 60, "tailnum"),
-    question("session", 30, 0, "origin", bound=1440),
-    question("tumbling", 60, 120, "origin", 4),
-    question("tumbling", 60, 0, "origin", 4),
-    question("session", 30, 60, "origin", 4, "origin"),
-    question("session", 720, 60, "tailnum", 4, "tailnum"),
-    question("session", 30, 0, "origin", 4, bound=1440),
+SCENARIOS = [
+    scenario("tumbling", 60, 120, "origin"),
+    scenario("tumbling", 60, 0, "origin"),
+    scenario("session", 30, 60, "origin"),
+    scenario("session", 720, 60, "tailnum"),
+    scenario("session", 30, 0, "origin", bound=1440),
+    scenario("tumbling", 60, 120, "origin", 4),
+    scenario("tumbling", 60, 0, "origin", 4),
+    scenario("session", 30, 60, "origin", 4, "origin"),
+    scenario("session", 720, 60, "tailnum", 4, "tailnum"),
+    scenario("session", 30, 0, "origin", 4, bound=1440),
 ]
 
 
@@ -187,7 +186,7 @@ def write_answers(path):
     answers = []
     for name in ("flights-2013-01.csv.gz", "flights-2013.csv.gz"):
         records = read(str(data / name))
-        answers += [{"data": name} | run(records, q)[0] for q in QUESTIONS]
+        answers += [{"data": name} | run(records, q)[0] for q in SCENARIOS]
     text = ",\n".join("  " + json.dumps(a) for a in answers)
     pathlib.Path(path).write_text(f"[\n{text}\n]\n")
 
@@ -197,23 +196,23 @@ def main():
     p = argparse.ArgumentParser(description=summary, epilog=details, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("file", nargs="?", help="the flights, as .csv, .csv.gz or .zip")
     p.add_argument("--windows", choices=("tumbling", "session"), default="tumbling")
-    p.add_argument("--size", type=int, default=60, help="of a tumbling window, in minutes")
-    p.add_argument("--gap", type=int, default=30, help="of a session, in minutes")
-    p.add_argument("--grace", type=int, default=0, help="in minutes")
-    p.add_argument("--bound", type=int, default=0, help="by which records may be out of order, in minutes")
+    p.add_argument("--size", type=int, default=60, help="tumbling window size, in minutes")
+    p.add_argument("--gap", type=int, default=30, help="session gap, in minutes")
+    p.add_argument("--grace", type=int, default=0, help="grace period, in minutes")
+    p.add_argument("--bound", type=int, default=0, help="out-of-orderness bound, in minutes")
     p.add_argument("--key", default="origin", help="the column to group by")
     p.add_argument("--partitions", type=int, default=1)
     p.add_argument("--partition-key", default="flight", help="the column whose hash gives the partition")
-    p.add_argument("--finals", action="store_true", help="print the finals instead of the answer")
-    p.add_argument("--answers", metavar="FILE", help="rewrite the file of all answers")
+    p.add_argument("--finals", action="store_true", help="print each window instead of the summary")
+    p.add_argument("--answers", metavar="FILE", help="write all expected results to FILE")
     a = p.parse_args()
     if a.answers:
         write_answers(a.answers)
         return
     if not a.file:
-        p.error("which file?")
+        p.error("missing input file")
     minutes = a.size if a.windows == "tumbling" else a.gap
-    q = question(a.windows, minutes, a.grace, a.key, a.partitions, a.partition_key, a.bound)
+    q = scenario(a.windows, minutes, a.grace, a.key, a.partitions, a.partition_key, a.bound)
     answer, lines = run(read(a.file), q)
     print("\n".join(lines) if a.finals else json.dumps(answer))
 

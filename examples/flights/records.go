@@ -2,8 +2,7 @@ package flights
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// Records are the flights as records of the job's source, on the partitions that
-// their keys belong to.
+// Records encodes flights as records of the input topic and assigns partitions by key hash.
 func (j Job) Records(list []Flight, partitions int32, key func(Flight) string) ([]*kgo.Record, error) {
 	topic := j.Flights()
 	place := kgo.StickyKeyPartitioner(nil).ForTopic(topic.Name)

@@ -10,8 +10,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// TestLateFlight shows what the job makes of a flight that departs after its
-// hour was closed.
+// TestLateFlight covers a flight that departs after its hourly window has closed.
 func TestLateFlight(t *testing.T) {
 	job := flights.Default
 	d := streamtest.New(t, job.Topology())
@@ -23,7 +22,7 @@ func TestLateFlight(t *testing.T) {
 	}
 	depart("AA1", "N1", noon, 0)
 	depart("AA2", "N2", noon.Add(30*time.Minute), -2*time.Minute)
-	require.Empty(t, d.Values(job.Hours()), "the hour is open for two hours more")
+	require.Empty(t, d.Values(job.Hours()), "the window is still open")
 
 	depart("AA3", "N3", noon.Add(3*time.Hour), 0)
 	require.Equal(t, []flights.Hour{{Origin: "JFK", Start: noon, Flights: 2}}, d.Values(job.Hours()))
@@ -34,6 +33,6 @@ func TestLateFlight(t *testing.T) {
 	depart("AA5", "N9", noon.Add(13*time.Hour+11*time.Minute), 0)
 	require.Equal(t, []flights.Session{
 		{Aircraft: "N1", First: noon, Last: late.Scheduled, Flights: 2},
-	}, d.Values(job.Sessions()), "a session waits for twelve hours and one of grace: the flight was late for the hour only")
+	}, d.Values(job.Sessions()), "with a 12-hour gap and 1 hour of grace, the flight is not late for its session")
 	require.Empty(t, d.Values(job.LateForSession()))
 }

@@ -14,43 +14,41 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The race detector makes a year of flights ten times as long; it sees the same
-// job over a month.
+// These tests are ten times slower under the race detector, which covers the same job with one month of data.
 
-// TestWholeYear compares the job over the whole year to the known answers.
+// TestWholeYear compares a full year of output with the expected results.
 func TestWholeYear(t *testing.T) {
 	tier.Integration(t, "processes a year of flights")
 	wholeYear(t, func(t *testing.T) []string { return kafkatest.Fake(t).ListenAddrs() }, func(flights.Answer) bool { return true })
 }
 
-// TestWholeYearOnKafka compares it, on a real broker, to the answers that are on
-// the data's own page.
+// TestWholeYearOnKafka checks the published results on a real broker.
 func TestWholeYearOnKafka(t *testing.T) {
 	wholeYear(t, func(t *testing.T) []string { return kafkatest.Shared(t).Addrs() }, published)
 }
 
-// published tells the answers that the data's own page has.
+// published reports whether a is one of the results documented with the original data set.
 func published(a flights.Answer) bool {
 	return a.Key == "origin" && a.BoundMin == 0 && a.Partitions == 1
 }
 
-// A year is an answer, and the number of workers that are to come to it.
-type year struct {
+// A yearCase is an expected result and the number of workers to run with.
+type yearCase struct {
 	flights.Answer
 	workers int
 }
 
-// wholeYear plays answers that are wanted with two workers, and those that are published with one too.
+// wholeYear runs each wanted case with two workers, and published cases with one worker as well.
 func wholeYear(t *testing.T, broker func(*testing.T) []string, wanted func(flights.Answer) bool) {
 	answers, err := flights.Answers()
 	require.NoError(t, err)
-	var years []year
+	var years []yearCase
 	for _, a := range answers {
 		if dataOf(a) != "full" || !wanted(a) {
 			continue
 		}
-		if years = append(years, year{a, 2}); published(a) {
-			years = append(years, year{a, 1})
+		if years = append(years, yearCase{a, 2}); published(a) {
+			years = append(years, yearCase{a, 1})
 		}
 	}
 	require.GreaterOrEqual(t, len(years), 6, "three answers are published")

@@ -1,6 +1,5 @@
-// Package fraud finds stolen cards with a processor: a thief tries a card with a
-// small payment and makes a large one soon after; and a card that was tried and
-// then left alone is watched.
+// Package fraud is an example job that detects stolen cards with a stateful processor. It raises an alert when a small
+// test payment is soon followed by a large one, and puts cards with repeated test payments on a watch list.
 package fraud
 
 import (
@@ -19,39 +18,39 @@ type Payment struct {
 	Cents int64
 }
 
-// ByCard is the key under which payments of one card come together.
+// ByCard returns the card, for use as a key.
 func (p Payment) ByCard() string { return p.Card }
 
-// Identity tells a payment from one that is merely delivered again.
+// Identity returns the ID used to deduplicate payments.
 func (p Payment) Identity() string { return p.ID }
 
-// An Alert says which payment looks like that of a thief, and which was the test.
+// An Alert holds the IDs of a suspicious payment and of the test payment that preceded it.
 type Alert struct{ Payment, Test string }
 
-// A Tried is a card that somebody has only tried out, several times.
+// Tried is the watch list entry for a card with repeated test payments.
 type Tried struct {
 	Tests int
 	Since time.Time
 }
 
-// What the job reads and writes. Alerts are keyed by card.
+// Input and output topics. Alerts are keyed by card.
 var (
 	Payments = stream.NewTopic("payments", serde.String, serde.JSON[Payment]())
 	Alerts   = stream.NewTopic("fraud-alerts", serde.String, serde.JSON[Alert]())
 	Watched  = stream.NewTopic("watched-cards", serde.String, serde.JSON[Tried]())
 )
 
-// What makes a payment suspicious.
+// Detection thresholds.
 const (
-	Small  = 100    // cents: a payment below it is a test
-	Large  = 50_000 // cents: a payment of it, or of more, after a test is fraud
+	Small  = 100    // cents; smaller payments count as tests
+	Large  = 50_000 // cents; a payment of at least this amount after a test raises an alert
 	Within = time.Minute
-	Many   = 3 // tests without a large payment let a card be watched
+	Many   = 3 // number of tests that puts a card on the watch list
 )
 
 var watched = stream.NewTag[Tried]("watched")
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func Topology() *stream.Topology {
 	top := stream.New("fraud")
 
@@ -67,11 +66,11 @@ func Topology() *stream.Topology {
 	return top
 }
 
-// A detector remembers, for each card, the tests of the last minute.
+// A detector tracks each card's recent test payments.
 type detector struct {
 	tests *state.List[Payment]
 	since *state.Value[time.Time]
-	quiet *stream.Timer // rings when a minute has passed since the first test
+	timer *stream.Timer // fires one minute after the first test
 }
 
 func newDetector(op *stream.Operator) *detector {
@@ -79,22 +78,22 @@ func newDetector(op *stream.Operator) *detector {
 		tests: op.List[Payment]("tests", state.TTL(time.Hour)),
 		since: op.Value[time.Time]("since", state.TTL(time.Hour)),
 	}
-	d.quiet = op.Timer("quiet", d.forget)
+	d.timer = op.Timer("quiet", d.onTimer)
 	return d
 }
 
-// Process looks at one payment of a card.
+// Process records a test payment, or emits an alert for a large payment that follows one.
 func (d *detector) Process(ctx *stream.Context[Alert], r stream.Record[string, Payment]) error {
 	switch p := r.Value; {
 	case p.Cents < Small:
 		if _, ok := d.since.Get(); !ok {
 			d.since.Set(r.Time)
-			d.quiet.Set(r.Time.Add(Within))
+			d.timer.Set(r.Time.Add(Within))
 		}
 		d.tests.Append(p)
 	case p.Cents >= Large:
 		since, ok := d.since.Get()
-		if ok && !r.Time.Before(since) && r.Time.Before(since.Add(Within)) { // the timer waits for the watermark
+		if ok && !r.Time.Before(since) && r.Time.Before(since.Add(Within)) { // the timer may not have fired yet
 			for test := range d.tests.All() {
 				ctx.Emit(Alert{Payment: p.ID, Test: test.ID})
 				break
@@ -104,8 +103,8 @@ func (d *detector) Process(ctx *stream.Context[Alert], r stream.Record[string, P
 	return nil
 }
 
-// forget is called a minute after the first test of a card.
-func (d *detector) forget(ctx *stream.Context[Alert], _ string, _ time.Time) error {
+// onTimer runs one minute after a card's first test. It reports repeated tests and clears the card's state.
+func (d *detector) onTimer(ctx *stream.Context[Alert], _ string, _ time.Time) error {
 	n := 0
 	for range d.tests.All() {
 		n++

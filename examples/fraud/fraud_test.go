@@ -12,7 +12,7 @@ import (
 
 var noon = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 
-// The same comes out whatever happens to the processes.
+// Variants checks that restarts and failures do not change the results.
 func TestFraud(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, fraud.Topology(), vary)
@@ -20,7 +20,7 @@ func TestFraud(t *testing.T) {
 			d.Send(fraud.Payments, id, fraud.Payment{ID: id, Card: card, Cents: cents}, noon.Add(after))
 		}
 		pay("1", "stolen", 50, 0)
-		pay("1", "stolen", 50, time.Second) // delivered again
+		pay("1", "stolen", 50, time.Second) // duplicate
 		pay("2", "honest", 60_000, 2*time.Second)
 		pay("3", "tried", 99, 5*time.Second)
 		pay("4", "tried", 98, 6*time.Second)

@@ -1,7 +1,5 @@
-// Package orders brings together what a shop learns in pieces: orders, payments
-// that come within an hour or do not, and customers, whose names change. It
-// joins two streams, looks things up in a table, and joins two tables by a
-// foreign key.
+// Package orders is an example job that matches orders with payments made within an hour and adds customer names. It
+// demonstrates a stream-stream join, a stream-table join and a foreign-key table join.
 package orders
 
 import (
@@ -13,7 +11,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An Order is what a customer wants, and for how much.
+// An Order is a purchase by a customer.
 type Order struct {
 	ID       string    `json:"id"`
 	Customer string    `json:"customer"`
@@ -21,14 +19,14 @@ type Order struct {
 	At       time.Time `json:"at"`
 }
 
-// A Payment is for one order.
+// A Payment records that an order was paid.
 type Payment struct {
 	Order  string    `json:"order"`
 	Method string    `json:"method"`
 	At     time.Time `json:"at"`
 }
 
-// A Customer may change all but the id.
+// A Customer is a row of the customers table. Its ID is fixed, but its name can change.
 type Customer struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -38,33 +36,32 @@ type Customer struct {
 type Receipt struct {
 	Order  Order  `json:"order"`
 	Method string `json:"method"`
-	Name   string `json:"name"` // of the customer; empty if unknown
+	Name   string `json:"name"` // customer name; empty if unknown
 }
 
-// What the job reads, keyed by the ids of orders, orders and customers.
+// Input topics. Orders and Payments are keyed by order ID, and Customers by customer ID.
 var (
 	Orders    = stream.NewTopic("orders", serde.String, serde.JSON[Order]()).Timestamps(Order.When)
 	Payments  = stream.NewTopic("payments", serde.String, serde.JSON[Payment]()).Timestamps(Payment.When)
 	Customers = stream.NewTopic("customers", serde.String, serde.JSON[Customer]())
 )
 
-// What it writes, keyed by the ids of orders.
+// Output topics, keyed by order ID.
 var (
-	Receipts  = stream.NewTopic("receipts", serde.String, serde.JSON[Receipt]())           // with the name that the customer had
-	Addressed = stream.NewTopic("receipts-addressed", serde.String, serde.JSON[Receipt]()) // with the name that the customer has
+	Receipts  = stream.NewTopic("receipts", serde.String, serde.JSON[Receipt]())           // customer name at payment time
+	Addressed = stream.NewTopic("receipts-addressed", serde.String, serde.JSON[Receipt]()) // current customer name
 	Unpaid    = stream.NewTopic("orders-unpaid", serde.String, serde.JSON[Order]())
-	Strays    = stream.NewTopic("payments-stray", serde.String, serde.JSON[Payment]()) // for no order
+	Strays    = stream.NewTopic("payments-stray", serde.String, serde.JSON[Payment]()) // payments without a matching order
 )
 
-// How long an order waits for its payment, how much disorder is tolerated, and for
-// how long a producer may send the same again.
+// Patience is the join window for a payment, Disorder the out-of-orderness bound, and Repeats the deduplication period.
 const (
 	Patience = time.Hour
 	Disorder = 10 * time.Second
-	Repeats  = 7 * 24 * time.Hour // as long as Kafka keeps records, if nobody says otherwise
+	Repeats  = 7 * 24 * time.Hour // Kafka's default retention
 )
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func Topology() *stream.Topology {
 	top := stream.New("orders")
 	inTime := stream.Watermarks(watermark.Bounded(Disorder).Idle(time.Minute))
@@ -80,12 +77,12 @@ func Topology() *stream.Topology {
 
 	paid.Map(settlement.receipt).
 		SelectKey(Receipt.ByCustomer).
-		Repartition("by-customer"). // where the row of the customer is
+		Repartition("by-customer"). // co-partition with the customers table
 		LeftJoinTable(customers, Receipt.named).
 		SelectKey(Receipt.ByOrder).
 		To(Receipts)
 
-	// A receipt follows its customer: each change of a name changes it again.
+	// The foreign-key join updates a receipt whenever its customer's name changes.
 	top.Table(Receipts).
 		JoinForeign("addressee", customers, Receipt.ByCustomer, Receipt.From).
 		Updates().
@@ -94,25 +91,25 @@ func Topology() *stream.Topology {
 	return top
 }
 
-// When is the time of the order.
+// When returns the order's event time.
 func (o Order) When() time.Time { return o.At }
 
-// Identity tells an order from one that is merely sent again.
+// Identity returns the ID used to deduplicate orders.
 func (o Order) Identity() string { return o.ID }
 
-// When is the time of the payment.
+// When returns the payment's event time.
 func (p Payment) When() time.Time { return p.At }
 
-// Identity tells a payment from one that is merely sent again.
+// Identity returns the ID used to deduplicate payments.
 func (p Payment) Identity() string { return p.Order + " " + p.Method }
 
-// ByCustomer is who has paid.
+// ByCustomer returns the customer ID, for use as a key.
 func (r Receipt) ByCustomer() string { return r.Order.Customer }
 
-// ByOrder is what was paid.
+// ByOrder returns the order ID, for use as a key.
 func (r Receipt) ByOrder() string { return r.Order.ID }
 
-// From is the receipt for a customer as known now.
+// From returns a copy of the receipt with the name of customer c.
 func (r Receipt) From(c Customer) Receipt {
 	r.Name = c.Name
 	return r
@@ -125,8 +122,7 @@ func (r Receipt) named(c *Customer) Receipt {
 	return r.From(*c)
 }
 
-// A settlement is an order with its payment, or one that has waited in vain for the
-// other.
+// A settlement is a result of the outer join: an order with its payment, or either one unmatched.
 type settlement struct {
 	placed   *Order
 	received *Payment

@@ -34,7 +34,7 @@ func payment(order string, minutes int) orders.Payment {
 	return orders.Payment{Order: order, Method: "card", At: at(minutes)}
 }
 
-// The same comes out whatever happens to the processes.
+// Variants checks that restarts and failures do not change the results.
 func TestOrders(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, orders.Topology(), streamtest.Partitions(2), vary)
@@ -45,13 +45,13 @@ func TestOrders(t *testing.T) {
 		first := order("1", ann, 0)
 		place(first)
 		pay(payment("1", 1))
-		pay(payment("1", 1)) // sent again
+		pay(payment("1", 1)) // duplicate
 		receipt := orders.Receipt{Order: first, Method: "card", Name: "Ann"}
 		require.Equal(t, []orders.Receipt{receipt}, d.Values(orders.Receipts))
 		require.Equal(t, map[string]orders.Receipt{"1": receipt}, d.Latest(orders.Addressed))
 
 		d.Send(orders.Customers, ann.ID, orders.Customer{ID: ann.ID, Name: "Anna"}, at(2))
-		require.Empty(t, d.Values(orders.Receipts), "it keeps the name that it was written with")
+		require.Empty(t, d.Values(orders.Receipts), "a table update does not re-emit a stream-table join result")
 		receipt.Name = "Anna"
 		require.Equal(t, map[string]orders.Receipt{"1": receipt}, d.Latest(orders.Addressed))
 
@@ -65,8 +65,8 @@ func TestOrders(t *testing.T) {
 	})
 }
 
-// Nor does it matter in which order the topics are read, and whether producers send
-// again. Only a receipt's name is that of its time: customers come first.
+// The results do not depend on topic interleaving or duplicates. Customers are sent first, because the stream-table
+// join uses the name that is current at processing time.
 func TestOrdersInAnyOrder(t *testing.T) {
 	tier.Integration(t, "runs the job in many input orders")
 	streamtest.Shuffle(t, orders.Topology, func(in *streamtest.Input) {
@@ -85,7 +85,7 @@ func TestOrdersInAnyOrder(t *testing.T) {
 	}, streamtest.Partitions(2), streamtest.Duplicates())
 }
 
-// The records that lie beside the command lead to something of every kind.
+// The sample data yields results on every output topic.
 func TestSamples(t *testing.T) {
 	d := streamtest.New(t, orders.Topology())
 	send(t, d, orders.Customers, func(c orders.Customer) string { return c.ID })

@@ -16,8 +16,8 @@ import (
 //go:embed data/*.csv.gz
 var files embed.FS
 
-// open returns the rows of a file, without the names of columns.
-func open(name string) ([][]string, error) {
+// readRows returns the rows of an embedded CSV file, without the header.
+func readRows(name string) ([][]string, error) {
 	raw, err := files.ReadFile("data/" + name)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func open(name string) ([][]string, error) {
 
 // OpenAirlines returns the names of airlines, by code.
 func OpenAirlines() (map[string]string, error) {
-	rows, err := open("airlines.csv.gz")
+	rows, err := readRows("airlines.csv.gz")
 	names := map[string]string{}
 	for _, row := range rows {
 		names[row[0]] = row[1]
@@ -45,7 +45,7 @@ func OpenAirlines() (map[string]string, error) {
 
 // OpenAirports returns airports, by code.
 func OpenAirports() (map[string]Airport, error) {
-	rows, err := open("airports.csv.gz")
+	rows, err := readRows("airports.csv.gz")
 	airports := map[string]Airport{}
 	for _, row := range rows {
 		airports[row[0]] = Airport{Name: row[1], Zone: row[2]}
@@ -53,10 +53,10 @@ func OpenAirports() (map[string]Airport, error) {
 	return airports, err
 }
 
-// Open returns the observations of 2013, in the order of time.
+// Open returns the weather observations of 2013 in chronological order.
 func Open() ([]Observation, error) {
 	const name = "weather-2013.csv.gz" // origin, time_hour, temp, wind_speed, precip and visib
-	rows, err := open(name)
+	rows, err := readRows(name)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func Open() ([]Observation, error) {
 		o := Observation{Airport: row[0], Hour: hour}
 		for i, at := range []**float64{&o.Fahrenheit, &o.WindMPH, &o.RainInches, &o.Miles} {
 			var merr error
-			*at, merr = measured(row[2+i])
+			*at, merr = parseMeasurement(row[2+i])
 			err = errors.Join(err, merr)
 		}
 		if err != nil {
@@ -78,8 +78,8 @@ func Open() ([]Observation, error) {
 	return list, nil
 }
 
-// measured is what a column says, nil for what is missing.
-func measured(text string) (*float64, error) {
+// parseMeasurement parses a numeric cell. It returns nil for a missing value.
+func parseMeasurement(text string) (*float64, error) {
 	if text == "NA" {
 		return nil, nil
 	}

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Computes which weather each flight departed in, with which airline and whereto, independently of the engine and of its language.
+"""Computes the expected join of flights with weather, airlines and airports, independently of Weir and Go.
 
     ./oracle.py ../flights/data/flights-2013-01.csv.gz
     ./oracle.py --answers testdata/answers.json
 
-A flight that departed gets the last observation at its airport that is not younger than its scheduled departure,
-time_hour + minute minutes; of several at one time, the last in the file. No flight was more than 22 hours late, so that
-none is too late for a join that waits for a day. The names of airline and destination are those of their codes; some
-destinations are not listed. Python 3 and its standard library are enough.
+Each departed flight is joined with its airport's latest observation at or before the scheduled departure
+(time_hour + minute minutes). On ties, the last observation in the file wins. No flight was delayed by more than 22 hours,
+so none is late with a one-day grace period. Airlines and destinations are looked up by code; some destinations are not
+listed. Only the Python 3 standard library is required.
 """
 
 import argparse
@@ -33,7 +33,7 @@ def millis(hour):
 
 
 def observations():
-    """By airport: times in order, and the temperature at each, with the last of equal times."""
+    """Returns, per airport, the sorted observation times and a dict from time to temperature."""
     at = {}
     for row in rows(HERE / "data" / "weather-2013.csv.gz"):
         at.setdefault(row["origin"], {})[millis(row["time_hour"])] = row["temp"]
@@ -67,7 +67,7 @@ def answer(path):
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("file", nargs="?", help="the flights, as .csv.gz")
-    p.add_argument("--answers", metavar="FILE", help="rewrite the file of all answers")
+    p.add_argument("--answers", metavar="FILE", help="write all expected results to FILE")
     a = p.parse_args()
     if not a.answers:
         print(json.dumps(answer(a.file)))

@@ -1,11 +1,9 @@
-// Package weather is an example job: the weather that each flight out of New York
-// was to depart in, by an as-of join of two real streams (see data/README.md), with
-// the names of airline and destination, which are looked up in global tables.
+// Package weather is an example job that enriches each flight from New York with the weather at its scheduled
+// departure, using an as-of join of two real data sets (see data/README.md). Airline and destination names come from
+// global tables.
 //
-// Flights become known when they depart, often hours after the departure that was
-// planned, which is their event time. The job waits a day, longer than any of them
-// was late, and looks the weather up as it was at that time: no result depends on
-// how the two topics were read.
+// A flight record arrives at the actual departure, often hours after its event time, the scheduled departure. The
+// join's one-day grace period exceeds the longest delay, so the results do not depend on how the two topics interleave.
 package weather
 
 import (
@@ -16,81 +14,80 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An Observation is the weather at an airport in one hour. What was not measured
-// is nil.
+// An Observation is the weather at an airport in one hour. Missing measurements are nil.
 type Observation struct {
 	Airport    string    `json:"airport"`
 	Hour       time.Time `json:"hour"`       // the event time
 	Fahrenheit *float64  `json:"fahrenheit"` // temperature
 	WindMPH    *float64  `json:"wind_mph"`
-	RainInches *float64  `json:"rain_inches"` // in the hour
-	Miles      *float64  `json:"miles"`       // of visibility
+	RainInches *float64  `json:"rain_inches"` // precipitation during the hour
+	Miles      *float64  `json:"miles"`       // visibility
 }
 
-// At is when the observation was made.
+// At returns the observation's event time.
 func (o Observation) At() time.Time { return o.Hour }
 
-// An Airport is where flights go.
+// An Airport holds the name and time zone of a destination.
 type Airport struct {
 	Name string `json:"name"`
-	Zone string `json:"zone"` // its time zone, as America/New_York
+	Zone string `json:"zone"` // time zone, such as America/New_York
 }
 
-// A Departure is a flight, with what is known of it.
+// A Departure is a flight enriched with weather, airline and destination data.
 type Departure struct {
 	flights.Flight
-	Weather     *Observation `json:"weather"`     // the last before the flight was to depart, nil if there was none
-	Airline     string       `json:"airline"`     // its name
-	Destination *Airport     `json:"destination"` // nil for those that nobody has listed
+	Weather     *Observation `json:"weather"`     // latest observation at the scheduled departure, or nil
+	Airline     string       `json:"airline"`     // airline name
+	Destination *Airport     `json:"destination"` // nil if the airport is not in the table
 }
 
-// Carrier is the code of the flight's airline, which its number begins with.
+// Carrier returns the airline code, which is the prefix of the flight number.
 func (d Departure) Carrier() string { return d.Number[:2] }
 
-// To is the code of the flight's destination.
+// To returns the code of the destination airport.
 func (d Departure) To() string { return d.Dest }
 
-// A Job is the topology's parameters. Change a copy of Default.
+// A Job holds the topology's parameters. To customize it, modify a copy of Default.
 type Job struct {
-	Name   string        // of the app
-	Prefix string        // of all topics
-	Grace  time.Duration // that a flight may depart late and still be joined
+	Name   string        // application name
+	Prefix string        // prefix of all input and output topic names
+	Grace  time.Duration // longest departure delay for which a flight is still joined
 }
 
-// Default waits for flights for a day.
+// Default is the job with a grace period of one day.
 var Default = Job{Name: "weather", Grace: 24 * time.Hour}
 
-// Flights is the topic of flights, by number, in the order of departures.
+// Flights returns the input topic of flights, keyed by flight number and ordered by actual departure.
 func (j Job) Flights() stream.Topic[string, flights.Flight] {
 	return flights.Job{Prefix: j.Prefix}.Flights()
 }
 
-// Observations is the topic of the weather, by airport.
+// Observations returns the input topic of weather observations, keyed by airport.
 func (j Job) Observations() stream.Topic[string, Observation] {
 	return stream.NewTopic(j.Prefix+"weather", serde.String, serde.JSON[Observation]()).Timestamps(Observation.At)
 }
 
-// Airlines is the topic of the airlines' names, by code.
+// Airlines returns the input topic of airline names, keyed by airline code.
 func (j Job) Airlines() stream.Topic[string, string] {
 	return stream.NewTopic(j.Prefix+"airlines", serde.String, serde.String)
 }
 
-// Airports is the topic of airports, by code.
+// Airports returns the input topic of airports, keyed by airport code.
 func (j Job) Airports() stream.Topic[string, Airport] {
 	return stream.NewTopic(j.Prefix+"airports", serde.String, serde.JSON[Airport]())
 }
 
-// Departures is the topic of results, by airport.
+// Departures returns the output topic, keyed by origin airport.
 func (j Job) Departures() stream.Topic[string, Departure] {
 	return stream.NewTopic(j.Prefix+"departures", serde.String, serde.JSON[Departure]())
 }
 
-// Topics are the names of all topics that the job's user must create.
+// Topics returns the names of the topics that must exist before the job starts.
 func (j Job) Topics() []string {
 	return []string{j.Flights().Name, j.Observations().Name, j.Airlines().Name, j.Airports().Name, j.Departures().Name}
 }
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func (j Job) Topology() *stream.Topology {
 	top := stream.New(j.Name)
 	airlines, airports := top.GlobalTable(j.Airlines()), top.GlobalTable(j.Airports())
@@ -100,8 +97,8 @@ func (j Job) Topology() *stream.Topology {
 		SelectKey(flights.Flight.ByOrigin).
 		Repartition("by-origin").
 		LeftJoinAsOf("weather-of-departure", history, j.Grace, depart).
-		JoinGlobal(airlines, Departure.Carrier, Departure.by).
-		LeftJoinGlobal(airports, Departure.To, Departure.into).
+		JoinGlobal(airlines, Departure.Carrier, Departure.withAirline).
+		LeftJoinGlobal(airports, Departure.To, Departure.withDestination).
 		To(j.Departures())
 
 	return top
@@ -109,12 +106,12 @@ func (j Job) Topology() *stream.Topology {
 
 func depart(f flights.Flight, w *Observation) Departure { return Departure{Flight: f, Weather: w} }
 
-func (d Departure) by(airline string) Departure {
+func (d Departure) withAirline(airline string) Departure {
 	d.Airline = airline
 	return d
 }
 
-func (d Departure) into(a *Airport) Departure {
+func (d Departure) withDestination(a *Airport) Departure {
 	d.Destination = a
 	return d
 }

@@ -25,16 +25,16 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// An answer is what testdata/answers.json has from an independent program.
+// An answer is an expected result in testdata/answers.json, computed by oracle.py.
 type answer struct {
 	Data    string `json:"data"`
 	Flights int    `json:"flights"`
-	Without int    `json:"without"` // weather
-	Nowhere int    `json:"nowhere"` // to airports that are not listed
+	Without int    `json:"without"` // flights without weather
+	Nowhere int    `json:"nowhere"` // flights to unlisted airports
 	SHA256  string `json:"sha256"`
 }
 
-func known(t *testing.T, data string) answer {
+func expectedResult(t *testing.T, data string) answer {
 	raw, err := os.ReadFile("testdata/answers.json")
 	require.NoError(t, err)
 	var list []answer
@@ -44,7 +44,7 @@ func known(t *testing.T, data string) answer {
 	return list[i]
 }
 
-// tally makes the answer of results.
+// tally summarizes the job's output for comparison with an expected result.
 func tally(data string, departures []weather.Departure) answer {
 	a := answer{Data: data, Flights: len(departures)}
 	var lines []string
@@ -73,7 +73,7 @@ func tally(data string, departures []weather.Departure) answer {
 	return a
 }
 
-// TestMonth runs the job over January, on the brokers of a test.
+// TestMonth runs the job over January on an in-process broker.
 func TestMonth(t *testing.T) {
 	run(t, "month", "flights-2013-01.csv.gz", 4, 2)
 }
@@ -84,15 +84,15 @@ func run(t *testing.T, data, file string, partitions, workers int) {
 	job.Prefix = path.Base(t.Name()) + "-" + fmt.Sprint(time.Now().UnixNano()) + "-"
 	job.Name = job.Prefix + "app"
 	for _, topic := range job.Topics() {
-		kafkatest.CreateTopic(t, addrs, topic, int32(partitions), map[string]string{"retention.ms": "-1"}) // or 2013 is deleted
+		kafkatest.CreateTopic(t, addrs, topic, int32(partitions), map[string]string{"retention.ms": "-1"}) // keep records from 2013
 	}
 	load(t, addrs, job, data, partitions)
 	app, err := job.Topology().Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: workers})
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	defer time.AfterFunc(150*time.Second, func() { // what it waits for can only be seen before it is stopped
-		fmt.Fprintln(os.Stderr, "the run takes long; ready:", app.Ready())
+	defer time.AfterFunc(150*time.Second, func() { // dump goroutines before the timeout stops the application
+		fmt.Fprintln(os.Stderr, "the run is about to time out; ready:", app.Ready())
 		_ = pprof.Lookup("goroutine").WriteTo(os.Stderr, 1)
 	}).Stop()
 	require.NoError(t, app.RunUntilEnd(ctx))
@@ -103,12 +103,12 @@ func run(t *testing.T, data, file string, partitions, workers int) {
 		for _, r := range partition {
 			d, err := job.Departures().Value.Decode(r.Value)
 			require.NoError(t, err)
-			require.False(t, d.Scheduled.Before(last[d.Origin]), "results of an airport are in the order of time")
+			require.False(t, d.Scheduled.Before(last[d.Origin]), "each airport's results must be in event-time order")
 			last[d.Origin] = d.Scheduled
 			departures = append(departures, d)
 		}
 	}
-	require.Equal(t, known(t, file), tally(file, departures))
+	require.Equal(t, expectedResult(t, file), tally(file, departures))
 }
 
 // load writes flights, weather, airlines and airports.
@@ -145,8 +145,7 @@ func load(t *testing.T, addrs []string, job weather.Job, data string, partitions
 	kafkatest.Produce(t, addrs, records...)
 }
 
-// A flight that departs late gets the weather of the hour that it was planned for,
-// whenever either became known.
+// A delayed flight is joined with the weather at its scheduled time, regardless of arrival order.
 func TestLateFlight(t *testing.T) {
 	noon := time.Date(2013, 6, 1, 12, 0, 0, 0, time.UTC)
 	job := weather.Default
@@ -161,7 +160,7 @@ func TestLateFlight(t *testing.T) {
 		observe(noon, 70)
 		observe(noon.Add(5*time.Hour), 65)
 		d.Send(job.Flights(), f.Number, f, f.Departed())
-		observe(noon.Add(time.Hour), 68) // it comes late
+		observe(noon.Add(time.Hour), 68) // out of order
 		d.Finish()
 		got := d.Values(job.Departures())
 		require.Len(t, got, 1)

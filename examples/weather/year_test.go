@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// TestWholeYear runs the job over the whole year; the race detector would make it
-// ten times as long.
+// TestWholeYear is excluded under the race detector, which makes it ten times slower.
 func TestWholeYear(t *testing.T) {
 	tier.Integration(t, "processes a year of flights")
 	run(t, "full", "flights-2013.csv.gz", 4, 2)

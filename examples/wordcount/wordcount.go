@@ -10,18 +10,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// What the job reads and writes.
+// Input and output topics.
 var (
 	Lines  = stream.NewTopic("lines", serde.String, serde.String)
 	Counts = stream.NewTopic("counts", serde.String, serde.Int64)
 )
 
-// Speech is something to count the words of: Lincoln's at Gettysburg.
+// Speech is the sample input: Lincoln's Gettysburg Address.
 //
 //go:embed speech.txt
 var Speech string
 
-// Topology describes the job.
+// Topology returns the job's topology.
 func Topology() *stream.Topology {
 	top := stream.New("wordcount")
 

@@ -1,4 +1,4 @@
-// Command fraud runs the search for stolen cards against Kafka.
+// Command fraud runs the card fraud detection job against Kafka.
 package main
 
 import (

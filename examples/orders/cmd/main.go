@@ -1,5 +1,4 @@
-// Command orders runs the orders job against Kafka. To see it work on an embedded
-// broker, with the few records that lie beside it:
+// Command orders runs the orders job against Kafka. To run it on an embedded broker with the sample data:
 //
 //	cd examples/orders
 //	streamrun dev ./cmd --load 'customers=data/customers.jsonl?key=id' \
