@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// allocated is what Prometheus' collector calls the number of objects that were ever put on Go's heap.
-const allocated = "go_memstats_mallocs_total "
+// mallocsMetric is the line prefix of the Prometheus counter of Go heap allocations.
+const mallocsMetric = "go_memstats_mallocs_total "
 
-// allocations asks a process for that number; it is zero if there is nobody to ask.
+// allocations returns the total heap allocations of the process that serves metrics at addr, or 0 if addr is empty.
 func allocations(ctx context.Context, addr string) (float64, error) {
 	if addr == "" {
 		return 0, nil
@@ -22,20 +22,20 @@ func allocations(ctx context.Context, addr string) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	answer, err := http.DefaultClient.Do(req)
+	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return 0, fmt.Errorf("ask for metrics: %w", err)
+		return 0, fmt.Errorf("fetch metrics: %w", err)
 	}
-	defer answer.Body.Close()
-	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
-		if n, ok := strings.CutPrefix(lines.Text(), allocated); ok {
+	defer resp.Body.Close()
+	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
+		if n, ok := strings.CutPrefix(lines.Text(), mallocsMetric); ok {
 			return strconv.ParseFloat(n, 64)
 		}
 	}
-	return 0, fmt.Errorf("the metrics of %s have no %s", addr, allocated)
+	return 0, fmt.Errorf("the metrics of %s have no %s", addr, mallocsMetric)
 }
 
-// freeAddress is one that nobody listens on.
+// freeAddress returns a loopback address with an unused port.
 func freeAddress() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -10,53 +10,53 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// commitInterval is that of all systems, unless a curve varies it.
+// commitInterval applies to all systems, except in the curve that varies it.
 const commitInterval = 100 * time.Millisecond
 
-// childArgs say what a child process is to run.
+// childArgs configures the workload of a child process.
 type childArgs struct {
 	Workload string // a, b, b-close, c, d, e, k, r, raw-tx or raw-consume
 	Brokers  string
 	In, Out  string
-	In2      string        // of workloads d and e: the right side
-	ID       string        // of the consumer group
-	Dir      string        // for state
-	Profile  string        // for a CPU profile; empty for none
+	In2      string        // right side of the join in workloads d and e
+	ID       string        // consumer group ID
+	Dir      string        // state directory
+	Profile  string        // CPU profile path; empty for none
 	Commit   time.Duration // the commit interval
-	Workers  int           // of Weir
-	Overlap  int           // of workload b: into how many windows a record falls; 1 is tumbling
-	Stores   int           // of workload k: how many count the same
+	Workers  int           // number of Weir workers
+	Overlap  int           // workload b: windows per record; 1 is tumbling
+	Stores   int           // workload k: number of identical count stores
 	Memory   int64         // Weir's MemoryLimit; 0 for the default
-	Heap     int64         // of a JVM; 0 for a GiB
-	HTTP     string        // where to serve metrics; empty for nowhere
-	Client   knobs
+	Heap     int64         // JVM heap size in bytes; 0 means 1 GiB
+	HTTP     string        // metrics address; empty to disable
+	Client   clientTuning
 }
 
-// knobs replace what Weir's Kafka client, and the bare one, are set to. What is zero stays as it is.
-type knobs struct {
-	Linger      time.Duration // how long records wait for others of their batch
-	Compression string        // of batches: none, snappy, lz4 or zstd
-	FetchKiB    int           // most of a partition in one fetch
+// clientTuning overrides Kafka client settings for Weir and plain franz-go. Zero values keep the defaults.
+type clientTuning struct {
+	Linger      time.Duration // producer linger time
+	Compression string        // none, snappy, lz4 or zstd
+	FetchKiB    int           // maximum fetch size per partition
 }
 
-func (k *knobs) register(flags *flag.FlagSet) {
-	flags.DurationVar(&k.Linger, "linger", 0, "how long records wait for others of their batch, instead of what Weir and franz-go are set to")
-	flags.StringVar(&k.Compression, "compression", "", "of what Weir and franz-go write: none, snappy, lz4 or zstd")
-	flags.IntVar(&k.FetchKiB, "fetch", 0, "`KiB` of a partition that Weir and franz-go fetch at a time")
+func (k *clientTuning) register(flags *flag.FlagSet) {
+	flags.DurationVar(&k.Linger, "linger", 0, "producer linger time for Weir and franz-go")
+	flags.StringVar(&k.Compression, "compression", "", "producer compression for Weir and franz-go: none, snappy, lz4 or zstd")
+	flags.IntVar(&k.FetchKiB, "fetch", 0, "maximum fetch size per partition for Weir and franz-go, in `KiB`")
 }
 
 var codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-func (k knobs) options() (opts []kgo.Opt, err error) {
+func (k clientTuning) options() (opts []kgo.Opt, err error) {
 	if k.Linger > 0 {
 		opts = append(opts, kgo.ProducerLinger(k.Linger))
 	}
 	if k.Compression != "" {
 		codec, ok := codecs[k.Compression]
 		if !ok {
-			return nil, fmt.Errorf("there is no compression %q", k.Compression)
+			return nil, fmt.Errorf("unknown compression codec %q", k.Compression)
 		}
 		opts = append(opts, kgo.ProducerBatchCompression(codec))
 	}
@@ -66,7 +66,7 @@ func (k knobs) options() (opts []kgo.Opt, err error) {
 	return opts, nil
 }
 
-// runChild is this program as a child of itself: it works until it is told to stop.
+// runChild is the entry point of a child process. It runs a workload until SIGTERM.
 func runChild(system string, args []string) {
 	var w childArgs
 	run := map[string]func(childArgs) error{"weir": runWeir, "franz-go": runRaw}[system]

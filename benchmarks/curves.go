@@ -12,36 +12,36 @@ import (
 	"time"
 )
 
-// A curve is what a record costs as one thing grows.
+// A curve measures throughput as one parameter grows.
 type curve struct {
 	name, title string
 	points      []point
-	each        bool // a record does the work once for each of what grows: it is that which is counted
+	multiplyByX bool // each record causes x updates, so report updates instead of records
 }
 
-// A point of a curve is a run.
+// A point is one parameter value and the run that measures it.
 type point struct {
 	x float64
-	w work
+	w runSpec
 }
 
-// curvesOf lists what is measured, all of it on Weir. Event time runs at ten thousand records per second: a window of
-// workload b never holds more than a hundred thousand keys, however many there are. Workload k keeps them all.
+// curvesOf lists the scaling curves, all measured on Weir. At 10,000 records per second of event time, a window of
+// workload b holds at most 100,000 keys. Workload k retains all keys.
 func (b *bench) curvesOf() []curve {
-	at := func(workload string, keys int, parts int32, tune func(*childArgs)) work {
+	at := func(workload string, keys int, parts int32, tune func(*childArgs)) runSpec {
 		d := b.hot
 		d.Topic, d.Keys, d.Parts = fmt.Sprintf("in-%d-%d", keys, parts), keys, parts
-		return work{system: "weir", workload: workload, data: d, tune: tune}
+		return runSpec{system: "weir", workload: workload, data: d, tune: tune}
 	}
 	alive := func(keys int) point {
-		return point{float64(keys), work{system: "weir", workload: "k", data: b.live(keys)}}
+		return point{float64(keys), runSpec{system: "weir", workload: "k", data: b.liveKeys(keys)}}
 	}
 	keys, live := curve{name: "keys", title: "keys, in windows"}, curve{name: "live", title: "live keys"}
 	for n := 1_000; n <= 10_000_000; n *= 10 {
 		keys.points = append(keys.points, point{float64(n), at("b", n, partitions, nil)})
 		live.points = append(live.points, alive(n))
 	}
-	if b.memory >= 2048 { // what leads to so many rows takes 700 MB
+	if b.memory >= 2048 { // the index for this many rows needs 700 MB
 		live.points = append(live.points, alive(100_000_000))
 	}
 	parts := curve{name: "partitions", title: "partitions"}
@@ -59,8 +59,8 @@ func (b *bench) curvesOf() []curve {
 		interval := time.Duration(n) * time.Millisecond
 		commit.points = append(commit.points, point{float64(n), at("b", 10_000, partitions, func(w *childArgs) { w.Commit = interval })})
 	}
-	stores := curve{name: "stores", title: "stores that count each record; the counts", each: true}
-	workers, instances := curve{name: "workers", title: "workers of an instance"}, curve{name: "instances", title: "instances"}
+	stores := curve{name: "stores", title: "stores per record (throughput counts store updates)", multiplyByX: true}
+	workers, instances := curve{name: "workers", title: "workers per instance"}, curve{name: "instances", title: "instances"}
 	const many = 16 // partitions
 	for n := 1; n <= many; n *= 2 {
 		stores.points = append(stores.points, point{float64(n), at("k", 10_000, partitions, func(w *childArgs) { w.Stores = n })})
@@ -72,7 +72,7 @@ func (b *bench) curvesOf() []curve {
 	return []curve{keys, live, parts, overlap, commit, stores, workers, instances}
 }
 
-// drawCurves runs every point and draws a picture of each curve.
+// drawCurves measures every point and writes an SVG chart for each curve.
 func (b *bench) drawCurves(ctx context.Context) error {
 	if err := os.MkdirAll(b.curves, 0o755); err != nil {
 		return err
@@ -80,35 +80,35 @@ func (b *bench) drawCurves(ctx context.Context) error {
 	var failed error
 	loaded := dataset{}
 	for _, c := range b.curvesOf() {
-		if b.points != everything && !slices.Contains(strings.Split(b.points, ","), c.name) {
+		if b.points != defaultWorkloads && !slices.Contains(strings.Split(b.points, ","), c.name) {
 			continue
 		}
 		var xs, ys []float64
 		for _, p := range c.points {
 			fmt.Fprintf(os.Stderr, "%s %v\n", c.name, p.x)
-			if err := b.replace(ctx, &loaded, p.w.data); err != nil {
+			if err := b.switchDataset(ctx, &loaded, p.w.data); err != nil {
 				return err
 			}
-			y, err := b.pointOf(ctx, p)
+			y, err := b.measurePoint(ctx, p)
 			if err != nil {
 				failed = errors.Join(failed, fmt.Errorf("%s %v: %w", c.name, p.x, err))
 				continue
 			}
-			if c.each {
+			if c.multiplyByX {
 				y *= p.x
 			}
 			xs, ys = append(xs, p.x), append(ys, y)
 		}
-		picture := draw("thousand records per CPU-second, workload "+c.points[0].w.workload, c.title, xs, ys)
-		if err := os.WriteFile(filepath.Join(b.curves, c.name+".svg"), []byte(picture), 0o644); err != nil {
+		chart := draw("thousand records per CPU-second, workload "+c.points[0].w.workload, c.title, xs, ys)
+		if err := os.WriteFile(filepath.Join(b.curves, c.name+".svg"), []byte(chart), 0o644); err != nil {
 			return err
 		}
 	}
 	return failed
 }
 
-// replace loads the data that the next point reads, and deletes that of the last one unless it is the same.
-func (b *bench) replace(ctx context.Context, loaded *dataset, next dataset) error {
+// switchDataset deletes the loaded dataset and loads next, unless they are the same.
+func (b *bench) switchDataset(ctx context.Context, loaded *dataset, next dataset) error {
 	if *loaded == next {
 		return nil
 	}
@@ -121,8 +121,8 @@ func (b *bench) replace(ctx context.Context, loaded *dataset, next dataset) erro
 	return next.load(ctx, b.addr)
 }
 
-// pointOf runs a point as often as was asked for, and returns the median of thousand records per CPU-second.
-func (b *bench) pointOf(ctx context.Context, p point) (float64, error) {
+// measurePoint runs p b.reps times and returns the median throughput in thousands of records per CPU-second.
+func (b *bench) measurePoint(ctx context.Context, p point) (float64, error) {
 	l := &line[result]{}
 	for range b.reps {
 		r := b.run(ctx, p.w)

@@ -17,24 +17,25 @@ const (
 	users      = 10_000 // keys of workload c: the first eight bytes of the value
 	valueBytes = 100
 	eventRate  = 10_000 // records per second of event time
-	lateness   = 5_000  // ms: a quarter of the records are late by less than that
+	lateness   = 5_000  // ms; a quarter of the records are out of order by up to this much
 	windowMs   = 10_000
 	graceMs    = 5_000
 )
 
-// A dataset is the input of a run. It is a function of its fields: what was loaded can be made again to check results.
+// A dataset describes the input of a run. Generation is deterministic, so the input can be regenerated to verify the
+// results.
 type dataset struct {
 	Topic string
 	N     int
 	Keys  int
-	Base  int64 // ms since the epoch: the first record's time, a multiple of the windows' size
+	Base  int64 // Unix ms of the first record; a multiple of the window size
 	Parts int32 // partitions
 	Rate  int   // records per second of event time; 0 for eventRate
 	Seed  uint64
-	Once  bool // every key once, in no order, before any comes up again
+	Once  bool // emit every key once, in scrambled order, before repeating any
 }
 
-// stride leads from a key to another until all were met: it is a prime.
+// stride is prime, so its multiples modulo the key count visit every key.
 const stride = 1<<31 - 1
 
 // A datum is one record of a dataset.
@@ -43,7 +44,7 @@ type datum struct {
 	Ms             int64
 }
 
-// each calls f with the records in order, and with the generator of what fills their values up.
+// each calls f for every record in order, with a random source for the value's padding.
 func (d dataset) each(f func(datum, *rand.PCG) error) error {
 	r := rand.New(rand.NewPCG(uint64(d.N)+d.Seed, uint64(d.Keys)))
 	for i := range d.N {
@@ -62,14 +63,14 @@ func (d dataset) each(f func(datum, *rand.PCG) error) error {
 	return nil
 }
 
-// headers are those of every record: one, as most have that come from anywhere.
+// headers returns the single header of every record. Production records usually have at least one.
 func headers() []kgo.RecordHeader {
 	return []kgo.RecordHeader{{Key: "source", Value: []byte("benchmarks")}}
 }
 
 func keyOf(k int) []byte { return fmt.Appendf(nil, "key-%08d", k) }
 
-// appendValue appends the value of a record: its user, its number, and filling.
+// appendValue appends a record's value: user, sequence number and padding.
 func appendValue(v []byte, d datum, rest *rand.PCG) []byte {
 	n := len(v)
 	v = fmt.Appendf(v, "u%07d;%010d;", d.User, d.Seq)
@@ -83,8 +84,8 @@ func appendValue(v []byte, d datum, rest *rand.PCG) []byte {
 	return v
 }
 
-// loader is a client that loads topics.
-func loader(addr string) (*kgo.Client, error) {
+// newProducer returns a client tuned for bulk loading.
+func newProducer(addr string) (*kgo.Client, error) {
 	return kgo.NewClient(
 		kgo.SeedBrokers(addr), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerBatchCompression(kgo.NoCompression()),
@@ -92,9 +93,9 @@ func loader(addr string) (*kgo.Client, error) {
 	)
 }
 
-// load fills a new topic. Keys are placed as Java clients place them.
+// load creates and fills the dataset's topic, using the Java client's default partitioner.
 func (d dataset) load(ctx context.Context, addr string) error {
-	cl, err := loader(addr)
+	cl, err := newProducer(addr)
 	if err != nil {
 		return err
 	}
@@ -127,13 +128,13 @@ func (d dataset) load(ctx context.Context, addr string) error {
 	return nil
 }
 
-// createTopic creates a topic that keeps everything: event time has nothing to do with the broker's clock.
+// createTopic creates a topic with unlimited retention, because event times are unrelated to the broker's clock.
 func createTopic(ctx context.Context, adm *kadm.Client, name string, partitions int32) error {
 	forever := "-1"
 	if _, err := adm.CreateTopic(ctx, partitions, 1, map[string]*string{"retention.ms": &forever}, name); err != nil {
 		return fmt.Errorf("create topic %s: %w", name, err)
 	}
-	for { // it takes a moment for brokers to know of it
+	for { // wait for the metadata to propagate
 		topics, err := adm.ListTopics(ctx, name)
 		if err != nil {
 			return fmt.Errorf("find topic %s: %w", name, err)
@@ -149,7 +150,7 @@ func createTopic(ctx context.Context, adm *kadm.Client, name string, partitions 
 	}
 }
 
-// deleteTopic deletes a topic whose name is wanted again.
+// deleteTopic deletes a topic and waits until its name can be reused.
 func deleteTopic(ctx context.Context, adm *kadm.Client, name string) error {
 	if _, err := adm.DeleteTopics(ctx, name); err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 //go:embed kstreams
 var kstreamsSource embed.FS
 
-// buildKStreams compiles the Kafka Streams side, with what it needs from Maven Central.
+// buildKStreams compiles the Kafka Streams workloads, fetching dependencies from Maven Central.
 func buildKStreams(ctx context.Context) (*java.Program, error) {
 	source, err := fs.Sub(kstreamsSource, "kstreams")
 	if err != nil {
@@ -23,17 +23,18 @@ func buildKStreams(ctx context.Context) (*java.Program, error) {
 	return java.Build(ctx, source)
 }
 
-// cacheMiB is the record cache with which a workload is the cheapest. Keys that seldom recur within a commit interval
-// only cost in a cache; for ten thousand keys it saves most of the outputs.
-func cacheMiB(w work) int {
-	if w.data.Keys > 100_000 || w.workload == "q8" { // what a stream join keeps is not cached
+// cacheMiB returns the best Kafka Streams record cache size for a workload. The cache is pure overhead if keys rarely
+// repeat within a commit interval, but with 10,000 keys it suppresses most outputs.
+func cacheMiB(w runSpec) int {
+	if w.data.Keys > 100_000 || w.workload == "q8" { // stream-stream join stores are not cached
 		return 0
 	}
 	return 64
 }
 
-// kstreamsCommand starts a workload. The serial collector took less CPU than the parallel one and G1 in all of them.
-func kstreamsCommand(p *java.Program, w work, args childArgs) *exec.Cmd {
+// kstreamsCommand returns the JVM command for a workload. The serial collector used less CPU than Parallel and G1 in
+// every workload.
+func kstreamsCommand(p *java.Program, w runSpec, args childArgs) *exec.Cmd {
 	heap := strconv.FormatInt(cmp.Or(args.Heap, 1<<30), 10)
 	flags := []string{"-Xms" + heap, "-Xmx" + heap, "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
 	return p.Command(flags,

@@ -21,8 +21,8 @@ const (
 	latencyTick = time.Millisecond // between two sends
 )
 
-// A latency is what one run gave: how long it took from the sending of an input to the arrival of the first committed count
-// that it is in, over every input, in ms.
+// A latency is the result of one latency run: percentiles, in ms, of the time from sending an input to receiving the
+// first committed count that includes it.
 type latency struct {
 	Sys  string  `json:"sys"`
 	N    int     `json:"n"`
@@ -37,18 +37,18 @@ func (l latency) ok() bool   { return true }
 
 // latencies runs workload b at a fixed rate through each system.
 func (b *bench) latencies(ctx context.Context) error {
-	all, err := b.inTurn(ctx, "latency", b.latency)
-	ms := func(title string, of func(latency) float64) figure[latency] {
-		return figure[latency]{title: title, format: "%.0f", of: of, spread: true, rivals: []rival{streams}}
+	all, err := b.forEachSystem(ctx, "latency", b.latency)
+	ms := func(title string, of func(latency) float64) column[latency] {
+		return column[latency]{title: title, format: "%.0f", of: of, spread: true, baselines: []baseline{kstreamsBaseline}}
 	}
-	tabulate(os.Stderr, [3]string{"workload", "rate", "system"}, all, []figure[latency]{
+	tabulate(os.Stderr, [3]string{"workload", "rate", "system"}, all, []column[latency]{
 		ms("p50 ms", func(l latency) float64 { return l.P50 }), ms("p90 ms", func(l latency) float64 { return l.P90 }),
 		ms("p99 ms", func(l latency) float64 { return l.P99 }), ms("p99.9 ms", func(l latency) float64 { return l.P999 }),
 	})
 	return err
 }
 
-// latency does one run.
+// latency performs one latency run.
 func (b *bench) latency(ctx context.Context, system string) (l latency, err error) {
 	args := b.args("b", "")
 	args.In = args.ID + "-in"
@@ -58,7 +58,7 @@ func (b *bench) latency(ctx context.Context, system string) (l latency, err erro
 			return l, err
 		}
 	}
-	c, err := b.start(work{system: system, workload: "b", data: b.hot}, args)
+	c, err := b.start(runSpec{system: system, workload: "b", data: b.hot}, args)
 	if err != nil {
 		return l, err
 	}
@@ -74,23 +74,26 @@ func (b *bench) latency(ctx context.Context, system string) (l latency, err erro
 	if err := <-done; err != nil {
 		return l, err
 	}
-	slices.Sort(p.took)
-	at := func(q float64) float64 { return float64(p.took[int(q*float64(len(p.took)-1))].Microseconds()) / 1e3 }
-	return latency{Sys: system, N: len(p.took), P50: at(0.5), P90: at(0.9), P99: at(0.99), P999: at(0.999)}, nil
+	slices.Sort(p.latencies)
+	at := func(q float64) float64 {
+		return float64(p.latencies[int(q*float64(len(p.latencies)-1))].Microseconds()) / 1e3
+	}
+	return latency{Sys: system, N: len(p.latencies), P50: at(0.5), P90: at(0.9), P99: at(0.99), P999: at(0.999)}, nil
 }
 
-// A probe remembers when each input was sent: the n-th of a key and window is in every count from n on.
+// A probe matches outputs with the send times of inputs. The nth input of a key and window is included in every count
+// of at least n. mu guards the fields shared by send and receive.
 type probe struct {
-	mu       sync.Mutex
-	sent     map[string][]time.Time // by the key of the output
-	seen     map[string]int
-	expected int // inputs to be measured that are not seen yet
-	over     bool
-	from     time.Time
-	took     []time.Duration
+	mu        sync.Mutex
+	sent      map[string][]time.Time // by output key
+	seen      map[string]int
+	pending   int // measured inputs not yet included in an output
+	sendDone  bool
+	from      time.Time
+	latencies []time.Duration
 }
 
-// send sends at the rate, in event time that is the clock's.
+// send produces records at latencyRate, with wall-clock timestamps.
 func (p *probe) send(ctx context.Context, addr, topic string) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
 		kgo.ProducerLinger(latencyTick), kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -116,18 +119,18 @@ func (p *probe) send(ctx context.Context, addr, topic string) error {
 		p.mu.Lock()
 		p.sent[out] = append(p.sent[out], now)
 		if !now.Before(p.from) {
-			p.expected++
+			p.pending++
 		}
 		p.mu.Unlock()
 		cl.Produce(ctx, &kgo.Record{Key: key, Value: value, Timestamp: now, Headers: headers()}, nil)
 	}
 	p.mu.Lock()
-	p.over = true
+	p.sendDone = true
 	p.mu.Unlock()
 	return cl.Flush(ctx)
 }
 
-// receive reads committed counts until all inputs are in them.
+// receive consumes committed counts until they include all inputs.
 func (p *probe) receive(ctx context.Context, addr, topic string) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -139,14 +142,14 @@ func (p *probe) receive(ctx context.Context, addr, topic string) error {
 		fetches := cl.PollFetches(ctx)
 		now := time.Now()
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("%d inputs are in no count: %w", p.expected, err)
+			return fmt.Errorf("%d inputs never appeared in an output count: %w", p.pending, err)
 		}
 		if err := fetchError(ctx, fetches); err != nil {
 			return err
 		}
 		p.mu.Lock()
 		fetches.EachRecord(func(r *kgo.Record) { p.arrived(r, now) })
-		done := p.over && p.expected == 0
+		done := p.sendDone && p.pending == 0
 		p.mu.Unlock()
 		if done {
 			return nil
@@ -158,8 +161,8 @@ func (p *probe) arrived(r *kgo.Record, now time.Time) {
 	key, n := string(r.Key), int(binary.BigEndian.Uint64(r.Value))
 	for ; p.seen[key] < min(n, len(p.sent[key])); p.seen[key]++ {
 		if at := p.sent[key][p.seen[key]]; !at.Before(p.from) {
-			p.took = append(p.took, now.Sub(at))
-			p.expected--
+			p.latencies = append(p.latencies, now.Sub(at))
+			p.pending--
 		}
 	}
 }

@@ -1,10 +1,11 @@
-// Command benchmarks runs the same work through Weir, Kafka Streams and bare franz-go, on one Kafka broker that it
-// starts, and compares what a record costs.
+// Command benchmarks starts a Kafka broker, runs the same workloads on Weir, Kafka Streams and plain franz-go, and
+// compares their cost per record.
 //
 //	go run ./benchmarks [-reps 3] [-quick] [-only a,b,c,d,e] [-sys weir,kstreams,franz-go]
 //
-// Standard output gets one JSON object per run, standard error a table. Each run is a process of its own, measured from
-// outside and in the same way for all: see measure.go. The exit status is 1 if any run failed, or wrote a wrong result.
+// It prints one JSON object per run to standard output and a summary table to standard error. Each run is a separate
+// process, measured externally and identically for all systems (see measure.go). The exit status is 1 if any run fails
+// or produces incorrect output.
 package main
 
 import (
@@ -21,29 +22,29 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// settings are what the command line says.
+// settings holds the command-line flags.
 type settings struct {
 	reps    int
 	records int
 	quick   bool
 	only    string
 	systems string
-	profile string // folder for CPU profiles of Weir's runs
+	profile string // directory for CPU profiles of Weir's runs
 	memory  int64  // Weir's MemoryLimit, MiB
-	curves  string // folder for pictures of how costs grow
-	points  string // which of the curves
-	latency bool   // the latency at a fixed rate instead
-	nexmark bool   // Nexmark instead
-	restore bool   // restoring instead
-	limits  bool   // MemoryLimits instead
-	knobs   knobs
+	curves  string // directory for scaling charts
+	points  string // selected curves or key counts
+	latency bool   // run the latency benchmark
+	nexmark bool   // run Nexmark
+	restore bool   // run the restore benchmark
+	limits  bool   // run the memory limit benchmark
+	tuning  clientTuning
 }
 
-// records of each input topic, unless -n says otherwise.
-const records = 4_000_000
+// defaultRecords is the default of -n.
+const defaultRecords = 4_000_000
 
-// everything is what -only says unless it is set.
-const everything = "a,b,c,d,e"
+// defaultWorkloads is the default of -only.
+const defaultWorkloads = "a,b,c,d,e"
 
 func main() {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
@@ -51,31 +52,32 @@ func main() {
 		return
 	}
 	var s settings
-	flag.IntVar(&s.reps, "reps", 3, "how often each run is repeated")
-	flag.IntVar(&s.records, "n", records, "records of each input topic")
-	flag.BoolVar(&s.quick, "quick", false, "once, with fewer records: to see that it works, not to quote")
-	flag.StringVar(&s.only, "only", everything, "the workloads; with -curves or -limits: which of them, all unless set")
-	flag.StringVar(&s.systems, "sys", "weir,kstreams,franz-go", "the systems")
+	flag.IntVar(&s.reps, "reps", 3, "number of repetitions of each run")
+	flag.IntVar(&s.records, "n", defaultRecords, "number of records per input topic")
+	flag.BoolVar(&s.quick, "quick", false, "smoke test: one repetition with half the records")
+	flag.StringVar(&s.only, "only", defaultWorkloads, "comma-separated workloads; with -curves or -limits, the curves or key counts "+
+		"(all if unset)")
+	flag.StringVar(&s.systems, "sys", "weir,kstreams,franz-go", "comma-separated systems to measure")
 	flag.Int64Var(&s.memory, "memory", 0, "Weir's MemoryLimit in `MiB`, instead of the default")
-	flag.StringVar(&s.curves, "curves", "", "instead: measure how costs of Weir grow, and draw pictures into this `folder`")
-	flag.BoolVar(&s.latency, "latency", false, "instead: how long records take through workload b, at 20,000 a second")
-	flag.BoolVar(&s.nexmark, "nexmark", false, "instead: the queries of Nexmark, those of -only or all; -n is how many events")
-	flag.BoolVar(&s.restore, "restore", false, "instead: how long a store takes to be restored; -n is how many rows, 10 million unless set")
-	flag.BoolVar(&s.limits, "limits", false, "instead: Weir's memory under several MemoryLimits, with one and ten million live keys")
-	flag.StringVar(&s.profile, "cpuprofile", "", "a folder for CPU profiles of Weir's runs")
-	s.knobs.register(flag.CommandLine)
+	flag.StringVar(&s.curves, "curves", "", "measure Weir's scaling curves and write SVG charts to this `directory`")
+	flag.BoolVar(&s.latency, "latency", false, "measure the end-to-end latency of workload b at 20,000 records/s")
+	flag.BoolVar(&s.nexmark, "nexmark", false, "run the Nexmark queries (all, or those in -only); -n sets the event count")
+	flag.BoolVar(&s.restore, "restore", false, "measure state restore time; -n sets the row count (default 10 million)")
+	flag.BoolVar(&s.limits, "limits", false, "measure memory use under several memory limits, with 1 and 10 million live keys")
+	flag.StringVar(&s.profile, "cpuprofile", "", "directory for CPU profiles of Weir's runs")
+	s.tuning.register(flag.CommandLine)
 	flag.Parse()
 	if s.curves != "" || s.latency || s.restore || s.limits {
-		s.only, s.points = "", s.only // nothing of the table
+		s.only, s.points = "", s.only // skip the default workloads
 	}
-	if s.nexmark && s.only == everything {
+	if s.nexmark && s.only == defaultWorkloads {
 		s.only = ""
 	}
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "unknown argument %q\n", flag.Arg(0))
 		os.Exit(2)
 	}
-	if s.restore && s.records == records {
+	if s.restore && s.records == defaultRecords {
 		s.records = restoreRows
 	}
 	if s.quick {
@@ -91,7 +93,7 @@ func main() {
 
 var errFailed = errors.New("not every run succeeded: see above")
 
-// benchmark runs everything that was asked for.
+// benchmark starts a broker and runs the selected benchmarks.
 func benchmark(ctx context.Context, s settings) error {
 	if why := kafkatest.Missing(); why != "" {
 		return fmt.Errorf("%s", why)
@@ -102,7 +104,7 @@ func benchmark(ctx context.Context, s settings) error {
 		}
 	}
 	opts := []kafkatest.Option{kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000")}
-	if s.curves != "" { // several instances are to begin together
+	if s.curves != "" { // let all instances join the first rebalance
 		opts = append(opts, kafkatest.Set("group.initial.rebalance.delay.ms=3000"))
 	}
 	broker, err := kafkatest.Launch(opts...)

@@ -16,41 +16,41 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A run is measured from outside. What it has done is what its group has committed; what it has cost is what the kernel
-// says of the process. The first half of the records, or more where there are many keys, is not measured: classes are loaded,
-// code is compiled and caches fill. The measure begins with the first commit past them, and ends with the one that covers the
-// last record.
+// Runs are measured externally: progress is the consumer group's committed offsets, and cost is the process's CPU time
+// as reported by the kernel. The first half of the records (more if there are many keys) is a warm-up for class
+// loading, JIT compilation and caches. Measurement starts at the first commit after the warm-up and ends at the commit
+// of the last record.
 
-// pollEvery is how often a group's commits are looked at: a tenth of the commit interval.
-const pollEvery = commitInterval / 10
+// pollInterval is the time between reads of the committed offsets.
+const pollInterval = commitInterval / 10
 
-// runTimeout is how long each part of a run may take.
+// runTimeout limits each phase of a run.
 const runTimeout = time.Hour
 
-// measured is what a run took after its warm-up.
-type measured struct {
-	records int64
-	wall    time.Duration
-	cpu     time.Duration
-	allocs  float64 // objects on Go's heap; 0 if it was not asked for them
-	peakMiB int64
-	back    time.Duration // from the start of a process to its first commit, after the one before it was killed; 0 if none was
+// A measurement is the cost of a run after its warm-up.
+type measurement struct {
+	records  int64
+	wall     time.Duration
+	cpu      time.Duration
+	allocs   float64 // Go heap allocations; 0 if not collected
+	peakMiB  int64
+	recovery time.Duration // time from restart after SIGKILL to the first commit; 0 if not killed
 }
 
 // A meter watches the processes of a run, and their consumer group.
 type meter struct {
-	adm    *kadm.Client
-	procs  []*child
-	group  string
-	inputs []string // how far they are committed says whether the run has finished
-	drain  []string // repartition topics, which must then be read to their ends
-	along  string   // the repartition topic that says how far the run has come; the inputs do if it is empty
-	total  int64    // records of the inputs
-	warmup int64    // how many of them are not measured
-	http   string   // where the process serves its metrics; empty if it does not
+	adm           *kadm.Client
+	procs         []*child
+	group         string
+	inputs        []string // topics that must be fully committed for the run to finish
+	drain         []string // repartition topics that must also be fully consumed
+	progressTopic string   // repartition topic that measures progress; if empty, inputs are used
+	total         int64    // number of input records
+	warmup        int64    // number of initial records that are not measured
+	http          string   // metrics address of the process, or empty
 }
 
-// A reading is how far the run has come, and what it has cost so far.
+// A reading is a sample of a run's progress and CPU time.
 type reading struct {
 	at       time.Time
 	cpu      time.Duration
@@ -58,8 +58,8 @@ type reading struct {
 	finished bool
 }
 
-// measure waits until the run has processed everything, and says what that took after the warm-up.
-func (m *meter) measure(ctx context.Context) (d measured, err error) {
+// measure waits for the run to finish and returns its cost after the warm-up.
+func (m *meter) measure(ctx context.Context) (d measurement, err error) {
 	warm, err := m.wait(ctx, func(r reading) bool { return r.records >= m.warmup })
 	if err != nil {
 		return d, err
@@ -68,12 +68,12 @@ func (m *meter) measure(ctx context.Context) (d measured, err error) {
 	if err != nil {
 		return d, err
 	}
-	end, err := m.until(ctx)
+	end, err := m.waitFinished(ctx)
 	if err != nil {
 		return d, err
 	}
 	after, err := allocations(ctx, m.http)
-	d = measured{records: end.records - warm.records, wall: end.at.Sub(warm.at), cpu: end.cpu - warm.cpu, allocs: after - before}
+	d = measurement{records: end.records - warm.records, wall: end.at.Sub(warm.at), cpu: end.cpu - warm.cpu, allocs: after - before}
 	for _, c := range m.procs {
 		peak, perr := peakMiB(c.cmd.Process.Pid)
 		d.peakMiB, err = d.peakMiB+peak, errors.Join(err, perr)
@@ -81,16 +81,16 @@ func (m *meter) measure(ctx context.Context) (d measured, err error) {
 	return d, err
 }
 
-// until waits until the run has processed everything.
-func (m *meter) until(ctx context.Context) (reading, error) {
+// waitFinished waits until the run has processed all its input.
+func (m *meter) waitFinished(ctx context.Context) (reading, error) {
 	return m.wait(ctx, func(r reading) bool { return r.finished })
 }
 
-// wait waits for a reading.
+// wait polls until a reading satisfies the predicate.
 func (m *meter) wait(ctx context.Context, is func(reading) bool) (r reading, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -99,7 +99,7 @@ func (m *meter) wait(ctx context.Context, is func(reading) bool) (r reading, err
 		case <-tick.C:
 		}
 		if slices.ContainsFunc(m.procs, (*child).ended) {
-			return r, fmt.Errorf("the process ended at %d of %d records", r.records, m.total)
+			return r, fmt.Errorf("the process exited after %d of %d records", r.records, m.total)
 		}
 		now, err := m.read(ctx)
 		if err != nil {
@@ -135,20 +135,21 @@ func (m *meter) read(ctx context.Context) (r reading, err error) {
 	}
 	r.records = sum(m.inputs...)
 	r.finished = r.records >= m.total
-	if m.along != "" {
-		r.records = sum(m.along)
+	if m.progressTopic != "" {
+		r.records = sum(m.progressTopic)
 	}
 	for _, topic := range m.drain {
 		if r.finished {
 			r.finished, err = m.drained(ctx, topic, committed[topic])
 		}
 	}
-	r.records = min(r.records, m.total) // topics hold transaction markers and the like besides
+	r.records = min(r.records, m.total) // offsets also count transaction markers and watermark records
 	return r, err
 }
 
-// slack is how many offsets at the end of a repartition topic's partition may be markers and control records, which need
-// not be committed. What is measured ends that much early, of millions; what is verified does not.
+// slack is the number of trailing offsets of a repartition partition that may stay uncommitted, because they can be
+// transaction markers or watermark records. Measurement may end that many records early, but verification covers all
+// records.
 const slack = 32
 
 // drained reports whether a repartition topic was read to its end.
@@ -160,14 +161,14 @@ func (m *meter) drained(ctx context.Context, topic string, committed map[int32]k
 	done := true
 	ends.Each(func(o kadm.ListedOffset) { done = done && committed[o.Partition].At >= o.Offset-slack })
 	if err = ends.Error(); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return true, nil // one system has such a topic, another has not, or calls it otherwise
+		return true, nil // not every system has a repartition topic with this name
 	}
 	return done, err
 }
 
-// processCPU is the CPU time, user and system, that all threads of a process have taken.
+// processCPU returns the user and system CPU time of all threads of a process.
 func processCPU(pid int) (time.Duration, error) {
-	const schedClock = 2 // CPUCLOCK_SCHED of the kernel, exact to the nanosecond
+	const schedClock = 2 // Linux CPUCLOCK_SCHED, with nanosecond resolution
 	clock := int32(^pid<<3 | schedClock)
 	var ts syscall.Timespec
 	if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
@@ -176,7 +177,7 @@ func processCPU(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
-// peakMiB is the most memory that a process has had resident. (What wait4 says of a child includes its parent's.)
+// peakMiB returns the peak RSS of a process. It reads /proc because the value from wait4 includes the parent's RSS.
 func peakMiB(pid int) (int64, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

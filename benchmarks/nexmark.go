@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// queries lists what one repetition of Nexmark does.
-func (b *bench) queries() (ws []work) {
+// queries lists the runs of one Nexmark repetition.
+func (b *bench) queries() (ws []runSpec) {
 	for _, q := range nexmark.Queries {
 		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), q.Name) {
 			continue
@@ -28,14 +28,14 @@ func (b *bench) queries() (ws []work) {
 		}
 		for _, system := range []string{"weir", "kstreams"} {
 			if b.wants(system) {
-				ws = append(ws, work{system: system, workload: q.Name, query: q, data: dataset{Topic: prefix, N: n, Parts: partitions}})
+				ws = append(ws, runSpec{system: system, workload: q.Name, query: q, data: dataset{Topic: prefix, N: n, Parts: partitions}})
 			}
 		}
 	}
 	return ws
 }
 
-// events are those that a query reads, and what the names of their topics begin with.
+// events returns the input events of a query and the prefix of their topic names.
 func (b *bench) events(q nexmark.Query) (nexmark.Events, string) {
 	if q.Many {
 		return b.many, "nexmark-many"
@@ -62,13 +62,13 @@ func (b *bench) loadNexmark(ctx context.Context, base int64) error {
 	return nil
 }
 
-// reopen loads the topics of a query anew if windows were closed by what was added to them: behind a repartition topic,
-// Kafka Streams would take the rest of the bids for late.
-func (b *bench) reopen(ctx context.Context, w work) error {
+// reloadIfClosed reloads a query's topics if an earlier run appended window-closing bids. Downstream of a repartition
+// topic, those bids would make Kafka Streams drop the remaining ones as late.
+func (b *bench) reloadIfClosed(ctx context.Context, w runSpec) error {
 	if !b.closed[w.data.Topic] {
 		return nil
 	}
-	for _, name := range topicsOfEvents {
+	for _, name := range nexmarkTopics {
 		if err := deleteTopic(ctx, b.adm, w.data.Topic+"-"+name); err != nil {
 			return err
 		}
@@ -78,23 +78,23 @@ func (b *bench) reopen(ctx context.Context, w work) error {
 	return b.loadEvents(ctx, events, prefix)
 }
 
-// topicsOfEvents are those that queries read. The last two are filled if one of them does.
-var topicsOfEvents = []string{"persons", "auctions", "bids", "offers", "side"}
+// nexmarkTopics lists the input topics. "offers" and "side" are filled only if a selected query reads them.
+var nexmarkTopics = []string{"persons", "auctions", "bids", "offers", "side"}
 
-// reads reports whether one of the queries that are run reads a topic.
+// reads reports whether any selected query reads topic.
 func (b *bench) reads(topic string) bool {
-	return slices.ContainsFunc(b.queries(), func(w work) bool {
+	return slices.ContainsFunc(b.queries(), func(w runSpec) bool {
 		return slices.Contains(w.query.Inputs, topic) || slices.Contains(w.query.Beside, topic)
 	})
 }
 
 func (b *bench) loadEvents(ctx context.Context, events nexmark.Events, prefix string) error {
-	cl, err := loader(b.addr)
+	cl, err := newProducer(b.addr)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	for _, name := range topicsOfEvents {
+	for _, name := range nexmarkTopics {
 		if err := createTopic(ctx, b.adm, prefix+"-"+name, partitions); err != nil {
 			return err
 		}
@@ -143,16 +143,17 @@ func (b *bench) loadEvents(ctx context.Context, events nexmark.Events, prefix st
 }
 
 func encoded[T any](s serde.Serde[T], v T) []byte {
-	b, _ := s.Append(nil, v) // the formats hold everything
+	b, _ := s.Append(nil, v) // the Nexmark serdes never fail
 	return b
 }
 
-// verifyQuery checks all that a query wrote. Results of windows that only later records let close are waited for, while
-// such records are sent: Weir needs those of one moment, Kafka Streams some more, since it looks only when records come.
-func (b *bench) verifyQuery(ctx context.Context, w work, out string) error {
+// verifyQuery checks a query's complete output. While results are missing, it sends bids with later timestamps to close
+// the last windows. Weir needs one batch; Kafka Streams needs several, because it checks for closed windows only when a
+// record arrives.
+func (b *bench) verifyQuery(ctx context.Context, w runSpec, out string) error {
 	events, prefix := b.events(w.query)
 	check, sent := nexmark.NewCheck(w.query, events), 0
-	return patiently(ctx, func() error {
+	return retryWhileMissing(ctx, func() error {
 		check.Again()
 		if err := b.readAll(ctx, out, func(r *kgo.Record) error { return check.Record(r.Key, r.Value) }); err != nil {
 			return err
@@ -173,10 +174,11 @@ func (b *bench) verifyQuery(ctx context.Context, w work, out string) error {
 	})
 }
 
-// verifyEvery is how long a system gets to answer to closing bids: Kafka Streams looks for windows to close once a second.
+// verifyEvery is the wait after sending window-closing records. Kafka Streams checks for closed windows once per
+// second.
 const verifyEvery = time.Second
 
-// sendClosing puts all of bs into each partition, of the offers too.
+// sendClosing produces bs to every partition of the bids and offers topics.
 func (b *bench) sendClosing(ctx context.Context, prefix string, bs []nexmark.Bid) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// A child is a process that is measured.
+// A child is a process under measurement. log and err may be read only after exited is closed.
 type child struct {
 	cmd    *exec.Cmd
 	log    bytes.Buffer
@@ -22,7 +22,7 @@ type child struct {
 }
 
 // start starts the process of a run.
-func (b *bench) start(w work, args childArgs) (*child, error) {
+func (b *bench) start(w runSpec, args childArgs) (*child, error) {
 	c := &child{exited: make(chan struct{})}
 	if w.system == "kstreams" {
 		c.cmd = kstreamsCommand(b.jvm, w, args)
@@ -50,7 +50,7 @@ func (b *bench) start(w work, args childArgs) (*child, error) {
 }
 
 // startAll starts the instances of a run, each with a state directory of its own.
-func (b *bench) startAll(w work, args childArgs) (cs []*child, err error) {
+func (b *bench) startAll(w runSpec, args childArgs) (cs []*child, err error) {
 	if w.instances <= 1 {
 		c, err := b.start(w, args)
 		return []*child{c}, err
@@ -83,18 +83,18 @@ func (c *child) ended() bool {
 	}
 }
 
-// stop ends the process, and says if it did not end well.
+// stop terminates the process and returns an error if it does not exit cleanly.
 func (c *child) stop() error {
-	_ = c.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+	_ = c.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
 	select {
 	case <-c.exited:
 	case <-time.After(time.Minute):
 		_ = c.cmd.Process.Kill()
 		<-c.exited
-		return fmt.Errorf("the process did not stop; it said:\n%s", c.tail())
+		return fmt.Errorf("the process did not stop after SIGTERM; its output:\n%s", c.tail())
 	}
 	if c.err != nil && !wasTerminated(c.cmd.ProcessState) {
-		return fmt.Errorf("the process ended with %w; it said:\n%s", c.err, c.tail())
+		return fmt.Errorf("the process failed: %w; its output:\n%s", c.err, c.tail())
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (c *child) tail() []byte {
 	return text[max(0, len(text)-most):]
 }
 
-// wasTerminated reports whether a process ended as a JVM ends that was told to.
+// wasTerminated reports whether the exit code is the one that a JVM returns after SIGTERM.
 func wasTerminated(s *os.ProcessState) bool {
 	const terminated = 128 + int(syscall.SIGTERM)
 	return s.ExitCode() == terminated

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// runRaw is what franz-go alone can do: read, or copy from topic to topic in transactions. It is the limit of any engine
-// that is built on it.
+// runRaw runs a plain franz-go baseline: consume only, or a transactional topic-to-topic copy. It is the upper bound
+// for any engine built on franz-go.
 func runRaw(w childArgs) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -33,7 +33,7 @@ func runRaw(w childArgs) error {
 		if err != nil {
 			return err
 		}
-		go func() { _ = http.Serve(l, promhttp.Handler()) }() // as long as the process lives
+		go func() { _ = http.Serve(l, promhttp.Handler()) }() // runs until the process exits
 	}
 	if w.Workload == "raw-consume" {
 		return consume(ctx, append(opts, more...))
@@ -45,7 +45,7 @@ func runRaw(w childArgs) error {
 	return transact(ctx, w, append(opts, more...))
 }
 
-// consume reads, and commits at each interval.
+// consume discards records and commits offsets once per interval.
 func consume(ctx context.Context, opts []kgo.Opt) error {
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
@@ -70,7 +70,7 @@ func consume(ctx context.Context, opts []kgo.Opt) error {
 	return nil
 }
 
-// transact copies, one transaction per interval.
+// transact copies records, with one transaction per commit interval.
 func transact(ctx context.Context, w childArgs, opts []kgo.Opt) error {
 	s, err := kgo.NewGroupTransactSession(opts...)
 	if err != nil {
@@ -104,7 +104,7 @@ func transact(ctx context.Context, w childArgs, opts []kgo.Opt) error {
 	return nil
 }
 
-// fetchError is the first error of a poll that was not its deadline.
+// fetchError returns the first poll error that is not caused by a deadline or cancellation.
 func fetchError(ctx context.Context, fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		if !errors.Is(e.Err, context.DeadlineExceeded) && ctx.Err() == nil {

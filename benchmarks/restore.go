@@ -11,15 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// restoreRows is how many rows are restored unless -n says otherwise.
+// restoreRows is the default of -n for the restore benchmark.
 const restoreRows = 10_000_000
 
-// again is what the records hold that are sent to see whether rows were restored.
-const again = "again"
+// probeValue is the value of the records that check whether rows were restored.
+const probeValue = "again"
 
-// A restored is what one run gave. The process is measured from its start, so that what a JVM or a client takes to begin
-// is in it, to the commit of records that could only be processed when all rows were there.
-type restored struct {
+// A restoreResult is the outcome of one restore run. It covers the time from process start, including JVM and client
+// startup, to the commit of records that require the complete state.
+type restoreResult struct {
 	Sys         string  `json:"sys"`
 	Rows        int     `json:"rows"`
 	WallS       float64 `json:"wall_s"`
@@ -29,33 +29,33 @@ type restored struct {
 	RSSMB       int64   `json:"rss_mb"`
 }
 
-func (r restored) kind() kind {
+func (r restoreResult) kind() kind {
 	return kind{"restore", fmt.Sprintf("%gM rows", float64(r.Rows)/1e6), r.Sys}
 }
-func (r restored) ok() bool { return true }
+func (r restoreResult) ok() bool { return true }
 
-// restores lets each system restore the changelog of as many rows as the input has records, every key once.
+// restores measures each system restoring a changelog with one row per input record.
 func (b *bench) restores(ctx context.Context) error {
-	all, err := b.inTurn(ctx, "restore", b.restore)
-	thousand := func(title string, of func(restored) float64) figure[restored] {
-		return figure[restored]{
-			title: title, format: "%.0fk", of: func(r restored) float64 { return of(r) / 1e3 }, spread: true, rivals: []rival{streams},
+	all, err := b.forEachSystem(ctx, "restore", b.restore)
+	thousand := func(title string, of func(restoreResult) float64) column[restoreResult] {
+		return column[restoreResult]{
+			title: title, format: "%.0fk", of: func(r restoreResult) float64 { return of(r) / 1e3 }, spread: true, baselines: []baseline{kstreamsBaseline},
 		}
 	}
-	tabulate(os.Stderr, [3]string{"workload", "changelog", "system"}, all, []figure[restored]{
-		thousand("rows/CPU-s", func(r restored) float64 { return r.RowsPerCPUS }),
-		thousand("rows/s", func(r restored) float64 { return r.RowsS }),
-		{title: "peak MiB", format: "%.0f", of: func(r restored) float64 { return float64(r.RSSMB) }},
+	tabulate(os.Stderr, [3]string{"workload", "changelog", "system"}, all, []column[restoreResult]{
+		thousand("rows/CPU-s", func(r restoreResult) float64 { return r.RowsPerCPUS }),
+		thousand("rows/s", func(r restoreResult) float64 { return r.RowsS }),
+		{title: "peak MiB", format: "%.0f", of: func(r restoreResult) float64 { return float64(r.RSSMB) }},
 	})
 	return err
 }
 
-// restore does one run: an app fills its store, loses its disk, and comes back.
-func (b *bench) restore(ctx context.Context, system string) (r restored, err error) {
+// restore performs one run: it fills a store, deletes the state directory and restarts the application.
+func (b *bench) restore(ctx context.Context, system string) (r restoreResult, err error) {
 	args := b.args("r", "")
 	args.In = args.ID + "-in"
 	rows := dataset{Topic: args.In, N: b.records, Keys: b.records, Base: b.hot.Base, Parts: partitions, Once: true}
-	w := work{system: system, workload: "r", data: rows}
+	w := runSpec{system: system, workload: "r", data: rows}
 	defer func() { err = errors.Join(err, b.clean(args)) }()
 	if err := rows.load(ctx, b.addr); err != nil {
 		return r, err
@@ -69,7 +69,7 @@ func (b *bench) restore(ctx context.Context, system string) (r restored, err err
 	if err := os.RemoveAll(args.Dir); err != nil {
 		return r, err
 	}
-	sampled, err := b.ask(ctx, rows)
+	sampled, err := b.sendProbes(ctx, rows)
 	if err != nil {
 		return r, err
 	}
@@ -78,15 +78,16 @@ func (b *bench) restore(ctx context.Context, system string) (r restored, err err
 	if err != nil {
 		return r, err
 	}
-	r = restored{
+	r = restoreResult{
 		Sys: system, Rows: rows.N, WallS: m.wall.Seconds(), CPUS: m.cpu.Seconds(), RSSMB: m.peakMiB,
 		RowsS: float64(rows.N) / m.wall.Seconds(), RowsPerCPUS: float64(rows.N) / m.cpu.Seconds(),
 	}
 	return r, b.verifyRestored(ctx, rows, sampled, args.Out)
 }
 
-// runTo runs a child until its group has committed so many records, and says what it took from its start.
-func (b *bench) runTo(ctx context.Context, w work, args childArgs, records int64) (m measured, err error) {
+// runTo runs a child until its group has committed the given number of records, and returns the cost since process
+// start.
+func (b *bench) runTo(ctx context.Context, w runSpec, args childArgs, records int64) (m measurement, err error) {
 	began := time.Now()
 	c, err := b.start(w, args)
 	if err != nil {
@@ -94,16 +95,17 @@ func (b *bench) runTo(ctx context.Context, w work, args childArgs, records int64
 	}
 	defer func() { err = errors.Join(err, c.stop()) }()
 	meter := &meter{adm: b.adm, procs: []*child{c}, group: args.ID, inputs: []string{args.In}, total: records}
-	end, err := meter.until(ctx)
+	end, err := meter.waitFinished(ctx)
 	if err != nil {
 		return m, err
 	}
 	peak, err := peakMiB(c.cmd.Process.Pid)
-	return measured{records: end.records, wall: end.at.Sub(began), cpu: end.cpu, peakMiB: peak}, err
+	return measurement{records: end.records, wall: end.at.Sub(began), cpu: end.cpu, peakMiB: peak}, err
 }
 
-// revive kills a process that is at work, starts another on what it has left, and says how long that took to commit more.
-func (b *bench) revive(ctx context.Context, w work, args childArgs, m *meter) (c *child, back time.Duration, err error) {
+// killAndRestart kills a running process, restarts it on the same state directory, and returns the time until its first
+// commit.
+func (b *bench) killAndRestart(ctx context.Context, w runSpec, args childArgs, m *meter) (c *child, recovery time.Duration, err error) {
 	c = m.procs[0]
 	if err := c.cmd.Process.Kill(); err != nil {
 		return c, 0, err
@@ -124,9 +126,9 @@ func (b *bench) revive(ctx context.Context, w work, args childArgs, m *meter) (c
 	return c, r.at.Sub(began), err
 }
 
-// ask sends another record to some of the keys, and returns those.
-func (b *bench) ask(ctx context.Context, rows dataset) (sampled map[int]bool, err error) {
-	cl, err := loader(b.addr)
+// sendProbes sends one more record for a random sample of keys and returns the sample.
+func (b *bench) sendProbes(ctx context.Context, rows dataset) (sampled map[int]bool, err error) {
+	cl, err := newProducer(b.addr)
 	if err != nil {
 		return nil, err
 	}
@@ -141,18 +143,18 @@ func (b *bench) ask(ctx context.Context, rows dataset) (sampled map[int]bool, er
 		}
 		sampled[key] = true
 		rs = append(rs, &kgo.Record{
-			Topic: rows.Topic, Key: keyOf(key), Value: []byte(again), Timestamp: time.UnixMilli(rows.Base), Headers: headers(),
+			Topic: rows.Topic, Key: keyOf(key), Value: []byte(probeValue), Timestamp: time.UnixMilli(rows.Base), Headers: headers(),
 		})
 	}
 	return sampled, cl.ProduceSync(ctx, rs...).FirstErr()
 }
 
-// verifyRestored checks that the rows of the sampled keys were what they had been.
+// verifyRestored checks that the sampled keys were restored with their original values.
 func (b *bench) verifyRestored(ctx context.Context, rows dataset, sampled map[int]bool, out string) error {
 	want := map[string]string{}
 	_ = rows.each(func(rec datum, rest *rand.PCG) error {
 		if sampled[rec.Key] {
-			want[string(keyOf(rec.Key))] = string(appendValue(nil, rec, rest)) + again
+			want[string(keyOf(rec.Key))] = string(appendValue(nil, rec, rest)) + probeValue
 		}
 		return nil
 	})

@@ -18,31 +18,31 @@ import (
 	"github.com/weirstream/weir/internal/test/java"
 )
 
-// A work is one thing to measure.
-type work struct {
+// A runSpec is a combination of system, workload and input to measure.
+type runSpec struct {
 	system   string // weir, kstreams or franz-go
 	workload string
 	data     dataset
-	tune     func(*childArgs) // what a curve varies; may be nil
-	other    dataset          // what a join reads besides; without a topic if there is none
+	tune     func(*childArgs) // sets the parameter that a curve varies; may be nil
+	other    dataset          // second input of a join; zero otherwise
 
-	instances int           // processes; 0 is one
-	rest      int           // records at the end that are not measured: Weir is killed, and started again, at the first of them
-	query     nexmark.Query // of Nexmark, without a name if it is none
+	instances   int           // number of processes; 0 means 1
+	tailRecords int           // unmeasured final records; Weir is killed and restarted when it reaches them
+	query       nexmark.Query // zero unless this is a Nexmark run
 }
 
-func (w work) String() string { return fmt.Sprintf("%s %s %s", w.system, w.workload, w.data.Topic) }
+func (w runSpec) String() string { return fmt.Sprintf("%s %s %s", w.system, w.workload, w.data.Topic) }
 
-// total is how many records are counted: those of a table that is joined with are only read before.
-func (w work) total() int64 {
+// total returns the number of records that count toward throughput. It excludes the table side of a stream-table join.
+func (w runSpec) total() int64 {
 	if w.workload == "d" {
 		return int64(w.data.N)
 	}
 	return int64(w.data.N + w.other.N)
 }
 
-// inputs are the topics whose records are counted.
-func (w work) inputs() (topics []string) {
+// inputs returns the topics whose records count toward throughput.
+func (w runSpec) inputs() (topics []string) {
 	switch {
 	case w.query.Name != "":
 		for _, in := range w.query.Inputs {
@@ -55,7 +55,7 @@ func (w work) inputs() (topics []string) {
 	return []string{w.data.Topic}
 }
 
-// A bench is what all runs share.
+// A bench holds the broker connection, datasets and results shared by all runs.
 type bench struct {
 	settings
 	addr    string
@@ -63,21 +63,21 @@ type bench struct {
 	client  *kgo.Client
 	adm     *kadm.Client
 	hot     dataset // 10 thousand keys
-	wide    dataset // a million
-	left    dataset // a quarter of the records, of 100 thousand keys, to be joined with
-	right   dataset // as many
+	wide    dataset // 1 million keys
+	left    dataset // left side of the stream-stream join: n/4 records, 100,000 keys
+	right   dataset // right side, of the same size
 	auction nexmark.Events
 	many    nexmark.Events  // without bids
-	counts  map[string]int  // of the events' topics: how many there are
-	closed  map[string]bool // the topics of a prefix hold bids that closed windows
-	table   dataset         // a record for each of 10 thousand keys, older than those of hot
+	counts  map[string]int  // record count by Nexmark topic
+	closed  map[string]bool // Nexmark topic prefixes that contain window-closing bids
+	table   dataset         // one record per key of hot, with earlier timestamps
 	jvm     *java.Program
-	closers map[string]int // by topic: how often windows were closed by records behind the data
+	closers map[string]int // rounds of window-closing records appended, by topic
 	runs    int
 	results []result
 }
 
-// newBench builds what is to be built and loads what is to be read.
+// newBench builds the Kafka Streams program if needed and loads the input topics.
 func newBench(ctx context.Context, addr string, s settings) (b *bench, err error) {
 	now := time.Now().UnixMilli()
 	base := now - int64(s.records)*1000/eventRate
@@ -129,8 +129,8 @@ func (b *bench) wants(system string) bool {
 	return slices.Contains(strings.Split(b.systems, ","), system)
 }
 
-// plan lists what one repetition does, the systems in turn.
-func (b *bench) plan() (ws []work) {
+// plan lists the runs of one repetition, alternating between systems.
+func (b *bench) plan() (ws []runSpec) {
 	if b.nexmark {
 		return b.queries()
 	}
@@ -138,7 +138,7 @@ func (b *bench) plan() (ws []work) {
 	add := func(workload string, d dataset, systems ...string) {
 		for _, s := range systems {
 			if b.wants(s) && (slices.Contains(only, workload) || slices.Contains(only, workload[:1])) {
-				w := work{system: s, workload: workload, data: d}
+				w := runSpec{system: s, workload: workload, data: d}
 				switch workload {
 				case "d":
 					w.other = b.table
@@ -151,7 +151,7 @@ func (b *bench) plan() (ws []work) {
 	}
 	add("a", b.hot, "weir", "kstreams")
 	if slices.Contains(only, "a") && b.wants("franz-go") {
-		ws = append(ws, work{system: "franz-go", workload: "raw-tx", data: b.hot}, work{system: "franz-go", workload: "raw-consume", data: b.hot})
+		ws = append(ws, runSpec{system: "franz-go", workload: "raw-tx", data: b.hot}, runSpec{system: "franz-go", workload: "raw-consume", data: b.hot})
 	}
 	add("b", b.hot, "weir", "kstreams")
 	add("b", b.wide, "weir", "kstreams")
@@ -174,14 +174,14 @@ func (b *bench) close() {
 // onClose is workload b with one result for each key and window, when the window closes.
 const onClose = "b-close"
 
-// closable is the same data in a topic of its own: records will be added that let windows close.
+// closable returns d with a separate topic, to which window-closing records can be appended.
 func closable(d dataset) dataset {
 	d.Topic += "-close"
 	return d
 }
 
-// run does one run. What went wrong is told on standard error, and in the result.
-func (b *bench) run(ctx context.Context, w work) result {
+// run performs one run. Failures are printed to standard error and recorded in the result.
+func (b *bench) run(ctx context.Context, w runSpec) result {
 	args := b.args(w.workload, w.data.Topic)
 	args.In2, args.Profile = w.other.Topic, b.profileOf(w)
 	if w.tune != nil {
@@ -189,7 +189,7 @@ func (b *bench) run(ctx context.Context, w work) result {
 	}
 	r := result{
 		Sys: w.system, WL: w.workload, In: w.data.Topic, PG: "eos", Threads: args.Workers * max(w.instances, 1),
-		CommitMs: args.Commit.Milliseconds(), N: int(w.total()) - w.rest,
+		CommitMs: args.Commit.Milliseconds(), N: int(w.total()) - w.tailRecords,
 	}
 	if w.workload == "raw-consume" {
 		r.PG = "none"
@@ -203,18 +203,18 @@ func (b *bench) run(ctx context.Context, w work) result {
 	return r
 }
 
-// args are those of the next run's child.
+// args returns the child arguments for a new run, with a unique ID.
 func (b *bench) args(workload, in string) childArgs {
 	b.runs++
 	id := fmt.Sprintf("bench-%d", b.runs)
 	return childArgs{
 		Workload: workload, Brokers: b.addr, In: in, ID: id, Out: id + "-out", Dir: filepath.Join(b.dir, "state"),
-		Commit: commitInterval, Overlap: 1, Stores: 1, Workers: 1, Memory: b.memory << 20, Client: b.knobs,
+		Commit: commitInterval, Overlap: 1, Stores: 1, Workers: 1, Memory: b.memory << 20, Client: b.tuning,
 	}
 }
 
-// inTurn lets each system do something as often as was asked for, and prints what that gave.
-func (b *bench) inTurn[T any](
+// forEachSystem calls do for each selected system and repetition, and prints each result as JSON.
+func (b *bench) forEachSystem[T any](
 	ctx context.Context, what string, do func(ctx context.Context, system string) (T, error),
 ) (all []T, err error) {
 	for range b.reps {
@@ -222,33 +222,33 @@ func (b *bench) inTurn[T any](
 			if !b.wants(system) {
 				continue
 			}
-			gave, err := do(ctx, system)
+			res, err := do(ctx, system)
 			if err != nil {
 				return all, fmt.Errorf("%s of %s: %w", what, system, err)
 			}
-			if err := json.NewEncoder(os.Stdout).Encode(gave); err != nil {
+			if err := json.NewEncoder(os.Stdout).Encode(res); err != nil {
 				return all, err
 			}
-			all = append(all, gave)
+			all = append(all, res)
 		}
 	}
 	return all, nil
 }
 
-func (b *bench) profileOf(w work) string {
+func (b *bench) profileOf(w runSpec) string {
 	if b.profile == "" || w.system != "weir" {
 		return ""
 	}
 	return filepath.Join(b.profile, fmt.Sprintf("%s-%s-%d.pprof", w.workload, w.data.Topic, b.runs))
 }
 
-// attempt runs a child, measures it, checks what it wrote, and removes its traces.
-func (b *bench) attempt(ctx context.Context, w work, args childArgs) (m measured, err error) {
+// attempt starts the child processes, measures them, verifies their output and cleans up.
+func (b *bench) attempt(ctx context.Context, w runSpec, args childArgs) (m measurement, err error) {
 	if err := createTopic(ctx, b.adm, args.Out, w.data.Parts); err != nil {
 		return m, err
 	}
 	defer func() { err = errors.Join(err, b.clean(args)) }()
-	if err := b.reopen(ctx, w); err != nil {
+	if err := b.reloadIfClosed(ctx, w); err != nil {
 		return m, err
 	}
 	if w.system != "kstreams" && w.instances <= 1 {
@@ -266,30 +266,30 @@ func (b *bench) attempt(ctx context.Context, w work, args childArgs) (m measured
 	if m, err = meter.measure(ctx); err != nil {
 		return m, err
 	}
-	if w.rest > 0 {
+	if w.tailRecords > 0 {
 		meter.total = w.total()
-		if w.system == "weir" && args.Profile == "" { // one that is killed leaves no profile
-			if cs[0], m.back, err = b.revive(ctx, w, args, meter); err != nil {
+		if w.system == "weir" && args.Profile == "" { // a killed process writes no profile
+			if cs[0], m.recovery, err = b.killAndRestart(ctx, w, args, meter); err != nil {
 				return m, err
 			}
 		}
-		if _, err = meter.until(ctx); err != nil {
+		if _, err = meter.waitFinished(ctx); err != nil {
 			return m, err
 		}
 	}
 	return m, b.verify(ctx, w, args)
 }
 
-// meter is what watches the processes of a run.
-func (b *bench) meter(w work, id string, cs []*child) *meter {
-	m := &meter{adm: b.adm, procs: cs, group: id, inputs: w.inputs(), total: w.total() - int64(w.rest)}
+// meter returns a meter for the processes of a run.
+func (b *bench) meter(w runSpec, id string, cs []*child) *meter {
+	m := &meter{adm: b.adm, procs: cs, group: id, inputs: w.inputs(), total: w.total() - int64(w.tailRecords)}
 	m.total += int64(b.closers[w.data.Topic]) * int64(w.data.Parts)
 	if m.warmup = m.total / 2; w.data.Once {
-		m.warmup = max(m.warmup, int64(w.data.Keys)) // then each key is known
+		m.warmup = max(m.warmup, int64(w.data.Keys)) // insert every key before measuring
 	}
 	if w.workload == "c" {
-		m.along = id + "-by-user-repartition"
-		m.drain = []string{m.along}
+		m.progressTopic = id + "-by-user-repartition"
+		m.drain = []string{m.progressTopic}
 	}
 	for _, name := range w.query.Through {
 		m.drain = append(m.drain, id+"-"+name+"-repartition")
@@ -297,7 +297,7 @@ func (b *bench) meter(w work, id string, cs []*child) *meter {
 	return m
 }
 
-// clean deletes the topics, the group and the state of a run: the next one must not share its disk with them.
+// clean deletes a run's topics, consumer group and state, so that they do not affect the next run.
 func (b *bench) clean(args childArgs) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -314,6 +314,6 @@ func (b *bench) clean(args childArgs) error {
 	if _, err := b.adm.DeleteTopics(ctx, mine...); err != nil {
 		return err
 	}
-	_, _ = b.adm.DeleteGroups(ctx, args.ID) // it may have members yet
+	_, _ = b.adm.DeleteGroups(ctx, args.ID) // fails if the group still has members
 	return os.RemoveAll(args.Dir)
 }

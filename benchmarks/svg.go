@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// The picture's measures, in pixels.
+// Chart dimensions in pixels.
 const (
-	pictureWidth, pictureHeight = 640, 360
-	marginLeft, marginRight     = 64, 24
-	marginTop, marginBottom     = 40, 52
+	chartWidth, chartHeight = 640, 360
+	marginLeft, marginRight = 64, 24
+	marginTop, marginBottom = 40, 52
 )
 
-// draw is a picture of points: a logarithmic scale to the right, a linear one from zero upwards.
+// draw returns an SVG line chart with a logarithmic x axis and a linear y axis that starts at zero.
 func draw(title, label string, xs, ys []float64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n",
-		pictureWidth, pictureHeight)
+		chartWidth, chartHeight)
 	fmt.Fprintf(&b, `<rect width="100%%" height="100%%" fill="white"/><text x="%d" y="22" font-size="14">%s</text>`+"\n", marginLeft, title)
 	if len(xs) > 0 {
 		plot(&b, label, xs, ys)
@@ -27,7 +27,7 @@ func draw(title, label string, xs, ys []float64) string {
 }
 
 func plot(b *strings.Builder, label string, xs, ys []float64) {
-	const wide, high, floor = pictureWidth - marginLeft - marginRight, pictureHeight - marginTop - marginBottom, pictureHeight - marginBottom
+	const wide, high, floor = chartWidth - marginLeft - marginRight, chartHeight - marginTop - marginBottom, chartHeight - marginBottom
 	top, first := 1.0, math.Log(xs[0])
 	for _, y := range ys {
 		top = max(top, y)
@@ -44,22 +44,22 @@ func plot(b *strings.Builder, label string, xs, ys []float64) {
 	for y := 0.0; y <= top*1.001; y += step {
 		py := floor - high*y/top
 		fmt.Fprintf(b, `<path d="M%d %.1fH%d" stroke="#ddd"/><text x="%d" y="%.1f" text-anchor="end">%g</text>`+"\n",
-			marginLeft, py, pictureWidth-marginRight, marginLeft-8, py+4, y)
+			marginLeft, py, chartWidth-marginRight, marginLeft-8, py+4, y)
 	}
 	path := ""
 	for i := range xs {
 		x, y := at(i)
 		path += fmt.Sprintf("%c%.1f %.1f", "ML"[min(i, 1)], x, y)
 		fmt.Fprintf(b, `<circle cx="%.1f" cy="%.1f" r="3.5" fill="#0a6"/><text x="%.1f" y="%d" text-anchor="middle">%s</text>`+"\n",
-			x, y, x, floor+18, short(xs[i]))
+			x, y, x, floor+18, abbreviate(xs[i]))
 		fmt.Fprintf(b, `<text x="%.1f" y="%.1f" text-anchor="middle" fill="#555">%.0f</text>`+"\n", x, y-9, ys[i])
 	}
 	fmt.Fprintf(b, `<path d="%s" fill="none" stroke="#0a6" stroke-width="2"/><text x="%d" y="%d" text-anchor="middle">%s</text>`+"\n",
 		path, marginLeft+wide/2, floor+40, label)
 }
 
-// short is a number with as many zeros as a reader can count.
-func short(x float64) string {
+// abbreviate formats x with a k or M suffix.
+func abbreviate(x float64) string {
 	switch {
 	case x >= 1e6:
 		return fmt.Sprintf("%gM", x/1e6)

@@ -33,14 +33,14 @@ func TestProbe(t *testing.T) {
 	began := time.Now()
 	p := &probe{
 		sent: map[string][]time.Time{"k": {began, began, began.Add(time.Second)}}, seen: map[string]int{},
-		from: began.Add(time.Millisecond), expected: 1,
+		from: began.Add(time.Millisecond), pending: 1,
 	}
 	p.arrived(&kgo.Record{Key: []byte("k"), Value: count(2)}, began.Add(2*time.Second))
-	require.Empty(t, p.took, "those were sent before the measure began")
+	require.Empty(t, p.latencies, "warm-up inputs are not measured")
 	p.arrived(&kgo.Record{Key: []byte("k"), Value: count(3)}, began.Add(3*time.Second))
 	p.arrived(&kgo.Record{Key: []byte("k"), Value: count(3)}, began.Add(4*time.Second))
-	require.Equal(t, []time.Duration{2 * time.Second}, p.took)
-	require.Zero(t, p.expected)
+	require.Equal(t, []time.Duration{2 * time.Second}, p.latencies)
+	require.Zero(t, p.pending)
 }
 
 func count(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }

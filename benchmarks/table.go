@@ -9,29 +9,29 @@ import (
 	"text/tabwriter"
 )
 
-// A kind is what the runs have in common that a line of a table sums up.
+// A kind identifies the runs that one line of the table summarizes.
 type kind struct{ workload, input, system string }
 
-// An outcome is what one run gave.
+// An outcome is the result of one run.
 type outcome interface {
 	kind() kind
-	ok() bool // it may be counted
+	ok() bool // whether the run succeeded
 }
 
-// A figure of runs: a column of their table, and one behind it for each rival.
-type figure[T outcome] struct {
-	title  string
-	format string // of a number
-	of     func(T) float64
-	spread bool // the least and the greatest are shown too
-	rivals []rival
+// A column is one metric in the table. It is followed by a ratio column for each baseline.
+type column[T outcome] struct {
+	title     string
+	format    string // fmt format of a value
+	of        func(T) float64
+	spread    bool // also show the minimum and maximum
+	baselines []baseline
 }
 
-// A rival is whose median a figure is divided by. What it leaves empty is the line's own; another workload may have
-// another input.
-type rival struct{ title, workload, system string }
+// A baseline selects the line whose median is the denominator of a ratio. An empty workload means the same workload and
+// input; otherwise any input matches.
+type baseline struct{ title, workload, system string }
 
-// A spread is the median of what several runs gave, the least and the greatest.
+// A spread is the median, minimum and maximum of a metric.
 type spread struct{ mid, low, high float64 }
 
 // A line of a table is all runs of one kind.
@@ -52,7 +52,7 @@ func lines[T outcome](runs []T) (ls []*line[T]) {
 	return ls
 }
 
-// spread is that of a figure of the runs that succeeded; zero if none did.
+// spread summarizes a metric over the successful runs. It returns zero if there are none.
 func (l *line[T]) spread(of func(T) float64) spread {
 	var vs []float64
 	for _, r := range l.runs {
@@ -67,8 +67,8 @@ func (l *line[T]) spread(of func(T) float64) spread {
 	return spread{(vs[len(vs)/2] + vs[(len(vs)-1)/2]) / 2, vs[0], vs[len(vs)-1]}
 }
 
-// ratio is how many times a rival's median the line's is; empty if the rival was not measured.
-func (l *line[T]) ratio(ls []*line[T], of func(T) float64, r rival) string {
+// ratio returns the line's median divided by the baseline's, or "" if the baseline was not measured.
+func (l *line[T]) ratio(ls []*line[T], of func(T) float64, r baseline) string {
 	for _, o := range ls {
 		if o.system != r.system || o.workload != cmp.Or(r.workload, l.workload) || r.workload == "" && o.input != l.input {
 			continue
@@ -80,7 +80,7 @@ func (l *line[T]) ratio(ls []*line[T], of func(T) float64, r rival) string {
 	return ""
 }
 
-// succeeded says how many runs did.
+// succeeded formats the number of runs, including any failures.
 func (l *line[T]) succeeded() string {
 	failed := 0
 	for _, r := range l.runs {
@@ -94,14 +94,14 @@ func (l *line[T]) succeeded() string {
 	return fmt.Sprint(len(l.runs))
 }
 
-// tabulate writes what the runs amount to, a line for each kind. The first three titles are those of a kind.
-func tabulate[T outcome](w io.Writer, titles [3]string, runs []T, figures []figure[T]) {
+// tabulate writes a summary table with one line per kind. titles are the headings of the three kind columns.
+func tabulate[T outcome](w io.Writer, titles [3]string, runs []T, figures []column[T]) {
 	ls := lines(runs)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := append(titles[:], "runs")
 	for _, f := range figures {
 		row = append(row, f.title)
-		for _, r := range f.rivals {
+		for _, r := range f.baselines {
 			row = append(row, r.title)
 		}
 	}
@@ -117,7 +117,7 @@ func tabulate[T outcome](w io.Writer, titles [3]string, runs []T, figures []figu
 				text += fmt.Sprintf(" ("+f.format+"–"+f.format+")", s.low, s.high)
 			}
 			row = append(row, text)
-			for _, r := range f.rivals {
+			for _, r := range f.baselines {
 				row = append(row, l.ratio(ls, f.of, r))
 			}
 		}

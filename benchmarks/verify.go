@@ -16,25 +16,26 @@ import (
 	"github.com/weirstream/weir/benchmarks/nexmark"
 )
 
-// verifyTimeout is how long results may be behind the commit of the input: only those of workload c may be at all.
+// verifyTimeout is how long verification waits for outputs that arrive after the input is committed.
 const verifyTimeout = 30 * time.Second
 
-// errMissing is wrapped by what time may mend.
+// errMissing indicates that expected outputs have not arrived yet.
 var errMissing = nexmark.ErrMissing
 
 // verify checks everything that a run wrote against the input.
-func (b *bench) verify(ctx context.Context, w work, args childArgs) error {
+func (b *bench) verify(ctx context.Context, w runSpec, args childArgs) error {
 	switch {
 	case w.query.Name != "":
 		return b.verifyQuery(ctx, w, args.Out)
 	case w.workload == onClose:
 		return b.verifyFinals(ctx, w, args)
 	}
-	return patiently(ctx, func() error { return b.verifyOnce(ctx, w, args.Out) }, func() error { return nil })
+	return retryWhileMissing(ctx, func() error { return b.verifyOnce(ctx, w, args.Out) }, func() error { return nil })
 }
 
-// patiently checks until nothing is missing, or for too long; in between it lets something be done about it.
-func patiently(ctx context.Context, check, meanwhile func() error) error {
+// retryWhileMissing repeats check while it returns errMissing, for up to verifyTimeout. It calls meanwhile between
+// attempts.
+func retryWhileMissing(ctx context.Context, check, meanwhile func() error) error {
 	deadline := time.Now().Add(verifyTimeout)
 	for {
 		err := check()
@@ -47,7 +48,7 @@ func patiently(ctx context.Context, check, meanwhile func() error) error {
 	}
 }
 
-func (b *bench) verifyOnce(ctx context.Context, w work, out string) error {
+func (b *bench) verifyOnce(ctx context.Context, w runSpec, out string) error {
 	switch w.workload {
 	case "a", "raw-tx":
 		return b.verifyEach(ctx, w.data, out, func(v []byte, _ datum) []byte { v[len(v)-1] ^= 1; return v })
@@ -65,7 +66,7 @@ func (b *bench) verifyOnce(ctx context.Context, w work, out string) error {
 	return nil
 }
 
-// verifyEach checks that every record of the input is there once, changed as it should be.
+// verifyEach checks that every input record appears exactly once in the output, transformed by changed.
 func (b *bench) verifyEach(ctx context.Context, d dataset, out string, changed func([]byte, datum) []byte) error {
 	seed := maphash.MakeSeed()
 	want := make([]uint64, 0, d.N) // hashes by sequence number; zero once found
@@ -79,18 +80,18 @@ func (b *bench) verifyEach(ctx context.Context, d dataset, out string, changed f
 	found := 0
 	err := b.readAll(ctx, out, func(r *kgo.Record) error {
 		if len(r.Value) < valueBytes {
-			return fmt.Errorf("offset %d: a value of %d bytes", r.Offset, len(r.Value))
+			return fmt.Errorf("offset %d: value is too short (%d bytes)", r.Offset, len(r.Value))
 		}
 		seq, err := strconv.Atoi(string(r.Value[9:19]))
 		if err != nil || seq >= d.N {
-			return fmt.Errorf("offset %d: the value %q is none of the input", r.Offset, r.Value)
+			return fmt.Errorf("offset %d: value %q matches no input record", r.Offset, r.Value)
 		}
 		if !reflect.DeepEqual(r.Headers, headers()) {
-			return fmt.Errorf("offset %d: record %d has the headers %v", r.Offset, seq, r.Headers)
+			return fmt.Errorf("offset %d: record %d has unexpected headers %v", r.Offset, seq, r.Headers)
 		}
 		buf = append(append(buf[:0], r.Key...), r.Value...)
 		if hash := maphash.Bytes(seed, buf) | 1; want[seq] != hash {
-			return fmt.Errorf("offset %d: record %d is there twice, or is not what it should be: %q %q", r.Offset, seq, r.Key, r.Value)
+			return fmt.Errorf("offset %d: record %d is duplicated or incorrect: %q %q", r.Offset, seq, r.Key, r.Value)
 		}
 		want[seq] = 0
 		found++

@@ -12,21 +12,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A grouping says which counts a record of the input goes into, and which one an output's key is of. Counts are numbered
-// from zero.
+// A grouping maps input records and output keys to counters, which are numbered from zero.
 type grouping interface {
 	counts() int
-	of(datum) (from, to int) // to is not among them
+	of(datum) (from, to int) // half-open range of counters that the record increments
 	ofKey([]byte) (int, error)
 }
 
-// windowed groups by key and window. A window begins every so many ms; the window size is a multiple of that.
+// windowed groups by key and window. A window starts every advance ms, and the window size is a multiple of advance.
 type windowed struct {
 	dataset
 	advance int64
 }
 
-// first is where windows are numbered from: late records fall into some that begin before the base.
+// first returns the start of window 0. It precedes Base because out-of-order records can fall into earlier windows.
 func (g windowed) first() int64 { return g.Base - 2*windowMs }
 
 func (g windowed) windows() int {
@@ -40,7 +39,7 @@ func (g windowed) of(rec datum) (from, to int) {
 	return last + 1 - int(windowMs/g.advance), last + 1
 }
 
-// number is that of the last window of a key which holds a time.
+// number returns the counter of the key's last window that contains ms.
 func (g windowed) number(key int, ms int64) int {
 	return key*g.windows() + int((ms-g.first())/g.advance)
 }
@@ -48,14 +47,14 @@ func (g windowed) number(key int, ms int64) int {
 func (g windowed) ofKey(b []byte) (int, error) {
 	const keyBytes = 12 // key-%08d
 	if len(b) != keyBytes+8 {
-		return 0, fmt.Errorf("the key %q is no windowed key", b)
+		return 0, fmt.Errorf("output key %q is not a windowed key", b)
 	}
 	key, err := strconv.Atoi(string(b[4:keyBytes]))
 	start := int64(binary.BigEndian.Uint64(b[keyBytes:]))
 	window := (start - g.first()) / g.advance
 	if err != nil || !bytes.Equal(keyOf(key), b[:keyBytes]) || key >= g.Keys ||
 		start < g.first() || window >= int64(g.windows()) || (start-g.first())%g.advance != 0 {
-		return 0, fmt.Errorf("the key %q is none of the input", b)
+		return 0, fmt.Errorf("output key %q matches no input record", b)
 	}
 	return g.number(key, start), nil
 }
@@ -71,7 +70,7 @@ func (g perKey) ofKey(b []byte) (int, error) {
 			return key, nil
 		}
 	}
-	return 0, fmt.Errorf("the key %q is none of the input", b)
+	return 0, fmt.Errorf("output key %q matches no input record", b)
 }
 
 // perUser groups by the first eight bytes of the value.
@@ -85,11 +84,11 @@ func (perUser) ofKey(b []byte) (int, error) {
 			return user, nil
 		}
 	}
-	return 0, fmt.Errorf("the key %q is none of the input", b)
+	return 0, fmt.Errorf("output key %q matches no input record", b)
 }
 
-// verifyCounts checks that the last output of every count is the true one, and that none ever went down. If only final
-// ones may be there, it is the only one.
+// verifyCounts checks that every count increases monotonically and ends at the correct value. If final is set, each
+// count must be emitted exactly once.
 func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g grouping, final bool) error {
 	want, last := make([]uint16, g.counts()), make([]uint16, g.counts())
 	_ = d.each(func(rec datum, _ *rand.PCG) error {
@@ -107,11 +106,11 @@ func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g group
 			return err
 		}
 		if len(r.Value) != 8 {
-			return fmt.Errorf("offset %d: the value %q is no count", r.Offset, r.Value)
+			return fmt.Errorf("offset %d: value %q is not an 8-byte count", r.Offset, r.Value)
 		}
 		n := binary.BigEndian.Uint64(r.Value)
 		if n > uint64(want[i]) || n <= uint64(last[i]) || final && n != uint64(want[i]) {
-			return fmt.Errorf("offset %d: key %q has the count %d after %d; in the end it should have %d", r.Offset, r.Key, n, last[i], want[i])
+			return fmt.Errorf("offset %d: key %q has count %d after %d; expected final count is %d", r.Offset, r.Key, n, last[i], want[i])
 		}
 		last[i] = uint16(n)
 		return nil
@@ -131,23 +130,23 @@ func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g group
 	return nil
 }
 
-// closer is the key of records behind the data, whose time lets windows close.
+// closer is the key of the records that are appended to close windows.
 var closer = []byte("closer")
 
-// verifyFinals lets the last windows close, and checks that there is one result for each key and window, the true one.
-// Kafka Streams looks for windows to close when a record comes, and once a second at most.
-func (b *bench) verifyFinals(ctx context.Context, w work, args childArgs) error {
+// verifyFinals closes the last windows and checks that each key and window has exactly one, correct result. It retries
+// because Kafka Streams checks for closed windows only when a record arrives, at most once per second.
+func (b *bench) verifyFinals(ctx context.Context, w runSpec, args childArgs) error {
 	g := windowed{w.data, windowMs / int64(args.Overlap)}
 	again := func() error { return b.closeWindows(ctx, w.data) }
 	if err := again(); err != nil {
 		return err
 	}
-	return patiently(ctx, func() error { return b.verifyCounts(ctx, w.data, args.Out, g, true) }, again)
+	return retryWhileMissing(ctx, func() error { return b.verifyCounts(ctx, w.data, args.Out, g, true) }, again)
 }
 
-// closeWindows writes a record to each partition that is 20 s ahead of the data, enough for its windows to close, and a little
-// ahead of the last such record, and lets systems answer to it. Further ahead, Kafka Streams' stores would have expired what it
-// has yet to emit: the next runs read all of these records too.
+// closeWindows appends a record to each partition, 20 s past the end of the data and slightly past the previous such
+// record, then waits for the output. A larger jump would make Kafka Streams expire windows before emitting them, and
+// later runs read these records too.
 func (b *bench) closeWindows(ctx context.Context, d dataset) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

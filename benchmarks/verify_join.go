@@ -9,15 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// withRow is what a join with a table makes of a record.
+// withRow returns a function that computes the expected output of the stream-table join.
 func withRow(table dataset) func([]byte, datum) []byte {
 	users := make([]int, table.Keys)
 	_ = table.each(func(row datum, _ *rand.PCG) error { users[row.Key] = row.User; return nil })
 	return func(v []byte, rec datum) []byte { return fmt.Appendf(v, "u%07d", users[rec.Key]) }
 }
 
-// verifyPairs checks that what is there is every pair of records of one key that are at most a window's size apart, each
-// once. Nothing of the input is too late for a pair.
+// verifyPairs checks that the output has exactly one result for each pair of records with the same key that are at most
+// windowMs apart. No input record is late.
 func (b *bench) verifyPairs(ctx context.Context, left, right dataset, out string) error {
 	type seen struct {
 		ms   int64
@@ -29,7 +29,7 @@ func (b *bench) verifyPairs(ctx context.Context, left, right dataset, out string
 		return nil
 	})
 	seed := maphash.MakeSeed()
-	pairs, sum := 0, uint64(0) // the sum of the hashes of all pairs, in no order
+	pairs, sum := 0, uint64(0) // order-independent checksum of all pairs
 	var buf []byte
 	_ = left.each(func(rec datum, rest *rand.PCG) error {
 		buf = appendValue(append(buf[:0], keyOf(rec.Key)...), rec, rest)
@@ -57,7 +57,7 @@ func (b *bench) verifyPairs(ctx context.Context, left, right dataset, out string
 	case got < pairs:
 		return fmt.Errorf("%d of %d pairs: %w", got, pairs, errMissing)
 	case got != pairs || sum != gotSum:
-		return fmt.Errorf("%d pairs, and there should be %d; or they are others", got, pairs)
+		return fmt.Errorf("join output has the wrong count or checksum: got %d pairs, want %d", got, pairs)
 	}
 	return nil
 }

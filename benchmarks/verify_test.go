@@ -18,7 +18,7 @@ import (
 
 var small = dataset{Topic: "in", N: 2000, Keys: 50, Base: 1_796_040_000_000}
 
-// copies is what a run of workload a should write.
+// copies returns the correct output of workload a.
 func copies() (recs []*kgo.Record) {
 	_ = small.each(func(rec datum, rest *rand.PCG) error {
 		recs = append(recs, &kgo.Record{
@@ -29,7 +29,7 @@ func copies() (recs []*kgo.Record) {
 	return recs
 }
 
-// counts is what a run of workload b or c could write: each count as it rises.
+// counts returns a correct output of workload b or c, with every intermediate count.
 func counts(workload string) (recs []*kgo.Record) {
 	n := map[string]uint64{}
 	_ = small.each(func(rec datum, _ *rand.PCG) error {
@@ -45,7 +45,7 @@ func counts(workload string) (recs []*kgo.Record) {
 	return recs
 }
 
-// TestVerify shows that a right result passes, and one with a single record missing, doubled or changed does not.
+// Correct output passes verification. A single missing, duplicated or altered record fails it.
 func TestVerify(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	b := &bench{addr: addrs[0], adm: kadm.NewClient(kafkatest.NewClient(t, addrs))}
@@ -58,32 +58,31 @@ func TestVerify(t *testing.T) {
 			r.Topic = name
 		}
 		kafkatest.Produce(t, addrs, recs...)
-		return b.verifyOnce(context.Background(), work{workload: workload, data: small}, name)
+		return b.verifyOnce(context.Background(), runSpec{workload: workload, data: small}, name)
 	}
 	require.NoError(t, verify("a", copies()))
 	require.ErrorIs(t, verify("a", copies()[1:]), errMissing)
-	require.ErrorContains(t, verify("a", append(copies(), copies()[7])), "record 7 is there twice")
+	require.ErrorContains(t, verify("a", append(copies(), copies()[7])), "record 7 is duplicated")
 	wrong := copies()
 	wrong[3].Key = keyOf(99)
-	require.ErrorContains(t, verify("a", wrong), "record 3 is there twice, or is not what it should be")
+	require.ErrorContains(t, verify("a", wrong), "record 3 is duplicated or incorrect")
 	wrong = copies()
 	wrong[3].Headers = nil
-	require.ErrorContains(t, verify("a", wrong), "record 3 has the headers")
+	require.ErrorContains(t, verify("a", wrong), "record 3 has unexpected headers")
 	for _, workload := range []string{"b", "c"} {
 		require.NoError(t, verify(workload, counts(workload)), workload)
 		require.ErrorIs(t, verify(workload, slices.Delete(counts(workload), small.N-1, small.N)), errMissing, workload)
 		require.ErrorContains(t, verify(workload, append(counts(workload), counts(workload)[small.N-1])), "after", workload)
 		wrong := counts(workload)
 		wrong[small.N-1].Value[7]++
-		require.ErrorContains(t, verify(workload, wrong), "in the end it should have", workload)
+		require.ErrorContains(t, verify(workload, wrong), "expected final count is", workload)
 		wrong = counts(workload)
 		wrong[0].Key[1]++
 		require.Error(t, verify(workload, wrong), workload)
 	}
 }
 
-// TestVerifyFinals shows that one result for each key and window passes, and nothing else: of tumbling windows, and of
-// such as overlap.
+// Verification requires exactly one result per key and window, for tumbling and hopping windows.
 func TestVerifyFinals(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	b := &bench{addr: addrs[0], adm: kadm.NewClient(kafkatest.NewClient(t, addrs))}
@@ -102,7 +101,7 @@ func TestVerifyFinals(t *testing.T) {
 		verify := func(what string, recs ...*kgo.Record) error {
 			topic := name + "-" + what
 			kafkatest.CreateTopic(t, addrs, topic, 1, nil)
-			var sent []*kgo.Record // one record cannot be sent twice
+			var sent []*kgo.Record // a kgo.Record cannot be produced twice
 			for _, r := range recs {
 				sent = append(sent, &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value})
 			}
@@ -115,11 +114,11 @@ func TestVerifyFinals(t *testing.T) {
 		require.ErrorContains(t, verify("twice", append(finals, finals[7])...), "after", name)
 		early := &kgo.Record{Key: finals[0].Key, Value: make([]byte, 8)}
 		early.Value[7] = finals[0].Value[7] - 1
-		require.ErrorContains(t, verify("early", append([]*kgo.Record{early}, finals...)...), "in the end it should have", name)
+		require.ErrorContains(t, verify("early", append([]*kgo.Record{early}, finals...)...), "expected final count is", name)
 	}
 }
 
-func TestDatasetMeetsEveryKeyOnceFirst(t *testing.T) {
+func TestDatasetOnceEmitsAllKeysFirst(t *testing.T) {
 	d, seen := small, map[int]int{}
 	d.Once, d.Keys = true, 1000
 	_ = d.each(func(rec datum, _ *rand.PCG) error {
@@ -131,7 +130,7 @@ func TestDatasetMeetsEveryKeyOnceFirst(t *testing.T) {
 	require.Len(t, seen, d.Keys)
 }
 
-func TestDatasetIsAFunctionOfItsFields(t *testing.T) {
+func TestDatasetIsDeterministic(t *testing.T) {
 	first, second := copies(), copies()
 	require.Equal(t, first, second)
 	late := 0

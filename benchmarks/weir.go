@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// topology is a workload as a user of Weir writes it.
+// topology builds a workload with Weir's public DSL.
 func topology(w childArgs) *stream.Topology {
 	if q, ok := nexmark.Named(w.Workload); ok {
 		return q.Topology(w.ID, w.In, w.Out)
@@ -46,48 +46,48 @@ func topology(w childArgs) *stream.Topology {
 			To(stream.NewTopic(w.Out, serde.Bytes, serde.Int64))
 	case "d":
 		table := top.Table(stream.NewTopic(w.In2, serde.Bytes, serde.Bytes))
-		in.LeftJoinTable(table, found).To(stream.NewTopic(w.Out, serde.Bytes, serde.Bytes))
+		in.LeftJoinTable(table, joinRow).To(stream.NewTopic(w.Out, serde.Bytes, serde.Bytes))
 	case "e":
 		right := top.Stream(stream.NewTopic(w.In2, serde.Bytes, serde.Bytes))
 		in.Join("pairs", right, join.Within(windowMs*time.Millisecond).Grace(graceMs*time.Millisecond), paired).
 			To(stream.NewTopic(w.Out, serde.Bytes, serde.Bytes))
 	case "r":
-		in.GroupByKey().Reduce("rows", longer).Updates().To(stream.NewTopic(w.Out, serde.Bytes, serde.Bytes))
+		in.GroupByKey().Reduce("rows", concat).Updates().To(stream.NewTopic(w.Out, serde.Bytes, serde.Bytes))
 	case "k":
 		out := stream.NewTopic(w.Out, serde.Bytes, serde.Int64)
 		in.GroupByKey().Count("counts").Updates().To(out)
-		for i := range w.Stores - 1 { // they are only kept, but a table must be read
+		for i := range w.Stores - 1 { // these stores produce no output, but every table needs a consumer
 			in.GroupByKey().Count("counts-" + strconv.Itoa(i)).Updates().Filter(func(int64) bool { return false }).To(out)
 		}
 	}
 	return top
 }
 
-// paired is a value with the first eight bytes of another behind it.
+// paired returns l followed by the first eight bytes of r.
 func paired(l, r []byte) []byte {
 	v := make([]byte, 0, len(l)+8)
 	return append(append(v, l...), r[:8]...)
 }
 
-// found is a value with the first eight bytes of the row behind it, if there is one.
-func found(v []byte, row *[]byte) []byte {
+// joinRow returns v followed by the first eight bytes of row, or v if row is nil.
+func joinRow(v []byte, row *[]byte) []byte {
 	if row == nil {
 		return v
 	}
 	return paired(v, *row)
 }
 
-// longer is a value with another behind it.
-func longer(v, more []byte) []byte { return append(v[:len(v):len(v)], more...) }
+// concat returns v followed by more, without modifying v.
+func concat(v, more []byte) []byte { return append(v[:len(v):len(v)], more...) }
 
-// flipped is a new value that differs from v in the last byte.
+// flipped returns a copy of v with its last byte changed.
 func flipped(v []byte) []byte {
 	v = bytes.Clone(v)
 	v[len(v)-1] ^= 1
 	return v
 }
 
-// heapProfile writes down what is alive.
+// heapProfile writes a heap profile to the named file, ignoring errors.
 func heapProfile(name string) {
 	if f, err := os.Create(name); err == nil {
 		_ = pprof.WriteHeapProfile(f)
@@ -95,7 +95,7 @@ func heapProfile(name string) {
 	}
 }
 
-// runWeir runs a workload as a job does whose main function is stream.Main, until the process is told to stop.
+// runWeir runs a workload through stream.Main, like a production job, until SIGTERM.
 func runWeir(w childArgs) error {
 	if w.Profile != "" {
 		f, err := os.Create(w.Profile)

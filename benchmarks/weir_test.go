@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// What a workload's curve varies must still be a topology that Weir runs.
+// Every workload must build with non-default curve parameters.
 func TestTopologies(t *testing.T) {
 	for _, workload := range []string{"a", "b", onClose, "c", "d", "e", "k", "r"} {
 		w := childArgs{Workload: workload, In: "in", In2: "in2", Out: "out", ID: "bench", Overlap: 2, Stores: 3}

@@ -7,32 +7,33 @@ import (
 	"time"
 )
 
-// ErrMissing is wrapped by what time may mend: outputs that are not there yet.
+// ErrMissing indicates that expected outputs have not arrived yet, so a later check may succeed.
 var ErrMissing = errors.New("results are missing")
 
-// A Check compares what a query wrote with what it should have written.
+// A Check compares a query's output with the expected output.
 type Check struct {
 	want   Answer
 	last   map[string]string
 	all    map[[2]string]int
-	ignore int64 // numbers of this size, and negative ones, begin keys that closing bids have made
+	ignore int64 // keys starting with a negative number, or one at least this large, come from Closing bids
 }
 
-// NewCheck begins to check the output of a query.
+// NewCheck returns a Check for the output of q on the events e.
 func NewCheck(q Query, e Events) *Check {
 	return &Check{want: Expected(q.Name, e), last: map[string]string{}, all: map[[2]string]int{}, ignore: e.End()}
 }
 
-// Again forgets all records, so that the output can be read once more.
+// Again resets the Check so that the output can be read again.
 func (c *Check) Again() {
 	clear(c.last)
 	clear(c.all)
 }
 
-// Record takes one record of the output, in the order of its partition. It fails if no such record should be there.
+// Record adds one output record and returns an error if it is unexpected. Each partition's records must be added in
+// offset order.
 func (c *Check) Record(key, value []byte) error {
 	if len(key) < 8 {
-		return fmt.Errorf("the key %q is none of the query's", key)
+		return fmt.Errorf("unexpected output key %q", key)
 	}
 	if first := int64(binary.BigEndian.Uint64(key)); first < 0 || first >= c.ignore {
 		return nil
@@ -44,12 +45,12 @@ func (c *Check) Record(key, value []byte) error {
 	pair := [2]string{string(key), string(value)}
 	c.all[pair]++
 	if should := c.want.All[pair]; c.all[pair] > should {
-		return fmt.Errorf("the record %x %x is there %d times, and should be %d times", key, value, c.all[pair], should)
+		return fmt.Errorf("output record %x %x occurs %d times, want %d", key, value, c.all[pair], should)
 	}
 	return nil
 }
 
-// Done says whether everything is there.
+// Done returns an error wrapping ErrMissing unless all expected outputs were recorded.
 func (c *Check) Done() error {
 	wrong := 0
 	for k, v := range c.want.Last {
@@ -68,8 +69,8 @@ func (c *Check) Done() error {
 	return nil
 }
 
-// Closing are bids whose times let all windows of the events close, also behind a repartition topic: enough for each of
-// its partitions to have some. The n-th call's are later than those before.
+// Closing returns bids whose timestamps close all windows. They have enough distinct keys to reach every partition of a
+// repartition topic. Timestamps increase with n.
 func (e Events) Closing(n int) (bs []Bid) {
 	const many = 64
 	for i := range int64(many) {

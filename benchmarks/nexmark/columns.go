@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Row is a bid with what a query found out about it: each query says what its texts are. What it does not use is empty.
+// A Row is the output of q13, q14, q21 and q22: a bid with query-specific derived columns. Unused fields are zero.
 type Row struct {
 	Auction, Bidder, Price, Time, Count int64
 	Texts                               [4]string
@@ -32,7 +32,7 @@ func (RowSerde) Decode(src []byte) (w Row, err error) {
 	return w, r.end()
 }
 
-// q13: the text is that of the side input.
+// q13 joins bids with the side input. Texts[0] is the side input's value.
 func q13(top *stream.Topology, in func(string) string, out string) {
 	side := top.GlobalTable(stream.NewTopic(in("side"), serde.Int64, serde.String))
 	bidsOf(top, in).
@@ -42,7 +42,7 @@ func q13(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
 }
 
-// q14: the texts are the time of day and what the bid says; the number is how many times the latter has a c.
+// q14 filters bids by price. Texts holds the time of day and Extra, and Count is the number of "c" characters in Extra.
 func q14(top *stream.Topology, in func(string) string, out string) {
 	const least, most = 1_000_000 * 1000, 50_000_000 * 1000
 	bidsOf(top, in).
@@ -66,7 +66,7 @@ func timeOfDay(ms int64) string {
 	return "otherTime"
 }
 
-// q21: the texts are the channel and its number. Bids of channels without one are left out.
+// q21 outputs each bid's channel and channel ID in Texts. It drops bids without a channel ID.
 func q21(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		Filter(func(o Offer) bool { _, ok := channelNumber(o); return ok }).
@@ -77,7 +77,7 @@ func q21(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
 }
 
-// channelNumber is that of a popular channel, or what the URL says.
+// channelNumber returns the fixed ID of a popular channel, or the channel_id parameter of the URL.
 func channelNumber(o Offer) (number string, ok bool) {
 	switch strings.ToLower(o.Channel) {
 	case "apple":
@@ -97,12 +97,12 @@ func channelNumber(o Offer) (number string, ok bool) {
 	return "", false
 }
 
-// q22: the texts are the channel and three directories.
+// q22 outputs each bid's channel and three URL directories in Texts.
 func q22(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		Map(func(o Offer) Row {
 			w := Row{Auction: o.Auction, Bidder: o.Bidder, Price: o.Price, Texts: [4]string{o.Channel}}
-			const host = 2 // the part before the directories
+			const host = 2 // index of the host in the split URL
 			i := -host
 			for part := range strings.SplitSeq(o.URL, "/") {
 				if i > 0 && i < len(w.Texts) {

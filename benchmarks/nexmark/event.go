@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// A Person registers before selling or bidding. Times are in milliseconds since the epoch.
+// A Person is a registered seller or bidder. All times in this package are Unix milliseconds.
 type Person struct {
 	ID, Time                 int64
 	Name, Email, City, State string
@@ -23,8 +23,8 @@ type Bid struct {
 	Extra                        string
 }
 
-// Records hold whole numbers of 8 bytes, big endian, then texts, each behind its length in 2 bytes: what a hand-written
-// format in any language would look like, so that engines are compared and not formats.
+// Records are encoded as 8-byte big-endian integers followed by strings with 2-byte length prefixes. This format is
+// cheap in any language, so the benchmark compares engines rather than serialization libraries.
 
 // PersonSerde encodes persons.
 type PersonSerde struct{}
@@ -97,7 +97,7 @@ func appendTexts(dst []byte, ts ...string) []byte {
 
 var errLength = errors.New("nexmark: the record has the wrong length")
 
-// A reader takes a record apart. After it has run short, everything is empty.
+// A reader decodes the fields of a record. After a short read, it returns zero values.
 type reader struct {
 	rest  []byte
 	short bool

@@ -2,15 +2,15 @@ package nexmark
 
 import "encoding/binary"
 
-// An Answer is what a query should write, computed from the events and by nothing that the queries use but the names of
-// fields: for each key the value that it should have in the end, and for queries whose every output counts, each with
-// how often it should be there. Both are encoded, as in the output topic.
+// An Answer is the expected output of a query, computed independently of its topology. Last maps each key to its final
+// value. For append-only queries, All counts each key-value pair instead. Keys and values are serialized as in the
+// output topic.
 type Answer struct {
 	Last map[string]string
 	All  map[[2]string]int
 }
 
-// Expected is the answer of a query.
+// Expected computes the expected output of the named query.
 func Expected(query string, e Events) Answer {
 	a := &answers{Answer: Answer{Last: map[string]string{}, All: map[[2]string]int{}}}
 	compute := map[string]func(*answers, Events){
@@ -27,51 +27,50 @@ type answers struct{ Answer }
 func (a *answers) each(key, value []byte) { a.All[[2]string{string(key), string(value)}]++ }
 func (a *answers) last(key, value []byte) { a.Last[string(key)] = string(value) }
 
-// The encodings, written out once more.
+// The encodings are reimplemented here to keep the expected results independent of the serdes.
 
-func eight(ns ...int64) (b []byte) {
+func encodeInts(ns ...int64) (b []byte) {
 	for _, n := range ns {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return b
 }
 
-func wholeBid(b Bid, price int64) []byte {
-	v := eight(b.Auction, b.Bidder, price, b.Time)
+func encodeBid(b Bid, price int64) []byte {
+	v := encodeInts(b.Auction, b.Bidder, price, b.Time)
 	return append(append(v, byte(len(b.Extra)>>8), byte(len(b.Extra))), b.Extra...)
 }
 
-// onlyBids visits the bids alone.
-func onlyBids(e Events, f func(Bid)) {
+func eachBid(e Events, f func(Bid)) {
 	_ = e.Each(Visitor{
 		func(Person) error { return nil }, func(Auction) error { return nil }, func(b Bid) error { f(b); return nil },
 	})
 }
 
 func answer0(a *answers, e Events) {
-	onlyBids(e, func(b Bid) { a.each(eight(b.Auction), wholeBid(b, b.Price)) })
+	eachBid(e, func(b Bid) { a.each(encodeInts(b.Auction), encodeBid(b, b.Price)) })
 }
 
 func answer1(a *answers, e Events) {
-	onlyBids(e, func(b Bid) { a.each(eight(b.Auction), wholeBid(b, b.Price*908/1000)) })
+	eachBid(e, func(b Bid) { a.each(encodeInts(b.Auction), encodeBid(b, b.Price*908/1000)) })
 }
 
 func answer2(a *answers, e Events) {
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		if b.Auction%123 == 0 {
-			a.each(eight(b.Auction), eight(b.Price))
+			a.each(encodeInts(b.Auction), encodeInts(b.Price))
 		}
 	})
 }
 
 func answer3(a *answers, e Events) {
-	lives := map[int64]Person{}
+	personsByID := map[int64]Person{}
 	_ = e.Each(Visitor{
-		func(p Person) error { lives[p.ID] = p; return nil },
+		func(p Person) error { personsByID[p.ID] = p; return nil },
 		func(x Auction) error {
-			p := lives[x.Seller] // registered before
+			p := personsByID[x.Seller] // sellers register before their auctions
 			if s := p.State; x.Category == 10 && (s == "OR" || s == "ID" || s == "CA") {
-				a.last(eight(x.ID), []byte(p.Name+","+p.City+","+s))
+				a.last(encodeInts(x.ID), []byte(p.Name+","+p.City+","+s))
 			}
 			return nil
 		},
@@ -97,7 +96,7 @@ func answer4(a *answers, e Events) {
 		n[auctions[id].Category]++
 	}
 	for c := range sum {
-		a.last(eight(c), eight(sum[c]/n[c]))
+		a.last(encodeInts(c), encodeInts(sum[c]/n[c]))
 	}
 }
 
@@ -106,7 +105,7 @@ func floor(ms, size int64) int64 { return ms - ms%size }
 
 func answer5(a *answers, e Events) {
 	counts := map[[2]int64]int64{} // by window and auction
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		for start := floor(b.Time, 2000); start > b.Time-10_000; start -= 2000 {
 			counts[[2]int64{start, b.Auction}]++
 		}
@@ -119,13 +118,13 @@ func answer5(a *answers, e Events) {
 		}
 	}
 	for start, p := range best {
-		a.last(eight(start), eight(p[0], p[1]))
+		a.last(encodeInts(start), encodeInts(p[0], p[1]))
 	}
 }
 
 func answer7(a *answers, e Events) {
 	best := map[int64][2]int64{}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		start := floor(b.Time, 10_000)
 		old, ok := best[start]
 		if !ok || b.Price > old[1] || b.Price == old[1] && b.Bidder < old[0] {
@@ -133,7 +132,7 @@ func answer7(a *answers, e Events) {
 		}
 	})
 	for start, p := range best {
-		a.last(eight(start), eight(p[0], p[1]))
+		a.last(encodeInts(start), encodeInts(p[0], p[1]))
 	}
 }
 
@@ -142,8 +141,8 @@ func answer8(a *answers, e Events) {
 	_ = e.Each(Visitor{
 		func(p Person) error { registered[p.ID] = p.Time; return nil },
 		func(x Auction) error {
-			if at, ok := registered[x.Seller]; ok && x.Time <= at+10_000 { // nobody sells before
-				a.each(eight(x.Seller), eight(x.ID))
+			if at, ok := registered[x.Seller]; ok && x.Time <= at+10_000 { // an auction never precedes its seller's registration
+				a.each(encodeInts(x.Seller), encodeInts(x.ID))
 			}
 			return nil
 		},
@@ -155,9 +154,9 @@ func answer11(a *answers, e Events) {
 	type session struct{ first, last, n int64 }
 	open := map[int64]session{}
 	end := func(bidder int64, s session) {
-		a.each(eight(bidder, s.last, s.first), eight(s.n))
+		a.each(encodeInts(bidder, s.last, s.first), encodeInts(s.n))
 	}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		s, ok := open[b.Bidder]
 		if ok && b.Time > s.last+10_000 {
 			end(b.Bidder, s)
@@ -177,19 +176,19 @@ func answer11(a *answers, e Events) {
 
 func answer12(a *answers, e Events) {
 	counts := map[[2]int64]int64{}
-	onlyBids(e, func(b Bid) { counts[[2]int64{b.Bidder, floor(b.Time, 10_000)}]++ })
+	eachBid(e, func(b Bid) { counts[[2]int64{b.Bidder, floor(b.Time, 10_000)}]++ })
 	for at, n := range counts {
-		a.last(eight(at[0], at[1]), eight(n))
+		a.last(encodeInts(at[0], at[1]), encodeInts(n))
 	}
 }
 
 func answer15(a *answers, e Events) {
 	type day struct {
-		bids              [4]int64 // all, and by rank
+		bids              [4]int64 // total, then by price range
 		bidders, auctions map[int64]bool
 	}
 	days := map[int64]*day{}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		d := days[floor(b.Time, 60_000)]
 		if d == nil {
 			d = &day{bidders: map[int64]bool{}, auctions: map[int64]bool{}}
@@ -207,6 +206,6 @@ func answer15(a *answers, e Events) {
 		d.bidders[b.Bidder], d.auctions[b.Auction] = true, true
 	})
 	for start, d := range days {
-		a.last(eight(start), eight(d.bids[0], d.bids[1], d.bids[2], d.bids[3], int64(len(d.bidders)), int64(len(d.auctions))))
+		a.last(encodeInts(start), encodeInts(d.bids[0], d.bids[1], d.bids[2], d.bids[3], int64(len(d.bidders)), int64(len(d.auctions))))
 	}
 }

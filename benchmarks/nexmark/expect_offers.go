@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// withTexts has texts behind what there is, each behind its length.
+// withTexts appends length-prefixed strings to b.
 func withTexts(b []byte, texts ...string) []byte {
 	for _, t := range texts {
 		b = append(append(b, byte(len(t)>>8), byte(len(t))), t...)
@@ -17,13 +17,13 @@ func withTexts(b []byte, texts ...string) []byte {
 	return b
 }
 
-func wholeOffer(o Offer) []byte {
-	return withTexts(eight(o.Auction, o.Bidder, o.Price, o.Time), o.Extra, o.Channel, o.URL)
+func encodeOffer(o Offer) []byte {
+	return withTexts(encodeInts(o.Auction, o.Bidder, o.Price, o.Time), o.Extra, o.Channel, o.URL)
 }
 
-func wholeSale(x Auction, o Offer) []byte {
-	v := eight(x.ID, x.Seller, x.Category, x.Initial, x.Reserve, x.Time, x.Expires)
-	return append(withTexts(v, x.Item, x.Description), wholeOffer(o)...)
+func encodeSale(x Auction, o Offer) []byte {
+	v := encodeInts(x.ID, x.Seller, x.Category, x.Initial, x.Reserve, x.Time, x.Expires)
+	return append(withTexts(v, x.Item, x.Description), encodeOffer(o)...)
 }
 
 // withAuctions visits the bids, each with its auction.
@@ -36,29 +36,29 @@ func withAuctions(e Events, f func(Auction, Bid)) {
 	})
 }
 
-type won struct {
+type winningBid struct {
 	auction Auction
 	bid     Bid
 }
 
-// winners are the highest bids in time, the first of equal ones, by auction.
-func winners(e Events) map[int64]won {
-	all := map[int64]won{}
+// winners returns the highest bid placed before each auction expired. The earliest bid wins ties.
+func winners(e Events) map[int64]winningBid {
+	all := map[int64]winningBid{}
 	withAuctions(e, func(x Auction, b Bid) {
 		if old, ok := all[x.ID]; b.Time <= x.Expires && (!ok || b.Price > old.bid.Price) {
-			all[x.ID] = won{x, b}
+			all[x.ID] = winningBid{x, b}
 		}
 	})
 	return all
 }
 
 func answer6(a *answers, e Events) {
-	sellers := map[int64][]won{}
+	sellers := map[int64][]winningBid{}
 	for _, w := range winners(e) {
 		sellers[w.auction.Seller] = append(sellers[w.auction.Seller], w)
 	}
 	for seller, all := range sellers {
-		slices.SortFunc(all, func(v, w won) int { // the last ones first
+		slices.SortFunc(all, func(v, w winningBid) int { // latest expiry first
 			return cmp.Or(cmp.Compare(w.auction.Expires, v.auction.Expires), cmp.Compare(w.auction.ID, v.auction.ID))
 		})
 		all = all[:min(10, len(all))]
@@ -66,24 +66,24 @@ func answer6(a *answers, e Events) {
 		for _, w := range all {
 			sum += w.bid.Price
 		}
-		a.last(eight(seller), eight(sum/int64(len(all))))
+		a.last(encodeInts(seller), encodeInts(sum/int64(len(all))))
 	}
 }
 
 func answer9(a *answers, e Events) {
 	for id, w := range winners(e) {
-		a.last(eight(id), wholeSale(w.auction, OfferOf(w.bid)))
+		a.last(encodeInts(id), encodeSale(w.auction, OfferOf(w.bid)))
 	}
 }
 
 func answer13(a *answers, e Events) {
-	onlyBids(e, func(b Bid) {
-		a.each(eight(b.Auction), withTexts(eight(b.Auction, b.Bidder, b.Price, b.Time, 0), SideRow(b.Auction%10_000), "", "", ""))
+	eachBid(e, func(b Bid) {
+		a.each(encodeInts(b.Auction), withTexts(encodeInts(b.Auction, b.Bidder, b.Price, b.Time, 0), SideRow(b.Auction%10_000), "", "", ""))
 	})
 }
 
 func answer14(a *answers, e Events) {
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		price := 0.908 * float64(b.Price)
 		if price <= 1_000_000 || price >= 50_000_000 {
 			return
@@ -95,11 +95,11 @@ func answer14(a *answers, e Events) {
 			kind = "nightTime"
 		}
 		number := int64(len(strings.Split(b.Extra, "c")) - 1)
-		a.each(eight(b.Auction), withTexts(eight(b.Auction, b.Bidder, b.Price*908/1000, b.Time, number), kind, b.Extra, "", ""))
+		a.each(encodeInts(b.Auction), withTexts(encodeInts(b.Auction, b.Bidder, b.Price*908/1000, b.Time, number), kind, b.Extra, "", ""))
 	})
 }
 
-// ranks are those that a price counts in: all, and its own.
+// ranks returns the indexes of the counters that a price increments: the total and its price range.
 func ranks(price int64) []int {
 	switch {
 	case price < 10_000:
@@ -121,7 +121,7 @@ func answer16(a *answers, e Events) {
 		name  string
 	}
 	days := map[channel]*day{}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		at := channel{floor(b.Time, 60_000), OfferOf(b).Channel}
 		d := days[at]
 		if d == nil {
@@ -138,19 +138,19 @@ func answer16(a *answers, e Events) {
 		d.latest = floor(b.Time, 1000)
 	})
 	for at, d := range days {
-		v := eight(d.bids[:]...)
-		for _, different := range [][4]map[int64]bool{d.bidders, d.auctions} {
-			for _, ids := range different {
-				v = append(v, eight(int64(len(ids)))...)
+		v := encodeInts(d.bids[:]...)
+		for _, distinct := range [][4]map[int64]bool{d.bidders, d.auctions} {
+			for _, ids := range distinct {
+				v = append(v, encodeInts(int64(len(ids)))...)
 			}
 		}
-		a.last(withTexts(eight(at.start), at.name), append(v, eight(d.latest)...))
+		a.last(withTexts(encodeInts(at.start), at.name), append(v, encodeInts(d.latest)...))
 	}
 }
 
 func answer17(a *answers, e Events) {
 	prices := map[[2]int64][]int64{}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		at := [2]int64{b.Auction, floor(b.Time, 60_000)}
 		prices[at] = append(prices[at], b.Price)
 	})
@@ -163,31 +163,31 @@ func answer17(a *answers, e Events) {
 				bids[i]++
 			}
 		}
-		a.last(eight(at[0], at[1]), append(eight(bids[:]...), eight(slices.Min(all), slices.Max(all), sum/bids[0], sum)...))
+		a.last(encodeInts(at[0], at[1]), append(encodeInts(bids[:]...), encodeInts(slices.Min(all), slices.Max(all), sum/bids[0], sum)...))
 	}
 }
 
 func answer18(a *answers, e Events) {
-	onlyBids(e, func(b Bid) { a.last(eight(b.Bidder, b.Auction), wholeOffer(OfferOf(b))) })
+	eachBid(e, func(b Bid) { a.last(encodeInts(b.Bidder, b.Auction), encodeOffer(OfferOf(b))) })
 }
 
 func answer19(a *answers, e Events) {
 	all := map[int64][]Bid{}
-	onlyBids(e, func(b Bid) { all[b.Auction] = append(all[b.Auction], b) })
+	eachBid(e, func(b Bid) { all[b.Auction] = append(all[b.Auction], b) })
 	for id, bids := range all {
 		slices.SortStableFunc(bids, func(b, c Bid) int { return cmp.Compare(c.Price, b.Price) })
-		v := eight(int64(max(0, len(bids)-10)))
+		v := encodeInts(int64(max(0, len(bids)-10)))
 		for _, b := range bids[:min(10, len(bids))] {
-			v = append(v, wholeOffer(OfferOf(b))...)
+			v = append(v, encodeOffer(OfferOf(b))...)
 		}
-		a.last(eight(id), v)
+		a.last(encodeInts(id), v)
 	}
 }
 
 func answer20(a *answers, e Events) {
 	withAuctions(e, func(x Auction, b Bid) {
 		if x.Category == 10 {
-			a.each(eight(x.ID), wholeSale(x, OfferOf(b)))
+			a.each(encodeInts(x.ID), encodeSale(x, OfferOf(b)))
 		}
 	})
 }
@@ -196,25 +196,25 @@ var channelID = regexp.MustCompile(`(&|^)channel_id=([^&]*)`)
 
 func answer21(a *answers, e Events) {
 	numbers := map[string]string{"Apple": "0", "Google": "1", "Facebook": "2", "Baidu": "3"}
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		o := OfferOf(b)
 		number, ok := numbers[o.Channel]
 		if found := channelID.FindStringSubmatch(o.URL); !ok && found != nil {
 			number, ok = found[2], true
 		}
 		if ok {
-			a.each(eight(b.Auction), withTexts(eight(b.Auction, b.Bidder, b.Price, 0, 0), o.Channel, number, "", ""))
+			a.each(encodeInts(b.Auction), withTexts(encodeInts(b.Auction, b.Bidder, b.Price, 0, 0), o.Channel, number, "", ""))
 		}
 	})
 }
 
 func answer22(a *answers, e Events) {
-	onlyBids(e, func(b Bid) {
+	eachBid(e, func(b Bid) {
 		o := OfferOf(b)
 		var dirs [3]string
 		if n, err := fmt.Sscanf(strings.ReplaceAll(o.URL, "/", " "), "https:  auctions.example %s %s %s", &dirs[0], &dirs[1], &dirs[2]); n < 3 {
 			panic(err)
 		}
-		a.each(eight(b.Auction), withTexts(eight(b.Auction, b.Bidder, b.Price, 0, 0), o.Channel, dirs[0], dirs[1], dirs[2]))
+		a.each(encodeInts(b.Auction), withTexts(encodeInts(b.Auction, b.Bidder, b.Price, 0, 0), o.Channel, dirs[0], dirs[1], dirs[2]))
 	})
 }

@@ -7,26 +7,26 @@ import (
 	"strconv"
 )
 
-// Of fifty events one is a person, three are auctions, and the others are bids. Auctions and bidders are chosen as the
-// usual generator does: half of the bids are for one hot auction among the last hundred, three quarters of them by one
-// hot bidder among the last thousand persons, and three quarters of the auctions are of one hot seller.
+// Every 50 events consist of 1 person, 3 auctions and 46 bids. The skew follows the standard generator: half of the
+// bids go to one hot auction among the last 100, three quarters come from one hot bidder among the last 1,000 persons,
+// and three quarters of the auctions belong to one hot seller.
 const (
 	round    = 50
 	persons  = 1
 	auctions = 3
 
-	inFlight = 100  // auctions that are bid for
-	active   = 1000 // persons who bid or sell
-	hotEvery = 100  // how many ids share a hot one
-	settled  = 10   // the latest auctions that are not bid for yet: a bid is never as old as its auction
+	inFlight = 100  // recent auctions that receive bids
+	active   = 1000 // recent persons who bid or sell
+	hotEvery = 100  // one in this many IDs is hot
+	settled  = 10   // newest auctions that get no bids yet, so that bids are later than their auction
 
 	firstPerson  = 1000
 	firstAuction = 1000
 	categories   = 5
-	// FirstCategory is the least category.
+	// FirstCategory is the lowest category ID.
 	FirstCategory = 10
 
-	// Rate is events per second of event time, unless said otherwise.
+	// Rate is the default number of events per second of event time.
 	Rate = 10_000
 )
 
@@ -44,29 +44,29 @@ var (
 	}()
 )
 
-// Events are what happens in the auction house: a function of its fields.
+// Events describes a deterministic sequence of Nexmark events.
 type Events struct {
 	N      int   // events, bids included
-	Base   int64 // ms since the epoch: when they begin
+	Base   int64 // Unix ms of the first event
 	Rate   int   // per second; 0 for Rate
 	NoBids bool  // leaves the bids out
 }
 
-// Visitor is told of the events, in the order of their times.
+// Visitor holds the callbacks that receive events in timestamp order.
 type Visitor struct {
 	Person  func(Person) error
 	Auction func(Auction) error
 	Bid     func(Bid) error
 }
 
-// End is the first millisecond after all events.
+// End returns the first millisecond after the last event.
 func (e Events) End() int64 { return e.at(e.N-1) + 1 }
 
 func (e Events) at(i int) int64 { return e.Base + int64(i)*1000/e.rate() }
 
 func (e Events) rate() int64 { return int64(cmp.Or(e.Rate, Rate)) }
 
-// Each tells v of every event.
+// Each generates the events and passes them to v. It stops at the first error.
 func (e Events) Each(v Visitor) error {
 	g := generator{r: rand.New(rand.NewPCG(uint64(e.N), 50)), rate: e.rate()}
 	for i := range e.N {
@@ -86,7 +86,7 @@ func (e Events) Each(v Visitor) error {
 	return nil
 }
 
-// A generator knows how many persons and auctions there have been.
+// A generator creates events and counts the persons and auctions created so far.
 type generator struct {
 	r                 *rand.Rand
 	persons, auctions int64
@@ -99,35 +99,35 @@ func (g *generator) person(ms int64) Person {
 	g.persons++
 	return Person{
 		ID: id, Time: ms, Name: name, City: pick(g.r, cities), State: pick(g.r, states),
-		Email: strconv.FormatInt(id, 36) + "@" + g.filled(100) + ".example",
+		Email: strconv.FormatInt(id, 36) + "@" + g.filler(100) + ".example",
 	}
 }
 
 func (g *generator) auction(ms int64) Auction {
-	seller := g.somebody()
+	seller := g.pickPerson()
 	initial := g.price()
 	id := firstAuction + g.auctions
 	g.auctions++
-	lifetime := inFlight * round * 1000 / (auctions * g.rate) // ms: so many are open at a time
+	lifetime := inFlight * round * 1000 / (auctions * g.rate) // ms needed to create inFlight auctions
 	return Auction{
 		ID: id, Seller: seller, Category: FirstCategory + g.r.Int64N(categories), Initial: initial, Reserve: initial + g.price(),
-		Time: ms, Expires: ms + 1 + g.r.Int64N(4*lifetime), Item: g.filled(20), Description: g.filled(350),
+		Time: ms, Expires: ms + 1 + g.r.Int64N(4*lifetime), Item: g.filler(20), Description: g.filler(350),
 	}
 }
 
 func (g *generator) bid(ms int64) Bid {
-	newest := g.auctions - settled // not one of the very latest
+	newest := g.auctions - settled
 	auction := newest / hotEvery * hotEvery
 	if g.r.IntN(2) == 0 {
 		auction = newest - g.r.Int64N(min(newest, inFlight))
 	}
 	return Bid{
-		Auction: firstAuction + auction, Bidder: g.somebody(), Price: g.price(), Time: ms, Extra: g.filled(50),
+		Auction: firstAuction + auction, Bidder: g.pickPerson(), Price: g.price(), Time: ms, Extra: g.filler(50),
 	}
 }
 
-// somebody is a person who has registered: mostly the hot one.
-func (g *generator) somebody() int64 {
+// pickPerson returns the ID of a registered person, which is the hot one 75% of the time.
+func (g *generator) pickPerson() int64 {
 	newest := g.persons - 1
 	if g.r.IntN(4) > 0 {
 		return firstPerson + newest/hotEvery*hotEvery
@@ -135,11 +135,11 @@ func (g *generator) somebody() int64 {
 	return firstPerson + newest - g.r.Int64N(min(newest+1, active))
 }
 
-// price is of any magnitude from one dollar to a million, in cents.
+// price returns a log-uniform price between $1 and $1 million, in cents.
 func (g *generator) price() int64 { return int64(math.Pow(10, g.r.Float64()*6) * 100) }
 
-// filled is a text of about n bytes.
-func (g *generator) filled(n int) string {
+// filler returns a string of about n bytes.
+func (g *generator) filler(n int) string {
 	from := g.r.IntN(len(fill))
 	return padding[from : from+n*3/4+g.r.IntN(n/2)]
 }

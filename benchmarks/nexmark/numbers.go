@@ -1,13 +1,13 @@
 package nexmark
 
-// A Pair is two numbers; what they are, each query says.
+// A Pair holds two integers whose meaning depends on the query.
 type Pair [2]int64
 
-// A Day is what query 15 counts.
+// A Day holds the daily counters of query 15.
 type Day [6]int64
 
-// The fields of a Day: bids, those below 10,000 cents, below a million and the others, and how many different bidders
-// and auctions they are of.
+// Indexes into a Day: total bids, bids by price range (below 10,000 cents, below 1,000,000, and the rest), distinct
+// bidders and distinct auctions.
 const (
 	Bids = iota
 	Low
@@ -17,7 +17,7 @@ const (
 	Auctions
 )
 
-// plus is the sum of what was counted apart.
+// plus merges two partial counts.
 func (d Day) plus(e Day) Day {
 	for i := range d {
 		d[i] += e[i]
@@ -25,7 +25,7 @@ func (d Day) plus(e Day) Day {
 	return d
 }
 
-// rank is the field of a Day that a bid of a price counts in.
+// rank returns the Day index of the range that contains price.
 func rank(price int64) int {
 	switch {
 	case price < 10_000:

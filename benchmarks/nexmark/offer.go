@@ -5,18 +5,18 @@ import (
 	"strconv"
 )
 
-// An Offer is a bid with the channel that it came through, and the page that it was made on.
+// An Offer is a bid extended with its channel and page URL.
 type Offer struct {
 	Bid
 	Channel, URL string
 }
 
-// channels is how many there are beside the popular ones, which half of the bids come through.
+// channels is the number of channels besides the popular ones, which carry half of the bids.
 const channels = 10_000
 
 var popular = []string{"Google", "Facebook", "Baidu", "Apple"}
 
-// OfferOf is the offer that a bid was: a function of the bid, so that the topics of both tell of the same.
+// OfferOf deterministically derives an Offer from a bid, so that the bids and offers topics describe the same events.
 func OfferOf(b Bid) Offer {
 	r := rand.New(rand.NewPCG(uint64(b.Time), uint64(b.Price)<<32|uint64(uint32(b.Bidder))))
 	if r.IntN(2) == 0 {
@@ -25,13 +25,13 @@ func OfferOf(b Bid) Offer {
 	}
 	n := r.IntN(channels)
 	o := Offer{Bid: b, Channel: "channel-" + strconv.Itoa(n), URL: page(n)}
-	if n%10 > 0 { // the others do not say which they are
+	if n%10 > 0 { // one channel in ten has no channel_id
 		o.URL += "&channel_id=" + strconv.Itoa(n*7919)
 	}
 	return o
 }
 
-// page is where the bids of the nth channel are made.
+// page returns the URL of the nth channel.
 func page(n int) string {
 	const letters, directories = 5, 3
 	r := rand.New(rand.NewPCG(uint64(n), 0))
@@ -90,8 +90,8 @@ func (SaleSerde) Decode(src []byte) (s Sale, err error) {
 	return s, r.end()
 }
 
-// SideRows is how many rows the side input has, a small table beside the events.
+// SideRows is the number of rows in the side input, the lookup table of query 13.
 const SideRows = 10_000
 
-// SideRow is the text under a key of the side input.
+// SideRow returns the side input's value for key.
 func SideRow(key int64) string { return "side " + strconv.FormatInt(key*key, 10) }

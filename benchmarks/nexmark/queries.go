@@ -11,41 +11,41 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What the queries have in common. Grace is that long because Kafka Streams judges lateness behind a repartition topic
-// by the greatest time seen, and the partitions that it reads are not equally far.
+// Window parameters shared by the queries. Grace is long because, downstream of a repartition topic, Kafka Streams
+// measures lateness against the highest timestamp seen, and upstream partitions advance unevenly.
 const (
 	Size    = 10 * time.Second
 	Advance = 2 * time.Second
 	Gap     = 10 * time.Second
-	DayLong = time.Minute // of query 15: the events last some minutes
+	DayLong = time.Minute // length of a "day"; the events span only minutes
 	Grace   = 30 * time.Second
 
-	euros = 908 // per thousand dollars, of query 1
-	every = 123 // of query 2: every such auction
+	euros = 908 // q1: euros per 1,000 dollars
+	every = 123 // q2: selects auction IDs divisible by this
 )
 
-// A Query is one question.
+// A Query describes one Nexmark query and the topics it uses.
 type Query struct {
 	Name    string
 	Inputs  []string // topics, without the prefix
-	Beside  []string // topics of global tables, which every instance reads whole
-	Through []string // repartition topics that much is read from
-	Many    bool     // wants more persons and auctions than there are beside bids
+	Beside  []string // topics of global tables
+	Through []string // high-volume repartition topics, which must be drained before a run ends
+	Many    bool     // use the input with more persons and auctions and no bids
 	topology
 }
 
-// topology describes a query: in makes the topics' names of the inputs' ones.
+// topology adds a query to top. in maps an input name to its topic name.
 type topology func(top *stream.Topology, in func(string) string, out string)
 
-// Queries are those that there are.
+// Queries lists all implemented queries.
 var Queries = []Query{
-	// All bids, as they are.
+	// Pass-through.
 	{Name: "q0", Inputs: bids, topology: q0},
-	// Bids in another currency.
+	// Currency conversion.
 	{Name: "q1", Inputs: bids, topology: q1},
 	// Bids for some auctions.
 	{Name: "q2", Inputs: bids, topology: q2},
-	// Who sells in three states, in one category.
+	// Sellers in three states with auctions in one category.
 	{Name: "q3", Inputs: []string{"auctions", "persons"},
 		Through: []string{"sellers-left", "sellers-right", "sellers-answers"}, Many: true, topology: q3},
 	// Average closing price of each category.
@@ -59,21 +59,21 @@ var Queries = []Query{
 	// Persons who sell within 10 s of registering.
 	{Name: "q8", Inputs: []string{"persons", "auctions"},
 		Through: []string{"by-seller"}, Many: true, topology: q8},
-	// Winning bid of each auction, with both.
+	// Each auction with its winning bid.
 	{Name: "q9", Inputs: []string{"auctions", "offers"}, topology: q9},
-	// Bids of each bidder's session.
+	// Bid count per bidder session.
 	{Name: "q11", Inputs: bids, Through: []string{"by-bidder"}, topology: q11},
-	// Bids of each bidder in 10 s.
+	// Bid count per bidder in 10 s windows.
 	{Name: "q12", Inputs: bids, Through: []string{"by-bidder"}, topology: q12},
-	// Bids with a text from a small table.
+	// Bids joined with a side input.
 	{Name: "q13", Inputs: bids, Beside: []string{"side"}, topology: q13},
-	// Bids of some prices, with what is computed of them.
+	// Bids in a price range, with computed columns.
 	{Name: "q14", Inputs: bids, topology: q14},
-	// Bids, bidders and auctions of a day.
+	// Daily counts of bids, distinct bidders and distinct auctions.
 	{Name: "q15", Inputs: bids, Through: []string{"by-bidder"}, topology: q15},
-	// Bids, bidders and auctions of each channel and day, also by the rank of prices.
+	// The same daily counts per channel and price range.
 	{Name: "q16", Inputs: offers, Through: []string{"by-bidder", "by-auction"}, topology: q16},
-	// Bids and prices of each auction and day.
+	// Daily bid and price statistics per auction.
 	{Name: "q17", Inputs: bids, topology: q17},
 	// Last bid of each bidder for each auction.
 	{Name: "q18", Inputs: offers, Through: []string{"by-bidder-and-auction"}, topology: q18},
@@ -81,7 +81,7 @@ var Queries = []Query{
 	{Name: "q19", Inputs: offers, topology: q19},
 	// Bids with their auctions, of one category.
 	{Name: "q20", Inputs: []string{"auctions", "offers"}, topology: q20},
-	// Bids with the number of their channel.
+	// Bids with their channel ID.
 	{Name: "q21", Inputs: offers, topology: q21},
 	// Bids with the directories of their URL.
 	{Name: "q22", Inputs: offers, topology: q22},
@@ -92,7 +92,7 @@ var (
 	offers = []string{"offers"}
 )
 
-// Named is the query of a name.
+// Named returns the query with the given name and reports whether it exists.
 func Named(name string) (Query, bool) {
 	i := slices.IndexFunc(Queries, func(q Query) bool { return q.Name == name })
 	if i < 0 {
@@ -101,7 +101,7 @@ func Named(name string) (Query, bool) {
 	return Queries[i], true
 }
 
-// Topology is the query as an application: it reads topics whose names begin with prefix and writes to out.
+// Topology returns the query as an application that reads the topics named prefix-INPUT and writes to out.
 func (q Query) Topology(app, prefix, out string) *stream.Topology {
 	top := stream.New(app)
 	top.Use(serde.Serde[Bid](BidSerde{}))
@@ -153,7 +153,7 @@ func q2(top *stream.Topology, in func(string) string, out string) {
 
 func priceOf(b Bid) int64 { return b.Price }
 
-// q3 has a row for each auction of a category whose seller lives in one of three states, as its original has.
+// q3 outputs a row for each auction in one category whose seller lives in OR, ID or CA.
 func q3(top *stream.Topology, in func(string) string, out string) {
 	sellers := top.Table(personsOf(in)).
 		Filter(func(p Person) bool { return p.State == "OR" || p.State == "ID" || p.State == "CA" })
@@ -165,8 +165,8 @@ func q3(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Int64, serde.String))
 }
 
-// q4: the winning bid of an auction is its highest one in time; the average of those changes as winners do. Pairs are
-// category and price, then sum and number.
+// q4 maintains the average winning bid per category. The winning bid is the highest one before the auction expires.
+// Pairs are (category, price) before the aggregation and (sum, count) after it.
 func q4(top *stream.Topology, in func(string) string, out string) {
 	bidsOf(top, in).
 		JoinTable(top.Table(auctionsOf(in)), inTime).
@@ -182,7 +182,7 @@ func q4(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Int64, serde.Int64))
 }
 
-// inTime is the category and the price of a bid; -1 if the auction was over.
+// inTime returns the (category, price) of a bid. The price is -1 if the auction had expired.
 func inTime(b Bid, a Auction) Pair {
 	if b.Time > a.Expires {
 		return Pair{a.Category, -1}
@@ -197,7 +197,7 @@ func higher(a, b Pair) Pair {
 	return a
 }
 
-// q5: pairs are auction and bids; of equals, the older auction.
+// q5 outputs the (auction, bid count) with the most bids per window. The older auction wins ties.
 func q5(top *stream.Topology, in func(string) string, out string) {
 	perWindow(bidsOf(top, in).
 		GroupByKey().
@@ -214,7 +214,7 @@ func hotter(a, b Pair) Pair {
 	return a
 }
 
-// perWindow reduces what windows gave to one pair for each.
+// perWindow reduces per-key window results to one pair per window.
 func perWindow(of stream.Stream[int64, Pair], f func(a, b Pair) Pair, out string) {
 	of.SelectKeyRecord(windowOf[int64, Pair]).
 		Repartition("by-window").
@@ -226,7 +226,7 @@ func perWindow(of stream.Stream[int64, Pair], f func(a, b Pair) Pair, out string
 
 func windowOf[K, V any](r stream.Record[K, V]) int64 { return r.Window.StartMs() }
 
-// q7: pairs are bidder and price; of equals, the bidder with the lower number.
+// q7 outputs the (bidder, price) of the highest bid per window. The lower bidder ID wins ties.
 func q7(top *stream.Topology, in func(string) string, out string) {
 	perWindow(bidsOf(top, in).
 		Map(func(b Bid) Pair { return Pair{b.Bidder, b.Price} }).
@@ -236,7 +236,7 @@ func q7(top *stream.Topology, in func(string) string, out string) {
 		Final(), hotter, out)
 }
 
-// q8 joins by the time between the two, where the original has windows that do not overlap.
+// q8 uses an interval join, whereas the original uses tumbling windows.
 func q8(top *stream.Topology, in func(string) string, out string) {
 	auctions := top.Stream(auctionsOf(in)).
 		SelectKey(func(a Auction) int64 { return a.Seller }).
@@ -260,7 +260,7 @@ func q11(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Windowed(serde.Int64), serde.Int64))
 }
 
-// q12 has windows of event time, where the original has the clock's: so its answer can be checked.
+// q12 uses event-time windows instead of the original's processing-time windows, so that its output can be verified.
 func q12(top *stream.Topology, in func(string) string, out string) {
 	byBidder(top, in).
 		GroupByKey().
@@ -271,7 +271,7 @@ func q12(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.TimeWindowed(serde.Int64, Size), serde.Int64))
 }
 
-// q15 counts what is different by counting once for each bidder and day, and for each auction and day.
+// q15 computes distinct counts in two stages: one result per bidder or auction and day, then a sum per day.
 func q15(top *stream.Topology, in func(string) string, out string) {
 	days := window.Tumbling(DayLong).Grace(Grace)
 	perBidder := byDay("bidders-by-day", byBidder(top, in).

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// written reads what a query has written, as bytes.
+// written returns a function that reads a query's output as serialized key-value pairs.
 func written[K, V any](keys serde.Serde[K], values serde.Serde[V]) func(*testing.T, *streamtest.Driver) [][2][]byte {
 	return func(t *testing.T, d *streamtest.Driver) (pairs [][2][]byte) {
 		for _, r := range d.Received(stream.NewTopic("out", keys, values)) {
@@ -55,7 +55,7 @@ var outputs = map[string]func(*testing.T, *streamtest.Driver) [][2][]byte{
 	"q22": written(serde.Int64, serde.Serde[nexmark.Row](nexmark.RowSerde{})),
 }
 
-// TestQueries compares every query with what it should answer, over three partitions, two workers and some crashes.
+// TestQueries checks every query against its expected output, with three partitions, two workers and injected crashes.
 func TestQueries(t *testing.T) {
 	tier.Integration(t, "runs every query with crashes")
 	base := time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -75,7 +75,7 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// send sends a query the events that it reads.
+// send feeds the events to the query's input topics.
 func send(t *testing.T, d *streamtest.Driver, q nexmark.Query, events nexmark.Events) {
 	reads := map[string]bool{}
 	for _, in := range slices.Concat(q.Inputs, q.Beside) {

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Prices are what query 17 finds out: bids, those below 10,000 cents, below a million and the others, then the least and
-// the greatest price, their average and their sum.
+// Prices is the output of query 17: total bids, bids by price range (as in Day), then the minimum, maximum, average and
+// sum of the prices.
 type Prices [8]int64
 
 // PricesSerde encodes the numbers of Prices, 8 bytes each.
@@ -30,7 +30,7 @@ const (
 	sum
 )
 
-// q17 forgets a day when it is over, and the original never.
+// q17 drops a day's state when its window closes, whereas the original keeps it forever.
 func q17(top *stream.Topology, in func(string) string, out string) {
 	bidsOf(top, in).
 		GroupByKey().
@@ -51,7 +51,7 @@ func q17(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.TimeWindowed(serde.Int64, DayLong), PricesSerde{}))
 }
 
-// InChannel is a key of query 16: a channel, and a bidder, an auction or a day.
+// InChannel is a key of query 16: a channel combined with a bidder ID, an auction ID or the start of a day.
 type InChannel struct {
 	Number  int64
 	Channel string
@@ -72,13 +72,13 @@ func (InChannelSerde) Decode(src []byte) (k InChannel, err error) {
 	return k, r.end()
 }
 
-// A Report is what query 16 finds out: bids, bidders and auctions, each of all prices, and of those below 10,000 cents,
-// below a million, and the others; then the second of the last bid, as a day has the length of a minute here.
+// A Report is the output of query 16. It has four counters (the total and three price ranges, as in Day) each for bids,
+// distinct bidders and distinct auctions. The last element is the time of the last bid, truncated to seconds.
 type Report [13]int64
 
 const (
-	ofPrices = 4                 // a Report has so many numbers of bids, of bidders and of auctions
-	latest   = len(Report{}) - 1 // in ms since the epoch
+	priceCounters = 4                 // counters per group in a Report
+	latest        = len(Report{}) - 1 // index of the last bid's time, in Unix ms
 )
 
 // ReportSerde encodes the numbers of a Report, 8 bytes each.
@@ -92,7 +92,7 @@ func (ReportSerde) Append(dst []byte, r Report) ([]byte, error) {
 // Decode implements serde.Serde.
 func (ReportSerde) Decode(src []byte) (r Report, err error) { return r, numbers(r[:], src) }
 
-// plus adds up what was counted apart.
+// plus merges two partial reports.
 func (r Report) plus(s Report) Report {
 	for i := range latest {
 		r[i] += s[i]
@@ -101,21 +101,21 @@ func (r Report) plus(s Report) Report {
 	return r
 }
 
-// different counts somebody with some bids once for each rank that there are bids of, from the field at on.
-func (r Report) different(s Report, at int) Report {
-	for i := range ofPrices {
+// markDistinct sets the four counters starting at index at to 1 for each price range in which s has bids.
+func (r Report) markDistinct(s Report, at int) Report {
+	for i := range priceCounters {
 		r[at+i] = min(1, s[i])
 	}
 	return r
 }
 
-// q16 counts what is different as q15 does: once for each bidder, channel and day, and for each auction, channel and day.
+// q16 computes distinct counts in two stages like q15, but per channel.
 func q16(top *stream.Topology, in func(string) string, out string) {
 	all := offersOf(top, in)
 	bidders := dayByDay("bidder", all.SelectKey(func(o Offer) InChannel { return InChannel{o.Bidder, o.Channel} }),
-		func(r Report) Report { return r.different(r, ofPrices) })
+		func(r Report) Report { return r.markDistinct(r, priceCounters) })
 	auctions := dayByDay("auction", all.SelectKey(func(o Offer) InChannel { return InChannel{o.Auction, o.Channel} }),
-		func(r Report) Report { return Report{}.different(r, 2*ofPrices) })
+		func(r Report) Report { return Report{}.markDistinct(r, 2*priceCounters) })
 	bidders.Merge(auctions).
 		GroupByKey().
 		Reduce("reports", Report.plus).
@@ -123,14 +123,14 @@ func q16(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, InChannelSerde{}, ReportSerde{}))
 }
 
-// dayByDay counts the bids of each key and day, and reports on each by its channel when the day is over.
-func dayByDay(who string, of stream.Stream[InChannel, Offer], report func(Report) Report) stream.Stream[InChannel, Report] {
+// dayByDay counts bids per key and day, and re-keys each final result by channel and day.
+func dayByDay(entity string, of stream.Stream[InChannel, Offer], report func(Report) Report) stream.Stream[InChannel, Report] {
 	return of.
 		Map(func(o Offer) Pair { return Pair{o.Price, o.Time} }).
-		Repartition("by-"+who).
+		Repartition("by-"+entity).
 		GroupByKey().
 		Windowed(window.Tumbling(DayLong).Grace(Grace)).
-		Aggregate("per-"+who, func() Report { return Report{} }, func(r Report, p Pair) Report {
+		Aggregate("per-"+entity, func() Report { return Report{} }, func(r Report, p Pair) Report {
 			r[Bids]++
 			r[rank(p[0])]++
 			r[latest] = max(r[latest], p[1]-p[1]%time.Second.Milliseconds())
@@ -141,5 +141,5 @@ func dayByDay(who string, of stream.Stream[InChannel, Offer], report func(Report
 		SelectKeyRecord(func(r stream.Record[InChannel, Report]) InChannel {
 			return InChannel{r.Window.StartMs(), r.Key.Channel}
 		}).
-		Repartition(who + "s-by-day")
+		Repartition(entity + "s-by-day")
 }

@@ -8,7 +8,7 @@ type Sold struct{ Auction, Seller, Closes, Price int64 }
 // SoldSerde encodes a Sold.
 type SoldSerde struct{}
 
-// LastSoldSerde encodes several, one after the other.
+// LastSoldSerde encodes a slice of Sold by concatenation.
 type LastSoldSerde struct{}
 
 // Append implements serde.Serde.
@@ -35,7 +35,7 @@ func (LastSoldSerde) Append(dst []byte, all []Sold) ([]byte, error) {
 
 // Decode implements serde.Serde.
 func (LastSoldSerde) Decode(src []byte) ([]Sold, error) {
-	all := make([]Sold, 0, lastOf+1)
+	all := make([]Sold, 0, recentAuctions+1)
 	r := reader{rest: src}
 	for len(r.rest) > 0 && !r.short {
 		all = append(all, r.sold())
@@ -43,10 +43,10 @@ func (LastSoldSerde) Decode(src []byte) ([]Sold, error) {
 	return all, r.end()
 }
 
-// Highest are the highest offers of an auction.
+// Highest is the ranking of an auction's highest offers.
 type Highest = aggregate.Ranking[Offer, int64]
 
-// HighestSerde encodes a Highest: how many offers are not in it, then those that are.
+// HighestSerde encodes a Highest as the number of dropped offers followed by the ranked offers.
 type HighestSerde struct{}
 
 // Append implements serde.Serde.
@@ -62,7 +62,7 @@ func (HighestSerde) Append(dst []byte, h Highest) ([]byte, error) {
 func (HighestSerde) Decode(src []byte) (h Highest, err error) {
 	r := reader{rest: src}
 	h.Dropped = r.number()
-	h.Places = make([]aggregate.Place[Offer, int64], 0, placeOf)
+	h.Places = make([]aggregate.Place[Offer, int64], 0, topBids)
 	for len(r.rest) > 0 && !r.short {
 		o := r.offer()
 		h.Places = append(h.Places, aggregate.Place[Offer, int64]{Value: o, Score: o.Price})

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	lastOf  = 10 // of query 6: auctions of a seller
-	placeOf = 10 // of query 19: bids of an auction
+	recentAuctions = 10 // q6: auctions kept per seller
+	topBids        = 10 // q19: bids kept per auction
 )
 
-// q6: the winning bid of an auction is its highest one in time, as in q4; the last auctions are those that close last.
+// q6 averages the winning bids (as in q4) of each seller's ten latest-closing auctions.
 func q6(top *stream.Topology, in func(string) string, out string) {
 	bidsOf(top, in).
 		JoinTable(top.Table(auctionsOf(in)), soldFor).
@@ -33,7 +33,7 @@ func q6(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.Int64, serde.Int64))
 }
 
-// soldFor is what an auction comes to with a bid; the price is -1 if the auction was over.
+// soldFor combines a bid with its auction. The price is -1 if the auction had expired.
 func soldFor(b Bid, a Auction) Sold {
 	s := Sold{Auction: a.ID, Seller: a.Seller, Closes: a.Expires, Price: b.Price}
 	if b.Time > a.Expires {
@@ -42,16 +42,17 @@ func soldFor(b Bid, a Auction) Sold {
 	return s
 }
 
-// withSold has s among the last ones, if it is one: those that close first are first.
+// withSold inserts s in order of closing time and keeps the last recentAuctions entries.
 func withSold(last []Sold, s Sold) []Sold {
 	i, _ := slices.BinarySearchFunc(last, s, func(a, b Sold) int {
 		return cmp.Or(cmp.Compare(a.Closes, b.Closes), cmp.Compare(a.Auction, b.Auction))
 	})
 	last = slices.Insert(last, i, s)
-	return last[max(0, len(last)-lastOf):]
+	return last[max(0, len(last)-recentAuctions):]
 }
 
-// withoutSold leaves the auction out. It comes back at once with its new price, so no older one is missed.
+// withoutSold removes the auction. withSold immediately re-adds it with its new price, so no evicted entry is needed
+// again.
 func withoutSold(last []Sold, s Sold) []Sold {
 	return slices.DeleteFunc(last, func(other Sold) bool { return other.Auction == s.Auction })
 }
@@ -64,7 +65,7 @@ func averagePrice(last []Sold) int64 {
 	return sum / int64(len(last))
 }
 
-// q9: of equal bids, the first wins.
+// q9 outputs each auction with its winning bid. The earliest bid wins ties.
 func q9(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		JoinTable(top.Table(auctionsOf(in)), saleOf).
@@ -82,7 +83,7 @@ func q9(top *stream.Topology, in func(string) string, out string) {
 
 func saleOf(o Offer, a Auction) Sale { return Sale{a, o} }
 
-// q18: the key is bidder and auction; of equal times, the bid that came last is the last.
+// q18 keeps the latest bid per (bidder, auction). On equal timestamps, the later arrival wins.
 func q18(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		SelectKey(func(o Offer) Pair { return Pair{o.Bidder, o.Auction} }).
@@ -98,16 +99,16 @@ func q18(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, PairSerde{}, OfferSerde{}))
 }
 
-// q19 has one row for an auction, with its highest bids in their order, where the original has one for each place.
+// q19 outputs one row per auction with its ranked top bids, whereas the original outputs one row per rank.
 func q19(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		GroupByKey().
-		Summarize("highest", aggregate.Top(placeOf, func(o Offer) Offer { return o }, func(o Offer) int64 { return o.Price })).
+		Summarize("highest", aggregate.Top(topBids, func(o Offer) Offer { return o }, func(o Offer) int64 { return o.Price })).
 		Updates().
 		To(stream.NewTopic(out, serde.Int64, HighestSerde{}))
 }
 
-// q20 looks into a table, where the original joins both ways: no bid is older than its auction.
+// q20 uses a stream-table join instead of the original's two-sided join, because no bid precedes its auction.
 func q20(top *stream.Topology, in func(string) string, out string) {
 	offersOf(top, in).
 		JoinTable(top.Table(auctionsOf(in)).Filter(func(a Auction) bool { return a.Category == FirstCategory }), saleOf).

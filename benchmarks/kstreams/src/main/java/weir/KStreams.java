@@ -28,8 +28,8 @@ import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.WindowStore;
 
 /**
- * One workload on Kafka Streams, until the process is told to stop. Arguments: workload, broker, input topic, output
- * topic, application id, state directory, MiB of record cache, second input topic or nothing.
+ * Runs one workload on Kafka Streams until SIGTERM. Arguments: workload, broker, input topic, output topic,
+ * application ID, state directory, record cache size in MiB, second input topic (may be empty).
  */
 public final class KStreams {
     private static final Serde<byte[]> BYTES = Serdes.ByteArray();
@@ -41,7 +41,8 @@ public final class KStreams {
 
     public static void main(String[] args) {
         Properties settings = settings(args[1], args[4], args[5], Long.parseLong(args[6]) << 20);
-        if (args[0].equals("q8")) { // or persons run ahead of the auctions that come by a repartition topic, and a third of the pairs are lost
+        // Without task idling, persons run ahead of the repartitioned auctions and a third of the pairs are lost.
+        if (args[0].equals("q8")) {
             settings.put(StreamsConfig.MAX_TASK_IDLE_MS_CONFIG, 5000);
         }
         KafkaStreams streams = new KafkaStreams(topology(args[0], args[2], args[7], args[3], settings), settings);
@@ -70,7 +71,8 @@ public final class KStreams {
             case "b-close" -> input.groupByKey(Grouped.with(BYTES, BYTES))
                 .windowedBy(TimeWindows.ofSizeAndGrace(WINDOW, GRACE))
                 .emitStrategy(EmitStrategy.onWindowClose())
-                .count(windows(Duration.ofMinutes(2))) // it looks once a second, in which event time runs far
+                // Long retention: event time advances far between the once-per-second checks for closed windows.
+                .count(windows(Duration.ofMinutes(2)))
                 .toStream()
                 .to(out, counts());
             case "c" -> input.selectKey((key, value) -> Arrays.copyOf(value, 8))
@@ -93,7 +95,7 @@ public final class KStreams {
                 .toStream()
                 .to(out, Produced.with(BYTES, Serdes.Long()));
             case "r" -> input.groupByKey(Grouped.with(BYTES, BYTES))
-                .reduce(KStreams::longer, Materialized.<byte[], byte[], KeyValueStore<Bytes, byte[]>>as("rows")
+                .reduce(KStreams::concat, Materialized.<byte[], byte[], KeyValueStore<Bytes, byte[]>>as("rows")
                     .withKeySerde(BYTES).withValueSerde(BYTES))
                 .toStream()
                 .to(out, Produced.with(BYTES, BYTES));
@@ -111,7 +113,7 @@ public final class KStreams {
         return Produced.with(WindowedSerdes.timeWindowedSerdeFrom(byte[].class, WINDOW.toMillis()), Serdes.Long());
     }
 
-    /** A value with the first eight bytes of another behind it, if there is one. */
+    /** Returns left followed by the first eight bytes of right, or left if right is null. */
     private static byte[] paired(byte[] left, byte[] right) {
         if (right == null) {
             return left;
@@ -121,21 +123,21 @@ public final class KStreams {
         return pair;
     }
 
-    /** A value with another behind it. */
-    private static byte[] longer(byte[] value, byte[] more) {
-        byte[] longer = Arrays.copyOf(value, value.length + more.length);
-        System.arraycopy(more, 0, longer, value.length, more.length);
-        return longer;
+    /** Returns value followed by more. */
+    private static byte[] concat(byte[] value, byte[] more) {
+        byte[] concat = Arrays.copyOf(value, value.length + more.length);
+        System.arraycopy(more, 0, concat, value.length, more.length);
+        return concat;
     }
 
-    /** A new value that differs from v in the last byte. */
+    /** Returns a copy of v with its last byte changed. */
     private static byte[] flipped(byte[] v) {
         byte[] flipped = v.clone();
         flipped[flipped.length - 1] ^= 1;
         return flipped;
     }
 
-    /** Larger fetches, polls and batches than the defaults, as an operator who measures would set them. */
+    /** Returns settings tuned for throughput, with larger fetches, polls and batches than the defaults. */
     private static Properties settings(String broker, String id, String directory, long cache) {
         Properties p = new Properties();
         p.put(StreamsConfig.APPLICATION_ID_CONFIG, id);

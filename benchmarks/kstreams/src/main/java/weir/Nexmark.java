@@ -33,7 +33,7 @@ import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.SessionStore;
 import org.apache.kafka.streams.state.WindowStore;
 
-/** The queries of Nexmark, as those beside them in Go: the same operators, windows, formats and emission. */
+/** The Nexmark queries, with the same operators, windows, formats and emit strategies as the Go versions. */
 abstract class Nexmark {
     private static final Duration SIZE = Duration.ofSeconds(10);
     private static final Duration ADVANCE = Duration.ofSeconds(2);
@@ -51,7 +51,7 @@ abstract class Nexmark {
 
     record Pair(long first, long second) { }
 
-    /** Bids, those of low, middle and high price, bidders, auctions. */
+    /** Daily counters: total bids, bids by price range, distinct bidders and distinct auctions. */
     record Day(long bids, long low, long middle, long high, long bidders, long auctions) {
         Day plus(Day d) {
             return new Day(bids + d.bids, low + d.low, middle + d.middle, high + d.high, bidders + d.bidders, auctions + d.auctions);
@@ -108,7 +108,7 @@ abstract class Nexmark {
         return n.builder.build(settings);
     }
 
-    /** Adds a query that is not described here. */
+    /** Adds a query that the subclass implements. */
     abstract void add(String query);
 
     KStream<Long, Bid> bids() {
@@ -269,7 +269,7 @@ abstract class Nexmark {
         }, (topic, bytes) -> bytes == null ? null : read.apply(ByteBuffer.wrap(bytes)));
     }
 
-    /** The texts are of ASCII. */
+    /** Returns the encoded size in bytes, assuming ASCII strings. */
     static int size(int numbers, String... texts) {
         for (String t : texts) {
             numbers += 2 + t.length();

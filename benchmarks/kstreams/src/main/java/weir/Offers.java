@@ -26,7 +26,7 @@ import org.apache.kafka.streams.kstream.WindowedSerdes;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.WindowStore;
 
-/** The queries that Nexmark's later editions added, and those about offers: bids with their channels and pages. */
+/** The queries from later Nexmark editions, and those that read offers (bids with a channel and URL). */
 final class Offers extends Nexmark {
     record Offer(long auction, long bidder, long price, long time, String extra, String channel, String url) { }
 
@@ -34,7 +34,7 @@ final class Offers extends Nexmark {
 
     record Sold(long auction, long seller, long closes, long price) { }
 
-    /** The highest offers of an auction, and how many others there were. */
+    /** The highest offers of an auction and the number of dropped offers. */
     record Highest(long dropped, List<Offer> offers) {
         Highest with(Offer o) {
             int at = offers.size();
@@ -55,7 +55,7 @@ final class Offers extends Nexmark {
         }
     }
 
-    /** A bid with another number and up to four texts. */
+    /** A bid with a derived count and up to four derived strings. */
     record Row(long auction, long bidder, long price, long time, long count, String... texts) { }
 
     record InChannel(long number, String channel) { }
@@ -98,7 +98,7 @@ final class Offers extends Nexmark {
     }, b -> new Row(b.getLong(), b.getLong(), b.getLong(), b.getLong(), b.getLong(), text(b), text(b), text(b), text(b)));
     private static final Serde<InChannel> IN_CHANNEL = serde(k -> size(8, k.channel),
         (k, b) -> texts(b.putLong(k.number), k.channel), b -> new InChannel(b.getLong(), text(b)));
-    /** The numbers of queries 16 and 17: what they are, reports.go says. */
+    /** Encodes the counters of queries 16 and 17, which nexmark/queries_statistics.go documents. */
     private static final Serde<long[]> NUMBERS = serde(n -> 8 * n.length, (n, b) -> b.asLongBuffer().put(n), b -> {
         long[] n = new long[b.remaining() / 8];
         b.asLongBuffer().get(n);
@@ -227,8 +227,9 @@ final class Offers extends Nexmark {
     }
 
     /**
-     * It looks for days to close once a second, in which event time runs far: rows must be kept until then. The first time
-     * it asks the cache, if there is one, about each segment since 1970, which takes seconds for each task and store.
+     * Counts bids per key and day. Retention must cover the event time that passes between Kafka Streams' once-per-second
+     * checks for closed windows. With caching enabled, the first check scans every segment since 1970, which takes seconds
+     * per task and store.
      */
     private static KStream<InChannel, long[]> dayByDay(String who, KStream<InChannel, Offer> of, UnaryOperator<long[]> report) {
         return of.mapValues(o -> new Pair(o.price, o.time))
@@ -247,7 +248,7 @@ final class Offers extends Nexmark {
             .repartition(Repartitioned.with(IN_CHANNEL, NUMBERS).withName(who + "s-by-day").withNumberOfPartitions(4));
     }
 
-    /** A copy with one more bid, and one more of its price. */
+    /** Returns a copy with the total and the price range's counter incremented. */
     private static long[] counted(long[] old, long price) {
         long[] r = old.clone();
         r[0]++;
