@@ -72,7 +72,8 @@ func (s Store) checkVariable(r Request) error {
 		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRefused, s.Name,
 			strings.Join(slices.Sorted(maps.Keys(s.Pieces)), ", "))
 	case variable.OfTask && r.Kind == Entries:
-		return fmt.Errorf("%w: state variable %s of store %s is shared by all keys of a task; query it without a key", ErrRefused, r.Piece, s.Name)
+		return fmt.Errorf("%w: state variable %s of store %s is shared by all keys of a task; query it without a key",
+			ErrRefused, r.Piece, s.Name)
 	case !variable.OfTask && r.Kind == TaskEntries:
 		return fmt.Errorf("%w: state variable %s of store %s is stored per key; specify a key", ErrRefused, r.Piece, s.Name)
 	}

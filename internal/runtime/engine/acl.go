@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/acl"
@@ -15,18 +17,18 @@ import (
 const aclCheckTimeout = 5 * time.Second
 
 // checkACLs returns one error that lists all missing required ACLs, and logs a warning for each missing optional ACL.
-func (e *Engine) checkACLs(ctx context.Context) error {
+func checkACLs(ctx context.Context, cfg *Config, cl *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, aclCheckTimeout)
 	defer cancel()
-	needed, optional, err := acl.Missing(ctx, e.client, e.aclResources())
+	needed, optional, err := acl.Missing(ctx, cl, aclResources(cfg))
 	if err != nil {
-		e.cfg.Log.Debug("could not verify all ACLs of the app", "error", err)
+		cfg.Log.Debug("could not verify all ACLs of the app", "error", err)
 	}
 	if len(needed) > 0 {
 		return &acl.MissingError{Rights: needed}
 	}
 	for _, r := range optional {
-		e.cfg.Log.Warn("an optional ACL is missing; continuing without it (grant it with kafka-acls.sh)",
+		cfg.Log.Warn("an optional ACL is missing; continuing without it (grant it with kafka-acls.sh)",
 			"right", acl.List([]acl.Right{r}), "without_it", r.Without)
 	}
 	return nil
@@ -34,9 +36,9 @@ func (e *Engine) checkACLs(ctx context.Context) error {
 
 // aclResources describes the Kafka resources that the app uses. The inventory topic is omitted because its ACLs are
 // checked on use.
-func (e *Engine) aclResources() *acl.App {
-	p := e.cfg.Plan
-	a := &acl.App{Name: p.App, ExactlyOnce: e.cfg.ExactlyOnce, Topics: map[string]acl.Use{}}
+func aclResources(cfg *Config) *acl.App {
+	p := cfg.Plan
+	a := &acl.App{Name: p.App, ExactlyOnce: cfg.ExactlyOnce, Topics: map[string]acl.Use{}}
 	for _, n := range p.Nodes {
 		switch {
 		case n.Pattern != nil: // its topics are not known yet
@@ -49,12 +51,12 @@ func (e *Engine) aclResources() *acl.App {
 			a.Topics[n.Policy.Topic] |= acl.Letters
 		}
 	}
-	for _, topic := range e.internalTopics() {
+	for _, topic := range internalTopics(cfg.Plan) {
 		a.Topics[topic] |= acl.Internal
 	}
-	if e.cfg.ExactlyOnce {
-		for i := range e.cfg.Workers {
-			a.IDs = append(a.IDs, txn.ID(p.App, workerName(e.cfg.Instance, i)))
+	if cfg.ExactlyOnce {
+		for i := range cfg.Workers {
+			a.IDs = append(a.IDs, txn.ID(p.App, workerName(cfg.Instance, i)))
 		}
 	}
 	return a

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
@@ -26,11 +27,11 @@ type blockingTxn struct {
 // watchBlockingTxns warns about long-running transactions of other producers in the source topics. They block
 // read_committed consumers, so the source appears to have no records. Only the instance that has the first task runs
 // the check.
-func (e *Engine) watchBlockingTxns(ctx context.Context) error {
-	after := cmp.Or(e.cfg.Replaced.HeldAfter, blockingTxnWarnAfter)
+func watchBlockingTxns(ctx context.Context, cfg *Config, admin *kadm.Client, catalog *client.Catalog, workers *workerSet) error {
+	after := cmp.Or(cfg.Replaced.HeldAfter, blockingTxnWarnAfter)
 	t := time.NewTicker(after / 4)
 	defer t.Stop()
-	topics := e.sourceTopics()
+	topics := sourceTopics(cfg.Plan)
 	warnedAt := map[blockingTxn]time.Time{}
 	for previous := (kadm.Offsets)(nil); ; {
 		select {
@@ -38,10 +39,10 @@ func (e *Engine) watchBlockingTxns(ctx context.Context) error {
 			return nil
 		case <-t.C:
 		}
-		if !e.hasFirstTask() {
+		if !workers.hasFirstTask() {
 			continue
 		}
-		blocked := e.blockedOffsets(ctx, topics)
+		blocked := blockedOffsets(ctx, admin, topics)
 		stalled := kadm.TopicsSet{} // most transactions finish between two checks
 		blocked.Each(func(o kadm.Offset) {
 			if was, ok := previous.Lookup(o.Topic, o.Partition); ok && was.At == o.At {
@@ -49,20 +50,20 @@ func (e *Engine) watchBlockingTxns(ctx context.Context) error {
 			}
 		})
 		if previous = blocked; len(stalled) > 0 {
-			e.warnOfBlockingTxns(ctx, stalled, after, warnedAt)
+			warnOfBlockingTxns(ctx, cfg, admin, catalog, stalled, after, warnedAt)
 		}
 	}
 }
 
 // blockedOffsets returns the last stable offsets that are below their high watermark. It ignores broker errors, which
 // the workers report.
-func (e *Engine) blockedOffsets(ctx context.Context, topics []string) kadm.Offsets {
+func blockedOffsets(ctx context.Context, admin *kadm.Client, topics []string) kadm.Offsets {
 	blocked := kadm.Offsets{}
-	stable, err := e.admin.ListCommittedOffsets(ctx, topics...)
+	stable, err := admin.ListCommittedOffsets(ctx, topics...)
 	if err != nil {
 		return nil
 	}
-	ends, err := e.admin.ListEndOffsets(ctx, topics...)
+	ends, err := admin.ListEndOffsets(ctx, topics...)
 	if err != nil {
 		return nil
 	}
@@ -74,11 +75,14 @@ func (e *Engine) blockedOffsets(ctx context.Context, topics []string) kadm.Offse
 	return blocked
 }
 
-func (e *Engine) warnOfBlockingTxns(ctx context.Context, stalled kadm.TopicsSet, after time.Duration, warnedAt map[blockingTxn]time.Time) {
-	holders, err := txn.Holders(ctx, e.admin, stalled)
+func warnOfBlockingTxns(
+	ctx context.Context, cfg *Config, admin *kadm.Client, catalog *client.Catalog,
+	stalled kadm.TopicsSet, after time.Duration, warnedAt map[blockingTxn]time.Time,
+) {
+	holders, err := txn.Holders(ctx, admin, stalled)
 	if err != nil {
-		if e.catalog().Lacks("DESCRIBE", "transactions") && ctx.Err() == nil {
-			e.cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
+		if catalog.Lacks("DESCRIBE", "transactions") && ctx.Err() == nil {
+			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
 		}
 		return
 	}
@@ -94,7 +98,7 @@ func (e *Engine) warnOfBlockingTxns(ctx context.Context, stalled kadm.TopicsSet,
 		if h.IsHanging {
 			text += "; the transaction is hanging: abort it with streamrun txn abort"
 		}
-		e.cfg.Log.Warn(text, h.Attrs()...)
+		cfg.Log.Warn(text, h.Attrs()...)
 	}
 	for key := range warnedAt {
 		if !open[key] {

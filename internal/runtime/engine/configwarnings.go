@@ -2,10 +2,12 @@ package engine
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // warnOfReplays warns about deduplication windows that are shorter than the retention of an upstream source or
@@ -47,4 +49,18 @@ func retentionText(t *flow.Topic) string {
 		return "unlimited"
 	}
 	return (time.Duration(t.Keeps) * time.Millisecond).String()
+}
+
+// warnOfLogAppendTime warns about source topics that use LogAppendTime. The broker overwrites the producer's timestamps
+// there, so event time is ingestion time and republished records appear new.
+func warnOfLogAppendTime(cfg *Config, catalog *client.Catalog) {
+	names := sourceTopics(cfg.Plan)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if catalog.Stamps(name) {
+			cfg.Log.Warn("source topic uses LogAppendTime, so event time is the broker's append time unless it is extracted "+
+				"from values with stream.Topic.Timestamps",
+				"topic", name, "message_timestamp_type", "LogAppendTime")
+		}
+	}
 }

@@ -26,14 +26,14 @@ func (e *Engine) checkDatabases(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range e.cfg.Plan.Subs {
 		for _, n := range s.Databases {
-			e.phase.Store("for the database of " + n.Name)
-			g.Go(func() error { return e.checkDatabase(ctx, n) })
+			e.health.setPhase("for the database of " + n.Name)
+			g.Go(func() error { return checkDatabase(ctx, e.cfg, n) })
 		}
 	}
 	return g.Wait()
 }
 
-func (e *Engine) checkDatabase(ctx context.Context, n *graph.Node) error {
+func checkDatabase(ctx context.Context, cfg *Config, n *graph.Node) error {
 	logged := false
 	for {
 		bounded, cancel := context.WithTimeout(ctx, databaseCheckTimeout)
@@ -49,7 +49,7 @@ func (e *Engine) checkDatabase(ctx context.Context, n *graph.Node) error {
 			return ctx.Err()
 		case !logged:
 			logged = true
-			e.cfg.Log.Warn("waiting for a sink database to become available before starting", "into", n.Name, "error", err)
+			cfg.Log.Warn("waiting for a sink database to become available before starting", "into", n.Name, "error", err)
 		}
 		if err := sleep.For(ctx, time.Second); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (e *Engine) newDatabases() *database.Keeper {
 		return nil
 	}
 	k := database.New(database.Config{
-		Plan: e.cfg.Plan, Catalog: e.catalog(), Admin: e.admin, Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
+		Plan: e.cfg.Plan, Catalog: e.catalog, Admin: e.admin, Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
 		Log: e.cfg.Log, Metrics: e.metrics, MostWaiting: e.cfg.Replaced.MostWaiting,
 	})
 	e.databases.Store(k)
@@ -115,7 +115,7 @@ func (e *Engine) drainDatabases(ctx context.Context, tasks int) error {
 	if k.Drain(ctx, tasks) != nil {
 		return k.Err()
 	}
-	if mine, done := e.progress(); !done || mine != tasks {
+	if mine, done := e.workers.progress(); !done || mine != tasks {
 		return nil
 	}
 	return errRunComplete

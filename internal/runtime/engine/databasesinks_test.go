@@ -25,8 +25,8 @@ func TestDatabaseCheckRetriesAfterTimeout(t *testing.T) {
 			return ctx.Err()
 		}
 		var log strings.Builder
-		e := &Engine{cfg: Config{Log: slog.New(slog.NewTextHandler(&log, nil))}}
-		require.NoError(t, e.checkDatabase(t.Context(), &graph.Node{Name: "rows", Database: &flow.Database{Check: check}}))
+		cfg := &Config{Log: slog.New(slog.NewTextHandler(&log, nil))}
+		require.NoError(t, checkDatabase(t.Context(), cfg, &graph.Node{Name: "rows", Database: &flow.Database{Check: check}}))
 		require.Contains(t, log.String(), "waiting for a sink database to become available before starting")
 	})
 }

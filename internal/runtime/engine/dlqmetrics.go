@@ -61,7 +61,7 @@ func (e *Engine) reportDLQMetrics(ctx context.Context, topics []string) error {
 // updateDLQGauges sets the gauges of one dead-letter topic. Counting reads the whole topic, so only one instance does
 // it.
 func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq.Census) {
-	if !e.hasFirstTask() {
+	if !e.workers.hasFirstTask() {
 		e.metrics.LettersOpen.DeleteLabelValues(topic)
 		e.metrics.LetterAge.DeleteLabelValues(topic)
 		return
@@ -69,7 +69,7 @@ func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq
 	open, oldest, err := counter.Count(ctx)
 	if err != nil {
 		e.cfg.Log.Debug("dead letters could not be counted", "topic", topic, "error", err)
-		if client.Permanent(err) && e.catalog().Lacks("READ", topic) {
+		if client.Permanent(err) && e.catalog.Lacks("READ", topic) {
 			e.cfg.Log.Warn("dead-letter metrics are unavailable because the app is not authorized to read the topic; grant the "+
 				"ACL with kafka-acls.sh --add --operation Read --topic", "topic", topic, "right", "READ", "error", err)
 		}
@@ -81,15 +81,4 @@ func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq
 	}
 	e.metrics.LettersOpen.WithLabelValues(topic).Set(float64(open))
 	e.metrics.LetterAge.WithLabelValues(topic).Set(age)
-}
-
-// hasFirstTask reports whether task 0_0 is assigned to this instance. It selects one instance for app-wide background
-// work.
-func (e *Engine) hasFirstTask() bool {
-	for _, w := range e.workers {
-		if w.State().First {
-			return true
-		}
-	}
-	return false
 }

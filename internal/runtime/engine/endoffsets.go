@@ -19,8 +19,8 @@ import (
 const openTxnWait = 5 * time.Second
 
 // sourceTopics returns the app's input topics, excluding repartition topics.
-func (e *Engine) sourceTopics() (names []string) {
-	for _, s := range e.cfg.Plan.Subs {
+func sourceTopics(plan *graph.Plan) (names []string) {
+	for _, s := range plan.Subs {
 		for _, n := range s.Sources {
 			if n.Kind == graph.Source {
 				names = append(names, n.Topic)
@@ -31,13 +31,13 @@ func (e *Engine) sourceTopics() (names []string) {
 }
 
 // internalTopics returns the app's changelog and repartition topics.
-func (e *Engine) internalTopics() (names []string) {
-	for _, s := range e.cfg.Plan.Subs {
+func internalTopics(plan *graph.Plan) (names []string) {
+	for _, s := range plan.Subs {
 		for _, n := range slices.Concat(s.Stores, s.Databases) {
-			names = append(names, e.cfg.Plan.ChangelogTopic(n))
+			names = append(names, plan.ChangelogTopic(n))
 		}
 		for _, n := range s.Repartitions {
-			names = append(names, e.cfg.Plan.RepartitionTopic(n))
+			names = append(names, plan.RepartitionTopic(n))
 		}
 	}
 	return names
@@ -45,15 +45,15 @@ func (e *Engine) internalTopics() (names []string) {
 
 // sourceEnds returns the last stable offsets of the source topics, after waiting up to openTxnWait for them to reach
 // the current high watermarks.
-func (e *Engine) sourceEnds(ctx context.Context) (kadm.ListedOffsets, error) {
-	names := e.sourceTopics()
-	written, err := e.listOffsets(ctx, e.admin.ListEndOffsets, names)
+func sourceEnds(ctx context.Context, cfg *Config, admin *kadm.Client) (kadm.ListedOffsets, error) {
+	names := sourceTopics(cfg.Plan)
+	written, err := listOffsets(ctx, cfg, admin.ListEndOffsets, names)
 	if err != nil {
 		return nil, err
 	}
 	deadline := time.Now().Add(openTxnWait)
 	for wait := 5 * time.Millisecond; ; wait *= 2 {
-		stable, err := e.listOffsets(ctx, e.admin.ListCommittedOffsets, names)
+		stable, err := listOffsets(ctx, cfg, admin.ListCommittedOffsets, names)
 		if err != nil || covers(stable, written) || time.Now().After(deadline) {
 			return stable, err
 		}
@@ -64,10 +64,10 @@ func (e *Engine) sourceEnds(ctx context.Context) (kadm.ListedOffsets, error) {
 }
 
 // listOffsets calls list for the named topics and retries transient errors.
-func (e *Engine) listOffsets(
-	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), names []string,
+func listOffsets(
+	ctx context.Context, cfg *Config, list func(context.Context, ...string) (kadm.ListedOffsets, error), names []string,
 ) (offsets kadm.ListedOffsets, err error) {
-	err = client.Persist(ctx, e.cfg.Log, func() error {
+	err = client.Persist(ctx, cfg.Log, func() error {
 		if offsets, err = list(ctx, names...); err != nil {
 			return err
 		}

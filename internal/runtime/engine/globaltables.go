@@ -28,11 +28,12 @@ func (e *Engine) loadGlobals(ctx context.Context) error {
 	fetchBytes := int32(min(max(e.memory.buffers/4, 1<<20), 16<<20))
 	e.globals = &globaltable.Reader{
 		Options: append(e.clientOptions(), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)),
-		Admin:   e.admin, Log: e.cfg.Log, Waits: func(doing string) { e.phase.Store(doing) }, Count: e.recordGlobalMetrics, Lost: e.countTruncation,
-		Away: func(why error) { e.away.Store(&why) },
+		Admin:   e.admin, Log: e.cfg.Log, Waits: e.health.setPhase,
+		Count: e.recordGlobalMetrics, Lost: e.countTruncation,
+		Away: func(cause error) { e.health.globalErr.Store(&cause) },
 	}
 	for _, n := range nodes {
-		t, err := globaltable.Open(e.db, n, e.cfg.Plan.Names, e.globalBytes()/int64(len(nodes)))
+		t, err := globaltable.Open(e.local.db, n, e.cfg.Plan.Names, e.globalBytes()/int64(len(nodes)))
 		if err != nil {
 			return err
 		}

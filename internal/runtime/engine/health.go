@@ -6,9 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/runtime/worker"
+	"github.com/weirstream/weir/internal/storage/restore"
 )
 
 const (
@@ -24,15 +28,33 @@ const (
 	restoreStalledAfter = 10 * time.Second
 )
 
-// A pulse shows whether the engine goes on by itself.
-type pulse struct {
-	mu            sync.Mutex
-	samples       []loopSample // by worker
-	stoppingSince time.Time
-	replayed      int64     // records of changelogs, in all
-	replayedAt    time.Time // when that changed
-	runErr        error     // what Run has returned, unless it was asked to end
+// Phases with a special meaning. Any other phase completes the sentence "the app is waiting ...".
+const (
+	phaseRunning = ""
+	phaseStopped = "stopped"
+)
+
+var errStopped = errors.New("the app has stopped")
+
+// health tracks the readiness and liveness of an instance. It is safe for concurrent use.
+type health struct {
+	cfg     *Config
+	workers *workerSet
+
+	phase      atomic.Value          // string; the current startup or recovery step
+	connecting atomic.Bool           // no broker has responded yet
+	globalErr  atomic.Pointer[error] // transient error that blocks a global table; may point to nil
+	restoring  restore.Progress      // updated by the restorers of active tasks
+
+	mu            sync.Mutex   // guards the fields below
+	samples       []loopSample // by worker index
+	stoppingSince time.Time    // zero unless the workers are stopping
+	replayed      int64        // total changelog records restored, as of the last sample
+	replayedAt    time.Time    // when a restore last made progress or had nothing to do
+	runErr        error        // the error from Run, unless shutdown was requested
 }
+
+func (h *health) setPhase(phase string) { h.phase.Store(phase) }
 
 // loopSample records when a worker was last seen to complete a loop iteration.
 type loopSample struct {
@@ -42,114 +64,129 @@ type loopSample struct {
 }
 
 // monitor samples the progress of the workers until ctx is done.
-func (e *Engine) monitor(ctx context.Context) error {
-	p := &e.pulse
-	p.mu.Lock()
-	p.samples, p.stoppingSince, p.replayedAt = nil, time.Time{}, time.Now()
-	p.mu.Unlock()
-	t := time.NewTicker(min(cmp.Or(e.cfg.Replaced.StillAfter, workerStuckAfter)/4, restoreStalledAfter/4))
+func (h *health) monitor(ctx context.Context, cl *kgo.Client) error {
+	h.mu.Lock()
+	h.samples, h.stoppingSince, h.replayedAt = nil, time.Time{}, time.Now()
+	h.mu.Unlock()
+	t := time.NewTicker(min(cmp.Or(h.cfg.Replaced.StillAfter, workerStuckAfter)/4, restoreStalledAfter/4))
 	defer t.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			p.mu.Lock()
-			p.stoppingSince = time.Now()
-			p.mu.Unlock()
+			h.mu.Lock()
+			h.stoppingSince = time.Now()
+			h.mu.Unlock()
 			return nil
 		case <-t.C:
-			e.sample(ctx)
+			h.sample(ctx, cl)
 		}
 	}
 }
 
 // sample records which workers have made progress. A worker does not count as stuck while the brokers are unreachable.
-func (e *Engine) sample(ctx context.Context) {
-	e.mu.Lock()
-	workers := e.workers
-	e.mu.Unlock()
-	p, now := &e.pulse, time.Now()
-	p.mu.Lock()
-	if n := e.restoring.Records.Load(); n != p.replayed || e.restoring.Remaining.Load() == 0 {
-		p.replayed, p.replayedAt = n, now
+func (h *health) sample(ctx context.Context, cl *kgo.Client) {
+	workers := h.workers.all()
+	now := time.Now()
+	h.mu.Lock()
+	if n := h.restoring.Records.Load(); n != h.replayed || h.restoring.Remaining.Load() == 0 {
+		h.replayed, h.replayedAt = n, now
 	}
 	var blocked []int
 	for i, w := range workers {
-		if i == len(p.samples) {
-			p.samples = append(p.samples, loopSample{})
+		if i == len(h.samples) {
+			h.samples = append(h.samples, loopSample{})
 		}
-		if s := w.Turn(); p.samples[i].state != s {
-			p.samples[i] = loopSample{state: s, at: now}
+		if s := w.Turn(); h.samples[i].state != s {
+			h.samples[i] = loopSample{state: s, at: now}
 		} else {
 			blocked = append(blocked, i)
 		}
 	}
-	p.mu.Unlock()
+	h.mu.Unlock()
 	if len(blocked) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	brokersDown := e.client.Ping(ctx) != nil
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	brokersDown := cl.Ping(ctx) != nil
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	for _, i := range blocked {
-		switch t := &p.samples[i]; {
+		switch t := &h.samples[i]; {
 		case brokersDown:
 			t.at = now
-		case !t.warned && now.Sub(t.at) > cmp.Or(e.cfg.Replaced.StillAfter/2, workerWarnAfter):
+		case !t.warned && now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StillAfter/2, workerWarnAfter):
 			t.warned = true
-			e.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes", "worker", workerName(e.cfg.Instance, i), "since", utc(t.at))
+			h.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes",
+				"worker", workerName(h.cfg.Instance, i), "since", utc(t.at))
 		}
 	}
 }
 
 // recordExit records the result of Run.
-func (e *Engine) recordExit(runCtx context.Context, err error) {
-	e.phase.Store(phaseStopped)
-	e.pulse.mu.Lock()
-	defer e.pulse.mu.Unlock()
-	e.pulse.samples, e.pulse.stoppingSince = nil, time.Time{}
+func (h *health) recordExit(runCtx context.Context, err error) {
+	h.setPhase(phaseStopped)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.samples, h.stoppingSince = nil, time.Time{}
 	if err != nil && runCtx.Err() == nil {
-		e.pulse.runErr = err
+		h.runErr = err
 	}
 }
 
-// Healthy returns an error if the process needs a restart: the disk has failed, an error has stopped the app, shutdown
-// hangs, or a worker is stuck. Unreachable brokers and a requested shutdown are not failures.
-func (e *Engine) Healthy() error {
-	if why := e.broken.Load(); why != nil {
-		return why
-	}
-	p, now := &e.pulse, time.Now()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch after := cmp.Or(e.cfg.Replaced.StillAfter, shutdownStuckAfter); {
-	case p.runErr != nil:
-		return fmt.Errorf("the app has stopped: %w", p.runErr)
-	case !p.stoppingSince.IsZero() && now.Sub(p.stoppingSince) > after:
-		return fmt.Errorf("the app has been shutting down since %s; a user function may be blocked", utc(p.stoppingSince))
-	case !p.stoppingSince.IsZero():
+// live returns an error if Run has failed, shutdown hangs or a worker is stuck.
+func (h *health) live() error {
+	now := time.Now()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch after := cmp.Or(h.cfg.Replaced.StillAfter, shutdownStuckAfter); {
+	case h.runErr != nil:
+		return fmt.Errorf("the app has stopped: %w", h.runErr)
+	case !h.stoppingSince.IsZero() && now.Sub(h.stoppingSince) > after:
+		return fmt.Errorf("the app has been shutting down since %s; a user function may be blocked", utc(h.stoppingSince))
+	case !h.stoppingSince.IsZero():
 		return nil
 	}
-	for i, t := range p.samples {
-		if now.Sub(t.at) > cmp.Or(e.cfg.Replaced.StillAfter, workerStuckAfter) {
+	for i, t := range h.samples {
+		if now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StillAfter, workerStuckAfter) {
 			return fmt.Errorf("worker %s has made no progress since %s; a user function may be blocked; restarting the process "+
-				"resumes from the last commit", workerName(e.cfg.Instance, i), utc(t.at))
+				"resumes from the last commit", workerName(h.cfg.Instance, i), utc(t.at))
+		}
+	}
+	return nil
+}
+
+// ready returns nil if every task assigned to this instance is running. Otherwise the error describes what the app is
+// waiting for.
+func (h *health) ready() error {
+	if cause := h.globalErr.Load(); cause != nil && *cause != nil {
+		return fmt.Errorf("the app is waiting for %w", *cause)
+	}
+	switch phase, _ := h.phase.Load().(string); phase {
+	case phaseRunning:
+	case phaseStopped:
+		return errStopped
+	default:
+		return fmt.Errorf("the app is waiting %s", phase)
+	}
+	for _, w := range h.workers.all() {
+		if s := w.State(); !s.Assigned || s.Running < s.Tasks {
+			return h.notReady(s)
 		}
 	}
 	return nil
 }
 
 // notReady returns an error that describes what a worker is waiting for, including the progress of a restore.
-func (e *Engine) notReady(s worker.State) error {
-	left := e.restoring.Remaining.Load()
+func (h *health) notReady(s worker.State) error {
+	left := h.restoring.Remaining.Load()
 	if s.Stuck || left <= 0 {
 		return errors.New("the app is waiting for " + s.Waits)
 	}
 	text := fmt.Sprintf("the app is waiting for %s: %d changelog records remaining", s.Waits, left)
-	e.pulse.mu.Lock()
-	defer e.pulse.mu.Unlock()
-	if read := e.pulse.replayedAt; time.Since(read) > cmp.Or(e.cfg.Replaced.StillAfter, restoreStalledAfter) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if read := h.replayedAt; time.Since(read) > cmp.Or(h.cfg.Replaced.StillAfter, restoreStalledAfter) {
 		text += fmt.Sprintf("; no progress since %s, possibly because of an open transaction in the changelog: see streamrun txn list", utc(read))
 	}
 	return errors.New(text)

@@ -212,7 +212,8 @@ func TestReadinessReportsWaitReason(t *testing.T) {
 		return resp, nil, true
 	})
 	w.start(same)
-	w.awaitResponse("/readyz", http.StatusServiceUnavailable, "the app is waiting for task 0_0, which has been failing to start since 20", "KAFKA_STORAGE_ERROR")
+	w.awaitResponse("/readyz", http.StatusServiceUnavailable,
+		"the app is waiting for task 0_0, which has been failing to start since 20", "KAFKA_STORAGE_ERROR")
 	failing.Store(false)
 	w.awaitResponse("/readyz", http.StatusOK, "ready")
 	w.stop()

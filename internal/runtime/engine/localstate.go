@@ -5,44 +5,42 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/state"
 )
 
-// openDB opens the Pebble database if the app is stateful. A database that is too corrupt to open is replaced, provided
-// that the directory is known to belong to this app.
-func (e *Engine) openDB() (err error) {
-	if e.dir.recordErr != nil {
-		e.cfg.Log.Warn("cannot read the instance ID from the state directory; continuing with a new ID", "directory", e.dir.path,
-			"instance", e.cfg.Instance, "cause", e.dir.recordErr)
-	}
-	if !e.cfg.Plan.HasState() {
-		return nil
-	}
-	e.db, err = state.Open(state.Options{
-		Dir: e.dir.path, FS: e.cfg.Replaced.FS, MemoryLimit: e.memory.pebble, Logger: e.cfg.Log, Owned: e.dir.owned,
-	})
+// localState manages the state directory and its Pebble database: opening, flushing, repair and retention.
+type localState struct {
+	cfg     *Config
+	dir     *directory  // set once at startup
+	db      *state.DB   // set once at startup and repaired in place; nil for a stateless topology
+	repairs []time.Time // recent corruption repairs; belongs to the goroutine of Engine.Run
+
+	diskFailure atomic.Pointer[state.Failure] // a failure that repair cannot fix; read by health checks
+}
+
+// lockDirectory opens and locks the state directory, which determines the instance ID.
+func (l *localState) lockDirectory() (err error) {
+	l.dir, err = openDirectory(l.cfg.Replaced.FS, l.cfg.StateDir, l.cfg.Plan.App, l.cfg.Instance, l.cfg.Workers)
 	return err
 }
 
-// process runs rounds: each loads the global tables and runs the workers. A new round starts from the last commit after
-// corrupt state was discarded or the topics matched by a pattern changed. Open transactions have been aborted by then.
-func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int32) int64) error {
-	for {
-		err := e.loadGlobals(ctx)
-		round, stop := e.watch2(ctx, bounded)
-		if err == nil {
-			err = e.runWorkers(round, bounded, end)
-		}
-		stop()
-		if err = e.repair(ctx, err); errors.Is(err, errRepaired) {
-			continue
-		}
-		if more, err := e.shouldRestart(ctx, round, err); !more {
-			return err
-		}
+// openDB opens the Pebble database if the app is stateful. A database that is too corrupt to open is replaced, provided
+// that the directory is known to belong to this app.
+func (l *localState) openDB(memoryLimit int64) (err error) {
+	if l.dir.recordErr != nil {
+		l.cfg.Log.Warn("cannot read the instance ID from the state directory; continuing with a new ID", "directory", l.dir.path,
+			"instance", l.cfg.Instance, "cause", l.dir.recordErr)
 	}
+	if !l.cfg.Plan.HasState() {
+		return nil
+	}
+	l.db, err = state.Open(state.Options{
+		Dir: l.dir.path, FS: l.cfg.Replaced.FS, MemoryLimit: memoryLimit, Logger: l.cfg.Log, Owned: l.dir.owned,
+	})
+	return err
 }
 
 var errRepaired = errors.New("corrupt state was discarded")
@@ -56,53 +54,42 @@ const (
 
 // repair discards corrupt state and returns errRepaired. If the workers stopped for another reason, it returns that
 // error. It calls beforeDiscard first, so that the caller can release everything that uses the database.
-func (e *Engine) repair(ctx context.Context, err error) error {
-	if e.db == nil || isCrash(err) {
+func (l *localState) repair(ctx context.Context, err error, beforeDiscard func()) error {
+	if l.db == nil || isCrash(err) {
 		return err
 	}
-	failure := e.db.Failure()
+	failure := l.db.Failure()
 	switch {
 	case failure == nil:
 		return err
 	case errors.Is(err, errRunComplete), failure.Damaged && ctx.Err() != nil:
-		e.cfg.Log.Warn("local state is incomplete after a storage failure; the next start will restore it from the changelogs", "path", failure.Path, "cause", failure.Cause())
+		l.cfg.Log.Warn("local state is incomplete after a storage failure; the next start will restore it from the changelogs",
+			"path", failure.Path, "cause", failure.Cause())
 		return cmp.Or(ctx.Err(), err)
 	case !failure.Damaged:
 		return failure
 	}
 	now := time.Now()
-	for len(e.mended) > 0 && now.Sub(e.mended[0]) > repairWindow {
-		e.mended = e.mended[1:]
+	for len(l.repairs) > 0 && now.Sub(l.repairs[0]) > repairWindow {
+		l.repairs = l.repairs[1:]
 	}
-	if len(e.mended) >= maxRepairs {
+	if len(l.repairs) >= maxRepairs {
 		return fmt.Errorf("%w; this is the third corruption within %v, so the disk is unreliable: move the state directory to "+
-			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(e.mended[0]).Round(time.Second))
+			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(l.repairs[0]).Round(time.Second))
 	}
-	e.mended = append(e.mended, now)
-	e.phase.Store("for corrupt state to be discarded")
-	e.resetRound()
-	if err := e.db.Mend(len(e.mended) > 1); err != nil {
+	l.repairs = append(l.repairs, now)
+	beforeDiscard()
+	if err := l.db.Mend(len(l.repairs) > 1); err != nil {
 		return err
 	}
 	return errRepaired
-}
-
-// resetRound releases the workers and global tables of a finished round.
-func (e *Engine) resetRound() {
-	e.mu.Lock()
-	e.workers = nil
-	e.mu.Unlock()
-	if e.globals != nil {
-		e.globals.Close()
-		e.globals = nil
-	}
 }
 
 // directoryCheckInterval is how often watchDB checks that the state directory still exists.
 const directoryCheckInterval = 2 * time.Second
 
 // watchDB blocks until the database fails and returns the failure. It returns nil when ctx is done.
-func (e *Engine) watchDB(ctx context.Context) error {
+func (l *localState) watchDB(ctx context.Context) error {
 	t := time.NewTicker(directoryCheckInterval)
 	defer t.Stop()
 	for {
@@ -110,13 +97,29 @@ func (e *Engine) watchDB(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-t.C:
-			e.db.Look()
-		case <-e.db.Failed():
-			failure := e.db.Failure()
+			l.db.Look()
+		case <-l.db.Failed():
+			failure := l.db.Failure()
 			if !failure.Damaged {
-				e.broken.Store(failure)
+				l.diskFailure.Store(failure)
 			}
 			return failure
+		}
+	}
+}
+
+// flushPeriodically flushes Pebble's memtables. Pebble runs without a WAL, so a crash loses unflushed writes.
+func (l *localState) flushPeriodically(ctx context.Context) error {
+	t := time.NewTicker(max(l.cfg.CheckpointAge/2, time.Millisecond))
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-t.C:
+			if err := l.db.Checkpoint(); err != nil {
+				return fmt.Errorf("cannot flush state to disk: %w", err)
+			}
 		}
 	}
 }

@@ -164,7 +164,9 @@ func (h *hotelApp) requireCounts(n int) {
 // processor in the middle of a transaction. The record error policy (Skip) must not apply.
 func TestCorruptStateIsRestored(t *testing.T) {
 	for name, corrupt := range map[string]func(h *hotelApp){
-		"one table": (*hotelApp).corruptLargestTable, "a global table too": (*hotelApp).corruptAllTables, "all tables": (*hotelApp).corruptAllTables,
+		"one table":          (*hotelApp).corruptLargestTable,
+		"a global table too": (*hotelApp).corruptAllTables,
+		"all tables":         (*hotelApp).corruptAllTables,
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHotelApp(t)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/storage/restore"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -23,29 +21,10 @@ func (e *Engine) newStandbys(bounded bool) *standby.Keeper {
 		}
 	}
 	k := standby.New(standby.Config{
-		Plan: e.cfg.Plan, DB: e.db, Topics: e.catalog(), Restorer: restorer, Admin: e.admin, Log: e.cfg.Log,
+		Plan: e.cfg.Plan, DB: e.local.db, Topics: e.catalog, Restorer: restorer, Admin: e.admin, Log: e.cfg.Log,
 		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone,
-		Runs: e.isAssigned, Busy: func() bool { return e.restoring.Remaining.Load() > 0 }, Rejoin: e.rejoin,
+		Runs: e.workers.isAssigned, Busy: func() bool { return e.health.restoring.Remaining.Load() > 0 }, Rejoin: e.workers.rejoin,
 	})
 	e.standbys.Store(k)
 	return k
-}
-
-// rejoin triggers a rebalance through the first worker, whose join metadata describes the instance's local state.
-func (e *Engine) rejoin() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.workers[0].Rejoin()
-}
-
-// isAssigned reports whether a task is assigned to any of the workers.
-func (e *Engine) isAssigned(t assignor.Task) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, w := range e.workers {
-		if _, ok := w.Given()[task.ID(t)]; ok {
-			return true
-		}
-	}
-	return false
 }

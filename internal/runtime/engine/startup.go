@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 	"github.com/weirstream/weir/internal/kafka/txn"
@@ -20,12 +18,12 @@ import (
 
 // prepare runs the one-time startup steps that precede the workers.
 func (e *Engine) prepare(ctx context.Context) (err error) {
-	e.phase.Store("for its state directory")
-	if e.dir, err = openDirectory(e.cfg.Replaced.FS, e.cfg.StateDir, e.cfg.Plan.App, e.cfg.Instance, e.cfg.Workers); err != nil {
+	e.health.setPhase("for its state directory")
+	if err := e.local.lockDirectory(); err != nil {
 		return err
 	}
-	e.cfg.Instance = e.dir.record.Instance
-	e.phase.Store("for the brokers")
+	e.cfg.Instance = e.local.dir.record.Instance
+	e.health.setPhase("for the brokers")
 	conn := &connector{brokers: e.cfg.Brokers, log: e.cfg.Log}
 	cl, err := kgo.NewClient(append(e.clientOptions(), kgo.WithHooks(&conn.dials))...)
 	if err != nil {
@@ -38,29 +36,29 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	if err := e.checkBrokers(ctx, conn); err != nil {
 		return err
 	}
-	if err := e.checkACLs(ctx); err != nil {
+	if err := checkACLs(ctx, e.cfg, e.client); err != nil {
 		return err
 	}
 	if err := e.checkDatabases(ctx); err != nil {
 		return err
 	}
-	e.phase.Store("for its topics")
-	e.dir.catalog = client.NewCatalog(e.admin)
-	if err := e.openDB(); err != nil {
+	e.health.setPhase("for its topics")
+	e.catalog = client.NewCatalog(e.admin)
+	if err := e.local.openDB(e.memory.pebble); err != nil {
 		return err
 	}
 	if err := e.prepareTopics(ctx); err != nil {
 		return err
 	}
-	e.warnOfLogAppendTime()
-	warnOfReplays(e.cfg.Plan, e.dir.catalog.Known, e.cfg.Log)
+	warnOfLogAppendTime(e.cfg, e.catalog)
+	warnOfReplays(e.cfg.Plan, e.catalog.Known, e.cfg.Log)
 	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
 		return err
 	}
 	e.registerGauges()
-	e.phase.Store("for transactions of a previous run to be aborted")
+	e.health.setPhase("for transactions of a previous run to be aborted")
 	if e.cfg.ExactlyOnce {
-		e.orphans = &txn.Heir{Client: cl, Group: e.cfg.Plan.App, Topics: e.internalTopics()}
+		e.orphans = &txn.Heir{Client: cl, Group: e.cfg.Plan.App, Topics: internalTopics(e.cfg.Plan)}
 		e.orphans.Meet(ctx)
 	}
 	return e.fenceUnusedWorkers(ctx)
@@ -70,7 +68,7 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 // meanwhile.
 func (e *Engine) prepareTopics(ctx context.Context) error {
 	for {
-		if err := e.resolve(ctx); err != nil {
+		if err := e.expandPatterns(ctx); err != nil {
 			return err
 		}
 		e.topicManager = e.newTopicManager()
@@ -81,7 +79,7 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		if !e.changed(ctx) {
+		if !e.patterns.changed(ctx) {
 			return err
 		}
 		e.cfg.Log.Info("the matching topics changed during startup; retrying", "error", err)
@@ -91,23 +89,41 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 	return nil
 }
 
+// expandPatterns replaces cfg.Plan with the plan for the topics that currently match the source patterns, if any.
+func (e *Engine) expandPatterns(ctx context.Context) error {
+	if !e.patterns.hasPatterns() {
+		return nil
+	}
+	plan, gone, err := e.patterns.resolve(ctx, e.newTopicManager())
+	if err != nil {
+		return err
+	}
+	e.cfg.Plan = plan
+	if e.metrics != nil {
+		for _, topic := range gone {
+			e.metrics.Forget(topic)
+		}
+	}
+	return nil
+}
+
 // registerGauges registers the restore callbacks and the gauges that are computed at scrape time.
 func (e *Engine) registerGauges() {
-	e.restoring.Replayed = func(store string, n int64) { e.metrics.Restored.WithLabelValues(store).Add(float64(n)) }
-	e.restoring.Lost = e.countTruncation
-	e.metrics.Func("restores", func() float64 { return float64(e.restoring.Restores.Load()) })
-	e.metrics.Func("restore_remaining_records", func() float64 { return float64(e.restoring.Remaining.Load()) })
+	e.health.restoring.Replayed = func(store string, n int64) { e.metrics.Restored.WithLabelValues(store).Add(float64(n)) }
+	e.health.restoring.Lost = e.countTruncation
+	e.metrics.Func("restores", func() float64 { return float64(e.health.restoring.Restores.Load()) })
+	e.metrics.Func("restore_remaining_records", func() float64 { return float64(e.health.restoring.Remaining.Load()) })
 	e.metrics.Func("state_copies_ready", func() float64 {
 		if k := e.standbys.Load(); k != nil {
 			return float64(len(k.Report().Ready))
 		}
 		return 0
 	})
-	if e.hasPatterns() {
-		e.metrics.Func("refused_topics", func() float64 { return float64(e.refused.Load()) })
+	if e.patterns.hasPatterns() {
+		e.metrics.Func("refused_topics", func() float64 { return float64(e.patterns.rejected.Load()) })
 	}
-	if e.db != nil {
-		e.metrics.Func("state_disk_bytes", func() float64 { return float64(e.db.DiskBytes()) })
+	if e.local.db != nil {
+		e.metrics.Func("state_disk_bytes", func() float64 { return float64(e.local.db.DiskBytes()) })
 	}
 }
 
@@ -122,12 +138,10 @@ const metadataMinAge = 100 * time.Millisecond
 func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataMinAge),
-		kgo.WithLogger(clientLogger{e.cfg.Log, &e.waiting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
+		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
 		fetchwakeup.Opt(),
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
-
-func (e *Engine) catalog() *client.Catalog { return e.dir.catalog }
 
 // Minimum supported broker versions, which correspond to Kafka 4.0.
 const (
@@ -138,9 +152,9 @@ const (
 // checkBrokers connects to the cluster and rejects brokers that are too old. Exactly-once requires transaction.version
 // 2 (KIP-890), which prevents a delayed request of one transaction from ending the next.
 func (e *Engine) checkBrokers(ctx context.Context, conn *connector) error {
-	e.waiting.Store(true) // the connector logs connection errors itself
+	e.health.connecting.Store(true) // the connector logs connection errors itself
 	resp, err := conn.connect(ctx)
-	e.waiting.Store(false)
+	e.health.connecting.Store(false)
 	if err != nil {
 		return err
 	}
@@ -170,7 +184,7 @@ func (e *Engine) checkBrokers(ctx context.Context, conn *connector) error {
 // uses. That aborts transactions left open by a killed process, which would otherwise block consumers until they time
 // out.
 func (e *Engine) fenceUnusedWorkers(ctx context.Context) error {
-	unused := e.dir.record.unused(e.cfg.Workers)
+	unused := e.local.dir.record.unused(e.cfg.Workers)
 	if !e.cfg.ExactlyOnce || len(unused) == 0 {
 		return nil
 	}
@@ -200,31 +214,5 @@ func (e *Engine) fenceUnusedWorkers(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return e.dir.forgetUnused(e.cfg.Workers)
-}
-
-// close releases all resources. After a simulated crash it leaves the database untouched.
-func (e *Engine) close(crashed bool) error {
-	var errs []error
-	if e.globals != nil {
-		e.globals.Close()
-	}
-	if e.metrics != nil {
-		e.metrics.Close()
-	}
-	if e.db != nil && !crashed {
-		errs = append(errs, e.db.Close())
-	}
-	if e.admin != nil {
-		e.admin.Close()
-	}
-	if e.dir != nil {
-		errs = append(errs, e.dir.close())
-	}
-	return errors.Join(errs...)
-}
-
-func isCrash(err error) bool {
-	var crash *checkpoint.CrashError
-	return errors.As(err, &crash)
+	return e.local.dir.forgetUnused(e.cfg.Workers)
 }

@@ -15,7 +15,7 @@ import (
 func TestClientsHaveFetchWakeupHook(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	hooks := func(opts ...kgo.Opt) any { return kafkatest.NewClient(t, addrs, opts...).OptValue(kgo.WithHooks) }
-	e := &Engine{cfg: Config{Brokers: addrs, Plan: &graph.Plan{App: "app"}}}
+	e := New(Config{Brokers: addrs, Plan: &graph.Plan{App: "app"}})
 	require.Subset(t, hooks(e.clientOptions()...), hooks(fetchwakeup.Opt()))
 	require.NotEmpty(t, hooks(fetchwakeup.Opt()))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/state"
 )
 
@@ -28,8 +27,6 @@ type directory struct {
 
 	recordErr error // set if instance.json exists but cannot be parsed
 
-	opening chan struct{}
-	catalog *client.Catalog
 }
 
 // instanceRecord is the content of instance.json.
@@ -66,13 +63,10 @@ func (r *instanceRecord) unused(workers int) (names []string) {
 	return names
 }
 
-// concurrentOpens limits how many tasks an instance opens and restores concurrently.
-const concurrentOpens = 4
-
 // openDirectory locks the state directory and loads or generates the instance ID. Without a path, a generated ID is not
 // persisted.
 func openDirectory(files vfs.FS, path, app, instance string, workers int) (*directory, error) {
-	d := &directory{path: path, fs: files, record: instanceRecord{Instance: instance}, opening: make(chan struct{}, concurrentOpens)}
+	d := &directory{path: path, fs: files, record: instanceRecord{Instance: instance}}
 	if files == nil {
 		d.fs = vfs.Default
 	}

@@ -6,35 +6,37 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/state"
 )
 
 // deleteExpired periodically deletes the state of tasks that have been assigned elsewhere for longer than
 // StateRetention. A task that returns earlier reuses its local state.
-func (e *Engine) deleteExpired(ctx context.Context) error {
-	every := min(max(e.cfg.StateRetention/10, 100*time.Millisecond), time.Minute)
+func (l *localState) deleteExpired(ctx context.Context, workers *workerSet) error {
+	every := min(max(l.cfg.StateRetention/10, 100*time.Millisecond), time.Minute)
 	t := time.NewTicker(every)
 	defer t.Stop()
-	a := retentionTracker{after: int(e.cfg.StateRetention / every), ticks: map[storePartition]int{}}
+	a := retentionTracker{after: int(l.cfg.StateRetention / every), ticks: map[storePartition]int{}}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-t.C:
 		}
-		ranges, err := e.db.Ranges()
+		ranges, err := l.db.Ranges()
 		if err != nil {
 			return err
 		}
-		assigned, known := e.assignedPartitions()
+		assigned, known := workers.assignedPartitions(l.cfg.Plan)
 		if !known {
 			continue
 		}
 		for _, r := range a.tick(ranges, assigned) {
-			if err := e.db.Discard(r); err != nil && !errors.Is(err, state.ErrLeased) {
+			if err := l.db.Discard(r); err != nil && !errors.Is(err, state.ErrLeased) {
 				return err
 			}
-			e.cfg.Log.Info("deleted the local state of a reassigned task", "store", r.Store, "partition", r.Partition)
+			l.cfg.Log.Info("deleted the local state of a reassigned task", "store", r.Store, "partition", r.Partition)
 		}
 	}
 }
@@ -65,27 +67,9 @@ func (a *retentionTracker) tick(ranges []state.Range, assigned map[storePartitio
 	return due
 }
 
-// assignedPartitions returns the store partitions of the assigned tasks. known is false until every worker has an
-// assignment.
-func (e *Engine) assignedPartitions() (partitions map[storePartition]bool, known bool) {
-	partitions = map[storePartition]bool{}
-	for _, w := range e.workers {
-		tasks := w.Given()
-		if tasks == nil {
-			return nil, false
-		}
-		for id := range tasks {
-			for _, n := range e.cfg.Plan.Subs[id.Sub].Stores {
-				partitions[storePartition{n.Name, id.Partition}] = true
-			}
-		}
-	}
-	return partitions, true
-}
-
 // warmTasks lists the tasks that have local state, so that the assignor prefers this instance for them.
-func (e *Engine) warmTasks() []assignor.WarmTask {
-	ranges, err := e.db.Ranges()
+func (l *localState) warmTasks(layout *topics.Layout, catalog *client.Catalog) []assignor.WarmTask {
+	ranges, err := l.db.Ranges()
 	if err != nil {
 		return nil // only makes the assignment less sticky
 	}
@@ -94,12 +78,12 @@ func (e *Engine) warmTasks() []assignor.WarmTask {
 		at[storePartition{r.Store, r.Partition}] = r.Position
 	}
 	var list []assignor.WarmTask
-	for i, s := range e.cfg.Plan.Subs {
-		for p := range e.layout.Tasks[i] {
+	for i, s := range l.cfg.Plan.Subs {
+		for p := range layout.Tasks[i] {
 			sum, all := int64(0), len(s.Stores) > 0
 			for _, n := range s.Stores {
 				pos, ok := at[storePartition{n.Name, p}]
-				sum, all = sum+pos.Offset, all && ok && pos.Log == e.catalog().ID(e.cfg.Plan.ChangelogTopic(n))
+				sum, all = sum+pos.Offset, all && ok && pos.Log == catalog.ID(l.cfg.Plan.ChangelogTopic(n))
 			}
 			if all {
 				list = append(list, assignor.WarmTask{Task: assignor.Task{Sub: s.ID, Partition: p}, Position: sum})

@@ -11,11 +11,11 @@ import (
 
 func (e *Engine) newTopicManager() *topics.Keeper {
 	k := &topics.Keeper{
-		Admin: e.admin, Catalog: e.dir.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Replication: e.cfg.Replication,
+		Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Replication: e.cfg.Replication,
 		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}
-	if e.db != nil {
-		k.Fit = e.db.Fit
+	if e.local.db != nil {
+		k.Fit = e.local.db.Fit
 	}
 	return k
 }
@@ -33,7 +33,7 @@ func (e *Engine) updateInventory(ctx context.Context) error {
 		if sleep.For(ctx, wait) != nil {
 			return nil
 		}
-		if e.anyRunning() && e.tryUpdateInventory(ctx) {
+		if e.workers.anyRunning() && e.tryUpdateInventory(ctx) {
 			return nil
 		}
 	}
@@ -47,14 +47,4 @@ func (e *Engine) tryUpdateInventory(ctx context.Context) bool {
 		e.cfg.Log.Debug("cannot update the topic inventory", "error", err)
 	}
 	return done
-}
-
-// anyRunning reports whether any worker has a running task.
-func (e *Engine) anyRunning() bool {
-	for _, w := range e.workers {
-		if w.State().Running > 0 {
-			return true
-		}
-	}
-	return false
 }

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -24,76 +27,85 @@ const (
 	groupMismatchTimeout = time.Minute
 )
 
+// patternWatcher resolves pattern subscriptions to topics and detects when the matching topics change.
+type patternWatcher struct {
+	cfg      *Config
+	health   *health
+	declared *graph.Plan // the plan as built, with its patterns unexpanded
+
+	// The goroutine of Engine.Run writes these fields between rounds, when no watch is running.
+	matched       *topics.Match
+	matcher       *topics.Keeper
+	mismatchSince time.Time // when the group was first seen to subscribe to different topics
+
+	rejected         atomic.Int64 // number of matching topics that cannot be consumed
+	loggedRejections sync.Map     // keyed by topic and cause
+}
+
 // hasPatterns reports whether the topology reads topics by pattern.
-func (e *Engine) hasPatterns() bool { return len(e.described.Patterns()) > 0 }
+func (p *patternWatcher) hasPatterns() bool { return len(p.declared.Patterns()) > 0 }
 
 // resolve waits until every pattern matches a topic, and returns the plan expanded for the matching topics and the
 // topics that no longer match. It takes ownership of k.
-func (e *Engine) resolve(ctx context.Context) error {
-	if !e.hasPatterns() {
-		return nil
-	}
-	before, k := e.matched, e.newTopicManager()
-	k.Plan = e.described
+func (p *patternWatcher) resolve(ctx context.Context, k *topics.Keeper) (plan *graph.Plan, gone []string, _ error) {
+	before := p.matched
+	k.Plan = p.declared
 	for logged := false; ; {
-		err := client.Persist(ctx, e.cfg.Log, func() (err error) {
-			e.matched, err = k.Agree(ctx)
+		err := client.Persist(ctx, p.cfg.Log, func() (err error) {
+			p.matched, err = k.Agree(ctx)
 			return err
 		})
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
-		e.logRejected(e.matched)
-		n := e.matched.Lacks(e.described)
+		p.logRejected(p.matched)
+		n := p.matched.Lacks(p.declared)
 		if n == nil {
 			break
 		}
-		e.phase.Store(fmt.Sprintf("for a topic that matches %q", n.Name))
+		p.health.setPhase(fmt.Sprintf("for a topic that matches %q", n.Name))
 		if !logged {
 			logged = true
-			e.cfg.Log.Info("waiting for a topic that matches the source pattern", "pattern", n.Name)
+			p.cfg.Log.Info("waiting for a topic that matches the source pattern", "pattern", n.Name)
 		}
-		if err := sleep.For(ctx, e.interval()); err != nil {
-			return err
-		}
-	}
-	e.cfg.Plan, e.matcher = e.described.Expand(e.matched.Topics), k
-	e.cfg.Plan.Keep(e.matched.Partitions)
-	e.cfg.Log.Info("subscribing to the topics that match the source patterns", "topics", e.sourceTopics())
-	if before != nil && e.metrics != nil {
-		_, gone := e.matched.Beside(before)
-		for _, topic := range gone {
-			e.metrics.Forget(topic)
+		if err := sleep.For(ctx, p.interval()); err != nil {
+			return nil, nil, err
 		}
 	}
-	return nil
+	plan, p.matcher = p.declared.Expand(p.matched.Topics), k
+	plan.Keep(p.matched.Partitions)
+	p.cfg.Log.Info("subscribing to the topics that match the source patterns", "topics", sourceTopics(plan))
+	if before != nil {
+		_, gone = p.matched.Beside(before)
+	}
+	return plan, gone, nil
 }
 
-func (e *Engine) interval() time.Duration {
-	return cmp.Or(e.cfg.Replaced.WatchEvery, topics.WatchEvery)
+func (p *patternWatcher) interval() time.Duration {
+	return cmp.Or(p.cfg.Replaced.WatchEvery, topics.WatchEvery)
 }
 
 // logRejected logs why matching topics are not consumed, once per topic and cause.
-func (e *Engine) logRejected(m *topics.Match) {
-	e.refused.Store(int64(len(m.Refused)))
+func (p *patternWatcher) logRejected(m *topics.Match) {
+	p.rejected.Store(int64(len(m.Refused)))
 	for topic, cause := range m.Refused {
-		if _, logged := e.toldRefused.LoadOrStore(topic+cause.Error(), true); !logged {
-			e.cfg.Log.Error("skipping a topic that matches a source pattern", "topic", topic, "because", cause)
+		if _, logged := p.loggedRejections.LoadOrStore(topic+cause.Error(), true); !logged {
+			p.cfg.Log.Error("skipping a topic that matches a source pattern", "topic", topic, "because", cause)
 		}
 	}
 }
 
 // watch returns a child of ctx that is canceled with errMatchChanged when the matching topics change. The caller must
 // call stop.
-func (e *Engine) watch2(ctx context.Context, bounded bool) (round context.Context, stop func()) {
-	if !e.hasPatterns() || bounded {
+func (p *patternWatcher) watch(ctx context.Context, bounded bool) (round context.Context, stop func()) {
+	if !p.hasPatterns() || bounded {
 		return ctx, func() {}
 	}
 	round, cancel := context.WithCancelCause(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if e.awaitChange(round) {
+		if p.awaitChange(round) {
 			cancel(errMatchChanged)
 		}
 	}()
@@ -104,21 +116,21 @@ func (e *Engine) watch2(ctx context.Context, bounded bool) (round context.Contex
 }
 
 // awaitChange blocks until the matching topics change. It returns false if ctx is done first.
-func (e *Engine) awaitChange(ctx context.Context) bool {
-	every := e.interval()
+func (p *patternWatcher) awaitChange(ctx context.Context) bool {
+	every := p.interval()
 	for seen, wait := 0, every; sleep.For(ctx, wait) == nil; {
-		m, err := e.matcher.Match(ctx)
+		m, err := p.matcher.Match(ctx)
 		if err != nil { // the workers report broker errors
 			continue
 		}
-		e.logRejected(m)
-		if m.Same(e.matched) {
+		p.logRejected(m)
+		if m.Same(p.matched) {
 			seen, wait = 0, every
 			continue
 		}
 		if seen++; seen == matchConfirmations {
-			added, gone := m.Beside(e.matched)
-			e.cfg.Log.Info("the matching topics have changed; committing and restarting the workers", "new", added, "gone", gone)
+			added, gone := m.Beside(p.matched)
+			p.cfg.Log.Info("the matching topics have changed; committing and restarting the workers", "new", added, "gone", gone)
 			return true
 		}
 		wait = min(every, time.Second)
@@ -127,43 +139,40 @@ func (e *Engine) awaitChange(ctx context.Context) bool {
 }
 
 // changed reports whether the topics that match now differ from the subscribed topics.
-func (e *Engine) changed(ctx context.Context) bool {
-	if !e.hasPatterns() {
+func (p *patternWatcher) changed(ctx context.Context) bool {
+	if !p.hasPatterns() {
 		return false
 	}
-	m, err := e.matcher.Match(ctx)
-	return err == nil && !m.Same(e.matched)
+	m, err := p.matcher.Match(ctx)
+	return err == nil && !m.Same(p.matched)
 }
 
 // shouldRestart reports whether to start another round after one ended with err, and otherwise returns the error to
 // exit with. It restarts if the matching topics changed, or while other group members have yet to notice a change.
-func (e *Engine) shouldRestart(ctx, round context.Context, err error) (more bool, _ error) {
+func (p *patternWatcher) shouldRestart(ctx, round context.Context, err error) (more bool, _ error) {
 	var other *assignor.TopologyError
 	var grown *topics.GrowthError
 	switch {
-	case !e.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errRunComplete):
+	case !p.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errRunComplete):
 		return false, err
 	case errors.Is(context.Cause(round), errMatchChanged), errors.As(err, &grown) && grown.Matched:
-		e.differing = time.Time{}
+		p.mismatchSince = time.Time{}
 	case errors.As(err, &other):
-		if e.differing.IsZero() {
-			e.differing = time.Now()
+		if p.mismatchSince.IsZero() {
+			p.mismatchSince = time.Now()
 		}
-		if time.Since(e.differing) > groupMismatchTimeout {
+		if time.Since(p.mismatchSince) > groupMismatchTimeout {
 			return false, err
 		}
-		e.cfg.Log.Info("other group members match different topics than this instance; retrying", "error", err)
-		if sleep.For(ctx, min(e.interval(), time.Second)) != nil {
+		p.cfg.Log.Info("other group members match different topics than this instance; retrying", "error", err)
+		if sleep.For(ctx, min(p.interval(), time.Second)) != nil {
 			return false, ctx.Err()
 		}
 	default: // a deleted topic can fail the workers before the watcher notices the change
-		if err == nil || !e.changed(ctx) {
+		if err == nil || !p.changed(ctx) {
 			return false, err
 		}
-		e.cfg.Log.Warn("the workers failed and the matching topics have changed; restarting with the new topics", "error", err)
+		p.cfg.Log.Warn("the workers failed and the matching topics have changed; restarting with the new topics", "error", err)
 	}
-	e.phase.Store("for the topics that match its patterns")
-	e.resetRound()
-	err = e.prepareTopics(ctx)
-	return err == nil, err
+	return true, nil
 }

@@ -28,10 +28,15 @@ var AppOf func(topology any, plan *graph.Plan, router query.Router, runtime Runt
 
 // Runtime is the part of the engine that a stream.App uses. Package streamtest has a second implementation.
 type Runtime interface {
+	// Run processes records until ctx is done or, if toEnd is set, until the end of the input.
 	Run(ctx context.Context, toEnd bool) error
+	// Leave makes the instance leave its consumer group at shutdown.
 	Leave()
+	// Ready returns nil if all assigned tasks are running.
 	Ready() error
+	// Healthy returns an error if the process needs a restart.
 	Healthy() error
+	// QueryHandler returns the HTTP handler of the JSON query API.
 	Answers() http.Handler
 }
 

@@ -16,168 +16,120 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// isClean reports whether there is no uncommitted work.
-func (w *Worker) isClean() bool {
-	if !w.began.IsZero() || w.client.Sent() > 0 {
-		return false
-	}
-	for _, t := range w.running {
-		if t.Changed() {
-			return false
-		}
-	}
-	return true
-}
-
 // commitDue reports whether the worker should commit now.
 func (w *Worker) commitDue() bool {
-	if w.client.Err() != nil {
+	if w.session.client.Err() != nil {
 		return true // the commit will fail, so abort as early as possible
 	}
-	if w.isClean() {
-		return w.controls.Due(w.running, time.Now().UnixMilli())
+	if w.txn.isClean(w.tasks.running) {
+		return w.txn.controls.Due(w.tasks.running, time.Now().UnixMilli())
 	}
-	if w.began.IsZero() {
-		w.began = time.Now()
-	}
-	if w.anyFinishing() || w.pace.overran || w.pace.intervalFull() {
+	w.txn.markActive()
+	if w.tasks.anyFinishing() || w.pace.overran || w.pace.intervalFull() {
 		return true
 	}
 	now := time.Now()
-	return !now.Before(w.due()) || now.Sub(w.began) >= w.cfg.Client.TransactionTimeout/4 || w.rebalancePending.Load() ||
-		w.client.Buffered() > w.cfg.Client.BufferBytes/4 || w.tooManyDirtyRows() || w.balancer.Owned().Seq != w.seq
-}
-
-// due returns the time of the next commit. Under continuous load, commits start one commit interval apart: the duration
-// of the previous commit counts towards the interval, but for at most a quarter of it, so that slow commits leave time
-// for processing. Processing also gets at least half the duration of the previous commit, which balances throughput and
-// latency with distant brokers.
-func (w *Worker) due() time.Time {
-	due, maxCredit := w.cfg.CommitInterval, w.cfg.CommitInterval/4
-	if w.began.Sub(w.ended) < maxCredit {
-		due = max(due-min(w.took, maxCredit), w.took/2)
-	}
-	return w.began.Add(due)
-}
-
-// anyFinishing reports whether a task of a bounded run has finished since the last commit. Downstream tasks wait for
-// that commit.
-func (w *Worker) anyFinishing() bool {
-	if w.cfg.Bounded == nil {
-		return false
-	}
-	for _, h := range w.tasks {
-		if h.finished() && !h.done && h.task.Changed() {
-			return true
-		}
-	}
-	return false
+	return !now.Before(w.txn.due()) || now.Sub(w.txn.began) >= w.cfg.Client.TransactionTimeout/4 || w.rebalancePending.Load() ||
+		w.session.client.Buffered() > w.cfg.Client.BufferBytes/4 || w.tooManyDirtyRows() || w.tasks.isOutdated()
 }
 
 // tooManyDirtyRows reports whether the rows changed since the last commit use too much memory or would take too long to
 // flush.
 func (w *Worker) tooManyDirtyRows() bool {
 	const bytesPerRow = 256 // estimate
-	rows := w.dirtyRows()
+	rows := w.tasks.dirtyRows()
 	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.cfg.CacheBytes/4
 }
 
 // commit commits the work of all running tasks and starts the next interval. Exactly-once depends on the order of its
 // steps.
 func (w *Worker) commit(ctx context.Context) error {
-	for _, t := range w.running {
+	for _, t := range w.tasks.running {
 		for !t.MayCommit() {
 			if _, err := t.Step(stepRecords); err != nil {
 				return abortIfTransient(wrapTaskError(t, err))
 			}
 		}
 	}
-	grants := make([]assignor.Grant, 0, len(w.running))
-	parts := make([]checkpoint.Participant, 0, len(w.running))
-	for _, t := range w.running {
+	grants := make([]assignor.Grant, 0, len(w.tasks.running))
+	parts := make([]checkpoint.Participant, 0, len(w.tasks.running))
+	for _, t := range w.tasks.running {
 		parts = append(parts, participant{t})
-		grants = append(grants, w.tasks[t.ID].grant)
+		grants = append(grants, w.tasks.assigned[t.ID].grant)
 		if t.Firing() {
 			if err := w.cfg.Hook.Reach(checkpoint.BetweenClosing); err != nil {
 				return err
 			}
 		}
 	}
-	log := w.newLog(ctx, grants)
-	w.awaits.Store(forGroup)
+	log := w.txn.newLog(ctx, w.tasks.running, grants)
+	w.status.blockedOn.Store(forGroup)
 	if err := log.checkOwnership(ctx); err != nil {
 		return fatalIfGrown(&checkpoint.NotCommittedError{Err: err})
 	}
-	w.awaits.Store(forFunctions)
-	w.takeEmitTime() // resets the measurement; closing windows is paced separately
-	began, rows, waited := time.Now(), w.dirtyRows(), w.asyncWaitTime()
+	w.status.blockedOn.Store(forFunctions)
+	w.tasks.takeEmitTime() // resets the measurement; closing windows is paced separately
+	began, rows, waited := time.Now(), w.tasks.dirtyRows(), w.tasks.asyncWaitTime()
 	i := checkpoint.Interval{
-		Number: w.interval + 1, Tasks: parts, Log: log, Hook: w.cfg.Hook,
+		Number: w.txn.interval + 1, Tasks: parts, Log: log, Hook: w.cfg.Hook,
 		Controls: func() error {
-			w.awaits.Store(forBrokers) // the tasks have been flushed
-			return w.controls.Write(w.running, time.Now().UnixMilli(), w.client.Outputs())
+			w.status.blockedOn.Store(forBrokers) // the tasks have been flushed
+			return w.txn.controls.Write(w.tasks.running, time.Now().UnixMilli(), w.session.client.Outputs())
 		},
 		Wall: func() int64 { return time.Now().UnixMilli() },
 	}
-	changed := slices.DeleteFunc(slices.Clone(w.running), func(t *task.Task) bool { return !t.Changed() })
+	changed := slices.DeleteFunc(slices.Clone(w.tasks.running), func(t *task.Task) bool { return !t.Changed() })
 	committed, err := i.Commit(ctx)
-	w.awaits.Store(forFunctions)
+	w.status.blockedOn.Store(forFunctions)
 	if !log.flushed.IsZero() {
 		took := log.flushed.Sub(began)
-		w.checkOverrun(took)
-		took = min(took-(w.asyncWaitTime()-waited), w.takeEmitTime())
+		w.pace.checkOverrun(took)
+		took = min(took-(w.tasks.asyncWaitTime()-waited), w.tasks.takeEmitTime())
 		w.pace.observeFlush(rows, took, w.cfg.CommitInterval)
-		w.detectSlow(rows, took, true)
+		w.pace.detectSlow(rows, took, true)
 	}
 	if err != nil {
 		return fatalIfGrown(err)
 	}
-	w.interval++
+	w.txn.interval++
 	w.fences = 0
-	w.cfg.Metrics.Written(w.client.TakeCommitted())
+	w.cfg.Metrics.Written(w.session.client.TakeCommitted())
 	if committed {
 		w.cfg.Metrics.Committed(time.Since(began))
-		w.marks = append(w.marks, commitMark{w.interval, time.Now()})
+		w.txn.marks = append(w.txn.marks, commitMark{w.txn.interval, time.Now()})
 	}
-	for _, t := range w.running {
-		t.Begin(w.interval + 1)
+	for _, t := range w.tasks.running {
+		t.Begin(w.txn.interval + 1)
 		w.cfg.Metrics.Count(t)
 	}
 	for _, t := range changed {
-		w.clearFailure(t)
+		w.tasks.clearFailure(t)
 	}
 	w.pace.endInterval(true)
-	w.began = time.Time{}
-	if !w.anyRetrying() {
+	w.txn.began = time.Time{}
+	if !w.tasks.anyRetrying() {
 		w.pace.growInterval()
 	}
-	w.client.Hold(w.pace.bufferOutput)
+	w.session.client.Hold(w.pace.bufferOutput)
 	return nil
-}
-
-func (w *Worker) newLog(ctx context.Context, grants []assignor.Grant) *commitLog {
-	return &commitLog{
-		Fence: client.Fence{Client: w.client, Grants: grants}, timeout: w.cfg.Client.TransactionTimeout, sourcesUnchanged: w.checkGrowth(ctx),
-	}
 }
 
 // commitOrAbort commits, then runs post-commit work and allows a rebalance. After a recoverable failure it aborts the
 // transaction and reopens the tasks.
 func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
-	err := w.commit(w.lasting) // not ctx: interrupting a commit would leave its outcome unknown
+	err := w.commit(w.session.ctx) // not ctx: interrupting a commit would leave its outcome unknown
 	var failed *checkpoint.NotCommittedError
 	switch {
 	case err == nil:
 		if err := w.postCommit(); err != nil {
 			return w.handleTransient(ctx, err)
 		}
-		if err := w.reconcile(ctx); err != nil {
+		if err := w.tasks.reconcile(ctx); err != nil {
 			return err
 		}
 		w.allowRebalance()
-		w.ended = time.Now()
-		w.took = w.ended.Sub(began)
+		w.txn.recordCommitDuration(began)
 		return nil
 	case flow.Passes(err):
 		return w.handleTransient(ctx, err)
@@ -220,16 +172,15 @@ func (w *Worker) recoverFromFailedCommit(ctx context.Context, cause *checkpoint.
 
 // abortAndReopen aborts the transaction and reopens all tasks from the last commit.
 func (w *Worker) abortAndReopen(ctx context.Context) error {
-	w.dropAll()
-	actx, cancel := context.WithTimeout(w.lasting, w.cfg.Client.TransactionTimeout)
+	w.tasks.dropAll()
+	actx, cancel := context.WithTimeout(w.session.ctx, w.cfg.Client.TransactionTimeout)
 	defer cancel()
-	if err := w.client.Abort(actx); err != nil {
+	if err := w.session.client.Abort(actx); err != nil {
 		return &rebuildError{err}
 	}
 	w.resetInterval()
-	w.controls = w.newControls()
-	w.seq = 0
-	if err := w.reconcile(ctx); err != nil {
+	w.tasks.invalidate()
+	if err := w.tasks.reconcile(ctx); err != nil {
 		return err
 	}
 	w.allowRebalance()
@@ -243,7 +194,7 @@ func (w *Worker) limitsChanged(ctx context.Context, cause error) bool {
 		!errors.Is(cause, kerr.InvalidTimestamp) && !errors.Is(cause, kerr.InvalidRecord) {
 		return false
 	}
-	changed, err := w.client.LimitsChanged(ctx)
+	changed, err := w.session.client.LimitsChanged(ctx)
 	if err != nil {
 		w.cfg.Log.Warn("broker rejected a record, and the topic configuration could not be fetched", "error", err)
 	}
@@ -252,7 +203,6 @@ func (w *Worker) limitsChanged(ctx context.Context, cause error) bool {
 
 func (w *Worker) resetInterval() {
 	w.pace.endInterval(false)
-	w.began = time.Time{}
-	w.marks = nil
-	w.client.Hold(w.pace.bufferOutput)
+	w.txn.reset()
+	w.session.client.Hold(w.pace.bufferOutput)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
 // defaultStallWarnAfter is how long a partition without records may hold back the watermark before a warning is logged.
@@ -19,6 +20,7 @@ const defaultStallWarnAfter = 30 * time.Second
 // watermark, and inputs that are not co-partitioned. It belongs to the worker goroutine; a background request shares
 // the atomic fields.
 type diagnostics struct {
+	cfg           *Config
 	keys          keySamples
 	lastCheck     time.Time
 	stalledAt     map[input]int64 // positions of the partitions that held back the watermark at lastCheck
@@ -28,35 +30,34 @@ type diagnostics struct {
 }
 
 // check runs the diagnostics that are due. It warns about empty partitions only if other partitions have records.
-func (w *Worker) check() {
+func (d *diagnostics) check(ctx context.Context, running []*task.Task) {
 	now := time.Now()
-	w.checkCopartitioning(now)
-	s := &w.silence
-	if s.warnedEmpty.Load() || now.Sub(s.lastCheck) < cmp.Or(w.cfg.SilentAfter, defaultStallWarnAfter) {
+	d.checkCopartitioning(running, now)
+	if d.warnedEmpty.Load() || now.Sub(d.lastCheck) < cmp.Or(d.cfg.SilentAfter, defaultStallWarnAfter) {
 		return
 	}
-	first := s.lastCheck.IsZero()
-	if s.lastCheck = now; first {
+	first := d.lastCheck.IsZero()
+	if d.lastCheck = now; first {
 		return
 	}
-	w.warnOfStalled()
-	empty, topics := w.emptyPartitions()
-	if len(empty) == 0 || !s.inFlight.CompareAndSwap(false, true) {
+	d.warnOfStalled(running)
+	empty, topics := d.emptyPartitions(running)
+	if len(empty) == 0 || !d.inFlight.CompareAndSwap(false, true) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(w.lasting, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	go func() {
 		defer cancel()
-		defer s.inFlight.Store(false)
-		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topics...)
+		defer d.inFlight.Store(false)
+		ends, err := d.cfg.Admin.ListEndOffsets(ctx, topics...)
 		hasRecords := false
 		ends.Each(func(e kadm.ListedOffset) { hasRecords = hasRecords || e.Err == nil && e.Offset > 0 })
 		if err != nil || !hasRecords {
 			return // the request failed or all partitions are empty; check again later
 		}
-		s.warnedEmpty.Store(true)
+		d.warnedEmpty.Store(true)
 		for topic, partitions := range empty {
-			w.cfg.Log.Warn("windows cannot close because empty partitions hold back the watermark; set an idle timeout with "+
+			d.cfg.Log.Warn("windows cannot close because empty partitions hold back the watermark; set an idle timeout with "+
 				"watermark.Strategy.Idle, as in "+
 				"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", partitions)
 		}
@@ -65,12 +66,12 @@ func (w *Worker) check() {
 
 // emptyPartitions returns the partitions without records that keep windows open, and all source topics of the affected
 // tasks.
-func (w *Worker) emptyPartitions() (partitions map[string][]int32, topics []string) {
+func (d *diagnostics) emptyPartitions(running []*task.Task) (partitions map[string][]int32, topics []string) {
 	partitions = map[string][]int32{}
-	for _, t := range w.running {
-		sub := w.cfg.Plan.Subs[t.ID.Sub]
+	for _, t := range running {
+		sub := d.cfg.Plan.Subs[t.ID.Sub]
 		empty := t.Silent()
-		if len(empty) == 0 || !w.cfg.Plan.FeedsWindows(sub) {
+		if len(empty) == 0 || !d.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}
 		for _, in := range empty {

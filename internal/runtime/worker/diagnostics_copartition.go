@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/copartition"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
 // keySamples holds sampled keys for checking that topics are co-partitioned. If they are not, joins miss matches and
@@ -20,66 +21,67 @@ type keySamples struct {
 const keySampleTimeout = 10 * time.Second
 
 // collectKeys takes the keys that the tasks have sampled, and marks their sub-topologies for checking.
-func (w *Worker) collectKeys(now time.Time) {
-	p := &w.silence.keys
-	for _, t := range w.running {
+func (d *diagnostics) collectKeys(running []*task.Task, now time.Time) {
+	p := &d.keys
+	for _, t := range running {
 		for _, k := range t.TakeKeys() {
 			if p.pendingSince == nil {
 				p.pendingSince = map[*graph.Sub]time.Time{}
 			}
-			if sub := w.cfg.Plan.Subs[t.ID.Sub]; p.pendingSince[sub].IsZero() {
+			if sub := d.cfg.Plan.Subs[t.ID.Sub]; p.pendingSince[sub].IsZero() {
 				p.pendingSince[sub] = now
 			}
-			w.sample(k.Topic).Add(k.Key, t.ID.Partition)
+			d.sample(k.Topic).Add(k.Key, t.ID.Partition)
 		}
 	}
 }
 
-func (w *Worker) sample(topic string) *copartition.Sample {
-	p := &w.silence.keys
+func (d *diagnostics) sample(topic string) *copartition.Sample {
+	p := &d.keys
 	s := p.samples[topic]
 	if s == nil {
 		if p.samples == nil {
 			p.samples = map[string]*copartition.Sample{}
 		}
-		s = &copartition.Sample{Topic: topic, Partitions: w.cfg.Layout.Partitions(topic)}
+		s = &copartition.Sample{Topic: topic, Partitions: d.cfg.Layout.Partitions(topic)}
 		p.samples[topic] = s
 	}
 	return s
 }
 
 // checkCopartitioning warns, once per instance, about inputs of a store that have the same key on different partitions.
-func (w *Worker) checkCopartitioning(now time.Time) {
-	w.collectKeys(now)
-	for sub, since := range w.silence.keys.pendingSince {
-		if w.checkSources(sub, now.Sub(since) >= keySampleTimeout) {
-			delete(w.silence.keys.pendingSince, sub)
+func (d *diagnostics) checkCopartitioning(running []*task.Task, now time.Time) {
+	d.collectKeys(running, now)
+	for sub, since := range d.keys.pendingSince {
+		if d.checkSources(sub, now.Sub(since) >= keySampleTimeout) {
+			delete(d.keys.pendingSince, sub)
 		}
 	}
 }
 
 // checkSources checks one sub-topology. Unless force is set, it returns false if a precise warning needs more keys.
-func (w *Worker) checkSources(sub *graph.Sub, force bool) (done bool) {
+func (d *diagnostics) checkSources(sub *graph.Sub, force bool) (done bool) {
 	done = true
 	for i, n := range sub.Sources {
-		a := w.sourceSample(n)
-		if key, split := a.Torn(); split && len(sub.Stores) > 0 && w.cfg.Told.first(warnSplitKeys, a.Topic, "") {
-			w.cfg.Log.Warn("topic has the same key on several partitions, which splits per-key state: its producers use "+
+		a := d.sourceSample(n)
+		if key, split := a.Torn(); split && len(sub.Stores) > 0 && d.cfg.Told.first(warnSplitKeys, a.Topic, "") {
+			d.cfg.Log.Warn("topic has the same key on several partitions, which splits per-key state: its producers use "+
 				"different partitioners, or partitions were added; add Repartition after the source", "topic", a.Topic, "key", key)
 		}
 		for _, other := range sub.Sources[i+1:] {
 			if n.Own != nil || other.Own != nil || !sub.Meets() { // custom partitioners were compared by name at build time
 				continue
 			}
-			b := w.sourceSample(other)
+			b := d.sourceSample(other)
 			switch m := copartition.Compare(a, b); {
 			case m == nil:
 			case !force && !(a.Enough() && b.Enough()):
 				done = false
-			case w.cfg.Told.first(warnNotCopartitioned, a.Topic, b.Topic):
-				w.cfg.Log.Warn("joined topics are not co-partitioned, so records with equal keys do not match; add Repartition "+
+			case d.cfg.Told.first(warnNotCopartitioned, a.Topic, b.Topic):
+				d.cfg.Log.Warn("joined topics are not co-partitioned, so records with equal keys do not match; add Repartition "+
 					"before the join for "+
-					topicsToRepartition(a, b, m), "topic", m.A, "placed by", cmp.Or(m.ByA, unknownPartitioner), "other", m.B, "other placed by", cmp.Or(m.ByB, unknownPartitioner),
+					topicsToRepartition(a, b, m), "topic", m.A, "placed by", cmp.Or(m.ByA, unknownPartitioner),
+					"other", m.B, "other placed by", cmp.Or(m.ByB, unknownPartitioner),
 					"key", m.Key, "partition", m.KeyInA, "partition in the other", m.KeyInB)
 			}
 		}
@@ -101,8 +103,8 @@ func topicsToRepartition(a, b *copartition.Sample, m *copartition.Mismatch) stri
 }
 
 // sourceSample returns the key sample of a source node.
-func (w *Worker) sourceSample(n *graph.Node) *copartition.Sample {
-	s := w.sample(w.cfg.Plan.TopicOf(n))
+func (d *diagnostics) sourceSample(n *graph.Node) *copartition.Sample {
+	s := d.sample(d.cfg.Plan.TopicOf(n))
 	if n.Kind == graph.RepartitionSource {
 		s.Written = copartition.Of(n.Partitioner)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -12,23 +13,22 @@ const minStallLagMs = int64(time.Minute / time.Millisecond)
 
 // warnOfStalled warns once about partitions that have had no records since the previous call and keep windows open
 // while other partitions advance. A typical cause is a rarely updated table upstream of a window.
-func (w *Worker) warnOfStalled() {
-	s := &w.silence
-	current, previous := map[input]int64{}, s.stalledAt
+func (d *diagnostics) warnOfStalled(running []*task.Task) {
+	current, previous := map[input]int64{}, d.stalledAt
 	partitions := map[string][]int32{}
-	for _, sub := range w.cfg.Plan.Subs {
-		if s.warnedStalled || !w.cfg.Plan.FeedsWindows(sub) {
+	for _, sub := range d.cfg.Plan.Subs {
+		if d.warnedStalled || !d.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}
 		ahead := watermark.None
-		for _, t := range w.running {
+		for _, t := range running {
 			for _, in := range t.InputList() {
 				if t.ID.Sub == sub.ID && !in.Internal && in.Watermark() != watermark.Infinite {
 					ahead = max(ahead, in.Watermark())
 				}
 			}
 		}
-		for _, t := range w.running {
+		for _, t := range running {
 			if t.ID.Sub != sub.ID || ahead == watermark.None {
 				continue
 			}
@@ -41,11 +41,11 @@ func (w *Worker) warnOfStalled() {
 			}
 		}
 	}
-	s.stalledAt = current
+	d.stalledAt = current
 	for topic, list := range partitions {
-		s.warnedStalled = true
+		d.warnedStalled = true
 		slices.Sort(list)
-		w.cfg.Log.Warn("windows cannot close because partitions without recent records hold back the watermark; set an idle "+
+		d.cfg.Log.Warn("windows cannot close because partitions without recent records hold back the watermark; set an idle "+
 			"timeout with watermark.Strategy.Idle, as in "+
 			"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", list)
 	}

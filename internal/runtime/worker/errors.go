@@ -43,7 +43,7 @@ func permanent(err error) error {
 
 // fatalFetchError describes a permanent failure to fetch a partition or, if topic is empty, to join the group.
 func (w *Worker) fatalFetchError(topic string, partition int32, err error) error {
-	err = w.client.Explain(w.lasting, err)
+	err = w.session.client.Explain(w.session.ctx, err)
 	if topic == "" {
 		return fmt.Errorf("worker %s cannot join group %s: %w", w.cfg.Client.Instance, w.cfg.Client.Group, err)
 	}

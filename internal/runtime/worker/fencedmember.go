@@ -22,7 +22,7 @@ func (w *Worker) handleFencedInstance(cause error) error {
 	name, group := w.cfg.Client.Instance, w.cfg.Client.Group
 	w.cfg.Log.Warn("worker was fenced by a group member with the same instance ID; this process will exit if that member stays "+
 		"active, because instance IDs must be unique", "worker", name, "error", cause)
-	ctx, cancel := context.WithTimeout(w.lasting, fencedWaitSessions*w.cfg.Client.SessionTimeout)
+	ctx, cancel := context.WithTimeout(w.session.ctx, fencedWaitSessions*w.cfg.Client.SessionTimeout)
 	defer cancel()
 	for sleep.For(ctx, fencedPollInterval) == nil {
 		groups, err := w.cfg.Admin.DescribeGroups(ctx, group)

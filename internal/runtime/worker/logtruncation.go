@@ -11,26 +11,26 @@ import (
 )
 
 // findTruncated returns the divergence offsets of inputs whose logs were truncated below the committed offset.
-func (w *Worker) findTruncated(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
+func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
 	read := kadm.Offsets{}
 	for topic, ps := range committed {
 		for p, o := range ps {
 			read.AddOffset(topic, p, o.Offset, o.Epoch)
 		}
 	}
-	return client.Parted(ctx, w.cfg.Admin, read)
+	return client.Parted(ctx, s.cfg.Admin, read)
 }
 
 // rewindToDivergence moves at back to the divergence offset, so that the replacement records are processed. It returns
 // false if that offset is unknown. Results derived from the lost records are not retracted.
-func (w *Worker) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
-	w.cfg.Metrics.LostTails.WithLabelValues(at.Topic).Inc()
+func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
+	s.cfg.Metrics.LostTails.WithLabelValues(at.Topic).Inc()
 	if from.At < 0 {
-		w.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown; resuming at the committed offset",
+		s.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown; resuming at the committed offset",
 			"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "leader_epoch", at.Epoch, "log_end", end)
 		return false
 	}
-	w.cfg.Log.Error("log truncation removed processed records; resuming at the divergence offset; results of the lost records "+
+	s.cfg.Log.Error("log truncation removed processed records; resuming at the divergence offset; results of the lost records "+
 		"are not retracted",
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "going_on_at", from.At, "log_end", end)
 	at.Offset, at.Epoch = from.At, from.LeaderEpoch
@@ -40,7 +40,7 @@ func (w *Worker) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end
 // handleDataLoss handles log truncation detected by a fetch. It requests a new session, which reopens the tasks at
 // their committed offsets or at the divergence offset.
 func (w *Worker) handleDataLoss(lost *kgo.ErrDataLoss) error {
-	if w.readers[input{lost.Topic, lost.Partition}] == nil {
+	if w.tasks.byInput[input{lost.Topic, lost.Partition}] == nil {
 		return nil // the task has been closed
 	}
 	return &rebuildError{lost}

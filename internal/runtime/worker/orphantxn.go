@@ -9,21 +9,22 @@ const abortOrphansTimeout = 10 * time.Second
 
 // abortOrphans aborts, in the background, the transactions left open by departed group members. Their tasks cannot be
 // opened until then. If the abort fails, the transactions eventually time out.
-func (w *Worker) abortOrphans(ctx context.Context) {
-	if w.cfg.Heir == nil {
+func (m *taskManager) abortOrphans(ctx context.Context) {
+	if m.cfg.Heir == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, abortOrphansTimeout)
-	w.opening.Add(1)
+	m.background.Add(1)
 	go func() {
-		defer w.opening.Done()
+		defer m.background.Done()
 		defer cancel()
-		aborted, err := w.cfg.Heir.Inherit(ctx)
+		aborted, err := m.cfg.Heir.Inherit(ctx)
 		if len(aborted) > 0 {
-			w.cfg.Log.Info("aborted the open transactions of departed group members; their uncommitted input will be reprocessed", "transactional_id", aborted)
+			m.cfg.Log.Info("aborted the open transactions of departed group members; their uncommitted input will be reprocessed",
+				"transactional_id", aborted)
 		}
 		if err != nil && ctx.Err() == nil {
-			w.cfg.Log.Warn("cannot abort the transactions of departed group members; their tasks may be blocked until the "+
+			m.cfg.Log.Warn("cannot abort the transactions of departed group members; their tasks may be blocked until the "+
 				"transaction timeout", "error", err)
 		}
 	}()

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"cmp"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 //
 // It belongs to the worker goroutine, except that the alarm sets pause.
 type pace struct {
+	cfg *Config
+
 	pause atomic.Bool // makes the task yield after the current record
 	alarm *time.Timer // sets pause
 
@@ -111,28 +114,25 @@ func (p *pace) next(tasks []*task.Task) *task.Task {
 
 // step runs one batch of a task's work and reports whether more is pending. dirty is the number of dirty rows in all
 // tasks.
-func (w *Worker) step(t *task.Task) (more bool, err error) {
+func (p *pace) step(entry *assignedTask, dirty int) (more bool, err error) {
+	t := entry.task
 	began, before := time.Now(), t.Read()
-	if w.began.IsZero() {
-		w.began = began
-	}
-	entry := w.tasks[t.ID]
 	entry.step, entry.closeStep = cmp.Or(entry.step, initialStepRecords), cmp.Or(entry.closeStep, initialCloseResults)
-	limit := min(entry.step, w.pace.recordBudget(w.dirtyRows()))
-	if workLimit := w.pace.workLimit; workLimit > 0 {
+	limit := min(entry.step, p.recordBudget(dirty))
+	if workLimit := p.workLimit; workLimit > 0 {
 		limit, entry.closeStep = min(limit, workLimit), min(entry.closeStep, workLimit)
 	}
-	t.Pace(entry.closeStep, w.pace.profile.watch)
-	w.pace.startStep()
+	t.Pace(entry.closeStep, p.profile.watch)
+	p.startStep()
 	more, err = t.Step(limit)
 	read := int(t.Read() - before)
-	if w.pace.workDone += cmp.Or(read, entry.closeStep); err != nil {
+	if p.workDone += cmp.Or(read, entry.closeStep); err != nil {
 		return false, wrapTaskError(t, err)
 	}
 	took := time.Since(began)
-	w.cfg.Metrics.Processed(int64(read), took)
-	w.checkOverrun(took)
-	w.detectSlow(cmp.Or(read, entry.closeStep), took, more || took > tick)
+	p.cfg.Metrics.Processed(int64(read), took)
+	p.checkOverrun(took)
+	p.detectSlow(cmp.Or(read, entry.closeStep), took, more || took > tick)
 	if read > 0 && (took > tick || read == entry.step) {
 		entry.step = nextStepSize(read, stepRecords, took)
 	}
@@ -142,26 +142,23 @@ func (w *Worker) step(t *task.Task) (more bool, err error) {
 	return more, nil
 }
 
-// dirtyRows returns the number of rows changed since the last commit.
-func (w *Worker) dirtyRows() (n int) {
-	for _, t := range w.running {
-		n += t.Dirty()
+// shrinkInterval limits the next intervals to a quarter of the work of the interval that failed. An interval commits
+// only if every call in it succeeds, so short intervals allow progress despite intermittent errors.
+func (p *pace) shrinkInterval() {
+	limit := p.workLimit
+	if limit == 0 {
+		limit = math.MaxInt
 	}
-	return n
+	p.workLimit = max(min(p.workDone, limit)/4, 1)
 }
 
-// takeEmitTime returns the approximate time that tasks spent emitting results and updates since the previous call.
-func (w *Worker) takeEmitTime() (d time.Duration) {
-	for _, t := range w.running {
-		d += t.Emitting()
+// growInterval doubles the work limit after a successful commit, and eventually removes it.
+func (p *pace) growInterval() {
+	const maxLimit = 1 << 20
+	if p.workLimit *= 2; p.workLimit > maxLimit {
+		p.workLimit = 0
 	}
-	return d
 }
 
-// asyncWaitTime returns the total time that tasks have waited for asynchronous calls.
-func (w *Worker) asyncWaitTime() (d time.Duration) {
-	for _, t := range w.running {
-		d += t.Waited()
-	}
-	return d
-}
+// intervalFull reports whether the current interval has reached its work limit.
+func (p *pace) intervalFull() bool { return p.workLimit > 0 && p.workDone >= p.workLimit }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
@@ -15,18 +16,18 @@ import (
 //
 // The request must follow the fetch of the interval's last record, so no cached result will do. It runs while the tasks and
 // the producer are flushed.
-func (w *Worker) checkGrowth(ctx context.Context) (wait func() error) {
-	sources := w.changedSources()
+func (tx *transaction) checkGrowth(ctx context.Context, running []*task.Task) (wait func() error) {
+	sources := tx.changedSources(running)
 	if len(sources) == 0 {
 		return func() error { return nil }
 	}
-	cl, result := w.client, make(chan error, 1)
+	cl, result := tx.session.client, make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(ctx, w.cfg.Client.TransactionTimeout)
+		ctx, cancel := context.WithTimeout(ctx, tx.cfg.Client.TransactionTimeout)
 		defer cancel()
 		counts, err := cl.PartitionCounts(ctx, sources)
 		if err == nil {
-			err = w.cfg.Watch.CheckGrowth(counts)
+			err = tx.cfg.Watch.CheckGrowth(counts)
 		}
 		result <- err
 	}()
@@ -35,13 +36,13 @@ func (w *Worker) checkGrowth(ctx context.Context) (wait func() error) {
 
 // changedSources lists the source topics of the tasks that have something to commit. Stateless tasks count too: their
 // watermarks would pass the records of an unread partition. Only pattern sources without state are allowed to grow.
-func (w *Worker) changedSources() []string {
+func (tx *transaction) changedSources(running []*task.Task) []string {
 	var sources []string
-	for _, t := range w.running {
+	for _, t := range running {
 		if !t.Changed() {
 			continue
 		}
-		sub := w.cfg.Plan.Subs[t.ID.Sub]
+		sub := tx.cfg.Plan.Subs[t.ID.Sub]
 		for _, n := range sub.Sources {
 			if n.Kind == graph.Source && (!n.Matched || len(sub.Stores) > 0) {
 				sources = append(sources, n.Topic)

@@ -23,12 +23,12 @@ const (
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
 	var fetches kgo.Fetches
-	if ready, queued := w.pendingWork(); ready {
+	if ready, queued := w.tasks.pendingWork(); ready {
 		//lint:ignore SA1012 nil means: do not wait
-		fetches = w.client.Poll(nil, max(pollRecords-queued, 1)) // always poll: polling also blocks rebalances
+		fetches = w.session.client.Poll(nil, max(pollRecords-queued, 1)) // always poll: polling also blocks rebalances
 	} else {
-		pctx, cancel := w.withTimeout(ctx, w.pollTimeout())
-		fetches = w.client.Poll(pctx, pollRecords)
+		pctx, cancel := w.waker.withTimeout(ctx, w.txn.pollTimeout())
+		fetches = w.session.client.Poll(pctx, pollRecords)
 		cancel()
 	}
 	if err := w.fetchErrors(fetches); err != nil {
@@ -36,7 +36,7 @@ func (w *Worker) poll(ctx context.Context) error {
 	}
 	got := false
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if t := w.readers[input{p.Topic, p.Partition}]; t != nil {
+		if t := w.tasks.byInput[input{p.Topic, p.Partition}]; t != nil {
 			t.Add(p.Topic, p.Records, p.LastStableOffset)
 			got = got || len(p.Records) > 0
 		}
@@ -46,17 +46,17 @@ func (w *Worker) poll(ctx context.Context) error {
 			return err
 		}
 	}
-	w.throttle()
+	w.tasks.throttle()
 	now := time.Now().UnixMilli()
-	for _, t := range w.running {
+	for _, t := range w.tasks.running {
 		t.Tick(now, false, w.requestEndOffset)
 	}
 	return nil
 }
 
 // pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
-func (w *Worker) pendingWork() (ready bool, queued int) {
-	for _, t := range w.running {
+func (m *taskManager) pendingWork() (ready bool, queued int) {
+	for _, t := range m.running {
 		if !t.Ready() {
 			continue
 		}
@@ -70,11 +70,11 @@ func (w *Worker) pendingWork() (ready bool, queued int) {
 
 // throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
 // buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-func (w *Worker) throttle() {
+func (m *taskManager) throttle() {
 	var stop, resume map[string][]int32
-	for _, t := range w.running {
+	for _, t := range m.running {
 		maxQueued := pollRecords
-		if w.cfg.Databases != nil && w.cfg.Databases.Crowded(t.ID) {
+		if m.cfg.Databases != nil && m.cfg.Databases.Crowded(t.ID) {
 			maxQueued = -1
 		}
 		for _, in := range t.InputList() {
@@ -92,19 +92,11 @@ func (w *Worker) throttle() {
 		}
 	}
 	if stop != nil {
-		w.client.Pause(stop)
+		m.session.client.Pause(stop)
 	}
 	if resume != nil {
-		w.client.GoOn(resume)
+		m.session.client.GoOn(resume)
 	}
-}
-
-// pollTimeout returns how long a poll may block without delaying the next commit.
-func (w *Worker) pollTimeout() time.Duration {
-	if w.began.IsZero() {
-		return tick
-	}
-	return min(tick, max(time.Until(w.due()), time.Microsecond))
 }
 
 // fetchErrors logs transient fetch errors and returns the first error that ends the session.
@@ -126,7 +118,7 @@ func (w *Worker) fetchErrors(fetches kgo.Fetches) (fatal error) {
 		case errors.As(err, &lost):
 			fatal = w.handleDataLoss(lost)
 		case errors.As(err, &sessionErr):
-			if fatal = w.client.TooLarge(w.lasting, err); fatal != nil {
+			if fatal = w.session.client.TooLarge(w.session.ctx, err); fatal != nil {
 				return
 			}
 			w.cfg.Log.Warn("the consumer group session ended; rejoining", "worker", w.cfg.Client.Instance, "error", err)
@@ -143,7 +135,7 @@ func (w *Worker) fetchErrors(fetches kgo.Fetches) (fatal error) {
 // another worker, which then purged the records. If the committed offset is also out of range, reopening the task
 // reports the data loss.
 func (w *Worker) handleOutOfRange(topic string, partition int32, err error) error {
-	if w.readers[input{topic, partition}] == nil {
+	if w.tasks.byInput[input{topic, partition}] == nil {
 		return nil // the task was closed while the fetch was in flight
 	}
 	return &rebuildError{fmt.Errorf("topic %s, partition %d: the fetch offset is out of range: %w", topic, partition, err)}
@@ -154,16 +146,17 @@ func (w *Worker) work(ctx context.Context) error {
 	until := time.Now().Add(tick)
 	for more := true; more && ctx.Err() == nil && time.Now().Before(until); {
 		more = false
-		for range w.running {
-			t := w.pace.next(w.running)
+		for range w.tasks.running {
+			t := w.pace.next(w.tasks.running)
 			if !t.Ready() {
 				continue
 			}
-			hasMore, err := w.step(t)
+			w.txn.markActive()
+			hasMore, err := w.pace.step(w.tasks.assigned[t.ID], w.tasks.dirtyRows())
 			if err != nil {
 				return w.handleTransient(ctx, err)
 			}
-			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.began) > tick && w.commitDue() {
+			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.txn.began) > tick && w.commitDue() {
 				return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 			}
 		}
@@ -171,7 +164,7 @@ func (w *Worker) work(ctx context.Context) error {
 			return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 		}
 	}
-	if !w.began.IsZero() {
+	if !w.txn.began.IsZero() {
 		return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 	}
 	return nil
@@ -196,7 +189,7 @@ func (w *Worker) requestEndOffset(topic string, partition int32) {
 		if o, ok := ends.Lookup(topic, partition); err == nil && ok && o.Err == nil {
 			select {
 			case w.endOffsets <- endOffsetReply{topic, partition, sent, o.Offset}:
-				w.wake()
+				w.waker.wake()
 			case <-ctx.Done():
 			}
 		}
@@ -207,12 +200,12 @@ func (w *Worker) requestEndOffset(topic string, partition int32) {
 func (w *Worker) receive(ctx context.Context) error {
 	for {
 		select {
-		case o := <-w.opened:
-			if err := w.start(ctx, o); err != nil {
+		case o := <-w.tasks.opened:
+			if err := w.tasks.start(ctx, o, w.txn.interval+1); err != nil {
 				return err
 			}
 		case a := <-w.endOffsets:
-			if t := w.readers[input{a.topic, a.partition}]; t != nil {
+			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
 				t.Answer(a.topic, a.sentAt, a.end)
 			}
 		default:

@@ -1,30 +1,20 @@
 package worker
 
-import (
-	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/internal/kafka/client"
-)
+import "github.com/weirstream/weir/internal/dataflow/task"
 
 // RequestViews makes the worker open the store views that queries are waiting for, as soon as it has no uncommitted
 // work.
 func (w *Worker) Show() {
 	w.viewsRequested.Store(true)
-	w.wake()
-}
-
-// A member is what the worker is to its group, in one session.
-type member struct {
-	client   *client.Client
-	balancer *assignor.Balancer
+	w.waker.wake()
 }
 
 // Owns reports whether a task is assigned to the worker, and whether the worker's group membership is recent enough to
 // rule out another owner.
 func (w *Worker) Owns(id task.ID) (assigned, confirmed bool) {
 	grant, assigned := w.Given()[id]
-	m := w.member.Load()
-	return assigned, assigned && m != nil && m.client.IsMember() && m.balancer.Owned().Holds(grant)
+	s := w.status.session.Load()
+	return assigned, assigned && s != nil && s.client.IsMember() && s.balancer.Owned().Holds(grant)
 }
 
 // openViews serves RequestViews while there is no uncommitted work. Under load, each commit opens the requested views
@@ -33,7 +23,7 @@ func (w *Worker) openViews() {
 	if !w.viewsRequested.Swap(false) {
 		return
 	}
-	for _, t := range w.running {
+	for _, t := range w.tasks.running {
 		if t.Show() {
 			w.Show() // continue in the next loop iteration, so that other work can run
 		}

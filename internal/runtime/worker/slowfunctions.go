@@ -26,15 +26,15 @@ const profileRecords = 1000
 
 // detectSlow records the duration of n records or results. If they were slow while more work was waiting, it starts
 // profiling.
-func (w *Worker) detectSlow(n int, took time.Duration, backlogged bool) {
-	s := &w.pace.profile
+func (p *pace) detectSlow(n int, took time.Duration, backlogged bool) {
+	s := &p.profile
 	if s.watch != nil {
 		s.watch.Did(n)
 	}
 	switch {
 	case !backlogged:
 	case s.watch != nil:
-		w.logSlowFunctions(time.Now())
+		p.logSlowFunctions(time.Now())
 	case took/time.Duration(max(n, 1)) >= slowRecord:
 		if now := time.Now(); now.After(s.next) {
 			s.watch, s.since = flow.NewStopwatch(time.Now), now
@@ -43,22 +43,22 @@ func (w *Worker) detectSlow(n int, took time.Duration, backlogged bool) {
 }
 
 // checkOverrun forces a commit and enables output buffering if work took long enough to risk a transaction timeout.
-func (w *Worker) checkOverrun(took time.Duration) {
-	if w.cfg.Client.Transactional && took > w.cfg.Client.TransactionTimeout/4 {
-		w.pace.bufferOutput, w.pace.overran = true, true
+func (p *pace) checkOverrun(took time.Duration) {
+	if p.cfg.Client.Transactional && took > p.cfg.Client.TransactionTimeout/4 {
+		p.bufferOutput, p.overran = true, true
 	}
 }
 
 // logSlowFunctions warns about each slow function once per instance, and stops profiling when it has a result.
-func (w *Worker) logSlowFunctions(now time.Time) {
-	s, logged := &w.pace.profile, false
+func (p *pace) logSlowFunctions(now time.Time) {
+	s, logged := &p.profile, false
 	for _, slow := range s.watch.Slow(slowRecord) {
-		n := w.cfg.Plan.Nodes[slow.Node]
-		if !w.cfg.Told.first(warnSlowFunction, n.Name, "") {
+		n := p.cfg.Plan.Nodes[slow.Node]
+		if !p.cfg.Told.first(warnSlowFunction, n.Name, "") {
 			continue
 		}
 		logged = true
-		w.cfg.Log.Warn("a slow user function is limiting throughput", "worker", w.cfg.Client.Instance, "operator", n.Name, "made_at", n.Where,
+		p.cfg.Log.Warn("a slow user function is limiting throughput", "worker", p.cfg.Client.Instance, "operator", n.Name, "made_at", n.Where,
 			"per_record", slow.Each.Round(time.Millisecond), "hint", speedupHint(n))
 	}
 	switch {

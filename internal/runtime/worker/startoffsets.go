@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,25 +15,100 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/restore"
+	"github.com/weirstream/weir/watermark"
 )
+
+// startOffsets determines where a task resumes each input, and detects lost offsets and lost records. It has no mutable
+// state, so the goroutines that open tasks use it concurrently.
+type startOffsets struct{ cfg *Config }
+
+// resolve determines and validates the start offset of each input of a task, and stores the offsets in o.
+func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, stores []restore.Store) error {
+	inputs := task.Inputs(s.cfg.Plan, id, s.cfg.Layout.Partitions)
+	parts, names := map[string][]int32{}, []string{}
+	for _, in := range inputs {
+		parts[in.Topic] = []int32{id.Partition}
+		names = append(names, in.Topic)
+	}
+	got, err := client.Committed(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, parts)
+	if err != nil {
+		return err
+	}
+	truncated, err := s.findTruncated(ctx, got)
+	if err != nil {
+		return err
+	}
+	starts, serr := s.cfg.Admin.ListStartOffsets(ctx, names...)
+	ends, eerr := s.cfg.Admin.ListCommittedOffsets(ctx, names...)
+	for _, in := range inputs {
+		at := got[in.Topic][id.Partition]
+		start, serr := offsetOf(starts, serr, in.Topic, id.Partition)
+		end, eerr := offsetOf(ends, eerr, in.Topic, id.Partition)
+		if err := cmp.Or(serr, eerr); err != nil {
+			return fmt.Errorf("topic %s, partition %d: cannot list the start and end offsets: %w", in.Topic, id.Partition, err)
+		}
+		topic := s.cfg.Catalog.ID(in.Topic)
+		recreated := at.Offset >= 0 && at.Meta.Partitions > 0 && at.Meta.Topic != topic
+		if from, ok := truncated.Lookup(in.Topic, id.Partition); ok && !recreated && s.rewindToDivergence(&at, from, end) {
+			o.needsCommit = true
+		}
+		switch {
+		case recreated && s.isPatternSource(in.Topic): // read the new topic from its start, but keep the task's watermark
+			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, watermark.None, 0
+			o.needsCommit = true
+		case recreated:
+			return fmt.Errorf("group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d was "+
+				"committed, so offsets and state refer to records that no longer exist; reset the application",
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+		case at.Offset < 0:
+			if at.Offset, err = s.initialOffset(ctx, id, in, start, stores); err != nil {
+				return err
+			}
+			o.needsCommit = true
+		case at.Offset > end && at.Offset > s.highWatermark(ctx, in):
+			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: the topic "+
+				"was recreated or lost records; reset the application", s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+		case at.Offset < start:
+			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is below the log start offset %d: records "+
+				"were deleted before they were processed; reset the application, or reset its offsets to accept the "+
+				"loss",
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start)
+		}
+		at.Meta.Topic, at.Meta.Partitions = topic, cmp.Or(at.Meta.Partitions, s.cfg.Layout.Partitions(in.Topic))
+		o.offsets = append(o.offsets, at)
+		o.ends = append(o.ends, end)
+	}
+	return nil
+}
+
+// highWatermark returns a partition's high watermark, or math.MaxInt64 if the request fails.
+func (s *startOffsets) highWatermark(ctx context.Context, in *task.Input) int64 {
+	ends, err := s.cfg.Admin.ListEndOffsets(ctx, in.Topic)
+	end, err := offsetOf(ends, err, in.Topic, in.Partition)
+	if err != nil {
+		return math.MaxInt64
+	}
+	return end
+}
 
 // initialOffset returns the start offset of an input that has no committed offset. The reset policy applies only to a
 // first start: if state or internal topics show earlier processing, the offsets were lost and initialOffset fails.
-func (w *Worker) initialOffset(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (int64, error) {
-	if err := w.checkFirstStart(ctx, id, in, start, stores); err != nil {
+func (s *startOffsets) initialOffset(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (int64, error) {
+	if err := s.checkFirstStart(ctx, id, in, start, stores); err != nil {
 		return 0, err
 	}
-	for _, n := range w.cfg.Plan.Nodes {
+	for _, n := range s.cfg.Plan.Nodes {
 		if n.Kind != graph.Source || n.Topic != in.Topic || n.Reader.From.IsZero() {
 			continue
 		}
-		if added, err := w.isAddedPartition(ctx, in); added || err != nil {
+		if added, err := s.isAddedPartition(ctx, in); added || err != nil {
 			return start, err
 		}
-		at, err := w.cfg.Admin.ListOffsetsAfterMilli(ctx, n.Reader.From.UnixMilli(), in.Topic)
+		at, err := s.cfg.Admin.ListOffsetsAfterMilli(ctx, n.Reader.From.UnixMilli(), in.Topic)
 		from, err := offsetOf(at, err, in.Topic, in.Partition)
 		if err != nil {
-			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w", in.Topic, in.Partition, n.Reader.From, err)
+			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w",
+				in.Topic, in.Partition, n.Reader.From, err)
 		}
 		return from, nil // the end offset if no such record exists yet
 	}
@@ -40,38 +116,38 @@ func (w *Worker) initialOffset(ctx context.Context, id task.ID, in *task.Input, 
 }
 
 // checkFirstStart returns an error if an input without a committed offset appears to have been processed before.
-func (w *Worker) checkFirstStart(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) error {
-	isNew := w.cfg.Layout.Added[in.Topic]
-	if !isNew && w.isPatternSource(in.Topic) {
+func (s *startOffsets) checkFirstStart(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) error {
+	isNew := s.cfg.Layout.Added[in.Topic]
+	if !isNew && s.isPatternSource(in.Topic) {
 		var err error
-		if isNew, err = w.otherInputsCommitted(ctx, id, in); err != nil {
+		if isNew, err = s.otherInputsCommitted(ctx, id, in); err != nil {
 			return err
 		}
 	}
 	if isNew {
-		return w.checkNewInput(ctx, id, in, stores)
+		return s.checkNewInput(ctx, id, in, stores)
 	}
-	evidence, err := w.evidenceOfProcessing(ctx, id, in, start, stores)
+	evidence, err := s.evidenceOfProcessing(ctx, id, in, start, stores)
 	if err != nil || evidence == "" {
 		return err
 	}
 	return fmt.Errorf("group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were lost "+
 		"(brokers expire the offsets of an empty group after offsets.retention.minutes), or another application "+
 		"uses the same internal topic name; reset the application to reprocess all input, or rename it",
-		w.cfg.Client.Group, in.Topic, in.Partition, evidence)
+		s.cfg.Client.Group, in.Topic, in.Partition, evidence)
 }
 
 // isPatternSource reports whether a topic is subscribed through a pattern.
-func (w *Worker) isPatternSource(topic string) bool {
-	return slices.ContainsFunc(w.cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Matched && n.Topic == topic })
+func (s *startOffsets) isPatternSource(topic string) bool {
+	return slices.ContainsFunc(s.cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Matched && n.Topic == topic })
 }
 
 // otherInputsCommitted reports whether any other input topic of the task has committed offsets. If so, a matching topic
 // without offsets is new.
-func (w *Worker) otherInputsCommitted(ctx context.Context, id task.ID, in *task.Input) (bool, error) {
-	for _, n := range w.cfg.Plan.Subs[id.Sub].Sources {
-		if topic := w.cfg.Plan.TopicOf(n); topic != in.Topic {
-			if committed, err := w.anyCommitted(ctx, topic); committed || err != nil {
+func (s *startOffsets) otherInputsCommitted(ctx context.Context, id task.ID, in *task.Input) (bool, error) {
+	for _, n := range s.cfg.Plan.Subs[id.Sub].Sources {
+		if topic := s.cfg.Plan.TopicOf(n); topic != in.Topic {
+			if committed, err := s.anyCommitted(ctx, topic); committed || err != nil {
 				return committed, err
 			}
 		}
@@ -81,13 +157,13 @@ func (w *Worker) otherInputsCommitted(ctx context.Context, id task.ID, in *task.
 
 // checkNewInput verifies that a task with existing state can start on a newly added topic. The task recovers its
 // watermark from the committed offsets of its other inputs; without them, closed windows would be emitted again.
-func (w *Worker) checkNewInput(ctx context.Context, id task.ID, in *task.Input, stores []restore.Store) error {
-	changelog, err := w.nonEmptyChangelog(ctx, in.Partition, stores)
+func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.Input, stores []restore.Store) error {
+	changelog, err := s.nonEmptyChangelog(ctx, in.Partition, stores)
 	if err != nil || changelog == "" {
 		return err
 	}
-	for _, other := range task.Inputs(w.cfg.Plan, id, w.cfg.Layout.Partitions) {
-		if got, err := w.offsetsOf(ctx, other.Topic); err != nil || got[id.Partition].Offset >= 0 {
+	for _, other := range task.Inputs(s.cfg.Plan, id, s.cfg.Layout.Partitions) {
+		if got, err := s.offsetsOf(ctx, other.Topic); err != nil || got[id.Partition].Offset >= 0 {
 			return err
 		}
 	}
@@ -98,17 +174,17 @@ func (w *Worker) checkNewInput(ctx context.Context, id task.ID, in *task.Input, 
 }
 
 // nonEmptyChangelog returns the first changelog topic that has been written to in the partition, or "".
-func (w *Worker) nonEmptyChangelog(ctx context.Context, partition int32, stores []restore.Store) (string, error) {
-	for _, s := range stores {
-		if end, err := w.changelogEnd(ctx, s.Topic, partition); err != nil || end > 0 {
-			return s.Topic, err
+func (s *startOffsets) nonEmptyChangelog(ctx context.Context, partition int32, stores []restore.Store) (string, error) {
+	for _, store := range stores {
+		if end, err := s.changelogEnd(ctx, store.Topic, partition); err != nil || end > 0 {
+			return store.Topic, err
 		}
 	}
 	return "", nil
 }
 
-func (w *Worker) changelogEnd(ctx context.Context, changelog string, partition int32) (int64, error) {
-	ends, err := w.cfg.Admin.ListEndOffsets(ctx, changelog)
+func (s *startOffsets) changelogEnd(ctx context.Context, changelog string, partition int32) (int64, error) {
+	ends, err := s.cfg.Admin.ListEndOffsets(ctx, changelog)
 	end, err := offsetOf(ends, err, changelog, partition)
 	if err != nil {
 		return 0, fmt.Errorf("cannot read the end offset of changelog %s: %w", changelog, err)
@@ -117,22 +193,24 @@ func (w *Worker) changelogEnd(ctx context.Context, changelog string, partition i
 }
 
 // evidenceOfProcessing describes a sign that an input was processed before. It returns "" if there is none.
-func (w *Worker) evidenceOfProcessing(ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store) (string, error) {
+func (s *startOffsets) evidenceOfProcessing(
+	ctx context.Context, id task.ID, in *task.Input, start int64, stores []restore.Store,
+) (string, error) {
 	if in.Internal && start > 0 {
 		return "some of its records were already processed", nil
 	}
-	if log, err := w.nonEmptyChangelog(ctx, in.Partition, stores); err != nil || log != "" {
+	if log, err := s.nonEmptyChangelog(ctx, in.Partition, stores); err != nil || log != "" {
 		return fmt.Sprintf("changelog %s holds state", log), err
 	}
-	for _, n := range w.cfg.Plan.Subs[id.Sub].Databases {
-		topic := w.cfg.Plan.ChangelogTopic(n)
-		if end, err := w.changelogEnd(ctx, topic, in.Partition); err != nil || end > 0 {
+	for _, n := range s.cfg.Plan.Subs[id.Sub].Databases {
+		topic := s.cfg.Plan.ChangelogTopic(n)
+		if end, err := s.changelogEnd(ctx, topic, in.Partition); err != nil || end > 0 {
 			return fmt.Sprintf("the database of %s was written to (its log is topic %s)", n.Name, topic), err
 		}
 	}
-	for _, n := range w.cfg.Plan.Subs[id.Sub].Repartitions {
-		topic := w.cfg.Plan.RepartitionTopic(n)
-		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topic)
+	for _, n := range s.cfg.Plan.Subs[id.Sub].Repartitions {
+		topic := s.cfg.Plan.RepartitionTopic(n)
+		ends, err := s.cfg.Admin.ListEndOffsets(ctx, topic)
 		if err := cmp.Or(err, ends.Error()); err != nil {
 			return "", fmt.Errorf("cannot read the end offsets of repartition topic %s: %w", topic, err)
 		}
@@ -143,7 +221,7 @@ func (w *Worker) evidenceOfProcessing(ctx context.Context, id task.ID, in *task.
 		}
 		// On a first start, a faster task may have written these records. It would have committed its start offset
 		// beforehand.
-		if committed, err := w.anyCommitted(ctx, in.Topic); committed || err != nil {
+		if committed, err := s.anyCommitted(ctx, in.Topic); committed || err != nil {
 			return "", err
 		}
 		return fmt.Sprintf("repartition topic %s holds records", topic), nil
@@ -152,8 +230,8 @@ func (w *Worker) evidenceOfProcessing(ctx context.Context, id task.ID, in *task.
 }
 
 // anyCommitted reports whether any partition of a topic has a committed offset.
-func (w *Worker) anyCommitted(ctx context.Context, topic string) (bool, error) {
-	got, err := w.offsetsOf(ctx, topic)
+func (s *startOffsets) anyCommitted(ctx context.Context, topic string) (bool, error) {
+	got, err := s.offsetsOf(ctx, topic)
 	for _, o := range got {
 		if o.Offset >= 0 {
 			return true, err
@@ -164,8 +242,8 @@ func (w *Worker) anyCommitted(ctx context.Context, topic string) (bool, error) {
 
 // isAddedPartition reports whether a partition was added after the app began to consume its topic. All of its records
 // are then newer than the original start position and must be read.
-func (w *Worker) isAddedPartition(ctx context.Context, in *task.Input) (bool, error) {
-	got, err := w.offsetsOf(ctx, in.Topic)
+func (s *startOffsets) isAddedPartition(ctx context.Context, in *task.Input) (bool, error) {
+	got, err := s.offsetsOf(ctx, in.Topic)
 	for _, o := range got {
 		if o.Offset >= 0 && o.Meta.Partitions > 0 && o.Meta.Partitions <= in.Partition {
 			return true, err
@@ -175,12 +253,12 @@ func (w *Worker) isAddedPartition(ctx context.Context, in *task.Input) (bool, er
 }
 
 // offsetsOf returns the committed offsets of all partitions of a topic.
-func (w *Worker) offsetsOf(ctx context.Context, topic string) (map[int32]checkpoint.Offset, error) {
+func (s *startOffsets) offsetsOf(ctx context.Context, topic string) (map[int32]checkpoint.Offset, error) {
 	var all []int32
-	for p := range w.cfg.Layout.Partitions(topic) {
+	for p := range s.cfg.Layout.Partitions(topic) {
 		all = append(all, p)
 	}
-	got, err := client.Committed(ctx, w.cfg.Asker, w.cfg.Catalog, w.cfg.Client.Group, map[string][]int32{topic: all})
+	got, err := client.Committed(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: all})
 	return got[topic], err
 }
 

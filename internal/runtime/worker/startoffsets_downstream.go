@@ -14,18 +14,18 @@ import (
 // checkDownstream keeps a task from writing repartition topics if another task will reject the topology because it has state
 // and only new inputs. Otherwise this task could commit records to a renamed repartition topic first, and a rollback to the
 // previous topology would never read them.
-func (w *Worker) checkDownstream(ctx context.Context, id task.ID) error {
-	plan := w.cfg.Plan
+func (s *startOffsets) checkDownstream(ctx context.Context, id task.ID) error {
+	plan := s.cfg.Plan
 	if len(plan.Subs[id.Sub].Repartitions) == 0 {
 		return nil
 	}
-	readBefore := func(n *graph.Node) bool { return !w.cfg.Layout.Added[plan.TopicOf(n)] }
+	readBefore := func(n *graph.Node) bool { return !s.cfg.Layout.Added[plan.TopicOf(n)] }
 	for _, sub := range plan.Subs {
 		if sub.ID == id.Sub || slices.ContainsFunc(sub.Sources, readBefore) {
 			continue
 		}
 		for _, store := range sub.Stores {
-			if err := w.checkSubtopologyInputs(ctx, sub.ID, plan.ChangelogTopic(store)); err != nil {
+			if err := s.checkSubtopologyInputs(ctx, sub.ID, plan.ChangelogTopic(store)); err != nil {
 				return err
 			}
 		}
@@ -34,25 +34,25 @@ func (w *Worker) checkDownstream(ctx context.Context, id task.ID) error {
 }
 
 // checkSubtopologyInputs applies checkNewInput to the first task of a sub-topology that has state in the changelog.
-func (w *Worker) checkSubtopologyInputs(ctx context.Context, sub int32, changelog string) error {
-	ends, listErr := w.cfg.Admin.ListEndOffsets(ctx, changelog)
-	for partition := range w.cfg.Layout.Tasks[sub] {
+func (s *startOffsets) checkSubtopologyInputs(ctx context.Context, sub int32, changelog string) error {
+	ends, listErr := s.cfg.Admin.ListEndOffsets(ctx, changelog)
+	for partition := range s.cfg.Layout.Tasks[sub] {
 		end, err := offsetOf(ends, listErr, changelog, partition)
 		if err != nil {
 			return fmt.Errorf("cannot read the end offset of changelog %s: %w", changelog, err)
 		}
 		id := task.ID{Sub: sub, Partition: partition}
-		inputs := task.Inputs(w.cfg.Plan, id, w.cfg.Layout.Partitions)
+		inputs := task.Inputs(s.cfg.Plan, id, s.cfg.Layout.Partitions)
 		if end == 0 || len(inputs) == 0 {
 			continue
 		}
 		// The task may be running already. Unlike checkNewInput, this request does not wait for its open transaction.
 		topic := inputs[0].Topic
-		offsets, err := client.CommittedSoFar(ctx, w.cfg.Asker, w.cfg.Catalog, w.cfg.Client.Group, map[string][]int32{topic: {partition}})
+		offsets, err := client.CommittedSoFar(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: {partition}})
 		if err != nil || offsets[topic][partition].Offset >= 0 {
 			return err
 		}
-		return w.checkNewInput(ctx, id, inputs[0], []restore.Store{{Topic: changelog}})
+		return s.checkNewInput(ctx, id, inputs[0], []restore.Store{{Topic: changelog}})
 	}
 	return nil
 }

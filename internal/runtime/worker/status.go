@@ -2,14 +2,57 @@ package worker
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/assignor"
 )
+
+// status holds the values that the worker goroutine publishes for other goroutines.
+type status struct {
+	state      atomic.Pointer[State]                      // never nil
+	assignment atomic.Pointer[map[task.ID]assignor.Grant] // the map is immutable once stored
+	session    atomic.Pointer[session]                    // nil before the first session
+	blockedOn  atomic.Value                               // string; see Worker.BlockedOn
+	left       atomic.Bool                                // see Worker.Left
+	stayed     atomic.Bool                                // see Worker.Stayed
+}
+
+// State is a snapshot of a worker's assignment and progress.
+type State struct {
+	Assigned   bool   // the worker has applied a group assignment
+	Generation int32  // group generation of the latest assignment
+	Tasks      int    // assigned tasks
+	Running    int    // tasks that are open and processing
+	First      bool   // task 0_0 is assigned to this worker
+	Done       int    // tasks that have finished a bounded run and committed
+	Waits      string // what the worker is waiting for, if it is not ready
+	Stuck      bool   // the awaited operation has failed and is being retried
+}
+
+// State returns the latest snapshot of the worker's assignment and progress.
+func (w *Worker) State() State { return *w.status.state.Load() }
+
+// Assignment returns the tasks assigned to the worker, including those that are still opening. It returns nil before
+// the first assignment and after eviction from the group.
+func (w *Worker) Given() map[task.ID]assignor.Grant {
+	if assignment := w.status.assignment.Load(); assignment != nil {
+		return *assignment
+	}
+	return nil
+}
+
+// Left reports whether the worker committed all work and left the consumer group at shutdown.
+func (w *Worker) Left() bool { return w.status.left.Load() }
+
+// Stayed reports whether the worker committed all work and kept its static group membership at shutdown. Its tasks then
+// stay assigned to it until the session times out.
+func (w *Worker) Stayed() bool { return w.status.stayed.Load() }
 
 // Heartbeat returns the current State as a pointer that changes with every iteration of the worker's loop. An unchanged
 // pointer means that the worker is blocked, for example in a user function.
-func (w *Worker) Turn() *State { return w.state.Load() }
+func (w *Worker) Turn() *State { return w.status.state.Load() }
 
 // Values of BlockedOn, in the order of the shutdown steps.
 const (
@@ -22,17 +65,56 @@ const (
 
 // BlockedOn describes what a stopping worker is waiting for. It returns "" once Run has returned.
 func (w *Worker) EndsAfter() string {
-	reason, _ := w.awaits.Load().(string)
+	reason, _ := w.status.blockedOn.Load().(string)
 	return reason
 }
 
 // waitReason describes why a task is not running yet. stuck is true if an attempt to start it has failed.
-func (w *Worker) waitReason(id task.ID, entry *assignedTask) (text string, stuck bool) {
-	if retry := w.troubles[id]; retry != nil {
+func (m *taskManager) waitReason(id task.ID, entry *assignedTask) (text string, stuck bool) {
+	if retry := m.retries[id]; retry != nil {
 		return serdeWaitReason(id, retry.Err), true
 	}
 	if !entry.failingSince.IsZero() {
-		return fmt.Sprintf("task %v, which has been failing to start since %s: %v", id, entry.failingSince.UTC().Format(time.RFC3339), withHint(entry.lastErr)), true
+		return fmt.Sprintf("task %v, which has been failing to start since %s: %v",
+			id, entry.failingSince.UTC().Format(time.RFC3339), withHint(entry.lastErr)), true
 	}
 	return fmt.Sprintf("task %v to be restored, since %s", id, entry.since.UTC().Format(time.RFC3339)), false
+}
+
+func serdeWaitReason(id task.ID, err error) string {
+	return fmt.Sprintf("task %v to recover from a transient serde or service error: %v", id, err)
+}
+
+// publishState publishes a new State snapshot and updates the task metrics.
+func (m *taskManager) publishState() {
+	s := State{
+		Assigned: m.status.assignment.Load() != nil, Generation: m.session.balancer.Owned().Generation,
+		Tasks: len(m.assigned), Running: len(m.running),
+	}
+	s.First = m.assigned[task.ID{}] != nil
+	for id, entry := range m.assigned {
+		// done is never reset: a finished task keeps receiving watermark records whenever upstream tasks commit, so all
+		// tasks might never be unchanged at the same time.
+		if !entry.done && entry.finished() && !entry.task.Changed() {
+			entry.done = true
+			entry.task.LogPendingTimers()
+		}
+		if entry.done {
+			s.Done++
+		}
+		if entry.task == nil && !s.Stuck {
+			s.Waits, s.Stuck = m.waitReason(id, entry)
+		}
+	}
+	for _, t := range m.running {
+		if err := m.transientError(t); err != nil {
+			s.Running--
+			s.Waits, s.Stuck = serdeWaitReason(t.ID, err), true
+		}
+	}
+	if !s.Assigned {
+		s.Waits, s.Stuck = "the group", false
+	}
+	m.status.state.Store(&s)
+	m.cfg.Metrics.Observe(m.running, len(m.assigned))
 }

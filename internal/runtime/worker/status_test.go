@@ -17,7 +17,8 @@ func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	require.NoError(t, err)
 	app, err := metrics.New(prometheus.NewRegistry(), "app", "one")
 	require.NoError(t, err)
-	w := &Worker{cfg: Config{Metrics: app.Worker("one.0", nil)}, balancer: b}
+	w := New(Config{Metrics: app.Worker("one.0", nil)})
+	w.setSession(&session{balancer: b})
 
 	member := kmsg.JoinGroupResponseMember{MemberID: "m", ProtocolMetadata: b.JoinGroupMetadata(nil, nil, -1)}
 	plan, _, err := b.MemberBalancer([]kmsg.JoinGroupResponseMember{member})
@@ -26,7 +27,7 @@ func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	_, err = b.ParseSyncAssignment(share)
 	require.NoError(t, err)
 	require.Len(t, b.Owned().Tasks, 2)
-	w.publishState()
+	w.tasks.publishState()
 	require.False(t, w.State().Assigned)
 	require.Equal(t, "the group", w.State().Waits)
 }

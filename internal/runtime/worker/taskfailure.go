@@ -51,20 +51,20 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 	original := failed.err
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.CarryOnFor, defaultDrainTimeout))
 	defer cancel()
-	w.failed, w.caughtUp = map[task.ID]bool{}, cancel
+	w.tasks.startDrain(cancel)
 	for errors.As(err, &failed) && ctx.Err() == nil {
-		if w.failed[failed.id] = true; len(w.failed) == len(w.tasks) {
+		if all := w.tasks.markFailed(failed.id); all {
 			return original
 		}
 		w.cfg.Log.Error("task failed; the other tasks will run briefly and commit, then the app will exit",
 			"task", failed.id, "worker", w.cfg.Client.Instance, "error", failed.err)
 		if err = w.abortAndReopen(ctx); err == nil {
-			w.disableFailed()
+			w.tasks.disableFailed()
 			err = w.loop(ctx)
 		}
 	}
 	if err == nil {
-		err = w.commit(w.lasting)
+		err = w.commit(w.session.ctx)
 	}
 	if err != nil {
 		w.cfg.Log.Warn("cannot commit the remaining tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)
@@ -72,30 +72,39 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 	return original
 }
 
+// startDrain begins to track failed tasks. checkDrained calls drained once the other tasks have caught up.
+func (m *taskManager) startDrain(drained func()) { m.failed, m.drained = map[task.ID]bool{}, drained }
+
+// markFailed records a fatal task failure and reports whether all tasks have failed.
+func (m *taskManager) markFailed(id task.ID) (all bool) {
+	m.failed[id] = true
+	return len(m.failed) == len(m.assigned)
+}
+
 // disableFailed replaces the failed tasks with placeholders, so that they are not opened or started again.
-func (w *Worker) disableFailed() {
-	for id, h := range w.tasks {
-		if w.failed[id] {
-			h.cancel()
-			w.tasks[id] = &assignedTask{grant: h.grant, cancel: func() {}}
+func (m *taskManager) disableFailed() {
+	for id, entry := range m.assigned {
+		if m.failed[id] {
+			entry.cancel()
+			m.assigned[id] = &assignedTask{grant: entry.grant, cancel: func() {}}
 		}
 	}
 }
 
 // checkDrained ends drainAfterFailure early once all healthy tasks have caught up.
-func (w *Worker) checkDrained() {
-	if w.failed == nil {
+func (m *taskManager) checkDrained() {
+	if m.failed == nil {
 		return
 	}
-	for id, h := range w.tasks {
-		if w.failed[id] {
+	for id, entry := range m.assigned {
+		if m.failed[id] {
 			continue
 		}
-		if h.task == nil || !isCaughtUp(h.task) {
+		if entry.task == nil || !isCaughtUp(entry.task) {
 			return
 		}
 	}
-	w.caughtUp()
+	m.drained()
 }
 
 // isCaughtUp reports whether a task has no pending work and has reached the end of all inputs.
@@ -111,7 +120,7 @@ func isCaughtUp(t *task.Task) bool {
 // commitBeforeExit commits the running tasks and returns err. It is used when another task cannot start, which does not
 // invalidate their work.
 func (w *Worker) commitBeforeExit(err error) error {
-	ctx, cancel := context.WithTimeout(w.lasting, cleanupTimeout)
+	ctx, cancel := context.WithTimeout(w.session.ctx, cleanupTimeout)
 	defer cancel()
 	if cerr := w.commit(ctx); cerr != nil {
 		w.cfg.Log.Warn("cannot commit the running tasks before exiting", "worker", w.cfg.Client.Instance, "error", cerr)

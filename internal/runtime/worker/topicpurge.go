@@ -8,15 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // purger deletes obsolete records from internal topics: repartition records below the committed offset, and changelog
 // prefixes that contain only closed windows or rows already written to a sink database.
 type purger struct {
-	last     time.Time
-	inFlight atomic.Bool
-	deleted  map[string]map[int32]int64
+	cfg      *Config
+	last     time.Time                  // start of the latest purge; belongs to the worker goroutine
+	inFlight atomic.Bool                // set while a purge runs
+	deleted  map[string]map[int32]int64 // known log start offsets; guarded by inFlight
 }
 
 // PurgeEvery is the default interval between deletions of obsolete records from internal topics.
@@ -24,9 +26,8 @@ const PurgeEvery = 10 * time.Second
 
 // purge sends a DeleteRecords request in the background. It must be called right after a commit, when the positions of
 // the tasks are the committed positions.
-func (w *Worker) purge() {
-	p := &w.purged
-	if time.Since(p.last) < cmp.Or(w.cfg.PurgeEvery, PurgeEvery) || !p.inFlight.CompareAndSwap(false, true) {
+func (p *purger) purge(running []*task.Task) {
+	if time.Since(p.last) < cmp.Or(p.cfg.PurgeEvery, PurgeEvery) || !p.inFlight.CompareAndSwap(false, true) {
 		return
 	}
 	p.last = time.Now()
@@ -39,7 +40,7 @@ func (w *Worker) purge() {
 			before.AddOffset(topic, partition, at, -1)
 		}
 	}
-	for _, t := range w.running {
+	for _, t := range running {
 		for _, in := range t.InputList() {
 			if in.Internal {
 				add(in.Topic, in.Partition, in.Position())
@@ -47,8 +48,8 @@ func (w *Worker) purge() {
 		}
 		needed := func(topic string, from int64) { add(topic, t.ID.Partition, from) }
 		t.NeededFrom(needed)
-		if w.cfg.Databases != nil {
-			w.cfg.Databases.NeededFrom(t.ID, needed)
+		if p.cfg.Databases != nil {
+			p.cfg.Databases.NeededFrom(t.ID, needed)
 		}
 	}
 	go func() {
@@ -58,14 +59,14 @@ func (w *Worker) purge() {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		done, err := w.cfg.Admin.DeleteRecords(ctx, before)
+		done, err := p.cfg.Admin.DeleteRecords(ctx, before)
 		if err != nil {
-			w.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later", "error", err)
+			p.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later", "error", err)
 			return
 		}
 		done.Each(func(r kadm.DeleteRecordsResponse) {
 			if r.Err != nil {
-				w.warnIfDenied(r.Topic, r.Err)
+				p.warnIfDenied(r.Topic, r.Err)
 				return
 			}
 			if p.deleted[r.Topic] == nil {
@@ -77,10 +78,10 @@ func (w *Worker) purge() {
 }
 
 // warnIfDenied warns once per topic about a permanent purge failure. It ignores transient errors.
-func (w *Worker) warnIfDenied(topic string, err error) {
-	if !client.Permanent(err) || !w.cfg.Catalog.Lacks("DELETE", topic) {
+func (p *purger) warnIfDenied(topic string, err error) {
+	if !client.Permanent(err) || !p.cfg.Catalog.Lacks("DELETE", topic) {
 		return
 	}
-	w.cfg.Log.Warn("an internal topic will grow without limit because the app is not authorized to delete its records; grant "+
+	p.cfg.Log.Warn("an internal topic will grow without limit because the app is not authorized to delete its records; grant "+
 		"the ACL with kafka-acls.sh --add --operation Delete --topic", "topic", topic, "right", "DELETE", "error", err)
 }

@@ -22,9 +22,9 @@ func TestCommitDueTime(t *testing.T) {
 		{"after a commit longer than the interval", 300 * time.Millisecond, 0, 150 * time.Millisecond},
 		{"after an idle period", 10 * time.Millisecond, 25 * time.Millisecond, interval},
 	} {
-		w := &Worker{cfg: Config{CommitInterval: interval}, ended: last, took: test.took, began: last.Add(test.idle)}
-		require.Equal(t, test.want, w.due().Sub(w.began), test.name)
+		tx := &transaction{cfg: &Config{CommitInterval: interval}, lastCommitEnd: last, lastCommitTook: test.took, began: last.Add(test.idle)}
+		require.Equal(t, test.want, tx.due().Sub(tx.began), test.name)
 	}
-	w := &Worker{cfg: Config{CommitInterval: interval}, began: last}
-	require.Equal(t, interval, w.due().Sub(w.began), "before the first commit")
+	tx := &transaction{cfg: &Config{CommitInterval: interval}, began: last}
+	require.Equal(t, interval, tx.due().Sub(tx.began), "before the first commit")
 }

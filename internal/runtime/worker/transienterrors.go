@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -26,7 +25,7 @@ func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return abortIfTransient(err) // shutting down; the task's next owner reprocesses the input
 	}
-	backoff, shouldLog := w.recordFailure(taskErr.id, taskErr.err)
+	backoff, shouldLog := w.tasks.recordFailure(taskErr.id, taskErr.err)
 	if shouldLog {
 		w.cfg.Log.Warn("transient serde or service error; reprocessing from the last committed offsets", "task", taskErr.id,
 			"worker", w.cfg.Client.Instance, "error", taskErr.err)
@@ -36,20 +35,24 @@ func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	if rerr := w.abortAndReopen(ctx); rerr != nil {
 		return errors.Join(err, rerr)
 	}
-	if h := w.tasks[taskErr.id]; h != nil {
-		grant := h.grant
-		w.drop(taskErr.id)
-		w.openAsync(ctx, grant, backoff)
-	}
+	w.tasks.reopenAfter(ctx, taskErr.id, backoff)
 	return nil
 }
 
-// recordFailure records a transient task error, and returns the backoff and whether to log the error.
-func (w *Worker) recordFailure(id task.ID, err error) (backoff time.Duration, shouldLog bool) {
-	if w.troubles[id] == nil {
-		w.troubles[id] = &flow.Trouble{}
+// reopenAfter closes a task, if it is still assigned, and opens it again after backoff.
+func (m *taskManager) reopenAfter(ctx context.Context, id task.ID, backoff time.Duration) {
+	if entry := m.assigned[id]; entry != nil {
+		m.drop(id)
+		m.openAsync(ctx, entry.grant, backoff)
 	}
-	return w.troubles[id].Again(err, time.Now().UnixMilli())
+}
+
+// recordFailure records a transient task error, and returns the backoff and whether to log the error.
+func (m *taskManager) recordFailure(id task.ID, err error) (backoff time.Duration, shouldLog bool) {
+	if m.retries[id] == nil {
+		m.retries[id] = &flow.Trouble{}
+	}
+	return m.retries[id].Again(err, time.Now().UnixMilli())
 }
 
 // abortIfTransient wraps a transient error in checkpoint.NotCommittedError, so that it is handled as a failed commit.
@@ -70,8 +73,8 @@ func wrapIfTransient(t *task.Task, err error) error {
 }
 
 // transientError returns the transient error from which a running task has not recovered yet, or nil.
-func (w *Worker) transientError(t *task.Task) error {
-	retry := w.troubles[t.ID]
+func (m *taskManager) transientError(t *task.Task) error {
+	retry := m.retries[t.ID]
 	switch {
 	case t.Trouble() != nil:
 		return t.Trouble()
@@ -80,46 +83,25 @@ func (w *Worker) transientError(t *task.Task) error {
 	case t.Changed() || !isCaughtUp(t):
 		return retry.Err
 	}
-	w.clearFailure(t)
+	m.clearFailure(t)
 	return nil
 }
 
 // clearFailure resets a task's retry state after it has committed or caught up.
-func (w *Worker) clearFailure(t *task.Task) {
-	if w.troubles[t.ID] != nil {
-		w.cfg.Log.Info("task recovered from a transient serde or service error", "task", t.ID)
-		delete(w.troubles, t.ID)
+func (m *taskManager) clearFailure(t *task.Task) {
+	if m.retries[t.ID] != nil {
+		m.cfg.Log.Info("task recovered from a transient serde or service error", "task", t.ID)
+		delete(m.retries, t.ID)
 	}
-}
-
-// shrinkInterval limits the next intervals to a quarter of the work of the interval that failed. An interval commits
-// only if every call in it succeeds, so short intervals allow progress despite intermittent errors.
-func (p *pace) shrinkInterval() {
-	limit := p.workLimit
-	if limit == 0 {
-		limit = math.MaxInt
-	}
-	p.workLimit = max(min(p.workDone, limit)/4, 1)
 }
 
 // anyRetrying reports whether an assigned task has not recovered from a transient error yet.
-func (w *Worker) anyRetrying() bool {
-	for id := range w.troubles {
-		if w.tasks[id] != nil {
+func (m *taskManager) anyRetrying() bool {
+	for id := range m.retries {
+		if m.assigned[id] != nil {
 			return true
 		}
-		delete(w.troubles, id) // the task was reassigned
+		delete(m.retries, id) // the task was reassigned
 	}
 	return false
 }
-
-// growInterval doubles the work limit after a successful commit, and eventually removes it.
-func (p *pace) growInterval() {
-	const maxLimit = 1 << 20
-	if p.workLimit *= 2; p.workLimit > maxLimit {
-		p.workLimit = 0
-	}
-}
-
-// intervalFull reports whether the current interval has reached its work limit.
-func (p *pace) intervalFull() bool { return p.workLimit > 0 && p.workDone >= p.workLimit }

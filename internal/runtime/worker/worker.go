@@ -8,13 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -55,8 +52,8 @@ type Config struct {
 	PurgeEvery     time.Duration
 	SilentAfter    time.Duration
 	CarryOnFor     time.Duration
-	Bounded        func(topic string, partition int32) int64
-	Stay           func(context.Context) bool // reports whether to stay in the group at shutdown
+	Bounded        func(topic string, partition int32) int64 // end offsets of a bounded run; nil otherwise
+	Stay           func(context.Context) bool                // reports whether to stay in the group at shutdown
 	Hook           checkpoint.Hook
 	Log            *slog.Logger
 	Told           *Told
@@ -65,118 +62,78 @@ type Config struct {
 	Trace          *flow.Tracer // nil disables tracing
 }
 
-// A Worker owns tasks. Run is its goroutine; State may be asked from others.
+// upstreamTasks returns the number of tasks that write to a repartition topic.
+func (c *Config) upstreamTasks(topic string) int32 {
+	for _, s := range c.Plan.Subs {
+		for _, n := range s.Repartitions {
+			if c.Plan.RepartitionTopic(n) == topic {
+				return c.Layout.Tasks[s.ID]
+			}
+		}
+	}
+	return 0
+}
+
+// Databases is the worker's interface to the database sinks, which copy each task's sink changelogs to external
+// databases.
+type Databases interface {
+	// Own sets the tasks that are assigned to a worker.
+	Own(worker string, tasks []task.ID)
+	// Crowded reports whether a task's sinks lag so far behind that its inputs should be paused.
+	Crowded(id task.ID) bool
+	// NeededFrom calls f with each sink changelog of a task and the first offset that must be retained.
+	NeededFrom(id task.ID, f func(topic string, from int64))
+}
+
+// Standbys is the worker's interface to the instance's standby replicas.
+type Copies interface {
+	// Follow sets the tasks that a worker must replicate. The awaited tasks move to this instance once their replicas
+	// catch up.
+	Follow(worker string, copies, awaited []assignor.Task)
+	// Yield releases the standby replica of a task that is about to become active on this instance.
+	Yield(t assignor.Task)
+}
+
+// Worker runs the poll, process and commit loop for a set of tasks. Run must be called once, and its goroutine is the
+// worker goroutine. All other exported methods are safe for concurrent use.
 type Worker struct {
-	cfg      Config
-	client   *client.Client
-	balancer *assignor.Balancer
-	lasting  context.Context // outlives that of Run by stopTimeout
+	cfg *Config // read-only
 
-	tasks    map[task.ID]*assignedTask
-	running  []*task.Task // of tasks, those that are open
-	readers  map[input]*task.Task
-	seq      uint64 // of the ownership that tasks reflect
-	controls *task.Controls
+	// These fields belong to the worker goroutine.
+	session     *session // replaced only by setSession
+	tasks       *taskManager
+	txn         *transaction
+	pace        *pace
+	purger      *purger
+	diagnostics *diagnostics
+	fences      int // fencing errors since the last successful commit
 
-	interval int64         // number of the one under way
-	began    time.Time     // when it did its first work; zero if it did none
-	idle     time.Time     // since when the group may take tasks away, and nothing is done for any; zero while the worker works
-	ended    time.Time     // when the last commit was over
-	took     time.Duration // what that took
-	pace     pace
-	joins    client.Joins
-	marks    []commitMark
-	purged   purger
-	silence  diagnostics
-
-	opened            chan openResult
-	opening           sync.WaitGroup // of what sends to opened
+	// These fields are shared with other goroutines.
+	status            *status
+	waker             *waker
+	joins             client.Joins // client hook that tracks JoinGroup requests
 	endOffsets        chan endOffsetReply
-	rebalancePending  atomic.Bool  // a rebalance waits
-	rebalancesAllowed atomic.Int64 // counts how often none had to
-	waking            waker
-	fences            int // sessions in a row that ended by fencing
-
-	troubles        map[task.ID]*flow.Trouble // of tasks whose serdes fail for now: see notNow
-	failed          map[task.ID]bool          // once one has: those that others go on without, for a moment
-	caughtUp        func()                    // ends that moment
-	left            atomic.Bool
-	stayed          atomic.Bool
-	rejoinRequested atomic.Bool  // others ask for a rebalance
-	viewsRequested  atomic.Bool  // others ask for state that cannot be seen yet
-	awaits          atomic.Value // string: see EndsAfter
-	member          atomic.Pointer[member]
-
-	state atomic.Pointer[State]
-	given atomic.Pointer[map[task.ID]assignor.Grant] // for others to read; see Given
-}
-
-// input identifies a topic partition that a task consumes.
-type input struct {
-	topic     string
-	partition int32
-}
-
-// State is a snapshot of a worker's assignment and progress.
-type State struct {
-	Assigned   bool  // the worker has applied a group assignment
-	Generation int32 // group generation of the latest assignment
-	Tasks      int   // assigned tasks
-	Running    int   // tasks that are open and processing
-	First      bool  // task 0_0 is assigned to this worker
-	Done       int   // tasks that have finished a bounded run and committed
-	Waits      string
-	Stuck      bool // the awaited operation has failed and is being retried
-}
-
-// commitMark records the time of a commit, for scheduling write-behind.
-type commitMark struct {
-	number int64
-	at     time.Time
-}
-
-// assignedTask is a task that is assigned to the worker, either opening or running.
-type assignedTask struct {
-	grant  assignor.Grant
-	task   *task.Task      // nil while it is being opened
-	ctx    context.Context // canceled when the task is dropped
-	cancel context.CancelFunc
-	done   bool // the task has finished a bounded run and committed
-
-	step      int // records per step
-	closeStep int // window results per step
-
-	since        time.Time // start of the latest attempt to open the task
-	failingSince time.Time // time of the first failed attempt; zero if none failed
-	lastErr      error     // error of the latest failed attempt
-	loggedAt     time.Time // when a failure was last logged
+	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
+	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
+	rejoinRequested   atomic.Bool
+	viewsRequested    atomic.Bool
 }
 
 // New creates a worker. Call Run to start it.
 func New(cfg Config) *Worker {
-	w := &Worker{cfg: cfg, opened: make(chan openResult, 16), endOffsets: make(chan endOffsetReply, 256), pace: pace{maxDirtyRows: initialDirtyRows},
-		troubles: map[task.ID]*flow.Trouble{}}
-	w.state.Store(&State{Waits: "the group"})
-	return w
-}
-
-// Left reports whether the worker committed all work and left the consumer group at shutdown.
-func (w *Worker) Left() bool { return w.left.Load() }
-
-// Stayed reports whether the worker committed all work and kept its static group membership at shutdown. Its tasks then
-// stay assigned to it until the session times out.
-func (w *Worker) Stayed() bool { return w.stayed.Load() }
-
-// State returns the latest snapshot of the worker's assignment and progress.
-func (w *Worker) State() State { return *w.state.Load() }
-
-// Assignment returns the tasks assigned to the worker, including those that are still opening. It returns nil before
-// the first assignment and after eviction from the group.
-func (w *Worker) Given() map[task.ID]assignor.Grant {
-	if assignment := w.given.Load(); assignment != nil {
-		return *assignment
+	w := &Worker{
+		cfg:         &cfg,
+		txn:         &transaction{cfg: &cfg},
+		pace:        &pace{cfg: &cfg, maxDirtyRows: initialDirtyRows},
+		purger:      &purger{cfg: &cfg},
+		diagnostics: &diagnostics{cfg: &cfg},
+		status:      &status{},
+		waker:       &waker{},
+		endOffsets:  make(chan endOffsetReply, 256),
 	}
-	return nil
+	w.tasks = newTaskManager(&cfg, w.status, w.waker, &w.pace.pause)
+	w.status.state.Store(&State{Waits: "the group"})
+	return w
 }
 
 // rebuildError wraps an error that makes the Kafka client unusable. Run recovers by starting a session with a new
@@ -189,7 +146,7 @@ func (e *rebuildError) Unwrap() error { return e.err }
 // Run processes records until ctx is done, then commits and shuts down. It replaces the Kafka client after recoverable
 // failures and returns fatal errors.
 func (w *Worker) Run(ctx context.Context) error {
-	defer w.awaits.Store("")
+	defer w.status.blockedOn.Store("")
 	backoff := 100 * time.Millisecond
 	for {
 		began := time.Now()
@@ -218,169 +175,21 @@ func (w *Worker) Run(ctx context.Context) error {
 // ID.
 const maxFences = 8
 
-// runSession creates a Kafka client and runs the worker loop until shutdown or an error.
-func (w *Worker) runSession(ctx context.Context) error {
-	balancer, err := assignor.New(w.cfg.Balance)
-	if err != nil {
-		return err
-	}
-	// The session outlives ctx so that shutdown can commit, but only by stopTimeout, because the brokers may be down.
-	sessionCtx, end := context.WithCancel(context.WithoutCancel(ctx))
-	defer end()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, end) })()
-	cfg := w.cfg.Client
-	cfg.Context, cfg.Balancer = sessionCtx, balancer
-	cfg.Assigned = func(map[string][]int32) { w.wake() }
-	var cl *client.Client
-	cfg.Blocked = func() { w.onRebalanceBlocked(cl) }
-	cfg.Last = append(slices.Clone(cfg.Last), kgo.WithHooks(&w.joins))
-	cl, err = client.New(cfg)
-	if err != nil {
-		return fmt.Errorf("cannot create a Kafka client: %w", err)
-	}
-	w.client, w.balancer, w.seq, w.lasting = cl, balancer, 0, sessionCtx
-	w.member.Store(&member{cl, balancer})
-	w.tasks, w.running, w.readers = map[task.ID]*assignedTask{}, nil, map[input]*task.Task{}
-	w.resetInterval()
-	w.controls = w.newControls()
-	w.rebalancePending.Store(false)
-	w.awaits.Store(forFunctions)
-	if err = w.initProducer(ctx); err == nil {
-		err = w.drainAfterFailure(ctx, w.loop(ctx))
-	}
-	var crash *checkpoint.CrashError
-	if errors.As(err, &crash) {
-		w.closeAll()
-		cl.Close()
-		return err
-	}
-	return w.endSession(ctx, err)
-}
-
-// initProducer initializes the producer, which fences earlier producers with the same transactional ID.
-func (w *Worker) initProducer(ctx context.Context) error {
-	err := w.client.Init(ctx)
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return nil // stopping
-	case permanent(err) != nil:
-		return fmt.Errorf("worker %s cannot initialize transactions: %w", w.cfg.Client.Instance, err)
-	}
-	return &rebuildError{fmt.Errorf("cannot initialize the producer: %w", err)}
-}
-
-func (w *Worker) newControls() *task.Controls {
-	return task.NewControls(w.cfg.Plan, w.upstreamTasks, task.ControlEvery)
-}
-
-// upstreamTasks returns the number of tasks that write to a repartition topic.
-func (w *Worker) upstreamTasks(topic string) int32 {
-	for _, s := range w.cfg.Plan.Subs {
-		for _, n := range s.Repartitions {
-			if w.cfg.Plan.RepartitionTopic(n) == topic {
-				return w.cfg.Layout.Tasks[s.ID]
-			}
-		}
-	}
-	return 0
-}
-
-// endSession commits if err is nil, closes the tasks, leaves the group if appropriate, and closes the client. A failed
-// final commit loses no data, because the next owner of the tasks reprocesses the input.
-func (w *Worker) endSession(runCtx context.Context, err error) error {
-	cl := w.client
-	ctx, cancel := w.lasting, func() {}
-	if runCtx.Err() == nil { // stopping because of an error, so stopTimeout does not apply
-		ctx, cancel = context.WithTimeout(ctx, cleanupTimeout)
-	}
-	defer cancel()
-	if err == nil {
-		if err = w.commit(ctx); err == nil {
-			w.awaits.Store(forDisk)
-			err = w.writeAll()
-		}
-	}
-	w.awaits.Store(forTasks)
-	w.closeAll()
-	w.awaits.Store(forGroup)
-	committed := err == nil
-	aborted := false // the uncommitted work was aborted cleanly
-	var crash *checkpoint.CrashError
-	if err != nil && !errors.As(err, &crash) {
-		ctx, end := finalStepContext(ctx)
-		aborted = cl.Abort(ctx) == nil && (errors.Is(err, context.Canceled) || flow.Passes(err)) // if Abort fails, the transaction times out
-		end()
-	}
-	var failed *checkpoint.NotCommittedError
-	if runCtx.Err() != nil && (errors.As(err, &failed) || errors.Is(err, context.Canceled)) {
-		w.cfg.Log.Warn("the final commit failed during shutdown; uncommitted input will be reprocessed", "worker", w.cfg.Client.Instance, "error", err)
-		err = permanent(err)
-	}
-	if runCtx.Err() != nil && err == nil && (committed || aborted) && w.keepsMembership(ctx) {
-		w.stayed.Store(committed)
-		cl.Close()
-		return nil
-	}
-	var rebuild *rebuildError
-	if !errors.As(err, &rebuild) && !errors.Is(err, kerr.FencedInstanceID) { // a fenced worker would evict its successor
-		ctx, end := finalStepContext(ctx)
-		defer end()
-		if lerr := cl.Leave(ctx, &w.joins); lerr != nil {
-			w.cfg.Log.Warn("could not leave the group; its session will time out", "worker", w.cfg.Client.Instance, "error", lerr)
-		} else {
-			w.left.Store(committed)
-		}
-	}
-	cl.Close()
-	return err
-}
-
-// keepsMembership reports whether the worker remains a static member of the group after it stops.
-func (w *Worker) keepsMembership(ctx context.Context) bool {
-	ctx, end := finalStepContext(ctx)
-	defer end()
-	return w.hasStableAssignment() && w.cfg.Stay(ctx) && w.client.Retire(ctx) && w.hasStableAssignment()
-}
-
-// hasStableAssignment reports whether the worker has tasks and no rebalance depends on it. Otherwise a stopped worker
-// that stays in the group would block the other members, particularly if a pending join makes it the group leader.
-func (w *Worker) hasStableAssignment() bool {
-	owned := w.balancer.Owned()
-	return owned.Err == nil && owned.Generation >= 0 && len(owned.Tasks) > 0 && len(owned.Releasing) == 0 && !owned.Rejoin && !w.rebalancePending.Load()
-}
-
-const (
-	stopTimeout      = 15 * time.Second // bounds a requested shutdown; supervisors often kill after 30 s
-	cleanupTimeout   = 10 * time.Second // bounds the cleanup after an error
-	finalStepTimeout = 2 * time.Second  // granted to each final step after those timeouts have expired
-)
-
-// finalStepContext returns the context for aborting or leaving the group. It grants extra time if ctx has expired,
-// because skipping these steps blocks other members until the transaction or the session times out.
-func finalStepContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	if ctx.Err() == nil {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(context.WithoutCancel(ctx), finalStepTimeout)
-}
-
 // Rejoin makes the worker rejoin the consumer group with up-to-date member metadata, which triggers a rebalance.
 func (w *Worker) Rejoin() {
 	w.rejoinRequested.Store(true)
-	w.wake()
+	w.waker.wake()
 }
 
 // loop polls, processes and commits until ctx is done.
 func (w *Worker) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if w.rejoinRequested.Swap(false) {
-			w.client.Kgo().ForceRebalance()
+			w.session.client.Kgo().ForceRebalance()
 		}
-		if w.isClean() {
+		if w.txn.isClean(w.tasks.running) {
 			w.openViews()
-			if err := w.reconcile(ctx); err != nil {
+			if err := w.tasks.reconcile(ctx); err != nil {
 				return err
 			}
 			w.allowRebalance()
@@ -388,20 +197,20 @@ func (w *Worker) loop(ctx context.Context) error {
 		if err := w.receive(ctx); err != nil {
 			return w.commitBeforeExit(err)
 		}
-		if err := w.client.Usable(); err != nil {
+		if err := w.session.client.Usable(); err != nil {
 			return &rebuildError{err}
 		}
 		if err := w.poll(ctx); err != nil {
 			return err
 		}
-		if w.isClean() {
+		if w.txn.isClean(w.tasks.running) {
 			// Close the tasks revoked so far before processing anything. Later revocations wait for the next commit.
-			w.client.BlockRebalance()
-			if err := w.reconcile(ctx); err != nil {
+			w.session.client.BlockRebalance()
+			if err := w.tasks.reconcile(ctx); err != nil {
 				return err
 			}
 		}
-		w.idle = time.Time{}
+		w.tasks.idleSince = time.Time{}
 		if err := w.work(ctx); err != nil {
 			return err
 		}
@@ -410,9 +219,9 @@ func (w *Worker) loop(ctx context.Context) error {
 				return err
 			}
 		}
-		w.publishState()
-		w.checkDrained()
-		w.check()
+		w.tasks.publishState()
+		w.tasks.checkDrained()
+		w.diagnostics.check(w.session.ctx, w.tasks.running)
 	}
 	return nil
 }
@@ -421,8 +230,8 @@ func (w *Worker) loop(ctx context.Context) error {
 func (w *Worker) allowRebalance() {
 	w.rebalancePending.Store(false)
 	w.rebalancesAllowed.Add(1)
-	w.idle = time.Now()
-	w.client.AllowRebalance()
+	w.tasks.idleSince = time.Now()
+	w.session.client.AllowRebalance()
 }
 
 // onRebalanceBlocked requests an early commit. The client calls it from another goroutine when a rebalance is waiting.
@@ -430,7 +239,7 @@ func (w *Worker) allowRebalance() {
 // stalls nor evicts the worker. The uncommitted work of a task that moves is then redone by its new owner.
 func (w *Worker) onRebalanceBlocked(cl *client.Client) {
 	w.rebalancePending.Store(true)
-	w.wake()
+	w.waker.wake()
 	before := w.rebalancesAllowed.Load()
 	time.AfterFunc(min(w.cfg.Client.SessionTimeout, maxRebalanceDelay), func() {
 		if w.rebalancesAllowed.Load() == before {
@@ -441,32 +250,3 @@ func (w *Worker) onRebalanceBlocked(cl *client.Client) {
 
 // maxRebalanceDelay is how long a rebalance may wait for a commit. It is well below the group's rebalance timeout.
 const maxRebalanceDelay = 10 * time.Second
-
-// waker interrupts a blocking poll. It is safe for concurrent use.
-type waker struct {
-	mu     sync.Mutex
-	cancel context.CancelFunc
-	woken  bool
-}
-
-// wake interrupts the current or the next poll.
-func (w *Worker) wake() {
-	w.waking.mu.Lock()
-	defer w.waking.mu.Unlock()
-	w.waking.woken = true
-	if w.waking.cancel != nil {
-		w.waking.cancel()
-	}
-}
-
-// withTimeout returns a context that is canceled after d or by wake.
-func (w *Worker) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	w.waking.mu.Lock()
-	defer w.waking.mu.Unlock()
-	if w.waking.woken {
-		cancel()
-	}
-	w.waking.woken, w.waking.cancel = false, cancel
-	return ctx, cancel
-}

@@ -80,7 +80,7 @@ type groupCache struct {
 	generation  func() int32 // returns the latest group generation known to this instance
 	minInterval time.Duration
 
-	mu       sync.Mutex
+	mu       sync.Mutex // guards the fields below
 	newest   *Group
 	inFlight *refresh // nil if no refresh is running
 }

@@ -45,7 +45,11 @@ func New(cfg Config) *Router {
 	if cfg.Patience == 0 {
 		cfg.Patience = 5 * time.Second
 	}
-	return &Router{cfg: cfg, groups: groupCache{describe: cfg.Group, generation: cfg.Generation, minInterval: minRefreshInterval}, peers: newPeerClient(cfg.App)}
+	return &Router{
+		cfg:    cfg,
+		groups: groupCache{describe: cfg.Group, generation: cfg.Generation, minInterval: minRefreshInterval},
+		peers:  newPeerClient(cfg.App),
+	}
 }
 
 // Close closes the idle connections to other instances.

@@ -288,7 +288,8 @@ func TestPeerErrorsAreClassified(t *testing.T) {
 	began := time.Now()
 	require.ErrorIs(t, run("counts"), query.ErrNotReady)
 	require.Less(t, time.Since(began), handlerTimeout)
-	_, err := (&peerClient{app: "shop", failures: map[string]peerFailure{}}).query(within(t, responseTimeout), Member{"i1", address}, 1, get("\x01b"))
+	peers := &peerClient{app: "shop", failures: map[string]peerFailure{}}
+	_, err := peers.query(within(t, responseTimeout), Member{"i1", address}, 1, get("\x01b"))
 	require.ErrorIs(t, err, query.ErrNotReady, "the peer must reply before the client times out")
 	handle(Handler("shop", "i1", failingHolder{}, 1))
 	require.EqualError(t, run("counts"), "instance i1 at "+address+": the disk has failed")

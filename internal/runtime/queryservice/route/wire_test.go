@@ -49,7 +49,8 @@ func TestMessagesMatchReleasedBytes(t *testing.T) {
 		Rows: []row{{Key: []byte("k"), Start: 1, End: 2, Value: []byte("v"), Time: 3}},
 		Next: []byte{}, AsOf: 4, Watermark: -5, Problem: codeWrongPeer, Text: "t",
 	}, &reply{})
-	require.Equal(t, []errorCode{0, 1, 2, 3, 4, 5, 6, 7}, []errorCode{codeOK, codeFailed, codeNotLocal, codeNotReady, codeUnknownStore, codeRejected, codeBusy, codeWrongPeer})
+	require.Equal(t, []errorCode{0, 1, 2, 3, 4, 5, 6, 7},
+		[]errorCode{codeOK, codeFailed, codeNotLocal, codeNotReady, codeUnknownStore, codeRejected, codeBusy, codeWrongPeer})
 	require.Equal(t, []query.Kind{0, 1, 2, 3, 4, 5, 6},
 		[]query.Kind{query.Get, query.Range, query.Windows, query.All, query.Versions, query.Entries, query.TaskEntries})
 }

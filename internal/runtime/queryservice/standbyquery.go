@@ -1,4 +1,4 @@
-package engine
+package queryservice
 
 import (
 	"context"
@@ -28,15 +28,15 @@ type activeProgress struct {
 
 // queryStandby serves a request from a standby replica, once the replica lags its changelog by no more than
 // Request.Stale.
-func (e *Engine) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Answer, error) {
+func (s *Service) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Answer, error) {
 	notLocal := fmt.Errorf("store %s, partition %d: %w", store.Name, t.Partition, query.ErrElsewhere)
-	k := e.standbys.Load()
+	k := s.cfg.Standbys()
 	// Version queries are excluded: the replica may have pruned history at a later watermark than activeProgress has.
 	if r.Stale <= 0 || r.Kind == query.Versions || len(r.After) > 0 || k == nil || !k.Has(t) {
 		return query.Answer{}, notLocal
 	}
-	n := e.nodeOf(store)
-	f, err := e.progressOf(ctx, n, t, r.Stale)
+	n := s.nodeOf(store)
+	f, err := s.progressOf(ctx, n, t, r.Stale)
 	if err != nil { // the active task may still serve the query
 		return query.Answer{}, query.Classify(err, query.ErrNotReady)
 	}
@@ -55,8 +55,8 @@ func (e *Engine) queryStandby(ctx context.Context, store query.Store, t assignor
 	}
 }
 
-func (e *Engine) nodeOf(store query.Store) *graph.Node {
-	for _, n := range e.shown.Load().plan.Subs[store.Sub].Stores {
+func (s *Service) nodeOf(store query.Store) *graph.Node {
+	for _, n := range s.plan().Subs[store.Sub].Stores {
 		if n.Name == store.Name {
 			return n
 		}
@@ -64,24 +64,24 @@ func (e *Engine) nodeOf(store query.Store) *graph.Node {
 	return nil
 }
 
-type storePartition2 struct {
+type storePartition struct {
 	store     string
 	partition int32
 }
 
 // progressOf fetches the active task's progress from the brokers. It reuses a cached value that is younger than
 // stale/2.
-func (e *Engine) progressOf(ctx context.Context, n *graph.Node, t assignor.Task, stale time.Duration) (activeProgress, error) {
-	key := storePartition2{n.Name, t.Partition}
-	if known, ok := e.footings.Load(key); ok && time.Since(known.(activeProgress).fetchedAt) < stale/2 {
+func (s *Service) progressOf(ctx context.Context, n *graph.Node, t assignor.Task, stale time.Duration) (activeProgress, error) {
+	key := storePartition{n.Name, t.Partition}
+	if known, ok := s.progress.Load(key); ok && time.Since(known.(activeProgress).fetchedAt) < stale/2 {
 		return known.(activeProgress), nil
 	}
 	f := activeProgress{fetchedAt: time.Now()}
 	inputs := map[string][]int32{}
-	for _, in := range task.Inputs(e.shown.Load().plan, task.ID(t), e.shown.Load().layout.Partitions) {
+	for _, in := range task.Inputs(s.plan(), task.ID(t), s.layout().Partitions) {
 		inputs[in.Topic] = []int32{t.Partition}
 	}
-	committed, err := client.CommittedSoFar(ctx, e.client, e.catalog(), e.shown.Load().plan.App, inputs)
+	committed, err := client.CommittedSoFar(ctx, s.res.Client, s.res.Catalog, s.plan().App, inputs)
 	if err != nil {
 		return f, err
 	}
@@ -92,15 +92,15 @@ func (e *Engine) progressOf(ctx context.Context, n *graph.Node, t assignor.Task,
 			at, offsets = max(at, o.Meta.Task), append(offsets, o)
 		}
 	}
-	sub := e.shown.Load().plan.Subs[t.Sub]
+	sub := s.plan().Subs[t.Sub]
 	f.watermark, f.closed = flow.Behind(at, sub.Holds[n.ID]), task.CommittedProgress(offsets, sub, n)
-	topic := e.shown.Load().plan.ChangelogTopic(n)
-	ends, err := e.admin.ListCommittedOffsets(ctx, topic)
+	topic := s.plan().ChangelogTopic(n)
+	ends, err := s.res.Admin.ListCommittedOffsets(ctx, topic)
 	end, ok := ends.Lookup(topic, t.Partition)
 	if err = errors.Join(err, end.Err); err != nil || !ok {
 		return f, fmt.Errorf("cannot read the end offset of changelog %s: %w", topic, err)
 	}
 	f.end = end.Offset
-	e.footings.Store(key, f)
+	s.progress.Store(key, f)
 	return f, nil
 }

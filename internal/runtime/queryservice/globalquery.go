@@ -1,4 +1,4 @@
-package engine
+package queryservice
 
 import (
 	"context"
@@ -11,11 +11,11 @@ import (
 
 // queryGlobal serves a request from the local replica of a global table, once the table contains the records in
 // Request.After.
-func (e *Engine) queryGlobal(ctx context.Context, store query.Store, r query.Request) (query.Answer, error) {
-	if err := e.awaitGlobal(ctx, store, r.After); err != nil {
+func (s *Service) queryGlobal(ctx context.Context, store query.Store, r query.Request) (query.Answer, error) {
+	if err := s.awaitGlobal(ctx, store, r.After); err != nil {
 		return query.Answer{}, err
 	}
-	v := e.db.GlobalView(store.Name)
+	v := s.res.DB.GlobalView(store.Name)
 	if v == nil {
 		return query.Answer{}, fmt.Errorf("global table %s: %w", store.Name, query.ErrNotReady)
 	}
@@ -27,14 +27,14 @@ func (e *Engine) queryGlobal(ctx context.Context, store query.Store, r query.Req
 }
 
 // awaitGlobal waits until the given records have been applied to a global table.
-func (e *Engine) awaitGlobal(ctx context.Context, store query.Store, records []query.Offset) error {
+func (s *Service) awaitGlobal(ctx context.Context, store query.Store, records []query.Offset) error {
 	for _, o := range records {
 		if o.Topic != store.Name {
 			return fmt.Errorf("%w: global table %s does not read topic %s", query.ErrRefused, store.Name, o.Topic)
 		}
 		for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 			var at []int64
-			if v := e.db.GlobalView(store.Name); v != nil { // the view is replaced after a corruption repair
+			if v := s.res.DB.GlobalView(store.Name); v != nil { // the view is replaced after a corruption repair
 				at = v.Reached()
 			}
 			if o.Partition >= 0 && int(o.Partition) < len(at) && at[o.Partition] > o.Offset {

@@ -1,4 +1,4 @@
-package engine
+package queryservice
 
 import (
 	"context"
@@ -26,30 +26,30 @@ func (m requiredOffsets) raise(topic string, partition int32, to int64) {
 // awaitUpstream waits until upstream sub-topologies have processed the records in after and committed their output to
 // repartition topics. It returns the positions that the store's own task must reach for its state to reflect those
 // records.
-func (e *Engine) awaitUpstream(ctx context.Context, store query.Store, partition int32, after []query.Offset) (requiredOffsets, error) {
+func (s *Service) awaitUpstream(ctx context.Context, store query.Store, partition int32, after []query.Offset) (requiredOffsets, error) {
 	if len(after) == 0 {
 		return nil, nil
 	}
-	stages, known, need := e.shown.Load().plan.Way(e.shown.Load().plan.Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
+	stages, known, need := s.plan().Way(s.plan().Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
 	for _, stage := range stages {
 		for _, n := range stage.Sub.Sources {
-			known[e.shown.Load().plan.TopicOf(n)] = true
+			known[s.plan().TopicOf(n)] = true
 		}
 	}
 	for _, o := range after {
-		if !known[o.Topic] || o.Partition < 0 || o.Partition >= e.shown.Load().layout.Partitions(o.Topic) {
+		if !known[o.Topic] || o.Partition < 0 || o.Partition >= s.layout().Partitions(o.Topic) {
 			return nil, fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRefused, o.Topic, o.Partition, store.Name)
 		}
 		need.raise(o.Topic, o.Partition, o.Offset+1)
 	}
 	for _, stage := range stages[:len(stages)-1] {
-		if err := e.awaitSubtopology(ctx, stage, need); err != nil {
+		if err := s.awaitSubtopology(ctx, stage, need); err != nil {
 			return nil, err
 		}
 	}
 	for topic := range need {
 		if to := need[topic][partition]; to > 0 && slices.ContainsFunc(stages[len(stages)-1].Sub.Sources, func(n *graph.Node) bool {
-			return e.shown.Load().plan.TopicOf(n) == topic
+			return s.plan().TopicOf(n) == topic
 		}) {
 			need[topic] = map[int32]int64{partition: to}
 		} else {
@@ -61,10 +61,10 @@ func (e *Engine) awaitUpstream(ctx context.Context, store query.Store, partition
 
 // awaitSubtopology waits until one upstream sub-topology has committed the required input offsets, then adds the end
 // offsets of its repartition topics to need.
-func (e *Engine) awaitSubtopology(ctx context.Context, stage graph.Leg, need requiredOffsets) error {
+func (s *Service) awaitSubtopology(ctx context.Context, stage graph.Leg, need requiredOffsets) error {
 	inputs := requiredOffsets{}
 	for _, n := range stage.Sub.Sources {
-		if topic := e.shown.Load().plan.TopicOf(n); len(need[topic]) > 0 {
+		if topic := s.plan().TopicOf(n); len(need[topic]) > 0 {
 			inputs[topic] = need[topic]
 		}
 	}
@@ -72,7 +72,7 @@ func (e *Engine) awaitSubtopology(ctx context.Context, stage graph.Leg, need req
 		return nil
 	}
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		pending, err := e.findUncommitted(ctx, inputs)
+		pending, err := s.findUncommitted(ctx, inputs)
 		if err == nil && pending == "" {
 			break
 		}
@@ -80,7 +80,7 @@ func (e *Engine) awaitSubtopology(ctx context.Context, stage graph.Leg, need req
 			return fmt.Errorf("%w: still waiting for %s: %w", query.ErrNotReady, pending, ctx.Err())
 		}
 	}
-	ends, err := e.admin.ListEndOffsets(ctx, stage.Onward...) // high watermarks, since last stable offsets may lag
+	ends, err := s.res.Admin.ListEndOffsets(ctx, stage.Onward...) // high watermarks, since last stable offsets may lag
 	if err == nil {
 		err = ends.Error()
 	}
@@ -96,14 +96,14 @@ func (e *Engine) awaitSubtopology(ctx context.Context, stage graph.Leg, need req
 }
 
 // findUncommitted describes a required offset that the group has not committed yet. It returns "" if there is none.
-func (e *Engine) findUncommitted(ctx context.Context, need requiredOffsets) (string, error) {
+func (s *Service) findUncommitted(ctx context.Context, need requiredOffsets) (string, error) {
 	partitions := map[string][]int32{}
 	for topic, ps := range need {
 		for p := range ps {
 			partitions[topic] = append(partitions[topic], p)
 		}
 	}
-	at, err := client.CommittedSoFar(ctx, e.client, e.catalog(), e.shown.Load().plan.App, partitions)
+	at, err := client.CommittedSoFar(ctx, s.res.Client, s.res.Catalog, s.plan().App, partitions)
 	if err != nil {
 		return "the group's committed offsets", err
 	}
@@ -118,15 +118,15 @@ func (e *Engine) findUncommitted(ctx context.Context, need requiredOffsets) (str
 }
 
 // awaitView waits until the view reflects a commit at or beyond the required input positions.
-func (e *Engine) awaitView(ctx context.Context, store query.Store, partition int32, v *state.View, need requiredOffsets) error {
+func (s *Service) awaitView(ctx context.Context, store query.Store, partition int32, v *state.View, need requiredOffsets) error {
 	if len(need) == 0 {
 		return nil
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		at, all, i := v.Reached(), true, 0
-		for _, n := range e.shown.Load().plan.Subs[store.Sub].Sources {
-			topic := e.shown.Load().plan.TopicOf(n)
-			if partition >= e.shown.Load().layout.Partitions(topic) {
+		for _, n := range s.plan().Subs[store.Sub].Sources {
+			topic := s.plan().TopicOf(n)
+			if partition >= s.layout().Partitions(topic) {
 				continue
 			}
 			all = all && i < len(at) && at[i] >= need[topic][partition]
@@ -135,11 +135,11 @@ func (e *Engine) awaitView(ctx context.Context, store query.Store, partition int
 		if all {
 			return nil
 		}
-		if e.db.View(store.Name, partition) != v {
+		if s.res.DB.View(store.Name, partition) != v {
 			return fmt.Errorf("%w: its task was revoked or is being reopened", query.ErrNotReady)
 		}
 		if at == nil {
-			e.requestViews()
+			s.cfg.Workers.RequestViews()
 		}
 		if sleep.For(ctx, pause) != nil {
 			return fmt.Errorf("%w: its task has not processed the requested offsets yet: %w", query.ErrNotReady, ctx.Err())

@@ -1,0 +1,68 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/runtime/worker"
+	"github.com/weirstream/weir/internal/storage/restore"
+)
+
+func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64) worker.Config {
+	c, workers := e.cfg, int64(e.cfg.Workers)
+	var read []string
+	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address()}
+	for s, sub := range c.Plan.Subs {
+		a := assignor.SubTopology{ID: sub.ID, Partitions: e.layout.Tasks[s], Counts: map[string]int32{}, Stateful: len(sub.Stores) > 0}
+		for _, n := range sub.Sources {
+			topic := c.Plan.TopicOf(n)
+			read = append(read, topic)
+			a.Topics = append(a.Topics, topic)
+			if p := e.layout.Partitions(topic); p < a.Partitions {
+				a.Counts[topic] = p
+			}
+		}
+		balance.Topology = append(balance.Topology, a)
+	}
+	if i == 0 && e.local.db != nil {
+		// Only the first worker reports the instance's local state.
+		balance.Warm = func() []assignor.WarmTask { return e.local.warmTasks(e.layout, e.catalog) }
+	}
+	name := workerName(c.Instance, i)
+	w := worker.Config{
+		Plan: c.Plan, Layout: e.layout, DB: e.local.db, Catalog: e.catalog,
+		Admin: e.admin, Asker: e.client, Opening: e.openSlots, Balance: balance,
+		Restorer: e.restorer(&e.health.restoring), Watch: e.watch,
+		Client: client.Config{
+			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
+			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
+			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), OffsetFetch: e.offsetFetch,
+		},
+		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
+		CacheBytes: cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
+		Globals:    e.globalsByNode(),
+		Hook:       c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,
+		SilentAfter: c.Replaced.SilentAfter, CarryOnFor: c.Replaced.CarryOnFor,
+		Log: c.Log, Told: &e.logOnce, Heir: e.orphans,
+		Metrics: e.metrics.Worker(name, c.Plan.Names), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
+	}
+	if bounded {
+		w.Bounded = end
+	}
+	return w
+}
+
+func (e *Engine) restorer(progress *restore.Progress) *restore.Restorer {
+	return &restore.Restorer{
+		Options: append(e.clientOptions(), client.Pools(e.memory.buffers/2)),
+		Client:  e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress,
+		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentOpens,
+	}
+}
+
+// workerName returns a worker's static member ID, which is also the suffix of its transactional ID.
+func workerName(instance string, i int) string { return fmt.Sprintf("%s.%d", instance, i) }

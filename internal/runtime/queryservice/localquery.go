@@ -1,0 +1,81 @@
+package queryservice
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/query"
+)
+
+var (
+	_ query.Holder = (*Service)(nil)
+	_ query.Stores = (*Service)(nil)
+)
+
+// Stores implements query.Stores.
+func (s *Service) Stores() ([]query.Store, error) {
+	if s.stopped.Load() {
+		return nil, query.ErrStopped
+	}
+	if t := s.topology.Load(); t != nil {
+		return t.stores, nil
+	}
+	return nil, fmt.Errorf("%w: the app is starting", query.ErrNotReady)
+}
+
+// Store implements query.Stores.
+func (s *Service) Store(name string) (query.Store, error) {
+	stores, err := s.Stores()
+	if err != nil {
+		return query.Store{}, err
+	}
+	var names []string
+	for _, store := range stores {
+		if store.Name == name {
+			return store, nil
+		}
+		if store.Refuses == "" {
+			names = append(names, store.Name)
+		}
+	}
+	return query.Store{}, fmt.Errorf("%w %q; available stores: %s", query.ErrUnknownStore, name, strings.Join(names, ", "))
+}
+
+// QueryPartition implements query.Holder.
+func (s *Service) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
+	store, err := s.Store(r.Store)
+	if err == nil {
+		err = store.Check(r)
+	}
+	if err != nil {
+		return query.Answer{}, err
+	}
+	if store.Everywhere {
+		return s.queryGlobal(ctx, store, r)
+	}
+	t := assignor.Task{Sub: int32(store.Sub), Partition: partition}
+	if assigned, _ := s.cfg.Workers.Owns(t); !assigned {
+		return s.queryStandby(ctx, store, t, r)
+	}
+	need, err := s.awaitUpstream(ctx, store, partition, r.After)
+	if err != nil {
+		return query.Answer{}, err
+	}
+	v := s.res.DB.View(store.Name, partition)
+	if v == nil {
+		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, query.ErrNotReady)
+	}
+	var a query.Answer
+	if err = s.awaitView(ctx, store, partition, v, need); err == nil {
+		a, err = query.Look(ctx, store, v, r, s.cfg.Workers.RequestViews)
+	}
+	if _, confirmed := s.cfg.Workers.Owns(t); err == nil && !confirmed { // a new owner may have committed newer state
+		err = fmt.Errorf("%w: group membership is unconfirmed, or the task is being reassigned", query.ErrNotReady)
+	}
+	if err != nil {
+		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, err)
+	}
+	return a, nil
+}

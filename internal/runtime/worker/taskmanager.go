@@ -1,0 +1,217 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+)
+
+// taskManager opens, tracks and closes the tasks assigned to a worker. It belongs to the worker goroutine.
+type taskManager struct {
+	// These fields are set once. Background goroutines may use no others.
+	cfg        *Config
+	offsets    *startOffsets
+	status     *status
+	waker      *waker
+	pause      *atomic.Bool // passed to each task; see pace.pause
+	opened     chan openResult
+	background sync.WaitGroup // goroutines that open tasks or abort orphaned transactions
+
+	// These fields are reset for each session.
+	session  *session
+	seq      uint64 // sequence number of the assignment that reconcile last applied
+	assigned map[task.ID]*assignedTask
+	running  []*task.Task         // the assigned tasks that are open
+	byInput  map[input]*task.Task // the running task that consumes each partition
+
+	// These fields persist across sessions.
+	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
+	retries   map[task.ID]*flow.Trouble // backoff state of tasks with transient errors
+	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
+	drained   func()                    // ends the drain; see Worker.drainAfterFailure
+}
+
+func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
+	return &taskManager{
+		cfg: cfg, offsets: &startOffsets{cfg: cfg}, status: status, waker: waker, pause: pause,
+		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Trouble{},
+	}
+}
+
+// reset starts a session with no tasks.
+func (m *taskManager) reset(s *session) {
+	m.session, m.seq = s, 0
+	m.assigned, m.running, m.byInput = map[task.ID]*assignedTask{}, nil, map[input]*task.Task{}
+}
+
+// input identifies a topic partition that a task consumes.
+type input struct {
+	topic     string
+	partition int32
+}
+
+// assignedTask is a task that is assigned to the worker, either opening or running.
+type assignedTask struct {
+	grant  assignor.Grant
+	task   *task.Task      // nil while it is being opened
+	ctx    context.Context // canceled when the task is dropped
+	cancel context.CancelFunc
+	done   bool // the task has finished a bounded run and committed
+
+	step      int // records per step
+	closeStep int // window results per step
+
+	since        time.Time // start of the latest attempt to open the task
+	failingSince time.Time // time of the first failed attempt; zero if none failed
+	lastErr      error     // error of the latest failed attempt
+	loggedAt     time.Time // when a failure was last logged
+}
+
+// finished reports whether the task has processed all input of a bounded run.
+func (entry *assignedTask) finished() bool { return entry.task != nil && entry.task.Done() }
+
+// isOutdated reports whether the group assignment has changed since the last reconcile.
+func (m *taskManager) isOutdated() bool { return m.session.balancer.Owned().Seq != m.seq }
+
+// invalidate makes the next reconcile apply the assignment even if it is unchanged.
+func (m *taskManager) invalidate() { m.seq = 0 }
+
+// reconcile opens and closes tasks to match the group assignment. There must be no uncommitted work.
+func (m *taskManager) reconcile(ctx context.Context) error {
+	owned := m.session.balancer.Owned()
+	if owned.Seq == m.seq && len(m.assigned) == len(owned.Tasks) {
+		return nil
+	}
+	var topology *assignor.TopologyError
+	if errors.As(owned.Err, &topology) {
+		return topology
+	}
+	m.seq = owned.Seq
+	m.abortOrphans(ctx)
+	want := map[task.ID]assignor.Grant{}
+	for _, g := range owned.Tasks {
+		want[task.ID(g.Task)] = g
+	}
+	if owned.Generation < 0 {
+		m.status.assignment.Store(nil)
+	} else {
+		m.status.assignment.Store(&want)
+	}
+	for id, entry := range m.assigned {
+		if g, ok := want[id]; !ok || g.Since != entry.grant.Since {
+			m.drop(id)
+		}
+	}
+	for id, g := range want {
+		if m.assigned[id] == nil {
+			m.openAsync(ctx, g, 0)
+		}
+	}
+	if owned.Generation < 0 { // no current assignment
+		return nil
+	}
+	if m.cfg.Copies != nil {
+		m.cfg.Copies.Follow(m.cfg.Client.Instance, owned.Copies, owned.Awaited)
+	}
+	if m.cfg.Databases != nil {
+		m.cfg.Databases.Own(m.cfg.Client.Instance, slices.Collect(maps.Keys(want)))
+	}
+	return nil
+}
+
+// drop closes a task and discards its uncommitted work.
+func (m *taskManager) drop(id task.ID) {
+	entry := m.assigned[id]
+	delete(m.assigned, id)
+	entry.cancel()
+	if entry.task == nil {
+		return
+	}
+	attrs := []any{"task", id, "worker", m.cfg.Client.Instance}
+	if !m.idleSince.IsZero() {
+		attrs = append(attrs, "idle_since", m.idleSince)
+	}
+	m.cfg.Log.Info("task stops", attrs...)
+	parts := map[string][]int32{}
+	for _, in := range entry.task.InputList() {
+		parts[in.Topic] = append(parts[in.Topic], in.Partition)
+		delete(m.byInput, input{in.Topic, in.Partition})
+	}
+	m.session.client.Pause(parts)
+	m.cfg.Metrics.Stopped(entry.task)
+	entry.task.Close()
+	for i, t := range m.running {
+		if t == entry.task {
+			m.running = append(m.running[:i], m.running[i+1:]...)
+			break
+		}
+	}
+}
+
+func (m *taskManager) dropAll() {
+	for id := range m.assigned {
+		m.drop(id)
+	}
+}
+
+// closeAll closes all tasks and waits for the background goroutines. Afterwards the database can be closed.
+func (m *taskManager) closeAll() {
+	m.status.assignment.Store(nil)
+	m.status.state.Store(&State{Waits: "the group"})
+	m.dropAll()
+	m.background.Wait()
+	for {
+		select {
+		case o := <-m.opened:
+			o.release()
+		default:
+			return
+		}
+	}
+}
+
+// dirtyRows returns the number of rows changed since the last commit.
+func (m *taskManager) dirtyRows() (n int) {
+	for _, t := range m.running {
+		n += t.Dirty()
+	}
+	return n
+}
+
+// takeEmitTime returns the approximate time that tasks spent emitting results and updates since the previous call.
+func (m *taskManager) takeEmitTime() (d time.Duration) {
+	for _, t := range m.running {
+		d += t.Emitting()
+	}
+	return d
+}
+
+// asyncWaitTime returns the total time that tasks have waited for asynchronous calls.
+func (m *taskManager) asyncWaitTime() (d time.Duration) {
+	for _, t := range m.running {
+		d += t.Waited()
+	}
+	return d
+}
+
+// anyFinishing reports whether a task of a bounded run has finished since the last commit. Downstream tasks wait for
+// that commit.
+func (m *taskManager) anyFinishing() bool {
+	if m.cfg.Bounded == nil {
+		return false
+	}
+	for _, entry := range m.assigned {
+		if entry.finished() && !entry.done && entry.task.Changed() {
+			return true
+		}
+	}
+	return false
+}

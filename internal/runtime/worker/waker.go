@@ -1,0 +1,36 @@
+package worker
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// waker interrupts a blocking poll. It is safe for concurrent use.
+type waker struct {
+	mu     sync.Mutex
+	cancel context.CancelFunc
+	woken  bool
+}
+
+// wake interrupts the current or the next poll.
+func (w *waker) wake() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.woken = true
+	if w.cancel != nil {
+		w.cancel()
+	}
+}
+
+// withTimeout returns a context that is canceled after d or by wake.
+func (w *waker) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.woken {
+		cancel()
+	}
+	w.woken, w.cancel = false, cancel
+	return ctx, cancel
+}
