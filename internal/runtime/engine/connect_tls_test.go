@@ -29,5 +29,5 @@ func TestConnectDetectsPlaintextBroker(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	_, err = a.connect(ctx)
-	require.ErrorContains(t, err, addrs[0]+" speaks plain text, and TLS is turned on")
+	require.ErrorContains(t, err, addrs[0]+" expects plaintext, but the client uses TLS")
 }

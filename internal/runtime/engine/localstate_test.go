@@ -178,7 +178,7 @@ func TestCorruptStateIsRestored(t *testing.T) {
 			h.produceForAllGuests("visits", "again")
 			require.NoError(t, h.run())
 			h.requireCounts(2)
-			require.Contains(t, h.log.String(), "state is damaged: it is thrown away, and restored from its changelog")
+			require.Contains(t, h.log.String(), "discarding corrupt local state; it will be restored from the changelog")
 			require.NotContains(t, h.log.String(), "panic")
 
 			h.produceForAllGuests("visits", "again")
@@ -234,7 +234,7 @@ func TestRepeatedCorruptionStopsApp(t *testing.T) {
 	h.fs, h.bulk = corruptingFS{vfs.Default}, 1
 	h.produceForAllGuests("visits", "again")
 	err := h.run()
-	require.ErrorContains(t, err, "state directory "+h.dir+": a file is damaged: ")
+	require.ErrorContains(t, err, "state directory "+h.dir+": corrupt file: ")
 	require.ErrorContains(t, err, "so the disk is unreliable: move the state directory to another disk")
 	h.fs = nil
 	require.NoError(t, h.run())
@@ -288,8 +288,8 @@ func TestDeletedStateDirectoryStopsApp(t *testing.T) {
 	require.NoError(t, h.run())
 	h.requireCounts(1)
 	err := h.runUntilFailure(func() { require.NoError(t, os.RemoveAll(h.dir)) })
-	require.EqualError(t, err, "state directory "+h.dir+": "+filepath.Join(h.dir, "pebble")+": the database's folder does not exist "+
-		"any more: was it deleted, or its disk taken away? Put it back or leave it, and start the app again: it goes on from the last commit")
+	require.EqualError(t, err, "state directory "+h.dir+": "+filepath.Join(h.dir, "pebble")+": the database directory no longer exists: "+
+		"it was deleted or its disk was unmounted; restore it if possible, then restart the application; it resumes from the last commit")
 	h.produceForAllGuests("visits", "again")
 	require.NoError(t, h.run())
 	h.requireCounts(2)
@@ -312,10 +312,10 @@ func TestFullDiskStopsApp(t *testing.T) {
 		h.produceForAllGuests("visits", "again")
 	})
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.ErrorContains(t, err, ": no space left on device: the disk is full: make room, and start the app again")
+	require.ErrorContains(t, err, ": no space left on device: the disk is full: free some space, then restart the application")
 	err = h.run()
 	require.ErrorContains(t, err, "state directory "+h.dir+": ")
-	require.ErrorContains(t, err, "the disk is full: make room")
+	require.ErrorContains(t, err, "the disk is full: free some space")
 	full.Store(false)
 	require.NoError(t, h.run())
 	h.requireCounts(2)

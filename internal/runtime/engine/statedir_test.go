@@ -39,7 +39,9 @@ func TestDirectoryWithTruncatedInstanceFileGetsNewID(t *testing.T) {
 // A disk error must not be reported as a lock held by another process.
 func TestUnwritableDirectoryReportsCause(t *testing.T) {
 	for errno, want := range map[syscall.Errno]string{
-		syscall.ENOSPC: "the disk is full: make room", syscall.EACCES: "the app may not write there", syscall.EIO: "look after the disk",
+		syscall.ENOSPC: "the disk is full: free some space",
+		syscall.EACCES: "the directory is not writable",
+		syscall.EIO:    "check the disk",
 	} {
 		for _, kind := range []errorfs.OpKind{errorfs.OpMkdirAll, errorfs.OpLock, errorfs.OpCreate} {
 			fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
