@@ -39,7 +39,8 @@ func (b *bench) restores(ctx context.Context) error {
 	all, err := b.forEachSystem(ctx, "restore", b.restore)
 	thousand := func(title string, of func(restoreResult) float64) column[restoreResult] {
 		return column[restoreResult]{
-			title: title, format: "%.0fk", of: func(r restoreResult) float64 { return of(r) / 1e3 }, spread: true, baselines: []baseline{kstreamsBaseline},
+			title: title, format: "%.0fk", of: func(r restoreResult) float64 { return of(r) / 1e3 },
+			spread: true, baselines: []baseline{kstreamsBaseline},
 		}
 	}
 	tabulate(os.Stderr, [3]string{"workload", "changelog", "system"}, all, []column[restoreResult]{

@@ -151,7 +151,9 @@ func (b *bench) plan() (ws []runSpec) {
 	}
 	add("a", b.hot, "weir", "kstreams")
 	if slices.Contains(only, "a") && b.wants("franz-go") {
-		ws = append(ws, runSpec{system: "franz-go", workload: "raw-tx", data: b.hot}, runSpec{system: "franz-go", workload: "raw-consume", data: b.hot})
+		ws = append(ws,
+			runSpec{system: "franz-go", workload: "raw-tx", data: b.hot},
+			runSpec{system: "franz-go", workload: "raw-consume", data: b.hot})
 	}
 	add("b", b.hot, "weir", "kstreams")
 	add("b", b.wide, "weir", "kstreams")

@@ -88,7 +88,7 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 		revoked(granted, func(name string) {
 			log, err := g.run(t)
 			require.NoError(t, err, name)
-			require.Equal(t, 1, strings.Count(log, "the app lacks a right and runs without it"), "%s\n%s", name, log)
+			require.Equal(t, 1, strings.Count(log, "an optional ACL is missing; continuing without it"), "%s\n%s", name, log)
 		})
 	}
 	g.checkOrphanAbort(t)
@@ -129,7 +129,7 @@ func (g *securedBroker) checkOrphanAbort(t *testing.T) {
 	require.NoError(t, dead.ProduceSync(t.Context(), &kgo.Record{Topic: "clickstream-views-changelog", Key: []byte("lost")}).FirstErr())
 	log, err := g.run(t)
 	require.NoError(t, err)
-	require.Contains(t, log, "the group has lost members")
+	require.Contains(t, log, "aborted the open transactions of departed group members")
 	require.Contains(t, log, "clickstream.dead.0")
 }
 

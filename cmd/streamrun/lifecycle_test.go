@@ -103,7 +103,7 @@ func TestPackagedJobSurvivesCrashAndUpgrade(t *testing.T) {
 	// Check the log only up to the first exit. After that, the other instance takes over tasks for which its local
 	// state may be outdated.
 	beginning, _, _ := strings.Cut(p.Err.String(), `msg="stopped: committed`)
-	require.NotContains(t, beginning, "rebuilt", "the second version must reuse the state of the first")
+	require.NotContains(t, beginning, "rebuilding", "the second version must reuse the state of the first")
 
 	want := clickstream.Answer(events)
 	require.NotZero(t, want.Dead)

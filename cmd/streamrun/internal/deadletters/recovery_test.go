@@ -259,7 +259,7 @@ func (s *poisonScenario) checkLetters(began time.Time) (panicked *kgo.Record) {
 		case "undecodable":
 			reason, operator, attempts, wantText = o.reason, "orders", "1", "cannot decode the value"
 		case "too_large":
-			reason, operator, attempts, wantText = o.reason, "invoices", "1", "topic invoices takes at most 5000"
+			reason, operator, attempts, wantText = o.reason, "invoices", "1", "topic invoices accepts at most 5000"
 		case "panic":
 			wantText, stack, panicked = "integer divide by zero", "main.invoice", r
 		}

@@ -90,8 +90,8 @@ func TestGet(t *testing.T) {
 		"shop carts ann --kept owner":            "10\n",
 		"shop carts --kept all":                  "\nweir:text:all+of++from+ ",
 		"shop carts nobody --kept items":         `store carts has no value in state variable items for key "nobody"`,
-		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task: ask for its entries without a key",
-		"shop carts --kept items":                "items of store carts is kept for each key: say which",
+		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task; query it without a key",
+		"shop carts --kept items":                "items of store carts is stored per key; specify a key",
 		"shop carts ann":                         "select a state variable with --kept; available variables: all, items, owner",
 		"shop names pen --kept items":            "store names is not processor state",
 	} {
