@@ -150,7 +150,7 @@ func TestBlockedFunctionFailsHealthCheck(t *testing.T) {
 	w.awaitResponse("/healthz", http.StatusOK, "ok")
 
 	w.produce("second")
-	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "busy")
+	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "has made no progress")
 	w.stop()
 	w.awaitResponse("/healthz", http.StatusServiceUnavailable, "the app has been shutting down since 20")
 	close(gates["second"])
