@@ -7,34 +7,34 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// shuffled runs calls that wait one by one, when they are waited for, in an order
-// that the seed chooses: calls end in any order, and nothing runs beside the test.
-type shuffled struct {
+// randomExecutor runs asynchronous calls one at a time on the test's goroutine, in a seeded random order that simulates
+// out-of-order completion.
+type randomExecutor struct {
 	rng   *rand.Rand
 	calls []func()
 }
 
-func (d *Driver) executor() flow.Executor { return &shuffled{rng: d.rng} }
+func (d *Driver) executor() flow.Executor { return &randomExecutor{rng: d.rng} }
 
-// Go implements flow.Executor. It may be that the call ends at once.
-func (s *shuffled) Go(f func()) {
+// Go implements flow.Executor. It sometimes runs a call immediately.
+func (s *randomExecutor) Go(f func()) {
 	if s.calls = append(s.calls, f); s.rng.IntN(4) == 0 {
 		s.run()
 	}
 }
 
-var errNothingRuns = errors.New("a call is waited for, and none runs")
+var errNoPendingCalls = errors.New("no pending asynchronous call to wait for")
 
 // Wait implements flow.Executor.
-func (s *shuffled) Wait() error {
+func (s *randomExecutor) Wait() error {
 	if len(s.calls) == 0 {
-		return errNothingRuns
+		return errNoPendingCalls
 	}
 	s.run()
 	return nil
 }
 
-func (s *shuffled) run() {
+func (s *randomExecutor) run() {
 	i := s.rng.IntN(len(s.calls))
 	f := s.calls[i]
 	s.calls = append(s.calls[:i], s.calls[i+1:]...)

@@ -18,15 +18,15 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A provider is a service that executes each key once.
+// A provider is a fake service that deduplicates requests by idempotency key.
 type provider struct {
-	requests map[string]string // by key
-	executed []string
-	repeated int
-	mixed    []string // requests that came under another's key
+	requests   map[string]string // by key
+	executed   []string
+	repeated   int
+	collisions []string // requests that reused the key of a different request
 }
 
-func (p *provider) ask(key, request string) {
+func (p *provider) call(key, request string) {
 	switch first, known := p.requests[key]; {
 	case !known:
 		if p.requests == nil {
@@ -35,19 +35,19 @@ func (p *provider) ask(key, request string) {
 		p.requests[key] = request
 		p.executed = append(p.executed, request)
 	case first != request:
-		p.mixed = append(p.mixed, fmt.Sprintf("%s came under the key of %s", request, first))
+		p.collisions = append(p.collisions, fmt.Sprintf("%s reused the key of %s", request, first))
 	default:
 		p.repeated++
 	}
 }
 
-// charge asks for what a record says.
+// charge sends a request derived from the record.
 func (p *provider) charge(ctx context.Context, r number) (int64, error) {
 	request := fmt.Sprintf("%s=%d @%d", r.Key, r.Value, r.Time.UnixMilli())
 	if !r.Window.IsZero() {
 		request = fmt.Sprintf("%s[%d,%d)=%d", r.Key, r.Window.StartMs(), r.Window.EndMs(), r.Value)
 	}
-	p.ask(stream.IdempotencyKey(ctx), request)
+	p.call(stream.IdempotencyKey(ctx), request)
 	return r.Value, nil
 }
 
@@ -63,13 +63,13 @@ func parts(n int64) iter.Seq[int64] {
 	}
 }
 
-// charged are topologies in which a call ends each chain.
-var charged = map[string]func(s numbers, p *provider){
+// callTopologies lists topologies that call the provider.
+var callTopologies = map[string]func(s numbers, p *provider){
 	"records": func(s numbers, p *provider) { p.end(s) },
-	"several of one": func(s numbers, p *provider) {
+	"flat map": func(s numbers, p *provider) {
 		p.end(s.FlatMap(parts).Filter(func(n int64) bool { return n%10 != 1 }).FlatMap(parts))
 	},
-	"behind a topic": func(s numbers, p *provider) { p.end(s.FlatMap(parts).Repartition("again")) },
+	"repartitioned": func(s numbers, p *provider) { p.end(s.FlatMap(parts).Repartition("again")) },
 	"halves": func(s numbers, p *provider) {
 		odd, even := s.Split(func(n int64) bool { return n%2 == 1 })
 		p.end(odd.Merge(even.Map(func(n int64) int64 { return n * 100 })))
@@ -80,38 +80,38 @@ var charged = map[string]func(s numbers, p *provider){
 	"sessions": func(s numbers, p *provider) {
 		p.end(s.GroupByKey().Sessions(window.Gap(millis(5))).Reduce("sums", sum).Final())
 	},
-	"windows one by one": func(s numbers, p *provider) {
+	"flat map of windows": func(s numbers, p *provider) {
 		p.end(s.GroupByKey().Windowed(window.Tumbling(millis(10))).Reduce("sums", sum).Final().FlatMap(parts))
 	},
 	"processor": func(s numbers, p *provider) {
-		p.end(s.Process("calls", func(*stream.Operator) *calling { return &calling{p: p} }))
+		p.end(s.Process("calls", func(*stream.Operator) *callingProcessor { return &callingProcessor{p: p} }))
 	},
 	"processor with state": func(s numbers, p *provider) {
-		s.Process("calls", func(op *stream.Operator) *calling { return &calling{p, op.Value[int64]("last")} }).To(out)
+		s.Process("calls", func(op *stream.Operator) *callingProcessor { return &callingProcessor{p, op.Value[int64]("last")} }).To(out)
 	},
 	"two calls": func(s numbers, p *provider) {
 		p.end(s.MapAsync(2, func(ctx context.Context, n int64) (int64, error) {
-			p.ask(stream.IdempotencyKey(ctx), fmt.Sprint("reserve ", n))
+			p.call(stream.IdempotencyKey(ctx), fmt.Sprint("reserve ", n))
 			return n, nil
 		}))
 	},
 	"deduplicated": func(s numbers, p *provider) { p.end(s.Deduplicate("seen", stream.Identity, millis(100))) },
 }
 
-// A calling is a processor that makes a call, and emits two values.
-type calling struct {
+// A callingProcessor calls the provider and emits two values.
+type callingProcessor struct {
 	p    *provider
 	last interface{ Set(int64) }
 }
 
 // Process implements stream.Processor.
-func (c *calling) Process(ctx *stream.Context[int64], r number) error {
+func (c *callingProcessor) Process(ctx *stream.Context[int64], r number) error {
 	if c.last != nil {
 		c.last.Set(r.Value)
 	}
-	inner, cancel := context.WithTimeout(ctx, time.Minute) // as for a request
+	inner, cancel := context.WithTimeout(ctx, time.Minute) // derived contexts keep the key
 	defer cancel()
-	c.p.ask(stream.IdempotencyKey(inner), fmt.Sprintf("in the processor: %s=%d", r.Key, r.Value))
+	c.p.call(stream.IdempotencyKey(inner), fmt.Sprintf("in the processor: %s=%d", r.Key, r.Value))
 	ctx.Emit(r.Value * 10)
 	ctx.Emit(r.Value*10 + 1)
 	return nil
@@ -120,12 +120,12 @@ func (c *calling) Process(ctx *stream.Context[int64], r number) error {
 func chargedTopology(name string, p *provider) *stream.Topology {
 	top := stream.New("payments")
 	s := top.Stream(in)
-	s.To(out) // what tests see: a call leaves nothing behind
-	charged[name](s, p)
+	s.To(out) // Variants requires observable output
+	callTopologies[name](s, p)
 	return top
 }
 
-// payments are records of three keys, each of a value of its own.
+// payments returns records with three keys and distinct values.
 func payments() (list []number) {
 	for i := range int64(16) {
 		list = append(list, number{Key: string(rune('a' + i%3)), Value: 2 + i, Time: at(3 * i)})
@@ -133,9 +133,9 @@ func payments() (list []number) {
 	return list
 }
 
-// Whatever happens to an app, a service that executes each key once executes all that it is asked for, and nothing twice.
+// Despite crashes, a service that deduplicates by idempotency key executes every request exactly once.
 func TestEachCallIsExecutedOnce(t *testing.T) {
-	for name := range charged {
+	for name := range callTopologies {
 		t.Run(name, func(t *testing.T) {
 			play := func(t *testing.T, opts ...streamtest.Option) *provider {
 				p := &provider{}
@@ -145,19 +145,19 @@ func TestEachCallIsExecutedOnce(t *testing.T) {
 				}
 				d.Finish()
 				require.NotEmpty(t, d.Received(out))
-				require.Empty(t, p.mixed)
+				require.Empty(t, p.collisions)
 				slices.Sort(p.executed)
 				return p
 			}
 			want, repeated := play(t).executed, 0
 			require.NotEmpty(t, want)
-			require.Len(t, slices.Compact(slices.Clone(want)), len(want), "requests must differ, or nothing is shown")
+			require.Len(t, slices.Compact(slices.Clone(want)), len(want), "the test requires distinct requests")
 			streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 				p := play(t, vary)
 				require.Equal(t, want, p.executed)
 				repeated += p.repeated
 			})
-			for seed := uint64(1); repeated == 0 && name != "behind a topic"; seed++ { // there, a step ends with what it has committed
+			for seed := uint64(1); repeated == 0 && name != "repartitioned"; seed++ { // that case commits every call before a crash
 				require.Less(t, seed, uint64(100), "no attempt was repeated")
 				p := play(t, streamtest.CommitEvery(5), streamtest.CrashEvery(4), streamtest.Seed(seed))
 				require.Equal(t, want, p.executed)
@@ -167,9 +167,9 @@ func TestEachCallIsExecutedOnce(t *testing.T) {
 	}
 }
 
-// So does the order in which records of different partitions are read.
+// The executed requests do not depend on how partitions interleave.
 func TestCallsInAnyOrder(t *testing.T) {
-	for _, name := range []string{"several of one", "behind a topic", "halves", "windows"} {
+	for _, name := range []string{"flat map", "repartitioned", "halves", "windows"} {
 		t.Run(name, func(t *testing.T) {
 			var p *provider
 			streamtest.Shuffle(t, func() *stream.Topology {
@@ -182,42 +182,42 @@ func TestCallsInAnyOrder(t *testing.T) {
 				in2.Advance(at(1000))
 			}, func(d *streamtest.Driver) any {
 				d.Received(out)
-				return []any{p.executed, p.mixed}
+				return []any{p.executed, p.collisions}
 			}, streamtest.Partitions(2), streamtest.Cases(15))
 		})
 	}
 }
 
-// Where a record made now may be another in the next attempt, the app stops and says what to do: also if its policy is to go on.
-func TestNoKeyNoCall(t *testing.T) {
+// If a record has no stable identity, the app stops with an explanation, even under a Skip policy.
+func TestUnavailableIdempotencyKeyStopsApp(t *testing.T) {
 	other := stream.NewTopic("other", in.Key, in.Value)
 	for name, c := range map[string]struct {
 		build func(top *stream.Topology, s numbers, p *provider)
 		want  string
 	}{
 		"updates": {func(_ *stream.Topology, s numbers, p *provider) { p.end(s.GroupByKey().Reduce("sums", sum).Updates()) },
-			`what comes of a record at reduce sums at calls_test.go:\d+ depends on others`},
+			`the output of reduce sums at idempotency_test.go:\d+ depends on other records`},
 		"joined": {func(top *stream.Topology, s numbers, p *provider) {
 			p.end(s.Join("pairs", top.Stream(other), join.Within(millis(10)), sum))
 		}, "join pairs"},
-		"several ways": {func(_ *stream.Topology, s numbers, p *provider) {
+		"several paths": {func(_ *stream.Topology, s numbers, p *provider) {
 			p.end(s.Merge(s.Map(func(n int64) int64 { return -n })))
 		},
-			"one record can come here in several ways from source in"},
-		"looked up and taken apart": {func(top *stream.Topology, s numbers, p *provider) {
+			"one record can reach this operator by several paths from source in"},
+		"flat map after lookup": {func(top *stream.Topology, s numbers, p *provider) {
 			p.end(s.LeftJoinTable(top.Table(other), leftOf2).FlatMap(parts))
 		}, "depends on tables"},
 		"duplicates of two topics": {func(top *stream.Topology, s numbers, p *provider) {
 			p.end(s.Merge(top.Stream(other)).Deduplicate("seen", stream.Identity, millis(100)))
 		}, "deduplicate seen"},
 		"timer": {func(_ *stream.Topology, s numbers, p *provider) {
-			s.Process("late", func(op *stream.Operator) *ringing {
-				return &ringing{op.Timer("t", func(ctx *stream.Context[int64], _ string, _ time.Time) error {
-					p.ask(stream.IdempotencyKey(ctx), "ring")
+			s.Process("late", func(op *stream.Operator) *timerProcessor {
+				return &timerProcessor{op.Timer("t", func(ctx *stream.Context[int64], _ string, _ time.Time) error {
+					p.call(stream.IdempotencyKey(ctx), "ring")
 					return nil
 				})}
 			}).To(out)
-		}, "a timer may ring at another time"},
+		}, "a timer may fire at a different time"},
 		"another context": {func(_ *stream.Topology, s numbers, _ *provider) {
 			s.MapAsync(1, func(context.Context, int64) (string, error) { return stream.IdempotencyKey(context.Background()), nil })
 		}, "needs the context that a function of a topology was called with"},
@@ -241,17 +241,16 @@ func TestNoKeyNoCall(t *testing.T) {
 
 func leftOf2(n int64, _ *int64) int64 { return n }
 
-type ringing struct{ t *stream.Timer }
+type timerProcessor struct{ t *stream.Timer }
 
 // Process implements stream.Processor.
-func (r *ringing) Process(*stream.Context[int64], number) error {
+func (r *timerProcessor) Process(*stream.Context[int64], number) error {
 	r.t.Set(at(5))
 	return nil
 }
 
-// Operators that come and go leave the keys of others alone, and of a dead letter that is redriven, and edited, it is the one
-// that it had.
-func TestKeysStay(t *testing.T) {
+// Adding unrelated operators does not change keys. A redriven dead letter keeps its key, even if its value was edited.
+func TestIdempotencyKeysSurviveEditsAndRedrive(t *testing.T) {
 	keys := func(build func(top *stream.Topology, s numbers, call func(numbers)), records ...number) (keys []string) {
 		top := stream.New("payments")
 		build(top, top.Stream(in), func(s numbers) {
@@ -289,7 +288,7 @@ func TestKeysStay(t *testing.T) {
 	require.NotEqual(t, want[0], got[2])
 }
 
-// An event that was written twice is known by its id.
+// Records with the same event ID get the same idempotency key.
 func TestEventID(t *testing.T) {
 	var p provider
 	top := stream.New("payments")
@@ -305,5 +304,5 @@ func TestEventID(t *testing.T) {
 	d.Finish()
 	require.Equal(t, []string{"a=20 @0", "a=21 @0", "a=20 @5", "a=21 @5", "a=20 @5", "a=21 @5"}, p.executed)
 	require.Equal(t, 2, p.repeated)
-	require.Empty(t, p.mixed)
+	require.Empty(t, p.collisions)
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A changelog that Kafka Streams has written is a table of windows, with the times of
-// its rows. What is made of it is written where Kafka Streams would write it.
+// A Kafka Streams window store changelog can be read as a table, with its row timestamps preserved.
 func TestChangelogOfKafkaStreams(t *testing.T) {
 	text, err := os.ReadFile("../serde/testdata/kafka-stores.txt")
 	require.NoError(t, err)
@@ -44,8 +43,7 @@ func TestChangelogOfKafkaStreams(t *testing.T) {
 	require.Equal(t, map[string]string{"a[0,10)": "=4 @9", "b[10,20)": "=1 @12", "[10,20)": "=1 @13", "café[20,30)": "=1 @25"}, got)
 }
 
-// All windows of a key are on the partition of the key.
-func TestWindowsAreWhereTheirKeysAre(t *testing.T) {
+func TestWindowsOfAKeyShareAPartition(t *testing.T) {
 	d := streamtest.New(t, topologies["windowed-table-join"](), streamtest.Partitions(7))
 	for i := range int64(40) {
 		d.Send(in, string(rune('a'+i%20)), 1, at(i))

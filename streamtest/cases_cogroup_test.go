@@ -20,15 +20,15 @@ func TestCogroupedTopicsAreCopartitioned(t *testing.T) {
 	}
 	top := stream.New("app")
 	sharing(top.Stream(in), top.Stream(other))
-	require.Contains(t, start(top), "the topics that meet in store both must have equal numbers of partitions")
+	require.Contains(t, start(top), "the input topics of store both are not co-partitioned")
 
 	top = stream.New("app")
 	sharing(top.Stream(in).Repartition("again"), top.Stream(other))
 	require.Empty(t, start(top))
 }
 
-// A Cogrouped is a value: what is made of one does not change what another holds.
-func TestCogroupedIsAValue(t *testing.T) {
+// With returns a new Cogrouped and leaves its receiver unchanged.
+func TestCogroupedIsImmutable(t *testing.T) {
 	top := func() *stream.Topology {
 		top := stream.New("app")
 		none := func() int64 { return 0 }
@@ -39,7 +39,7 @@ func TestCogroupedIsAValue(t *testing.T) {
 		three.Aggregate("three", none).Updates().To(late)
 		return top
 	}
-	ofEachStep(t, top, func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, top, func(t *testing.T, d *streamtest.Driver) {
 		d.Send(in, "k", 1, at(0))
 		d.Send(other, "k", 10, at(1))
 		d.Send(odd, "k", 100, at(2))

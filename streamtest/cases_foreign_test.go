@@ -9,9 +9,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// eachStep are ways to run an app that commit after each step: what tables emit
-// does depend on when that is.
-var eachStep = map[string][]streamtest.Option{
+// commitEachStepVariants all commit after every step, because table output depends on commit timing.
+var commitEachStepVariants = map[string][]streamtest.Option{
 	"plain":                   nil,
 	"crash":                   {streamtest.CrashEvery(1)},
 	"crash and lose the disk": {streamtest.CrashEvery(1), streamtest.Wipe},
@@ -20,9 +19,9 @@ var eachStep = map[string][]streamtest.Option{
 	"three partitions":        {streamtest.Partitions(3), streamtest.Workers(2)},
 }
 
-// ofEachStep runs test in each of those ways.
-func ofEachStep(t *testing.T, top func() *stream.Topology, test func(t *testing.T, d *streamtest.Driver)) {
-	for name, opts := range eachStep {
+// runStepVariants runs test once for each of commitEachStepVariants.
+func runStepVariants(t *testing.T, top func() *stream.Topology, test func(t *testing.T, d *streamtest.Driver)) {
+	for name, opts := range commitEachStepVariants {
 		t.Run(name, func(t *testing.T) { test(t, streamtest.New(t, top(), opts...)) })
 	}
 }
@@ -32,27 +31,27 @@ func remove(d *streamtest.Driver, t stream.Topic[string, int64], k string, ms in
 }
 
 func TestC38_ForeignKeyOfAMissingRow(t *testing.T) {
-	ofEachStep(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
 		d.Send(other, "1", 100, at(0))
 		d.Send(in, "k", 1, at(1))
 		d.Send(in, "k", 2, at(2))
-		require.Equal(t, []string{"k=1+100 @1", "k deleted @2"}, pairs(d), "the tombstone is one")
+		require.Equal(t, []string{"k=1+100 @1", "k deleted @2"}, pairs(d), "exactly one tombstone")
 		d.Send(other, "2", 200, at(3))
 		d.Send(other, "1", 101, at(4))
-		require.Equal(t, []string{"k=2+200 @3"}, pairs(d), "row 1 is none of its business any more")
+		require.Equal(t, []string{"k=2+200 @3"}, pairs(d), "k is no longer subscribed to row 1")
 	})
 }
 
 func TestC39_OneTombstoneAndNoStrayNulls(t *testing.T) {
-	ofEachStep(t, topologies["left-join-foreign"], func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, topologies["left-join-foreign"], func(t *testing.T, d *streamtest.Driver) {
 		d.Send(other, "1", 100, at(0))
 		d.Send(in, "k", 1, at(1))
 		remove(d, in, "k", 2)
-		d.Send(in, "j", 9, at(3)) // refers to none
+		d.Send(in, "j", 9, at(3)) // has no foreign key
 		d.Send(in, "j", 9, at(4))
 		require.Equal(t, []string{"k=1+100 @1", "k deleted @2", "j=9+- @3"}, pairs(d))
 	})
-	ofEachStep(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
 		d.Send(other, "1", 100, at(0))
 		d.Send(in, "j", 9, at(1))
 		d.Send(in, "k", 1, at(2))
@@ -62,8 +61,8 @@ func TestC39_OneTombstoneAndNoStrayNulls(t *testing.T) {
 	})
 }
 
-func TestC41_RowDeletedAndInsertedAgainThatManyReferTo(t *testing.T) {
-	ofEachStep(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
+func TestC41_SharedRightRowDeletedAndReinserted(t *testing.T) {
+	runStepVariants(t, topologies["join-foreign"], func(t *testing.T, d *streamtest.Driver) {
 		d.Send(other, "0", 100, at(0))
 		d.Send(in, "1", 0, at(1))
 		d.Send(in, "10", 10, at(2))

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// pairs are the results of a join.
+// pairs returns the new join results as text.
 func pairs(d *streamtest.Driver) []string {
 	return show(d.Received(words), func(k string) string { return k })
 }
@@ -27,7 +27,7 @@ func TestC29_NoSpuriousLeftResult(t *testing.T) {
 		for _, topic := range bothSides {
 			d.Send(topic, "x", 4, at(16))
 		}
-		d.Sleep(1 << 50) // the clock has no say in it
+		d.Sleep(1 << 50) // wall-clock time has no effect
 		require.Equal(t, []string{"k=1+2 @5", "x=4+4 @16", "k2=3+- @0"}, pairs(d))
 	})
 }
@@ -44,7 +44,7 @@ func TestC30_NoLeftResultBeforeGraceEnds(t *testing.T) {
 		for _, topic := range bothSides {
 			d.Send(topic, "y", 1, at(200))
 		}
-		require.Equal(t, []string{"y=1+1 @200"}, pairs(d), "and nothing more of k")
+		require.Equal(t, []string{"y=1+1 @200"}, pairs(d), "no further result for k")
 	})
 }
 
@@ -55,7 +55,7 @@ func TestC32_LateRecordsOfOuterJoins(t *testing.T) {
 			d.Send(side, "x", 1, at(100))
 			d.Send(side, "k", 2, at(50))
 			d.Advance(at(1000))
-			require.Len(t, pairs(d), 1, "that of x")
+			require.Len(t, pairs(d), 1, "only x is emitted")
 			require.Equal(t, map[streamtest.Drop]int64{{Operator: "pairs", Reason: "late"}: 1}, d.Drops())
 		})
 	}
@@ -69,7 +69,7 @@ func TestC34_NullKeysAndValuesInStreamJoins(t *testing.T) {
 				d.SendBytes(side.Name, 0, nil, []byte("12345678"), at(0))
 				d.SendRecord(side, stream.Record[string, int64]{Key: "k", Deleted: true, Time: at(0)})
 			}
-			require.Empty(t, streamtest.Changelog(d, "pairs"), "they are never stored")
+			require.Empty(t, streamtest.Changelog(d, "pairs"), "such records must not be stored")
 			d.Advance(at(1000))
 			require.Empty(t, pairs(d))
 			require.Equal(t, map[streamtest.Drop]int64{
@@ -85,12 +85,12 @@ func TestC42_CopartitioningIsChecked(t *testing.T) {
 			streamtest.New(t, top, streamtest.Partitions(4, "in"), streamtest.Partitions(3, "other"))
 		})
 	}
-	require.Contains(t, start(joining(inner, join.Within(0))()), "the topics that meet in store pairs must have equal numbers of partitions "+
-		"and one partitioner, or equal keys would not meet: in has 4, other has 3; put Repartition in front of one")
+	require.Contains(t, start(joining(inner, join.Within(0))()), "the input topics of store pairs are not co-partitioned; they "+
+		"need the same partitioner and partition count: in has 4, other has 3; add Repartition to one of the inputs")
 
 	top := stream.New("app")
 	inner(top.Stream(in).Repartition("again"), top.Stream(other), join.Within(0)).To(words)
-	require.Empty(t, start(top), "a repartition topic has as many as what it meets")
+	require.Empty(t, start(top), "a repartition topic adopts the partition count of the other input")
 
 	top = stream.New("app")
 	inner(top.Stream(in).Repartition("again", stream.Partitions(5)), top.Stream(other), join.Within(0)).To(words)
@@ -98,34 +98,33 @@ func TestC42_CopartitioningIsChecked(t *testing.T) {
 
 	top = stream.New("app")
 	inner(top.Stream(in).Repartition("a"), top.Stream(other).Repartition("b"), join.Within(0)).To(words)
-	require.Empty(t, start(top), "two repartition topics have as many as the larger needs")
+	require.Empty(t, start(top), "two repartition topics both use the larger count")
 }
 
-// The report's own order of results is that of arrival. Here records leave in the
-// order of their times, so that it does not matter who arrived first.
+// The original bug report lists results in arrival order. Weir emits them in event-time order.
 func TestC36_LookupsInThePast(t *testing.T) {
 	row := func(d *streamtest.Driver, n, ms int64) { d.Send(other, "k", n, at(ms)) }
-	ask := func(d *streamtest.Driver, n, ms int64) { d.Send(in, "k", n, at(ms)) }
+	lookUp := func(d *streamtest.Driver, n, ms int64) { d.Send(in, "k", n, at(ms)) }
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, asOf(20, 10, true)(), vary)
 		row(d, 100, 0)
-		ask(d, 1, 1)
+		lookUp(d, 1, 1)
 		row(d, 103, 3)
-		ask(d, 4, 4)
-		ask(d, 2, 2)
+		lookUp(d, 4, 4)
+		lookUp(d, 2, 2)
 		d.Advance(at(100))
 		require.Equal(t, []string{"k=1+100 @1", "k=2+100 @2", "k=4+103 @4"}, pairs(d))
-		ask(d, 3, 3)
+		lookUp(d, 3, 3)
 		row(d, 100, 3)
 		require.Equal(t, map[streamtest.Drop]int64{
 			{Operator: "lookups", Reason: "late"}: 1, {Operator: "rows", Reason: "late"}: 1,
-		}, d.Drops(), "what is older than history is dropped, not joined with nothing")
+		}, d.Drops(), "records older than the history are dropped, not emitted unmatched")
 		require.Empty(t, pairs(d))
 	})
 }
 
-// What was deleted long ago is forgotten, in the changelog too.
-func TestDeletedVersionsAreForgotten(t *testing.T) {
+// A deleted key is removed from the store and the changelog once its history has expired.
+func TestDeletedVersionsExpire(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, asOf(20, 10, true)(), vary)
 		d.Send(other, "k", 1, at(0))
@@ -133,7 +132,7 @@ func TestDeletedVersionsAreForgotten(t *testing.T) {
 		d.SendRecord(other, stream.Record[string, int64]{Key: "k", Deleted: true, Time: at(5)})
 		require.Equal(t, map[string]int64{"j": 2}, maps.Collect(d.Store[string, int64]("rows")))
 		d.Advance(at(25 + 10))
-		require.NotContains(t, streamtest.Changelog(d, "rows"), "k deleted", "a record of 25 may come, 10 late")
+		require.NotContains(t, streamtest.Changelog(d, "rows"), "k deleted", "a record at 25 may still arrive within the 10 ms grace period")
 		d.Advance(at(25 + 10 + 1))
 		log := streamtest.Changelog(d, "rows")
 		require.Equal(t, "k deleted", log[len(log)-1])

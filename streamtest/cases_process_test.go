@@ -12,14 +12,14 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A metronome emits how many records of a key there were, every 10 ms.
-type metronome struct {
+// A periodicCounter emits each key's record count every 10 ms.
+type periodicCounter struct {
 	beat  *stream.Timer
 	count *state.Value[int64]
-	stops bool // once it has beaten, it stops
+	stops bool // cancel the timer when it first fires
 }
 
-func (m *metronome) Process(_ *stream.Context[int64], _ stream.Record[string, int64]) error {
+func (m *periodicCounter) Process(_ *stream.Context[int64], _ stream.Record[string, int64]) error {
 	n, _ := m.count.Get()
 	if m.count.Set(n + 1); n == 0 {
 		m.beat.Every(millis(10))
@@ -27,7 +27,7 @@ func (m *metronome) Process(_ *stream.Context[int64], _ stream.Record[string, in
 	return nil
 }
 
-func (m *metronome) beaten(ctx *stream.Context[int64], _ string, _ time.Time) error {
+func (m *periodicCounter) onTimer(ctx *stream.Context[int64], _ string, _ time.Time) error {
 	n, _ := m.count.Get()
 	ctx.Emit(n)
 	if m.stops {
@@ -36,11 +36,11 @@ func (m *metronome) beaten(ctx *stream.Context[int64], _ string, _ time.Time) er
 	return nil
 }
 
-func metronomes(stops bool) *stream.Topology {
+func periodicCounts(stops bool) *stream.Topology {
 	top := stream.New("app")
-	top.Stream(in).Process("beats", func(op *stream.Operator) *metronome {
-		m := &metronome{count: op.Value[int64]("count"), stops: stops}
-		m.beat = op.Timer("beat", m.beaten)
+	top.Stream(in).Process("beats", func(op *stream.Operator) *periodicCounter {
+		m := &periodicCounter{count: op.Value[int64]("count"), stops: stops}
+		m.beat = op.Timer("beat", m.onTimer)
 		return m
 	}).To(out)
 	return top
@@ -48,11 +48,11 @@ func metronomes(stops bool) *stream.Topology {
 
 func TestC86_TimersDoNotCatchUp(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
-		d := streamtest.New(t, metronomes(false), vary)
+		d := streamtest.New(t, periodicCounts(false), vary)
 		d.Send(in, "a", 1, at(5))
 		d.Send(in, "a", 1, at(95))
 		d.Send(in, "a", 1, at(96))
-		require.Equal(t, []string{"a=2 @90"}, plain(d.Received(out)), "once, for the last of the times passed")
+		require.Equal(t, []string{"a=2 @90"}, plain(d.Received(out)), "fires once, for the last missed period")
 		d.CrashAndWipe()
 		d.Send(in, "a", 1, at(99))
 		require.Empty(t, d.Received(out), "not again after a restart")
@@ -61,17 +61,17 @@ func TestC86_TimersDoNotCatchUp(t *testing.T) {
 		require.Equal(t, map[string]time.Time{"a": at(110)}, maps.Collect(d.Store[string, time.Time]("beats.beat")))
 	})
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
-		d := streamtest.New(t, metronomes(true), vary)
+		d := streamtest.New(t, periodicCounts(true), vary)
 		d.Send(in, "a", 1, at(5))
 		d.Send(in, "a", 1, at(15))
 		d.Send(in, "a", 1, at(35))
-		require.Equal(t, []string{"a=2 @10"}, plain(d.Received(out)), "cancelled by what it calls")
+		require.Equal(t, []string{"a=2 @10"}, plain(d.Received(out)), "the callback canceled the timer")
 	})
 }
 
-// At the end of a bounded run timers ring once; what they set is for a later run.
-func TestTimersAtTheEnd(t *testing.T) {
-	d := streamtest.New(t, metronomes(false))
+// Timers that are set while the run ends are left for a later run.
+func TestTimersFireOnceAtEndOfBoundedRun(t *testing.T) {
+	d := streamtest.New(t, periodicCounts(false))
 	d.Send(in, "a", 1, at(5))
 	d.Send(in, "b", 1, at(7))
 	d.Finish()
@@ -83,16 +83,15 @@ func TestTimersAtTheEnd(t *testing.T) {
 	require.Equal(t, []string{"a=2 @20", "b=2 @20"}, plain(d.Received(out)))
 }
 
-// Entries of lists and maps are rows of their own; a store's pieces can be looked
-// at by their names.
-func TestPiecesOfState(t *testing.T) {
+// Store selects a state variable by name and yields each list or map entry as a row.
+func TestStoreReadsStateVariables(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, scripted(0)(), vary)
 		send := func(key, steps string, ms int64) { d.Send(lines, key, steps, at(ms)) }
 		send("a", "v=1;l+x;l+y;mk=7;t50", 1)
 		send("b", "l+z;mj=8;mk=9", 2)
-		all := func(piece string) (list []string) {
-			for k, v := range d.Store[string, string]("script." + piece) {
+		all := func(variable string) (list []string) {
+			for k, v := range d.Store[string, string]("script." + variable) {
 				list = append(list, k+" "+v)
 			}
 			return list

@@ -12,8 +12,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A rater keeps what the last record of a key said, in a store that a pricer looks into
-// and counts in.
+// A rater writes each key's latest value to a shared store, which a pricer reads and increments.
 type rater struct{ rates *state.Map[string, int64] }
 
 func (r *rater) Process(_ *stream.Context[int64], rec stream.Record[string, int64]) error {
@@ -47,8 +46,8 @@ func rated(async bool) *stream.Topology {
 	top.Stream(other, stream.OnError(stream.Skip())).
 		Process("rater", func(op *stream.Operator) *rater { return &rater{op.Shared(rates)} }).To(late)
 	orders := top.Stream(in, stream.OnError(stream.Skip()))
-	if async { // records of the other topic wait for what is held back
-		orders = orders.MapAsync(3, waitingSame)
+	if async { // the other topic's records must not overtake pending calls
+		orders = orders.MapAsync(3, asyncIdentity)
 	}
 	orders.Process("pricer", func(op *stream.Operator) *pricer {
 		return &pricer{op.Shared(rates), op.Value[int64]("seen")}
@@ -60,7 +59,7 @@ func rated(async bool) *stream.Topology {
 func TestModelOfSharedMaps(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 22))
-		d := streamtest.New(t, rated(seed%2 == 0), newPlay(rng).options(1, seed)...)
+		d := streamtest.New(t, rated(seed%2 == 0), newRunConfig(rng).options(1, seed)...)
 		rates, seen, want := map[string]int64{}, map[string]int64{}, []string{}
 		for i := range int64(1 + rng.IntN(30)) {
 			if rng.IntN(8) == 0 {

@@ -80,7 +80,7 @@ func TestC47_TombstonesReachTheTable(t *testing.T) {
 			require.Equal(t, left, maps.Collect(d.Store[string, int64]("table")))
 		}
 		d.SendRecord(in, stream.Record[string, int64]{Key: "k", Deleted: true, Time: at(4)})
-		require.Empty(t, d.Received(out), "what is gone cannot go")
+		require.Empty(t, d.Received(out), "deleting an absent row emits nothing")
 	}
 }
 
@@ -97,10 +97,10 @@ func TestC74_RestoredWindowsClose(t *testing.T) {
 		require.ElementsMatch(t, want, rows(d.Received(windowed)))
 		x := map[window.Key[string]]int64{{Key: "x", Span: window.Millis(1000, 1010)}: 1}
 		require.Equal(t, x, maps.Collect(d.Store[window.Key[string], int64]("counts")))
-		require.Empty(t, d.Drops(), "counts are per partition, and times here are in one")
+		require.Empty(t, d.Drops(), "all out-of-order records fall in one open window")
 		d.CrashAndWipe()
 		require.Equal(t, x, maps.Collect(d.Store[window.Key[string], int64]("counts")))
 		d.Send(in, "y", 1, at(3000))
-		require.LessOrEqual(t, streamtest.ChangelogLength(d, "counts"), 2, "the changelog's head is cut off")
+		require.LessOrEqual(t, streamtest.ChangelogLength(d, "counts"), 2, "the changelog's log start offset has advanced")
 	})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestC43_NoSpuriousTombstonesFromAFilter(t *testing.T) {
-	ofEachStep(t, topologies["filter-table"], func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, topologies["filter-table"], func(t *testing.T, d *streamtest.Driver) {
 		for i, n := range []int64{5, 20, 3, 2} {
 			d.Send(in, "k", n, at(int64(i)))
 		}
@@ -22,14 +22,14 @@ func TestC43_NoSpuriousTombstonesFromAFilter(t *testing.T) {
 	})
 }
 
-// The old value of a row must not be read from what a failed run had done.
+// A row's old value must not come from an aborted transaction.
 func TestC45_NothingIsSubtractedTwiceAfterAFailure(t *testing.T) {
 	for _, opts := range [][]streamtest.Option{nil, {streamtest.Wipe}, {streamtest.Cache(0)}, {streamtest.CommitEvery(1000)}} {
 		fails := false
 		top := stream.New("app")
 		top.Table(in).GroupBy("by-digits", func(n int64) string {
 			if fails {
-				panic("asked to")
+				panic("injected failure")
 			}
 			return digits(n)
 		}).Count("counts").Updates().To(out)
@@ -37,7 +37,7 @@ func TestC45_NothingIsSubtractedTwiceAfterAFailure(t *testing.T) {
 		for round := range int64(2) {
 			fails = true
 			err := d.Fails(func() { d.Send(in, "k0", 5, at(round)) })
-			require.ErrorContains(t, err, "asked to")
+			require.ErrorContains(t, err, "injected failure")
 			fails = false
 			d.Crash()
 			d.Advance(at(10))
@@ -47,7 +47,7 @@ func TestC45_NothingIsSubtractedTwiceAfterAFailure(t *testing.T) {
 	}
 }
 
-// Of a table that is ordered by timestamp, what was deleted stays so.
+// In a table ordered by timestamp, an older record does not revive a deleted row.
 func TestC35_OlderRowAfterADelete(t *testing.T) {
 	joined := func(order func(numbers) numbers) func() *stream.Topology {
 		return func() *stream.Topology {
@@ -64,30 +64,30 @@ func TestC35_OlderRowAfterADelete(t *testing.T) {
 		d.Send(in, "k", 3, at(15))
 	}
 	byTime := joined(func(s numbers) numbers { return s.Newest("times", millis(100)) })
-	ofEachStep(t, byTime, func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, byTime, func(t *testing.T, d *streamtest.Driver) {
 		send(d)
 		require.Equal(t, []string{"k=1+2 @10", "k deleted @20"}, pairs(d))
 		require.Equal(t, map[streamtest.Drop]int64{{Operator: "times", Reason: "older"}: 1}, d.Drops())
 		d.Send(in, "k", 4, at(20))
-		require.Equal(t, []string{"k=4+2 @20"}, pairs(d), "of equal times the last counts")
+		require.Equal(t, []string{"k=4+2 @20"}, pairs(d), "for equal timestamps the last record wins")
 	})
-	ofEachStep(t, joined(func(s numbers) numbers { return s }), func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, joined(func(s numbers) numbers { return s }), func(t *testing.T, d *streamtest.Driver) {
 		send(d)
 		require.Equal(t, []string{"k=1+2 @10", "k deleted @20", "k=3+2 @15"}, pairs(d), "by offset")
 	})
 }
 
-// Times are forgotten when only late records are older.
-func TestTimesAreForgotten(t *testing.T) {
+// Newest discards a key's timestamp once any older record would be late.
+func TestNewestExpiresTimestamps(t *testing.T) {
 	top := func() *stream.Topology {
 		top := stream.New("app")
 		top.Stream(in).Newest("times", millis(10)).To(out)
 		return top
 	}
-	ofEachStep(t, top, func(t *testing.T, d *streamtest.Driver) {
+	runStepVariants(t, top, func(t *testing.T, d *streamtest.Driver) {
 		d.Send(in, "k", 1, at(20))
 		d.Advance(at(29))
-		d.Send(in, "k", 2, at(19)) // within reach, and older
+		d.Send(in, "k", 2, at(19)) // older, but not late
 		require.Equal(t, map[string]int64{"k": 20}, maps.Collect(d.Store[string, int64]("times")))
 		d.Advance(at(30))
 		require.Empty(t, maps.Collect(d.Store[string, int64]("times")))
@@ -100,15 +100,15 @@ func TestTimesAreForgotten(t *testing.T) {
 	})
 }
 
-// Rows whose time is over for one input and not for the other are still in what is
-// made of them, or what is told of their end would not fit what was told before.
-func TestExpiringRowsStayInJoinsUntilTheyGo(t *testing.T) {
+// A row that has expired by only one input's watermark still joins. Otherwise its later retraction would not match
+// earlier results.
+func TestExpiredRowsStayInJoinsUntilDeleted(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(in).ToTable("left", state.TTL(millis(10))).Join(top.Table(other), pairOf).Updates().To(words)
 	d := streamtest.New(t, top)
 	d.Send(in, "k", 1, at(0))
 	d.Send(other, "k", 2, at(0))
-	d.Send(other, "x", 0, at(20)) // for records of other, the row of in is over
+	d.Send(other, "x", 0, at(20)) // by this input's watermark, the left row has expired
 	d.Send(other, "k", 3, at(21))
 	d.Send(in, "x", 0, at(20))
 	want := []string{"k=1+2 @0", "k=1+3 @21", "x=0+0 @20", "k deleted @21"}

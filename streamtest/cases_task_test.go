@@ -19,8 +19,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A tally sums the values of each key in a store that the task's keys share, and emits
-// the sums every 10 ms.
+// A tally sums the values of each key in a task-level map and emits the sums every 10 ms.
 type tally struct {
 	sums  *state.Map[string, int64]
 	known *state.Value[int64]
@@ -30,13 +29,13 @@ func tallies(opts ...stream.SourceOption) *stream.Topology {
 	top := stream.New("app")
 	top.Stream(in, opts...).Process("tally", func(op *stream.Operator) *tally {
 		t := &tally{sums: op.TaskMap[string, int64]("sums"), known: op.Value[int64]("known")}
-		op.Schedule("tell", millis(10), t.tell)
+		op.Schedule("tell", millis(10), t.emitSums)
 		return t
 	}).To(out)
 	return top
 }
 
-// Process lets a record's key take from that before it, which is another key.
+// Process adds the value to its key's sum and decrements the preceding key's sum.
 func (t *tally) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
 	n, _ := t.known.Get()
 	t.known.Set(n + 1)
@@ -52,7 +51,7 @@ func (t *tally) Process(_ *stream.Context[int64], r stream.Record[string, int64]
 	return nil
 }
 
-func (t *tally) tell(ctx *stream.TaskContext[string, int64], _ time.Time) error {
+func (t *tally) emitSums(ctx *stream.TaskContext[string, int64], _ time.Time) error {
 	for key, sum := range t.sums.All() {
 		if sum < 0 {
 			ctx.Delete(key)
@@ -64,31 +63,31 @@ func (t *tally) tell(ctx *stream.TaskContext[string, int64], _ time.Time) error 
 	return nil
 }
 
-// A tallyModel is what tallies come to, for one partition.
+// A tallyModel is the reference model of tally for one partition.
 type tallyModel struct {
-	sums map[string]int64
-	next int64 // 0: no record has come
-	mark int64
-	out  []string
+	sums      map[string]int64
+	next      int64 // next firing time; 0 before the first record
+	watermark int64
+	out       []string
 }
 
 func (m *tallyModel) record(key string, n, ms, bound int64) {
 	if m.next == 0 {
 		m.next = ms - ms%10 + 10
 	}
-	if n != 13 { // such a call fails, and has done nothing
+	if n != 13 { // 13 fails and is rolled back
 		m.sums[key] += n
 		keys := slices.Sorted(maps.Keys(m.sums))
 		if i := slices.Index(keys, key); i > 0 {
 			m.sums[keys[i-1]]--
 		}
 	}
-	m.mark = max(m.mark, ms-bound)
-	m.ring(m.next + (m.mark-m.next)/10*10)
+	m.watermark = max(m.watermark, ms-bound)
+	m.fire(m.next + (m.watermark-m.next)/10*10)
 }
 
-func (m *tallyModel) ring(at int64) {
-	if m.next == 0 || m.mark < m.next {
+func (m *tallyModel) fire(at int64) {
+	if m.next == 0 || m.watermark < m.next {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(m.sums)) {
@@ -102,17 +101,17 @@ func (m *tallyModel) ring(at int64) {
 	m.next = at + 10
 }
 
-// TestModelOfSchedules compares schedules, and stores that keys share, with a model:
-// whatever dies, moves or is written when.
+// TestModelOfSchedules compares schedules and task-level maps with a model, under random crashes, rescaling and commit
+// timing.
 func TestModelOfSchedules(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 21))
-		p, partitions, bound := newPlay(rng), 1+rng.IntN(3), rng.Int64N(12)
+		p, partitions, bound := newRunConfig(rng), 1+rng.IntN(3), rng.Int64N(12)
 		d := streamtest.New(t, tallies(stream.OnError(stream.Skip()), stream.Watermarks(watermark.Bounded(millis(bound)))),
 			p.options(partitions, seed)...)
 		models := make([]*tallyModel, partitions)
 		for i := range models {
-			models[i] = &tallyModel{sums: map[string]int64{}, mark: math.MinInt64}
+			models[i] = &tallyModel{sums: map[string]int64{}, watermark: math.MinInt64}
 		}
 		last := int64(1)
 		for range 1 + rng.IntN(30) {
@@ -128,8 +127,8 @@ func TestModelOfSchedules(t *testing.T) {
 		}
 		require.Equal(t, tallied(models), byPartition(d), "seed %d", seed)
 		for _, m := range models {
-			m.out, m.mark = nil, math.MaxInt64
-			m.ring(m.next)
+			m.out, m.watermark = nil, math.MaxInt64
+			m.fire(m.next)
 		}
 		d.Finish()
 		require.Equal(t, tallied(models), byPartition(d), "seed %d, at the end", seed)
@@ -150,8 +149,8 @@ func byPartition(d *streamtest.Driver) []string {
 	return list
 }
 
-// A history shows the values of a key in the last 10 ms, and the latest before its
-// record's, which may come in any order.
+// A history processor emits a key's values from the 10 ms before each record, and the latest earlier value. Records may
+// be out of order.
 type history struct{ values *state.Series[int64] }
 
 func histories() *stream.Topology {

@@ -13,8 +13,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// regrouped is finals behind a repartition topic: its tasks depend on all
-// partitions of in.
+// regrouped is like finals with a repartition topic, so each window task depends on all input partitions.
 func regrouped(w window.Fixed, s watermark.Strategy) *stream.Topology {
 	top := stream.New("app")
 	counts := top.Stream(in, stream.Watermarks(s)).Repartition("again").GroupByKey().Windowed(w)
@@ -23,40 +22,40 @@ func regrouped(w window.Fixed, s watermark.Strategy) *stream.Topology {
 	return top
 }
 
-// on sends a record of in to a partition.
-func on(d *streamtest.Driver, partition int32, key string, ms int64) {
+// sendTo sends a record to one partition of topic in.
+func sendTo(d *streamtest.Driver, partition int32, key string, ms int64) {
 	d.SendRecord(in, stream.Record[string, int64]{Key: key, Value: 1, Time: at(ms), Origin: stream.Origin{Topic: "in", Partition: partition}})
 }
 
 func TestC16_EmptyPartition(t *testing.T) {
 	late := map[streamtest.Drop]int64{{Operator: "counts", Reason: "late"}: 1}
-	t.Run("holds time back", func(t *testing.T) {
+	t.Run("stalls the watermark", func(t *testing.T) {
 		d := streamtest.New(t, regrouped(window.Tumbling(millis(10)), watermark.Bounded(0)), streamtest.Partitions(2))
-		on(d, 0, "a", 0)
-		on(d, 0, "a", 25)
+		sendTo(d, 0, "a", 0)
+		sendTo(d, 0, "a", 25)
 		d.Sleep(24 * time.Hour)
 		require.Empty(t, d.Received(windowed))
 	})
 	t.Run("is left out when idle", func(t *testing.T) {
-		// Not where it crashes after each step: a partition must be silent for a whole timeout of one process.
+		// Crash variants are excluded, because a restart resets the idle timeout.
 		for _, vary := range []streamtest.Option{streamtest.Workers(1), streamtest.Workers(3), streamtest.Cache(0), streamtest.CommitEvery(9)} {
 			strategy := watermark.Bounded(0).Idle(time.Second)
 			d := streamtest.New(t, regrouped(window.Tumbling(millis(10)), strategy), streamtest.Partitions(2), vary)
-			on(d, 0, "a", 0)
-			on(d, 0, "a", 25)
+			sendTo(d, 0, "a", 0)
+			sendTo(d, 0, "a", 25)
 			d.Sleep(990 * time.Millisecond)
 			require.Empty(t, d.Received(windowed))
-			on(d, 0, "a", 26)
+			sendTo(d, 0, "a", 26)
 			d.Sleep(10 * time.Millisecond)
 			require.Equal(t, []string{"a[0,10)=1 @9"}, rows(d.Received(windowed)))
-			on(d, 1, "b", 3)
+			sendTo(d, 1, "b", 3)
 			require.Equal(t, late, d.Drops())
-			on(d, 1, "b", 100)
-			on(d, 0, "a", 100)
+			sendTo(d, 1, "b", 100)
+			sendTo(d, 0, "a", 100)
 			require.Equal(t, []string{"a[20,30)=2 @29"}, rows(d.Received(windowed)))
 		}
 	})
-	t.Run("is left out where topics meet, two repartition topics on", func(t *testing.T) {
+	t.Run("is left out of a merge across two repartition topics", func(t *testing.T) {
 		strategy := stream.Watermarks(watermark.Bounded(0).Idle(time.Second))
 		top := stream.New("app")
 		a, b := top.Stream(in, strategy).Repartition("a").Repartition("aa"), top.Stream(other, strategy).Repartition("b")
@@ -65,27 +64,27 @@ func TestC16_EmptyPartition(t *testing.T) {
 		d.Send(in, "a", 1, at(5))
 		d.Sleep(600 * time.Millisecond)
 		d.Send(in, "a", 1, at(15))
-		require.Empty(t, d.Received(windowed), "other has said nothing")
+		require.Empty(t, d.Received(windowed), "topic other has no watermark yet")
 		d.Sleep(600 * time.Millisecond)
 		d.Send(in, "a", 1, at(16))
 		require.Equal(t, []string{"a[0,10)=1 @9"}, rows(d.Received(windowed)))
 		d.Send(other, "a", 1, at(17))
 		d.Send(in, "a", 1, at(25))
-		require.Empty(t, d.Received(windowed), "other is not idle any more, and stands at 17")
+		require.Empty(t, d.Received(windowed), "topic other is active again, with watermark 17")
 		d.Send(other, "a", 1, at(20))
 		require.Equal(t, []string{"a[10,20)=3 @19"}, rows(d.Received(windowed)))
 	})
-	t.Run("does not stop time that runs on", func(t *testing.T) {
+	t.Run("does not block AdvanceWhenIdle", func(t *testing.T) {
 		strategy := watermark.Bounded(0).Idle(time.Second).AdvanceWhenIdle()
 		d := streamtest.New(t, regrouped(window.Tumbling(millis(10_000)), strategy), streamtest.Partitions(2))
-		on(d, 0, "a", 0)
+		sendTo(d, 0, "a", 0)
 		d.Sleep(12 * time.Second)
 		require.Equal(t, []string{"a[0,10000)=1 @9999"}, rows(d.Received(windowed)))
 	})
 }
 
-// Late is what a record is by its own partition's time, however far its task has
-// come: here, where two topics meet.
+// Lateness depends on the watermark of the record's own partition, not on that of the task, which here merges two
+// topics.
 func TestLateIsAPropertyOfTheRecord(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		top := stream.New("app")
@@ -103,7 +102,7 @@ func TestLateIsAPropertyOfTheRecord(t *testing.T) {
 	})
 }
 
-func TestC18_InstanceWithoutPartitionsHasNoVote(t *testing.T) {
+func TestC18_InstanceWithoutPartitionsDoesNotStallWatermark(t *testing.T) {
 	topology := func() *stream.Topology {
 		top := stream.New("app")
 		first := top.Stream(in).GroupByKey().Windowed(window.Tumbling(millis(10))).Count("first").Final()
@@ -115,15 +114,15 @@ func TestC18_InstanceWithoutPartitionsHasNoVote(t *testing.T) {
 	for _, instances := range []int{1, 2, 3, 5} {
 		d := streamtest.New(t, topology(), streamtest.Partitions(2), streamtest.Workers(instances))
 		for _, ts := range []int64{0, 5, 12, 18, 25} {
-			on(d, 0, "a", ts)
-			on(d, 1, "b", ts)
+			sendTo(d, 0, "a", ts)
+			sendTo(d, 1, "b", ts)
 		}
 		require.ElementsMatch(t, []string{"a[0,20)=4 @19", "b[0,20)=4 @19"}, rows(d.Received(windowed)))
 		d.Rescale(3)
-		on(d, 0, "a", 40)
-		require.Empty(t, d.Received(windowed), "partition 1 stands at 25")
+		sendTo(d, 0, "a", 40)
+		require.Empty(t, d.Received(windowed), "the watermark of partition 1 is 25")
 		d.Rescale(instances)
-		on(d, 1, "b", 40)
+		sendTo(d, 1, "b", 40)
 		require.ElementsMatch(t, []string{"a[20,40)=1 @39", "b[20,40)=1 @39"}, rows(d.Received(windowed)))
 		require.Empty(t, d.Drops())
 	}
@@ -178,7 +177,7 @@ func TestC21_RecordFromTheFuture(t *testing.T) {
 		d := streamtest.New(t, finals(perMinute, guarded), streamtest.Clock(now))
 		d.Send(in, "k", 1, now.Add(time.Hour))
 		err := d.Fails(func() { d.Send(in, "k", 1, now.Add(time.Hour+time.Millisecond)) })
-		require.ErrorContains(t, err, `operator in: in, partition 0, offset 1, key "k": its event time 2026-03-01T13:00:00.001Z is further ahead`)
+		require.ErrorContains(t, err, `operator in: in, partition 0, offset 1, key "k": event time 2026-03-01T13:00:00.001Z is further ahead`)
 	})
 	t.Run("no guard", func(t *testing.T) {
 		d := streamtest.New(t, finals(perMinute), streamtest.Clock(now))
@@ -206,18 +205,18 @@ func TestC27_FinalsDoNotWaitForTheirKey(t *testing.T) {
 		d.Send(in, "k", 1, at(0))
 		d.Send(in, "x", 1, at(9))
 		d.Sleep(48 * time.Hour)
-		require.Empty(t, d.Received(windowed), "without data, event time stands")
+		require.Empty(t, d.Received(windowed), "event time does not advance without records")
 		d.Send(in, "y", 1, at(10))
 		require.Equal(t, []string{"k[0,10)=1 @9", "x[0,10)=1 @9"}, rows(d.Received(windowed)))
 	})
-	t.Run("time runs on with the clock", func(t *testing.T) {
+	t.Run("with AdvanceWhenIdle", func(t *testing.T) {
 		streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 			strategy := stream.Watermarks(watermark.Bounded(0).Idle(time.Second).AdvanceWhenIdle())
 			d := streamtest.New(t, finals(window.Tumbling(10*time.Second), strategy), vary)
 			d.Send(in, "k", 1, at(4000))
-			d.Sleep(6900 * time.Millisecond) // of which it is idle for 5900
+			d.Sleep(6900 * time.Millisecond) // idle for the last 5900 ms
 			require.Empty(t, d.Received(windowed))
-			d.Sleep(1200 * time.Millisecond) // a restart makes it wait for the timeout once more
+			d.Sleep(1200 * time.Millisecond) // allows for a restart, which resets the idle timeout
 			require.Equal(t, []string{"k[0,10000)=1 @9999"}, rows(d.Received(windowed)))
 		})
 	})

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The tests named C01, C02, ... stand for bugs that other engines had: each is
-// the input that showed one, with the right answer.
+// Tests numbered C01, C02, ... reproduce the inputs of bugs reported against other engines and check for the correct
+// results.
 
 func TestC01_NegativeTimes(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
@@ -88,7 +88,7 @@ func TestC09_TimeOfTheWatermarkIsNotLate(t *testing.T) {
 	})
 }
 
-// sessions is a topology of the counts of sessions of in.
+// sessions returns a topology that sums topic in by session.
 func sessions(w window.Session, table func(stream.WindowedTable[string, int64]) stream.Stream[string, int64]) *stream.Topology {
 	top := stream.New("app")
 	s := top.Stream(in).GroupByKey().Sessions(w)

@@ -8,112 +8,111 @@ import (
 	"strings"
 )
 
-// A course is an order of the steps of an input, and what happens between them.
-type course struct {
+// A schedule is one Shuffle case: an ordering of the input steps, interleaved with injected faults.
+type schedule struct {
 	seed    uint64
-	variant int // of variants, whose crashes are among the moves
-	moves   []move
+	variant int // index into variants; its crashes appear as actions
+	actions []action
 }
 
-// A move is a step of the input, or something that happens between two.
-type move struct {
-	step int   // its number, or one of those below
-	n    int   // workers or records
-	at   place // of records
+// An action is an input step or an injected fault.
+type action struct {
+	step int            // step index, or a negative action constant
+	n    int            // worker count for a rescale; record count for a resend
+	at   topicPartition // partition of a resend
 }
 
 const (
-	crashes = -1 - iota
-	crashesAndWipes
-	rescales
-	repeats
+	actionCrash = -1 - iota
+	actionCrashAndWipe
+	actionRescale
+	actionResend
 )
 
-// inOrder is a course of nothing but steps.
-func inOrder(steps []int) course {
-	c := course{seed: 1}
+// inOrder returns a schedule that runs steps without faults.
+func inOrder(steps []int) schedule {
+	c := schedule{seed: 1}
 	for _, n := range steps {
-		c.moves = append(c.moves, move{step: n})
+		c.actions = append(c.actions, action{step: n})
 	}
 	return c
 }
 
-// course makes one out of a seed. Where there are few orders, each has its
-// turn.
-func (in *Input) course(seed uint64) course {
+// schedule derives a schedule from a seed. If there are no more orderings than cases, consecutive seeds enumerate them
+// all.
+func (in *Input) schedule(seed uint64) schedule {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	number, total := new(big.Int).SetUint64(seed-1), in.orders()
+	number, total := new(big.Int).SetUint64(seed-1), in.countPermutations()
 	if total.Cmp(big.NewInt(int64(in.opts.cases))) > 0 {
 		for number.BitLen() < total.BitLen()+64 {
 			number.Add(number.Lsh(number, 64), new(big.Int).SetUint64(rng.Uint64()))
 		}
 	}
-	c := course{seed: seed, variant: rng.IntN(len(variants))}
-	between := in.disturbances(rng, c.variant)
-	for i, step := range in.order(number.Mod(number, total)) {
-		c.moves = append(append(c.moves, move{step: step}), between(i+1, in.steps[step].at)...)
+	c := schedule{seed: seed, variant: rng.IntN(len(variants))}
+	between := in.faults(rng, c.variant)
+	for i, step := range in.permutation(number.Mod(number, total)) {
+		c.actions = append(append(c.actions, action{step: step}), between(i+1, in.steps[step].at)...)
 	}
 	return c
 }
 
-// disturbances returns what happens after the n-th step, which sent a record to
-// the place at.
-func (in *Input) disturbances(rng *rand.Rand, variant int) func(n int, at place) []move {
+// faults returns a function that picks the faults to inject after the n-th step, which sent a record to partition at.
+func (in *Input) faults(rng *rand.Rand, variant int) func(n int, at topicPartition) []action {
 	var o options
 	all(variants[variant].opts...)(&o)
-	crash := move{step: crashes}
+	crash := action{step: actionCrash}
 	if o.wipe {
-		crash.step = crashesAndWipes
+		crash.step = actionCrashAndWipe
 	}
-	moves := rng.IntN(2) == 0 // from worker to worker
-	return func(n int, at place) (list []move) {
+	rescale := rng.IntN(2) == 0
+	return func(n int, at topicPartition) (list []action) {
 		if in.opts.duplicates && at.topic != "" && rng.IntN(4) == 0 {
-			list = append(list, move{step: repeats, n: 1 + rng.IntN(3), at: at})
+			list = append(list, action{step: actionResend, n: 1 + rng.IntN(3), at: at})
 		}
 		if o.crashEvery > 0 && n%o.crashEvery == 0 {
 			list = append(list, crash)
 		}
-		if moves && rng.IntN(4) == 0 {
-			list = append(list, move{step: rescales, n: 1 + rng.IntN(3)})
+		if rescale && rng.IntN(4) == 0 {
+			list = append(list, action{step: actionRescale, n: 1 + rng.IntN(3)})
 		}
 		return list
 	}
 }
 
-// play makes a move.
-func (in *Input) play(d *Driver, m move) {
+// apply performs an action on the driver.
+func (in *Input) apply(d *Driver, m action) {
 	switch m.step {
-	case crashes:
+	case actionCrash:
 		d.Crash()
-	case crashesAndWipes:
+	case actionCrashAndWipe:
 		d.CrashAndWipe()
-	case rescales:
+	case actionRescale:
 		d.Rescale(m.n)
-	case repeats:
-		d.repeat(m.at, m.n)
+	case actionResend:
+		d.resend(m.at, m.n)
 	default:
 		in.steps[m.step].do(d)
 	}
 }
 
-// text is the move as a report says it, where steps have numbers of their own.
-func (m move) text(number map[int]int) string {
+// text describes the action for a failure report. number maps step indexes to the report's numbering.
+func (m action) text(number map[int]int) string {
 	switch m.step {
-	case crashes:
+	case actionCrash:
 		return "a crash"
-	case crashesAndWipes:
+	case actionCrashAndWipe:
 		return "a crash that loses the disk"
-	case rescales:
-		return fmt.Sprintf("a move to %d workers", m.n)
-	case repeats:
-		return fmt.Sprintf("the last %d of %v again", m.n, m.at)
+	case actionRescale:
+		return fmt.Sprintf("a rescale to %d workers", m.n)
+	case actionResend:
+		return fmt.Sprintf("a resend of the last %d records of %v", m.n, m.at)
 	}
 	return fmt.Sprint(number[m.step])
 }
 
-// steps are the numbers of the steps that are taken, in the order of the input.
-func (c course) steps() (list []int) {
-	for _, m := range c.moves {
+// steps returns the indexes of the schedule's input steps, sorted.
+func (c schedule) steps() (list []int) {
+	for _, m := range c.actions {
 		if m.step >= 0 {
 			list = append(list, m.step)
 		}
@@ -122,46 +121,45 @@ func (c course) steps() (list []int) {
 	return list
 }
 
-// smaller makes simpler cases: without some moves, from half of them down to one;
-// without a variant; closer to the order of the input.
-func (c course) smaller() (list []course) {
-	for size := (len(c.moves) + 1) / 2; size > 0; size /= 2 {
-		for i := len(c.moves); i > 0; i -= size {
-			less := c
-			less.moves = slices.Delete(slices.Clone(c.moves), max(i-size, 0), i)
-			list = append(list, less)
+// smaller returns shrinking candidates: with runs of actions removed (from half of them down to one), without the
+// variant, and closer to input order.
+func (c schedule) smaller() (list []schedule) {
+	for size := (len(c.actions) + 1) / 2; size > 0; size /= 2 {
+		for i := len(c.actions); i > 0; i -= size {
+			simpler := c
+			simpler.actions = slices.Delete(slices.Clone(c.actions), max(i-size, 0), i)
+			list = append(list, simpler)
 		}
 	}
 	if c.variant > 0 {
-		less := c
-		less.variant = 0
-		list = append(list, less)
+		simpler := c
+		simpler.variant = 0
+		list = append(list, simpler)
 	}
-	for i, m := range c.moves {
-		less := c
-		less.moves = slices.Clone(c.moves)
+	for i, m := range c.actions {
+		simpler := c
+		simpler.actions = slices.Clone(c.actions)
 		switch {
-		case m.step == repeats && m.n > 1:
-			less.moves[i].n--
-		case i > 0 && m.step >= 0 && m.step < c.moves[i-1].step:
-			less.moves[i-1], less.moves[i] = m, c.moves[i-1]
+		case m.step == actionResend && m.n > 1:
+			simpler.actions[i].n--
+		case i > 0 && m.step >= 0 && m.step < c.actions[i-1].step:
+			simpler.actions[i-1], simpler.actions[i] = m, c.actions[i-1]
 		default:
 			continue
 		}
-		list = append(list, less)
+		list = append(list, simpler)
 	}
 	return list
 }
 
-// causes says what it is that makes a difference, if all is needed that a case
-// holds.
-func (c course) causes() string {
-	var order, again, restart bool
+// causes lists the factors present in a minimized failing schedule.
+func (c schedule) causes() string {
+	var order, duplicates, restart bool
 	last := -1
-	for _, m := range c.moves {
+	for _, m := range c.actions {
 		switch {
-		case m.step == repeats:
-			again = true
+		case m.step == actionResend:
+			duplicates = true
 		case m.step < 0:
 			restart = true
 		default:
@@ -173,8 +171,8 @@ func (c course) causes() string {
 		is   bool
 		text string
 	}{
-		{order, "the order in which records come"}, {again, "records that come twice"}, {restart, "restarts"},
-		{c.variant > 0, "when commits are, or how much is kept in memory"},
+		{order, "record order"}, {duplicates, "duplicate records"}, {restart, "restarts"},
+		{c.variant > 0, "commit timing or cache size"},
 	} {
 		if cause.is {
 			list = append(list, cause.text)

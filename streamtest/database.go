@@ -8,20 +8,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Database is a [stream.Database] in memory, for topologies that end with [stream.Stream.Into]. It keeps what it was given,
-// as a real one should: in one transaction with the position, and from the last claim only. It may be used by several apps and
-// goroutines.
+// A Database is an in-memory [stream.Database] for testing topologies that end with [stream.Stream.Into]. Like a real
+// one, it stores records atomically with their changelog position and rejects writes from fenced writers. It is safe
+// for use by several apps and goroutines.
 type Database[K, V any] struct {
-	// Before is called with the records that are about to be written, unless it is nil. If it returns an error, none is: a
-	// [stream.Permanent] one refuses what a record says, and any other means that the database is away.
+	// Before, if not nil, is called before each batch is written. If it returns an error, nothing is written. A
+	// [stream.Permanent] error simulates a rejected record; any other error simulates an unavailable database.
 	Before func(records []stream.Record[K, V]) error
-	// After is called once they are written, unless it is nil. An error is an answer that was lost.
+	// After, if not nil, is called after each batch is written. An error simulates a successful write whose response
+	// was lost.
 	After func(records []stream.Record[K, V]) error
 
 	mu      sync.Mutex
 	claims  map[stream.Log]stream.Claim
 	records []stream.Record[K, V]
-	driver  *Driver // that writes to it, nil if none does
+	driver  *Driver // the driver that writes to the database, if any
 }
 
 // NewDatabase returns an empty database.
@@ -29,17 +30,17 @@ func NewDatabase[K, V any]() *Database[K, V] {
 	return &Database[K, V]{claims: map[stream.Log]stream.Claim{}}
 }
 
-// Records returns what the database holds, in the order in which it was written: that of the stream within each task. Of an app
-// that a [Driver] runs, that is all that it has done.
+// Records returns all stored records in write order, which is stream order within each task. If a [Driver] runs the
+// app, Records first commits and applies any pending output.
 func (db *Database[K, V]) Records() []stream.Record[K, V] {
 	d := db.writtenBy()
 	if d != nil {
-		d.looked()
+		d.flushDatabases()
 	}
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if d != nil && len(db.records) > 0 {
-		d.opts.sight.see()
+		d.opts.observer.markSeen()
 	}
 	return slices.Clone(db.records)
 }

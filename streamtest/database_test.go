@@ -16,7 +16,7 @@ import (
 
 var readings = stream.NewTopic("readings", serde.String, serde.Int64)
 
-// A database has each result once, however the app runs, and whatever is lost on the way.
+// The database receives each result exactly once, despite crashes and lost responses.
 func TestDatabase(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		db := streamtest.NewDatabase[string, int64]()
@@ -46,8 +46,8 @@ func TestDatabase(t *testing.T) {
 	})
 }
 
-// A record comes to the database as it was: also one that has no key or no value, an empty one, and one from before 1970.
-func TestDatabaseHasWholeRecords(t *testing.T) {
+// Null and empty keys and values, headers and negative timestamps reach the database unchanged.
+func TestDatabasePreservesRecords(t *testing.T) {
 	db := streamtest.NewDatabase[[]byte, []byte]()
 	top := stream.New("app")
 	raw := stream.NewTopic("raw", serde.Bytes, serde.Bytes)
@@ -65,18 +65,18 @@ func TestDatabaseHasWholeRecords(t *testing.T) {
 	}, db.Records())
 }
 
-// What the database refuses is found among others, tried again alone, and meets the stream's error policy.
-func TestDatabaseRefuses(t *testing.T) {
+// A rejected record is isolated from its batch, retried individually and passed to the error policy.
+func TestDatabaseRejectionAppliesErrorPolicy(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		policy  stream.ErrorPolicy
-		refuses int // how often it refuses the record alone
-		held    []int64
-		letters int
+		name       string
+		policy     stream.ErrorPolicy
+		rejections int // number of individual attempts that fail
+		stored     []int64
+		letters    int
 	}{
 		{"skip", stream.Skip(), 1, []int64{0, 1, 2, 4, 5}, 0},
 		{"dead letter", stream.DeadLetter("dead"), 1, []int64{0, 1, 2, 4, 5}, 1},
-		{"retry in vain", stream.Skip().Retry(2, time.Second), 3, []int64{0, 1, 2, 4, 5}, 0},
+		{"retries exhausted", stream.Skip().Retry(2, time.Second), 3, []int64{0, 1, 2, 4, 5}, 0},
 		{"retry", stream.Fail().Retry(3, time.Second), 3, []int64{0, 1, 2, 3, 4, 5}, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestDatabaseRefuses(t *testing.T) {
 				if bad && len(records) == 1 {
 					alone++
 				}
-				if bad && alone <= c.refuses {
+				if bad && alone <= c.rejections {
 					return stream.Permanent(errors.New("three is taken"))
 				}
 				return nil
@@ -97,25 +97,24 @@ func TestDatabaseRefuses(t *testing.T) {
 			for i := range int64(6) {
 				d.Send(readings, "a", i, time.UnixMilli(i))
 			}
-			var held []int64
+			var stored []int64
 			for _, r := range db.Records() {
-				held = append(held, r.Value)
+				stored = append(stored, r.Value)
 			}
-			require.Equal(t, c.held, held)
+			require.Equal(t, c.stored, stored)
 			letters := d.ReceivedBytes("dead")
 			require.Len(t, letters, c.letters)
 			if c.letters > 0 {
 				require.Equal(t, "app-rows-changelog", string(letters[0].Headers.Get("weir.dlq.topic")))
 			}
-			if len(held) < 6 {
+			if len(stored) < 6 {
 				require.Equal(t, map[streamtest.Drop]int64{{Operator: "rows", Reason: "failed"}: 1}, d.Drops())
 			}
 		})
 	}
 }
 
-// A record that the database refuses ends the app where nothing else was said.
-func TestDatabaseRefusesForGood(t *testing.T) {
+func TestDatabaseRejectionStopsAppByDefault(t *testing.T) {
 	db := streamtest.NewDatabase[string, int64]()
 	db.Before = func([]stream.Record[string, int64]) error { return stream.Permanent(errors.New("no")) }
 	top := stream.New("app")

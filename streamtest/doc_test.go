@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What the package's comment shows.
+// These tests mirror the examples in the package documentation.
 
 type click struct{ Page string }
 
@@ -48,7 +48,7 @@ func TestViewsPerMinute(t *testing.T) {
 	require.Equal(t, []views{{"/home", 2}}, d.Values(pageViews))
 }
 
-func TestViewsPerMinuteWhateverHappens(t *testing.T) {
+func TestViewsPerMinuteVariants(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		d := streamtest.New(t, viewsPerMinute(), streamtest.Partitions(4), vary)
 		for i := range 20 {

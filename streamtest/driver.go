@@ -17,8 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Driver runs a topology step by step. It is used by the goroutine of its
-// test.
+// A Driver runs a topology in memory, one test step at a time. Use it only from the test's goroutine.
 type Driver struct {
 	t      testing.TB
 	opts   options
@@ -30,38 +29,37 @@ type Driver struct {
 	db     *state.DB
 	rng    *rand.Rand
 	log    *slog.Logger
-	now    int64 // the engine's clock, ms since the epoch
+	now    int64 // simulated wall clock, in ms since the epoch
 
-	described *graph.Plan      // as it was built; plan has the topics that patterns match
-	matched   map[int][]string // of those, by the pattern's node
+	basePlan *graph.Plan      // the plan before topic patterns are expanded
+	matched  map[int][]string // matched topics, by pattern node
 
-	globals  []*globaltable.Table    // nil while the app is down
-	writers  map[int]map[int32]*held // of databases, by node and partition; none while the app is down
-	counted  map[place]int64         // of their topics: what was read once, so that its drops are counted
-	workers  []*worker
-	steps    int // so far
-	pending  int // steps since the last commit
-	received map[string]int64
-	drops    map[Drop]int64
-	stopped  error // why the app has stopped
-	expected bool  // an error is
+	globals     []*globaltable.Table              // nil while the app is down
+	writers     map[int]map[int32]*databaseWriter // database writers by node and partition; nil while the app is down
+	counted     map[topicPartition]int64          // global table offsets below which drops have been counted
+	workers     []*worker
+	steps       int // completed steps
+	pending     int // steps since the last commit
+	received    map[string]int64
+	drops       map[Drop]int64
+	stopped     error // why the app has stopped
+	expectError bool  // set during Fails
 
 	bounded   bool     // the input has ended
-	advancing *int64   // where Advance moves event time to, while it does
+	advancing *int64   // target event time during Advance
 	deferred  []string // the topics that Advance has not reached yet
 
 	retries int        // consecutive attempts that ended in a transient error
 	serving sync.Mutex // serializes HTTP queries, each of which commits
 }
 
-// New builds top and starts it. It fails the test on every mistake in top, and
-// on any error that would stop the app later on; see [Driver.Fails]. The app
-// commits and ends with the test.
+// New builds and starts the topology. It fails the test if the topology is invalid or if an error later stops the app;
+// use [Driver.Fails] to expect an error. The app commits and shuts down when the test ends.
 func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	t.Helper()
 	d := &Driver{
 		t: t, top: top, opts: defaults(), fs: vfs.NewCrashableMem(),
-		received: map[string]int64{}, drops: map[Drop]int64{}, counted: map[place]int64{},
+		received: map[string]int64{}, drops: map[Drop]int64{}, counted: map[topicPartition]int64{},
 		log: logTo(t),
 	}
 	for _, o := range opts {
@@ -70,25 +68,25 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	if err := d.opts.validate(); err != nil {
 		t.Fatalf("streamtest: %v", err)
 	}
-	if d.opts.sight != nil {
-		d.opts.sight.drivers = append(d.opts.sight.drivers, d)
+	if d.opts.observer != nil {
+		d.opts.observer.drivers = append(d.opts.observer.drivers, d)
 	}
 	d.now = d.opts.clock.UnixMilli()
 	d.rng = rand.New(rand.NewPCG(d.opts.seed, 0))
 	var err error
 	if d.plan, err = hooks.PlanOf(top, ""); err != nil {
-		t.Fatalf("streamtest: the topology does not build:\n%v", err)
+		t.Fatalf("streamtest: invalid topology:\n%v", err)
 	}
 	if err := d.plan.Prepare(t.Context(), false); err != nil {
-		t.Fatalf("streamtest: the app does not start: %v", err)
+		t.Fatalf("streamtest: cannot start the app: %v", err)
 	}
-	if d.described = d.plan; len(d.plan.Patterns()) > 0 {
+	if d.basePlan = d.plan; len(d.plan.Patterns()) > 0 {
 		d.matched = map[int][]string{}
 		d.plan = d.plan.Expand(nil)
 	}
 	d.layout = newLayout(d.plan, &d.opts)
 	if err := errors.Join(d.layout.copartitioned(), d.layout.sourcesExist()); err != nil {
-		t.Fatalf("streamtest: the app does not start: %v", err)
+		t.Fatalf("streamtest: cannot start the app: %v", err)
 	}
 	d.broker = newBroker(d.layout.topic)
 	if err := d.openState(); err != nil {
@@ -98,11 +96,11 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	if err := d.start(d.opts.workers); err != nil {
 		d.fail(err)
 	}
-	d.settle(true)
+	d.runUntilIdle(true)
 	return d
 }
 
-// close ends the app with its test.
+// close shuts the app down at the end of the test.
 func (d *Driver) close() {
 	if d.stopped == nil && !d.t.Failed() {
 		d.commit()
@@ -113,18 +111,18 @@ func (d *Driver) close() {
 	}
 }
 
-// stepped runs what follows from a step of the test's.
-func (d *Driver) stepped() {
+// finishStep processes the input of a step, then commits and crashes as configured.
+func (d *Driver) finishStep() {
 	d.t.Helper()
 	if d.pending++; d.pending >= d.opts.commitEvery {
 		d.commit()
 	} else {
-		d.settle(false)
+		d.runUntilIdle(false)
 	}
 	d.crashIfDue()
 }
 
-// crashIfDue ends a step.
+// crashIfDue counts a step and crashes if CrashEvery requires it.
 func (d *Driver) crashIfDue() {
 	d.t.Helper()
 	d.steps++
@@ -133,24 +131,23 @@ func (d *Driver) crashIfDue() {
 	}
 }
 
-// commit commits all that was done, and what follows from it.
+// commit processes and commits until no work remains.
 func (d *Driver) commit() {
 	d.t.Helper()
-	d.settle(true)
+	d.runUntilIdle(true)
 	d.pending = 0
 }
 
-// maxRounds is how often topics are read again because there was something new
-// in them.
+// maxRounds limits the polling rounds of runUntilIdle, to detect endless loops.
 const maxRounds = 10_000
 
-// settle lets the workers run until nothing is left to do.
-func (d *Driver) settle(commit bool) {
+// runUntilIdle runs the workers until no work remains.
+func (d *Driver) runUntilIdle(commit bool) {
 	d.t.Helper()
 	rounds := 0
 	for busy := true; busy && d.stopped == nil; rounds++ {
 		if rounds == maxRounds {
-			d.t.Fatalf("streamtest: still not at rest after the topics were read %d times: does the topology write to a topic that it reads?",
+			d.t.Fatalf("streamtest: still processing after %d polling rounds: does the topology write to a topic that it reads?",
 				rounds)
 		}
 		var err error
@@ -167,7 +164,7 @@ func (d *Driver) settle(commit bool) {
 			}
 			if busy = busy || did; errors.Is(err, errCrash) {
 				d.crash(d.opts.wipe)
-				break // the workers are others now
+				break // d.workers was replaced
 			} else if err != nil {
 				if err = d.retry(err); err != nil {
 					d.fail(err)
@@ -180,22 +177,22 @@ func (d *Driver) settle(commit bool) {
 	}
 	d.retries = 0
 	if d.stopped == nil && d.plan.HasDatabases() {
-		if err := d.hold(d.crashes() && d.rng.IntN(2) == 0); err != nil {
+		if err := d.syncDatabases(d.willCrash() && d.rng.IntN(2) == 0); err != nil {
 			d.fail(err)
 		}
 	}
 }
 
-// crashes reports whether the app will crash at the end of this step.
-func (d *Driver) crashes() bool { return d.opts.crashEvery > 0 && (d.steps+1)%d.opts.crashEvery == 0 }
+// willCrash reports whether the app will crash at the end of this step.
+func (d *Driver) willCrash() bool { return d.opts.crashEvery > 0 && (d.steps+1)%d.opts.crashEvery == 0 }
 
-// stop ends the workers as a crash would.
-func (d *Driver) stop(why error) {
+// stop closes the workers without committing.
+func (d *Driver) stop(cause error) {
 	for _, w := range d.workers {
 		w.close()
 	}
 	d.writers = nil
-	d.stopped = why
+	d.stopped = cause
 }
 
 // fail stops the app because of an error, and fails the test unless it expects
@@ -204,33 +201,33 @@ func (d *Driver) fail(err error) {
 	d.t.Helper()
 	d.stop(err)
 	d.retries = 0
-	if !d.expected {
+	if !d.expectError {
 		d.t.Fatalf("streamtest: the app has stopped: %v", err)
 	}
 }
 
-// Fails calls f, in which the app must stop with an error, and returns it. What
-// is sent to an app that has stopped waits until a Crash has started it again.
-// Within f, a [stream.Temporary] error also stops the app instead of being retried.
+// Fails calls f, expects the app to stop with an error during the call, and returns that error. Records sent to a
+// stopped app are processed after Crash restarts it. Within f, a [stream.Temporary] error also stops the app instead of
+// being retried.
 func (d *Driver) Fails(f func()) error {
 	d.t.Helper()
-	d.expected = true
+	d.expectError = true
 	f()
-	d.expected = false
+	d.expectError = false
 	if d.stopped == nil {
-		d.t.Fatalf("streamtest: the app was expected to stop, and has not")
+		d.t.Fatalf("streamtest: expected the app to stop with an error, but it is still running")
 	}
-	d.opts.sight.see()
+	d.opts.observer.markSeen()
 	return d.stopped
 }
 
-// pause is what operators wait with before they try again.
-func (d *Driver) pause(ms int64) error {
+// backOff simulates a retry delay by advancing the clock.
+func (d *Driver) backOff(ms int64) error {
 	d.now += ms
 	return nil
 }
 
-// stepLimit is how many records a task processes in one go.
+// stepLimit returns the maximum number of records for the next Task.Step.
 func (d *Driver) stepLimit() int {
 	if d.retries > 0 {
 		return 1
@@ -238,20 +235,20 @@ func (d *Driver) stepLimit() int {
 	return 1 + d.rng.IntN(8)
 }
 
-// A Drop is an operator and a reason for which it dropped records.
+// A Drop identifies a counter of dropped records by operator and reason; see [Driver.Drops].
 type Drop struct {
-	Operator string // its name; the topic's name for sources
+	Operator string // operator name, or the topic name for a source
 	Reason   string // late, null_key, null_value, undecodable, failed, too_large, future, past, no_time, duplicate or older
 }
 
-// Drops returns how many records were dropped since the driver was made, as of
-// the last commit. A late record counts once for each window that it missed.
+// Drops commits and returns the number of records dropped since New, by operator and reason. A late record counts once
+// for each window that it missed.
 func (d *Driver) Drops() map[Drop]int64 {
 	d.commit()
 	drops := make(map[Drop]int64, len(d.drops))
 	for k, n := range d.drops {
 		drops[k] = n
-		d.opts.sight.see()
+		d.opts.observer.markSeen()
 	}
 	return drops
 }

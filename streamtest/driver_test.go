@@ -13,33 +13,32 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func copied() *stream.Topology {
+func passThrough() *stream.Topology {
 	top := stream.New("app")
 	top.Stream(in).To(out)
 	return top
 }
 
-// Mistakes of a test are told in its own terms.
-func TestMistakesOfTests(t *testing.T) {
+func TestDriverReportsMisuse(t *testing.T) {
 	for name, c := range map[string]struct {
 		want string
 		do   func(t testing.TB)
 	}{
-		"topology": {"the topology does not build:\n", func(t testing.TB) { streamtest.New(t, stream.New("empty")) }},
+		"topology": {"invalid topology:\n", func(t testing.TB) { streamtest.New(t, stream.New("empty")) }},
 		"loop": {"does the topology write to a topic that it reads?", func(t testing.TB) {
 			top := stream.New("app")
 			top.Stream(in).To(in)
 			streamtest.New(t, top).Send(in, "a", 1, at(1))
 		}},
 		"topic": {"the topology does not read topic out", func(t testing.TB) {
-			streamtest.New(t, copied()).Send(out, "a", 1, at(0))
+			streamtest.New(t, passThrough()).Send(out, "a", 1, at(0))
 		}},
-		"partition": {"topic in has 1 partitions, and no number 3; see Partitions", func(t testing.TB) {
-			d := streamtest.New(t, copied())
+		"partition": {"topic in has 1 partitions, so partition 3 does not exist; see Partitions", func(t testing.TB) {
+			d := streamtest.New(t, passThrough())
 			d.SendRecord(in, stream.Record[string, int64]{Origin: stream.Origin{Partition: 3}})
 		}},
 		"store": {"the topology has no store nothing", func(t testing.TB) {
-			for range streamtest.New(t, copied()).Store[string, int64]("nothing") {
+			for range streamtest.New(t, passThrough()).Store[string, int64]("nothing") {
 			}
 		}},
 		"key of store": {"the keys of store counts are window.Key[string], not string", func(t testing.TB) {
@@ -60,18 +59,18 @@ func TestMistakesOfTests(t *testing.T) {
 			streamtest.New(t, finals(window.Tumbling(millis(10)))).Store[window.Key[string], string]("counts")
 		}},
 		"serde of output": {"topic out is written with key serde string and value serde int64, not with string and int32", func(t testing.TB) {
-			d := streamtest.New(t, copied())
+			d := streamtest.New(t, passThrough())
 			d.Send(in, "a", 1, at(0))
 			d.Received(stream.NewTopic("out", serde.String, serde.Int32))
 		}},
-		"missing topic": {"topic out does not exist: create it, Weir creates only its own internal topics", func(t testing.TB) {
-			streamtest.New(t, copied(), streamtest.Missing("out"))
+		"missing topic": {"topic out does not exist: create it; Weir creates only its own internal topics", func(t testing.TB) {
+			streamtest.New(t, passThrough(), streamtest.Missing("out"))
 		}},
 		"failing function": {"the app has stopped: operator map-1: in, partition 0, offset 0, key \"a\": panic: ", func(t testing.TB) {
 			streamtest.New(t, topologies["fail"]()).Send(in, "a", 0, at(0))
 		}},
-		"no failure": {"the app was expected to stop, and has not", func(t testing.TB) {
-			_ = streamtest.New(t, copied()).Fails(func() {})
+		"no failure": {"expected the app to stop with an error, but it is still running", func(t testing.TB) {
+			_ = streamtest.New(t, passThrough()).Fails(func() {})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) { require.Contains(t, streamtest.Failure(t, c.do), c.want) })
@@ -79,22 +78,21 @@ func TestMistakesOfTests(t *testing.T) {
 }
 
 func TestPartitionsAndOrigins(t *testing.T) {
-	d := streamtest.New(t, copied(), streamtest.Partitions(3), streamtest.Partitions(2, "out"))
+	d := streamtest.New(t, passThrough(), streamtest.Partitions(3), streamtest.Partitions(2, "out"))
 	for i := range int32(3) {
 		d.SendRecord(in, stream.Record[string, int64]{Key: "k", Value: int64(i), Time: at(0), Origin: stream.Origin{Topic: "in", Partition: i}})
 	}
 	for i, r := range d.Received(out) {
 		require.Equal(t, int64(i), r.Value)
 		require.Equal(t, "out", r.Origin.Topic)
-		require.Equal(t, int32(0), r.Origin.Partition, "where murmur2 puts k, of two")
+		require.Equal(t, int32(0), r.Origin.Partition, "the murmur2 partition of k")
 		require.Equal(t, int64(2*i), r.Origin.Offset, "each transaction ends with a marker")
 	}
-	require.Empty(t, d.Received(out), "they were taken")
+	require.Empty(t, d.Received(out), "records are returned only once")
 }
 
-// What is sent to an app that has stopped waits; a crash starts it again, from
-// its last commit.
-func TestStoppedAppTakesUpItsLastCommit(t *testing.T) {
+// Records sent to a stopped app are processed after Crash restarts it.
+func TestStoppedAppResumesFromLastCommit(t *testing.T) {
 	broken := false
 	top := stream.New("app")
 	top.Stream(in).Map(func(n int64) int64 {
@@ -114,8 +112,7 @@ func TestStoppedAppTakesUpItsLastCommit(t *testing.T) {
 	require.Equal(t, []int64{2, 3}, d.Values(out))
 }
 
-// Records of an interval can be read when it is committed, and those of one that
-// crashed never; they are written again.
+// The output of an aborted transaction is never visible, and is produced again.
 func TestUncommittedOutputIsNotSeen(t *testing.T) {
 	calls := 0
 	top := stream.New("app")
@@ -127,17 +124,17 @@ func TestUncommittedOutputIsNotSeen(t *testing.T) {
 	d.Send(in, "a", 2, at(1))
 	require.Equal(t, []string{"1", "2"}, d.Values(words))
 	require.Equal(t, 3, calls)
-	require.Equal(t, int64(2), d.Received(out)[0].Origin.Offset, "after the record of the transaction that died, and its marker")
+	require.Equal(t, int64(2), d.Received(out)[0].Origin.Offset, "after the aborted record and its marker")
 }
 
-func TestFromSkipsWhatIsOlder(t *testing.T) {
+func TestFromStartsAtTimestamp(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(in, stream.From(at(10))).To(out)
 	d := streamtest.New(t, top, streamtest.CommitEvery(100))
 	d.Send(in, "a", 1, at(9))
 	d.Send(in, "a", 2, at(10))
 	d.Send(in, "a", 3, at(1))
-	d.Crash() // before the first commit: the app starts for the first time once more
+	d.Crash() // nothing is committed yet, so From applies again
 	require.Equal(t, []int64{2, 3}, d.Values(out))
 	d.Crash()
 	require.Empty(t, d.Values(out))
@@ -150,7 +147,7 @@ func TestRetriesWaitOnTheClock(t *testing.T) {
 	got := d.Received(dlq)
 	require.Len(t, got, 1)
 	require.Equal(t, fmt.Sprint(start.Add(3*time.Second).UnixMilli()),
-		string(got[0].Headers.Get("weir.dlq.first-seen")), "one second, and then two")
+		string(got[0].Headers.Get("weir.dlq.first-seen")), "backoffs of one and two seconds")
 }
 
 func TestFinishClosesEverything(t *testing.T) {
@@ -162,6 +159,6 @@ func TestFinishClosesEverything(t *testing.T) {
 		d.Crash()
 		d.Send(in, "a", 1, at(65))
 		d.Finish()
-		require.Equal(t, []string{"a[60,90)=1 @89"}, rows(d.Received(windowed)), "a run that follows opens windows of its own")
+		require.Equal(t, []string{"a[60,90)=1 @89"}, rows(d.Received(windowed)), "the next run can open new windows")
 	})
 }

@@ -17,7 +17,7 @@ var (
 	copies = stream.NewTopic("copies", serde.String, serde.String)
 )
 
-// bytesOf is what stands in a topic, "none" where there is no key or no value.
+// bytesOf formats raw records, with "none" for a null key or value.
 func bytesOf(rs []stream.Record[[]byte, []byte]) []string {
 	list := []string{}
 	for _, r := range rs {
@@ -26,8 +26,8 @@ func bytesOf(rs []stream.Record[[]byte, []byte]) []string {
 	return list
 }
 
-// TestEmptyKeysAndValues sends records whose key and value have no bytes through all that writes records, restarted
-// before each of them: they are what a task writes first.
+// TestEmptyKeysAndValues sends empty keys and values through every kind of output. The app restarts before each record,
+// so that encoding buffers are still nil.
 func TestEmptyKeysAndValues(t *testing.T) {
 	top := stream.New("app")
 	s := top.Stream(texts, stream.OnError(stream.DeadLetter("dead")))
@@ -46,7 +46,7 @@ func TestEmptyKeysAndValues(t *testing.T) {
 	counts := d.Received(out)
 	require.Equal(t, "=4 @4", plain(counts)[len(counts)-1])
 	for _, r := range d.ReceivedBytes("app-by-value-repartition") {
-		if r.Headers[0].Key == flow.CarriedHeader { // else it is a control record
+		if r.Headers[0].Key == flow.CarriedHeader { // skips watermark records
 			require.NotNil(t, r.Key)
 		}
 	}

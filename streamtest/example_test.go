@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// An exampleT stands for the t of a test, and prints how that fails.
+// An exampleT replaces *testing.T and prints failures.
 type exampleT struct{ testing.TB }
 
 func (exampleT) Helper()                  {}
@@ -29,8 +29,7 @@ var (
 	matched     = stream.NewTopic("matched", serde.String, serde.String)
 )
 
-// accounts has a mistake: a balance that would be negative is set to 0, and so it
-// matters what comes first.
+// accounts has a bug: clamping negative balances to 0 makes the result depend on record order.
 func accounts() *stream.Topology {
 	top := stream.New("accounts")
 	minus := func(cents int64) int64 { return -cents }
@@ -43,9 +42,9 @@ func accounts() *stream.Topology {
 	return top
 }
 
-// The report of a topology whose results depend on the order in which records come.
+// This example shows the report for a topology whose results depend on record order.
 func ExampleShuffle() {
-	var t exampleT // in a test, its own t
+	var t exampleT // in a real test, use its *testing.T
 	streamtest.Shuffle(t, accounts, func(in *streamtest.Input) {
 		in.Send(deposits, "ann", 100, noon)
 		in.Send(deposits, "bob", 20, noon.Add(time.Second))
@@ -55,18 +54,17 @@ func ExampleShuffle() {
 	}, func(d *streamtest.Driver) any { return d.Latest(balances) })
 
 	// Output:
-	// streamtest: the results depend on the order in which records come; replay with STREAMTEST_SEED=3 go test -run '^TestAccounts$'
+	// streamtest: the results depend on record order; replay with STREAMTEST_SEED=3 go test -run '^TestAccounts$'
 	//   1. deposits/0 ann: 100 @ 2026-05-01 12:00:00
 	//   2. deposits/0 ann: 30 @ 2026-05-01 12:00:02
 	//   3. withdrawals/0 ann: 120 @ 2026-05-01 12:00:04
 	// in this order, the results are
 	//   map[ann:10]
-	// and for 1, 3, 2
+	// but with the schedule 1, 3, 2, they are
 	//   map[ann:30]
 }
 
-// Deposits and withdrawals of the same amount find each other in any order, and
-// so the test passes.
+// A stream-stream join produces the same results in any order, so this test passes.
 func ExampleShuffle_join() {
 	matches := func() *stream.Topology {
 		top := stream.New("matches")
@@ -74,7 +72,7 @@ func ExampleShuffle_join() {
 		top.Stream(deposits).Join("pairs", top.Stream(withdrawals), join.Within(time.Minute), pair).To(matched)
 		return top
 	}
-	var t exampleT // in a test, its own t
+	var t exampleT // in a real test, use its *testing.T
 	streamtest.Shuffle(t, matches, func(in *streamtest.Input) {
 		in.Send(deposits, "ann", 100, noon)
 		in.Send(withdrawals, "ann", 100, noon.Add(time.Second))

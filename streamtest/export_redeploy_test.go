@@ -18,7 +18,7 @@ func Redeploy(d *Driver, top *stream.Topology, wipe bool) {
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(d.t, err)
 	require.NoError(d.t, d.db.Checkpoint())
-	d.top, d.plan, d.described, d.bounded = top, plan, plan, false
+	d.top, d.plan, d.basePlan, d.bounded = top, plan, plan, false
 	d.layout = newLayout(plan, &d.opts)
 	d.crash(wipe)
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Changelog returns the keys of a store's changelog, in order over its only
-// partition, with what happened to them. Keys are as users wrote them.
+// Changelog returns the keys in partition 0 of a store's changelog, in order. Tombstones have the suffix " deleted".
 func Changelog(d *Driver, store string) (list []string) {
 	log := d.broker.log(d.plan.App+"-"+store+"-changelog", 0)
 	for _, r := range log.read(log.start) {
@@ -32,10 +31,10 @@ func Changelog(d *Driver, store string) (list []string) {
 	return list
 }
 
-// ChangelogLength is how many records a restore from nothing would read.
+// ChangelogLength returns the number of records that a full restore would read.
 func ChangelogLength(d *Driver, store string) int { return len(Changelog(d, store)) }
 
-// CloseStep commits while windows close, after every n results; not if n is 0.
+// CloseStep commits after every n results while windows close. It does nothing if n is 0.
 func CloseStep(n int) Option {
 	if n == 0 {
 		return func(*options) {}
@@ -46,31 +45,31 @@ func CloseStep(n int) Option {
 // Wipe lets crashes lose the state directory.
 func Wipe(o *options) { wipe(o) }
 
-// Failure calls f with a test of its own, and returns how that failed, or "".
+// Failure calls f with an isolated testing.TB and returns its failure message, or "".
 func Failure(t testing.TB, f func(t testing.TB)) string { return try(t, f) }
 
-// Shrink returns the least of what fails.
+// Shrink minimizes a failing case.
 func Shrink[C any](c C, smaller func(C) []C, fails func(C) bool) C { return shrink(c, smaller, fails) }
 
-// Orders is how many orders an input allows that has such queues in its parts, and
-// each of them.
+// Orders returns the number of orderings of an input with the given queues per phase, and a function that returns each
+// by number.
 func Orders(parts [][][]int) (count *big.Int, order func(number *big.Int) []int) {
 	var in Input
 	for _, p := range parts {
 		in.Then()
 		for _, steps := range p {
-			in.parts[len(in.parts)-1] = append(in.parts[len(in.parts)-1], queue{steps: steps})
+			in.phases[len(in.phases)-1] = append(in.phases[len(in.phases)-1], queue{steps: steps})
 		}
 	}
-	return in.orders(), in.order
+	return in.countPermutations(), in.permutation
 }
 
 // Try calls f, and returns the error that stopped the app in it, if one did.
 func (d *Driver) Try(f func()) error {
 	before := d.stopped
-	d.expected = true
+	d.expectError = true
 	f()
-	d.expected = false
+	d.expectError = false
 	if d.stopped == before {
 		return nil
 	}
@@ -79,11 +78,12 @@ func (d *Driver) Try(f func()) error {
 
 // Writes reports whether the topology may write t, with its serdes.
 func Writes[K, V any](d *Driver, t stream.Topic[K, V]) bool {
-	return d.layout.writes(t.Name, serde.Describe(t.Key), serde.Describe(t.Value)) == nil
+	return d.layout.checkSerdes(t.Name, serde.Describe(t.Key), serde.Describe(t.Value)) == nil
 }
 
-// Asked compares what others see of every table, before and after each commit, with what was committed.
-func Asked(o *options) {
+// VerifyQueries checks, before and after each commit, that interactive queries return the committed rows of every
+// table.
+func VerifyQueries(o *options) {
 	committed := map[*worker]map[string][]string{}
 	o.audit = func(w *worker, after bool) {
 		if after {
@@ -96,16 +96,16 @@ func Asked(o *options) {
 				}
 				id := fmt.Sprint(s.Name, t.ID)
 				if after {
-					committed[w][id] = rowsIn(w.d.t, t, s)
+					committed[w][id] = taskRows(w.d.t, t, s)
 				}
 				if want, ok := committed[w][id]; ok {
-					seen := seenOf(w.d, t, s)
+					seen := queriedRows(w.d, t, s)
 					expires := func(n *graph.Node) bool { return n.Name == s.Name && n.Store != nil && n.Store.TTL > 0 && s.Keeps == 0 }
 					if slices.ContainsFunc(w.d.plan.Nodes, expires) {
 						want = slices.DeleteFunc(slices.Clone(want), func(row string) bool { return !slices.Contains(seen, row) }) // expired
 					}
 					if !slices.Equal(want, seen) {
-						w.d.t.Fatalf("store %s, task %v, after a commit: %v:\n  others see %q\n  committed  %q", s.Name, t.ID, after, seen, want)
+						w.d.t.Fatalf("store %s, task %v, after a commit: %v:\n  queried   %q\n  committed %q", s.Name, t.ID, after, seen, want)
 					}
 				}
 			}
@@ -113,8 +113,8 @@ func Asked(o *options) {
 	}
 }
 
-// rowsIn lists the rows of a store as the task has them.
-func rowsIn(t testing.TB, of *task.Task, s query.Store) []string {
+// taskRows lists the rows of a store directly from its task.
+func taskRows(t testing.TB, of *task.Task, s query.Store) []string {
 	list := []string{}
 	_, err := of.Rows(s.Name, func(key any, w window.Span, value any) bool {
 		list = append(list, fmt.Sprintf("%v %v %v", key, w, value))
@@ -127,8 +127,8 @@ func rowsIn(t testing.TB, of *task.Task, s query.Store) []string {
 	return list
 }
 
-// seenOf lists the rows of a store as others see them, in pages of two.
-func seenOf(d *Driver, of *task.Task, s query.Store) []string {
+// queriedRows lists the rows of a store through interactive queries, in pages of two.
+func queriedRows(d *Driver, of *task.Task, s query.Store) []string {
 	t, list := d.t, []string{}
 	r := query.Request{Store: s.Name, Kind: s.Kinds[len(s.Kinds)-1], Start: math.MinInt64, End: math.MaxInt64, Limit: 2}
 	for {

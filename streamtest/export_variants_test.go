@@ -2,9 +2,9 @@ package streamtest
 
 import "testing"
 
-// Seen calls test as Variants does for one of its ways.
-func Seen(t testing.TB, test func(t testing.TB, vary Option)) {
-	var s sight
-	test(t, s.of)
+// RunVariant runs test as Variants runs one subtest.
+func RunVariant(t testing.TB, test func(t testing.TB, vary Option)) {
+	var s observer
+	test(t, s.attach)
 	s.check(t)
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// The end of a bounded run is where a window for all time has its last result, with
-// the time of its latest record.
-func TestForeverEnds(t *testing.T) {
+// The last result has the timestamp of the latest record.
+func TestForeverEmitsAtEndOfBoundedRun(t *testing.T) {
 	for name, want := range map[string][]string{
 		"forever":         {"a=15 @7", "b=1 @3"},
 		"forever-records": {"a=7 @7", "a=15 @7", "b=1 @3"},
@@ -32,9 +31,8 @@ func TestForeverEnds(t *testing.T) {
 	}
 }
 
-// A bounded run closes windows that slide, and keeps what the next run may need: the
-// windows of its records hold those of the first.
-func TestSlidingGoesOnAfterBoundedRun(t *testing.T) {
+// A bounded run closes sliding windows but retains the records that windows of the next run may contain.
+func TestSlidingResumesAfterBoundedRun(t *testing.T) {
 	d := streamtest.New(t, topologies["sliding-final"]())
 	d.Send(in, "a", 1, at(0))
 	d.Send(in, "a", 2, at(8))

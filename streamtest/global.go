@@ -10,10 +10,10 @@ import (
 	"github.com/weirstream/weir/internal/storage/globaltable"
 )
 
-// openGlobals takes up the global tables where the state directory has them, and reads them to the end.
+// openGlobals opens the global tables at their stored offsets and reads their topics to the end.
 func (d *Driver) openGlobals() error {
 	if d.globals != nil {
-		return nil // the instance has them still
+		return nil // already open
 	}
 	bytes := int64(stateMemory)
 	if d.opts.cache >= 0 {
@@ -46,13 +46,13 @@ func (d *Driver) readGlobals() (bool, error) {
 	sum := int64(0)
 	for _, t := range d.globals {
 		for p, next := range t.Next() {
-			at, log := place{t.Node.Topic, p}, d.broker.log(t.Node.Topic, p)
+			at, log := topicPartition{t.Node.Topic, p}, d.broker.log(t.Node.Topic, p)
 			for _, r := range log.read(next) {
-				if err := t.Take(p, []*kgo.Record{r}, log.stable()); err != nil {
+				if err := t.Take(p, []*kgo.Record{r}, log.lastStableOffset()); err != nil {
 					return false, err
 				}
 				read, drops := t.TakeCounts()
-				if sum += read; r.Offset >= d.counted[at] { // else it is read again after a crash
+				if sum += read; r.Offset >= d.counted[at] { // lower offsets are replays after a crash
 					d.counted[at] = r.Offset + 1
 					d.count(drops)
 				}
@@ -65,8 +65,8 @@ func (d *Driver) readGlobals() (bool, error) {
 	return sum > 0, nil
 }
 
-// shared are the global tables as tasks find them.
-func (d *Driver) shared() map[int]flow.Global {
+// globalsByNode returns the value for task.Config.Globals.
+func (d *Driver) globalsByNode() map[int]flow.Global {
 	all := map[int]flow.Global{}
 	for _, t := range d.globals {
 		all[t.Node.ID] = t.Global
@@ -74,8 +74,8 @@ func (d *Driver) shared() map[int]flow.Global {
 	return all
 }
 
-// rowsOfGlobal calls f with the rows of a global table until it returns false. It reports whether there is one of that
-// name, and whether f wanted more.
+// rowsOfGlobal calls f for each row of the named global table until f returns false. It reports whether the table
+// exists and whether iteration should continue.
 func (d *Driver) rowsOfGlobal(name string, f func(key, value any) bool) (found, more bool) {
 	d.t.Helper()
 	more = true

@@ -124,7 +124,7 @@ func TestGraceShortenedEmitsOverdueFinal(t *testing.T) {
 
 func TestGraceExtendedAppliesToOpenWindowsOnly(t *testing.T) {
 	for _, wipe := range []bool{false, true} {
-		d := streamtest.New(t, graceTopology("tumbling", 0), streamtest.Asked)
+		d := streamtest.New(t, graceTopology("tumbling", 0), streamtest.VerifyQueries)
 		d.Send(graceIn, "a", 1, graceTime(10))
 		d.Send(graceIn, "a", 2, graceTime(70))
 		require.Equal(t, []string{"first a 00:59 1"}, d.Values(graceOut))

@@ -17,8 +17,7 @@ var (
 	late     = stream.NewTopic("late", serde.String, serde.Int64)
 )
 
-// at is a time in ms since the epoch. Times around it are as others are: -1, which
-// to Kafka is none, is an event a little later in that millisecond.
+// at converts ms since the epoch to a time. It adds 1 ns to -1, which Kafka reserves for a missing timestamp.
 func at(ms int64) time.Time {
 	if ms == -1 {
 		return time.UnixMilli(ms).Add(time.Nanosecond).UTC()
@@ -28,8 +27,7 @@ func at(ms int64) time.Time {
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// rows is how windowed results are compared: as a list of "k[0,10)=2 @9", the
-// key, window, value and time of each, or of "k[0,10) deleted @9".
+// rows formats windowed results as "k[0,10)=2 @9" (key, window, value, time) or "k[0,10) deleted @9".
 func rows(rs []stream.Record[window.Key[string], int64]) []string {
 	list := []string{}
 	for _, r := range rs {
@@ -39,7 +37,7 @@ func rows(rs []stream.Record[window.Key[string], int64]) []string {
 	return list
 }
 
-// plain is rows for results without windows.
+// plain is like rows for results without windows.
 func plain(rs []stream.Record[string, int64]) []string {
 	list := []string{}
 	for _, r := range rs {
@@ -55,7 +53,7 @@ func line(key string, value int64, deleted bool, t time.Time) string {
 	return fmt.Sprintf("%s=%d @%d", key, value, t.UnixMilli())
 }
 
-// finals is a topology of the final counts of windows of in.
+// finals returns a topology that emits the final windowed counts of topic in.
 func finals(w window.Fixed, opts ...stream.SourceOption) *stream.Topology {
 	top := stream.New("app")
 	counts := top.Stream(in, opts...).GroupByKey().Windowed(w)
@@ -64,7 +62,7 @@ func finals(w window.Fixed, opts ...stream.SourceOption) *stream.Topology {
 	return top
 }
 
-// updates is finals for updates.
+// updates is like finals, but emits every update.
 func updates(w window.Fixed) *stream.Topology {
 	top := stream.New("app")
 	top.Stream(in).GroupByKey().Windowed(w).Count("counts").Updates().SelectKeyRecord(stream.WindowKey).To(windowed)

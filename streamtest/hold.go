@@ -13,25 +13,25 @@ import (
 	"github.com/weirstream/weir/internal/sink/database"
 )
 
-// A held is a partition of a log that a database holds, from the claim on.
-type held struct {
+// A databaseWriter applies one claimed changelog partition to a database.
+type databaseWriter struct {
 	*database.Writer
-	next int64 // offset up to which it has been written
+	next int64 // next offset to apply
 }
 
-// mostFailures is how often in a row a database may fail before its test does.
-const mostFailures = 1000
+// maxDatabaseFailures is the number of consecutive database errors after which the test fails.
+const maxDatabaseFailures = 1000
 
-// hold brings databases up to what is committed. If the app is about to crash, it may come to that only afterwards: some logs are
-// left out, of others the answer is lost.
-func (d *Driver) hold(crashes bool) error {
+// syncDatabases applies committed output to the database sinks. If the app is about to crash, it skips random
+// partitions, which must catch up after the restart.
+func (d *Driver) syncDatabases(crashing bool) error {
 	for _, sub := range d.plan.Subs {
 		for _, n := range sub.Databases {
 			for p := range d.layout.tasks(sub) {
-				if crashes && d.rng.IntN(2) == 0 {
+				if crashing && d.rng.IntN(2) == 0 {
 					continue
 				}
-				if err := d.holdLog(n, p); err != nil {
+				if err := d.syncPartition(n, p); err != nil {
 					return err
 				}
 			}
@@ -40,10 +40,10 @@ func (d *Driver) hold(crashes bool) error {
 	return nil
 }
 
-// holdLog writes what a partition of a log says to its database, again while that fails, as the engine does.
-func (d *Driver) holdLog(n *graph.Node, partition int32) error {
+// syncPartition applies one changelog partition to its database, retrying transient errors as the engine does.
+func (d *Driver) syncPartition(n *graph.Node, partition int32) error {
 	for failures := 0; ; failures++ {
-		err := d.tryLog(n, partition)
+		err := d.trySyncPartition(n, partition)
 		var record *flow.RecordError
 		var permanent *flow.PermanentError
 		switch {
@@ -51,17 +51,17 @@ func (d *Driver) holdLog(n *graph.Node, partition int32) error {
 			return nil
 		case errors.As(err, &record), errors.As(err, &permanent):
 			return err
-		case failures == mostFailures:
+		case failures == maxDatabaseFailures:
 			return fmt.Errorf("the database of %s has failed %d times: %w", n.Name, failures, err)
 		}
-		delete(d.writers[n.ID], partition) // the next claim tells what it has
-		if err := d.pause(100); err != nil {
+		delete(d.writers[n.ID], partition) // a new claim returns the database's position
+		if err := d.backOff(100); err != nil {
 			return err
 		}
 	}
 }
 
-func (d *Driver) tryLog(n *graph.Node, partition int32) error {
+func (d *Driver) trySyncPartition(n *graph.Node, partition int32) error {
 	w, err := d.claim(n, partition)
 	if err != nil {
 		return err
@@ -84,8 +84,8 @@ func (d *Driver) tryLog(n *graph.Node, partition int32) error {
 	return err
 }
 
-// claim returns what writes to a database, and claims the log for it if that has not been done.
-func (d *Driver) claim(n *graph.Node, partition int32) (*held, error) {
+// claim returns the writer of a changelog partition, claiming the partition if necessary.
+func (d *Driver) claim(n *graph.Node, partition int32) (*databaseWriter, error) {
 	if w := d.writers[n.ID][partition]; w != nil {
 		return w, nil
 	}
@@ -97,36 +97,36 @@ func (d *Driver) claim(n *graph.Node, partition int32) (*held, error) {
 	out := newProducer(d.broker)
 	t := flow.NewTask(d.plan.SubOf(n).ID, partition, out, d.plan.Names, nil)
 	t.App, t.Now = d.plan.App, func() int64 { return d.now }
-	w := &held{next: claim.Position + 1, Writer: &database.Writer{
+	w := &databaseWriter{next: claim.Position + 1, Writer: &database.Writer{
 		Node: n, Claim: claim, Task: t, Held: func(int64) {},
-		Sleep: func(_ context.Context, wait time.Duration) error { return d.pause(wait.Milliseconds()) },
+		Sleep: func(_ context.Context, wait time.Duration) error { return d.backOff(wait.Milliseconds()) },
 		Deliver: func(ctx context.Context) error {
 			log := &commitLog{producer: out}
 			return errors.Join(log.Flush(ctx), log.End(ctx))
 		},
 	}}
 	if d.writers == nil {
-		d.writers = map[int]map[int32]*held{}
+		d.writers = map[int]map[int32]*databaseWriter{}
 	}
 	if d.writers[n.ID] == nil {
-		d.writers[n.ID] = map[int32]*held{}
+		d.writers[n.ID] = map[int32]*databaseWriter{}
 	}
 	d.writers[n.ID][partition] = w
 	return w, nil
 }
 
-// looked commits, before a test looks at what a database holds.
-func (d *Driver) looked() {
+// flushDatabases commits and applies all output before a test reads a database.
+func (d *Driver) flushDatabases() {
 	d.t.Helper()
 	if d.stopped == nil {
 		d.commit()
 	}
 	if d.stopped == nil {
-		if err := d.hold(false); err != nil {
+		if err := d.syncDatabases(false); err != nil {
 			d.fail(err)
 		}
 	}
 }
 
-// driverKey is the key of the driver in the context of its claims.
+// driverKey is the context key under which Database.Claim receives the Driver.
 type driverKey struct{}

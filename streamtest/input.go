@@ -10,28 +10,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An Input is what a test sends to a topology, in an order that [Shuffle] is free
-// to change: only records of one partition stay in the order in which they were
-// sent.
+// An Input collects the test records for [Shuffle], which may reorder them. Records of the same partition keep their
+// order.
 type Input struct {
-	t     testing.TB
-	opts  *options
-	steps []step
-	parts []part // what is sent between two calls of Then
+	t      testing.TB
+	opts   *options
+	steps  []step
+	phases []phase // separated by calls to Then
 }
 
-// A step is one call of a method.
+// A step is one recorded Send, Advance or Sleep call.
 type step struct {
 	text string
-	at   place // of a record
+	at   topicPartition // destination, if the step sends a record
 	do   func(d *Driver)
 }
 
-// A part holds steps, by number, whose order is free but for that of each queue.
-type part []queue
+// A phase holds one queue of step indexes per partition. The queues may be interleaved in any way.
+type phase []queue
 
 type queue struct {
-	at    place
+	at    topicPartition
 	steps []int
 }
 
@@ -58,43 +57,40 @@ func (in *Input) SendBytes(topic string, partition int, key, value []byte, at ti
 
 func (in *Input) send(r *kgo.Record, text string) {
 	in.add(step{
-		text: fmt.Sprintf("%v %s @ %s", place{r.Topic, r.Partition}, text, r.Timestamp.UTC().Format("2006-01-02 15:04:05.999")),
-		at:   place{r.Topic, r.Partition},
+		text: fmt.Sprintf("%v %s @ %s", topicPartition{r.Topic, r.Partition}, text, r.Timestamp.UTC().Format("2006-01-02 15:04:05.999")),
+		at:   topicPartition{r.Topic, r.Partition},
 		do: func(d *Driver) {
-			again := *r
-			d.send(&again)
+			copied := *r
+			d.send(&copied)
 		},
 	})
 }
 
-// Then lets nothing that is sent after it come before what was sent up to now. It
-// is for results that depend on it, as those of a stream that looks things up in
-// a table: first the table, Then the stream.
-func (in *Input) Then() { in.parts = append(in.parts, nil) }
+// Then adds an ordering barrier: records sent after it never arrive before records sent earlier. Use it when results
+// legitimately depend on arrival order, for example to fill a table before sending the stream that joins it.
+func (in *Input) Then() { in.phases = append(in.phases, nil) }
 
-// Advance moves event time, as [Driver.Advance] does, between what was sent before
-// and what is sent after.
+// Advance advances event time, like [Driver.Advance]. Records are not reordered across it.
 func (in *Input) Advance(at time.Time) {
-	in.alone(step{text: "advance to " + at.UTC().Format(time.RFC3339Nano), do: func(d *Driver) { d.Advance(at) }})
+	in.addBarrier(step{text: "advance to " + at.UTC().Format(time.RFC3339Nano), do: func(d *Driver) { d.Advance(at) }})
 }
 
-// Sleep moves the engine's clock, as [Driver.Sleep] does, between what was sent
-// before and what is sent after.
+// Sleep advances the simulated wall clock, like [Driver.Sleep]. Records are not reordered across it.
 func (in *Input) Sleep(p time.Duration) {
-	in.alone(step{text: "sleep " + p.String(), do: func(d *Driver) { d.Sleep(p) }})
+	in.addBarrier(step{text: "sleep " + p.String(), do: func(d *Driver) { d.Sleep(p) }})
 }
 
-func (in *Input) alone(s step) {
+func (in *Input) addBarrier(s step) {
 	in.Then()
 	in.add(s)
 	in.Then()
 }
 
 func (in *Input) add(s step) {
-	if len(in.parts) == 0 {
+	if len(in.phases) == 0 {
 		in.Then()
 	}
-	number, last := len(in.steps), &in.parts[len(in.parts)-1]
+	number, last := len(in.steps), &in.phases[len(in.phases)-1]
 	in.steps = append(in.steps, s)
 	for i := range *last {
 		if q := &(*last)[i]; q.at == s.at {
@@ -105,7 +101,7 @@ func (in *Input) add(s step) {
 	*last = append(*last, queue{s.at, []int{number}})
 }
 
-// all are the numbers of all steps.
+// all returns the indexes of all steps.
 func (in *Input) all() (list []int) {
 	for i := range in.steps {
 		list = append(list, i)

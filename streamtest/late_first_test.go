@@ -13,8 +13,7 @@ import (
 
 var lateAgain = stream.NewTopic("late-again", serde.Windowed(serde.String), serde.Int64)
 
-// Late may be asked for before what makes records late: the order in which a
-// topology is described means nothing.
+// Late may be called before or after the aggregation is declared.
 func TestLateBeforeTheAggregation(t *testing.T) {
 	for _, first := range []bool{false, true} {
 		for _, regrouped := range []bool{false, true} {
@@ -25,7 +24,7 @@ func TestLateBeforeTheAggregation(t *testing.T) {
 				grouped = top.Stream(in).Repartition("regrouped").GroupByKey()
 			}
 			w := grouped.Windowed(window.Tumbling(millis(10)).Grace(millis(5)))
-			// What was late is counted again. Grace does not hold it back.
+			// Late records are counted in a second window. The first window's grace period does not delay them.
 			again := func() {
 				w.Late().GroupByKey().Windowed(window.Tumbling(millis(100))).Count("again").Final().
 					SelectKeyRecord(stream.WindowKey).To(lateAgain)

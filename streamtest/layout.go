@@ -10,48 +10,47 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A layout knows how many partitions every topic has, and every sub-topology
-// tasks.
+// A layout holds the partition count of each topic and the task count of each sub-topology.
 type layout struct {
-	plan  *graph.Plan
-	lay   *graph.Layout
-	opts  *options
-	inner map[string]*flow.Topic // internal topics
+	plan     *graph.Plan
+	counts   *graph.Layout
+	opts     *options
+	internal map[string]*flow.Topic // internal topics
 }
 
 func newLayout(p *graph.Plan, o *options) *layout {
-	l := &layout{plan: p, opts: o, inner: map[string]*flow.Topic{}}
-	l.lay = p.Lay(func(topic string) int32 { return o.topic(topic).Partitions })
+	l := &layout{plan: p, opts: o, internal: map[string]*flow.Topic{}}
+	l.counts = p.Lay(func(topic string) int32 { return o.topic(topic).Partitions })
 	for _, sub := range p.Subs {
 		for _, n := range slices.Concat(sub.Stores, sub.Databases) {
 			name := p.ChangelogTopic(n)
-			l.inner[name] = &flow.Topic{Name: name, Partitions: l.tasks(sub), MaxBytes: o.maxBytes}
+			l.internal[name] = &flow.Topic{Name: name, Partitions: l.tasks(sub), MaxBytes: o.maxBytes}
 		}
 		for _, n := range sub.Sources {
 			if n.Kind == graph.RepartitionSource {
 				name := p.RepartitionTopic(n)
-				l.inner[name] = &flow.Topic{Name: name, Partitions: l.lay.Partitions(n), MaxBytes: o.maxBytes}
+				l.internal[name] = &flow.Topic{Name: name, Partitions: l.counts.Partitions(n), MaxBytes: o.maxBytes}
 			}
 		}
 	}
 	return l
 }
 
-// tasks is the number of tasks of a sub-topology.
-func (l *layout) tasks(sub *graph.Sub) int32 { return l.lay.Tasks(sub) }
+// tasks returns the task count of a sub-topology.
+func (l *layout) tasks(sub *graph.Sub) int32 { return l.counts.Tasks(sub) }
 
-// copartitioned says what is wrong with the numbers of partitions.
+// copartitioned returns the co-partitioning errors of all sub-topologies.
 func (l *layout) copartitioned() error {
 	var errs []error
 	for _, sub := range l.plan.Subs {
-		errs = append(errs, l.lay.Copartitioned(sub))
+		errs = append(errs, l.counts.Copartitioned(sub))
 	}
 	return errors.Join(errs...)
 }
 
 // topic describes a topic, nil if it does not exist.
 func (l *layout) topic(name string) *flow.Topic {
-	if t := l.inner[name]; t != nil {
+	if t := l.internal[name]; t != nil {
 		return t
 	}
 	if l.opts.missing[name] {
@@ -60,7 +59,7 @@ func (l *layout) topic(name string) *flow.Topic {
 	return l.opts.topic(name)
 }
 
-// upstream is the number of tasks that write a repartition topic.
+// upstream returns the number of tasks that write a repartition topic.
 func (l *layout) upstream(topic string) int32 {
 	for _, sub := range l.plan.Subs {
 		for _, n := range sub.Repartitions {
@@ -72,17 +71,17 @@ func (l *layout) upstream(topic string) int32 {
 	return 0
 }
 
-// writes says why what the topology writes cannot be read as records of a topic
-// with keys and values that are encoded so.
-func (l *layout) writes(topic, key, value string) error {
-	if l.inner[topic] != nil {
+// checkSerdes returns an error if the topology writes topic only with serdes other than the described key and value
+// serdes.
+func (l *layout) checkSerdes(topic, key, value string) error {
+	if l.internal[topic] != nil {
 		return nil
 	}
 	var written []string
 	for _, n := range l.plan.Nodes {
-		letters := n.Policy != nil && n.Policy.Action == flow.DeadLetter && n.Policy.Topic == topic
-		routed := n.Kind == graph.Sink && n.Topic == "" // by a function: it may be any topic
-		if letters || routed || n.Kind == graph.Sink && n.Topic == topic && n.Key == key && n.Value == value {
+		deadLetters := n.Policy != nil && n.Policy.Action == flow.DeadLetter && n.Policy.Topic == topic
+		routed := n.Kind == graph.Sink && n.Topic == "" // a dynamic sink may write any topic
+		if deadLetters || routed || n.Kind == graph.Sink && n.Topic == topic && n.Key == key && n.Value == value {
 			return nil
 		}
 		if n.Kind == graph.Sink && n.Topic == topic {
@@ -90,12 +89,12 @@ func (l *layout) writes(topic, key, value string) error {
 		}
 	}
 	if written == nil {
-		return nil // and so nothing is in it
+		return nil // the topology does not write it
 	}
 	return fmt.Errorf("topic %s is written with %s, not with %s and %s", topic, strings.Join(written, " or "), key, value)
 }
 
-// reads reports whether the topology reads a topic that it does not own.
+// reads reports whether topic feeds a source or a global table.
 func (l *layout) reads(topic string) bool {
 	return l.source(topic) != nil || slices.ContainsFunc(l.plan.Globals, func(n *graph.Node) bool { return n.Topic == topic })
 }

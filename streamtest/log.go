@@ -10,25 +10,24 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A broker is as much of Kafka as tasks need: topics, transactions and committed
-// offsets, in memory.
+// A broker is a minimal in-memory Kafka, with topics, transactions and committed offsets.
 type broker struct {
 	describe  func(name string) *flow.Topic // nil if there is no such topic
 	topics    map[string]*topicLog
-	committed map[place]committed
+	committed map[topicPartition]committed
 	written   int64 // records so far, over all topics
 }
 
-// A place is one partition of a topic.
-type place struct {
+// A topicPartition identifies one partition of a topic.
+type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-// String writes a place as TOPIC/PARTITION.
-func (p place) String() string { return fmt.Sprintf("%s/%d", p.topic, p.partition) }
+// String returns TOPIC/PARTITION.
+func (p topicPartition) String() string { return fmt.Sprintf("%s/%d", p.topic, p.partition) }
 
-// committed is what the group committed for a partition.
+// committed is the group's committed offset for a partition.
 type committed struct {
 	offset   int64
 	metadata string
@@ -39,26 +38,25 @@ type topicLog struct {
 	partitions []*partitionLog
 }
 
-// A partitionLog is the log of one partition. Records of transactions take their
-// offsets when they are written, and can be read when their transaction and all
-// that began before it have ended; its end is marked by a record of its own.
+// A partitionLog is the log of one partition. As in Kafka, transactional records get offsets when written, become
+// readable once the last stable offset passes them, and are followed by a transaction marker.
 type partitionLog struct {
 	entries []entry // by offset
-	start   int64   // the first offset that has not been deleted
+	start   int64   // log start offset
 	open    map[*transaction]int64
 }
 
 type entry struct {
 	rec   *kgo.Record
 	txn   *transaction // nil outside transactions
-	order int64        // among the records of all topics
+	order int64        // write sequence across all topics
 }
 
 func newBroker(describe func(string) *flow.Topic) *broker {
-	return &broker{describe: describe, topics: map[string]*topicLog{}, committed: map[place]committed{}}
+	return &broker{describe: describe, topics: map[string]*topicLog{}, committed: map[topicPartition]committed{}}
 }
 
-// topic returns a topic, and makes it when it is first used.
+// topic returns a topic, creating it on first use.
 func (b *broker) topic(name string) (*topicLog, error) {
 	if t := b.topics[name]; t != nil {
 		return t, nil
@@ -92,11 +90,11 @@ func (b *broker) append(p *partitionLog, r *kgo.Record, txn *transaction) int64 
 	return r.Offset + 1
 }
 
-// end is the partition's high watermark.
+// end returns the partition's high watermark.
 func (p *partitionLog) end() int64 { return int64(len(p.entries)) }
 
-// stable is the offset up to which a read_committed reader can read.
-func (p *partitionLog) stable() int64 {
+// lastStableOffset returns the offset up to which a read_committed consumer can read.
+func (p *partitionLog) lastStableOffset() int64 {
 	end := p.end()
 	for _, first := range p.open {
 		end = min(end, first)
@@ -104,11 +102,10 @@ func (p *partitionLog) stable() int64 {
 	return end
 }
 
-// read returns what a read_committed reader gets from an offset on, markers of
-// transactions included.
+// read returns the committed records and transaction markers starting at offset from.
 func (p *partitionLog) read(from int64) []*kgo.Record {
 	var recs []*kgo.Record
-	for end := p.stable(); from < end; from++ {
+	for end := p.lastStableOffset(); from < end; from++ {
 		if e := p.entries[from]; e.txn == nil || e.txn.committed {
 			recs = append(recs, e.rec)
 		}
@@ -116,8 +113,8 @@ func (p *partitionLog) read(from int64) []*kgo.Record {
 	return recs
 }
 
-// since returns the offset of the first record that is not older than at.
-func (p *partitionLog) since(at time.Time) int64 {
+// offsetForTime returns the offset of the first record that is not older than at.
+func (p *partitionLog) offsetForTime(at time.Time) int64 {
 	for i, e := range p.entries {
 		if !e.rec.Timestamp.Before(at) {
 			return int64(i)
@@ -126,13 +123,13 @@ func (p *partitionLog) since(at time.Time) int64 {
 	return p.end()
 }
 
-// A transaction is what one producer writes between two commits.
+// A transaction tracks the partitions that one producer has written since its last commit.
 type transaction struct {
-	wrote     map[place]*partitionLog
+	wrote     map[topicPartition]*partitionLog
 	committed bool
 }
 
-// finish ends a transaction, and marks the ends in the partitions that it wrote.
+// finish commits or aborts a transaction and writes its markers.
 func (b *broker) finish(txn *transaction, commit bool) {
 	txn.committed = commit
 	marker := kgo.NewRecordAttrs(kgo.RecordAttrsOpts{Transactional: true, Control: true})
@@ -142,7 +139,7 @@ func (b *broker) finish(txn *transaction, commit bool) {
 	}
 }
 
-// clone keeps nil apart from empty, as Kafka does.
+// clone copies b, preserving the difference between nil and empty.
 func clone(b []byte) []byte {
 	if b == nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 
 // TestModelOfAsOfJoins compares joins with versioned tables with package model.
 func TestModelOfAsOfJoins(t *testing.T) {
-	playCases(t, 1000, func(seed uint64) randomCase { return newAsOfCase(seed) })
+	runCases(t, 1000, func(seed uint64) randomCase { return newAsOfCase(seed) })
 }
 
 // An asOfCase is a joinCase whose right side is a table.
@@ -26,7 +26,7 @@ type asOfCase struct {
 func newAsOfCase(seed uint64) asOfCase {
 	rng := rand.New(rand.NewPCG(seed, 12))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := asOfCase{joinCase: joinCase{seed: seed, kind: "as-of", play: newPlay(rng)}, retention: 1 + rng.Int64N(30)}
+	c := asOfCase{joinCase: joinCase{seed: seed, kind: "as-of", runConfig: newRunConfig(rng)}, retention: 1 + rng.Int64N(30)}
 	s := &c.setup
 	s.Grace = min(one(0, 0, 3, rng.Int64N(20)), c.retention)
 	s.KeepLeft = rng.IntN(2) == 0
@@ -57,7 +57,7 @@ func (c asOfCase) topology() *stream.Topology {
 	for i, t := range bothSides {
 		sides[i] = top.Stream(t, stream.Watermarks(watermark.Bounded(millis(c.setup.Bounds[i]))))
 		if c.setup.Regrouped {
-			sides[i] = sides[i].Repartition("again-"+t.Name, stream.Partitions(c.again))
+			sides[i] = sides[i].Repartition("again-"+t.Name, stream.Partitions(c.repartitions))
 		}
 	}
 	text := func(r stream.Record[string, int64]) string {
@@ -105,5 +105,5 @@ func (c asOfCase) describe() (uint64, string) {
 }
 
 func (c asOfCase) smaller() []randomCase {
-	return simpler(c, func(c *asOfCase) *[]model.JoinEvent { return &c.events }, func(c *asOfCase) { c.play = simplest })
+	return simpler(c, func(c *asOfCase) *[]model.JoinEvent { return &c.events }, func(c *asOfCase) { c.runConfig = simplest })
 }

@@ -17,51 +17,52 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TestModelOfMapAsync compares topologies with what they are when Map stands in
-// place of MapAsync: whatever calls take, all must come out as if they took nothing.
+// TestModelOfMapAsync checks that MapAsync produces the same output as Map, for any completion order of its calls.
 func TestModelOfMapAsync(t *testing.T) {
 	for name := range asyncTopologies {
 		t.Run(name, func(t *testing.T) {
-			playCases(t, 250, func(seed uint64) randomCase { return newAsyncCase(seed, name) })
+			runCases(t, 250, func(seed uint64) randomCase { return newAsyncCase(seed, name) })
 		})
 	}
 }
 
-// asyncTopologies are made of two streams, and of what makes one wait.
-var asyncTopologies = map[string]func(a, b numbers, wait func(numbers) numbers){
-	"table":            func(a, b numbers, wait func(numbers) numbers) { lookedUp(wait(a), b.ToTable("rows")) },
-	"table of results": func(a, b numbers, wait func(numbers) numbers) { lookedUp(b, wait(a).ToTable("rows")) },
-	"table that expires": func(a, b numbers, wait func(numbers) numbers) {
-		lookedUp(wait(a), b.ToTable("rows", state.TTL(millis(10))))
+// asyncTopologies builds topologies from two streams and a function that inserts MapAsync or Map.
+var asyncTopologies = map[string]func(a, b numbers, async func(numbers) numbers){
+	"table":            func(a, b numbers, async func(numbers) numbers) { lookedUp(async(a), b.ToTable("rows")) },
+	"table of results": func(a, b numbers, async func(numbers) numbers) { lookedUp(b, async(a).ToTable("rows")) },
+	"table that expires": func(a, b numbers, async func(numbers) numbers) {
+		lookedUp(async(a), b.ToTable("rows", state.TTL(millis(10))))
 	},
-	"own table": func(a, b numbers, wait func(numbers) numbers) { lookedUp(wait(a), a.Merge(b).GroupByKey().Count("n")) },
-	"merge":     func(a, b numbers, wait func(numbers) numbers) { alarms(wait(a).Merge(b)) },
-	"merge again": func(a, b numbers, wait func(numbers) numbers) {
+	"own table": func(a, b numbers, async func(numbers) numbers) {
+		lookedUp(async(a), a.Merge(b).GroupByKey().Count("n"))
+	},
+	"merge": func(a, b numbers, async func(numbers) numbers) { alarms(async(a).Merge(b)) },
+	"merge again": func(a, b numbers, async func(numbers) numbers) {
 		even, odd := a.Split(func(n int64) bool { return n%2 == 0 })
-		alarms(wait(even).Merge(odd, b))
+		alarms(async(even).Merge(odd, b))
 	},
-	"merge results": func(a, b numbers, wait func(numbers) numbers) { alarms(wait(wait(a).Merge(wait(b)))) },
-	"chain":         func(a, b numbers, wait func(numbers) numbers) { alarms(wait(wait(a).Filter(positive)).Merge(b)) },
-	"join": func(a, b numbers, wait func(numbers) numbers) {
-		wait(a).LeftJoin("pairs", b, join.Within(millis(10)), leftOf).To(words)
+	"merge results": func(a, b numbers, async func(numbers) numbers) { alarms(async(async(a).Merge(async(b)))) },
+	"chain":         func(a, b numbers, async func(numbers) numbers) { alarms(async(async(a).Filter(positive)).Merge(b)) },
+	"join": func(a, b numbers, async func(numbers) numbers) {
+		async(a).LeftJoin("pairs", b, join.Within(millis(10)), leftOf).To(words)
 	},
-	"finals": func(a, b numbers, wait func(numbers) numbers) {
+	"finals": func(a, b numbers, async func(numbers) numbers) {
 		sums := b.GroupByKey().Windowed(window.Tumbling(millis(10))).Reduce("sums", sum).Final()
-		alarms(wait(a).Merge(wait(sums.MapRecord(func(r number) int64 { return r.Value }))))
+		alarms(async(a).Merge(async(sums.MapRecord(func(r number) int64 { return r.Value }))))
 	},
 }
 
 func lookedUp(s numbers, t stream.Table[string, int64]) { s.LeftJoinTable(t, leftOf).To(words) }
 
-// An alarmed is a processor to which the order matters of records and timers.
-type alarmed struct {
+// An alarmProcessor's output depends on the relative order of records and timers.
+type alarmProcessor struct {
 	last  *state.Value[int64]
 	alarm *stream.Timer
 }
 
 func alarms(s numbers) {
-	s.Process("alarms", func(op *stream.Operator) *alarmed {
-		p := &alarmed{last: op.Value[int64]("last")}
+	s.Process("alarms", func(op *stream.Operator) *alarmProcessor {
+		p := &alarmProcessor{last: op.Value[int64]("last")}
 		p.alarm = op.Timer("alarm", func(ctx *stream.Context[string], _ string, at time.Time) error {
 			last, _ := p.last.Get()
 			p.last.Set(last + 1000)
@@ -73,7 +74,7 @@ func alarms(s numbers) {
 }
 
 // Process implements stream.Processor.
-func (p *alarmed) Process(ctx *stream.Context[string], r number) error {
+func (p *alarmProcessor) Process(ctx *stream.Context[string], r number) error {
 	last, _ := p.last.Get()
 	p.last.Set(r.Value)
 	p.alarm.Set(r.Time.Add(millis(r.Value)))
@@ -88,14 +89,14 @@ type asyncCase struct {
 	calls  int
 	setup  model.TableSetup
 	events []model.TableEvent
-	play
+	runConfig
 }
 
 func newAsyncCase(seed uint64, name string) asyncCase {
 	rng := rand.New(rand.NewPCG(seed, 31))
-	c := asyncCase{seed: seed, name: name, calls: 1 + rng.IntN(4), play: newPlay(rng)}
+	c := asyncCase{seed: seed, name: name, calls: 1 + rng.IntN(4), runConfig: newRunConfig(rng)}
 	c.setup.Bounds = [2]int64{rng.Int64N(2) * rng.Int64N(15), rng.Int64N(2) * rng.Int64N(15)}
-	// What is read again after a restart comes in the order of time: there must then be no other.
+	// Replay after a restart merges inputs by timestamp, so restarts require ordered input.
 	ordered := rng.IntN(2) == 0
 	c.events = tableEvents(rng, [2]int{1, 1}, ordered)
 	if !ordered {
@@ -104,10 +105,10 @@ func newAsyncCase(seed uint64, name string) asyncCase {
 	return c
 }
 
-// run plays events, and returns all that came out.
-func (c asyncCase) run(t testing.TB, wait func(numbers) numbers, events []model.TableEvent, opts ...streamtest.Option) []string {
+// run sends the events and returns all output.
+func (c asyncCase) run(t testing.TB, async func(numbers) numbers, events []model.TableEvent, opts ...streamtest.Option) []string {
 	top, l, r := sides(c.setup)
-	asyncTopologies[c.name](l, r, wait)
+	asyncTopologies[c.name](l, r, async)
 	d := streamtest.New(t, top, opts...)
 	playTables(d, events)
 	d.Finish()
@@ -121,9 +122,9 @@ func (c asyncCase) check(t testing.TB) string {
 			return s.MapAsync(c.calls, func(_ context.Context, n int64) (int64, error) { return n, nil })
 		}
 		same := func(s numbers) numbers { return s.Map(func(n int64) int64 { return n }) }
-		undisturbed := slices.DeleteFunc(slices.Clone(c.events), func(e model.TableEvent) bool { return e.Kind == model.Restart })
+		withoutRestarts := slices.DeleteFunc(slices.Clone(c.events), func(e model.TableEvent) bool { return e.Kind == model.Restart })
 		var diff differences
-		diff.compare("results", c.run(t, waits, c.events, c.options(1, c.seed)...), c.run(t, same, undisturbed))
+		diff.compare("results", c.run(t, waits, c.events, c.options(1, c.seed)...), c.run(t, same, withoutRestarts))
 		return strings.Join(diff, "\n")
 	})
 }
@@ -131,13 +132,13 @@ func (c asyncCase) check(t testing.TB) string {
 // smaller implements randomCase.
 func (c asyncCase) smaller() []randomCase {
 	return simpler(c, func(c *asyncCase) *[]model.TableEvent { return &c.events },
-		func(c *asyncCase) { c.play = simplest },
-		func(c *asyncCase) { c.play = play{commitEvery: c.commitEvery, workers: 1, cache: -1} },
+		func(c *asyncCase) { c.runConfig = simplest },
+		func(c *asyncCase) { c.runConfig = runConfig{commitEvery: c.commitEvery, workers: 1, cache: -1} },
 		func(c *asyncCase) { c.setup.Bounds = [2]int64{} },
 	)
 }
 
 // describe implements randomCase.
 func (c asyncCase) describe() (uint64, string) {
-	return c.seed, fmt.Sprintf("%s, %d calls, %+v, %+v\n%s", c.name, c.calls, c.setup, c.play, eventLines(c.events))
+	return c.seed, fmt.Sprintf("%s, %d calls, %+v, %+v\n%s", c.name, c.calls, c.setup, c.runConfig, eventLines(c.events))
 }

@@ -12,23 +12,21 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TestModelOfWindowTables sums random records of two topics in windows or sessions,
-// makes a table of both, and compares what it comes to with package model: rows are
-// those of all windows that there ever were.
+// TestModelOfWindowTables derives a table from the windowed sums of two random topics and compares its final contents,
+// closed windows included, with package model.
 func TestModelOfWindowTables(t *testing.T) {
 	for kind := range windowTableModels {
 		t.Run(kind, func(t *testing.T) {
-			playCases(t, 1000, func(seed uint64) randomCase { return newByWindowCase(seed, kind) })
+			runCases(t, 1000, func(seed uint64) randomCase { return newByWindowCase(seed, kind) })
 		})
 	}
 }
 
-// A windowTableModel is what is made of two tables by window, for the engine and
-// for the model.
+// A windowTableModel defines an operation on two windowed tables, for both the engine and the model.
 type windowTableModel struct {
-	build func(l, r windowTable)
-	rows  func(l, r model.Rows) map[string]string
-	alone bool // it is made of the left table alone
+	build    func(l, r windowTable)
+	rows     func(l, r model.Rows) map[string]string
+	leftOnly bool // it ignores the right table
 }
 
 var windowTableModels = map[string]windowTableModel{
@@ -47,19 +45,19 @@ var windowTableModels = map[string]windowTableModel{
 
 // A byWindowCase is one random run.
 type byWindowCase struct {
-	seed   uint64
-	kind   string
-	setup  model.Setup
-	less   int64 // how much less grace the left windows have, whose rows are kept for as long instead
-	events []model.TableEvent
-	play
+	seed      uint64
+	kind      string
+	setup     model.Setup
+	retention int64 // part of the left side's grace period that is replaced by KeepRows, in ms
+	events    []model.TableEvent
+	runConfig
 }
 
 func newByWindowCase(seed uint64, kind string) byWindowCase {
 	for attempt := uint64(0); ; attempt++ {
 		rng := rand.New(rand.NewPCG(seed, 31+attempt))
 		one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-		c := byWindowCase{seed: seed, kind: kind, play: newPlay(rng)}
+		c := byWindowCase{seed: seed, kind: kind, runConfig: newRunConfig(rng)}
 		c.setup = model.Setup{Partitions: 1 + rng.IntN(3), Bound: one(0, 0, rng.Int64N(15))}
 		c.setup.Grace = one(0, 5, rng.Int64N(30))
 		if rng.IntN(3) == 0 {
@@ -69,7 +67,7 @@ func newByWindowCase(seed uint64, kind string) byWindowCase {
 			c.setup.Advance = one(c.setup.Size, 1+rng.Int64N(c.setup.Size))
 		}
 		if c.setup.Grace > 0 {
-			c.less = one(0, 0, 1+rng.Int64N(c.setup.Grace))
+			c.retention = one(0, 0, 1+rng.Int64N(c.setup.Grace))
 		}
 		c.events = tableEvents(rng, [2]int{c.setup.Partitions, c.setup.Partitions}, false)
 		for i := range c.events {
@@ -81,7 +79,7 @@ func newByWindowCase(seed uint64, kind string) byWindowCase {
 	}
 }
 
-// outcome is what the windows of one side come to.
+// outcome runs the window model for one side.
 func (c byWindowCase) outcome(side int) model.Outcome {
 	var events []model.Event
 	for _, e := range c.events {
@@ -91,12 +89,12 @@ func (c byWindowCase) outcome(side int) model.Outcome {
 	}
 	s := c.setup
 	if side == 0 {
-		s.Grace -= c.less
+		s.Grace -= c.retention
 	}
 	return model.Run(s, events, true)
 }
 
-// rows are the sums of one side.
+// rows returns the expected sums of one side.
 func (c byWindowCase) rows(side int) model.Rows {
 	values, rows := map[int]int64{}, model.Rows{}
 	for _, e := range c.events {
@@ -114,13 +112,13 @@ func (c byWindowCase) rows(side int) model.Rows {
 	return rows
 }
 
-// table is one side's, for the engine.
-func (c byWindowCase) table(s numbers, name string, less int64) windowTable {
+// table builds the windowed table of one side.
+func (c byWindowCase) table(s numbers, name string, retention int64) windowTable {
 	var opts []stream.RowsOption
-	if less > 0 {
-		opts = append(opts, stream.KeepRows(name+"-kept", millis(less)))
+	if retention > 0 {
+		opts = append(opts, stream.KeepRows(name+"-kept", millis(retention)))
 	}
-	grace := millis(c.setup.Grace - less)
+	grace := millis(c.setup.Grace - retention)
 	if c.setup.Gap > 0 {
 		return stream.ByWindow(s.GroupByKey().Sessions(window.Gap(millis(c.setup.Gap)).Grace(grace)).Reduce(name, sum), opts...)
 	}
@@ -133,12 +131,12 @@ func (c byWindowCase) check(t testing.TB) string {
 	return guarded(t, func(t testing.TB) string {
 		top, l, r := sides(model.TableSetup{Bounds: [2]int64{c.setup.Bound, c.setup.Bound}})
 		var other windowTable
-		if !windowTableModels[c.kind].alone {
+		if !windowTableModels[c.kind].leftOnly {
 			other = c.table(r, "right", 0)
 		} else {
 			r.ToTable("right")
 		}
-		windowTableModels[c.kind].build(c.table(l, "left", c.less), other)
+		windowTableModels[c.kind].build(c.table(l, "left", c.retention), other)
 		d := streamtest.New(t, top, c.options(c.setup.Partitions, c.seed)...)
 		playTables(d, c.events)
 		last := map[string]string{}
@@ -165,14 +163,14 @@ func (c byWindowCase) check(t testing.TB) string {
 // smaller implements randomCase.
 func (c byWindowCase) smaller() []randomCase {
 	return simpler(c, func(c *byWindowCase) *[]model.TableEvent { return &c.events },
-		func(c *byWindowCase) { c.play = simplest },
-		func(c *byWindowCase) { c.play = play{commitEvery: c.commitEvery, workers: 1, cache: -1} },
-		func(c *byWindowCase) { c.less = 0 },
+		func(c *byWindowCase) { c.runConfig = simplest },
+		func(c *byWindowCase) { c.runConfig = runConfig{commitEvery: c.commitEvery, workers: 1, cache: -1} },
+		func(c *byWindowCase) { c.retention = 0 },
 		func(c *byWindowCase) { c.setup.Bound = 0 },
 	)
 }
 
 // describe implements randomCase.
 func (c byWindowCase) describe() (uint64, string) {
-	return c.seed, fmt.Sprintf("%s, %+v, less grace %d, %+v\n%s", c.kind, c.setup, c.less, c.play, eventLines(c.events))
+	return c.seed, fmt.Sprintf("%s, %+v, less grace %d, %+v\n%s", c.kind, c.setup, c.retention, c.runConfig, eventLines(c.events))
 }

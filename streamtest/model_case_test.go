@@ -8,24 +8,23 @@ import (
 	"github.com/weirstream/weir/internal/test/model"
 )
 
-// A modelCase is one random run that the engine and the model are to agree on.
+// A modelCase is one random case of TestModel.
 type modelCase struct {
-	seed   uint64
-	setup  model.Setup
-	second int64 // size of the windows that final results go into; 0: none
-	merged bool  // partitions are topics of their own, which one task reads; else Regrouped goes through a repartition topic
-	sliced bool  // the aggregates can be merged: where windows overlap, they are then kept by slices, and records are in no order
-	ready  bool  // the aggregate is one of package aggregate
-	shared bool  // topics that are merged have values of different types, and are grouped together
-	events []model.Event
+	seed       uint64
+	setup      model.Setup
+	second     int64 // size of a second window over the final results; 0 for none
+	merged     bool  // one task merges one topic per partition, instead of using a repartition topic
+	sliced     bool  // the aggregate is mergeable, so windows may be sliced and record order is unspecified
+	summarized bool  // uses package aggregate
+	cogrouped  bool  // the merged topics have different value types and are cogrouped
+	events     []model.Event
 
 	commitEvery, workers, closeStep int
 	cache                           int64
-	again                           int // partitions of the repartition topic; 0: as many as in
+	repartitions                    int // partition count of the repartition topic; 0 for the default
 }
 
-// The flavours of a restart, in Event.ID. Greater numbers rescale to so many
-// workers, less two.
+// Kinds of restart, stored in Event.ID. A value n >= rescale rescales to n-rescale+1 workers.
 const (
 	crash = iota
 	crashAndWipe
@@ -35,19 +34,19 @@ const (
 func (c modelCase) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v, topics merged: %v, grouped together: %v, ready aggregate: %v, by slices: %v, finals again in %d, "+
-		"commit every %d, %d workers, closing step %d, cache %d, repartition topic of %d\n", c.setup, c.merged, c.shared, c.ready, c.sliced,
-		c.second, c.commitEvery, c.workers, c.closeStep, c.cache, c.again)
+		"commit every %d, %d workers, closing step %d, cache %d, repartition topic of %d\n", c.setup, c.merged, c.cogrouped, c.summarized, c.sliced,
+		c.second, c.commitEvery, c.workers, c.closeStep, c.cache, c.repartitions)
 	for _, e := range c.events {
 		if e.Kind == model.Record {
 			fmt.Fprintf(&b, "  record %d: %s @%d in partition %d\n", e.ID, e.Key, e.Time, e.Partition)
 		}
-		b.WriteString(besides(e))
+		b.WriteString(describeNonRecord(e))
 	}
 	return b.String()
 }
 
-// besides is the line about an event that is no record.
-func besides(e model.Event) string {
+// describeNonRecord formats an event other than a record.
+func describeNonRecord(e model.Event) string {
 	switch e.Kind {
 	case model.Advance:
 		return fmt.Sprintf("  advance to %d\n", e.Time)
@@ -64,7 +63,7 @@ const idleTimeout = 1000 // ms
 // newModelCase makes a case out of a seed.
 func newModelCase(seed uint64) modelCase {
 	for attempt := uint64(0); ; attempt++ {
-		g := caseMaker{rng: rand.New(rand.NewPCG(seed, attempt))}
+		g := caseGenerator{rng: rand.New(rand.NewPCG(seed, attempt))}
 		g.c.seed = seed
 		g.choose()
 		for range 1 + g.rng.IntN(25) {
@@ -76,17 +75,17 @@ func newModelCase(seed uint64) modelCase {
 	}
 }
 
-type caseMaker struct {
-	rng   *rand.Rand
-	c     modelCase
-	last  int64 // time of the last record
-	marks [3]int64
-	tame  bool // records stay within their partition's bound
+type caseGenerator struct {
+	rng         *rand.Rand
+	c           modelCase
+	last        int64 // time of the last record
+	marks       [3]int64
+	withinBound bool // records stay within their partition's bound
 }
 
-func (g *caseMaker) one(of ...int64) int64 { return of[g.rng.IntN(len(of))] }
+func (g *caseGenerator) one(of ...int64) int64 { return of[g.rng.IntN(len(of))] }
 
-func (g *caseMaker) choose() {
+func (g *caseGenerator) choose() {
 	s := &g.c.setup
 	switch g.rng.IntN(5) {
 	case 0:
@@ -131,21 +130,21 @@ func (g *caseMaker) choose() {
 	if s.Found = g.c.merged && g.rng.IntN(3) == 0; s.Found {
 		s.Idle = 0
 	}
-	if s.Idle > 0 { // what is idle when is a function of arrival, and of crashes: also of those within closings
+	if s.Idle > 0 { // idleness depends on arrival and crash timing
 		g.c.commitEvery, g.c.closeStep = 1, 0
 	}
 	g.c.cache = g.one(-1, -1, 0, 500)
-	g.c.again = int(g.one(0, 0, 1, 3))
-	g.tame = g.rng.IntN(2) == 0
-	g.c.shared = g.c.merged && !s.Found && g.rng.IntN(2) == 0
-	g.c.ready = !g.c.shared && g.rng.IntN(3) == 0
-	g.c.sliced = g.c.sliced || g.c.ready && (s.Advance < s.Size || s.Step > 0)
+	g.c.repartitions = int(g.one(0, 0, 1, 3))
+	g.withinBound = g.rng.IntN(2) == 0
+	g.c.cogrouped = g.c.merged && !s.Found && g.rng.IntN(2) == 0
+	g.c.summarized = !g.c.cogrouped && g.rng.IntN(3) == 0
+	g.c.sliced = g.c.sliced || g.c.summarized && (s.Advance < s.Size || s.Step > 0)
 	for i := range g.marks {
 		g.marks[i] = -1 << 60
 	}
 }
 
-func (g *caseMaker) event() {
+func (g *caseGenerator) event() {
 	e := model.Event{ID: len(g.c.events), Partition: g.rng.IntN(g.c.setup.Partitions)}
 	switch n := g.rng.IntN(20); {
 	case n == 0 && !g.c.setup.Found:
@@ -163,12 +162,12 @@ func (g *caseMaker) event() {
 	g.c.events = append(g.c.events, e)
 }
 
-func (g *caseMaker) record(e *model.Event) {
+func (g *caseGenerator) record(e *model.Event) {
 	e.Key = aKey(g.rng.IntN(3))
 	e.Time = g.time()
 	s := g.c.setup
-	// Sessions of keys that several partitions feed are a function of arrival once a record breaks its partition's bound.
-	if shared := s.Gap > 0 && s.Regrouped && s.Partitions > 1; shared && g.tame {
+	// If several partitions feed a key, a record beyond its out-of-order bound makes sessions depend on arrival order.
+	if shared := s.Gap > 0 && s.Regrouped && s.Partitions > 1; shared && g.withinBound {
 		e.Time = max(e.Time, g.marks[e.Partition])
 	} else if shared {
 		e.Key = aKey(2*e.Partition + g.rng.IntN(2))
@@ -177,8 +176,8 @@ func (g *caseMaker) record(e *model.Event) {
 	g.last = e.Time
 }
 
-// time draws a time: anywhere, near the last, or at an edge.
-func (g *caseMaker) time() int64 {
+// time picks an event time: uniformly, near the previous one, or at a window boundary.
+func (g *caseGenerator) time() int64 {
 	s := g.c.setup
 	switch g.rng.IntN(6) {
 	case 0:

@@ -7,8 +7,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// grouped is merge for topics that share an aggregate: the first has numbers, and the
-// others have texts.
+// grouped is like merge, but cogroups the topics. The first has int64 values and the others strings.
 func (c modelCase) grouped(top *stream.Topology, strategy watermark.Strategy) (table stream.WindowedTable[string, string]) {
 	ids := top.Stream(in, stream.Watermarks(strategy)).GroupByKey()
 	all := ids.Cogroup(addID)

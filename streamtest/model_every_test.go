@@ -10,23 +10,22 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// TestModelOfEvery plays random changes of a table whose updates leave once in 10
-// ms at most, and compares them with package model.
+// TestModelOfEvery compares a table's updates, rate limited to one per 10 ms, with package model.
 func TestModelOfEvery(t *testing.T) {
-	playCases(t, 1000, func(seed uint64) randomCase { return newEveryCase(seed) })
+	runCases(t, 1000, func(seed uint64) randomCase { return newEveryCase(seed) })
 }
 
 // An everyCase is one random run of one partition.
 type everyCase struct {
 	seed   uint64
 	events []model.TableEvent
-	play
+	runConfig
 }
 
 func newEveryCase(seed uint64) everyCase {
 	rng := rand.New(rand.NewPCG(seed, 31))
-	c := everyCase{seed: seed, play: newPlay(rng)}
-	c.commitEvery = 1 // updates are a function of when commits are
+	c := everyCase{seed: seed, runConfig: newRunConfig(rng)}
+	c.commitEvery = 1 // updates depend on commit timing
 	ms := int64(0)
 	for _, e := range tableEvents(rng, [2]int{1, 1}, false) {
 		if e.Side != 0 || e.Kind == model.Advance {
@@ -63,11 +62,11 @@ func (c everyCase) check(t testing.TB) string {
 // smaller implements randomCase.
 func (c everyCase) smaller() []randomCase {
 	return simpler(c, func(c *everyCase) *[]model.TableEvent { return &c.events },
-		func(c *everyCase) { c.play = simplest },
+		func(c *everyCase) { c.runConfig = simplest },
 	)
 }
 
 // describe implements randomCase.
 func (c everyCase) describe() (uint64, string) {
-	return c.seed, fmt.Sprintf("%+v\n%s", c.play, eventLines(c.events))
+	return c.seed, fmt.Sprintf("%+v\n%s", c.runConfig, eventLines(c.events))
 }

@@ -18,31 +18,31 @@ import (
 
 // TestModelOfForever compares results of windows that never close with package model.
 func TestModelOfForever(t *testing.T) {
-	playCases(t, 2000, func(seed uint64) randomCase { return newForeverCase(seed) })
+	runCases(t, 2000, func(seed uint64) randomCase { return newForeverCase(seed) })
 }
 
 // A foreverCase is one random run.
 type foreverCase struct {
 	seed   uint64
 	setup  model.Forever
-	tasks  int // each with a partition of its own; 1: it reads setup.Inputs topics
-	how    int // the ids are aggregated
+	tasks  int // one partition each; a single task reads setup.Inputs topics
+	method int // one of the constants below
 	events []model.Event
-	play
+	runConfig
 }
 
-// How ids are aggregated. Where several topics are read they are always grouped together.
+// Aggregation methods. Multiple topics are always cogrouped.
 const (
-	folded = iota
-	foldedApart
-	ready
-	hows
+	byAggregate = iota
+	byAggregateMerged
+	bySummarize
+	methodCount
 )
 
 func newForeverCase(seed uint64) foreverCase {
 	rng := rand.New(rand.NewPCG(seed, 41))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := foreverCase{seed: seed, play: newPlay(rng), tasks: 1, how: rng.IntN(hows)}
+	c := foreverCase{seed: seed, runConfig: newRunConfig(rng), tasks: 1, method: rng.IntN(methodCount)}
 	c.setup = model.Forever{
 		Inputs: 1, Bound: one(0, 0, 4, rng.Int64N(25)), Records: int(one(0, 1, 2, 3, 5)), Period: one(0, 10, 1+rng.Int64N(30)),
 		Afresh: rng.IntN(3) == 0,
@@ -50,7 +50,7 @@ func newForeverCase(seed uint64) foreverCase {
 	if n := int(one(1, 2, 3)); rng.IntN(2) == 0 {
 		c.tasks = n
 	} else if c.setup.Inputs = n; n > 1 {
-		c.commitEvery = 1 // what several topics hold may be processed in another order when it is done again
+		c.commitEvery = 1 // a replay could interleave the topics differently
 	}
 	last := int64(0)
 	for i := range 1 + rng.IntN(40) {
@@ -93,7 +93,7 @@ func (c foreverCase) check(t testing.TB) string {
 			got = append(got, fmt.Sprintf("%q@%d %s", r.Key, r.Time.UnixMilli(), r.Value))
 		}
 		for task := range c.tasks {
-			for _, e := range c.setup.Results(c.of(task)) {
+			for _, e := range c.setup.Results(c.eventsOf(task)) {
 				want = append(want, fmt.Sprintf("%q@%d %s", e.Key, e.Time, strings.Trim(fmt.Sprint(e.IDs), "[]")))
 			}
 		}
@@ -105,8 +105,8 @@ func (c foreverCase) check(t testing.TB) string {
 	})
 }
 
-// of are the events of one task.
-func (c foreverCase) of(task int) (events []model.Event) {
+// eventsOf returns the events of one task.
+func (c foreverCase) eventsOf(task int) (events []model.Event) {
 	if c.tasks == 1 {
 		return c.events
 	}
@@ -119,7 +119,7 @@ func (c foreverCase) of(task int) (events []model.Event) {
 	return events
 }
 
-// topic is where the records of a partition are written.
+// topic returns the topic for a model partition.
 func (c foreverCase) topic(partition int) stream.Topic[string, int64] {
 	if c.tasks > 1 || partition == 0 {
 		return in
@@ -127,7 +127,7 @@ func (c foreverCase) topic(partition int) stream.Topic[string, int64] {
 	return stream.NewTopic(fmt.Sprintf("in-%d", partition), serde.String, serde.Int64)
 }
 
-// topology makes lists of ids. They are changed once they are read: nothing else may have them.
+// topology aggregates record IDs into lists. It clears each emitted list, to detect aliasing with state.
 func (c foreverCase) topology() *stream.Topology {
 	top := stream.New("app")
 	strategy := stream.Watermarks(watermark.Bounded(millis(c.setup.Bound)))
@@ -141,18 +141,18 @@ func (c foreverCase) topology() *stream.Topology {
 	ids := top.Stream(in, strategy).GroupByKey()
 	var results stream.Stream[string, []int64]
 	if c.setup.Inputs > 1 {
-		results = c.together(top, ids, strategy, when)
+		results = c.cogroup(top, ids, strategy, when)
 	} else {
 		f := ids.Forever(when...)
 		if c.setup.Afresh {
 			f = f.Afresh()
 		}
-		switch c.how {
-		case folded:
+		switch c.method {
+		case byAggregate:
 			results = f.Aggregate("ids", noIDs, listID)
-		case foldedApart:
+		case byAggregateMerged:
 			results = f.AggregateMerged("ids", noIDs, listID, joinIDs)
-		case ready:
+		case bySummarize:
 			results = f.Summarize("ids", listOfIDs)
 		}
 	}
@@ -164,8 +164,8 @@ func (c foreverCase) topology() *stream.Topology {
 	return top
 }
 
-// together groups the topics together: the first has numbers, and the others have texts.
-func (c foreverCase) together(
+// cogroup cogroups the topics. The first has int64 values and the others strings.
+func (c foreverCase) cogroup(
 	top *stream.Topology, ids stream.Grouped[string, int64], strategy stream.SourceOption, when []stream.Trigger,
 ) stream.Stream[string, []int64] {
 	all := ids.Cogroup(listID)
@@ -183,7 +183,7 @@ func (c foreverCase) together(
 	if c.setup.Afresh {
 		f = f.Afresh()
 	}
-	if c.how == foldedApart {
+	if c.method == byAggregateMerged {
 		return f.AggregateMerged("ids", noIDs, joinIDs)
 	}
 	return f.Aggregate("ids", noIDs)
@@ -195,7 +195,7 @@ func listID(ids []int64, id int64) []int64 { return append(ids, id) }
 
 func joinIDs(a, b []int64) []int64 { return append(a, b...) }
 
-// listOfIDs is a ready aggregate that does the same.
+// listOfIDs is the equivalent aggregate for Summarize.
 var listOfIDs = aggregate.New(aggregate.Definition[int64, int64, []int64]{
 	Take:  func(_ *[]int64, id, _ int64) int64 { return id },
 	Put:   func(ids *[]int64, id int64) { *ids = listID(*ids, id) },
@@ -205,9 +205,9 @@ var listOfIDs = aggregate.New(aggregate.Definition[int64, int64, []int64]{
 // smaller implements randomCase.
 func (c foreverCase) smaller() []randomCase {
 	return simpler(c, func(c *foreverCase) *[]model.Event { return &c.events },
-		func(c *foreverCase) { c.play = simplest },
+		func(c *foreverCase) { c.runConfig = simplest },
 		func(c *foreverCase) { c.workers, c.closeStep, c.cache = 1, 0, -1 },
-		func(c *foreverCase) { c.how = folded },
+		func(c *foreverCase) { c.method = byAggregate },
 		func(c *foreverCase) { c.setup.Bound = 0 },
 		func(c *foreverCase) { c.setup.Afresh = false },
 		func(c *foreverCase) { c.setup.Records = 0 },
@@ -218,12 +218,12 @@ func (c foreverCase) smaller() []randomCase {
 // describe implements randomCase.
 func (c foreverCase) describe() (uint64, string) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%+v, %d tasks, aggregated as %d, %+v\n", c.setup, c.tasks, c.how, c.play)
+	fmt.Fprintf(&b, "%+v, %d tasks, aggregated as %d, %+v\n", c.setup, c.tasks, c.method, c.runConfig)
 	for _, e := range c.events {
 		if e.Kind == model.Record {
 			fmt.Fprintf(&b, "  record %d: %q @%d in partition %d\n", e.ID, e.Key, e.Time, e.Partition)
 		}
-		b.WriteString(besides(e))
+		b.WriteString(describeNonRecord(e))
 	}
 	return c.seed, b.String()
 }

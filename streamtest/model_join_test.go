@@ -16,29 +16,28 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TestModelOfJoins compares joins of two streams with package model, as TestModel
-// does windows.
+// TestModelOfJoins compares stream-stream joins with package model.
 func TestModelOfJoins(t *testing.T) {
 	for _, kind := range []string{"inner", "left", "outer", "self", "self-outer"} {
 		t.Run(kind, func(t *testing.T) {
-			playCases(t, 1000, func(seed uint64) randomCase { return newJoinCase(seed, kind) })
+			runCases(t, 1000, func(seed uint64) randomCase { return newJoinCase(seed, kind) })
 		})
 	}
 }
 
-// A joinCase is one random run that the engine and the model are to agree on.
+// A joinCase is one random case of TestModelOfJoins.
 type joinCase struct {
 	seed   uint64
 	kind   string
 	setup  model.JoinSetup
 	events []model.JoinEvent
-	play
+	runConfig
 }
 
 func newJoinCase(seed uint64, kind string) joinCase {
 	rng := rand.New(rand.NewPCG(seed, 11))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := joinCase{seed: seed, kind: kind, play: newPlay(rng)}
+	c := joinCase{seed: seed, kind: kind, runConfig: newRunConfig(rng)}
 	s := &c.setup
 	s.Before = one(0, 5, 10, rng.Int64N(30), -rng.Int64N(5))
 	s.After = one(0, s.Before, 10, rng.Int64N(30), -rng.Int64N(5))
@@ -76,7 +75,7 @@ func newJoinCase(seed uint64, kind string) joinCase {
 
 func (c joinCase) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %+v, %+v\n", c.kind, c.setup, c.play)
+	fmt.Fprintf(&b, "%s %+v, %+v\n", c.kind, c.setup, c.runConfig)
 	for _, e := range c.events {
 		if e.Kind == model.Record {
 			fmt.Fprintf(&b, "  record %d: %s @%d in %s, partition %d", e.ID, e.Key, e.Time, bothSides[e.Side].Name, e.Partition)
@@ -85,12 +84,12 @@ func (c joinCase) String() string {
 			}
 			b.WriteString("\n")
 		}
-		b.WriteString(besides(e.Event))
+		b.WriteString(describeNonRecord(e.Event))
 	}
 	return b.String()
 }
 
-// results are what comes out of the join, and of windows of that.
+// results is the join's output topic.
 var results = stream.NewTopic("results", serde.String, serde.String)
 
 func (c joinCase) topology() *stream.Topology {
@@ -106,7 +105,7 @@ func (c joinCase) topology() *stream.Topology {
 		}
 		sides[i] = top.Stream(t, stream.Watermarks(watermark.Bounded(millis(c.setup.Bounds[i])))).MapRecord(tag)
 		if c.setup.Regrouped {
-			sides[i] = sides[i].Repartition("again-"+t.Name, stream.Partitions(c.again))
+			sides[i] = sides[i].Repartition("again-"+t.Name, stream.Partitions(c.repartitions))
 		}
 	}
 	w := join.Between(millis(c.setup.Before), millis(c.setup.After)).Grace(millis(c.setup.Grace))
@@ -137,8 +136,7 @@ func (c joinCase) topology() *stream.Topology {
 	return top
 }
 
-// partition is how results name a partition: where those are regrouped, they are
-// all one.
+// partition returns the partition label of a result, which is -1 after repartitioning.
 func (c joinCase) partition(p int) int {
 	if c.setup.Regrouped {
 		return -1
@@ -173,7 +171,7 @@ func (c joinCase) check(t testing.TB) string {
 		got := show(d.Received(results), func(k string) string { return k })
 		diffs.compare("results", c.order(got), c.order(c.texts(before.Results)))
 		late, drops := before.Late, d.Drops()
-		if c.kind == "self" { // each record is one
+		if c.kind == "self" { // a self-join counts each record once, not once per side
 			late = before.Lost
 		}
 		for operator, n := range map[string]int64{"pairs": late, "finals": before.Missed} {
@@ -195,14 +193,13 @@ func (c joinCase) check(t testing.TB) string {
 	})
 }
 
-// order brings lists into the order that is promised: all of it for one task
-// that never had to read anew, by partition and key for several of those, and none
-// where records of two topics were read again, or passed repartition topics.
+// order sorts away ordering that is not guaranteed. One task preserves the total order, and several preserve it per
+// partition and key. No order is guaranteed after repartitioning or a replay of two topics.
 func (c joinCase) order(list []string) []string {
 	list = slices.Clone(list)
 	switch reread := c.commitEvery > 1 && !c.setup.Self; {
 	case c.setup.Regrouped || reread:
-		for i, line := range list { // and of what went into a window
+		for i, line := range list { // also sort the contents of each window
 			if key, ids, ok := strings.Cut(line, "="); ok {
 				words := strings.Fields(ids)
 				slices.Sort(words)
@@ -254,10 +251,10 @@ func (c joinCase) finals(d *streamtest.Driver) (list []string) {
 
 func (c joinCase) describe() (uint64, string) { return c.seed, c.String() }
 
-// smaller are simpler cases, to be tried in place of one that fails.
+// smaller implements randomCase.
 func (c joinCase) smaller() []randomCase {
 	return simpler(c, func(c *joinCase) *[]model.JoinEvent { return &c.events },
-		func(c *joinCase) { c.play = simplest },
+		func(c *joinCase) { c.runConfig = simplest },
 		func(c *joinCase) { c.commitEvery = 1 },
 		func(c *joinCase) { c.closeStep = 0 },
 		func(c *joinCase) { c.setup.Second = 0 },

@@ -15,11 +15,10 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// TestModelOfKeyed compares Deduplicate, LatestVersion and counts that expire with
-// package model, as TestModel does windows; all of them behind MapAsync, which must
-// change nothing.
+// TestModelOfKeyed compares Deduplicate, LatestVersion and counts with a TTL with package model. All run downstream of
+// MapAsync, which must have no effect.
 func TestModelOfKeyed(t *testing.T) {
-	playCases(t, 1000, func(seed uint64) randomCase { return newKeyedCase(seed) })
+	runCases(t, 1000, func(seed uint64) randomCase { return newKeyedCase(seed) })
 }
 
 // A keyedCase is one random run.
@@ -27,14 +26,14 @@ type keyedCase struct {
 	seed   uint64
 	setup  model.KeyedSetup
 	events []model.KeyedEvent
-	calls  int // of MapAsync
-	play
+	calls  int // MapAsync concurrency
+	runConfig
 }
 
 func newKeyedCase(seed uint64) keyedCase {
 	rng := rand.New(rand.NewPCG(seed, 17))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := keyedCase{seed: seed, play: newPlay(rng), calls: 1 + rng.IntN(4)}
+	c := keyedCase{seed: seed, runConfig: newRunConfig(rng), calls: 1 + rng.IntN(4)}
 	c.setup = model.KeyedSetup{
 		Partitions: int(one(1, 1, 2, 3)), Bound: one(0, 0, 4, rng.Int64N(25)), Within: 1 + rng.Int64N(20), TTL: one(0, 10, 1+rng.Int64N(30)),
 	}
@@ -56,7 +55,7 @@ func newKeyedCase(seed uint64) keyedCase {
 	return c
 }
 
-// A numbered is a record's value, and which record it is.
+// A numbered is a value tagged with its record's ID.
 type numbered struct {
 	ID    int
 	Value int64
@@ -72,7 +71,7 @@ func (n numbered) id() int64    { return int64(n.ID) }
 
 func (c keyedCase) topology() *stream.Topology {
 	top := stream.New("app")
-	s := top.Stream(numberedIn, stream.Watermarks(watermark.Bounded(millis(c.setup.Bound)))).MapAsync(c.calls, waitingNumbered)
+	s := top.Stream(numberedIn, stream.Watermarks(watermark.Bounded(millis(c.setup.Bound)))).MapAsync(c.calls, asyncNumbered)
 	var opts []state.Option
 	if c.setup.TTL > 0 {
 		opts = append(opts, state.TTL(millis(c.setup.TTL)))
@@ -120,7 +119,7 @@ func (c keyedCase) check(t testing.TB) string {
 	})
 }
 
-// ids and texts keep the order of one partition.
+// ids formats record IDs, sorted if there are several partitions.
 func (c keyedCase) ids(rs []stream.Record[string, int64]) []string {
 	var ids []int
 	for _, r := range rs {
@@ -156,12 +155,12 @@ func (c keyedCase) smaller() []randomCase {
 // describe implements randomCase.
 func (c keyedCase) describe() (uint64, string) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%+v, %+v, %d calls\n", c.setup, c.play, c.calls)
+	fmt.Fprintf(&b, "%+v, %+v, %d calls\n", c.setup, c.runConfig, c.calls)
 	for _, e := range c.events {
 		if e.Kind == model.Record {
 			fmt.Fprintf(&b, "  record %d: %s=%d @%d in partition %d\n", e.ID, e.Key, e.Value, e.Time, e.Partition)
 		}
-		b.WriteString(besides(e.Event))
+		b.WriteString(describeNonRecord(e.Event))
 	}
 	return c.seed, b.String()
 }

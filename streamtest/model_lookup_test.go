@@ -12,10 +12,9 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// TestModelOfLookups compares JoinTable and LeftJoinTable, behind MapAsync or not,
-// and Newest with package model.
+// TestModelOfLookups compares Newest, JoinTable and LeftJoinTable with package model, with and without MapAsync.
 func TestModelOfLookups(t *testing.T) {
-	playCases(t, 1000, func(seed uint64) randomCase { return newLookupCase(seed) })
+	runCases(t, 1000, func(seed uint64) randomCase { return newLookupCase(seed) })
 }
 
 // A lookupCase is one random run of a stream and a table.
@@ -24,20 +23,20 @@ type lookupCase struct {
 	partitions int
 	setup      model.TableSetup
 	events     []model.TableEvent
-	calls      int   // of MapAsync; 0: without it
-	alone      bool  // records that find no row come out
-	keep       int64 // of Newest
-	play
+	calls      int // MapAsync concurrency; 0 omits it
+	leftJoin   bool
+	keep       int64 // retention of Newest, in ms
+	runConfig
 }
 
 func newLookupCase(seed uint64) lookupCase {
 	rng := rand.New(rand.NewPCG(seed, 37))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := lookupCase{seed: seed, partitions: 1 + rng.IntN(3), calls: rng.IntN(5), alone: rng.IntN(2) == 0, keep: 1 + rng.Int64N(20)}
-	c.play = newPlay(rng)
+	c := lookupCase{seed: seed, partitions: 1 + rng.IntN(3), calls: rng.IntN(5), leftJoin: rng.IntN(2) == 0, keep: 1 + rng.Int64N(20)}
+	c.runConfig = newRunConfig(rng)
 	c.setup.TTL[1] = one(0, 10, 1+rng.Int64N(40))
 	c.setup.Bounds = [2]int64{one(0, 0, rng.Int64N(15)), one(0, 0, rng.Int64N(15))}
-	// What is read again after a restart comes in the order of time: there must then be no other.
+	// Replay after a restart merges inputs by timestamp, so restarts require ordered input.
 	ordered := rng.IntN(2) == 0
 	c.events = tableEvents(rng, [2]int{c.partitions, c.partitions}, ordered)
 	if !ordered {
@@ -55,7 +54,7 @@ func (c lookupCase) check(t testing.TB) string {
 		if c.calls > 0 {
 			s = l.MapAsync(c.calls, func(_ context.Context, n int64) (int64, error) { return n, nil })
 		}
-		if c.alone {
+		if c.leftJoin {
 			s.LeftJoinTable(rows, leftOf).To(words)
 		} else {
 			s.JoinTable(rows, pairOf).To(words)
@@ -64,7 +63,7 @@ func (c lookupCase) check(t testing.TB) string {
 		playTables(d, c.events)
 		var diff differences
 		found := show(d.Received(words), func(k string) string { return k })
-		diff.compare("lookups", c.order(found), c.order(model.Lookups(c.setup, c.events, c.alone)))
+		diff.compare("lookups", c.order(found), c.order(model.Lookups(c.setup, c.events, c.leftJoin)))
 		passed, older, late := model.Newest(c.setup, c.events, c.keep)
 		newest := []string{}
 		for _, i := range passed {
@@ -79,7 +78,7 @@ func (c lookupCase) check(t testing.TB) string {
 	})
 }
 
-// order keeps no order but that of one partition.
+// order sorts list if there are several partitions.
 func (c lookupCase) order(list []string) []string {
 	if list = append([]string{}, list...); c.partitions > 1 {
 		slices.Sort(list)
@@ -90,8 +89,8 @@ func (c lookupCase) order(list []string) []string {
 // smaller implements randomCase.
 func (c lookupCase) smaller() []randomCase {
 	return simpler(c, func(c *lookupCase) *[]model.TableEvent { return &c.events },
-		func(c *lookupCase) { c.play = simplest },
-		func(c *lookupCase) { c.play = play{commitEvery: c.commitEvery, workers: 1, cache: -1} },
+		func(c *lookupCase) { c.runConfig = simplest },
+		func(c *lookupCase) { c.runConfig = runConfig{commitEvery: c.commitEvery, workers: 1, cache: -1} },
 		func(c *lookupCase) { c.calls = 0 },
 		func(c *lookupCase) { c.setup.TTL[1] = 0 },
 		func(c *lookupCase) { c.setup.Bounds = [2]int64{} },
@@ -100,6 +99,6 @@ func (c lookupCase) smaller() []randomCase {
 
 // describe implements randomCase.
 func (c lookupCase) describe() (uint64, string) {
-	return c.seed, fmt.Sprintf("%d partitions, %d calls, alone %v, keep %d, %+v, %+v\n%s",
-		c.partitions, c.calls, c.alone, c.keep, c.setup, c.play, eventLines(c.events))
+	return c.seed, fmt.Sprintf("%d partitions, %d calls, left join %v, keep %d, %+v, %+v\n%s",
+		c.partitions, c.calls, c.leftJoin, c.keep, c.setup, c.runConfig, eventLines(c.events))
 }

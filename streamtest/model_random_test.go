@@ -16,21 +16,20 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A randomCase is one random run, played by the engine and by a model.
+// A randomCase is a generated input that runs on both the engine and a reference model.
 type randomCase interface {
-	check(t testing.TB) (diff string)   // how they differ, or ""
-	smaller() []randomCase              // simpler ones
-	describe() (seed uint64, as string) // what is played
+	check(t testing.TB) (diff string)   // returns "" if they agree
+	smaller() []randomCase              // shrinking candidates
+	describe() (seed uint64, as string) // for failure reports
 }
 
 var (
 	randomSeed  = flag.Uint64("random.seed", 0, "replay the random case with this seed")
-	randomCases = flag.Int("random.cases", 0, "how many random cases a test plays instead of 1,000, and others in proportion")
+	randomCases = flag.Int("random.cases", 0, "scale the number of random cases; 1000 runs each test's nominal count")
 )
 
-// playCases plays n cases, fewer where tests are to be quick, more if the flag says so.
-// One that fails is cut down to what it needs to fail.
-func playCases(t *testing.T, n int, make func(seed uint64) randomCase) {
+// runCases runs n random cases, scaled by the test tier or -random.cases, and minimizes the first failure.
+func runCases(t *testing.T, n int, make func(seed uint64) randomCase) {
 	t.Helper()
 	switch {
 	case *randomSeed > 0:
@@ -61,7 +60,7 @@ func playCases(t *testing.T, n int, make func(seed uint64) randomCase) {
 	}
 }
 
-// reportCase fails the test if the case fails, with the least of it that does.
+// reportCase minimizes and reports a case if it fails.
 func reportCase(t *testing.T, c randomCase) {
 	t.Helper()
 	if c.check(t) == "" {
@@ -73,8 +72,7 @@ func reportCase(t *testing.T, c randomCase) {
 	t.Errorf("engine and model differ; replay with -run %s -random.seed %d\n%s%s", t.Name(), seed, as, c.check(t))
 }
 
-// simpler are the cases that lack one of c's events, and those that one of the
-// changes makes another.
+// simpler returns variants of c with one event removed or one of the changes applied.
 func simpler[C randomCase, E any](c C, events func(*C) *[]E, changes ...func(*C)) (list []randomCase) {
 	for i := len(*events(&c)) - 1; i >= 0; i-- {
 		less := c
@@ -91,32 +89,32 @@ func simpler[C randomCase, E any](c C, events func(*C) *[]E, changes ...func(*C)
 	return list
 }
 
-// A play is how a case is run, which must make no difference.
-type play struct {
+// A runConfig holds driver settings that must not affect the results.
+type runConfig struct {
 	commitEvery, workers, closeStep int
 	cache                           int64
-	again                           int // partitions of repartition topics; 0: as many as what they meet
+	repartitions                    int // partition count of repartition topics; 0 for the default
 }
 
-// simplest is a play without anything to confuse.
-var simplest = play{commitEvery: 1, workers: 1, cache: -1}
+// simplest is the driver's default configuration.
+var simplest = runConfig{commitEvery: 1, workers: 1, cache: -1}
 
-func newPlay(rng *rand.Rand) play {
+func newRunConfig(rng *rand.Rand) runConfig {
 	one := func(of ...int) int { return of[rng.IntN(len(of))] }
-	return play{
+	return runConfig{
 		commitEvery: one(1, 1, 2, 3, 1000), workers: one(1, 1, 1, 2, 3), closeStep: one(0, 0, 1, 2),
-		cache: int64(one(-1, -1, 0, 500)), again: one(0, 0, 1, 3),
+		cache: int64(one(-1, -1, 0, 500)), repartitions: one(0, 0, 1, 3),
 	}
 }
 
-func (p play) options(partitions int, seed uint64) []streamtest.Option {
+func (p runConfig) options(partitions int, seed uint64) []streamtest.Option {
 	return []streamtest.Option{
 		streamtest.Partitions(partitions), streamtest.CommitEvery(p.commitEvery), streamtest.Workers(p.workers),
-		streamtest.Cache(p.cache), streamtest.CloseStep(p.closeStep), streamtest.Seed(seed), streamtest.Asked,
+		streamtest.Cache(p.cache), streamtest.CloseStep(p.closeStep), streamtest.Seed(seed), streamtest.VerifyQueries,
 	}
 }
 
-// aKey is one of the keys of random records. The first has no bytes, and is a key as others are.
+// aKey returns the n-th test key. Key 0 is the empty string.
 func aKey(n int) string { return string("abcdefgh"[:n]) }
 
 // restart restarts the app in one of several ways.
@@ -131,13 +129,13 @@ func restart(d *streamtest.Driver, how int) {
 	}
 }
 
-// guarded runs a case, whose failure is not the end of the real test.
+// guarded runs f and returns its diff or failure message without failing t.
 func guarded(t testing.TB, f func(t testing.TB) string) (diff string) {
 	failure := streamtest.Failure(t, func(t testing.TB) { diff = f(t) })
 	return cmp.Or(failure, diff)
 }
 
-// differences are those between engine and model.
+// differences collects mismatches between the engine and the model.
 type differences []string
 
 func (d *differences) compare(what string, engine, model []string) {

@@ -21,13 +21,12 @@ var (
 	paired = stream.NewTopic("paired", serde.Windowed(serde.String), serde.String)
 )
 
-// topology aggregates the ids of records, so that a result says exactly which
-// records made it.
+// topology aggregates record IDs, so that each result identifies its inputs.
 func (c modelCase) topology() *stream.Topology {
 	top := stream.New("app")
 	strategy := watermark.Bounded(millis(c.setup.Bound)).Idle(millis(c.setup.Idle))
 	var table stream.WindowedTable[string, string]
-	if c.shared {
+	if c.cogrouped {
 		table = c.grouped(top, strategy)
 	} else {
 		table = c.merge(top, strategy)
@@ -43,7 +42,7 @@ func (c modelCase) topology() *stream.Topology {
 	return top
 }
 
-// merge aggregates what all partitions make together.
+// merge builds the windowed aggregation over all partitions.
 func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (table stream.WindowedTable[string, string]) {
 	var s numbers
 	if c.setup.Found {
@@ -58,8 +57,8 @@ func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (tab
 			s = s.Merge(top.Stream(c.topic(p), stream.Watermarks(strategy)))
 		}
 	case c.setup.Regrouped:
-		options := []stream.TopicOption{stream.Partitions(c.again)}
-		if c.seed%3 == 0 { // where keys are makes no difference
+		options := []stream.TopicOption{stream.Partitions(c.repartitions)}
+		if c.seed%3 == 0 { // the partitioner must not affect results
 			options = append(options, stream.PartitionBy("last", func(key string, n int) int { return int((" " + key)[len(key)]) % n }))
 		}
 		s = s.Repartition("again", options...)
@@ -68,7 +67,7 @@ func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (tab
 	case c.setup.Slide > 0:
 		w := g.Sliding(c.sliding())
 		switch {
-		case c.ready:
+		case c.summarized:
 			table = w.Summarize("ids", allIDs)
 		case c.sliced:
 			table = w.AggregateMerged("ids", none, addID, joined)
@@ -79,7 +78,7 @@ func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (tab
 	case c.setup.Step > 0:
 		w := g.Cumulative(c.cumulative())
 		switch {
-		case c.ready:
+		case c.summarized:
 			table = w.Summarize("ids", allIDs)
 		case c.sliced:
 			table = w.AggregateMerged("ids", none, addID, joined)
@@ -89,7 +88,7 @@ func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (tab
 		w.Late().To(late)
 	case c.setup.Gap > 0:
 		w := g.Sessions(c.sessions())
-		if c.ready {
+		if c.summarized {
 			table = w.Summarize("ids", allIDs)
 		} else {
 			table = w.Aggregate("ids", none, addID, joined)
@@ -98,7 +97,7 @@ func (c modelCase) merge(top *stream.Topology, strategy watermark.Strategy) (tab
 	default:
 		w := g.Windowed(c.fixed())
 		switch {
-		case c.ready:
+		case c.summarized:
 			table = w.Summarize("ids", allIDs)
 		case c.sliced:
 			table = w.AggregateMerged("ids", none, addID, joined)
@@ -135,14 +134,14 @@ func addText(ids, id string) string { return ids + id + " " }
 
 func joined(a, b string) string { return a + b }
 
-// allIDs is a ready aggregate that does the same.
+// allIDs is the equivalent aggregate for Summarize.
 var allIDs = aggregate.New(aggregate.Definition[int64, int64, string]{
 	Take:  func(_ *string, id, _ int64) int64 { return id },
 	Put:   func(ids *string, id int64) { *ids = addID(*ids, id) },
 	Merge: func(ids *string, later string) { *ids += later },
 })
 
-// tagged puts the window that they are from before each of the ids.
+// tagged prefixes each ID with its window.
 func tagged(start, end int64, ids []string) (all string) {
 	for _, id := range ids {
 		all += fmt.Sprintf("[%d,%d)%s ", start, end, id)
@@ -150,7 +149,7 @@ func tagged(start, end int64, ids []string) (all string) {
 	return all
 }
 
-// topic is the topic of a partition.
+// topic returns the topic for a model partition.
 func (c modelCase) topic(partition int) stream.Topic[string, int64] {
 	if !c.merged || partition == 0 {
 		return in
@@ -165,7 +164,7 @@ func (c modelCase) options() []streamtest.Option {
 	}
 	return []streamtest.Option{
 		streamtest.Partitions(partitions), streamtest.CommitEvery(c.commitEvery), streamtest.Workers(c.workers),
-		streamtest.Cache(c.cache), streamtest.CloseStep(c.closeStep), streamtest.Seed(c.seed), streamtest.Asked,
+		streamtest.Cache(c.cache), streamtest.CloseStep(c.closeStep), streamtest.Seed(c.seed), streamtest.VerifyQueries,
 	}
 }
 
@@ -232,9 +231,9 @@ func (c modelCase) differ(t testing.TB) string {
 	return strings.Join(diffs, "\n")
 }
 
-// exact says that the order of results is part of the promise: that of one task.
+// exact reports whether result order is guaranteed, which requires a single task.
 func (c modelCase) exact() bool {
-	return c.setup.Partitions == 1 && (!c.setup.Regrouped || c.again < 2)
+	return c.setup.Partitions == 1 && (!c.setup.Regrouped || c.repartitions < 2)
 }
 
 func (c modelCase) sort(list []string) []string {
@@ -291,13 +290,13 @@ func (c modelCase) open(d *streamtest.Driver) []string {
 	for k, ids := range d.Store[window.Key[string], string]("ids") {
 		list = append(list, c.row(k.Key, k.Span.StartMs(), k.Span.EndMs(), ids))
 	}
-	if c.exact() && c.setup.Gap+c.setup.Slide+c.setup.Step > 0 { // they are stored by key, and the model has them by end
+	if c.exact() && c.setup.Gap+c.setup.Slide+c.setup.Step > 0 { // the store orders these by key, the model by window end
 		list = c.byEnd(list, model.Run(c.setup, c.events, false).Open)
 	}
 	return c.sort(list)
 }
 
-// byEnd puts a list into the order of windows, as far as it holds them.
+// byEnd sorts list into the order of ws.
 func (c modelCase) byEnd(list []string, ws []model.Window) []string {
 	order := c.windows(ws)
 	slices.SortStableFunc(list, func(a, b string) int { return slices.Index(order, a) - slices.Index(order, b) })

@@ -14,10 +14,9 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// TestModelOfProcessors compares processors that do random things with package
-// model, as TestModel does windows.
+// TestModelOfProcessors compares processors that run random scripts with package model.
 func TestModelOfProcessors(t *testing.T) {
-	playCases(t, 1000, func(seed uint64) randomCase { return newScriptCase(seed) })
+	runCases(t, 1000, func(seed uint64) randomCase { return newScriptCase(seed) })
 }
 
 // A scriptCase is one random run of scripts.
@@ -26,15 +25,15 @@ type scriptCase struct {
 	setup  model.ScriptSetup
 	events []model.ScriptEvent
 	skips  bool // calls may fail, and are skipped
-	play
+	runConfig
 }
 
 func newScriptCase(seed uint64) scriptCase {
 	rng := rand.New(rand.NewPCG(seed, 13))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := scriptCase{seed: seed, play: newPlay(rng), skips: rng.IntN(3) > 0}
+	c := scriptCase{seed: seed, runConfig: newRunConfig(rng), skips: rng.IntN(3) > 0}
 	c.setup = model.ScriptSetup{Partitions: int(one(1, 1, 2, 3)), Bound: one(0, 0, 3, rng.Int64N(12)), TTL: one(0, 5, 10, 1+rng.Int64N(30))}
-	g := stepMaker{rng: rng, skips: c.skips}
+	g := stepGenerator{rng: rng, skips: c.skips}
 	for i := range 1 + rng.IntN(25) {
 		e := model.ScriptEvent{Event: model.Event{ID: i, Partition: rng.IntN(c.setup.Partitions)}}
 		switch n := rng.IntN(24); {
@@ -54,15 +53,15 @@ func newScriptCase(seed uint64) scriptCase {
 	return c
 }
 
-// A stepMaker makes up steps.
-type stepMaker struct {
+// A stepGenerator generates random script steps.
+type stepGenerator struct {
 	rng   *rand.Rand
 	last  int64 // event time of the last record
 	n     int
 	skips bool
 }
 
-func (g *stepMaker) steps(n int, sep string, inTimer bool) string {
+func (g *stepGenerator) steps(n int, sep string, inTimer bool) string {
 	var list []string
 	for range n {
 		list = append(list, g.step(inTimer))
@@ -70,7 +69,7 @@ func (g *stepMaker) steps(n int, sep string, inTimer bool) string {
 	return strings.Join(list, sep)
 }
 
-func (g *stepMaker) step(inTimer bool) string {
+func (g *stepGenerator) step(inTimer bool) string {
 	g.n++
 	entry := string('a' + rune(g.rng.IntN(3)))
 	near := func() int64 { return g.last + g.rng.Int64N(30) - 5 }
@@ -162,8 +161,7 @@ func (c scriptCase) out(d *streamtest.Driver) (list []string) {
 	return list
 }
 
-// order keeps no order but that within a partition of the input, which begins
-// the keys; of one partition, that of all.
+// order stably sorts results by key if there are several partitions.
 func (c scriptCase) order(list []string) []string {
 	if c.setup.Partitions == 1 {
 		return list
@@ -174,9 +172,9 @@ func (c scriptCase) order(list []string) []string {
 }
 
 func (c scriptCase) kept(d *streamtest.Driver) (list []string) {
-	for _, piece := range []string{"value", "list", "table"} {
-		for k, v := range d.Store[string, string]("script." + piece) {
-			list = append(list, piece+" "+k+" "+v)
+	for _, variable := range []string{"value", "list", "table"} {
+		for k, v := range d.Store[string, string]("script." + variable) {
+			list = append(list, variable+" "+k+" "+v)
 		}
 	}
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
@@ -228,12 +226,12 @@ func (c scriptCase) smaller() (list []randomCase) {
 // describe implements randomCase.
 func (c scriptCase) describe() (uint64, string) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%+v, %+v, skips %v\n", c.setup, c.play, c.skips)
+	fmt.Fprintf(&b, "%+v, %+v, skips %v\n", c.setup, c.runConfig, c.skips)
 	for _, e := range c.events {
 		if e.Kind == model.Record {
 			fmt.Fprintf(&b, "  %s=%s @%d in partition %d\n", e.Key, e.Steps, e.Time, e.Partition)
 		}
-		b.WriteString(besides(e.Event))
+		b.WriteString(describeNonRecord(e.Event))
 	}
 	return c.seed, b.String()
 }

@@ -16,22 +16,22 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// TestModelOfTables plays random changes of two tables whose rows may expire, and
-// compares what leaves, key by key, with package model.
+// TestModelOfTables applies random changes to two tables with optional TTLs and compares the output per key with
+// package model.
 func TestModelOfTables(t *testing.T) {
 	for kind := range tableModels {
 		t.Run(kind, func(t *testing.T) {
-			playCases(t, 1000, func(seed uint64) randomCase { return newTableCase(seed, kind) })
+			runCases(t, 1000, func(seed uint64) randomCase { return newTableCase(seed, kind) })
 		})
 	}
 }
 
-// A tableModel is a table that two others make, for the engine and for the model.
+// A tableModel defines an operation on two tables, for both the engine and the model.
 type tableModel struct {
-	build func(l, r numberTable)
-	rows  func(l, r model.Rows) map[string]string
-	apart bool // each is read by tasks of its own
-	refer bool // rows find others by a foreign key
+	build         func(l, r numberTable)
+	rows          func(l, r model.Rows) map[string]string
+	separateTasks bool // the inputs are in different sub-topologies
+	foreignKey    bool
 }
 
 var tableModels = map[string]tableModel{
@@ -83,22 +83,22 @@ func grouped(t numberTable) {
 type tableCase struct {
 	seed       uint64
 	kind       string
-	partitions [2]int // where rows are found by a foreign key, topics may have unequal numbers
+	partitions [2]int // may differ only for a foreign-key join
 	setup      model.TableSetup
 	events     []model.TableEvent
-	play
+	runConfig
 }
 
 func newTableCase(seed uint64, kind string) tableCase {
 	m, rng := tableModels[kind], rand.New(rand.NewPCG(seed, 29))
 	one := func(of ...int64) int64 { return of[rng.IntN(len(of))] }
-	c := tableCase{seed: seed, kind: kind, play: newPlay(rng)}
+	c := tableCase{seed: seed, kind: kind, runConfig: newRunConfig(rng)}
 	c.partitions[0] = 1 + rng.IntN(3)
-	if c.partitions[1] = c.partitions[0]; m.refer {
+	if c.partitions[1] = c.partitions[0]; m.foreignKey {
 		c.partitions[1] = 1 + rng.IntN(3)
 	}
-	c.setup = model.TableSetup{Apart: m.apart, TTL: [2]int64{one(0, 10, 1+rng.Int64N(40)), one(0, 10, 1+rng.Int64N(40))}}
-	if m.refer { // else the watermark of the right tasks is that of all
+	c.setup = model.TableSetup{Apart: m.separateTasks, TTL: [2]int64{one(0, 10, 1+rng.Int64N(40)), one(0, 10, 1+rng.Int64N(40))}}
+	if m.foreignKey { // right rows would expire by the watermarks of all left tasks
 		c.setup.TTL[1] = 0
 	}
 	c.setup.Bounds = [2]int64{one(0, 0, rng.Int64N(15)), one(0, 0, rng.Int64N(15))}
@@ -106,7 +106,7 @@ func newTableCase(seed uint64, kind string) tableCase {
 	return c
 }
 
-// tableEvents makes up changes of two tables. With ordered, their times rise.
+// tableEvents generates changes to two tables. If ordered is set, their timestamps increase.
 func tableEvents(rng *rand.Rand, partitions [2]int, ordered bool) (events []model.TableEvent) {
 	last := int64(0)
 	for i := range 2 + rng.IntN(30) {
@@ -127,7 +127,7 @@ func tableEvents(rng *rand.Rand, partitions [2]int, ordered bool) (events []mode
 	return events
 }
 
-// playTables plays such events.
+// playTables applies events to the driver.
 func playTables(d *streamtest.Driver, events []model.TableEvent) {
 	for _, e := range events {
 		switch e.Kind {
@@ -141,14 +141,14 @@ func playTables(d *streamtest.Driver, events []model.TableEvent) {
 	}
 }
 
-// sides are the streams of a topology that reads two topics.
+// sides returns a new topology and its two source streams.
 func sides(s model.TableSetup) (top *stream.Topology, l, r numbers) {
 	top = stream.New("app")
 	bound := func(i int) stream.SourceOption { return stream.Watermarks(watermark.Bounded(millis(s.Bounds[i]))) }
 	return top, top.Stream(in, bound(0)), top.Stream(other, bound(1))
 }
 
-// expiring is a stream as a table whose rows have that time to live, if any.
+// expiring materializes s as a table with a TTL in ms, or without one if ttl is 0.
 func expiring(s numbers, name string, ttl int64) numberTable {
 	if ttl == 0 {
 		return s.ToTable(name)
@@ -180,8 +180,9 @@ func (c tableCase) check(t testing.TB) string {
 		changes, end := model.Tables(c.setup, c.events, tableModels[c.kind].rows)
 		var diff differences
 		diff.compare("end", linesOf(last), linesOf(end))
-		// What changes twice between commits is told once, and rows that expire at once leave in the commits of several workers.
-		if c.commitEvery == 1 && c.closeStep == 0 && (!c.shared() || c.setup.TTL == [2]int64{}) {
+		// Individual updates are deterministic only if every step commits and simultaneous expiries are not split
+		// across workers.
+		if c.commitEvery == 1 && c.closeStep == 0 && (!c.multipleWorkers() || c.setup.TTL == [2]int64{}) {
 			for _, k := range slices.Sorted(maps.Keys(changes)) {
 				diff.compare("changes of "+k, got[k], changes[k])
 			}
@@ -191,8 +192,8 @@ func (c tableCase) check(t testing.TB) string {
 	})
 }
 
-// shared reports whether the case has several workers at some time.
-func (c tableCase) shared() bool {
+// multipleWorkers reports whether the case ever runs with more than one worker.
+func (c tableCase) multipleWorkers() bool {
 	return c.workers > 1 || slices.ContainsFunc(c.events, func(e model.TableEvent) bool { return e.Kind == model.Restart && e.ID > rescale })
 }
 
@@ -206,8 +207,8 @@ func linesOf(m map[string]string) (list []string) {
 // smaller implements randomCase.
 func (c tableCase) smaller() []randomCase {
 	return simpler(c, func(c *tableCase) *[]model.TableEvent { return &c.events },
-		func(c *tableCase) { c.play = simplest },
-		func(c *tableCase) { c.play = play{commitEvery: c.commitEvery, workers: 1, cache: -1} },
+		func(c *tableCase) { c.runConfig = simplest },
+		func(c *tableCase) { c.runConfig = runConfig{commitEvery: c.commitEvery, workers: 1, cache: -1} },
 		func(c *tableCase) { c.setup.TTL[0] = 0 },
 		func(c *tableCase) { c.setup.TTL[1] = 0 },
 		func(c *tableCase) { c.setup.Bounds = [2]int64{} },
@@ -216,7 +217,7 @@ func (c tableCase) smaller() []randomCase {
 
 // describe implements randomCase.
 func (c tableCase) describe() (uint64, string) {
-	return c.seed, fmt.Sprintf("%s, %v partitions, %+v, %+v\n%s", c.kind, c.partitions, c.setup, c.play, eventLines(c.events))
+	return c.seed, fmt.Sprintf("%s, %v partitions, %+v, %+v\n%s", c.kind, c.partitions, c.setup, c.runConfig, eventLines(c.events))
 }
 
 func eventLines(events []model.TableEvent) (text string) {

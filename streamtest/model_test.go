@@ -16,12 +16,11 @@ import (
 
 var (
 	modelSeed  = flag.Uint64("model.seed", 0, "replay the case of the model test with this seed")
-	modelCases = flag.Int("model.cases", 0, "how many cases the model test plays")
+	modelCases = flag.Int("model.cases", 0, "number of cases that TestModel runs")
 )
 
-// TestModel compares the engine with package model on random records, over
-// fixed windows and sessions, with crashes, rare commits and several workers. A
-// case that fails is cut down to what it needs to fail.
+// TestModel compares windowed aggregations with package model on random records, with crashes, infrequent commits and
+// several workers. A failing case is minimized.
 func TestModel(t *testing.T) {
 	n := tier.Size(400, 2_000)
 	switch {
@@ -54,7 +53,7 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// report fails the test if the case fails, with the least of it that does.
+// report minimizes and reports a case if it fails.
 func report(t *testing.T, c modelCase) {
 	t.Helper()
 	diff := c.check(t)
@@ -65,7 +64,7 @@ func report(t *testing.T, c modelCase) {
 	t.Errorf("engine and model differ; replay with -run TestModel -model.seed %d\n%v%s", c.seed, small, small.check(t))
 }
 
-// smaller makes cases with less in them.
+// smaller returns shrinking candidates.
 func (c modelCase) smaller() (list []modelCase) {
 	for i := len(c.events) - 1; i >= 0; i-- {
 		less := c
@@ -77,11 +76,11 @@ func (c modelCase) smaller() (list []modelCase) {
 		func(c *modelCase) { c.workers = 1 },
 		func(c *modelCase) { c.closeStep = 0 },
 		func(c *modelCase) { c.cache = -1 },
-		func(c *modelCase) { c.again = 0 },
+		func(c *modelCase) { c.repartitions = 0 },
 		func(c *modelCase) { c.second = 0 },
-		func(c *modelCase) { c.shared = false },
-		func(c *modelCase) { c.ready = false },
-		func(c *modelCase) { c.merged, c.shared, c.setup.Found = false, false, false },
+		func(c *modelCase) { c.cogrouped = false },
+		func(c *modelCase) { c.summarized = false },
+		func(c *modelCase) { c.merged, c.cogrouped, c.setup.Found = false, false, false },
 		func(c *modelCase) { c.setup.Grace = 0 },
 		func(c *modelCase) { c.setup.Bound = 0 },
 		func(c *modelCase) { c.setup.Offset = 0 },

@@ -10,23 +10,23 @@ import (
 type Option func(*options)
 
 type options struct {
-	partitions  int32
-	partitionOf map[string]int32
-	missing     map[string]bool
-	maxBytes    int32
-	workers     int
-	commitEvery int
-	crashEvery  int
-	cache       int64 // bytes; -1: no limit
-	clock       time.Time
-	seed        uint64
-	closeStep   int  // results per step of a closing; 0: the engine's
-	between     bool // commit between the steps of a closing
-	wipe        bool // crashes lose the state directory
-	cases       int  // that Shuffle plays
-	duplicates  bool // its producers repeat themselves
-	sight       *sight
-	audit       func(w *worker, committed bool) // sees each worker before and after its commits; nil but in our own tests
+	partitions        int32
+	partitionOf       map[string]int32
+	missing           map[string]bool
+	maxBytes          int32
+	workers           int
+	commitEvery       int
+	crashEvery        int
+	cache             int64 // bytes; -1: no limit
+	clock             time.Time
+	seed              uint64
+	closeStep         int  // overrides task.CloseStep if not 0
+	commitWhileFiring bool // commit after every Task.Step
+	wipe              bool // crashes lose the state directory
+	cases             int  // number of Shuffle cases
+	duplicates        bool // Shuffle resends records
+	observer          *observer
+	audit             func(w *worker, committed bool) // internal test hook, called before and after each commit
 }
 
 func defaults() options {
@@ -37,8 +37,8 @@ func defaults() options {
 	}
 }
 
-// Partitions gives the topics called so n partitions, or all topics if none is
-// named, and so every sub-topology as many tasks. It is 1 unless said.
+// Partitions sets the partition count of the named topics, or of all topics if none is named. Partition counts
+// determine the number of tasks. The default is 1.
 func Partitions(n int, topics ...string) Option {
 	return func(o *options) {
 		if len(topics) == 0 {
@@ -50,31 +50,26 @@ func Partitions(n int, topics ...string) Option {
 	}
 }
 
-// Workers spreads the tasks over n workers, each with transactions of its own,
-// as several instances of the app would. It is 1 unless said.
+// Workers distributes the tasks over n workers with separate transactions, to simulate several app instances. The
+// default is 1.
 func Workers(n int) Option { return func(o *options) { o.workers = n } }
 
-// CommitEvery lets n steps pass between commits, instead of one: a step is a
-// call of Send, SendRecord, SendBytes, Advance or Sleep. The latter two commit
-// always, as does whatever looks at results. What is not committed is done again
-// after a Crash.
+// CommitEvery commits every n steps instead of after each one. A step is a call to Send, SendRecord, SendBytes, Advance
+// or Sleep. Advance, Sleep and methods that read output always commit. Uncommitted input is reprocessed after a Crash.
 func CommitEvery(n int) Option { return func(o *options) { o.commitEvery = n } }
 
-// CrashEvery crashes after every n steps, and so in the middle of what Crash
-// would otherwise be called between.
+// CrashEvery calls [Driver.Crash] automatically after every n test steps, such as Send, Advance or Sleep.
 func CrashEvery(n int) Option { return func(o *options) { o.crashEvery = n } }
 
-// Cache limits the state that tasks keep in memory to so many bytes after each
-// commit; the rest is read from the state directory again. There is no limit
-// unless said.
+// Cache limits each task's state cache to the given size after each commit. Evicted rows are read back from the state
+// directory. By default there is no limit.
 func Cache(bytes int64) Option { return func(o *options) { o.cache = bytes } }
 
-// Clock starts the engine's clock at at, instead of at the beginning of 2026. It
-// moves by Sleep, and when an operator waits before it tries again.
+// Clock sets the initial time of the simulated wall clock, which advances with Sleep and retry backoff. The default is
+// 2026-01-01 00:00 UTC.
 func Clock(at time.Time) Option { return func(o *options) { o.clock = at } }
 
-// Missing lets the topic called so not exist. All others are made when they are
-// first used.
+// Missing simulates a topic that does not exist. All other topics are created on first use.
 func Missing(topic string) Option { return func(o *options) { o.missing[topic] = true } }
 
 // MaxMessageBytes sets max.message.bytes for every topic that the app writes,
@@ -82,9 +77,8 @@ func Missing(topic string) Option { return func(o *options) { o.missing[topic] =
 // exceeds it stops the app. By default there is no limit; Kafka's default is 1048588.
 func MaxMessageBytes(n int) Option { return func(o *options) { o.maxBytes = int32(n) } }
 
-// Seed chooses what the driver leaves to chance: when rows reach the state
-// directory, and what of it a crash loses. It is 1 unless said; the results must
-// be the same for all.
+// Seed seeds the driver's random choices, such as when rows are written to the state directory and which unsynced
+// writes a crash loses. Results must not depend on the seed. The default is 1.
 func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
 
 func (o *options) topic(name string) *flow.Topic {

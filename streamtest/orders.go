@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// orders is how many orders the queues of a part allow.
-func (p part) orders() *big.Int {
+// countPermutations returns the number of ways to interleave the phase's queues.
+func (p phase) countPermutations() *big.Int {
 	n, sum := big.NewInt(1), int64(0)
 	for _, q := range p {
 		sum += int64(len(q.steps))
@@ -15,8 +15,8 @@ func (p part) orders() *big.Int {
 	return n
 }
 
-// order is one of these orders, by its number from 0.
-func (p part) order(number *big.Int) (steps []int) {
+// permutation returns the interleaving with the given zero-based number.
+func (p phase) permutation(number *big.Int) (steps []int) {
 	p, number = slices.Clone(p), new(big.Int).Set(number)
 	for i := 0; i < len(p); i++ {
 		q := &p[i]
@@ -25,7 +25,7 @@ func (p part) order(number *big.Int) (steps []int) {
 		}
 		first := q.steps[0]
 		q.steps = q.steps[1:]
-		if n := p.orders(); number.Cmp(n) >= 0 { // those that begin with it are all before the one that is wanted
+		if n := p.countPermutations(); number.Cmp(n) >= 0 { // skip all interleavings that start with this step
 			number.Sub(number, n)
 			q.steps = append([]int{first}, q.steps...)
 			continue
@@ -35,20 +35,20 @@ func (p part) order(number *big.Int) (steps []int) {
 	return steps
 }
 
-// orders is how many orders an input allows.
-func (in *Input) orders() *big.Int {
+// countPermutations returns the number of valid orderings of the input.
+func (in *Input) countPermutations() *big.Int {
 	n := big.NewInt(1)
-	for _, p := range in.parts {
-		n.Mul(n, p.orders())
+	for _, p := range in.phases {
+		n.Mul(n, p.countPermutations())
 	}
 	return n
 }
 
-// order is one of these orders, by its number from 0.
-func (in *Input) order(number *big.Int) (steps []int) {
-	for _, p := range in.parts {
-		rest, here := new(big.Int).DivMod(number, p.orders(), new(big.Int))
-		steps, number = append(steps, p.order(here)...), rest
+// permutation returns the ordering with the given zero-based number.
+func (in *Input) permutation(number *big.Int) (steps []int) {
+	for _, p := range in.phases {
+		rest, here := new(big.Int).DivMod(number, p.countPermutations(), new(big.Int))
+		steps, number = append(steps, p.permutation(here)...), rest
 	}
 	return steps
 }

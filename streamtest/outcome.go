@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An outcome is what a test looks at in the end.
+// An outcome is the result of one Shuffle case.
 type outcome struct {
 	results [][]any
-	failure string // why there are none
+	failure string // set if the run failed
 }
 
-// outcomeOf takes apart what the user's function returned.
+// outcomeOf normalizes the value returned by the user's results function.
 func outcomeOf(results any) (o outcome) {
 	several, ok := results.([]any)
 	if !ok {
@@ -27,7 +27,8 @@ func outcomeOf(results any) (o outcome) {
 	return o
 }
 
-// elements are those of a list, records without their places, or the value itself.
+// elements returns the elements of a slice, with record origins cleared. Any other value is returned as a single
+// element.
 func elements(v any) []any {
 	list := reflect.ValueOf(v)
 	if list.Kind() != reflect.Slice {
@@ -47,17 +48,17 @@ func elements(v any) []any {
 	return all
 }
 
-// empty reports whether there is nothing that could differ.
+// empty reports whether there are no results to compare.
 func (o outcome) empty() bool {
-	return !slices.ContainsFunc(o.results, func(list []any) bool { return slices.ContainsFunc(list, isSomething) })
+	return !slices.ContainsFunc(o.results, func(list []any) bool { return slices.ContainsFunc(list, isNonEmpty) })
 }
 
-func isSomething(v any) bool {
+func isNonEmpty(v any) bool {
 	m := reflect.ValueOf(v)
 	return m.IsValid() && (m.Kind() != reflect.Map || m.Len() > 0)
 }
 
-// equal compares outcomes; lists without their order.
+// equal compares outcomes, ignoring the order of elements.
 func (o outcome) equal(other outcome) bool {
 	return o.failure == other.failure && slices.EqualFunc(o.results, other.results, func(a, b []any) bool {
 		b = slices.Clone(b)

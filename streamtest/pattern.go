@@ -6,11 +6,11 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// match takes up a topic that is first written to, if a pattern of the topology matches it, as the app does while it runs:
-// the workers commit, and start again with one topic more.
-func (d *Driver) match(topic string) {
+// subscribeIfMatched adds a new topic to the plan if it matches a source pattern. As in production, the workers commit
+// and restart.
+func (d *Driver) subscribeIfMatched(topic string) {
 	d.t.Helper()
-	by := slices.IndexFunc(d.described.Patterns(), func(n *graph.Node) bool { return n.Pattern.Matches(topic) })
+	by := slices.IndexFunc(d.basePlan.Patterns(), func(n *graph.Node) bool { return n.Pattern.Matches(topic) })
 	if by < 0 || d.stopped != nil || d.layout.reads(topic) || d.opts.missing[topic] {
 		return
 	}
@@ -18,22 +18,22 @@ func (d *Driver) match(topic string) {
 	if d.stopped != nil {
 		return
 	}
-	id := d.described.Patterns()[by].ID
+	id := d.basePlan.Patterns()[by].ID
 	d.matched[id] = append(d.matched[id], topic)
 	slices.Sort(d.matched[id])
-	plan := d.described.Expand(d.matched)
+	plan := d.basePlan.Expand(d.matched)
 	plan.Keep(func(topic string) int32 {
-		if t := d.layout.inner[topic]; t != nil {
+		if t := d.layout.internal[topic]; t != nil {
 			return t.Partitions
 		}
 		return 0
 	})
 	next := newLayout(plan, &d.opts)
-	d.mustFit(topic, next)
+	d.requireCompatible(topic, next)
 	d.stop(nil)
 	d.plan, d.layout, d.broker.describe = plan, next, next.topic
 	for name, t := range d.broker.topics {
-		if t.Topic.Partitions == 0 { // no topic had matched, and so nobody wrote it
+		if t.Topic.Partitions == 0 { // an empty placeholder from before any topic matched
 			delete(d.broker.topics, name)
 		}
 	}
@@ -41,19 +41,19 @@ func (d *Driver) match(topic string) {
 		d.fail(err)
 		return
 	}
-	d.urge()
-	d.settle(true)
+	d.applyTimeOverrides()
+	d.runUntilIdle(true)
 }
 
-// mustFit fails the test if the app would refuse a topic for its number of partitions.
-func (d *Driver) mustFit(topic string, next *layout) {
+// requireCompatible fails the test if the app would reject a matched topic because of its partition count.
+func (d *Driver) requireCompatible(topic string, next *layout) {
 	d.t.Helper()
 	err := next.copartitioned()
 	for i, s := range d.plan.Subs {
 		had, has := d.layout.tasks(s), next.tasks(next.plan.Subs[i])
 		if had > 0 && had != has && len(s.Stores) > 0 || err != nil {
-			d.t.Fatalf("streamtest: the app refuses topic %s, which a pattern matches, for its number of partitions, %d: what follows the pattern "+
-				"has %d tasks; see Partitions", topic, next.topic(topic).Partitions, had)
+			d.t.Fatalf("streamtest: topic %s matches a source pattern but has an incompatible partition count, %d: the "+
+				"sub-topology has %d tasks; see Partitions", topic, next.topic(topic).Partitions, had)
 		}
 	}
 }

@@ -16,12 +16,12 @@ import (
 // A producer is one worker's transactional producer. It implements task.Output.
 type producer struct {
 	broker *broker
-	txn    *transaction // nil if nothing was written since the last end
-	acked  map[place]int64
-	failed error // of a write; the transaction must not be committed
+	txn    *transaction // nil if no transaction is open
+	acked  map[topicPartition]int64
+	failed error // a produce error, which prevents the commit
 }
 
-func newProducer(b *broker) *producer { return &producer{broker: b, acked: map[place]int64{}} }
+func newProducer(b *broker) *producer { return &producer{broker: b, acked: map[topicPartition]int64{}} }
 
 // Topic implements flow.Output.
 func (p *producer) Topic(name string) (*flow.Topic, error) {
@@ -44,9 +44,9 @@ func (p *producer) Send(t *flow.Topic, partition int32, key, value []byte, ms in
 		return
 	}
 	if p.txn == nil {
-		p.txn = &transaction{wrote: map[place]*partitionLog{}}
+		p.txn = &transaction{wrote: map[topicPartition]*partitionLog{}}
 	}
-	at, log := place{t.Name, partition}, p.broker.log(t.Name, partition)
+	at, log := topicPartition{t.Name, partition}, p.broker.log(t.Name, partition)
 	if p.txn.wrote[at] == nil {
 		p.txn.wrote[at] = log
 		log.open[p.txn] = log.end()
@@ -76,13 +76,13 @@ func (p *producer) SendCarried(t *flow.Topic, partition int32, key, value []byte
 
 // End implements task.Output.
 func (p *producer) End(t *flow.Topic, partition int32) int64 {
-	if end, ok := p.acked[place{t.Name, partition}]; ok {
+	if end, ok := p.acked[topicPartition{t.Name, partition}]; ok {
 		return end
 	}
 	return -1
 }
 
-// abort ends the transaction, if there is one, without a trace.
+// abort aborts the open transaction, if any.
 func (p *producer) abort() {
 	if p.txn != nil {
 		p.broker.finish(p.txn, false)
@@ -113,7 +113,7 @@ func (l *commitLog) End(context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.broker.committed[place{o.Topic, o.Partition}] = committed{o.Offset, text}
+		l.broker.committed[topicPartition{o.Topic, o.Partition}] = committed{o.Offset, text}
 	}
 	if l.txn != nil {
 		l.broker.finish(l.txn, true)

@@ -10,18 +10,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// App returns an app that answers questions about state (see stream.App.Store), as one that runs does. It commits first, as
-// does whatever looks at results. It cannot be run, and is used by the goroutine of the test.
-// Its HTTP handlers may be served by an httptest.Server, as long as requests do not overlap with steps of the test.
+// App returns a [stream.App] for testing interactive queries (see [stream.App.Store]). Each query commits first. The
+// app cannot be run, and must be used from the test's goroutine. Its HTTP handlers may be served by an httptest.Server,
+// as long as requests do not overlap with test steps.
 func (d *Driver) App() *stream.App {
-	return hooks.AppOf(d.top, d.plan, holder{d}, appRuntime{d}).(*stream.App)
+	return hooks.AppOf(d.top, d.plan, queryBackend{d}, appRuntime{d}).(*stream.App)
 }
 
-// A holder answers for all partitions.
-type holder struct{ d *Driver }
+// A queryBackend serves interactive queries for all partitions.
+type queryBackend struct{ d *Driver }
 
 // Ask implements query.Router.
-func (h holder) Ask(ctx context.Context, r query.Request) (query.Answer, error) {
+func (h queryBackend) Ask(ctx context.Context, r query.Request) (query.Answer, error) {
 	s, err := h.Store(r.Store)
 	if err != nil {
 		return query.Answer{}, err
@@ -30,22 +30,22 @@ func (h holder) Ask(ctx context.Context, r query.Request) (query.Answer, error) 
 }
 
 // Stores implements query.Stores.
-func (h holder) Stores() ([]query.Store, error) { return h.d.plan.Stores(h.d.layout.tasks), nil }
+func (h queryBackend) Stores() ([]query.Store, error) { return h.d.plan.Stores(h.d.layout.tasks), nil }
 
 // Store implements query.Stores.
-func (h holder) Store(name string) (query.Store, error) {
+func (h queryBackend) Store(name string) (query.Store, error) {
 	for _, s := range h.d.plan.Stores(h.d.layout.tasks) {
 		if s.Name == name {
 			return s, nil
 		}
 	}
-	return query.Store{}, fmt.Errorf("%w as %q", query.ErrUnknownStore, name)
+	return query.Store{}, fmt.Errorf("%w %q", query.ErrUnknownStore, name)
 }
 
 var errDown = query.Classify(errors.New("the app is down"), query.ErrStopped)
 
-// Answer implements query.Holder. All records that were sent are processed, and so those of Request.After are.
-func (h holder) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
+// Answer implements query.Holder. It processes all sent records first, so Request.After is always satisfied.
+func (h queryBackend) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
 	h.d.t.Helper()
 	if h.d.stopped == nil {
 		h.d.commit()
@@ -57,16 +57,16 @@ func (h holder) Answer(ctx context.Context, partition int32, r query.Request) (q
 	if h.d.stopped != nil {
 		return query.Answer{}, errors.Join(errDown, h.d.stopped)
 	}
-	h.d.opts.sight.see()
+	h.d.opts.observer.markSeen()
 	v := h.d.db.View(s.Name, partition)
 	if s.Everywhere {
 		v = h.d.db.GlobalView(s.Name)
 	}
-	return query.Look(ctx, s, v, r, h.show)
+	return query.Look(ctx, s, v, r, h.publishViews)
 }
 
-// show opens the views that were asked.
-func (h holder) show() {
+// publishViews publishes the store views that queries have requested.
+func (h queryBackend) publishViews() {
 	for _, w := range h.d.workers {
 		for _, t := range w.tasks {
 			for t.Show() {

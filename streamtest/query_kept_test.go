@@ -14,18 +14,18 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A hoarder keeps all that it gets in each way there is.
-type hoarder struct {
+// allStateKinds is a processor that stores each record in every kind of state variable.
+type allStateKinds struct {
 	last, recent     *state.Value[int64]
 	all              *state.List[int64]
-	counts           *state.Map[int64, int64] // by the value, of which some are negative
+	counts           *state.Map[int64, int64] // keyed by record value, which may be negative
 	times            *state.Series[int64]
 	everyone, shared *state.Map[string, int64]
 }
 
 const recentFor = 7 // ms
 
-func (h *hoarder) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+func (h *allStateKinds) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
 	h.last.Set(r.Value)
 	h.recent.Set(r.Value)
 	h.all.Append(r.Value)
@@ -37,51 +37,50 @@ func (h *hoarder) Process(_ *stream.Context[int64], r stream.Record[string, int6
 	return nil
 }
 
-// A hoard is what must be kept of one key.
-type hoard struct {
+// expectedState is the expected processor state of one key.
+type expectedState struct {
 	all    []int64
 	counts map[int64]int64
 	times  map[time.Time]int64
 	latest int64
 }
 
-// TestQuestionsAboutWhatProcessorsKeep compares answers with what was sent.
-func TestQuestionsAboutWhatProcessorsKeep(t *testing.T) {
+func TestProcessorStateQueries(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		top := stream.New("app")
 		shared := top.SharedMap[string, int64]("shared")
-		top.Stream(in).Process("hoard", func(op *stream.Operator) *hoarder {
-			return &hoarder{
+		top.Stream(in).Process("hoard", func(op *stream.Operator) *allStateKinds {
+			return &allStateKinds{
 				last: op.Value[int64]("last"), recent: op.Value[int64]("recent", state.TTL(millis(recentFor))), all: op.List[int64]("all"),
 				counts: op.Map[int64, int64]("counts"), times: op.Series[int64]("times", time.Hour),
 				everyone: op.TaskMap[string, int64]("everyone"), shared: op.Shared(shared),
 			}
 		}).To(out)
 		d := streamtest.New(t, top, vary)
-		rng, hoards, now := rand.New(rand.NewPCG(3, 3)), map[string]*hoard{}, int64(100)
+		rng, expected, now := rand.New(rand.NewPCG(3, 3)), map[string]*expectedState{}, int64(100)
 		for i := range 60 {
 			key, n := string(rune('a'+rng.IntN(5))), rng.Int64N(9)-4
 			now += rng.Int64N(4)
 			d.Send(in, key, n, at(now))
-			h := hoards[key]
+			h := expected[key]
 			if h == nil {
-				h = &hoard{counts: map[int64]int64{}, times: map[time.Time]int64{}}
-				hoards[key] = h
+				h = &expectedState{counts: map[int64]int64{}, times: map[time.Time]int64{}}
+				expected[key] = h
 			}
 			h.all, h.latest, h.times[at(now)] = append(h.all, n), now, n
 			h.counts[n]++
 			if i%15 == 14 {
-				compareHoards(t, d.App(), shared, hoards, now)
+				checkProcessorQueries(t, d.App(), shared, expected, now)
 			}
 		}
-		wrongQuestions(t, d.App())
+		checkInvalidQueries(t, d.App())
 	})
 }
 
-func compareHoards(t *testing.T, app *stream.App, shared stream.SharedMap[string, int64], hoards map[string]*hoard, now int64) {
+func checkProcessorQueries(t *testing.T, app *stream.App, shared stream.SharedMap[string, int64], expected map[string]*expectedState, now int64) {
 	t.Helper()
 	ctx, last := t.Context(), map[string]int64{}
-	for key, h := range hoards {
+	for key, h := range expected {
 		last[key] = h.all[len(h.all)-1]
 		n, ok, err := app.KeptValue[string, int64]("hoard", "last").Get(ctx, key)
 		require.NoError(t, err)
@@ -89,7 +88,7 @@ func compareHoards(t *testing.T, app *stream.App, shared stream.SharedMap[string
 		require.Equal(t, last[key], n)
 		_, ok, err = app.KeptValue[string, int64]("hoard", "recent").Get(ctx, key)
 		require.NoError(t, err)
-		require.Equal(t, h.latest+recentFor > now, ok, "%s is of %d, and it is %d", key, h.latest, now)
+		require.Equal(t, h.latest+recentFor > now, ok, "%s was last written at %d; now is %d", key, h.latest, now)
 
 		var all []int64
 		for n, err := range app.KeptList[string, int64]("hoard", "all").All(ctx, key) {
@@ -139,8 +138,8 @@ func entriesOf[K comparable, V any](t *testing.T, rows iter.Seq2[stream.Record[K
 	return keys, entries
 }
 
-// wrongQuestions asks for what is not there, or is of other types.
-func wrongQuestions(t *testing.T, app *stream.App) {
+// checkInvalidQueries checks the errors for unknown names and wrong types.
+func checkInvalidQueries(t *testing.T, app *stream.App) {
 	t.Helper()
 	ctx := t.Context()
 	_, _, err := app.KeptValue[string, string]("hoard", "last").Get(ctx, "a")

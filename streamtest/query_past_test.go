@@ -13,14 +13,14 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A price is what an article costs from a time on.
+// A price is one version of an article's price.
 type price struct {
 	from    int64
 	n       int64
 	deleted bool
 }
 
-// priceAt is the last price of those that hold at a time; of equal times the last counts.
+// priceAt returns the price in effect at ms. For equal timestamps the last one wins.
 func priceAt(list []price, ms int64) (found price) {
 	found = price{deleted: true}
 	for _, p := range list {
@@ -31,8 +31,8 @@ func priceAt(list []price, ms int64) (found price) {
 	return found
 }
 
-// TestQuestionsAboutThePast compares what a versioned table answers with a list of all that was ever sent.
-func TestQuestionsAboutThePast(t *testing.T) {
+// TestVersionedTableQueries compares query results with the full list of sent versions.
+func TestVersionedTableQueries(t *testing.T) {
 	const bound, keep = 10, 40
 	prices := stream.NewTopic("prices", serde.String, serde.Int64)
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
@@ -50,34 +50,34 @@ func TestQuestionsAboutThePast(t *testing.T) {
 			if i%10 != 9 {
 				continue
 			}
-			asked := d.App().Versions(table)
+			store := d.App().Versions(table)
 			for key, list := range sent {
-				comparePast(t, asked, key, list, latest-bound-keep, latest)
+				checkHistory(t, store, key, list, latest-bound-keep, latest)
 			}
 		}
 	})
 }
 
-// comparePast asks for every time that a history reaches back to, and for one before that.
-func comparePast(t *testing.T, asked stream.Versions[string, int64], key string, list []price, since, latest int64) {
+// checkHistory queries every millisecond of the retained history, and one before it.
+func checkHistory(t *testing.T, store stream.Versions[string, int64], key string, list []price, since, latest int64) {
 	t.Helper()
 	ctx := t.Context()
 	for ms := since; ms <= latest; ms++ {
 		want := priceAt(list, ms)
-		n, ok, err := asked.AsOf(ctx, key, at(ms))
+		n, ok, err := store.AsOf(ctx, key, at(ms))
 		require.NoError(t, err)
 		require.Equal(t, !want.deleted, ok, "%s at %d of %v", key, ms, list)
 		require.True(t, !ok || n == want.n, "%s at %d is %d of %v", key, ms, n, list)
 	}
-	_, _, err := asked.AsOf(ctx, key, at(since-1))
+	_, _, err := store.AsOf(ctx, key, at(since-1))
 	require.ErrorContains(t, err, "store history keeps versions for 40ms, which is since 1970-01-01T00:00:00")
 	want := priceAt(list, latest)
-	n, ok, err := asked.Get(ctx, key)
+	n, ok, err := store.Get(ctx, key)
 	require.NoError(t, err)
 	require.Equal(t, !want.deleted, ok)
 	require.True(t, !ok || n == want.n)
 	before := time.Time{}
-	for v, err := range asked.Fetch(ctx, key, time.Time{}, time.Time{}) {
+	for v, err := range store.Fetch(ctx, key, time.Time{}, time.Time{}) {
 		require.NoError(t, err)
 		require.False(t, v.From.Before(before), "%v begins before %v", v, before)
 		require.Equal(t, priceAt(list, v.From.UnixMilli()).n, v.Value)
@@ -89,8 +89,7 @@ func comparePast(t *testing.T, asked stream.Versions[string, int64], key string,
 	}
 }
 
-// TestQuestionsToAGlobalTable asks for rows of a topic that is read whole.
-func TestQuestionsToAGlobalTable(t *testing.T) {
+func TestGlobalTableQueries(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		names, out := stream.NewTopic("names", serde.String, serde.String), stream.NewTopic("out", serde.String, serde.String)
 		top := stream.New("app")
@@ -101,15 +100,15 @@ func TestQuestionsToAGlobalTable(t *testing.T) {
 			d.Send(names, key, name, at(5))
 		}
 		d.SendRecord(names, stream.Record[string, string]{Key: "d", Deleted: true, Time: at(6)})
-		asked := d.App().Global(table)
-		r, ok, err := asked.GetRecord(t.Context(), "c")
+		store := d.App().Global(table)
+		r, ok, err := store.GetRecord(t.Context(), "c")
 		require.NoError(t, err)
-		require.True(t, ok, "an empty value is one")
+		require.True(t, ok, "an empty value is not a tombstone")
 		require.Equal(t, stream.Record[string, string]{Key: "c"}, r)
-		_, ok, err = asked.Get(t.Context(), "d")
+		_, ok, err = store.Get(t.Context(), "d")
 		require.NoError(t, err)
 		require.False(t, ok)
-		require.Equal(t, []string{"Ann", "Bo", ""}, values(t, asked.All(t.Context())))
-		require.Equal(t, []string{"Bo"}, values(t, asked.Range(t.Context(), "b", "c")))
+		require.Equal(t, []string{"Ann", "Bo", ""}, values(t, store.All(t.Context())))
+		require.Equal(t, []string{"Bo"}, values(t, store.Range(t.Context(), "b", "c")))
 	})
 }

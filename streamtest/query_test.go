@@ -24,8 +24,8 @@ func values[K, V any](t *testing.T, rows iter.Seq2[stream.Record[K, V], error]) 
 	return list
 }
 
-// An app answers the same questions in a test as when it runs, whatever has happened to it.
-func TestQuestions(t *testing.T) {
+// Driver.App supports the same queries as a running app, in all variants.
+func TestInteractiveQueries(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		words := stream.NewTopic("words", serde.String, serde.String)
 		top := stream.New("app")

@@ -10,13 +10,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Received commits, and returns the records that were written to t since it was
-// last called for t: per partition in their order, and across partitions in the
-// order in which they were written. Their Origin says where they stand. The
-// serdes of t must be those that the topic is written with.
+// Received commits and returns the records written to t since the previous call for that topic, in write order. Each
+// record's Origin holds its partition and offset. The serdes of t must match those that the topology writes with.
 func (d *Driver) Received[K, V any](t stream.Topic[K, V]) []stream.Record[K, V] {
 	d.t.Helper()
-	if err := d.layout.writes(t.Name, serde.Describe(t.Key), serde.Describe(t.Value)); err != nil {
+	if err := d.layout.checkSerdes(t.Name, serde.Describe(t.Key), serde.Describe(t.Value)); err != nil {
 		d.t.Fatalf("streamtest: %v", err)
 	}
 	d.commit()
@@ -39,8 +37,8 @@ func (d *Driver) Received[K, V any](t stream.Topic[K, V]) []stream.Record[K, V] 
 	return list
 }
 
-// ReceivedBytes is Received for bytes as another program reads them. A nil key is no key, where Received has a zero
-// one, and a nil value a tombstone.
+// ReceivedBytes is like [Driver.Received] but returns raw bytes. A nil key is a null key, which Received would return
+// as the zero value. A nil value is a tombstone.
 func (d *Driver) ReceivedBytes(topic string) []stream.Record[[]byte, []byte] {
 	d.t.Helper()
 	d.commit()
@@ -53,7 +51,7 @@ func (d *Driver) ReceivedBytes(topic string) []stream.Record[[]byte, []byte] {
 	return list
 }
 
-// received is a record without its key and value.
+// received converts a Kafka record's metadata, leaving key and value unset.
 func received[K, V any](r *kgo.Record) stream.Record[K, V] {
 	return stream.Record[K, V]{
 		Deleted: r.Value == nil, Time: r.Timestamp.UTC(), Headers: cloneHeaders(r.Headers),
@@ -61,8 +59,7 @@ func received[K, V any](r *kgo.Record) stream.Record[K, V] {
 	}
 }
 
-// Values is Received for those who need nothing but the values. A tombstone
-// counts as a zero value.
+// Values is like [Driver.Received] but returns only the values. A tombstone is returned as the zero value.
 func (d *Driver) Values[K, V any](t stream.Topic[K, V]) []V {
 	d.t.Helper()
 	var list []V
@@ -72,8 +69,8 @@ func (d *Driver) Values[K, V any](t stream.Topic[K, V]) []V {
 	return list
 }
 
-// Latest is Received for a table's updates: the last value of each key among them, and
-// no key whose last record is a tombstone.
+// Latest reads new records like [Driver.Received] and returns the last value of each key, omitting keys whose last
+// record is a tombstone. Use it to check a table's updates.
 func (d *Driver) Latest[K comparable, V any](t stream.Topic[K, V]) map[K]V {
 	d.t.Helper()
 	rows := map[K]V{}
@@ -94,7 +91,7 @@ func (d *Driver) unread(topic string) []entry {
 	}
 	var list []entry
 	for _, p := range t.partitions {
-		for _, e := range p.entries[:p.stable()] {
+		for _, e := range p.entries[:p.lastStableOffset()] {
 			committed := e.txn == nil || e.txn.committed
 			if committed && !e.rec.Attrs.IsControl() && e.order > d.received[topic] {
 				list = append(list, e)

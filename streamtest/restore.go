@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// stateMemory is little: what a test keeps is small, and tests make many
-// databases.
+// stateMemory is small because tests hold little state and open many databases.
 const stateMemory = 1 << 20
 
 // openState opens the database on d.fs.
@@ -26,7 +25,7 @@ func (d *Driver) openState() (err error) {
 	return err
 }
 
-// start makes the workers, and gives them all tasks.
+// start creates the workers and assigns the tasks round-robin.
 func (d *Driver) start(workers int) error {
 	d.workers = nil
 	if err := d.openGlobals(); err != nil {
@@ -38,7 +37,7 @@ func (d *Driver) start(workers int) error {
 	next := 0
 	for _, sub := range d.plan.Subs {
 		for p := range d.layout.tasks(sub) {
-			if err := d.workers[next%workers].take(task.ID{Sub: sub.ID, Partition: p}); err != nil {
+			if err := d.workers[next%workers].openTask(task.ID{Sub: sub.ID, Partition: p}); err != nil {
 				return err
 			}
 			next++
@@ -47,12 +46,12 @@ func (d *Driver) start(workers int) error {
 	return nil
 }
 
-// offsets is what the group committed for the inputs of a task.
+// offsets returns the starting offsets of a task's inputs: the committed ones, if any.
 func (d *Driver) offsets(inputs []*task.Input) ([]checkpoint.Offset, error) {
 	var list []checkpoint.Offset
 	for _, in := range inputs {
 		o := checkpoint.Offset{Topic: in.Topic, Partition: in.Partition, Meta: checkpoint.NoMeta}
-		c, ok := d.broker.committed[place{in.Topic, in.Partition}]
+		c, ok := d.broker.committed[topicPartition{in.Topic, in.Partition}]
 		if ok {
 			m, err := checkpoint.DecodeMeta(c.metadata)
 			if err != nil {
@@ -60,14 +59,14 @@ func (d *Driver) offsets(inputs []*task.Input) ([]checkpoint.Offset, error) {
 			}
 			o.Offset, o.Meta = c.offset, m
 		} else if n := d.layout.source(in.Topic); n != nil && !n.Reader.From.IsZero() {
-			o.Offset = d.broker.log(in.Topic, in.Partition).since(n.Reader.From)
+			o.Offset = d.broker.log(in.Topic, in.Partition).offsetForTime(n.Reader.From)
 		}
 		list = append(list, o)
 	}
 	return list, nil
 }
 
-// lease opens the partition of a store and brings it up to its changelog.
+// lease opens a store partition and restores it from its changelog.
 func (d *Driver) lease(n *graph.Node, partition int32) (*state.Partition, error) {
 	part, err := d.db.Lease(*n.Store, partition)
 	if err != nil {
@@ -101,17 +100,15 @@ func (d *Driver) restore(part *state.Partition, n *graph.Node, log *partitionLog
 	return part.Restore(changes, pos, n.Store.Kind == "session")
 }
 
-// Crash throws away all memory, and of the state directory what was not yet
-// safe on disk, as the end of the process and a power cut would. It then restores
-// from the last commit, and does again what was done since.
+// Crash simulates a power failure: it discards all memory and any unsynced writes to the state directory. It then
+// restores the last committed state and reprocesses uncommitted input.
 func (d *Driver) Crash() {
 	d.t.Helper()
 	d.bounded = false
 	d.crash(d.opts.wipe)
 }
 
-// CrashAndWipe is Crash where the state directory is lost as well: everything is
-// restored from changelogs.
+// CrashAndWipe is like [Driver.Crash] but also deletes the state directory, so all state is restored from changelogs.
 func (d *Driver) CrashAndWipe() {
 	d.t.Helper()
 	d.bounded = false
@@ -136,8 +133,8 @@ func (d *Driver) crash(wipe bool) {
 		return
 	}
 	d.stopped = nil
-	d.urge()
-	d.settle(d.pending == 0)
+	d.applyTimeOverrides()
+	d.runUntilIdle(d.pending == 0)
 }
 
 // Rescale commits and spreads the tasks over n workers, as when instances join
@@ -153,6 +150,6 @@ func (d *Driver) Rescale(n int) {
 		d.fail(err)
 		return
 	}
-	d.urge()
-	d.settle(true)
+	d.applyTimeOverrides()
+	d.runUntilIdle(true)
 }

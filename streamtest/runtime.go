@@ -11,31 +11,31 @@ import (
 // appRuntime replaces the engine in the app that Driver.App returns.
 type appRuntime struct{ d *Driver }
 
-// Run implements seam.Runtime.
+// Run implements hooks.Runtime.
 func (appRuntime) Run(context.Context, bool) error {
 	return errors.New("streamtest: the Driver runs this app; use Topology.Build for one that connects to Kafka")
 }
 
-// Leave implements seam.Runtime. There is no consumer group to leave.
+// Leave implements hooks.Runtime. There is no consumer group to leave.
 func (appRuntime) Leave() {}
 
-// Healthy implements seam.Runtime.
+// Healthy implements hooks.Runtime.
 func (r appRuntime) Healthy() error {
 	r.d.serving.Lock()
 	defer r.d.serving.Unlock()
 	return r.d.stopped
 }
 
-// Ready implements seam.Runtime.
+// Ready implements hooks.Runtime.
 func (r appRuntime) Ready() error {
 	r.d.serving.Lock()
 	defer r.d.serving.Unlock()
 	return errors.Join(r.d.stopped, r.d.blocked())
 }
 
-// Answers implements seam.Runtime.
+// Answers implements hooks.Runtime.
 func (r appRuntime) Answers() http.Handler {
-	mux := web.Handler{Stores: holder(r), Router: holder(r), AtATime: 1}.Mux()
+	mux := web.Handler{Stores: queryBackend(r), Router: queryBackend(r), AtATime: 1}.Mux()
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		r.d.serving.Lock()
 		defer r.d.serving.Unlock()

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The topics of scenarios, besides those of all tests.
+// Additional topics for scenarios.
 var (
 	other = stream.NewTopic("other", serde.String, serde.Int64)
 	odd   = stream.NewTopic("odd", serde.String, serde.Int64)
@@ -27,27 +27,26 @@ var (
 	dlq   = stream.NewTopic("dlq", serde.String, serde.String)
 )
 
-// TestScenarios runs the files of testdata/scenarios. A block names a topology;
-// each line of its input is a step, and its output says what each step led to.
-// The same steps are then run in other ways, which must come to the same.
+// TestScenarios runs the files in testdata/scenarios. Each block names a topology, lists one step per line, and shows
+// the output of each step. The block is then rerun under scenarioVariants, which must produce the same output.
 //
-// Steps are
+// The steps are:
 //
-//	TOPIC KEY=VALUE @TIME [pPARTITION] [HEADER:VALUE]...
+//	TOPIC KEY=VALUE @TIME [HEADER:VALUE]...
 //	TOPIC KEY deleted @TIME
-//	TOPIC KEY bytes VALUE @TIME     (as they are)
+//	TOPIC KEY bytes VALUE @TIME     (raw bytes)
 //	TOPIC nokey=VALUE @TIME
 //	advance TIME
 //	sleep DURATION
 //	crash
 //
-// and arguments of a block: "spread" says that the order of results between
-// partitions does not matter, "each" that results depend on when commits are.
+// The block argument "spread" adds multi-partition variants, which ignore output order. "each" skips the variants that
+// change commit timing.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, b *datadriven.TestData) string {
 			s := scenario{t: t, name: b.Cmd, steps: strings.Split(b.Input, "\n")}
-			require.NotNil(t, topologies[s.name], "%s: no topology is called %s", b.Pos, s.name)
+			require.NotNil(t, topologies[s.name], "%s: unknown topology %s", b.Pos, s.name)
 			text, plain := s.run()
 			for _, v := range scenarioVariants {
 				if v.needs != "" && !b.HasArg(v.needs) || v.commits && b.HasArg("each") {
@@ -68,8 +67,8 @@ func TestScenarios(t *testing.T) {
 var scenarioVariants = []struct {
 	name    string
 	opts    []streamtest.Option
-	commits bool   // it commits at other times
-	needs   string // an argument of the block
+	commits bool   // it changes commit timing
+	needs   string // block argument that enables it
 }{
 	{name: "crash after every step", opts: []streamtest.Option{streamtest.CrashEvery(1)}},
 	{name: "crash and lose the disk after every step", opts: []streamtest.Option{streamtest.CrashEvery(1), streamtest.Wipe}},
@@ -93,8 +92,7 @@ type scenario struct {
 	steps []string
 }
 
-// run takes the steps, and returns the transcript and all that came out, topic
-// by topic.
+// run executes the steps and returns the transcript and all output, grouped by topic.
 func (s scenario) run(opts ...streamtest.Option) (text string, all []string) {
 	require.Empty(s.t, streamtest.Failure(s.t, func(t testing.TB) {
 		d := streamtest.New(t, topologies[s.name](), append(topologyOptions[s.name], opts...)...)
@@ -103,21 +101,21 @@ func (s scenario) run(opts ...streamtest.Option) (text string, all []string) {
 	return text, all
 }
 
-// play takes the steps. It looks at what came after each if it may: each look commits.
-func (s scenario) play(d *streamtest.Driver, looks bool) (string, []string) {
+// play executes the steps. If perStep is set, it reads the output after each one, which forces a commit.
+func (s scenario) play(d *streamtest.Driver, perStep bool) (string, []string) {
 	var text strings.Builder
 	byTopic := map[string][]string{}
 	for _, step := range s.steps {
 		failure := s.step(d, step)
-		var came []string
-		if looks && failure == "" {
-			came = received(d, byTopic)
+		var output []string
+		if perStep && failure == "" {
+			output = received(d, byTopic)
 		}
 		if failure != "" {
 			byTopic["failures"] = append(byTopic["failures"], failure)
-			came = append(came, failure)
+			output = append(output, failure)
 		}
-		fmt.Fprintf(&text, "%-32s | %s\n", step, strings.Join(came, ", "))
+		fmt.Fprintf(&text, "%-32s | %s\n", step, strings.Join(output, ", "))
 	}
 	received(d, byTopic)
 	all := dropped(d)
@@ -130,7 +128,7 @@ func (s scenario) play(d *streamtest.Driver, looks bool) (string, []string) {
 	return text.String(), all
 }
 
-// step takes one step, and returns why the app stopped, if it did.
+// step executes one step and returns the error text if the app stopped.
 func (s scenario) step(d *streamtest.Driver, line string) string {
 	f := strings.Fields(line)
 	do := func() { s.send(d, line, f) }
@@ -173,7 +171,7 @@ func (s scenario) send(d *streamtest.Driver, line string, f []string) {
 		case header:
 			r.Headers = r.Headers.With(name, []byte(value))
 		default:
-			s.t.Fatalf("step %q: what is %q?", line, f[i])
+			s.t.Fatalf("step %q: unexpected field %q", line, f[i])
 		}
 	}
 	if key, value, ok := strings.Cut(f[1], "="); ok {
@@ -189,9 +187,9 @@ func (s scenario) send(d *streamtest.Driver, line string, f []string) {
 		d.SendBytes(f[0], 0, []byte(r.Key), []byte(r.Value), r.Time)
 	case f[0] == "lines":
 		d.SendRecord(lines, r)
-	case f[0] == fromElsewhere.Name: // the key's window is that of the time
+	case f[0] == kafkaStreamsTopic.Name: // the key's window is derived from the timestamp
 		start := r.Time.UnixMilli() / 10 * 10
-		d.SendRecord(fromElsewhere, stream.Record[windowKey, int64]{
+		d.SendRecord(kafkaStreamsTopic, stream.Record[windowKey, int64]{
 			Key: windowKey{Key: r.Key, Span: window.Millis(start, start+10)}, Value: s.number(r.Value), Time: r.Time,
 		})
 	default:
@@ -203,12 +201,12 @@ func (s scenario) send(d *streamtest.Driver, line string, f []string) {
 	}
 }
 
-// received adds what came out since the last time to byTopic, and returns it.
-func received(d *streamtest.Driver, byTopic map[string][]string) (came []string) {
+// received appends all new output to byTopic and returns it.
+func received(d *streamtest.Driver, byTopic map[string][]string) (output []string) {
 	add := func(topic string, list []string) {
 		for _, r := range list {
 			byTopic[topic] = append(byTopic[topic], topic+" "+r)
-			came = append(came, topic+" "+r)
+			output = append(output, topic+" "+r)
 		}
 	}
 	for _, t := range []stream.Topic[string, int64]{out, odd, late} {
@@ -219,7 +217,7 @@ func received(d *streamtest.Driver, byTopic map[string][]string) (came []string)
 	}
 	add("out", rowsWithHeaders(d))
 	add("words", show(ifWritten(d, windowWords), windowText))
-	return came
+	return output
 }
 
 // ifWritten is Received for a topic that the topology may not write.
@@ -230,12 +228,12 @@ func ifWritten[K, V any](d *streamtest.Driver, t stream.Topic[K, V]) []stream.Re
 	return d.Received(t)
 }
 
-// rowsWithHeaders is what came out of windows.
+// rowsWithHeaders formats the new windowed output.
 func rowsWithHeaders(d *streamtest.Driver) []string {
 	return show(ifWritten(d, windowed), windowText)
 }
 
-// show is how records are written in transcripts.
+// show formats records for a transcript.
 func show[K, V any](rs []stream.Record[K, V], key func(K) string) []string {
 	var list []string
 	for _, r := range rs {
@@ -248,7 +246,7 @@ func show[K, V any](rs []stream.Record[K, V], key func(K) string) []string {
 			text = fmt.Sprintf("%s deleted @%d", key(r.Key), r.Time.UnixMilli())
 		}
 		for _, h := range r.Headers {
-			if v, said := shownHeaders(h); said {
+			if v, shown := shownHeaders(h); shown {
 				text += fmt.Sprintf(" %s:%s", h.Key, v)
 			}
 		}
@@ -257,8 +255,7 @@ func show[K, V any](rs []stream.Record[K, V], key func(K) string) []string {
 	return list
 }
 
-// shownHeaders returns a header's value as it is shown. Stacks differ from run
-// to run.
+// shownHeaders returns a header's transcript value and whether to include it. Stack traces vary, so they are elided.
 func shownHeaders(h stream.Header) (string, bool) {
 	switch h.Key {
 	case "weir.dlq.stack":
@@ -277,7 +274,7 @@ func dropped(d *streamtest.Driver) (list []string) {
 	return list
 }
 
-// spread forgets the order of results.
+// spread returns a sorted copy of list.
 func spread(list []string) []string {
 	list = slices.Clone(list)
 	slices.Sort(list)

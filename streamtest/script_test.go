@@ -12,20 +12,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A script is a processor that does what the values of its records say, so that
-// transcripts and random cases can try everything that processors may do. Steps
-// are parted by semicolons:
+// A script is a processor that interprets record values as commands, so that scenarios and random cases can exercise
+// the whole processor API. Steps are separated by semicolons:
 //
-//	v=X v? v-             sets, shows, clears the value
-//	l+X l? l-             appends to, shows, clears the list
+//	v=X v? v-             sets, emits, clears the value
+//	l+X l? l-             appends to, emits, clears the list
 //	mK=X mK? mK- m? m-    the same for the map
-//	rAB RAB               shows the map from A to B; takes them out, the last first
+//	rAB RAB               emits map entries A to B; R does so in reverse and deletes them
 //	tN uN t- u-           sets the event-time timer t or u to N ms, cancels it
 //	wN w-                 sets the wall-clock timer to N ms from now, cancels it
-//	eN                    lets the event-time timer e ring every N ms
-//	on=X                  keeps X: steps that a timer is to take, with | for ;
-//	!X ~ >X               emits X, a tombstone, X to the side
-//	hK=X                  sets a header of what is emitted
+//	eN                    fires the event-time timer e every N ms
+//	on=X                  stores the steps X for timers to run, with | in place of ;
+//	!X ~ >X               emits X, a tombstone, X to the side output
+//	hK=X                  sets an output header
 //	wm?                   emits the watermark
 //	fail panic            fails
 type script struct {
@@ -39,11 +38,11 @@ type script struct {
 }
 
 var (
-	aside   = stream.NewTag[string]("aside")
+	sideTag = stream.NewTag[string]("aside")
 	sideOut = stream.NewTopic("side", serde.String, serde.String)
 )
 
-// scripted is a topology of a script, whose state has that time to live.
+// scripted returns a topology with a script processor whose state has the given TTL in ms.
 func scripted(ttl int64, opts ...stream.SourceOption) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")
@@ -56,12 +55,12 @@ func scripted(ttl int64, opts ...stream.SourceOption) func() *stream.Topology {
 				value: op.Value[string]("value", options...), list: op.List[string]("list", options...),
 				table: op.Map[string, string]("table", options...), on: op.Value[string]("on"),
 			}
-			p.t, p.u = op.Timer("t", p.ring("t")), op.Timer("u", p.ring("u"))
-			p.every, p.wall = op.Timer("e", p.ring("e")), op.WallTimer("w", p.ring("w"))
+			p.t, p.u = op.Timer("t", p.onTimer("t")), op.Timer("u", p.onTimer("u"))
+			p.every, p.wall = op.Timer("e", p.onTimer("e")), op.WallTimer("w", p.onTimer("w"))
 			return p
 		})
 		s.To(words)
-		s.Side(aside).To(sideOut)
+		s.Side(sideTag).To(sideOut)
 		return top
 	}
 }
@@ -74,12 +73,12 @@ func (p *script) Process(ctx *stream.Context[string], r stream.Record[string, st
 	return p.run(ctx, r.Value)
 }
 
-// ring says what timer rang for when, and takes the steps of on.
-func (p *script) ring(name string) func(*stream.Context[string], string, time.Time) error {
+// onTimer returns a callback that emits the timer's name and time, then runs the steps stored by on=.
+func (p *script) onTimer(name string) func(*stream.Context[string], string, time.Time) error {
 	return func(ctx *stream.Context[string], key string, at time.Time) error {
 		v, _ := p.value.Get()
 		when := strconv.FormatInt(at.UnixMilli(), 10)
-		if name == "w" { // when that was is not the same in all variants of a test
+		if name == "w" { // wall-clock times differ between variants
 			when = ""
 		}
 		ctx.Emit(fmt.Sprintf("%s%s:%s", name, when, v))
@@ -120,24 +119,24 @@ func (p *script) step(ctx *stream.Context[string], step string) error {
 	case step == "~":
 		ctx.Delete()
 	case step[0] == '>':
-		ctx.EmitTo(aside, rest)
+		ctx.EmitTo(sideTag, rest)
 	case step[0] == 'h':
 		k, v, _ := strings.Cut(rest, "=")
 		ctx.SetHeaders(ctx.Headers().With(k, []byte(v)))
 	case step[0] == 'r', step[0] == 'R':
-		p.stretch(ctx, step[0] == 'R', rest[:1], rest[1:])
+		p.rangeStep(ctx, step[0] == 'R', rest[:1], rest[1:])
 	case step[0] == 'v', step[0] == 'l', step[0] == 'm':
-		p.pieces(ctx, step[0], rest)
+		p.stateStep(ctx, step[0], rest)
 	default:
-		return p.timers(ctx, step[0], rest)
+		return p.timerStep(ctx, step[0], rest)
 	}
 	return nil
 }
 
-func (p *script) pieces(ctx *stream.Context[string], piece byte, step string) {
+func (p *script) stateStep(ctx *stream.Context[string], variable byte, step string) {
 	op := strings.IndexAny(step, "=+?-")
 	k, x := step[:op], step[op+1:]
-	switch string(piece) + step[op:op+1] {
+	switch string(variable) + step[op:op+1] {
 	case "v=":
 		p.value.Set(x)
 	case "v?":
@@ -182,22 +181,22 @@ func (p *script) show(ctx *stream.Context[string], key string) {
 	ctx.Emit("m=" + strings.Join(all, "+"))
 }
 
-// stretch emits a range of the map, or takes it out.
-func (p *script) stretch(ctx *stream.Context[string], take bool, from, to string) {
+// rangeStep emits a range of the map and optionally deletes it.
+func (p *script) rangeStep(ctx *stream.Context[string], remove bool, from, to string) {
 	entries := p.table.Range().From(from).Through(to)
-	if take {
+	if remove {
 		entries = entries.Backward()
 	}
 	var all []string
 	for k, v := range entries.All() {
-		if all = append(all, k+":"+v); take {
+		if all = append(all, k+":"+v); remove {
 			p.table.Delete(k)
 		}
 	}
 	ctx.Emit("r=" + strings.Join(all, "+"))
 }
 
-func (p *script) timers(ctx *stream.Context[string], which byte, step string) error {
+func (p *script) timerStep(ctx *stream.Context[string], which byte, step string) error {
 	timer := map[byte]*stream.Timer{'t': p.t, 'u': p.u, 'e': p.every, 'w': p.wall}[which]
 	if step == "-" {
 		timer.Cancel()

@@ -12,23 +12,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Send writes one record to a topic that the topology reads, on the partition
-// that its key belongs to, and lets everything follow from it. An empty string
-// is a key; SendBytes can send none.
+// Send writes a record with timestamp at to an input topic, partitioned by key, and processes it before returning. An
+// empty string is a valid key; use SendBytes for a null key.
 func (d *Driver) Send[K, V any](t stream.Topic[K, V], k K, v V, at time.Time) {
 	d.t.Helper()
 	d.SendRecord(t, stream.Record[K, V]{Key: k, Value: v, Time: at})
 }
 
-// SendRecord is Send for a record with headers, a tombstone, or one that goes
-// to the partition of its Origin. A zero Origin leaves that to the key; name the
-// topic in it to mean partition 0.
+// SendRecord is like [Driver.Send] but supports headers, tombstones and an explicit partition in r.Origin. If Origin is
+// zero, the topic's partitioner is used; to select partition 0, also set Origin.Topic.
 func (d *Driver) SendRecord[K, V any](t stream.Topic[K, V], r stream.Record[K, V]) {
 	d.t.Helper()
 	d.send(encode(d.t, &d.opts, t, r))
 }
 
-// encode makes the record that a producer would write.
+// encode serializes and partitions a record as a producer would.
 func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r stream.Record[K, V]) *kgo.Record {
 	test.Helper()
 	key, err := t.Key.Append([]byte{}, r.Key)
@@ -48,32 +46,32 @@ func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r strea
 	return &kgo.Record{Topic: t.Name, Partition: partition, Key: key, Value: value, Timestamp: r.Time, Headers: cloneHeaders(r.Headers)}
 }
 
-// partitionOf is the partition on which the topic's writers put a record.
+// partitionOf applies the topic's partitioner to a record.
 func partitionOf[K, V any](t stream.Topic[K, V], r stream.Record[K, V], key []byte, n int32) int32 {
-	own := hooks.PlacingOf(t)
+	custom := hooks.PlacingOf(t)
 	switch {
-	case own == nil:
+	case custom == nil:
 		by := flow.Partitioner(t.Partitioner)
 		return by.Place(by.Part(key, serde.WindowBytes(t.Key)), n)
-	case own.Scatters:
-		return int32(own.By.(func(stream.Record[K, V], int) int)(r, int(n)))
+	case custom.Scatters:
+		return int32(custom.By.(func(stream.Record[K, V], int) int)(r, int(n)))
 	}
-	return int32(own.By.(func(K, int) int)(r.Key, int(n)))
+	return int32(custom.By.(func(K, int) int)(r.Key, int(n)))
 }
 
-// SendBytes is Send for bytes as another program may have written them. A nil
-// key is no key, a nil value a tombstone.
+// SendBytes is like [Driver.Send] but writes raw bytes to the given partition. A nil key is a null key, and a nil value
+// is a tombstone.
 func (d *Driver) SendBytes(topic string, partition int, key, value []byte, at time.Time) {
 	d.t.Helper()
 	d.send(&kgo.Record{Topic: topic, Partition: int32(partition), Key: clone(key), Value: clone(value), Timestamp: at})
 }
 
-// noTimestamp is how Kafka says that a record has no timestamp.
+// noTimestamp is Kafka's marker for a missing timestamp.
 var noTimestamp = time.UnixMilli(-1)
 
 func (d *Driver) send(r *kgo.Record) {
 	d.t.Helper()
-	d.match(r.Topic)
+	d.subscribeIfMatched(r.Topic)
 	if !d.layout.reads(r.Topic) {
 		d.t.Fatalf("streamtest: the topology does not read topic %s", r.Topic)
 	}
@@ -82,21 +80,21 @@ func (d *Driver) send(r *kgo.Record) {
 		d.t.Fatalf("streamtest: %v", err)
 	}
 	if r.Partition < 0 || r.Partition >= topic.Topic.Partitions {
-		d.t.Fatalf("streamtest: topic %s has %d partitions, and no number %d; see Partitions", r.Topic, topic.Topic.Partitions, r.Partition)
+		d.t.Fatalf("streamtest: topic %s has %d partitions, so partition %d does not exist; see Partitions", r.Topic, topic.Topic.Partitions, r.Partition)
 	}
 	if ms := time.UnixMilli(r.Timestamp.UnixMilli()); ms != noTimestamp || r.Timestamp.Equal(noTimestamp) {
-		r.Timestamp = ms // else it is an event within the millisecond that Kafka cannot say
+		r.Timestamp = ms // truncate, unless that would turn a real time into noTimestamp
 	}
 	d.broker.append(topic.partitions[r.Partition], r, nil)
-	d.stepped()
+	d.finishStep()
 }
 
-// repeat sends the last n records of a partition again.
-func (d *Driver) repeat(at place, n int) {
+// resend sends the last n records of a partition again.
+func (d *Driver) resend(at topicPartition, n int) {
 	d.t.Helper()
 	sent := d.broker.log(at.topic, at.partition).entries
 	for _, e := range sent[max(0, len(sent)-n):] {
-		again := *e.rec
-		d.send(&again)
+		copied := *e.rec
+		d.send(&copied)
 	}
 }

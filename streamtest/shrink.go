@@ -5,14 +5,13 @@ import (
 	"testing"
 )
 
-// shrink returns the least of what fails: c, or what smaller makes of it, as long
-// as something of that fails too. What comes first is tried first.
+// shrink minimizes a failing case by repeatedly replacing it with the first candidate from smaller that still fails.
 func shrink[C any](c C, smaller func(C) []C, fails func(C) bool) C {
 	for again := true; again; {
 		again = false
-		for _, less := range smaller(c) {
-			if fails(less) {
-				c, again = less, true
+		for _, candidate := range smaller(c) {
+			if fails(candidate) {
+				c, again = candidate, true
 				break
 			}
 		}
@@ -20,15 +19,14 @@ func shrink[C any](c C, smaller func(C) []C, fails func(C) bool) C {
 	return c
 }
 
-// A trial stands for the test of a driver whose failure is not the end of the real
-// one.
+// A trial is a testing.TB that records failures without failing the real test.
 type trial struct {
 	testing.TB
 	failure string
 	cleanup []func()
 }
 
-// try calls f with a test of its own, and returns how that failed, or "".
+// try calls f with a trial and returns its failure message, or "".
 func try(t testing.TB, f func(t testing.TB)) string {
 	own := &trial{TB: t}
 	func() {
@@ -58,7 +56,7 @@ func (t *trial) Failed() bool { return t.failure != "" }
 // Cleanup implements testing.TB.
 func (t *trial) Cleanup(f func()) { t.cleanup = append(t.cleanup, f) }
 
-// Log implements testing.TB: what was to be said is said of the input in its own order too.
+// Log implements testing.TB. It discards messages, which would repeat for every case.
 func (t *trial) Log(...any) {}
 
 // Errorf implements testing.TB.

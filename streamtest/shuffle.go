@@ -10,18 +10,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// seedVariable is the environment variable that lets Shuffle play one seed only.
+// seedVariable names the environment variable that restricts Shuffle to one seed.
 const seedVariable = "STREAMTEST_SEED"
 
-// Shuffle finds out whether results depend on what they must not depend on. It
-// sends the records of input to a topology in every order that Kafka allows, which
-// keeps the order within partitions only; or in some of them, if there are more than
-// [Cases]. Meanwhile the app crashes after every step or after some, commits rarely
-// or within closings, has little memory, and moves to more workers or fewer.
-// With [Duplicates], producers also repeat themselves.
+// Shuffle checks that a topology's results do not depend on arrival order or failures. It sends the input in every
+// order that preserves per-partition order, or in a random sample if there are more orders than [Cases]. It also
+// injects crashes, infrequent commits, commits while windows close, cache evictions and rescaling. With [Duplicates],
+// it resends records too.
 //
-// Whatever happens, results must return the same as for the records in the order
-// in which input sends them, undisturbed:
+// In every case, results must return the same value as for the original order without faults:
 //
 //	streamtest.Shuffle(t, topology, func(in *streamtest.Input) {
 //		in.Send(orders, "1", Order{Cents: 500}, noon)
@@ -29,75 +26,68 @@ const seedVariable = "STREAMTEST_SEED"
 //		in.Advance(noon.Add(time.Hour))
 //	}, func(d *streamtest.Driver) any { return d.Values(paid) })
 //
-// Input that leads to no results fails: there is nothing to compare.
+// The test fails if the input produces no results.
 //
-// Results are compared with [Equal].
-// Lists are compared without their order, which partitions do not share; records
-// without their Origin; and []any stands for several results. Of a
-// table whose updates are written, compare what is left in the end, with
-// [Driver.Latest]: how many updates there are depends on when commits are. What is
-// compared must not depend on arrival for a reason either: a stream that looks
-// things up in a table finds what has come by then, unless [Input.Then] parts the two.
+// Results are compared with [Equal], ignoring slice order and each record's Origin. Return a []any to compare several
+// results. For table updates, compare the final contents with [Driver.Latest], because the number of updates depends on
+// commit timing. A stream-table join depends on arrival order by design; separate its inputs with [Input.Then].
 //
-// The first case that fails is cut down to the fewest steps that fail. With them
-// comes its seed: with STREAMTEST_SEED=17 in the environment, only the case of
-// that seed is played. The same seed is the same case as long as the input and opts
-// are the same.
+// The first failing case is minimized and reported with its seed. Set STREAMTEST_SEED=17, for example, to run only that
+// case. A seed identifies the same case as long as the input and opts are unchanged.
 func Shuffle(t testing.TB, top func() *stream.Topology, input func(in *Input), results func(d *Driver) any, opts ...Option) {
 	t.Helper()
 	o := defaults()
 	all(opts...)(&o)
-	s := &shuffle{t: t, top: top, in: &Input{t: t, opts: &o}, results: results, opts: opts, known: map[string]outcome{}}
+	s := &shuffle{t: t, top: top, in: &Input{t: t, opts: &o}, results: results, opts: opts, baselines: map[string]outcome{}}
 	input(s.in)
-	if got := s.plain(inOrder(s.in.all())); got.failure != "" {
-		t.Fatalf("streamtest: the input fails in its own order already: %s", got.failure)
+	if got := s.baseline(inOrder(s.in.all())); got.failure != "" {
+		t.Fatalf("streamtest: the input fails even in its original order: %s", got.failure)
 	} else if got.empty() {
-		t.Fatalf("streamtest: there is nothing to compare: the input leads to no results in its own order. " +
-			"Does event time get to where results are due? Advance moves it")
+		t.Fatalf("streamtest: there is nothing to compare: the input produces no results in its original order. If results " +
+			"depend on event time, call Advance")
 	}
 	first, last := uint64(1), uint64(o.cases)
 	if text := os.Getenv(seedVariable); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil || seed == 0 {
-			t.Fatalf("streamtest: %s is %q: it must be a number from 1", seedVariable, text)
+			t.Fatalf("streamtest: %s is %q: it must be a positive integer", seedVariable, text)
 		}
 		first, last = seed, seed
 	}
 	for seed := first; seed <= last; seed++ {
-		if c := s.in.course(seed); s.fails(c) {
-			t.Fatalf("%s", s.report(shrink(c, course.smaller, s.fails)))
+		if c := s.in.schedule(seed); s.fails(c) {
+			t.Fatalf("%s", s.report(shrink(c, schedule.smaller, s.fails)))
 			return
 		}
 	}
 }
 
-// Cases sets how many cases [Shuffle] plays. It is 100 unless said.
+// Cases sets the number of test cases that [Shuffle] runs. The default is 100.
 func Cases(n int) Option { return func(o *options) { o.cases = n } }
 
-// Duplicates lets the producers of [Shuffle] repeat themselves: now and then, the
-// last records of a partition come again, in their order, as from a producer that
-// has not heard that they arrived.
+// Duplicates makes [Shuffle] occasionally resend the last records of a partition, in order, like a producer that
+// retries after a lost acknowledgment.
 func Duplicates() Option { return func(o *options) { o.duplicates = true } }
 
-// A shuffle is one call of Shuffle.
+// A shuffle holds the state of one Shuffle call.
 type shuffle struct {
-	t       testing.TB
-	top     func() *stream.Topology
-	in      *Input
-	results func(d *Driver) any
-	opts    []Option
-	known   map[string]outcome // of steps in their own order, undisturbed
+	t         testing.TB
+	top       func() *stream.Topology
+	in        *Input
+	results   func(d *Driver) any
+	opts      []Option
+	baselines map[string]outcome // cache for baseline
 }
 
-// run plays a case.
-func (s *shuffle) run(c course) (got outcome) {
+// run executes a schedule on a new driver.
+func (s *shuffle) run(c schedule) (got outcome) {
 	failure := try(s.t, func(t testing.TB) {
-		d := New(t, s.top(), all(s.opts...), all(variants[c.variant].opts...), undisturbed, Seed(c.seed))
-		for _, step := range s.in.steps { // which topics match depends on no order
-			d.match(step.at.topic)
+		d := New(t, s.top(), all(s.opts...), all(variants[c.variant].opts...), withoutAutoCrash, Seed(c.seed))
+		for _, step := range s.in.steps { // subscribe up front, independently of the order
+			d.subscribeIfMatched(step.at.topic)
 		}
-		for _, m := range c.moves {
-			s.in.play(d, m)
+		for _, m := range c.actions {
+			s.in.apply(d, m)
 		}
 		got = outcomeOf(s.results(d))
 	})
@@ -107,29 +97,29 @@ func (s *shuffle) run(c course) (got outcome) {
 	return got
 }
 
-// undisturbed leaves restarts to the moves of a case.
-func undisturbed(o *options) { o.crashEvery, o.wipe = 0, false }
+// withoutAutoCrash disables CrashEvery, since a schedule lists its crashes explicitly.
+func withoutAutoCrash(o *options) { o.crashEvery, o.wipe = 0, false }
 
-// plain is what comes of the steps of a case in their own order, undisturbed.
-func (s *shuffle) plain(c course) outcome {
+// baseline returns the outcome of a schedule's steps in their original order, without faults.
+func (s *shuffle) baseline(c schedule) outcome {
 	steps := c.steps()
 	key := fmt.Sprint(steps)
-	got, ok := s.known[key]
+	got, ok := s.baselines[key]
 	if !ok {
 		got = s.run(inOrder(steps))
-		s.known[key] = got
+		s.baselines[key] = got
 	}
 	return got
 }
 
-// fails reports whether something makes a difference that should make none.
-func (s *shuffle) fails(c course) bool {
-	want := s.plain(c)
+// fails reports whether a schedule's outcome differs from a successful baseline.
+func (s *shuffle) fails(c schedule) bool {
+	want := s.baseline(c)
 	return want.failure == "" && !want.equal(s.run(c))
 }
 
-// report says what fails, and how to see it again.
-func (s *shuffle) report(c course) string {
+// report describes a failing schedule and how to reproduce it.
+func (s *shuffle) report(c schedule) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "streamtest: the results depend on %s; replay with %s=%d go test -run '^%s$'\n",
 		c.causes(), seedVariable, c.seed, s.t.Name())
@@ -138,14 +128,14 @@ func (s *shuffle) report(c course) string {
 		number[n] = i + 1
 		fmt.Fprintf(&b, "  %d. %s\n", i+1, s.in.steps[n].text)
 	}
-	fmt.Fprintf(&b, "in this order, the results are\n%v", s.plain(c))
-	var moves []string
-	for _, m := range c.moves {
-		moves = append(moves, m.text(number))
+	fmt.Fprintf(&b, "in this order, the results are\n%v", s.baseline(c))
+	var actions []string
+	for _, m := range c.actions {
+		actions = append(actions, m.text(number))
 	}
 	if c.variant > 0 {
-		moves = append(moves, "all with: "+variants[c.variant].name)
+		actions = append(actions, "variant: "+variants[c.variant].name)
 	}
-	fmt.Fprintf(&b, "and for %s\n%v", strings.Join(moves, ", "), s.run(c))
+	fmt.Fprintf(&b, "but with the schedule %s, they are\n%v", strings.Join(actions, ", "), s.run(c))
 	return b.String()
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// shuffle is what Shuffle says of a topology that writes out, or "".
+// shuffle runs Shuffle on the values of topic out and returns its failure report, or "".
 func shuffle(t *testing.T, top func() *stream.Topology, input func(*streamtest.Input), opts ...streamtest.Option) string {
 	results := func(d *streamtest.Driver) any { return d.Values(out) }
 	return streamtest.Failure(t, func(t testing.TB) {
@@ -21,7 +21,7 @@ func shuffle(t *testing.T, top func() *stream.Topology, input func(*streamtest.I
 	})
 }
 
-// sendAll sends to all that a topology reads of in and other.
+// sendAll returns an input with four records per topic.
 func sendAll(topics ...stream.Topic[string, int64]) func(*streamtest.Input) {
 	return func(input *streamtest.Input) {
 		for i := range int64(4) {
@@ -32,8 +32,8 @@ func sendAll(topics ...stream.Topic[string, int64]) func(*streamtest.Input) {
 	}
 }
 
-// found are topologies with a mistake each, and what the report of it holds.
-var found = map[string]struct {
+// buggyTopologies lists topologies with one bug each, and the expected parts of their reports.
+var buggyTopologies = map[string]struct {
 	top    func() *stream.Topology
 	topics []stream.Topic[string, int64]
 	opts   []streamtest.Option
@@ -49,38 +49,38 @@ var found = map[string]struct {
 		},
 		topics: []stream.Topic[string, int64]{in, other},
 		want: []string{
-			"depend on the order in which records come;", "  1. in/0 a: 1 @ 1970-01-01 00:00:00.001\n  2. other/0 a: 12 @",
-			"in this order, the results are\n  1\n  12\nand for 2, 1\n  12\n",
+			"depend on record order;", "  1. in/0 a: 1 @ 1970-01-01 00:00:00.001\n  2. other/0 a: 12 @",
+			"in this order, the results are\n  1\n  12\nbut with the schedule 2, 1, they are\n  12\n",
 		},
 	},
 	"duplicates": {
-		top: copied, topics: []stream.Topic[string, int64]{in}, opts: []streamtest.Option{streamtest.Duplicates()},
-		want: []string{"depend on records that come twice;", "  1. in/0 a: ", "and for 1, the last 1 of in/0 again\n"},
+		top: passThrough, topics: []stream.Topic[string, int64]{in}, opts: []streamtest.Option{streamtest.Duplicates()},
+		want: []string{"depend on duplicate records;", "  1. in/0 a: ", "but with the schedule 1, a resend of the last 1 " +
+			"records of in/0, they are\n"},
 	},
 	"restarts": {
 		top: func() *stream.Topology {
 			top := stream.New("app")
-			top.Stream(in).Process("forgetful", func(*stream.Operator) *forgetful { return &forgetful{} }).To(out)
+			top.Stream(in).Process("forgetful", func(*stream.Operator) *volatileSum { return &volatileSum{} }).To(out)
 			return top
 		},
 		topics: []stream.Topic[string, int64]{in},
-		want:   []string{"depend on restarts;", "  1. in/0 a: ", "  2. in/0 a: ", "and for 1, a "},
+		want:   []string{"depend on restarts;", "  1. in/0 a: ", "  2. in/0 a: ", "but with the schedule 1, a "},
 	},
 }
 
-// forgetful keeps in a field what belongs into a store.
-type forgetful struct{ sum int64 }
+// volatileSum wrongly keeps its state in a field instead of a store.
+type volatileSum struct{ sum int64 }
 
-func (f *forgetful) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+func (f *volatileSum) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
 	f.sum += r.Value + 1
 	ctx.Emit(f.sum)
 	return nil
 }
 
-// Each mistake is told from the others, with the fewest steps that show it, and
-// its seed shows it again.
-func TestShuffleFinds(t *testing.T) {
-	for name, c := range found {
+// The report names the cause, lists a minimal input, and gives a seed that reproduces it.
+func TestShuffleReportsMinimalCase(t *testing.T) {
+	for name, c := range buggyTopologies {
 		t.Run(name, func(t *testing.T) {
 			report := shuffle(t, c.top, sendAll(c.topics...), c.opts...)
 			for _, want := range c.want {
@@ -94,8 +94,8 @@ func TestShuffleFinds(t *testing.T) {
 	}
 }
 
-// What may depend on arrival does not once the test says what comes first.
-func TestShuffleKeepsWhatThenParts(t *testing.T) {
+// Then makes an order-dependent stream-table join deterministic.
+func TestShuffleRespectsThen(t *testing.T) {
 	looksUp := func() *stream.Topology {
 		top := stream.New("app")
 		top.Stream(in).JoinTable(top.Table(other), func(a, b int64) int64 { return 100*a + b }).To(out)
@@ -108,19 +108,19 @@ func TestShuffleKeepsWhatThenParts(t *testing.T) {
 			sendAll(in)(input)
 		}
 	}
-	require.Contains(t, shuffle(t, looksUp, input(func(*streamtest.Input) {})), "depend on the order")
+	require.Contains(t, shuffle(t, looksUp, input(func(*streamtest.Input) {})), "depend on record order")
 	require.Empty(t, shuffle(t, looksUp, input((*streamtest.Input).Then)))
 }
 
-func TestShuffleOfWhatFailsAnyway(t *testing.T) {
-	report := shuffle(t, copied, sendAll(other))
-	require.Contains(t, report, "the input fails in its own order already: streamtest: the topology does not read topic other")
+func TestShuffleRejectsInvalidInputAndSeed(t *testing.T) {
+	report := shuffle(t, passThrough, sendAll(other))
+	require.Contains(t, report, "the input fails even in its original order: streamtest: the topology does not read topic other")
 	t.Setenv("STREAMTEST_SEED", "x")
-	require.Contains(t, shuffle(t, copied, sendAll(in)), `STREAMTEST_SEED is "x": it must be a number from 1`)
+	require.Contains(t, shuffle(t, passThrough, sendAll(in)), `STREAMTEST_SEED is "x": it must be a positive integer`)
 }
 
-// Every order that queues allow is there, once.
-func TestOrdersOfAnInput(t *testing.T) {
+// Every valid interleaving is generated exactly once.
+func TestInputPermutations(t *testing.T) {
 	parts := [][][]int{{{0, 2, 3}, {1, 4}, {5}}, {{6}}, {{7, 8}, {9}}}
 	count, order := streamtest.Orders(parts)
 	require.EqualValues(t, 60*3, count.Int64()) // 6! / (3! 2! 1!), and 3! / (2! 1!)

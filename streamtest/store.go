@@ -8,9 +8,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Store yields the rows of the store called name, as the next record would find
-// them: task by task, in the order of windows and encoded keys. Of a windowed
-// store, K is a window.Key of the key. The rows are copies.
+// Store iterates over copies of the rows in the named state store, including uncommitted changes. Rows are grouped by
+// task and ordered by window and encoded key. For a windowed store, K must be a window.Key.
 func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 	d.t.Helper()
 	for _, n := range d.plan.Nodes {
@@ -22,7 +21,7 @@ func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 	return func(give func(K, V) bool) {
 		d.t.Helper()
 		yield := func(k K, v V) bool {
-			d.opts.sight.see()
+			d.opts.observer.markSeen()
 			return give(copyKey.Of(k), copyValue.Of(v))
 		}
 		found, more := d.rowsOfGlobal(name, func(key, value any) bool {

@@ -13,8 +13,8 @@ import (
 
 func keyA(int64) string { return "a" }
 
-// lookedInto are the ways in which the records of other become a table.
-var lookedInto = map[string]func(top *stream.Topology) numberTable{
+// lookupTables lists different ways to build a table from topic other.
+var lookupTables = map[string]func(top *stream.Topology) numberTable{
 	"a topic":       func(top *stream.Topology) numberTable { return top.Table(other) },
 	"a stream":      func(top *stream.Topology) numberTable { return top.Stream(other).ToTable("rows") },
 	"an aggregate":  func(top *stream.Topology) numberTable { return top.Stream(other).GroupByKey().Reduce("rows", second) },
@@ -35,10 +35,10 @@ var lookedInto = map[string]func(top *stream.Topology) numberTable{
 
 func second(_, b int64) int64 { return b }
 
-// A table that changed last week does not hold up the windows and timers of those who
-// look into it. What it is told later is in it, however old.
-func TestTablesHoldNobodyUp(t *testing.T) {
-	for name, table := range lookedInto {
+// A rarely updated lookup table does not delay the stream's windows and timers. Its later updates still apply, however
+// old their timestamps.
+func TestLookupTablesDoNotStallWatermark(t *testing.T) {
+	for name, table := range lookupTables {
 		t.Run(name, func(t *testing.T) {
 			for _, opts := range [][]streamtest.Option{nil, {streamtest.CrashEvery(1)}, {streamtest.Partitions(2), streamtest.Workers(2)}} {
 				top := stream.New("app")
@@ -68,7 +68,7 @@ func TestTablesHoldNobodyUp(t *testing.T) {
 	}
 }
 
-// A reminder rings 5 ms after each record of an odd time.
+// A reminder fires 5 ms after each record with an odd timestamp.
 type reminder struct{ t *stream.Timer }
 
 func newReminder(op *stream.Operator) *reminder {
@@ -85,9 +85,8 @@ func (r *reminder) Process(_ *stream.Context[int64], rec stream.Record[string, i
 	return nil
 }
 
-// Windows over the changes of a table wait for it, as for any other stream: what it
-// says later belongs into them.
-func TestChangesOfTablesAreWaitedFor(t *testing.T) {
+// A table whose updates feed a window contributes to the watermark like any other stream.
+func TestWindowsWaitForTableUpdates(t *testing.T) {
 	top := stream.New("app")
 	customers := top.Table(other)
 	top.Stream(in).JoinTable(customers, second).Merge(customers.Updates()).

@@ -6,27 +6,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// Advance moves event time to at, as records on all partitions of all sources
-// would: windows close. It never moves time back. It commits.
+// Advance moves the watermark of every source partition to at, closes the windows that are due, and commits. It never
+// moves event time backward.
 //
-// Records that were sent before are processed first. A topic that the app both
-// writes and reads advances after the sources upstream of it.
+// Previously sent records are processed first. A topic that the app both writes and reads advances after the sources
+// upstream of it.
 func (d *Driver) Advance(at time.Time) {
 	d.t.Helper()
 	ms := at.UnixMilli()
 	d.drain()
 	d.advancing = &ms
 	for _, d.deferred = range advanceRounds(d.plan) {
-		d.urge()
+		d.applyTimeOverrides()
 		d.drain()
 	}
 	d.advancing = nil
 	d.crashIfDue()
 }
 
-// Sleep moves the engine's clock by p without a record: sources fall idle, and
-// time runs on where the strategy says so. It commits. While the app is stopped
-// (see Fails), only the clock moves: that is downtime.
+// Sleep advances the simulated wall clock by p and commits. Wall-clock timers fire, sources may become idle, and event
+// time advances if the watermark strategy enables that for idle sources. While the app is stopped (see Fails), only the
+// clock advances, which simulates downtime.
 func (d *Driver) Sleep(p time.Duration) {
 	d.t.Helper()
 	d.commit() // records in open transactions must arrive before timeouts fire
@@ -44,9 +44,8 @@ func (d *Driver) Sleep(p time.Duration) {
 	d.crashIfDue()
 }
 
-// tick is how far the clock moves before the engine looks at it the i-th time.
-// The engine looks a few times in every idle timeout; a long sleep need not be so
-// fine throughout.
+// tick returns the i-th clock increment of a sleep, in ms. Increments are small enough to detect idleness at first, and
+// larger for the rest of a long sleep.
 func (d *Driver) tick(i int64, p time.Duration) int64 {
 	fine, longest := int64(100), int64(0)
 	for _, n := range d.plan.Nodes {
@@ -62,23 +61,21 @@ func (d *Driver) tick(i int64, p time.Duration) int64 {
 	return max(fine, p.Milliseconds()/100)
 }
 
-// Finish ends the input, as App.RunUntilEnd does at the end of all topics:
-// everything that is still open closes. Records sent afterwards are read after a
-// Crash only. Wall-clock timers that are not due yet stay pending.
+// Finish signals the end of input, as App.RunUntilEnd does, which closes all open windows. Records sent afterwards are
+// processed only after a Crash. Wall-clock timers that are not due yet stay pending.
 func (d *Driver) Finish() {
 	d.t.Helper()
 	d.drain()
 	d.bounded = true
-	d.urge()
+	d.applyTimeOverrides()
 	d.commit()
 	for _, t := range d.tasks() {
 		t.LogPendingTimers()
 	}
 }
 
-// urge tells tasks what no record says: where their input ends, if it has, and
-// what time it is, if that is being moved.
-func (d *Driver) urge() {
+// applyTimeOverrides applies a preceding Finish or an ongoing Advance to the current tasks.
+func (d *Driver) applyTimeOverrides() {
 	for _, t := range d.tasks() {
 		if d.bounded {
 			t.Bound(func(topic string, partition int32) int64 { return d.broker.log(topic, partition).end() })

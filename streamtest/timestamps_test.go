@@ -12,17 +12,17 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Kafka's -1 is no time: the policy of the source decides, as it does for a time in
-// another unit that would be thousands of years ahead. Neither moves event time.
-func TestTimestampsThatAreNone(t *testing.T) {
+// A missing timestamp (-1), or one in microseconds or nanoseconds, goes to the source's error policy and does not
+// advance event time.
+func TestInvalidTimestampsApplyErrorPolicy(t *testing.T) {
 	micros := time.UnixMilli(noon.UnixMicro())
 	for name, bad := range map[string]struct {
-		at     time.Time
-		reason string
-		says   string
+		at      time.Time
+		reason  string
+		message string
 	}{
-		"none":         {time.UnixMilli(-1), "no_time", "it has no timestamp"},
-		"microseconds": {micros, "future", fmt.Sprint(noon.UnixMicro()) + " is no time in milliseconds but looks like microseconds"},
+		"none":         {time.UnixMilli(-1), "no_time", "the record has no timestamp"},
+		"microseconds": {micros, "future", fmt.Sprint(noon.UnixMicro()) + " is not a valid time in milliseconds but looks like microseconds"},
 		"nanoseconds":  {time.UnixMilli(noon.UnixNano()), "future", "but looks like nanoseconds"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestTimestampsThatAreNone(t *testing.T) {
 			d = streamtest.New(t, finals(minutes), streamtest.Clock(noon))
 			err := d.Fails(func() { d.Send(in, "a", 1, bad.at) })
 			require.ErrorContains(t, err, "in, partition 0, offset 0")
-			require.ErrorContains(t, err, bad.says)
+			require.ErrorContains(t, err, bad.message)
 		})
 	}
 }

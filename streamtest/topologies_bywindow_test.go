@@ -17,14 +17,13 @@ type (
 	windowTable = stream.Table[windowKey, int64]
 )
 
-// The topics of tables by window are placed as Kafka Streams places them.
+// These topics partition windowed keys as Kafka Streams does.
 var (
 	windowRows  = windowed.PlacedBy(stream.InnerKey)
 	windowWords = stream.NewTopic("window-words", serde.Windowed(serde.String), serde.String).PlacedBy(stream.InnerKey)
 )
 
-// byWindowTopologies read in, and other, as sums in windows of 10 ms with a grace of
-// 5, or in sessions.
+// byWindowTopologies sum the topics in and other by session or by 10 ms window, and use the results as tables.
 var byWindowTopologies = map[string]func() *stream.Topology{
 	"windowed-table-filter": ofWindows(func(l windowTable) { l.Filter(above10).Updates().To(windowRows) }),
 	"windowed-table-join": byWindow(5, 5, func(l, r windowTable) {
@@ -65,27 +64,26 @@ var byWindowTopologies = map[string]func() *stream.Topology{
 	"windowed-table-of-topic": func() *stream.Topology {
 		top := stream.New("app")
 		sums := stream.ByWindow(tumblingSums(top.Stream(in), "sums", 5))
-		sums.Join(top.Table(fromElsewhere), pairOf).Updates().To(windowWords)
+		sums.Join(top.Table(kafkaStreamsTopic), pairOf).Updates().To(windowWords)
 		return top
 	},
 }
 
-// fromElsewhere is a topic that Kafka Streams has written.
-var fromElsewhere = stream.NewTopic("elsewhere", serde.TimeWindowed(serde.String, 10*time.Millisecond), serde.Int64).
+// kafkaStreamsTopic is a windowed topic in the Kafka Streams format.
+var kafkaStreamsTopic = stream.NewTopic("elsewhere", serde.TimeWindowed(serde.String, 10*time.Millisecond), serde.Int64).
 	PlacedBy(stream.InnerKey)
 
-// tumblingSums are the sums in windows of 10 ms.
+// tumblingSums sums s in 10 ms windows.
 func tumblingSums(s numbers, name string, grace int64) windows {
 	return s.GroupByKey().Windowed(window.Tumbling(millis(10)).Grace(millis(grace))).Reduce(name, sum)
 }
 
-// ofWindows makes a topology of what to do with one table of windows.
+// ofWindows returns a topology that applies build to one windowed table.
 func ofWindows(build func(t windowTable)) func() *stream.Topology {
 	return of(func(s numbers) { build(stream.ByWindow(tumblingSums(s, "sums", 5))) })
 }
 
-// byWindow makes a topology of two tables of windows. The options are those of the
-// left one.
+// byWindow returns a topology that applies build to two windowed tables. opts apply to the left one.
 func byWindow(graceLeft, graceRight int64, build func(l, r windowTable), opts ...stream.RowsOption) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")

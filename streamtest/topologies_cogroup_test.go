@@ -11,11 +11,10 @@ import (
 
 func init() { maps.Copy(topologies, cogroupTopologies) }
 
-// cogrouped is numbers of in and texts of lines under one key.
+// cogrouped is the cogroup of the topics in (numbers) and lines (strings).
 type cogrouped = stream.Cogrouped[string, string]
 
-// cogroupTopologies share texts: what in adds begins with n, and what lines adds is as
-// it came.
+// cogroupTopologies concatenate both inputs into one string. Numbers are prefixed with n.
 var cogroupTopologies = map[string]func() *stream.Topology{
 	"cogroup": cogrouping(func(both cogrouped, _ stream.Grouped[string, int64], _ stream.Grouped[string, string]) {
 		both.Aggregate("both", none).Updates().To(words)
@@ -52,7 +51,7 @@ func withWindow(r stream.Record[string, string]) string {
 	return fmt.Sprintf("[%d,%d):%s", r.Window.StartMs(), r.Window.EndMs(), strings.TrimSpace(r.Value))
 }
 
-// cogrouping makes a topology of what to do with in and lines, grouped together.
+// cogrouping returns a topology that applies build to the cogroup and its inputs.
 func cogrouping(build func(cogrouped, stream.Grouped[string, int64], stream.Grouped[string, string])) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")

@@ -9,8 +9,7 @@ import (
 
 func init() { maps.Copy(topologies, foreignTopologies) }
 
-// foreignTopologies join in with other by a foreign key: the last digit of a number
-// is the key of the row that it refers to; those that end in 9 refer to none.
+// foreignTopologies join the topics in and other. The foreign key is a value's last digit; 9 means none.
 var foreignTopologies = map[string]func() *stream.Topology{
 	"join-foreign": joiningTables(func(l, r numberTable) stream.Table[string, string] {
 		return l.JoinForeign("joined", r, lastDigit, pairOf)

@@ -9,7 +9,7 @@ import (
 
 func init() { maps.Copy(topologies, globalTopologies) }
 
-// globalTopologies join in with the row of other that the last digit of its values names; negative ones refer to none.
+// globalTopologies join topic in with a global table, by each value's last digit. Negative values have no lookup key.
 var globalTopologies = map[string]func() *stream.Topology{
 	"join-global": func() *stream.Topology {
 		top := stream.New("app")

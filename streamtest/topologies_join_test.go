@@ -12,7 +12,7 @@ import (
 
 func init() { maps.Copy(topologies, joinTopologies) }
 
-// joinTopologies join in, on the left, with other.
+// joinTopologies join the topics in (left) and other (right).
 var joinTopologies = map[string]func() *stream.Topology{
 	"join":               joining(inner, join.Within(millis(10))),
 	"join-after":         joining(inner, join.Between(millis(-2), millis(5))),
@@ -52,7 +52,7 @@ var joinTopologies = map[string]func() *stream.Topology{
 	},
 }
 
-// A kindOfJoin joins two streams in one of the three ways.
+// A kindOfJoin builds an inner, left or outer join.
 type kindOfJoin func(l, r numbers, w join.Window) stream.Stream[string, string]
 
 func inner(l, r numbers, w join.Window) stream.Stream[string, string] {
@@ -85,7 +85,7 @@ func pairText(a, b *int64) string {
 	return text(a) + "+" + text(b)
 }
 
-// asOf joins in with the history of other.
+// asOf joins topic in with a versioned table of topic other.
 func asOf(retention, grace int64, left bool) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")

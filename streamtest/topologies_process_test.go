@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func waitingHalf(ctx context.Context, n int64) (int64, error) {
+func asyncHalf(ctx context.Context, n int64) (int64, error) {
 	if n == 13 {
 		panic("unlucky")
 	}
@@ -20,19 +20,19 @@ func waitingHalf(ctx context.Context, n int64) (int64, error) {
 	return half(n)
 }
 
-func waitingNumbered(_ context.Context, n numbered) (numbered, error) { return n, nil }
+func asyncNumbered(_ context.Context, n numbered) (numbered, error) { return n, nil }
 
-func waitingSame(_ context.Context, n int64) (int64, error) { return n, nil }
+func asyncIdentity(_ context.Context, n int64) (int64, error) { return n, nil }
 
 func init() { maps.Copy(topologies, processTopologies) }
 
 var processTopologies = map[string]func() *stream.Topology{
-	"map-async": of(func(s numbers) { s.MapAsync(3, waitingHalf).To(out) }),
+	"map-async": of(func(s numbers) { s.MapAsync(3, asyncHalf).To(out) }),
 	"map-async-skip": of(func(s numbers) {
-		s.OnError(stream.Skip()).MapAsync(3, waitingHalf).To(out)
+		s.OnError(stream.Skip()).MapAsync(3, asyncHalf).To(out)
 	}),
 	"map-async-dead-letter": of(func(s numbers) {
-		s.OnError(stream.DeadLetter("dlq")).MapAsync(2, waitingHalf).To(out)
+		s.OnError(stream.DeadLetter("dlq")).MapAsync(2, asyncHalf).To(out)
 	}),
 	"map-async-retry": func() *stream.Topology {
 		top := stream.New("app")
@@ -46,8 +46,8 @@ var processTopologies = map[string]func() *stream.Topology{
 		return top
 	},
 	"map-async-windows": of(func(s numbers) {
-		s.MapAsync(2, waitingSame).GroupByKey().Windowed(window.Tumbling(millis(10))).Reduce("sums", sum).Final().
-			MapRecord(func(r number) int64 { return r.Value }).MapAsync(2, waitingSame).To(out)
+		s.MapAsync(2, asyncIdentity).GroupByKey().Windowed(window.Tumbling(millis(10))).Reduce("sums", sum).Final().
+			MapRecord(func(r number) int64 { return r.Value }).MapAsync(2, asyncIdentity).To(out)
 	}),
 	"partition-by": of(func(s numbers) {
 		first := func(key string, n int) int { return int(key[0]-'0') - n + 3 }

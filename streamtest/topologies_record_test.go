@@ -10,7 +10,7 @@ import (
 
 func init() { maps.Copy(topologies, recordTopologies) }
 
-// recordTopologies have functions that see more than values.
+// recordTopologies use the operator variants whose functions receive the whole record.
 var recordTopologies = map[string]func() *stream.Topology{
 	"group-by-record": of(func(s numbers) {
 		s.GroupByRecord("by-header", headerAndSecond).Reduce("sums", sum).Updates().To(out)
@@ -41,17 +41,17 @@ var recordTopologies = map[string]func() *stream.Topology{
 	}),
 }
 
-// headerAndSecond is a key made of what is no part of the value.
+// headerAndSecond derives a key from a record's key, header and timestamp.
 func headerAndSecond(r number) string {
 	return fmt.Sprintf("%s%s%d", r.Key, r.Headers.Get("h"), r.Time.UnixMilli()/10)
 }
 
-// refOf is the key of a row in the header ref.
+// refOf returns the lookup key in the header "ref".
 func refOf(r number) string { return string(r.Headers.Get("ref")) }
 
 func refOrNone(r number) (string, bool) { return refOf(r), refOf(r) != "" }
 
-// withRow shows a record, and the row that it refers to.
+// withRow formats a record and its matching row.
 func withRow(r number, row *int64) string {
 	text := "-"
 	if row != nil {

@@ -10,7 +10,7 @@ import (
 
 func init() { maps.Copy(topologies, stateTopologies) }
 
-// stateTopologies are those of operators whose state has options.
+// stateTopologies cover TTLs, deduplication and version filtering.
 var stateTopologies = map[string]func() *stream.Topology{
 	"count-ttl": of(func(s numbers) { s.GroupByKey().Count("counts", state.TTL(millis(10))).Updates().To(out) }),
 	"reduce-ttl": of(func(s numbers) {
@@ -47,5 +47,5 @@ var stateTopologies = map[string]func() *stream.Topology{
 	}),
 }
 
-// quotients fails where the values add up to 7.
+// quotients returns a + b, and panics if that is 7.
 func quotients(a, b int64) int64 { return a + b + 0*reciprocal(a+b-7) }

@@ -12,7 +12,7 @@ import (
 
 func init() { maps.Copy(topologies, summaryTopologies) }
 
-// A summary is what is known of numbers.
+// A summary holds one result of each built-in aggregate.
 type summary struct {
 	N, Sum      int64
 	Mean        aggregate.Mean
@@ -24,7 +24,7 @@ type summary struct {
 	Quantiles   sketch.Quantiles
 }
 
-// summaryOfAll fails at 0, after some of its functions did not.
+// summaryOfAll panics on 0 in its last aggregate, after the others have succeeded.
 var summaryOfAll = aggregate.All(
 	aggregate.Into(func(s *summary) *int64 { return &s.N }, aggregate.Count[int64]()),
 	aggregate.Into(func(s *summary) *int64 { return &s.Sum }, aggregate.Sum(itself)),

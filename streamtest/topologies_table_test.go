@@ -10,10 +10,10 @@ import (
 
 func init() { maps.Copy(topologies, tableTopologies) }
 
-// numberTable is a table of numbers, as numbers is a stream of them.
+// numberTable is a table of int64 values.
 type numberTable = stream.Table[string, int64]
 
-// tableTopologies read in, and other, as tables.
+// tableTopologies read the topics in and other as tables.
 var tableTopologies = map[string]func() *stream.Topology{
 	"table":          ofTable(func(t numberTable) { t.Updates().To(out) }),
 	"every":          ofTable(func(t numberTable) { t.Updates(stream.Every("slow", millis(10))).To(out) }),
@@ -66,8 +66,7 @@ var tableTopologies = map[string]func() *stream.Topology{
 	},
 }
 
-// joiningTables makes a topology of the updates of the table that in and other
-// make.
+// joiningTables returns a topology that emits the updates of a join of the tables in and other.
 func joiningTables(join func(l, r numberTable) stream.Table[string, string]) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")
@@ -88,7 +87,7 @@ func sumOf(a, b *int64) int64 {
 
 func minus(a, n int64) int64 { return a - n }
 
-// logged notes what is added and removed.
+// logged returns an aggregator that appends each value, multiplied by sign.
 func logged(sign int64) func([]int64, int64) []int64 {
 	return func(ns []int64, n int64) []int64 { return append(ns, sign*n) }
 }
@@ -101,7 +100,7 @@ func pairOf(a, b int64) string { return pairText(&a, &b) }
 
 func leftOf(a int64, b *int64) string { return pairText(&a, b) }
 
-// ofTable makes a topology of what to do with the table of in.
+// ofTable returns a topology that applies build to the table of topic in.
 func ofTable(build func(t numberTable)) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")
@@ -110,7 +109,7 @@ func ofTable(build func(t numberTable)) func() *stream.Topology {
 	}
 }
 
-// lookingUp makes a topology of in and the table of other.
+// lookingUp returns a topology that applies build to the stream in and the table other.
 func lookingUp(build func(s numbers, t numberTable)) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")

@@ -22,7 +22,7 @@ type (
 	windows = stream.WindowedTable[string, int64]
 )
 
-// of makes a topology of what to do with the stream of in.
+// of returns a topology that applies build to the stream of topic in.
 func of(build func(s numbers)) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("app")
@@ -31,7 +31,7 @@ func of(build func(s numbers)) func() *stream.Topology {
 	}
 }
 
-// topologies are what the scenarios of testdata run, by name.
+// topologies maps the names used in testdata/scenarios to their topologies.
 var topologies = map[string]func() *stream.Topology{
 	"filter": of(func(s numbers) { s.Filter(positive).To(out) }),
 	"filter-record": of(func(s numbers) {
@@ -175,8 +175,7 @@ func inSessions(out func(windows) numbers) func() *stream.Topology {
 	})
 }
 
-// retrying fails the first two times that it sees 1, and always at 2; at 3 with
-// an error that no retry can mend.
+// retrying fails twice on the value 1, always on 2, and with a permanent error on 3.
 func retrying() *stream.Topology {
 	top := stream.New("app")
 	tries := map[string]int{}
@@ -205,7 +204,7 @@ func skipInFolds() *stream.Topology {
 	return top
 }
 
-// source reads lines that hold their time before a colon.
+// source reads JSON values whose At field is the event time.
 func source(opts ...stream.SourceOption) *stream.Topology {
 	type timed struct{ At int64 }
 	top := stream.New("app")

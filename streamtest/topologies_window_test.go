@@ -11,7 +11,7 @@ import (
 
 func init() { maps.Copy(topologies, windowTopologies) }
 
-// windowTopologies have windows that slide, or grow.
+// windowTopologies cover sliding, cumulative and Forever windows.
 var windowTopologies = map[string]func() *stream.Topology{
 	"sliding-final": slidingOver(func(w stream.Sliding[string, int64]) numbers { return w.Reduce("sums", sum).Final() }),
 	"sliding-count": slidingOver(func(w stream.Sliding[string, int64]) numbers { return w.Count("counts").Final() }),
@@ -30,12 +30,12 @@ var windowTopologies = map[string]func() *stream.Topology{
 			func(a []int64, n int64) []int64 { return append(a, n) }).
 			Map(func(a []int64) string { return strings.ReplaceAll(fmt.Sprint(a), " ", ",") }).To(words)
 	}),
-	"cumulative-final": growing(func(w stream.Cumulative[string, int64]) numbers { return w.Reduce("sums", sum).Final() }),
-	"cumulative-count": growing(func(w stream.Cumulative[string, int64]) numbers { return w.Count("counts").Final() }),
-	"cumulative-aggregate": growing(func(w stream.Cumulative[string, int64]) numbers {
+	"cumulative-final": cumulativeOver(func(w stream.Cumulative[string, int64]) numbers { return w.Reduce("sums", sum).Final() }),
+	"cumulative-count": cumulativeOver(func(w stream.Cumulative[string, int64]) numbers { return w.Count("counts").Final() }),
+	"cumulative-aggregate": cumulativeOver(func(w stream.Cumulative[string, int64]) numbers {
 		return w.Aggregate("max", func() int64 { return -1000 }, func(a, n int64) int64 { return max(a, n) }).Final()
 	}),
-	"cumulative-updates": growing(func(w stream.Cumulative[string, int64]) numbers { return w.Reduce("sums", sum).Updates() }),
+	"cumulative-updates": cumulativeOver(func(w stream.Cumulative[string, int64]) numbers { return w.Reduce("sums", sum).Updates() }),
 	"cumulative-both": of(func(s numbers) {
 		zero := func() []int64 { return nil }
 		add := func(a []int64, n int64) []int64 { return append(a, n) }
@@ -51,7 +51,7 @@ var windowTopologies = map[string]func() *stream.Topology{
 	}),
 }
 
-// slidingOver lets windows of 10 ms with a grace of 3 ms slide over in.
+// slidingOver applies 10 ms sliding windows with a 3 ms grace period to topic in.
 func slidingOver(build func(stream.Sliding[string, int64]) numbers) func() *stream.Topology {
 	return of(func(s numbers) {
 		w := s.GroupByKey().Sliding(window.Sliding(millis(10)).Grace(millis(3)))
@@ -60,8 +60,8 @@ func slidingOver(build func(stream.Sliding[string, int64]) numbers) func() *stre
 	})
 }
 
-// growing has windows in in that grow by 10 ms up to 30, with a grace of 5 ms.
-func growing(build func(stream.Cumulative[string, int64]) numbers) func() *stream.Topology {
+// cumulativeOver applies 30 ms cumulative windows with 10 ms steps and a 5 ms grace period to topic in.
+func cumulativeOver(build func(stream.Cumulative[string, int64]) numbers) func() *stream.Topology {
 	return of(func(s numbers) {
 		w := s.GroupByKey().Cumulative(window.Cumulative(millis(10), window.Tumbling(millis(30))).Grace(millis(5)))
 		build(w).SelectKeyRecord(stream.WindowKey).To(windowed)
@@ -69,8 +69,7 @@ func growing(build func(stream.Cumulative[string, int64]) numbers) func() *strea
 	})
 }
 
-// lists are the updates and the final results of a table, as text. They are changed
-// once they are: nothing else may have them.
+// lists formats a table's updates and final results. It clears each emitted list, to detect aliasing with state.
 func lists(t stream.WindowedTable[string, []int64]) stream.Stream[string, string] {
 	text := func(kind string) func(stream.Record[string, []int64]) string {
 		return func(r stream.Record[string, []int64]) string {

@@ -18,7 +18,7 @@ const (
 // app, if any.
 func (d *Driver) retry(err error) error {
 	for err != nil {
-		if !flow.Passes(err) || d.expected {
+		if !flow.Passes(err) || d.expectError {
 			return err
 		}
 		if d.retries++; d.retries > maxRetries {
@@ -29,7 +29,7 @@ func (d *Driver) retry(err error) error {
 		d.stop(nil)
 		err = d.start(workers)
 	}
-	d.urge()
+	d.applyTimeOverrides()
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestInvalidSetupFailsTheTest(t *testing.T) {
 	for want, option := range map[string]streamtest.Option{
-		"Workers(0)": streamtest.Workers(0), "Partitions(0)": streamtest.Partitions(0, "in"), "does not start": streamtest.Missing("in"),
+		"Workers(0)": streamtest.Workers(0), "Partitions(0)": streamtest.Partitions(0, "in"), "cannot start the app": streamtest.Missing("in"),
 	} {
 		require.Contains(t, streamtest.Failure(t, func(t testing.TB) { streamtest.New(t, concatTopology(), option) }), want)
 	}

@@ -5,58 +5,57 @@ import (
 	"testing"
 )
 
-// Variants runs test as a subtest for each of several ways to run an app that
-// must not change its results: with crashes, rare commits, little memory, several
-// workers. Hand vary on to New, last, and compare what is Received with one
-// and the same list:
+// Variants runs test as a subtest under several configurations that must not change the results: crashes, infrequent
+// commits, no cache and multiple workers. Pass vary to New as the last option, and expect the same output in every
+// subtest:
 //
 //	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 //		d := streamtest.New(t, topology(), vary)
 //		...
 //	})
 //
-// Some variants evict all rows after each commit, so state passes through its serde.
-// Use [Equal] for results that contain NaN, times, big numbers or sketches.
+// Some variants evict all rows after each commit, so state passes through its serde. Use [Equal] for results that
+// contain NaN, times, big numbers or sketches.
 //
-// Updates of tables are the exception: there is one for each row and commit. A test
-// that sees no result, row or drop has compared nothing, and fails.
+// Table updates do vary, because one is emitted per changed row and commit. A subtest fails if it reads no output
+// record, store row or drop count.
 func Variants(t *testing.T, test func(t *testing.T, vary Option)) {
 	t.Helper()
 	for _, v := range append(slices.Clip(variants), mixedCache) {
 		t.Run(v.name, func(t *testing.T) {
-			var s sight
+			var s observer
 			t.Cleanup(func() { s.check(t) })
-			test(t, all(all(v.opts...), s.of))
+			test(t, all(all(v.opts...), s.attach))
 		})
 	}
 }
 
-// A sight is what a test has seen of the apps that it ran.
-type sight struct {
+// An observer tracks whether a test has read any result from its drivers.
+type observer struct {
 	drivers []*Driver
-	seen    bool // of rows, drops or errors
+	seen    bool // the test read a row, a drop count or an error
 }
 
-// of is the option that lets a driver be seen.
-func (s *sight) of(o *options) { o.sight = s }
+// attach is the Option that connects a driver to the observer.
+func (s *observer) attach(o *options) { o.observer = s }
 
-// see notes that there was something to compare.
-func (s *sight) see() {
+// markSeen records that the test read a result.
+func (s *observer) markSeen() {
 	if s != nil {
 		s.seen = true
 	}
 }
 
-// check fails a test that has compared nothing.
-func (s *sight) check(t testing.TB) {
+// check fails a test that has read no result.
+func (s *observer) check(t testing.TB) {
 	received := func(d *Driver) bool { return len(d.received) > 0 }
 	switch {
 	case t.Failed() || t.Skipped() || s.seen || slices.ContainsFunc(s.drivers, received):
 	case len(s.drivers) == 0:
-		t.Errorf("streamtest: there was nothing to compare: no Driver was made with the option that Variants hands on (vary)")
+		t.Errorf("streamtest: there was nothing to compare: no Driver was created with the vary option; pass it to New")
 	default:
-		t.Errorf("streamtest: there was nothing to compare: the test has seen no result, row or drop. " +
-			"Does event time get to where results are due? Advance moves it")
+		t.Errorf("streamtest: there was nothing to compare: the test read no output record, store row or drop count. If " +
+			"results depend on event time, call Advance")
 	}
 }
 
@@ -84,7 +83,7 @@ var variants = []variant{
 func wipe(o *options) { o.wipe = true }
 
 // closeStep commits while windows close, after every n results.
-func closeStep(n int) Option { return func(o *options) { o.closeStep, o.between = n, true } }
+func closeStep(n int) Option { return func(o *options) { o.closeStep, o.commitWhileFiring = n, true } }
 
 func all(opts ...Option) Option {
 	return func(o *options) {

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A pulse tells at each second of the engine's clock how many records have come since the last one.
+// A pulse emits, every wall-clock second, the number of records since its previous output.
 type pulse struct{ seen *state.Map[string, int64] }
 
 func (p *pulse) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
@@ -27,8 +27,8 @@ func (p *pulse) beat(ctx *stream.TaskContext[string, int64], at time.Time) error
 	return nil
 }
 
-// TestWallSchedule lets the clock go on, with and without records: each second is rung for once, also across crashes, and what
-// comes then has the event time that the task has got to.
+// The schedule fires exactly once per second, with or without input and across crashes. Its output has the task's
+// current event time.
 func TestWallSchedule(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		top := stream.New("app")
@@ -39,7 +39,7 @@ func TestWallSchedule(t *testing.T) {
 		}).To(out)
 		d := streamtest.New(t, top, vary)
 		d.Sleep(3 * time.Second)
-		require.Empty(t, d.Received(out), "it begins with the first record")
+		require.Empty(t, d.Received(out), "the schedule starts with the first record")
 
 		var counts []int64
 		var last, event time.Time

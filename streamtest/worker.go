@@ -13,22 +13,22 @@ import (
 
 // A worker owns tasks and one transaction at a time, as in the engine.
 type worker struct {
-	d        *Driver
-	tasks    []*task.Task
-	out      *producer
-	controls *task.Controls
-	number   int64 // of the commit under way
-	life     context.Context
-	end      context.CancelFunc
+	d          *Driver
+	tasks      []*task.Task
+	out        *producer
+	watermarks *task.Controls
+	number     int64 // number of the next commit
+	ctx        context.Context
+	cancel     context.CancelFunc
 }
 
 func newWorker(d *Driver) *worker {
-	life, end := context.WithCancel(context.Background())
-	return &worker{life: life, end: end, d: d, out: newProducer(d.broker), controls: task.NewControls(d.plan, d.layout.upstream, 0), number: 1}
+	ctx, cancel := context.WithCancel(context.Background())
+	return &worker{ctx: ctx, cancel: cancel, d: d, out: newProducer(d.broker), watermarks: task.NewControls(d.plan, d.layout.upstream, 0), number: 1}
 }
 
-// take opens a task where the last commit left it.
-func (w *worker) take(id task.ID) error {
+// openTask opens a task at its committed offsets.
+func (w *worker) openTask(id task.ID) error {
 	d := w.d
 	partitions := func(topic string) int32 { return d.layout.topic(topic).Partitions }
 	offsets, err := d.offsets(task.Inputs(d.plan, id, partitions))
@@ -40,10 +40,10 @@ func (w *worker) take(id task.ID) error {
 		ends = append(ends, d.broker.log(o.Topic, o.Partition).end())
 	}
 	t, err := task.New(task.Config{
-		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.pause, Upstream: d.layout.upstream,
+		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.backOff, Upstream: d.layout.upstream,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
 		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep,
-		Life: w.life, Async: d.executor, Globals: d.shared(), Log: d.log,
+		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log,
 	})
 	w.tasks = append(w.tasks, t)
 	if err == nil {
@@ -52,9 +52,9 @@ func (w *worker) take(id task.ID) error {
 	return err
 }
 
-// close gives up the tasks and what they have not committed.
+// close closes the tasks and aborts the open transaction.
 func (w *worker) close() {
-	w.end()
+	w.cancel()
 	for _, t := range w.tasks {
 		t.Close()
 	}
@@ -62,10 +62,10 @@ func (w *worker) close() {
 	w.out.abort()
 }
 
-// errCrash asks for a crash between two steps of a closing.
-var errCrash = errors.New("crash between two steps of a closing")
+// errCrash makes the driver crash while windows are closing.
+var errCrash = errors.New("simulated crash while closing windows")
 
-// work processes what there is to read, and reports whether there was anything.
+// work processes all available input and reports whether it made progress.
 func (w *worker) work() (bool, error) {
 	busy := false
 	for _, t := range w.tasks {
@@ -82,7 +82,7 @@ func (w *worker) work() (bool, error) {
 				return busy, err
 			}
 			busy = busy || more || t.Queued() != before
-			if !w.d.opts.between && w.d.retries == 0 || !t.MayCommit() {
+			if !w.d.opts.commitWhileFiring && w.d.retries == 0 || !t.MayCommit() {
 				continue
 			}
 			if _, err := w.commit(); err != nil {
@@ -91,7 +91,7 @@ func (w *worker) work() (bool, error) {
 			if t.Queued() < before {
 				w.d.retries = min(w.d.retries, 1) // the limit applies to attempts without progress
 			}
-			if w.d.opts.between && t.Firing() && w.d.rng.IntN(4) == 0 {
+			if w.d.opts.commitWhileFiring && t.Firing() && w.d.rng.IntN(4) == 0 {
 				return true, errCrash
 			}
 		}
@@ -99,11 +99,11 @@ func (w *worker) work() (bool, error) {
 	return busy, nil
 }
 
-// commit ends the interval, and reports whether anything was done in it.
+// commit commits the worker's tasks and reports whether any had changes.
 func (w *worker) commit() (bool, error) {
 	interval := checkpoint.Interval{
 		Number: w.number, Log: &commitLog{producer: w.out}, Wall: func() int64 { return w.d.now },
-		Controls: func() error { return w.controls.Write(w.tasks, w.d.now, w.out) },
+		Controls: func() error { return w.watermarks.Write(w.tasks, w.d.now, w.out) },
 	}
 	for _, t := range w.tasks {
 		interval.Tasks = append(interval.Tasks, t)
@@ -124,15 +124,14 @@ func (w *worker) commit() (bool, error) {
 		w.d.opts.audit(w, true)
 	}
 	if active {
-		err = w.settle()
+		err = w.postCommit()
 	}
 	return active, err
 }
 
-// settle does what the engine does behind a commit, at times that the seed
-// chooses: it writes rows to the state directory, makes room in caches and
-// deletes what no restore needs.
-func (w *worker) settle() error {
+// postCommit performs the engine's maintenance at seeded random times: write-behind, cache eviction and changelog
+// purging.
+func (w *worker) postCommit() error {
 	d := w.d
 	for _, t := range w.tasks {
 		due, limit := w.number-1-d.rng.Int64N(3), 1+d.rng.IntN(64)

@@ -61,8 +61,8 @@ func For[T any]() Func[T] {
 	}
 }
 
-// ForStored is For for values in a state store. If T has parts that reflection cannot copy, such as closures, the
-// store's serde makes the copy: it has to rebuild those parts after an eviction anyway.
+// ForStored returns the copy function for values in a state store. If T has parts that reflection cannot copy, such as
+// closures, the store's serde makes the copy: it has to rebuild those parts after an eviction anyway.
 func ForStored[T any](codec serde.Serde[T]) Func[T] {
 	structural := For[T]()
 	if codec == nil || !rootOf(reflect.TypeFor[T]()).opaque {

@@ -21,7 +21,7 @@ type Item struct {
 	Bytes int
 }
 
-// Add offers an item.
+// Add adds an item, unless its key is too large to be among the smallest.
 func (b *Batch) Add(item Item) {
 	if b.cutoff != nil && b.Compare(item.Key, *b.cutoff) >= 0 {
 		return

@@ -100,14 +100,14 @@ func compareBools(a, b bool) int {
 	return 1
 }
 
-// A Key is a key in both of its forms.
+// A Key holds a store key in decoded and encoded form.
 type Key struct {
 	Decoded any
 	Encoded string
 }
 
-// Total also orders distinct stored keys that compare as equal, such as -0 and 0, so that a cursor can stand between them.
-// Greater bytes come first, which agrees with FloatSegments.
+// Total compares keys like c, but breaks ties between distinct stored keys, such as -0 and 0, so that a cursor position
+// is unambiguous. Greater bytes come first, which agrees with FloatSegments.
 func (c Compare) Total(a, b Key) int {
 	return cmp.Or(c(a.Decoded, b.Decoded), cmp.Compare(b.Encoded, a.Encoded))
 }

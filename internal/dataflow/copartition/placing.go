@@ -1,6 +1,5 @@
-// Package copartition finds out from samples of keys by which function the writers of
-// a topic place them on partitions. What is joined must be placed alike, or equal
-// keys do not meet, which nobody notices: there are fewer results.
+// Package copartition infers a topic's partitioner from sampled keys. Joined topics must be co-partitioned; otherwise
+// equal keys go to different tasks and the join silently loses results.
 package copartition
 
 import (
@@ -10,22 +9,22 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A Function places keys on partitions.
+// A Function is a known partitioning function.
 type Function struct {
-	Name  string // with those who use it
+	Name  string // the hash and the clients that use it, for messages
 	place func(key []byte, n int32) int32
 }
 
-// The functions that clients use unless told otherwise.
+// The default partitioners of common Kafka clients.
 var (
-	Murmur2 = &Function{"murmur2, as Java clients do", flow.Murmur2.Place}
-	CRC32   = &Function{"CRC32, as librdkafka and the clients built on it do", flow.CRC32.Place}
-	FNV1a   = &Function{"FNV-1a, as Sarama does", fnv1a}
+	Murmur2 = &Function{"murmur2 (Java clients)", flow.Murmur2.Place}
+	CRC32   = &Function{"CRC32 (librdkafka-based clients)", flow.CRC32.Place}
+	FNV1a   = &Function{"FNV-1a (Sarama)", fnv1a}
 
 	functions = []*Function{Murmur2, CRC32, FNV1a}
 )
 
-// Of returns the function of a topic that Weir writes.
+// Of returns the Function that corresponds to a built-in partitioner.
 func Of(p flow.Partitioner) *Function {
 	if p.Base() == flow.CRC32 {
 		return CRC32
@@ -33,8 +32,7 @@ func Of(p flow.Partitioner) *Function {
 	return Murmur2
 }
 
-// fnv1a is Sarama's: it takes the absolute value of the remainder, and not of the
-// hash.
+// fnv1a is Sarama's partitioner, which takes the absolute value of the remainder rather than of the hash.
 func fnv1a(key []byte, n int32) int32 {
 	h := fnv.New32a()
 	_, _ = h.Write(key)
@@ -45,69 +43,70 @@ func fnv1a(key []byte, n int32) int32 {
 	return p
 }
 
-// A Sample is some keys of one topic, and the partitions that they were found on.
+// A Sample holds keys read from one topic and the partitions they were found in.
 type Sample struct {
 	Topic      string
 	Partitions int32
-	Written    *Function // by Weir: no keys are needed; nil for other topics
+	Written    *Function // known partitioner of a topic that Weir writes; nil for other topics
 
-	placed map[string]int32
-	moved  []string // keys that were found on another partition before
+	partitionByKey map[string]int32
+	moved          []string // keys seen in more than one partition
 }
 
-// mostKeys is how many keys of a topic are looked at.
-const mostKeys = 2000
+// maxKeys is the maximum number of keys sampled per topic.
+const maxKeys = 2000
 
-// Add takes the key of a record into account. Records without a key, or with an
-// empty one, may be anywhere.
+// Add adds a record's key to the sample. Null and empty keys are ignored, because producers may send them to any
+// partition.
 func (s *Sample) Add(key []byte, partition int32) {
 	if len(key) == 0 {
 		return
 	}
-	before, known := s.placed[string(key)]
+	before, known := s.partitionByKey[string(key)]
 	switch {
 	case known && before != partition:
-		if len(s.moved) < mostKeys { // a task samples keys each time that it starts
+		if len(s.moved) < maxKeys { // bounded, because tasks resample on every start
 			s.moved = append(s.moved, string(key))
 		}
-	case !known && len(s.placed) < mostKeys:
-		if s.placed == nil {
-			s.placed = map[string]int32{}
+	case !known && len(s.partitionByKey) < maxKeys:
+		if s.partitionByKey == nil {
+			s.partitionByKey = map[string]int32{}
 		}
-		s.placed[string(key)] = partition
+		s.partitionByKey[string(key)] = partition
 	}
 }
 
-// surely is how unlikely a coincidence must be to be none.
-const surely = 1e-5
+// significanceLevel is the highest acceptable probability that a partitioner matches a sample by chance.
+const significanceLevel = 1e-5
 
-// Enough reports whether there are as many keys as it takes to tell by which of the known functions they are placed.
+// Enough reports whether the sample is large enough to identify a known partitioner.
 func (s *Sample) Enough() bool {
-	return s.Written != nil || math.Pow(float64(s.Partitions), -float64(len(s.placed))) <= surely
+	return s.Written != nil || math.Pow(float64(s.Partitions), -float64(len(s.partitionByKey))) <= significanceLevel
 }
 
-// function returns the known function that has placed all keys, nil if none has, or
-// if that may be chance.
-func (s *Sample) function() *Function {
+// detectPartitioner returns the known partitioner that matches all sampled keys, or nil if none does or the sample is
+// too small.
+func (s *Sample) detectPartitioner() *Function {
 	if s.Written != nil || !s.Enough() {
 		return s.Written
 	}
 	for _, f := range functions {
-		if len(s.against(f)) == 0 {
+		if len(s.misplacedKeys(f)) == 0 {
 			return f
 		}
 	}
 	return nil
 }
 
-// by names the function of a sample, or the only one that fits the few keys there are.
-func (s *Sample) by(f *Function) string {
+// partitionerName returns the name of f. If f is nil, it names the only partitioner consistent with the sample, if
+// there is one.
+func (s *Sample) partitionerName(f *Function) string {
 	if f != nil {
 		return f.Name
 	}
 	name := ""
 	for _, f := range functions {
-		if len(s.placed) < 3 || len(s.against(f)) > 0 {
+		if len(s.partitionByKey) < 3 || len(s.misplacedKeys(f)) > 0 {
 			continue
 		}
 		if name != "" {
@@ -118,9 +117,9 @@ func (s *Sample) by(f *Function) string {
 	return name
 }
 
-// against returns the keys that are not where a function places them.
-func (s *Sample) against(f *Function) (keys []string) {
-	for key, p := range s.placed {
+// misplacedKeys returns the sampled keys that f would assign to a different partition.
+func (s *Sample) misplacedKeys(f *Function) (keys []string) {
+	for key, p := range s.partitionByKey {
 		if f.place([]byte(key), s.Partitions) != p {
 			keys = append(keys, key)
 		}
@@ -128,70 +127,67 @@ func (s *Sample) against(f *Function) (keys []string) {
 	return keys
 }
 
-// A Mismatch is what tells that equal keys of two topics, or of one, are on
-// different partitions.
+// A Mismatch is evidence that equal keys are in different partitions, across two topics or within one.
 type Mismatch struct {
 	A, B           string // topics
-	ByA, ByB       string // the functions that they are placed by, empty if not known
-	Key            string // one that is on another partition in B
-	KeyInA, KeyInB int32  // where it is, or would be
+	ByA, ByB       string // partitioner names; empty if unknown
+	Key            string // an example key whose partition differs
+	KeyInA, KeyInB int32  // observed or computed partitions of Key
 }
 
-// Compare returns how two topics differ in where they place keys, nil if they do
-// not, as far as can be told. Each may be placed by a function that nobody knows,
-// if it is the same.
+// Compare returns evidence that two topics are not co-partitioned, or nil if the samples show none. An unknown
+// partitioner is accepted if both topics agree on it.
 func Compare(a, b *Sample) *Mismatch {
 	m := &Mismatch{A: a.Topic, B: b.Topic}
-	fa, fb := a.function(), b.function()
-	m.ByA, m.ByB = a.by(fa), b.by(fb)
+	fa, fb := a.detectPartitioner(), b.detectPartitioner()
+	m.ByA, m.ByB = a.partitionerName(fa), b.partitionerName(fb)
 	if fa != nil && fa == fb {
 		return nil
 	}
-	both, apart := 0, 0
-	for key, at := range a.placed {
-		if other, ok := b.placed[key]; ok {
-			if both++; other != at {
-				apart++
+	common, differing := 0, 0
+	for key, at := range a.partitionByKey {
+		if other, ok := b.partitionByKey[key]; ok {
+			if common++; other != at {
+				differing++
 				m.Key, m.KeyInA, m.KeyInB = key, at, other
 			}
 		}
 	}
-	if both > 0 && (apart > 0 || fa == nil && fb == nil) {
-		return m.unless(4*apart < both) // a few were placed by hand
+	if common > 0 && (differing > 0 || fa == nil && fb == nil) {
+		return m.unless(4*differing < common) // tolerate a few manually partitioned records
 	}
-	if fb != nil && a.strays(fb, m) {
-		m.KeyInA, m.KeyInB = a.placed[m.Key], fb.place([]byte(m.Key), b.Partitions)
+	if fb != nil && a.deviatesFrom(fb, m) {
+		m.KeyInA, m.KeyInB = a.partitionByKey[m.Key], fb.place([]byte(m.Key), b.Partitions)
 		return m
 	}
-	if fa != nil && b.strays(fa, m) {
-		m.KeyInA, m.KeyInB = fa.place([]byte(m.Key), a.Partitions), b.placed[m.Key]
+	if fa != nil && b.deviatesFrom(fa, m) {
+		m.KeyInA, m.KeyInB = fa.place([]byte(m.Key), a.Partitions), b.partitionByKey[m.Key]
 		return m
 	}
 	return nil
 }
 
-func (m *Mismatch) unless(alike bool) *Mismatch {
-	if alike {
+func (m *Mismatch) unless(copartitioned bool) *Mismatch {
+	if copartitioned {
 		return nil
 	}
 	return m
 }
 
-// strays reports whether so many keys are not where a function places them that
-// they were placed by another, and names one.
-func (s *Sample) strays(f *Function, m *Mismatch) bool {
-	keys := s.against(f)
-	if len(keys) < 3 || 4*len(keys) < len(s.placed) {
+// deviatesFrom reports whether enough keys contradict f to rule it out, and stores an example in m.Key.
+func (s *Sample) deviatesFrom(f *Function, m *Mismatch) bool {
+	keys := s.misplacedKeys(f)
+	if len(keys) < 3 || 4*len(keys) < len(s.partitionByKey) {
 		return false
 	}
 	m.Key = keys[0]
 	return true
 }
 
-// Torn returns a key that a topic has on several partitions, if many are so: its
-// writers do not agree, or it has more partitions than it had.
-func (s *Sample) Torn() (key string, torn bool) {
-	if len(s.moved) < 3 || 10*len(s.moved) < len(s.placed) {
+// InconsistentKey returns an example key if many keys appear in several partitions of the topic. That means that its
+// producers use different partitioners, or that partitions were added.
+func (s *Sample) Torn() (key string, found bool) {
+	if len(s.moved) < 3 || 10*len(s.moved) < len(s.partitionByKey) {
 		return "", false
 	}
 	return s.moved[0], true

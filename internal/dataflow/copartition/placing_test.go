@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// byLength is a function that is nobody else's.
-var byLength = &Function{"by hand", func(key []byte, n int32) int32 { return int32(key[len(key)-1]/2+key[0]) % n }}
+// custom is a partitioner that no known client uses.
+var custom = &Function{"by hand", func(key []byte, n int32) int32 { return int32(key[len(key)-1]/2+key[0]) % n }}
 
 func sample(topic string, f *Function, from, to int) *Sample {
 	s := &Sample{Topic: topic, Partitions: 6}
@@ -23,14 +23,14 @@ func sample(topic string, f *Function, from, to int) *Sample {
 
 func TestCompare(t *testing.T) {
 	a, b := "payments", "customers"
-	for _, f := range []*Function{Murmur2, CRC32, FNV1a, byLength} {
-		for _, g := range []*Function{Murmur2, CRC32, FNV1a, byLength} {
+	for _, f := range []*Function{Murmur2, CRC32, FNV1a, custom} {
+		for _, g := range []*Function{Murmur2, CRC32, FNV1a, custom} {
 			for name, to := range map[string][2]*Sample{
 				"the same keys": {sample(a, f, 0, 40), sample(b, g, 0, 40)},
 				"other keys":    {sample(a, f, 0, 40), sample(b, g, 100, 140)},
 			} {
 				m := Compare(to[0], to[1])
-				if f == g || name == "other keys" && f == byLength && g == byLength {
+				if f == g || name == "other keys" && f == custom && g == custom {
 					require.Nil(t, m, "%s by %s and %s", name, f.Name, g.Name)
 					continue
 				}
@@ -38,7 +38,7 @@ func TestCompare(t *testing.T) {
 				require.NotEqual(t, m.KeyInA, m.KeyInB)
 				require.Equal(t, f.place([]byte(m.Key), 6), m.KeyInA)
 				require.Equal(t, g.place([]byte(m.Key), 6), m.KeyInB)
-				if f != byLength {
+				if f != custom {
 					require.Equal(t, f.Name, m.ByA)
 				}
 			}
@@ -46,17 +46,17 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// What Weir writes itself needs no sample.
+// A topic that Weir writes needs no sampled keys.
 func TestCompareWithRepartitionTopic(t *testing.T) {
 	own := &Sample{Topic: "app-by-customer-repartition", Partitions: 6, Written: Of(flow.Murmur2)}
 	require.Nil(t, Compare(own, sample("customers", Murmur2, 0, 40)))
 	require.Equal(t, CRC32.Name, Compare(own, sample("customers", CRC32, 0, 40)).ByB)
-	require.NotNil(t, Compare(sample("customers", byLength, 0, 40), own))
+	require.NotNil(t, Compare(sample("customers", custom, 0, 40), own))
 }
 
-// Few keys prove nothing, nor does one that was placed by hand.
-func TestCompareIsCareful(t *testing.T) {
-	require.Nil(t, Compare(sample("a", CRC32, 0, 2), sample("b", byLength, 10, 13)))
+// Neither a small sample nor one manually partitioned key is reported as a mismatch.
+func TestCompareIgnoresWeakEvidence(t *testing.T) {
+	require.Nil(t, Compare(sample("a", CRC32, 0, 2), sample("b", custom, 10, 13)))
 	require.Nil(t, Compare(&Sample{Partitions: 6}, sample("b", Murmur2, 0, 40)))
 	s := sample("a", Murmur2, 0, 40)
 	s.Add([]byte("by hand"), (Murmur2.place([]byte("by hand"), 6)+1)%6)
@@ -66,25 +66,25 @@ func TestCompareIsCareful(t *testing.T) {
 	require.Nil(t, Compare(sample("b", Murmur2, 0, 40), s))
 }
 
-func TestTorn(t *testing.T) {
+func TestInconsistentKey(t *testing.T) {
 	s := sample("a", Murmur2, 0, 40)
-	_, torn := s.Torn()
-	require.False(t, torn)
+	_, found := s.Torn()
+	require.False(t, found)
 	for i := range 10 {
 		key := fmt.Appendf(nil, "c%d", i)
 		s.Add(key, (Murmur2.place(key, 6)+1)%6)
 	}
-	key, torn := s.Torn()
-	require.True(t, torn)
+	key, found := s.Torn()
+	require.True(t, found)
 	require.NotEmpty(t, key)
 
-	for i := range 10 * mostKeys { // tasks start again and again
+	for i := range 10 * maxKeys { // simulates many task restarts
 		s.Add([]byte("everywhere"), int32(i%6))
 	}
-	require.LessOrEqual(t, len(s.moved), mostKeys)
+	require.LessOrEqual(t, len(s.moved), maxKeys)
 }
 
-// Sarama's own answers.
+// The expected partitions come from Sarama.
 func TestFNV1a(t *testing.T) {
 	for key, want := range map[string]int32{"a": 6, "customer": 3} {
 		require.Equal(t, want, fnv1a([]byte(key), 7), key)

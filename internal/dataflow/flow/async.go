@@ -2,31 +2,28 @@ package flow
 
 import "errors"
 
-// An Executor runs calls that wait beside the task's goroutine. It is used by
-// that goroutine.
+// An Executor runs blocking calls asynchronously. Only the task's goroutine calls its methods.
 type Executor interface {
-	// Go runs f, at the latest while somebody waits.
+	// Go schedules f. Execution may be deferred until Wait is called.
 	Go(f func())
-	// Wait returns when a call has ended since it was last called. An error ends
-	// the task.
+	// Wait blocks until a call has completed since the previous Wait. An error fails the task.
 	Wait() error
 }
 
-// A Holder is a Stateful that holds records back, and time with them: what is due
-// below it between two records is closed between them, however long they wait.
+// A Holder is an operator that buffers records and queues watermarks in order with them. Downstream windows and timers
+// therefore fire at the same point in the stream, however long the records are buffered.
 type Holder interface {
 	Stateful
-	// Held is how much waits.
+	// Held returns the number of buffered records and watermarks.
 	Held() int
-	// Wait lets a watermark take its place behind what waits. When it is its turn,
-	// the operator calls Task.Pass.
+	// Wait queues a watermark. The operator calls Task.Pass when the watermark reaches the head of the queue.
 	Wait(c *Context, watermark int64)
 }
 
-// Inline is an Executor that runs calls one by one, when they are waited for.
+// Inline is a synchronous Executor: each Wait runs one scheduled call.
 type Inline struct{ calls []func() }
 
-var errNothingRuns = errors.New("nothing runs that could be waited for")
+var errNoPendingCalls = errors.New("no pending asynchronous call to wait for")
 
 // Go implements Executor.
 func (e *Inline) Go(f func()) { e.calls = append(e.calls, f) }
@@ -34,7 +31,7 @@ func (e *Inline) Go(f func()) { e.calls = append(e.calls, f) }
 // Wait implements Executor.
 func (e *Inline) Wait() error {
 	if len(e.calls) == 0 {
-		return errNothingRuns
+		return errNoPendingCalls
 	}
 	f := e.calls[0]
 	e.calls = e.calls[1:]

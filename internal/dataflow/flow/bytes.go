@@ -6,11 +6,10 @@ import (
 	"unsafe"
 )
 
-// Keys and values are bytes, of which there may be none: the key "" is a key, and an empty value is no tombstone. In
-// Kafka as in all that Weir hands on, nil says that there is no key or no value.
+// As in Kafka, nil and empty byte slices differ: an empty key is not a null key, and an empty value is not a tombstone.
 
-// Bytes is what a key or a value was encoded to. Serdes append to a buffer, and one that appends nothing to nil leaves
-// nil, though there is a key or a value.
+// Bytes returns encoded, replacing nil with an empty slice. A serde that appends nothing to a nil buffer returns nil,
+// which would be mistaken for a null key or a tombstone.
 func Bytes(encoded []byte) []byte {
 	if encoded == nil {
 		return []byte{}
@@ -18,20 +17,20 @@ func Bytes(encoded []byte) []byte {
 	return encoded
 }
 
-// View returns the bytes of a key that is kept as a string. Nobody may change them.
+// View returns the bytes of key without copying. The caller must not modify them.
 func View(key string) []byte { return Bytes(unsafe.Slice(unsafe.StringData(key), len(key))) }
 
-// Same reports whether two keys or values are the same, or there is neither.
+// Same reports whether a and b are equal, treating nil and empty as different.
 func Same(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
-// Text is a key as messages show it, shortened: "none", without quotes, if there is none.
+// Text quotes and truncates a key for use in messages. A null key is shown as none.
 func Text(key []byte) string {
-	const most = 64
+	const maxLen = 64
 	if key == nil {
 		return "none"
 	}
-	if len(key) > most {
-		return fmt.Sprintf("%q...", key[:most])
+	if len(key) > maxLen {
+		return fmt.Sprintf("%q...", key[:maxLen])
 	}
 	return fmt.Sprintf("%q", key)
 }

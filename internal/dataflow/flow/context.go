@@ -1,5 +1,5 @@
-// Package flow is what passes through a task's operators: one record at a time,
-// typed, by direct calls.
+// Package flow defines the runtime types that a task's operators share: the record context, error policies and output
+// interfaces. Records pass between operators one at a time, by typed function calls.
 package flow
 
 import (
@@ -12,54 +12,53 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Push hands one record to the next operator. Key and value are arguments;
-// everything else about the record is in the Context. A value is the zero value
-// when the context says that the record is a tombstone.
+// A Push forwards one record to the next operator. The Context holds the record's metadata. For a tombstone, v is the
+// zero value.
 type Push[K, V any] func(c *Context, k K, v V)
 
-// A Context is the record that is being processed, apart from its key and
-// value. There is one per task. An operator that changes a field for those
-// downstream puts it back when they have returned.
+// A Context holds the metadata of the current record. Each task has one, used only by the task's goroutine. An operator
+// that changes a field before calling downstream must restore it afterwards, because sibling branches share the
+// Context.
 type Context struct {
 	Time    int64              // event time, ms
-	Carried int64              // the watermark of the record's own source partition before it
-	Fired   int64              // the task's watermark up to which all operators have closed what was due
+	Carried int64              // carried watermark: the source partition's watermark just before this record
+	Fired   int64              // task watermark up to which all windows and timers have fired
 	Window  window.Span        // zero unless downstream of a windowed aggregation
 	Headers []kgo.RecordHeader // shared: copy before changing
 	Deleted bool               // the record is a tombstone
-	NullKey bool               // the record has no key; the typed one is the zero value
-	Bounded bool               // the run ends where its input does
-	RawKey  []byte             // the key as state and internal topics encode it, nil if not at hand
-	Source  *kgo.Record        // the record read from Kafka; nil in closings, updates and timers
-	Span    trace.Span         // of the record read from Kafka; nil if it has none
+	NullKey bool               // the key is null; the typed key is the zero value
+	Bounded bool               // the run stops at the end of its input
+	RawKey  []byte             // the key as encoded in stores and internal topics; nil if not available
+	Source  *kgo.Record        // the consumed record; nil for window results, table updates and timer output
+	Span    trace.Span         // tracing span of Source; nil if it is not traced
 
-	// What tells a result from others that were made of the same: see Name.
-	Part  uint64 // of what was made of one record, which this is; 0 for all
-	Maker int32  // the node with the store that the result came from, where Source is nil; 0 for a timer
-	Row   string // its key in that store
+	// These fields distinguish results that have the same origin; see IdempotencyKey.
+	Part  uint64 // identifies one of several outputs of a record; 0 if the record was not split
+	Maker int32  // if Source is nil, the stateful node that emitted the result; 0 for a timer
+	Row   string // the result's key in the store of Maker
 
-	Via uint64 // the inputs that it took at merges which it can reach in several ways: see FailureSite
+	Via uint64 // identifies the path taken through merges that the record can reach by several inputs; see FailureSite
 
-	// Err is the failure that ends the task. Operators that loop look at it.
+	// Err is the error that fails the task. Operators that emit in a loop must check it.
 	Err error
 
-	// Operator is the node whose user function runs, for messages about panics.
+	// Operator is the node whose user function is running, for panic messages.
 	Operator int32
 
 	Task *Task
 }
 
-// Drop counts a record that goes no further at node, for reason.
+// Drop counts a record dropped at node for reason r.
 func (c *Context) Drop(node int32, r Reason) { c.Task.Drops[DropKey{node, r}]++ }
 
-// Fail ends the task with err, unless it has failed before.
+// Fail fails the task with err. Only the first error is kept.
 func (c *Context) Fail(err error) {
 	if c.Err == nil {
 		c.Err = err
 	}
 }
 
-// Behind is a watermark held back by hold ms.
+// Behind returns watermark minus hold ms. Infinite watermarks, and values that would underflow, are returned unchanged.
 func Behind(watermark, hold int64) int64 {
 	if watermark == math.MinInt64 || watermark == math.MaxInt64 || watermark < math.MinInt64+hold {
 		return watermark
@@ -67,39 +66,39 @@ func Behind(watermark, hold int64) int64 {
 	return watermark - hold
 }
 
-// Where says which record is being processed, for messages.
+// Where describes the current record for error and log messages.
 func (c *Context) Where() string {
 	if r := c.Source; r != nil {
 		return fmt.Sprintf("%s, partition %d, offset %d, key %s", r.Topic, r.Partition, r.Offset, Text(r.Key))
 	}
-	return fmt.Sprintf("a result of the task, event time %d ms", c.Time)
+	return fmt.Sprintf("computed result with event time %d ms", c.Time)
 }
 
 // A Reason is why a record was dropped.
 type Reason uint8
 
-// The reasons.
+// Reasons for dropping a record.
 const (
-	Late        Reason = iota // all its windows, or one of them, were closed
+	Late        Reason = iota // at least one of its windows was closed
 	NullKey                   // an operator needs a key
 	NullValue                 // an operator needs a value
-	Undecodable               // its bytes are not what the serde expects
+	Undecodable               // deserialization failed
 	Failed                    // a user function failed
-	TooLarge                  // the topic it was to go to does not take it
-	Future                    // further ahead of the clock than MaxAhead
-	NoTime                    // its value gives no event time
-	Duplicate                 // its id was seen before
-	Older                     // than one before it under its key
-	Past                      // further behind the clock than its topic takes
+	TooLarge                  // it exceeds the size limit of the destination topic
+	Future                    // its event time is too far in the future
+	NoTime                    // no event time could be extracted
+	Duplicate                 // its ID was already seen
+	Older                     // it is older than a previous record with the same key
+	Past                      // its timestamp is older than the destination topic accepts
 )
 
 var reasons = [...]string{"late", "null_key", "null_value", "undecodable", "failed", "too_large", "future", "no_time", "duplicate",
 	"older", "past"}
 
-// String is the reason as metrics spell it.
+// String returns the reason's metric label value.
 func (r Reason) String() string { return reasons[r] }
 
-// A DropKey is what drops are counted by.
+// A DropKey identifies a counter of dropped records.
 type DropKey struct {
 	Node   int32
 	Reason Reason

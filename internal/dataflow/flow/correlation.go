@@ -1,5 +1,4 @@
 package flow
 
-// CorrelationHeader is the header of the id by which users follow a record
-// through all that it leads to.
+// CorrelationHeader is the header for the correlation ID, which links a record to all results derived from it.
 const CorrelationHeader = "correlation-id"

@@ -7,21 +7,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrFenced is what a Database says to a claim that another has followed.
-var ErrFenced = errors.New("another instance writes this part now")
+// ErrFenced is returned for a write under a Claim that a newer claim has superseded.
+var ErrFenced = errors.New("fenced: another instance now writes this partition")
 
-// A Database is one that holds a stream. It knows the types of the records, which whoever hands it a log does not.
+// A Database is the untyped interface to a database sink. It decodes the sink's changelog records, so callers need not
+// know their types.
 type Database struct {
-	// Check says what is missing for records to be written.
+	// Check returns an error if the database is not set up to accept the records.
 	Check func(ctx context.Context) error
-	// Claim makes the caller the only one that can write what a partition of a log says; id is the topic's.
+	// Claim makes the caller the only writer for a changelog partition, fencing earlier writers. id is the topic ID.
 	Claim func(ctx context.Context, topic, id string, partition int32) (*Claim, error)
 }
 
-// A Claim is the right to write what a partition of a log says.
+// A Claim grants exclusive access for applying one changelog partition to the database.
 type Claim struct {
-	Position int64 // offset of the last record that the database holds; -1 before the first
-	// Apply writes records and position in one transaction. A record that cannot be decoded is a *RecordError, one that the
-	// database refuses a *PermanentError, and a claim that another has followed ErrFenced.
+	Position int64 // offset of the last applied record; -1 if there is none
+	// Apply writes records and position in one transaction. It returns a *RecordError if a record cannot be decoded, a
+	// *PermanentError if the database rejects one, and ErrFenced if the claim was superseded.
 	Apply func(ctx context.Context, records []*kgo.Record, position int64) error
 }

@@ -9,36 +9,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The headers of a dead letter. They begin with HeaderPrefix.
+// Header keys of a dead letter. All begin with HeaderPrefix.
 const (
 	HeaderPrefix    = "weir.dlq."
 	HeaderApp       = HeaderPrefix + "app"
-	HeaderTopic     = HeaderPrefix + "topic" // of the record that failed; none for a result
+	HeaderTopic     = HeaderPrefix + "topic" // source topic of the failed record; absent for a computed result
 	HeaderPartition = HeaderPrefix + "partition"
 	HeaderOffset    = HeaderPrefix + "offset"
-	HeaderTime      = HeaderPrefix + "timestamp" // the record's own, ms; of a result, its event time
+	HeaderTime      = HeaderPrefix + "timestamp" // record timestamp, or event time of a computed result, in ms
 	HeaderOperator  = HeaderPrefix + "operator"
 	HeaderReason    = HeaderPrefix + "reason"
 	HeaderError     = HeaderPrefix + "error"
-	HeaderStack     = HeaderPrefix + "stack"      // of a panic
-	HeaderAttempts  = HeaderPrefix + "attempts"   // those before a redrive included
-	HeaderFirstSeen = HeaderPrefix + "first-seen" // ms
-	HeaderWindow    = HeaderPrefix + "window"     // of a result: its window, if it has one
-	HeaderRedriven  = HeaderPrefix + "redriven"   // of a record that was redriven: the dead letter that it was
-	HeaderOrigin    = HeaderPrefix + "origin"     // of one that was redriven, the last: where it stood first, as PlaceOf says it
+	HeaderStack     = HeaderPrefix + "stack"      // stack trace of a panic
+	HeaderAttempts  = HeaderPrefix + "attempts"   // attempt count, including attempts before a redrive
+	HeaderFirstSeen = HeaderPrefix + "first-seen" // time of the first failure, in ms
+	HeaderWindow    = HeaderPrefix + "window"     // window of a windowed result
+	HeaderRedriven  = HeaderPrefix + "redriven"   // on a redriven record: identifies its dead letter
+	HeaderOrigin    = HeaderPrefix + "origin"     // last header of a redriven record: its original position; see PlaceOf
 )
 
-// Limits of what a dead letter says beside the record, in bytes.
+// Maximum sizes of the error and stack headers, in bytes.
 const (
 	maxError = 4 << 10
 	maxStack = 16 << 10
 )
 
-// deadLetter writes the record as it was read, with what went wrong in headers.
-// A result was not read: of it there is the key, as state encodes it. The
-// letter's own timestamp is the time of the failure, not of the event: a broker
-// must not delete it for the age of the event.
-func (c *Context) deadLetter(topic string, node int32, why Reason, err error, attempts int) {
+// deadLetter writes the source record to a dead-letter topic, with the failure details in headers. A computed result
+// has no source record, so its store key is written without a value. The timestamp is the failure time rather than the
+// event time, so that retention does not delete dead letters of old events early.
+func (c *Context) deadLetter(topic string, node int32, reason Reason, err error, attempts int) {
 	t, terr := c.Task.Out.Topic(topic)
 	if terr != nil {
 		c.Fail(fmt.Errorf("dead-letter topic of operator %s: %w", c.Task.Names[node], terr))
@@ -51,23 +50,23 @@ func (c *Context) deadLetter(topic string, node int32, why Reason, err error, at
 		partition = r.Partition % t.Partitions
 	}
 	now := c.Task.Now()
-	letter := c.letterHeaders(headers, node, why, err, attempts, now)
+	letter := c.deadLetterHeaders(headers, node, reason, err, attempts, now)
 	letter = c.fitRoute(t, key, value, letter)
-	if refused := t.Refuses(key, value, letter, now, now); refused != nil {
+	if rejection := t.Refuses(key, value, letter, now, now); rejection != nil {
 		c.Fail(&RecordError{Operator: c.Task.Names[node], Where: c.Where(), Err: fmt.Errorf(
-			"its dead letter %s (it became one because of: %w)", refused.Text, err)})
+			"dead letter %s (original error: %w)", rejection.Text, err)})
 		return
 	}
 	c.Task.Letters[topic]++
 	c.Task.Out.Send(t, partition, key, value, now, letter)
 }
 
-// letterHeaders are the record's own headers and those that say what went wrong.
-// A record that was redriven brings its attempts and when it was first seen.
-func (c *Context) letterHeaders(own []kgo.RecordHeader, node int32, why Reason, err error, attempts int, now int64) []kgo.RecordHeader {
-	headers := make([]kgo.RecordHeader, 0, len(own)+12)
+// deadLetterHeaders returns the record's headers plus the failure details. A redriven record keeps its attempt count
+// and first-seen time.
+func (c *Context) deadLetterHeaders(original []kgo.RecordHeader, node int32, reason Reason, err error, attempts int, now int64) []kgo.RecordHeader {
+	headers := make([]kgo.RecordHeader, 0, len(original)+12)
 	firstSeen, origin := strconv.FormatInt(now, 10), ""
-	for _, h := range own {
+	for _, h := range original {
 		switch h.Key {
 		case HeaderAttempts:
 			if n, err := strconv.Atoi(string(h.Value)); err == nil {
@@ -85,8 +84,8 @@ func (c *Context) letterHeaders(own []kgo.RecordHeader, node int32, why Reason, 
 	add := func(key, value string) { headers = append(headers, kgo.RecordHeader{Key: key, Value: []byte(value)}) }
 	add(HeaderApp, c.Task.App)
 	add(HeaderOperator, c.Task.Names[node])
-	add(HeaderReason, why.String())
-	add(HeaderError, cut(err.Error(), maxError))
+	add(HeaderReason, reason.String())
+	add(HeaderError, truncate(err.Error(), maxError))
 	add(HeaderAttempts, strconv.Itoa(attempts))
 	at := c.Time
 	if r := c.Source; r != nil {
@@ -104,7 +103,7 @@ func (c *Context) letterHeaders(own []kgo.RecordHeader, node int32, why Reason, 
 	}
 	var p *PanicError
 	if errors.As(err, &p) {
-		add(HeaderStack, cut(string(p.Stack), maxStack))
+		add(HeaderStack, truncate(string(p.Stack), maxStack))
 	}
 	add(HeaderFirstSeen, firstSeen)
 	if origin != "" {
@@ -113,16 +112,15 @@ func (c *Context) letterHeaders(own []kgo.RecordHeader, node int32, why Reason, 
 	return headers
 }
 
-// cut shortens a text that is too long to be kept.
-func cut(text string, most int) string {
-	if len(text) <= most {
+// truncate shortens text to maxLen bytes of valid UTF-8 plus an ellipsis.
+func truncate(text string, maxLen int) string {
+	if len(text) <= maxLen {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
+	return strings.ToValidUTF8(text[:maxLen], "") + "..."
 }
 
-// RecordSize is a little more than the bytes that a record takes, alone in its
-// batch.
+// RecordSize slightly overestimates the size in bytes of a batch that contains only this record.
 func RecordSize(key, value []byte, headers []kgo.RecordHeader) int {
 	size := len(key) + len(value) + 128
 	for _, h := range headers {

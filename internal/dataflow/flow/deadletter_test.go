@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// written is an Output that keeps the last record.
-type written struct {
+// lastRecordOutput is an Output that keeps the last record.
+type lastRecordOutput struct {
 	Output
 	max     int32
 	ms      int64
@@ -19,21 +19,21 @@ type written struct {
 	headers map[string]string
 }
 
-func (w *written) Topic(name string) (*Topic, error) {
+func (w *lastRecordOutput) Topic(name string) (*Topic, error) {
 	return &Topic{Name: name, Partitions: 1, MaxBytes: w.max}, nil
 }
 
-func (w *written) Send(_ *Topic, _ int32, _, value []byte, ms int64, headers []kgo.RecordHeader) {
+func (w *lastRecordOutput) Send(_ *Topic, _ int32, _, value []byte, ms int64, headers []kgo.RecordHeader) {
 	w.value, w.ms, w.headers = value, ms, map[string]string{}
 	for _, h := range headers {
 		if _, twice := w.headers[h.Key]; twice {
-			panic("header twice: " + h.Key)
+			panic("duplicate header: " + h.Key)
 		}
 		w.headers[h.Key] = string(h.Value)
 	}
 }
 
-func failing(w *written) *Context {
+func redrivenContext(w *lastRecordOutput) *Context {
 	task := NewTask(0, 0, w, []string{"parse"}, nil)
 	task.App, task.Now = "app", func() int64 { return 5_000 }
 	return &Context{Task: task, Time: 7, Source: &kgo.Record{
@@ -47,11 +47,10 @@ func failing(w *written) *Context {
 
 var toDead = &Policy{Action: DeadLetter, Topic: "dead"}
 
-// TestDeadLetterOfARedrivenRecord fails a record that was a dead letter before:
-// its attempts go on, and it was first seen when it was.
+// A redriven record that fails again accumulates its attempts and keeps its first-seen time.
 func TestDeadLetterOfARedrivenRecord(t *testing.T) {
-	w := &written{}
-	c := failing(w)
+	w := &lastRecordOutput{}
+	c := redrivenContext(w)
 	c.Reject(toDead, 0, Failed, errors.New("still wrong"), 3)
 	require.NoError(t, c.Err)
 	require.Equal(t, map[string]string{
@@ -59,18 +58,18 @@ func TestDeadLetterOfARedrivenRecord(t *testing.T) {
 		HeaderTopic: "in", HeaderPartition: "3", HeaderOffset: "9", HeaderTime: "6", HeaderFirstSeen: "1000",
 	}, w.headers)
 	require.Equal(t, "v", string(w.value))
-	require.EqualValues(t, 5_000, w.ms, "the letter is as old as the failure: brokers must not delete it for the event's age")
+	require.EqualValues(t, 5_000, w.ms, "the timestamp must be the failure time, so that retention does not depend on event time")
 	require.Equal(t, map[string]int64{"dead": 1}, c.Task.Letters)
 }
 
-func TestDeadLettersHaveLimits(t *testing.T) {
-	w := &written{}
-	c := failing(w)
+func TestDeadLetterSizeLimits(t *testing.T) {
+	w := &lastRecordOutput{}
+	c := redrivenContext(w)
 	c.Reject(toDead, 0, Failed, &PanicError{Value: strings.Repeat("ä", maxError), Stack: make([]byte, 10*maxStack)}, 1)
 	require.Len(t, w.headers[HeaderStack], maxStack+3)
 	require.LessOrEqual(t, len(w.headers[HeaderError]), maxError+3)
 
-	c = failing(&written{max: 300})
+	c = redrivenContext(&lastRecordOutput{max: 300})
 	c.Reject(toDead, 0, TooLarge, errors.New(strings.Repeat("x", 300)), 1)
-	require.ErrorContains(t, c.Err, "topic dead takes at most 300 (max.message.bytes)")
+	require.ErrorContains(t, c.Err, "topic dead accepts at most 300 (max.message.bytes)")
 }

@@ -2,20 +2,20 @@ package flow
 
 import "time"
 
-// Emitted measures what it takes to hand updates on in a commit, where users' functions may be called for each. What flushing
-// takes besides that is the same however few rows have changed.
+// Emitted estimates the time that a commit spends forwarding table updates, each of which may call user functions. It
+// excludes the fixed cost of a flush.
 type Emitted struct {
 	n, timed int
-	took     time.Duration // of those that were timed
+	took     time.Duration // total duration of the sampled updates
 }
 
-// Of many updates, one in a while is timed: to ask for the time costs as much as some operators do.
+// After the first few updates only a sample is timed, because reading the clock costs as much as some operators.
 const (
 	timedFirst = 16
 	timedEvery = 16
 )
 
-// Begin is called before an update is handed on, and End with what it returns after that.
+// Begin starts timing an update. Pass its result to End.
 func (e *Emitted) Begin() (began time.Time) {
 	if e.n++; e.n > timedFirst && e.n%timedEvery != 0 {
 		return began
@@ -23,7 +23,7 @@ func (e *Emitted) Begin() (began time.Time) {
 	return time.Now()
 }
 
-// End is called when an update was handed on.
+// End finishes timing an update.
 func (e *Emitted) End(began time.Time) {
 	if !began.IsZero() {
 		e.timed++
@@ -31,7 +31,7 @@ func (e *Emitted) End(began time.Time) {
 	}
 }
 
-// Take returns about how long all updates took since it was last called.
+// Take returns the estimated duration of all updates since the previous call.
 func (e *Emitted) Take() time.Duration {
 	took := e.took / time.Duration(max(e.timed, 1)) * time.Duration(e.n)
 	*e = Emitted{}

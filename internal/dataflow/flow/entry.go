@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// EntryHeader is the key of the first header of each record in a database's log. Its value is what the record is beside key,
-// value and headers: flags, the event time, the window if it has one, and the place that it was read from if it was.
+// EntryHeader is the first header of each record in a database sink's changelog. Its value holds flags, the event time
+// and, if present, the window and the source position.
 const EntryHeader = "e"
 
 const (
@@ -20,7 +20,7 @@ const (
 	entryFlags = entryWindow | entryOrigin
 )
 
-// AppendEntry appends the value of the EntryHeader of the record at hand.
+// AppendEntry appends the current record's EntryHeader value to dst.
 func (c *Context) AppendEntry(dst []byte) []byte {
 	var flags byte
 	if !c.Window.IsZero() {
@@ -31,7 +31,7 @@ func (c *Context) AppendEntry(dst []byte) []byte {
 	}
 	dst = binary.AppendVarint(append(dst, flags), c.Time)
 	if flags&entryWindow != 0 {
-		dst = binary.AppendVarint(dst, c.Window.StartMs()-c.Time) // it may wrap, and unwraps when it is read
+		dst = binary.AppendVarint(dst, c.Window.StartMs()-c.Time) // any overflow cancels out on decoding
 		dst = binary.AppendVarint(dst, c.Window.EndMs()-c.Time)
 	}
 	if r := c.Source; r != nil {
@@ -41,7 +41,7 @@ func (c *Context) AppendEntry(dst []byte) []byte {
 	return dst
 }
 
-// ReadEntry makes the record of a database's log the one at hand, as it was when it was written.
+// ReadEntry restores the Context from a record of a database sink's changelog.
 func (c *Context) ReadEntry(rec *kgo.Record) error {
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != EntryHeader {
 		return errors.New("the record was not written by this application")
@@ -62,7 +62,7 @@ func (c *Context) ReadEntry(rec *kgo.Record) error {
 		r.Rest = nil
 	}
 	if r.Short || len(r.Rest) > 0 {
-		return fmt.Errorf("its header %s is damaged: %x", EntryHeader, rec.Headers[0].Value)
+		return fmt.Errorf("corrupt record header %s: %x", EntryHeader, rec.Headers[0].Value)
 	}
 	c.Headers, c.NullKey, c.Deleted = rec.Headers[1:], rec.Key == nil, rec.Value == nil
 	return nil

@@ -10,8 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What a record is comes back from the log of a database.
-func TestEntry(t *testing.T) {
+func TestEntryRoundTrip(t *testing.T) {
 	for _, want := range []Context{
 		{},
 		{Time: -1},
@@ -27,8 +26,7 @@ func TestEntry(t *testing.T) {
 	}
 }
 
-// What is not an entry is refused, and never read as another.
-func TestDamagedEntry(t *testing.T) {
+func TestCorruptEntryIsRejected(t *testing.T) {
 	c := Context{Time: 1 << 40, Window: window.Millis(5, 1<<50), Source: &kgo.Record{Topic: "in", Partition: 300, Offset: 1 << 40}}
 	whole := c.AppendEntry(nil)
 	read := func(value []byte) error {
@@ -40,6 +38,6 @@ func TestDamagedEntry(t *testing.T) {
 		require.Error(t, read(whole[:n]), "%d bytes", n)
 	}
 	require.ErrorContains(t, read([]byte{0x80}), "newer version")
-	require.ErrorContains(t, read(append((&Context{}).AppendEntry(nil), 0)), "damaged")
+	require.ErrorContains(t, read(append((&Context{}).AppendEntry(nil), 0)), "corrupt")
 	require.ErrorContains(t, new(Context).ReadEntry(&kgo.Record{}), "not written by this application")
 }

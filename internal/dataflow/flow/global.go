@@ -6,21 +6,21 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Global is a table that an instance keeps whole, for all of its tasks. One goroutine writes it; tasks look into it
-// at the same time.
+// A Global is a global table: it is fully replicated on each instance and shared by all tasks. One goroutine writes it
+// while tasks read concurrently.
 type Global interface {
-	// Change is what a record of the topic changes; false if nothing, as the policy says.
+	// Change converts a record to a row change. It returns false if the record is dropped or rejected.
 	Change(c *Context, rec *kgo.Record) (state.Change, bool)
-	// Write applies changes, in their order, together with the extent that they lead to.
+	// Write applies changes in order, atomically with the topic offsets e that they reach.
 	Write(changes []state.Change, e state.Extent) error
-	// Show lets others ask for the rows, which have that extent: see state.DB.GlobalView.
+	// Show makes the table, which is current up to e, available to interactive queries; see state.DB.GlobalView.
 	Show(e state.Extent)
-	// Clear removes all rows. No task may look into the table.
+	// Clear removes all rows. It must not run concurrently with lookups.
 	Clear() error
-	// Rows is the number of rows.
+	// Rows returns the number of rows.
 	Rows() int64
 	// Each calls f with every row until it returns false.
 	Each(f func(key, value any) bool) error
-	// Close gives the rows up. No task may look into the table any more.
+	// Close releases the table. No lookups may follow.
 	Close()
 }

@@ -9,50 +9,50 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A Naming is how an operator names what it calls others for: the same in every attempt, and different for all else. What a
-// name is made of never changes: who was called before an update of Weir must know the name after it.
+// An IdempotencyScheme describes how an operator derives idempotency keys for external calls. A key is stable across
+// retries and unique per call. The derivation must never change, because external services remember keys across Weir
+// upgrades.
 type Naming struct {
-	Operator string            // the user's name of the operator; empty if it has none
-	Numbers  map[string]int    // of operators without a name: which of the calls it is for what comes from a topic, or a store of windows
-	IDs      map[string]string // by topic: the header that holds each record's id
-	Unnamed  string            // why there are no names; empty if there are
+	Operator string            // user-assigned operator name; empty if there is none
+	Numbers  map[string]int    // for an unnamed operator: its index among the calls fed by each topic or window store
+	IDs      map[string]string // by topic: the header that holds the record ID
+	Unnamed  string            // why no key can be derived; empty if one can
 }
 
-// A MisuseError is a mistake in a topology that shows only when a function runs. Nothing is wrong with the record, so that no
-// policy applies to it.
+// A MisuseError is a topology error that is detected only when a user function runs. It bypasses the error policy,
+// because the record is not at fault.
 type MisuseError struct{ Text string }
 
 func (e *MisuseError) Error() string { return e.Text }
 
-// FinalsOf is what stands for a store of windows where others have a topic: no topic is called so.
+// FinalsOf returns the pseudo topic name for the final results of a window store. It cannot collide with a real topic.
 func FinalsOf(store string) string { return "/" + store }
 
-// Name is the name of the record at hand.
+// IdempotencyKey returns the idempotency key of the current record.
 func (c *Context) Name(n *Naming) (string, error) {
 	if n.Unnamed != "" {
-		return "", unnamed(n.Unnamed)
+		return "", noIdempotencyKey(n.Unnamed)
 	}
-	var from, what string
+	var from, id string
 	switch r := c.Source; {
 	case r != nil:
-		from, what = r.Topic, idOf(r, n.IDs[r.Topic])
+		from, id = r.Topic, idOf(r, n.IDs[r.Topic])
 	case c.Maker > 0:
 		from = FinalsOf(c.Task.Names[c.Maker])
-		what = fmt.Sprintf("%q %d %d", c.Row, c.Window.StartMs(), c.Window.EndMs())
+		id = fmt.Sprintf("%q %d %d", c.Row, c.Window.StartMs(), c.Window.EndMs())
 	default:
-		return "", unnamed("a timer may ring at another time, or not at all, after a crash")
+		return "", noIdempotencyKey("after a crash, a timer may fire at a different time or not at all")
 	}
-	text := fmt.Appendf(nil, "%q %q %d %q %q %d", c.Task.App, n.Operator, n.Numbers[from], from, what, c.Part)
+	text := fmt.Appendf(nil, "%q %q %d %q %q %d", c.Task.App, n.Operator, n.Numbers[from], from, id, c.Part)
 	return uuid.NewHash(sha256.New(), uuid.Nil, text, 8).String(), nil
 }
 
-func unnamed(why string) error {
-	return &MisuseError{"there is no idempotency key: " + why + "; put Repartition in front of the call: only what is committed gets " +
-		"through its topic, where each record has a place of its own"}
+func noIdempotencyKey(reason string) error {
+	return &MisuseError{"no idempotency key is available: " + reason + "; add Repartition before the call, so that the call " +
+		"sees only committed records, each with a unique offset"}
 }
 
-// idOf is what tells a record from all others of its topic: its id, if it has one in that header, or the place where it stood
-// first.
+// idOf identifies a record within its topic: by the given ID header if present, otherwise by its original position.
 func idOf(r *kgo.Record, header string) string {
 	for i := len(r.Headers) - 1; i >= 0 && header != ""; i-- {
 		if h := r.Headers[i]; h.Key == header && len(h.Value) > 0 {
@@ -67,8 +67,8 @@ func idOf(r *kgo.Record, header string) string {
 	return PlaceOf(r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli())
 }
 
-// PlaceOf says where a record stands. Its time tells it from one that had its offset before the topic was made anew, or lost
-// its end.
+// PlaceOf formats a record's position. The timestamp distinguishes records that share an offset because the topic was
+// recreated or truncated.
 func PlaceOf(topic string, partition int32, offset, ms int64) string {
 	return fmt.Sprintf("%s%d %d", partitionOf(topic, partition), offset, ms)
 }
@@ -77,7 +77,8 @@ func partitionOf(topic string, partition int32) string {
 	return fmt.Sprintf("%s %d:", topic, partition)
 }
 
-// Own are a record's headers without its first position and its redrive route: what is made of the record is another one.
+// ForwardedHeaders returns headers without the origin and route of a redriven record, which derived records must not
+// inherit.
 func Own(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	if n := len(headers) - 1; n >= 0 && headers[n].Key == HeaderOrigin {
 		return withoutRoute(headers[:n:n])
@@ -85,5 +86,5 @@ func Own(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	return headers
 }
 
-// PartOf is the part that the i-th of several results is of what they were made of, itself a part.
+// PartOf returns the Context.Part of the i-th output of a record whose own Part is part.
 func PartOf(part uint64, i int) uint64 { return part*0x9E3779B97F4A7C15 + uint64(i) + 1 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Who was called by an earlier version knows these names: they never change.
-func TestNamesNeverChange(t *testing.T) {
+// External services remember keys across upgrades, so these values must never change.
+func TestIdempotencyKeysAreStable(t *testing.T) {
 	task := &Task{App: "app", Names: []string{"in", "counts"}}
 	read := &kgo.Record{Topic: "in", Partition: 3, Offset: 17, Timestamp: time.UnixMilli(5)}
 	identified, redriven := *read, *read
@@ -42,8 +42,7 @@ func TestNamesNeverChange(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-// A part of a part is no other part.
-func TestPartsDiffer(t *testing.T) {
+func TestNestedPartsDoNotCollide(t *testing.T) {
 	seen := map[uint64]bool{0: true}
 	for i := range 100 {
 		for part, j := PartOf(0, i), 0; j < 100; j++ {

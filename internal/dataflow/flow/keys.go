@@ -2,33 +2,32 @@ package flow
 
 import "bytes"
 
-// Keys are those of the first records that a source reads: enough to find out how
-// the topic's writers place them on partitions.
+// Keys samples the first keys that a source reads, to detect the topic's partitioner.
 type Keys struct {
-	Window int // how many bytes at the end of each key do not count
-	looked int
+	Window int // length of the window suffix to strip from each key
+	seen   int
 	keys   [][]byte
 }
 
 const (
-	mostSampled = 500  // records
-	longestKey  = 1000 // bytes; longer ones are left out
+	maxSampled  = 500  // records
+	maxKeyBytes = 1000 // longer keys are not sampled
 )
 
-// KeysOf returns the keys of a source, by its node.
+// KeysOf returns the key sample of a source node.
 func KeysOf(t *Task, source int) *Keys {
 	keys, _ := Memo(t, source, func() (*Keys, error) { return &Keys{}, nil })
 	return keys
 }
 
-// Sample hands records on to next, and notes the keys of the first. When it has seen
-// enough of them it calls done, once.
+// Sample returns a Push that samples keys and forwards records to next. It calls done once, when the sample is
+// complete.
 func Sample[K, V any](keys *Keys, next Push[K, V], done func()) Push[K, V] {
 	return func(c *Context, k K, v V) {
-		if keys.looked++; c.Source != nil && len(c.Source.Key) > 0 && len(c.Source.Key) <= longestKey {
+		if keys.seen++; c.Source != nil && len(c.Source.Key) > 0 && len(c.Source.Key) <= maxKeyBytes {
 			keys.keys = append(keys.keys, bytes.Clone(c.Source.Key[:max(0, len(c.Source.Key)-keys.Window)]))
 		}
-		if keys.looked == mostSampled {
+		if keys.seen == maxSampled {
 			done()
 		}
 		next(c, k, v)

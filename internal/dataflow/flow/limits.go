@@ -10,22 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Limits are what the settings of a topic demand of a record, besides its size. A broker that refuses one record refuses all
-// that were sent with it, and their transaction cannot be committed. So each is looked at before it is sent.
+// Limits holds the constraints, other than size, that a topic's configuration places on records. Records are checked
+// before they are produced, because one invalid record makes the broker reject the batch, which aborts the transaction.
 type Limits struct {
 	Keyed  bool  // the topic is compacted: a record needs a key
-	Timed  bool  // times are compared with the broker's clock
-	Behind int64 // ms that a time may be behind it
-	Ahead  int64 // ms that a time may be ahead of it
+	Timed  bool  // the broker validates timestamps against its clock
+	Behind int64 // maximum timestamp age, in ms
+	Ahead  int64 // maximum timestamp lead, in ms
 }
 
-// Unlimited are those of a topic that takes any record.
+// Unlimited is the Limits value of a topic that accepts any record.
 var Unlimited = Limits{Behind: math.MaxInt64, Ahead: math.MaxInt64}
 
-// Read takes what a setting of the topic says. Brokers before Kafka 4 have one for both directions too.
+// Read updates l from one topic configuration entry. Brokers before Kafka 4 also have a timestamp limit for both
+// directions.
 func (l *Limits) Read(setting, value string) {
 	n, err := strconv.ParseInt(value, 10, 64)
-	within := func(limit *int64) {
+	lower := func(limit *int64) {
 		if err == nil {
 			*limit = min(*limit, n)
 		}
@@ -36,16 +37,16 @@ func (l *Limits) Read(setting, value string) {
 	case "message.timestamp.type":
 		l.Timed = value == "CreateTime"
 	case "message.timestamp.before.max.ms":
-		within(&l.Behind)
+		lower(&l.Behind)
 	case "message.timestamp.after.max.ms":
-		within(&l.Ahead)
+		lower(&l.Ahead)
 	case "message.timestamp.difference.max.ms":
-		within(&l.Behind)
-		within(&l.Ahead)
+		lower(&l.Behind)
+		lower(&l.Ahead)
 	}
 }
 
-// Narrow takes ms off the time that a record may be away from the clock: so far the broker's clock is from ours.
+// Narrow tightens both timestamp limits by ms, to allow for clock skew between this host and the broker.
 func (l *Limits) Narrow(ms int64) {
 	if l.Behind < math.MaxInt64 {
 		l.Behind -= ms
@@ -55,41 +56,41 @@ func (l *Limits) Narrow(ms int64) {
 	}
 }
 
-// A RefusalError says why a topic does not take a record.
+// A RejectionError explains why a topic would reject a record.
 type RefusalError struct {
-	Reason Reason // that it is counted under
-	Text   string // what follows "the record"
+	Reason Reason // drop reason, for metrics
+	Text   string // message without its subject, "the record"
 }
 
 func (e *RefusalError) Error() string { return "the record " + e.Text }
 
-// Refuses returns why the topic would not take a record, nil if it would.
+// CheckRecord returns the reason why the topic would reject a record, or nil if the record is acceptable.
 func (t *Topic) Refuses(key, value []byte, headers []kgo.RecordHeader, ms, now int64) *RefusalError {
 	if size := RecordSize(key, value, headers); t.MaxBytes > 0 && size > int(t.MaxBytes) {
-		return &RefusalError{TooLarge, fmt.Sprintf("has %d bytes and topic %s takes at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
+		return &RefusalError{TooLarge, fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
 	}
 	if t.Keyed && key == nil {
-		return &RefusalError{NullKey, fmt.Sprintf("has no key, and topic %s takes none without: it is compacted (cleanup.policy)", t.Name)}
+		return &RefusalError{NullKey, fmt.Sprintf("has no key, but topic %s is compacted and requires one (cleanup.policy)", t.Name)}
 	}
 	const none = -1 // Kafka's "no timestamp"
 	if !t.Timed || ms == none {
 		return nil
 	}
-	away := func(reason Reason, by int64, way string, most int64, setting string) *RefusalError {
-		return &RefusalError{reason, fmt.Sprintf("has the event time %s, %v %s the clock, and topic %s takes at most %v (%s)",
-			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), span(by), way, t.Name, span(most), setting)}
+	outOfRange := func(reason Reason, by int64, direction string, limit int64, setting string) *RefusalError {
+		return &RefusalError{reason, fmt.Sprintf("has event time %s, %v %s the clock, but topic %s accepts at most %v (%s)",
+			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), clampedDuration(by), direction, t.Name, clampedDuration(limit), setting)}
 	}
 	if ahead := ms - now; ms > now && ahead > t.Ahead {
-		return away(Future, ahead, "ahead of", t.Ahead, "message.timestamp.after.max.ms")
+		return outOfRange(Future, ahead, "ahead of", t.Ahead, "message.timestamp.after.max.ms")
 	}
-	// What is further behind than 64 bits hold is far ahead to a broker.
+	// If the age overflows int64, the broker sees a timestamp far in the future.
 	if behind := now - ms; ms < now && (behind > t.Behind || behind < 0 && t.Ahead < math.MaxInt64) {
-		return away(Past, behind, "behind", t.Behind, "message.timestamp.before.max.ms")
+		return outOfRange(Past, behind, "behind", t.Behind, "message.timestamp.before.max.ms")
 	}
 	return nil
 }
 
-// span is a number of milliseconds as people read it.
-func span(ms int64) time.Duration {
+// clampedDuration converts ms to a non-negative Duration without overflow.
+func clampedDuration(ms int64) time.Duration {
 	return time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }

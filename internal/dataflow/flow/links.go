@@ -6,25 +6,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Headers by which a result tells what it was made of.
+// Tracing headers that link a result to its input records.
 const (
-	// TraceHeader is where OpenTelemetry's propagators keep the span that a record
-	// belongs to (W3C Trace Context).
+	// TraceHeader holds a record's span context (W3C Trace Context).
 	TraceHeader = "traceparent"
-	// LinkHeader is a span that went into an aggregate before the last one did.
+	// LinkHeader holds the span context of an earlier input to an aggregate.
 	LinkHeader = HeaderLinks
 )
 
 // HeaderLinks is the name of LinkHeader on the wire.
 const HeaderLinks = "weir.link"
 
-// MaxLinks is how many correlation ids, and how many spans, an aggregate
-// remembers: those of the last records.
+// MaxLinks is the number of most recent correlation IDs, and of spans, that an aggregate retains.
 const MaxLinks = 16
 
-// Linked are the headers of an aggregate after another record went into it: the
-// record's own, and before them the correlation ids and spans of those that went
-// in earlier. Without any, they are the record's, and nothing is allocated.
+// Linked returns an aggregate's headers after a record is added: the correlation IDs and span links of earlier inputs,
+// then the record's headers. If there is nothing to link, it returns record without allocating.
 func Linked(row, record []kgo.RecordHeader) []kgo.RecordHeader {
 	ids, spans := 0, 0
 	for i := range row {

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// A PanicError is a panic of a user function.
+// A PanicError wraps a panic in a user function.
 type PanicError struct {
 	Value any
-	Stack []byte // as far as it is the user's
+	Stack []byte // stack trace, trimmed to user code
 }
 
 func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
@@ -24,13 +24,11 @@ func Recovered(p any) error {
 	return &PanicError{Value: p, Stack: userStack()}
 }
 
-// maxFrames is how much of a stack is kept: that of an endless recursion has
-// millions.
+// maxFrames limits the stack trace, since runaway recursion produces millions of frames.
 const maxFrames = 64
 
-// userStack is the stack of the panic that is being recovered, from where it was
-// raised up to where Weir called the user's function: what is above is the same
-// for all functions, and long. If it was raised in Weir itself, all is kept.
+// userStack returns the stack of the panic being recovered, from the panic site to Weir's call of the user function. If
+// Weir itself panicked, the stack is not trimmed.
 func userStack() []byte {
 	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
@@ -54,8 +52,7 @@ func userStack() []byte {
 	return stack.Bytes()
 }
 
-// isWeir reports whether a function is Weir's, and not one of its tests or
-// examples, whose functions are users'.
+// isWeir reports whether a frame is in Weir. Tests and examples count as user code.
 func isWeir(f runtime.Frame) bool {
 	path, ok := strings.CutPrefix(f.Function, "github.com/weirstream/weir/")
 	return ok && !strings.HasPrefix(path, "examples/") && !strings.HasSuffix(f.File, "_test.go")

@@ -11,40 +11,37 @@ import (
 
 func divide(a, b int) int { return a / b }
 
-// raise returns what became of a panic in f, below frames of Weir's.
-func raise(t *testing.T, f func()) string {
+// panicStack returns the stack trace that Weir records for a panic in f.
+func panicStack(t *testing.T, f func()) string {
 	t.Helper()
-	err := guard(func() error { f(); return nil })
+	err := catchPanic(func() error { f(); return nil })
 	var p *PanicError
 	require.True(t, errors.As(err, &p))
 	return string(p.Stack)
 }
 
-// Of a panic's stack the user sees what is his.
-func TestStackOfAPanicIsTheUsers(t *testing.T) {
+func TestPanicStackShowsOnlyUserFrames(t *testing.T) {
 	for name, f := range map[string]func(){
-		"by hand":        func() { panic("mine") },
-		"of the runtime": func() { _ = divide(1, divide(0, 1)) },
+		"explicit panic": func() { panic("mine") },
+		"runtime error":  func() { _ = divide(1, divide(0, 1)) },
 	} {
-		stack := raise(t, f)
-		require.NotContains(t, stack, "flow.guard", name)
+		stack := panicStack(t, f)
+		require.NotContains(t, stack, "flow.catchPanic", name)
 		require.NotContains(t, stack, "runtime.", name)
 		require.Contains(t, strings.SplitN(stack, "\n", 3)[1], "panic_test.go:", name)
 		require.Regexp(t, regexp.MustCompile(`^\S+\n\t\S+:\d+\n`), stack, name)
 	}
-	require.Contains(t, raise(t, func() { _ = divide(1, divide(0, 1)) }), "weir/internal/dataflow/flow.divide\n")
-	require.Contains(t, raise(t, func() { _ = strings.Repeat("x", -1) }), "strings.Repeat\n")
+	require.Contains(t, panicStack(t, func() { _ = divide(1, divide(0, 1)) }), "weir/internal/dataflow/flow.divide\n")
+	require.Contains(t, panicStack(t, func() { _ = strings.Repeat("x", -1) }), "strings.Repeat\n")
 }
 
-// Where nothing is the user's, the fault is Weir's, and all is needed.
-func TestStackOfAPanicOfWeirs(t *testing.T) {
+func TestInternalPanicKeepsFullStack(t *testing.T) {
 	var p *PanicError
-	require.True(t, errors.As(guard(nil), &p))
-	require.Contains(t, string(p.Stack), "flow.guard\n")
+	require.True(t, errors.As(catchPanic(nil), &p))
+	require.Contains(t, string(p.Stack), "flow.catchPanic\n")
 }
 
-// Endless recursions are cut.
-func TestStackOfAPanicIsShort(t *testing.T) {
+func TestPanicStackIsTruncated(t *testing.T) {
 	var deep func(n int)
 	deep = func(n int) {
 		if n == 0 {
@@ -52,5 +49,5 @@ func TestStackOfAPanicIsShort(t *testing.T) {
 		}
 		deep(n - 1)
 	}
-	require.Less(t, len(raise(t, func() { deep(10_000) })), 64<<8)
+	require.Less(t, len(panicStack(t, func() { deep(10_000) })), 64<<8)
 }

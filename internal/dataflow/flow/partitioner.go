@@ -2,26 +2,26 @@ package flow
 
 import "hash/crc32"
 
-// A Partitioner places keys on the partitions of a topic.
+// A Partitioner maps keys to the partitions of a topic.
 type Partitioner uint8
 
-// The partitioners.
+// Built-in partitioners.
 const (
 	Murmur2 Partitioner = iota // Java clients and franz-go
 	CRC32                      // librdkafka and the clients built on it
 
-	// InnerKey is Murmur2, or with CRC32 that, of windowed keys without their window.
-	// Who places them cuts it off: see Part.
+	// InnerKey is a flag for Murmur2 or CRC32 that partitions windowed keys without their window. Callers strip the
+	// window with Part.
 	InnerKey
 )
 
-// Base is the function that places keys, or what is left of them.
+// Base returns p without the InnerKey flag.
 func (p Partitioner) Base() Partitioner { return p &^ InnerKey }
 
-// IsInner reports whether the window of a key does not count.
+// IsInner reports whether p ignores the window of a windowed key.
 func (p Partitioner) IsInner() bool { return p&InnerKey != 0 }
 
-// Part is the part of an encoded key that counts, if its last bytes say its window.
+// Part returns the bytes of an encoded key to hash. window is the length of the key's window suffix.
 func (p Partitioner) Part(key []byte, window int) []byte {
 	if p.IsInner() {
 		return key[:max(0, len(key)-window)]
@@ -29,7 +29,7 @@ func (p Partitioner) Part(key []byte, window int) []byte {
 	return key
 }
 
-// Place returns the partition of n for an encoded key.
+// Place returns the partition of an encoded key in a topic with n partitions.
 func (p Partitioner) Place(key []byte, n int32) int32 {
 	if p.Base() == CRC32 {
 		return int32(crc32.ChecksumIEEE(key) % uint32(n))

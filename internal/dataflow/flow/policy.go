@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// An Action is what happens to a record that cannot go on.
+// An Action specifies how a failed record is handled.
 type Action uint8
 
-// The actions.
+// Actions of an error policy.
 const (
 	Stop       Action = iota // the app stops
 	Skip                     // the record is dropped and counted
@@ -22,18 +22,18 @@ const (
 // produced. It is shared by tasks.
 type Policy struct {
 	Action Action
-	Topic  string        // of dead letters
-	Retry  int           // more attempts
-	Wait   time.Duration // before the first of them; twice as long before each that follows
+	Topic  string        // dead-letter topic
+	Retry  int           // maximum number of retries
+	Wait   time.Duration // backoff before the first retry; doubles with each retry
 }
 
-// A PermanentError is one that no retry can mend.
+// A PermanentError wraps an error that must not be retried.
 type PermanentError struct{ Err error }
 
 func (e *PermanentError) Error() string { return e.Err.Error() }
 func (e *PermanentError) Unwrap() error { return e.Err }
 
-// A RecordError says which record failed where, and why. It stops the app.
+// A RecordError identifies a failed record, the operator and the cause. It stops the app.
 type RecordError struct {
 	Operator string
 	Where    string
@@ -51,13 +51,12 @@ func (e *RecordError) Error() string {
 
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// Reject applies the policy to the record at hand: it cannot pass node because
-// of err, after that many attempts. Where state could not be read, or a serde or
-// a service fails for now, nothing is wrong with the record, and the task ends. In the
-// latter case its worker begins again after a while.
-func (c *Context) Reject(p *Policy, node int32, why Reason, err error, attempts int) {
-	c.failed(why, err)
-	if isOfState(err) {
+// Reject applies the error policy to the current record, which failed at node after the given number of attempts. State
+// store, misuse and transient errors bypass the policy and fail the task, because the record is not at fault. After a
+// transient error the worker backs off and reopens the task.
+func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attempts int) {
+	c.markSpanFailed(reason, err)
+	if isStateError(err) {
 		c.Fail(err)
 		return
 	}
@@ -67,17 +66,17 @@ func (c *Context) Reject(p *Policy, node int32, why Reason, err error, attempts 
 	}
 	switch action {
 	case Skip:
-		c.Drop(node, why)
+		c.Drop(node, reason)
 	case DeadLetter:
-		c.Drop(node, why)
-		c.deadLetter(p.Topic, node, why, err, attempts)
+		c.Drop(node, reason)
+		c.deadLetter(p.Topic, node, reason, err, attempts)
 	default:
 		c.Fail(&RecordError{Operator: c.Task.Names[node], Where: c.Where(), Err: err})
 	}
 }
 
-// Try calls f, again as the policy says, and returns whether it succeeded. If
-// not, the policy has been applied to the record.
+// Try calls f, retrying according to the policy, and reports whether it succeeded. On failure it applies the policy to
+// the record.
 func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 	wait := p.Wait
 	for attempt := 1; ; attempt++ {
@@ -85,7 +84,7 @@ func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 		if err == nil {
 			return true
 		}
-		if attempt > p.Retry || Stays(err) || isOfState(err) {
+		if attempt > p.Retry || Stays(err) || isStateError(err) {
 			c.Reject(p, node, Failed, err, attempt)
 			return false
 		}
@@ -97,7 +96,7 @@ func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 	}
 }
 
-// Stays reports whether an error is one that no retry can mend.
+// IsPermanent reports whether err must not be retried.
 func Stays(err error) bool {
 	var permanent *PermanentError
 	return errors.As(err, &permanent) || isMisuse(err)
@@ -108,20 +107,20 @@ func isMisuse(err error) bool {
 	return errors.As(err, &misuse)
 }
 
-func isOfState(err error) bool {
+func isStateError(err error) bool {
 	var failed *state.Error
 	return errors.As(err, &failed)
 }
 
-// attempt calls f, which calls a user's function.
+// attempt calls the user code in f once, converting a panic to an error.
 func (c *Context) attempt(node int32, f func() error) error {
 	if c.Task.Watch != nil {
 		defer c.Task.Watch.Time(node)()
 	}
-	return guard(f)
+	return catchPanic(f)
 }
 
-func guard(f func() error) (err error) {
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = Recovered(p)

@@ -2,13 +2,13 @@ package flow
 
 import "encoding/binary"
 
-// A Reader takes apart what was appended piece by piece. What is missing reads as zero, and is noted.
+// A Reader decodes binary fields from a byte slice. Reading a truncated or malformed field returns zero and sets Short.
 type Reader struct {
 	Rest  []byte
-	Short bool // something was missing, or was no number
+	Short bool // the input was truncated or malformed
 }
 
-// Byte takes one byte.
+// Byte reads one byte.
 func (r *Reader) Byte() byte {
 	if len(r.Rest) == 0 {
 		r.Short = true
@@ -19,21 +19,21 @@ func (r *Reader) Byte() byte {
 	return b
 }
 
-// Varint takes a number.
+// Varint reads a signed varint.
 func (r *Reader) Varint() int64 {
 	v, size := binary.Varint(r.Rest)
 	r.skip(size)
 	return v
 }
 
-// Uvarint takes a number without a sign.
+// Uvarint reads an unsigned varint.
 func (r *Reader) Uvarint() uint64 {
 	v, size := binary.Uvarint(r.Rest)
 	r.skip(size)
 	return v
 }
 
-// Bytes takes bytes that their length stands before.
+// Bytes reads a length-prefixed byte slice.
 func (r *Reader) Bytes() []byte {
 	n := r.Uvarint()
 	if r.Short || n > uint64(len(r.Rest)) {

@@ -152,7 +152,7 @@ func (c *Context) fitRoute(t *Topic, key, value []byte, headers []kgo.RecordHead
 		return headers
 	}
 	if headers = withoutRoute(headers); RecordSize(key, value, headers) <= int(t.MaxBytes) {
-		c.Task.Log.Warn("dead letter has no room for its route header, so a redrive will go by the operator name; "+
+		c.Task.Log.Warn("route header omitted from an oversized dead letter, so a redrive will rely on the operator name; "+
 			"raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
 	}
 	return headers

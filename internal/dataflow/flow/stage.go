@@ -1,6 +1,7 @@
 package flow
 
-// FiredAt is Fired for the operator at node, which may be in an early stage of its task.
+// FiredAt returns the watermark up to which node's stage has fired. It equals c.Fired unless node is in an early stage;
+// see graph.Sub.Stages.
 func (c *Context) FiredAt(node int32) int64 {
 	if early := c.Task.EarlyFired; early != nil && early[node] != nil {
 		return *early[node]

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A Stopwatch measures what users' functions take, by operator. A task has one
-// only while it is too slow, and it is asked which of them is.
+// A Stopwatch measures the time spent in user functions, per operator. It is enabled only while a task is slow, to find
+// the cause.
 type Stopwatch struct {
 	now     func() time.Time
 	took    map[int32]time.Duration
@@ -15,12 +15,12 @@ type Stopwatch struct {
 	records int
 }
 
-// NewStopwatch returns a stopwatch that has measured nothing.
+// NewStopwatch returns an empty Stopwatch that reads the time from now.
 func NewStopwatch(now func() time.Time) *Stopwatch {
 	return &Stopwatch{now: now, took: map[int32]time.Duration{}, calls: map[int32]int{}}
 }
 
-// Time measures until the function that it returns is called.
+// Time starts timing a call at node and returns a function that ends the measurement.
 func (s *Stopwatch) Time(node int32) (end func()) {
 	began := s.now()
 	return func() {
@@ -29,25 +29,24 @@ func (s *Stopwatch) Time(node int32) (end func()) {
 	}
 }
 
-// Did notes how many records or results the functions were called for.
+// AddRecords counts n processed records or results.
 func (s *Stopwatch) Did(n int) { s.records += n }
 
-// Records is for how many they were called in all.
+// Records returns the total number of records and results counted.
 func (s *Stopwatch) Records() int { return s.records }
 
-// A Slow is an operator whose functions take long.
+// A Slow describes an operator with slow user functions.
 type Slow struct {
 	Node int32
-	Each time.Duration // for each record that they were called for
+	Each time.Duration // average time per record
 }
 
-// Slow returns the operators whose functions took at least so long for each record
-// that they were called for, the slowest first. Several functions of one operator may
-// be called for a record, and one again.
-func (s *Stopwatch) Slow(least time.Duration) (slow []Slow) {
+// Slow returns the operators whose average time per record is at least threshold, slowest first. One record may cause
+// several calls, including retries.
+func (s *Stopwatch) Slow(threshold time.Duration) (slow []Slow) {
 	for n, took := range s.took {
 		each := took / time.Duration(min(s.calls[n], max(s.records, 1)))
-		if each >= least {
+		if each >= threshold {
 			slow = append(slow, Slow{n, each})
 		}
 	}

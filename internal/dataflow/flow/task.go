@@ -14,23 +14,23 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Task is what the operators of one task share: where they write, what they
-// count, and what the task must do for them.
+// A Task is the environment shared by the operators of one task: output, counters and callbacks into the runtime. It is
+// owned by the worker goroutine that runs the task.
 type Task struct {
 	Sub       int32 // the sub-topology
 	Partition int32
-	App       string // begins the names of internal topics
+	App       string // prefix of internal topic names
 
 	Out   Output
-	Trace *Tracer  // nil makes no spans
-	Names []string // of nodes, by id
+	Trace *Tracer  // nil disables tracing
+	Names []string // node names, by ID
 	Now   func() int64
-	Sleep func(ms int64) error // between retries; an error ends the task
+	Sleep func(ms int64) error // backs off between retries; an error fails the task
 
-	Holds  map[int]int64     // by node: how far its input is behind the task's watermark, ms
-	InTurn map[int]bool      // nodes that must not hold records back
-	Drops  map[DropKey]int64 // since the last commit
-	// Letters is the dead letters since the last commit, by topic.
+	Holds  map[int]int64     // by node: lag of its input watermark behind the task's, in ms
+	InTurn map[int]bool      // nodes that must not buffer records
+	Drops  map[DropKey]int64 // records dropped since the last commit
+	// DeadLetters counts the dead letters written since the last commit, by topic.
 	Letters map[string]int64
 
 	// EarlyFired replaces Context.Fired, by node, in all but the last stage of a task. It is nil if there is only one.
@@ -39,39 +39,39 @@ type Task struct {
 	Router Router // for dead letters and redriven records; nil outside of a topology
 	routes routeCache
 
-	Globals map[int]Global // by node: the tables that all tasks of the instance share
+	Globals map[int]Global // global tables, by node
 
-	// Life ends when the task must stop what it is doing.
+	// Life is canceled when the task must stop.
 	Life  context.Context
 	Log   *slog.Logger
-	Async func() Executor // returns a new one
-	// Naming says how the operator of a node names what it calls others for.
+	Async func() Executor // creates an executor for asynchronous calls
+	// IdempotencyScheme returns how a node derives idempotency keys.
 	Naming func(node int) *Naming
 
-	Watch   *Stopwatch    // measures users' functions; nil unless the task is slow
-	Waited  time.Duration // for calls that run beside the task, in all
-	Emitted Emitted       // updates of the commit under way
+	Watch   *Stopwatch    // times user functions; nil unless the task is slow
+	Waited  time.Duration // total time blocked on asynchronous calls
+	Emitted Emitted       // time spent forwarding updates in the current commit
 
-	stateful []Stateful
-	closers  []func() error
-	lower    func(node int, deadline int64)
-	wall     func(at int64)
-	pass     func(node int, watermark int64)
-	memo     map[int]any
-	tables   map[int]any // by node: what others may look up
-	open     OpenStore
+	stateful       []Stateful
+	closers        []func() error
+	onDeadline     func(node int, deadline int64)
+	onWallDeadline func(at int64)
+	onPass         func(node int, watermark int64)
+	memo           map[int]any
+	tables         map[int]any // lookup views of tables, by node
+	open           OpenStore
 }
 
-// An OpenStore leases a store's partition, restored, with its changelog and how
-// far its closings had come.
+// An OpenStore leases a restored state store partition. It also returns the store's changelog and its progress in
+// closing windows.
 type OpenStore func(node int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error)
 
-// NewTask returns a task to build operators for.
+// NewTask returns a Task with no operators.
 func NewTask(sub, partition int32, out Output, names []string, open OpenStore) *Task {
 	return &Task{
 		Sub: sub, Partition: partition, Out: out, Names: names, open: open,
 		Drops: map[DropKey]int64{}, Letters: map[string]int64{}, memo: map[int]any{}, tables: map[int]any{},
-		lower: func(int, int64) {}, wall: func(int64) {}, pass: func(int, int64) {},
+		onDeadline: func(int, int64) {}, onWallDeadline: func(int64) {}, onPass: func(int, int64) {},
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
 	}
 }
@@ -81,45 +81,42 @@ func (t *Task) Store(node int, d state.Descriptor) (*state.Partition, state.Chan
 	return t.open(node, d)
 }
 
-// Register adds an operator with state. Operators register after those
-// downstream of them, since they are built from the sinks up; Stateful returns
-// them in the order in which records pass.
+// Register adds a stateful operator. It prepends, because operators are built from the sinks upward and Stateful lists
+// them upstream first.
 func (t *Task) Register(s Stateful) { t.stateful = append([]Stateful{s}, t.stateful...) }
 
-// Stateful returns the operators with state, upstream first.
+// Stateful returns the stateful operators, upstream first.
 func (t *Task) Stateful() []Stateful { return t.stateful }
 
-// OnLower sets what is called when an operator has something to close at a
-// watermark, in terms of its own input, earlier than it said before.
-func (t *Task) OnLower(f func(node int, deadline int64)) { t.lower = f }
+// OnLowerDeadline sets the callback for LowerDeadline.
+func (t *Task) OnLower(f func(node int, deadline int64)) { t.onDeadline = f }
 
-// Lower tells that the operator of a node has something to close at deadline.
-func (t *Task) Lower(node int, deadline int64) { t.lower(node, deadline) }
+// LowerDeadline notifies the task that node must fire when its input watermark reaches deadline, which may be earlier
+// than previously reported.
+func (t *Task) Lower(node int, deadline int64) { t.onDeadline(node, deadline) }
 
-// OnLowerWall sets what is called when an operator has something to do at a time
-// of the engine's clock, earlier than it said before.
-func (t *Task) OnLowerWall(f func(at int64)) { t.wall = f }
+// OnLowerWallDeadline sets the callback for LowerWallDeadline.
+func (t *Task) OnLowerWall(f func(at int64)) { t.onWallDeadline = f }
 
-// LowerWall tells that an operator has something to do at a time of the engine's
-// clock.
-func (t *Task) LowerWall(at int64) { t.wall(at) }
+// LowerWallDeadline notifies the task that an operator must fire at the given wall-clock time.
+func (t *Task) LowerWall(at int64) { t.onWallDeadline(at) }
 
-// OnPass sets what is called when time has passed a Holder.
-func (t *Task) OnPass(f func(node int, watermark int64)) { t.pass = f }
+// OnPass sets the callback for Pass.
+func (t *Task) OnPass(f func(node int, watermark int64)) { t.onPass = f }
 
-// Pass tells that a watermark has passed the Holder of a node.
-func (t *Task) Pass(node int, watermark int64) { t.pass(node, watermark) }
+// Pass notifies the task that the Holder at node has released a queued watermark.
+func (t *Task) Pass(node int, watermark int64) { t.onPass(node, watermark) }
 
-// Provide lets the other operators of the task look into the table of a node.
+// Provide registers the view through which other operators look up rows in node's table.
 func (t *Task) Provide(node int, view any) { t.tables[node] = view }
 
-// Provided returns what was provided for a node, nil if nothing was.
+// Provided returns the view registered for node, or nil.
 func (t *Task) Provided(node int) any { return t.tables[node] }
 
-// OnClose lets f be called when the task ends.
+// OnClose registers f to run when the task closes.
 func (t *Task) OnClose(f func() error) { t.closers = append(t.closers, f) }
 
-// Close calls what was to be called when the task ends.
+// Close runs the functions registered with OnClose and joins their errors.
 func (t *Task) Close() error {
 	var errs []error
 	for _, f := range t.closers {
@@ -129,8 +126,8 @@ func (t *Task) Close() error {
 	return errors.Join(errs...)
 }
 
-// Memo returns what build makes for a node, and makes it once per task: a node
-// with several parents is one operator.
+// Memo calls build once per task and node and caches the result, so that a node with several parents gets a single
+// operator.
 func Memo[T any](t *Task, node int, build func() (T, error)) (T, error) {
 	if m, ok := t.memo[node]; ok {
 		return m.(T), nil
@@ -142,107 +139,100 @@ func Memo[T any](t *Task, node int, build func() (T, error)) (T, error) {
 	return m, err
 }
 
-// A Stateful is an operator that owns a store, or that holds records back. Its methods are called by the
-// task's worker.
+// A Stateful is an operator that owns a state store or buffers records. Only the task's worker goroutine calls its
+// methods.
 type Stateful interface {
 	Cache
-	// Node is the operator's node id.
+	// Node returns the operator's node ID.
 	Node() int
-	// Deadline is the watermark at which Fire has something to do; MaxInt64 for
-	// never.
+	// Deadline returns the watermark at which Fire next has work, or MaxInt64 if it has none.
 	Deadline() int64
-	// Fire emits what is due at the watermark, at most about limit results, and
-	// says whether more is due.
+	// Fire emits up to about limit results that are due at the watermark, and reports whether more remain.
 	Fire(c *Context, watermark int64, limit int) (more bool, err error)
 	// Flush emits updates and appends dirty rows to the changelog.
 	Flush(c *Context, commit, watermark int64) error
-	// Progress is how far closing has come.
+	// Progress returns the position up to which windows have been closed.
 	Progress() state.Progress
-	// Resume is the least watermark that a closing which was interrupted goes on
-	// at; MinInt64 if none was. Until it has ended no record may come in.
+	// Resume returns the minimum watermark at which an interrupted Fire must resume, or MinInt64 if none was
+	// interrupted. No record may be processed until it completes.
 	Resume() int64
-	// NeededFrom is the changelog offset before which nothing is needed; false
-	// if only compaction shortens this changelog.
+	// NeededFrom returns the first changelog offset needed for a restore, or false if the changelog relies on
+	// compaction alone.
 	NeededFrom(watermark int64) (int64, bool)
-	// Each calls f with every row as the open transaction sees it: key, window if
-	// it has one, and value.
+	// Each calls f for every row, including uncommitted changes. w is zero for rows without a window.
 	Each(f func(key any, w window.Span, value any) bool) error
 }
 
-// A Cache is what every store does itself. Operators embed it beside their store,
-// and not the store: each method of what is embedded is compiled once more for
-// every type of record that a user has.
+// A Cache is the write-back cache interface common to all state stores. Operators embed it instead of the generic
+// store, whose promoted methods would be compiled again for every user record type.
 type Cache interface {
-	// Committed tells that a commit is final.
+	// Committed notifies the cache that a commit succeeded.
 	Committed(commit int64, pos state.Position)
-	// WriteBehind writes rows that have waited since commit due to Pebble.
+	// WriteBehind writes to Pebble up to limit rows that have been pending since commit number due.
 	WriteBehind(due int64, limit int) (int, error)
-	// Bytes is about the memory that the cache takes.
+	// Bytes returns the approximate memory usage.
 	Bytes() int64
-	// Dirty is the number of rows changed since the last barrier.
+	// Dirty returns the number of rows changed since the last flush.
 	Dirty() int
-	// Unwritten is the number of committed changes that Pebble does not hold yet.
+	// Unwritten returns the number of committed changes not yet written to Pebble.
 	Unwritten() int
-	// Evict frees n bytes of cache, if it can, and returns how many it did.
+	// Evict tries to free n bytes and returns the number freed.
 	Evict(n int64) (int64, error)
-	// Show lets others see the committed rows, if they have asked. It says whether it must be called again for that.
+	// Show publishes committed rows to interactive queries, if any requested them. It reports whether another call is
+	// needed to finish.
 	Show() (more bool)
 }
 
-// A Clocked is a Stateful with something to do by the engine's clock.
+// A Clocked is a stateful operator with wall-clock timers.
 type Clocked interface {
 	Stateful
-	// WallDeadline is the time at which FireWall has something to do; MaxInt64
-	// for never.
+	// WallDeadline returns the time at which FireWall next has work, or MaxInt64 if it has none.
 	WallDeadline() int64
-	// FireWall is Fire by the clock.
+	// FireWall is like Fire, for wall-clock time.
 	FireWall(c *Context, now int64, limit int) (more bool, err error)
 }
 
-// A Piecewise is a Stateful whose store has pieces with names.
+// A VariableStore is a stateful operator whose store contains named state variables.
 type Piecewise interface {
-	// EachOf is Each for one piece.
-	EachOf(piece string, f func(key any, w window.Span, value any) bool) error
+	// EachOf is like Each, for one state variable.
+	EachOf(variable string, f func(key any, w window.Span, value any) bool) error
 }
 
-// An Output takes the records that a task writes. It copies keys and values;
-// headers it keeps.
+// An Output produces a task's records. It copies keys and values but retains header slices.
 type Output interface {
-	// Topic returns what is known of a topic, or an error if it does not exist.
+	// Topic returns a topic's metadata, or an error if it does not exist.
 	Topic(name string) (*Topic, error)
 	// Send writes a record in the open transaction.
 	Send(t *Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader)
-	// SendCarried is Send to a repartition topic: the watermark that the record
-	// carries, and its exact event time, go along in a header.
+	// SendCarried writes a record to a repartition topic, with its carried watermark and exact event time in a header.
 	SendCarried(t *Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader)
 }
 
-// A Topic is a topic as the brokers have it.
+// A Topic holds the metadata and configuration of a Kafka topic.
 type Topic struct {
 	Name       string
 	Partitions int32
-	MaxBytes   int32 // of a batch, and so of a record
-	Limits           // what else they ask of a record
-	Keeps      int64 // for how long it keeps records, ms; Forever; 0 if that is not known
+	MaxBytes   int32 // maximum size of a batch, and therefore of a record
+	Limits           // other constraints on records
+	Keeps      int64 // retention in ms, or Forever; 0 if unknown
 }
 
-// Forever is how long a topic keeps records that is compacted, or has no retention.
+// Forever is the retention of a topic that is compacted or has no time limit.
 const Forever = math.MaxInt64
 
-// ErrNoTopic is what NoTopic wraps.
+// ErrNoTopic indicates a missing topic. NoTopic wraps it.
 var ErrNoTopic = errors.New("does not exist")
 
-// NoTopic is the error of a topic that does not exist.
+// NoTopic returns the error for a topic that does not exist.
 func NoTopic(name string) error {
-	return fmt.Errorf("topic %s %w: create it, Weir creates only its own internal topics", name, ErrNoTopic)
+	return fmt.Errorf("topic %s %w: create it; Weir creates only its own internal topics", name, ErrNoTopic)
 }
 
 // A Source reads the records of one topic into a task.
 type Source interface {
-	// TimeOf is the event time of the record that is to be read next, as far as it
-	// can be told.
+	// TimeOf returns a best-effort event time for rec, the next record to be read.
 	TimeOf(rec *kgo.Record) int64
-	// Read decodes a record and hands it on. It returns the record's event
-	// time, and false if the record must not move the watermark.
+	// Read decodes a record and forwards it. It returns the event time and whether the record may advance the
+	// watermark.
 	Read(c *Context, rec *kgo.Record) (ms int64, moves bool)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Passes reports whether an error is that of a serde, or of a service that a user's function calls, which will work again: no
-// policy applies to it, since nothing is wrong with the record.
+// IsTransient reports whether err is a temporary failure of a serde or an external service. Such errors bypass the
+// error policy, because the record is not at fault.
 func Passes(err error) bool {
 	var temporary *serde.TemporaryError
 	return errors.As(err, &temporary)

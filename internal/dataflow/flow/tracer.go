@@ -13,33 +13,29 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// A Tracer makes the spans of records: one when a record that belongs to a trace
-// is read, and one when a record is written that such records led to. They follow
-// OpenTelemetry's conventions for messaging. A nil Tracer makes none, and costs
-// nothing. It is safe for concurrent use.
+// A Tracer creates a span when a traced record is consumed and when a record derived from it is produced, following the
+// OpenTelemetry messaging conventions. A nil Tracer is a no-op. It is safe for concurrent use.
 type Tracer struct {
 	tracer trace.Tracer
 	app    string // also its consumer group
 }
 
-// NewTracer returns the tracer of an app; nil if there is no provider, or one
-// that makes no spans, as otel's own does until it is replaced.
+// NewTracer returns the tracer of an app, or nil if p is nil or a no-op provider, such as OpenTelemetry's default.
 func NewTracer(p trace.TracerProvider, app string) *Tracer {
 	if p == nil {
 		return nil
 	}
 	t := p.Tracer("github.com/weirstream/weir", trace.WithSchemaURL(semconv.SchemaURL))
 	parent := trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{1}, SpanID: trace.SpanID{1}})
-	_, probe := t.Start(trace.ContextWithSpanContext(context.Background(), parent), "probe") // not sampled, nor ended: nobody sees it
+	_, probe := t.Start(trace.ContextWithSpanContext(context.Background(), parent), "probe") // unsampled and never ended, so not exported
 	if probe.SpanContext().SpanID() == parent.SpanID() {
 		return nil
 	}
 	return &Tracer{t, app}
 }
 
-// Process begins the span of a record that was read, if it belongs to a trace,
-// and makes it the one that the record's headers name. It returns nil if there is
-// none.
+// Process starts the consumer span of a record and writes the span context to its headers. It returns nil if the record
+// is not traced.
 func (t *Tracer) Process(r *kgo.Record) trace.Span {
 	if t == nil || !isTraced(r.Headers) {
 		return nil
@@ -55,9 +51,8 @@ func (t *Tracer) Process(r *kgo.Record) trace.Span {
 	return span
 }
 
-// Create makes the span of a record that is to be written, if what led to it
-// belongs to a trace, and returns the record's headers, which name that span. It
-// is the child of the last record's span, and linked to those of the others.
+// Create records the producer span of a traced output record and returns headers with the new span context. The span is
+// a child of the last input's span and links to those of earlier inputs.
 func (t *Tracer) Create(topic string, partition int32, headers []kgo.RecordHeader) []kgo.RecordHeader {
 	if t == nil || !isTraced(headers) {
 		return headers
@@ -77,7 +72,7 @@ func isTraced(headers []kgo.RecordHeader) bool {
 	return false
 }
 
-// start begins a span and returns headers that name it and no other.
+// start starts a span and returns headers in which its context replaces the parent and the links.
 func (t *Tracer) start(
 	operation string, kind trace.SpanKind, topic string, partition int32, headers []kgo.RecordHeader, attrs []attribute.KeyValue,
 ) (trace.Span, []kgo.RecordHeader) {
@@ -93,7 +88,7 @@ func (t *Tracer) start(
 		}
 	}
 	parent := spanContext(&own)
-	if parent.IsValid() && kind == trace.SpanKindConsumer { // the conventions want a link to whoever made the record
+	if parent.IsValid() && kind == trace.SpanKindConsumer { // the conventions require a link to the producer
 		links = append(links, trace.Link{SpanContext: parent})
 	}
 	ctx, span := t.tracer.Start(trace.ContextWithSpanContext(context.Background(), parent), operation+" "+topic,
@@ -108,10 +103,10 @@ func spanContext(c propagation.TextMapCarrier) trace.SpanContext {
 	return trace.SpanContextFromContext(propagation.TraceContext{}.Extract(context.Background(), c))
 }
 
-// failed notes on the record's span, if it has one, that it went no further.
-func (c *Context) failed(why Reason, err error) {
+// markSpanFailed sets an error status on the current record's span, if any.
+func (c *Context) markSpanFailed(reason Reason, err error) {
 	if c.Span != nil {
-		c.Span.SetAttributes(semconv.ErrorTypeKey.String(why.String()))
+		c.Span.SetAttributes(semconv.ErrorTypeKey.String(reason.String()))
 		c.Span.SetStatus(codes.Error, err.Error())
 	}
 }
@@ -128,7 +123,7 @@ func (c *carrier) Get(key string) string {
 	return ""
 }
 
-// Set gives a header its value.
+// Set adds or replaces a header.
 func (c *carrier) Set(key, value string) {
 	h := kgo.RecordHeader{Key: key, Value: []byte(value)}
 	if i := c.find(key); i >= 0 {

@@ -16,15 +16,13 @@ const (
 	spanB = "00-0af7651916cd43dd8448eb211c80319d-00000000000000bb-01"
 )
 
-func TestNobodyTraces(t *testing.T) {
+func TestTracerIsNilWithoutProvider(t *testing.T) {
 	require.Nil(t, NewTracer(nil, "app"))
 	require.Nil(t, NewTracer(noop.NewTracerProvider(), "app"))
-	require.Nil(t, NewTracer(otel.GetTracerProvider(), "app"), "nobody has set one")
+	require.Nil(t, NewTracer(otel.GetTracerProvider(), "app"), "the global provider is unset")
 }
 
-// TestUntracedCostsNothing: nothing is allocated without a tracer, nor for records
-// that belong to no trace.
-func TestUntracedCostsNothing(t *testing.T) {
+func TestUntracedRecordsDoNotAllocate(t *testing.T) {
 	exporter := tracetest.NewInMemoryExporter()
 	on := NewTracer(sdk.NewTracerProvider(sdk.WithSyncer(exporter)), "app")
 	for _, c := range []struct {
@@ -37,17 +35,16 @@ func TestUntracedCostsNothing(t *testing.T) {
 	} {
 		require.Zero(t, testing.AllocsPerRun(100, func() {
 			if c.tracer.Process(&c.record) != nil {
-				t.Error("a span")
+				t.Error("unexpected span")
 			}
 			c.tracer.Create("out", 0, c.record.Headers)
 		}))
 	}
-	require.Empty(t, exporter.GetSpans(), "not even the one that NewTracer tried")
+	require.Empty(t, exporter.GetSpans(), "NewTracer's probe span must not be exported")
 }
 
-// TestSpanOfLinksAlone writes an aggregate whose last record belonged to no trace:
-// its span begins a trace, with links to those of the others.
-func TestSpanOfLinksAlone(t *testing.T) {
+// If an aggregate's last input was not traced, its span starts a new trace with links to the earlier inputs.
+func TestSpanWithOnlyLinksStartsTrace(t *testing.T) {
 	exporter := tracetest.NewInMemoryExporter()
 	tracer := NewTracer(sdk.NewTracerProvider(sdk.WithSyncer(exporter)), "app")
 	got := tracer.Create("out", 2, headers("id:1 link:"+spanA+" link:"+spanB+" link:broken x:3"))

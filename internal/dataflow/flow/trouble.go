@@ -2,28 +2,28 @@ package flow
 
 import "time"
 
-// How long is waited for a serde that fails for a while: at first, and at most; and how often that is said.
+// Backoff range and minimum log interval for transient errors.
 const (
-	leastWait = 100 * time.Millisecond
-	mostWait  = 5 * time.Second
-	sayEvery  = 30 * time.Second
+	minBackoff  = 100 * time.Millisecond
+	maxBackoff  = 5 * time.Second
+	logInterval = 30 * time.Second
 )
 
-// A Trouble is a failure of a serde that will pass: see Passes. The zero Trouble is one that has not begun.
+// A Backoff tracks consecutive transient errors; see IsTransient. The zero value means that none has occurred.
 type Trouble struct {
-	Err error // the latest
+	Err error // most recent error
 
-	waited time.Duration // the last time
-	said   int64         // on the engine's clock
+	delay    time.Duration // most recent backoff
+	loggedAt int64         // wall-clock time in ms
 }
 
-// Again notes that the serde has failed, and returns how long to wait before it is tried again, and whether that is to be
-// said: not each time.
-func (t *Trouble) Again(err error, now int64) (wait time.Duration, say bool) {
-	say = t.Err == nil || now-t.said >= sayEvery.Milliseconds()
-	if say {
-		t.said = now
+// RecordFailure records a transient error. It returns the delay before the next attempt and whether to log the error,
+// which is rate limited.
+func (t *Trouble) Again(err error, now int64) (wait time.Duration, shouldLog bool) {
+	shouldLog = t.Err == nil || now-t.loggedAt >= logInterval.Milliseconds()
+	if shouldLog {
+		t.loggedAt = now
 	}
-	t.Err, t.waited = err, min(max(2*t.waited, leastWait), mostWait)
-	return t.waited, say
+	t.Err, t.delay = err, min(max(2*t.delay, minBackoff), maxBackoff)
+	return t.delay, shouldLog
 }

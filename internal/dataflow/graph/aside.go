@@ -5,51 +5,50 @@ import (
 	"strings"
 )
 
-// setAside finds the sources that nobody waits for: those of tables that others only
-// look into. Such a table sends them no record, so that there is none for which a
-// window or a timer of theirs would have to stay open. What goes by event time, and
-// hears of the table's records, does wait for them.
-func (p *Plan) setAside() {
+// markLookupOnly marks the sources that only feed lookup tables. They are excluded from the task's watermark, because
+// they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
+// operator is not marked.
+func (p *Plan) markLookupOnly() {
 	for _, s := range p.Subs {
-		part := p.parts(s)
-		waited := func(n *Node) bool { return !p.isAside(s, part, n) }
-		if !slices.ContainsFunc(s.Sources, waited) {
-			continue // tables alone have their own time
+		component := p.components(s)
+		drivesWatermark := func(n *Node) bool { return !p.isLookupOnly(s, component, n) }
+		if !slices.ContainsFunc(s.Sources, drivesWatermark) {
+			continue // at least one source must drive the watermark
 		}
 		for _, n := range s.Sources {
-			n.Aside = !waited(n)
+			n.Aside = !drivesWatermark(n)
 		}
 	}
 }
 
-// isAside reports whether others look into what a source's records get to, and
-// nothing there goes by event time.
-func (p *Plan) isAside(s *Sub, part map[*Node]int, source *Node) bool {
-	looked := false
-	for n := range part {
-		looked = looked || n.LooksInto != nil && part[n.LooksInto] == part[source] && part[n] != part[source]
+// isLookupOnly reports whether another component looks up a table in the source's component, and the latter does not
+// use event time.
+func (p *Plan) isLookupOnly(s *Sub, component map[*Node]int, source *Node) bool {
+	lookedUp := false
+	for n := range component {
+		lookedUp = lookedUp || n.LooksInto != nil && component[n.LooksInto] == component[source] && component[n] != component[source]
 	}
-	return looked && p.isTimeless(source, map[*Node]bool{})
+	return lookedUp && p.isTimeIndependent(source, map[*Node]bool{})
 }
 
-// isTimeless reports whether nothing that records connect with a source goes by
-// event time, here or behind repartition topics.
-func (p *Plan) isTimeless(source *Node, seen map[*Node]bool) bool {
-	part := p.parts(p.SubOf(source))
-	for n, of := range part {
-		if of != part[source] || seen[n] {
+// isTimeIndependent reports whether no operator in the source's component, or downstream of its repartition topics,
+// uses event time.
+func (p *Plan) isTimeIndependent(source *Node, seen map[*Node]bool) bool {
+	component := p.components(p.SubOf(source))
+	for n, of := range component {
+		if of != component[source] || seen[n] {
 			continue
 		}
 		seen[n] = true
-		if n.goesByTime() || n.Kind == RepartitionSink && !p.isTimeless(n.Twin, seen) {
+		if n.usesEventTime() || n.Kind == RepartitionSink && !p.isTimeIndependent(n.Twin, seen) {
 			return false
 		}
 	}
 	return true
 }
 
-// parts numbers the parts of a sub-topology that records connect.
-func (p *Plan) parts(s *Sub) map[*Node]int {
+// components numbers the connected components of a sub-topology, ignoring lookup edges.
+func (p *Plan) components(s *Sub) map[*Node]int {
 	connected := map[*Node][]*Node{}
 	for _, n := range p.Nodes {
 		for _, parent := range slices.Concat(n.Parents, n.Shares) {
@@ -58,13 +57,13 @@ func (p *Plan) parts(s *Sub) map[*Node]int {
 			}
 		}
 	}
-	part := map[*Node]int{}
+	component := map[*Node]int{}
 	var visit func(n *Node, number int)
 	visit = func(n *Node, number int) {
-		if _, known := part[n]; known {
+		if _, known := component[n]; known {
 			return
 		}
-		part[n] = number
+		component[n] = number
 		for _, other := range connected[n] {
 			visit(other, number)
 		}
@@ -72,13 +71,12 @@ func (p *Plan) parts(s *Sub) map[*Node]int {
 	for i, source := range s.Sources {
 		visit(source, i)
 	}
-	return part
+	return component
 }
 
-// goesByTime reports whether what an operator does with a record depends on how far
-// event time has come. Tables are what they are told; rows that expire are there for
-// whoever looks until his own time says so.
-func (n *Node) goesByTime() bool {
+// usesEventTime reports whether an operator's handling of a record depends on the watermark. Plain tables do not: row
+// expiry is evaluated at the event time of each lookup.
+func (n *Node) usesEventTime() bool {
 	switch n.Op {
 	case "table", "to-table", "count-table", "reduce-table", "aggregate-table":
 		return false

@@ -1,6 +1,5 @@
-// Package graph is the description of a topology: which operators there are and
-// how they are connected, without their types. It knows how to cut the whole
-// into sub-topologies and what is wrong with it.
+// Package graph represents a topology as an untyped graph of operators. It validates the graph and splits it into
+// sub-topologies.
 package graph
 
 import (
@@ -24,9 +23,9 @@ type Graph struct {
 	Name  string
 	Nodes []*Node
 
-	errs      []error
-	names     map[string]*Node
-	byDefault *flow.Policy // of the last Build
+	errs          []error
+	names         map[string]*Node
+	defaultPolicy *flow.Policy // set by the last Build
 
 	redeclared int // nodes added by Redeclare
 }
@@ -34,98 +33,116 @@ type Graph struct {
 // New returns an empty graph.
 func New(name string) *Graph { return &Graph{Name: name, names: map[string]*Node{}} }
 
-// A Kind is what a node does.
+// A Kind classifies a node by its role in the topology.
 type Kind uint8
 
-// The kinds.
+// Node kinds.
 const (
 	Source            Kind = iota // reads a topic
 	Stateless                     // map, filter, ...
 	Stateful                      // owns a store
-	Output                        // one of the streams that come out of a stateful operator: final results, updates, late records
+	Output                        // an output of a stateful operator: final results, updates or late records
 	Sink                          // writes a topic
 	RepartitionSink               // writes a repartition topic
-	RepartitionSource             // reads it again
-	Global                        // a table that every instance reads whole: part of no sub-topology
-	Database                      // writes the log that a database follows
+	RepartitionSource             // reads a repartition topic
+	Global                        // a global table; belongs to no sub-topology
+	Database                      // writes the changelog of a database sink
 )
 
 // A Node is one operator.
 type Node struct {
-	ID      int
-	Kind    Kind
-	Op      string // what it does, as "map" or "count"
-	Name    string // the user's name, or one made of Op and ID
-	Named   bool   // the user named it
-	Where   string // file:line of the call that made it
-	Parents []*Node
+	// Identity.
+	ID    int
+	Kind  Kind
+	Op    string // operation, such as "map" or "count"
+	Name  string // assigned by the user, or generated from Op and ID
+	Named bool   // the user assigned Name
+	Where string // file:line of the DSL call
 
-	Attr // of the stream that comes out
+	// Edges.
+	Parents   []*Node
+	LooksInto *Node   // the parent that serves only lookups and sends no records
+	Shares    []*Node // stores used in addition to the node's own; see SharedStore
+	Globals   []*Node // global tables used for lookups
+	Twin      *Node   // the other end of a repartition topic
 
-	Topic       string           // sources and sinks; without the app's prefix for repartition topics
-	Key, Value  string           // how a topic's keys and values are encoded: sources, sinks and repartition topics
-	Window      string           // of an aggregation over windows: the window with its grace
-	Partitions  int32            // repartition topics: 0 for as many as the sub-topology that writes it has
-	Made        int32            // how many one has been made with, where that counts instead: see Keep
-	Twin        *Node            // the other end of a repartition topic
-	Partitioner flow.Partitioner // sources and sinks
-	Own         *Placing         // the user's partitioner, in place of that; nil if there is none
+	// Operator behavior.
+	Attr              // attributes of the output stream
+	Hold        int64 // lag of the output watermark behind the input watermark, in ms
+	HoldsBack   bool  // may delay records, at most until the next commit
+	AnyKey      bool  // a processor that may emit keys that belong to other partitions
+	LooksUp     bool  // performs lookups in upstream tables
+	FromUpdates bool  // an Output that emits changed rows at each commit
+
+	// Topic, for sources, sinks and both ends of a repartition topic.
+	Topic       string // for a repartition topic, without the app's prefix
+	Key, Value  string // descriptions of the serdes
+	Partitions  int32  // configured count of a repartition topic; 0 lets Layout derive it
+	Partitioner flow.Partitioner
+	Own         *Placing // overrides Partitioner if not nil
+
+	// Source.
+	Reader     *Reader
+	Redeclared *Reader  // set on an additional declaration of the parent's topic
+	Pattern    *Pattern // topic pattern; nil after Plan.Expand
+
+	// Database sink.
+	Database *flow.Database
+	KeepLog  time.Duration // retention of changelog records that the database has applied
+
+	// State store.
 	Store       *state.Descriptor
-	Hold        int64 // how much further behind its input the watermark of its output is, ms
-	Grace       int64 // of a store that closes by time: its grace period, ms
-	Horizon     int64 // of duplicates: how long after its own time a record can still be judged, ms; 0 if the operator judges none
-	WindowBytes int   // of a store: how many bytes at the end of its keys say their window
-	HoldsBack   bool  // what comes in may leave later, at the latest at the commit
-	AnyKey      bool  // a processor that may emit under keys of other partitions
-	LooksUp     bool  // it looks into tables above it
-	LooksInto   *Node // of its parents, the table that it only looks into: no record comes from there
-	Aside       bool  // of a source, known once the graph was built: nobody waits for its event time
-	Feedback    bool  // of a repartition source, known once the graph was built: its sub-topology feeds the one that writes the topic
-	Loops       bool  // of a feedback source: its own records have passed its sub-topology before
-	FromUpdates bool  // an output that emits at commits what has changed
-	KeyUnread   bool  // of a source, known once the graph was built: nobody looks at keys
-	ValueUnread bool  // nor at values
-	Reader      *Reader
-	Redeclared  *Reader                                           // of a further declaration of its parent's topic
-	Pattern     *Pattern                                          // of a source that reads all topics that match; nil once it was expanded
-	Matched     bool                                              // of a source: a pattern found its topic
-	Database    *flow.Database                                    // that follows its log
-	KeepLog     time.Duration                                     // for how long that keeps what the database holds
-	Shares      []*Node                                           // stores that it uses besides its own: see SharedStore
-	Globals     []*Node                                           // the tables that it looks into besides its parents
-	Share       func(rows *state.Global, bytes int64) flow.Global // makes a global table, with so much memory for rows
-	Check       func(n *Node) error                               // called by Build; completes Store
-	Prepare     func(ctx context.Context, dry bool) []error       // readies the serdes of a topic; nil if they need nothing
-	Codec       query.Codec                                       // shows rows of a table; nil for other stores
-	Pieces      map[string]query.Piece                            // of a processor's state: those that can be asked for
-	Layout      state.Layout                                      // how the rows of a table are stored
-	Shown       func(value []byte) []byte                         // the value in a row, nil if there is none; nil: all of it
-	Row         reflect.Type                                      // of a store's values, nil where they are not the user's
-	Unused      string                                            // what Build says if nothing follows; empty for what is said of streams
+	Layout      state.Layout // storage format of a table's rows
+	Row         reflect.Type // value type; nil if the values are internal
+	Window      string       // description of an aggregation's window, including the grace period
+	WindowBytes int          // length of the window suffix of store keys
+	Grace       int64        // grace period, in ms
+	Horizon     int64        // how long after its event time a record can be checked for duplicates, in ms; 0 if not applicable
 
-	used bool
+	// Global table: the constructor, which takes the cache size in bytes.
+	Share func(rows *state.Global, bytes int64) flow.Global
+
+	// Interactive queries.
+	Codec  query.Codec               // decodes a table's rows; nil for other stores
+	Pieces map[string]query.Piece    // a processor's queryable state variables
+	Shown  func(value []byte) []byte // extracts a row's value, or nil if it has none; if unset, the whole row is the value
+
+	// Validation and startup.
+	Check   func(n *Node) error                         // called by Build; completes Store
+	Prepare func(ctx context.Context, dry bool) []error // initializes the topic's serdes; may be nil
+	Unused  string                                      // overrides Build's message for an unused output
+	used    bool                                        // the output has a consumer
+
+	// Computed by the planner, for sources and repartition sources.
+	Matched     bool  // a pattern matched the topic
+	Made        int32 // overrides the derived count; see Plan.KeepPartitionCounts
+	Aside       bool  // only feeds lookup tables, and is excluded from the watermark
+	Feedback    bool  // its sub-topology feeds the sub-topology that writes the topic
+	Loops       bool  // a feedback source whose records have already passed its sub-topology
+	KeyUnread   bool  // keys need not be decoded
+	ValueUnread bool  // values need not be decoded
 }
 
-// Attr is what a stream inherits from operator to operator.
+// Attr holds the stream attributes that a node inherits from its first parent.
 type Attr struct {
-	Policy     *flow.Policy // of user functions and sinks; nil for the app's
+	Policy     *flow.Policy // error policy for user functions and sinks; nil selects the app's default
 	KeyChanged bool         // equal keys may be on different partitions
-	WindowLost bool         // windowed results whose window no function has looked at
+	WindowLost bool         // results are windowed, but no user function has had access to the window
 	Windowed   bool
-	InnerKey   bool // windowed keys are on the partitions of their inner keys
+	InnerKey   bool // windowed keys are partitioned without their window
 }
 
-// A Reader is how the records of a source are read.
+// A Reader describes how a source reads its topic.
 type Reader struct {
 	Strategy watermark.Strategy
 	From     time.Time
-	ID       string // the header that holds each record's id; none if empty
+	ID       string // header that holds the record ID; may be empty
 	Open     func(t *flow.Task) (flow.Source, error)
-	Place    func(key []byte, partitions int32) (int32, error) // finds the partition of a key that is encoded as state has it
+	Place    func(key []byte, partitions int32) (int32, error) // returns the partition of a key in its store encoding
 }
 
-// Add adds an operator below parents and returns it. A name given by the user
-// must be his only one.
+// Add adds an operator downstream of parents and returns it. A non-empty name must be unique; an empty one is
+// generated.
 func (g *Graph) Add(kind Kind, op, name string, parents ...*Node) *Node {
 	n := &Node{ID: len(g.Nodes), Kind: kind, Op: op, Name: name, Where: caller(), Parents: parents}
 	if len(parents) > 0 {
@@ -140,13 +157,13 @@ func (g *Graph) Add(kind Kind, op, name string, parents ...*Node) *Node {
 		return n
 	}
 	n.Named = true
-	g.claim(n)
+	g.registerName(n)
 	return n
 }
 
-// claim checks a user's name: of operators with a store and of repartition
-// topics, which share one space since topics are made of them.
-func (g *Graph) claim(n *Node) {
+// registerName validates and reserves a user-assigned name. Stores and repartition topics share one namespace, because
+// internal topic names derive from both.
+func (g *Graph) registerName(n *Node) {
 	if n.Kind == Source || n.Kind == Sink || n.Kind == RepartitionSource {
 		return
 	}
@@ -154,43 +171,44 @@ func (g *Graph) claim(n *Node) {
 		g.Fail(n, err)
 	}
 	if other := g.names[n.Name]; other != nil {
-		g.Fail(n, fmt.Errorf("the name %q is taken by the %s at %s; give one of them another name "+
-			"(renaming one that has run abandons its state)", n.Name, other.Op, other.Where))
+		g.Fail(n, fmt.Errorf("the name %q is already used by the %s at %s; rename one of them (renaming a deployed operator "+
+			"abandons its state)", n.Name, other.Op, other.Where))
 		return
 	}
 	g.names[n.Name] = n
 }
 
-// Use marks the stream that comes out of n as going somewhere.
+// Use marks the output of n as consumed.
 func (n *Node) Use() { n.used = true }
 
-// Fail notes a mistake in the description.
+// Fail records a topology error at n, which Build reports.
 func (g *Graph) Fail(n *Node, err error) {
 	g.errs = append(g.errs, fmt.Errorf("%s: %s %s: %w", n.Where, n.Op, n.Name, err))
 }
 
-// Errorf notes a mistake that is not one operator's, at the caller's place.
+// Errorf records a topology error at the user's call site, without naming an operator.
 func (g *Graph) Errorf(format string, args ...any) {
 	g.errs = append(g.errs, fmt.Errorf("%s: %w", caller(), fmt.Errorf(format, args...)))
 }
 
-// ValidName refuses what cannot be part of a topic's name.
+// ValidName returns an error if name cannot be part of a topic name.
 func ValidName(name string) error {
 	if name == "" {
-		return errors.New("a name is needed: it names what is durable, such as topics and stores")
+		return errors.New("a name is required to identify internal topics and state stores")
 	}
 	if len(name) > 100 {
 		return fmt.Errorf("the name %q is longer than 100 bytes", name)
 	}
 	for _, r := range name {
 		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-') {
-			return fmt.Errorf("the name %q holds %q; topics, and so names, are made of letters, digits, '.', '_' and '-'", name, r)
+			return fmt.Errorf("the name %q contains %q; names are used in topic names and may contain only letters, digits, "+
+				"'.', '_' and '-'", name, r)
 		}
 	}
 	return nil
 }
 
-// caller is where the user's code called into the DSL.
+// caller returns the file:line at which user code called the DSL.
 func caller() string {
 	pcs := make([]uintptr, 24)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])

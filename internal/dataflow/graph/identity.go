@@ -7,32 +7,32 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// NamingOf says how the operator of a node names the records that it calls others for. Names must outlast changes to the
-// topology: an operator without a name of its own is known by which of the calls it is that the records of a topic get to.
+// IdempotencyScheme returns how n derives idempotency keys for external calls. Keys must survive topology changes, so
+// an unnamed operator is identified by its index among the calls that a topic feeds, not by its generated name.
 func (p *Plan) NamingOf(n *Node) *flow.Naming {
-	above := n.above()
-	naming := &flow.Naming{Numbers: map[string]int{}, IDs: map[string]string{}, Unnamed: p.unnamed(above)}
+	upstream := n.upstreamPaths()
+	scheme := &flow.Naming{Numbers: map[string]int{}, IDs: map[string]string{}, Unnamed: p.noIdempotencyReason(upstream)}
 	if n.Named {
-		naming.Operator = n.Name
+		scheme.Operator = n.Name
 	}
-	for root := range above {
+	for root := range upstream {
 		if !root.isRoot() {
 			continue
 		}
 		from := p.rootName(root)
 		if root.Reader != nil && root.Reader.ID != "" {
-			naming.IDs[from] = root.Reader.ID
+			scheme.IDs[from] = root.Reader.ID
 		}
 		for _, other := range p.Nodes[:n.ID] {
-			if other.Redeclared != nil && other.Parents[0] == root && above[other] > 0 {
-				naming.IDs[from] = other.Redeclared.ID
+			if other.Redeclared != nil && other.Parents[0] == root && upstream[other] > 0 {
+				scheme.IDs[from] = other.Redeclared.ID
 			}
-			if !n.Named && other.Op == n.Op && other.above()[root] > 0 {
-				naming.Numbers[from]++
+			if !n.Named && other.Op == n.Op && other.upstreamPaths()[root] > 0 {
+				scheme.Numbers[from]++
 			}
 		}
 	}
-	return naming
+	return scheme
 }
 
 func (p *Plan) rootName(root *Node) string {
@@ -42,66 +42,67 @@ func (p *Plan) rootName(root *Node) string {
 	return p.TopicOf(root)
 }
 
-// isRoot reports whether records are known by what they were when they left a node: they were read from a topic, or are the
-// only result of a key and window.
+// isRoot reports whether n emits records with a stable identity: a topic offset, or the key and window of a final
+// result.
 func (n *Node) isRoot() bool {
 	return n.Kind == Source || n.Kind == RepartitionSource || n.Op == "final"
 }
 
-// above counts the ways that records can come to a node from each of those that they pass, back to the roots.
-func (n *Node) above() map[*Node]int {
-	ways := map[*Node]int{}
+// upstreamPaths returns the nodes upstream of n, back to the roots, each with the number of its outgoing edges that
+// lead to n.
+func (n *Node) upstreamPaths() map[*Node]int {
+	paths := map[*Node]int{}
 	var visit func(n *Node)
 	visit = func(n *Node) {
 		parents := n.Parents
 		if n.Op == "late" {
-			parents = parents[:1] // late records pass the windows by
+			parents = parents[:1] // late records bypass the window store
 		}
 		for _, parent := range parents {
 			if parent == n.LooksInto {
 				continue
 			}
-			if ways[parent]++; ways[parent] == 1 && !parent.isRoot() {
+			if paths[parent]++; paths[parent] == 1 && !parent.isRoot() {
 				visit(parent)
 			}
 		}
 	}
 	visit(n)
-	return ways
+	return paths
 }
 
-// unnamed says why records cannot be told from each other, or not in the same way in every attempt, by what they were made of
-// and which of its results they are; it is empty if they can.
-func (p *Plan) unnamed(above map[*Node]int) string {
+// noIdempotencyReason explains why records that pass the upstream nodes have no unique identity that is stable across
+// retries. It returns "" if they have one.
+func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 	for _, n := range p.Nodes {
 		where := fmt.Sprintf("%s %s at %s", n.Op, n.Name, n.Where)
-		switch ways := above[n]; {
-		case ways == 0:
-		case ways > 1 && n.Op != "split" && n.Op != "latest-version": // of their ways, each record takes one
-			return "one record can come here in several ways from " + where
-		case n.isRoot(), n.Kind != Stateful && !n.multiplies():
-		case n.Kind == Stateful && (!n.selects() || len(n.roots()) > 1):
-			return "what comes of a record at " + where + " depends on others, of which there may be more in another attempt"
-		case n.multiplies() && n.seesTables():
-			return "what " + where + " makes of a record depends on tables, which may have changed in another attempt"
+		switch paths := upstream[n]; {
+		case paths == 0:
+		case paths > 1 && n.Op != "split" && n.Op != "latest-version": // these send each record down one branch
+			return "one record can reach this operator by several paths from " + where
+		case n.isRoot(), n.Kind != Stateful && !n.emitsMany():
+		case n.Kind == Stateful && (!n.isStatefulFilter() || len(n.roots()) > 1):
+			return "the output of " + where + " depends on other records, which may differ on reprocessing"
+		case n.emitsMany() && n.dependsOnLookups():
+			return "the output of " + where + " depends on tables, which may differ on reprocessing"
 		}
 	}
 	return ""
 }
 
-// selects reports whether all that an operator with a store does is to let records go on, or not.
-func (n *Node) selects() bool {
+// isStatefulFilter reports whether n uses its store only to forward or drop records.
+func (n *Node) isStatefulFilter() bool {
 	return slices.Contains([]string{"deduplicate", "latest-version", "newest"}, n.Op)
 }
 
-// multiplies reports whether a node without a store may make several records of one.
-func (n *Node) multiplies() bool {
+// emitsMany reports whether n is stateless and may emit several records per input.
+func (n *Node) emitsMany() bool {
 	return n.Kind == Stateless && (n.Op == "flat-map" || n.Op == "process")
 }
 
-// seesTables reports whether what comes to a node has been looked up in tables.
-func (n *Node) seesTables() bool {
-	for up := range n.above() {
+// dependsOnLookups reports whether an operator upstream of n performs table lookups.
+func (n *Node) dependsOnLookups() bool {
+	for up := range n.upstreamPaths() {
 		if !up.isRoot() && (up.LooksUp || len(up.Globals) > 0) {
 			return true
 		}
@@ -110,7 +111,7 @@ func (n *Node) seesTables() bool {
 }
 
 func (n *Node) roots() (list []*Node) {
-	for up := range n.above() {
+	for up := range n.upstreamPaths() {
 		if up.isRoot() {
 			list = append(list, up)
 		}

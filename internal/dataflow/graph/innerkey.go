@@ -5,11 +5,10 @@ import (
 	"fmt"
 )
 
-var errNoMatch = errors.New("no topic matches the pattern that it is made of yet")
+var errNoMatch = errors.New("no topic matches the store's source pattern yet")
 
-// innerAlike returns an error if windowed keys meet in n that are on partitions by
-// all of the key on one side, and by the key without its window on the other.
-func (n *Node) innerAlike() error {
+// checkInnerKey returns an error if one input of n partitions windowed keys with their window and another without it.
+func (n *Node) checkInnerKey() error {
 	if n.Kind != Stateful && !n.LooksUp && n.Op != "merge" {
 		return nil
 	}
@@ -21,26 +20,26 @@ func (n *Node) innerAlike() error {
 		if whole.InnerKey {
 			inner, whole = whole, inner
 		}
-		return fmt.Errorf("equal keys would not meet: those of %s (%s) are placed on partitions without their window, "+
-			"and those of %s (%s) with it. If Kafka Streams writes the topic of the latter, describe it with PlacedBy(stream.InnerKey); if not, "+
-			"put Repartition(name, stream.PlacedBy(stream.InnerKey)) in front", inner.Name, inner.Where, whole.Name, whole.Where)
+		return fmt.Errorf("inputs are not co-partitioned: %s (%s) partitions keys without their window, but %s (%s) includes "+
+			"the window. If Kafka Streams writes the second input's topic, declare it with "+
+			"PlacedBy(stream.InnerKey); otherwise add Repartition(name, stream.PlacedBy(stream.InnerKey)) to that "+
+			"input", inner.Name, inner.Where, whole.Name, whole.Where)
 	}
 	return nil
 }
 
-// placeOf returns what places the keys of a store's rows, as all sources do where
-// several meet, and how many bytes at their end it is not to see: rows by window are
-// where the topics of their inner keys have those.
-func (s *Sub) placeOf(n *Node) (place func(key []byte, partitions int32) (int32, error), cut int) {
+// partitionerOf returns the partitioner for the keys of store n, on which all sources agree, and the length of the
+// window suffix to strip before applying it.
+func (s *Sub) partitionerOf(n *Node) (place func(key []byte, partitions int32) (int32, error), suffixLen int) {
 	if len(s.Sources) == 0 {
 		return func([]byte, int32) (int32, error) { return 0, errNoMatch }, 0
 	}
 	for _, source := range s.Sources {
 		if !source.InnerKey {
 			if n.InnerKey {
-				cut = n.WindowBytes
+				suffixLen = n.WindowBytes
 			}
-			return n.readerOf(source).Place, cut
+			return n.readerOf(source).Place, suffixLen
 		}
 	}
 	return n.readerOf(s.Sources[0]).Place, 0

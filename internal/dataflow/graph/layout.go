@@ -7,18 +7,16 @@ import (
 	"strings"
 )
 
-// A Layout says how many partitions the topics of a plan have.
+// A Layout computes the partition and task counts of a plan.
 type Layout struct {
 	plan  *Plan
 	count func(topic string) int32
 }
 
-// Lay returns the layout that follows from the partition counts of the topics
-// that the application does not make itself; count is 0 for one that is unknown.
+// Layout returns the plan's layout. count returns the partition count of an external topic, or 0 if it is unknown.
 func (p *Plan) Lay(count func(topic string) int32) *Layout { return &Layout{p, count} }
 
-// Tasks is the number of tasks of a sub-topology: as many as its largest source
-// has partitions; 0 if one of them is unknown.
+// Tasks returns the task count of a sub-topology: the largest partition count of its sources, or 0 if any is unknown.
 func (l *Layout) Tasks(s *Sub) (n int32) {
 	for _, source := range s.Sources {
 		c := l.Partitions(source)
@@ -30,10 +28,8 @@ func (l *Layout) Tasks(s *Sub) (n int32) {
 	return n
 }
 
-// Partitions is the number of partitions that a source reads. A repartition topic
-// has as many as the user said. If he did not say it, it has as many as the
-// topics that it meets in a store, so that equal keys are on equal partitions;
-// else as many as there are tasks that write it.
+// Partitions returns the partition count of a source's topic. A repartition topic uses the configured count, or else
+// that of the topics it must be co-partitioned with, or else the number of tasks that write it.
 func (l *Layout) Partitions(source *Node) int32 {
 	if n := l.fixed(source); n > 0 || source.Kind == Source {
 		return n
@@ -60,8 +56,7 @@ func (l *Layout) Partitions(source *Node) int32 {
 	return written
 }
 
-// fixed is the number of partitions of a source that does not follow from
-// others; 0 if it does, or is unknown.
+// fixed returns the actual or configured partition count of a source, or 0 if it is derived or unknown.
 func (l *Layout) fixed(source *Node) int32 {
 	if source.Kind == Source {
 		return l.count(source.Topic)
@@ -69,12 +64,10 @@ func (l *Layout) fixed(source *Node) int32 {
 	return cmp.Or(source.Partitions, source.Made)
 }
 
-// Meets reports whether records of several sources meet in a store, which then
-// has to find equal keys in one place.
+// NeedsCopartitioning reports whether the sub-topology has a state store and several sources.
 func (s *Sub) Meets() bool { return len(s.Stores) > 0 && len(s.Sources) > 1 }
 
-// Copartitioned returns an error if sources which meet at a store do not place
-// equal keys on partitions of one number.
+// Copartitioned returns an error if the sources of a stateful sub-topology differ in partition count or partitioner.
 func (l *Layout) Copartitioned(s *Sub) error {
 	if !s.Meets() {
 		return nil
@@ -90,6 +83,6 @@ func (l *Layout) Copartitioned(s *Sub) error {
 		return nil
 	}
 	slices.Sort(list)
-	return fmt.Errorf("the topics that meet in store %s must have equal numbers of partitions and one partitioner, or equal keys would not "+
-		"meet: %s; put Repartition in front of one", s.Stores[0].Name, strings.Join(list, ", "))
+	return fmt.Errorf("the input topics of store %s are not co-partitioned; they need the same partitioner and partition "+
+		"count: %s; add Repartition to one of the inputs", s.Stores[0].Name, strings.Join(list, ", "))
 }

@@ -1,10 +1,8 @@
 package graph
 
-// keepOrder plans what makes results of h, which holds records back, meet others as
-// if they had never waited. Records of other inputs, and closings, that get to
-// where its results go, and to where the order matters, have to wait until it has
-// sent on what it holds. What gets there from the same records by another way
-// cannot wait: h must then take them in turn.
+// keepOrder prevents other records from overtaking those buffered in the asynchronous operator h. Sources and stores
+// that share an order-sensitive downstream node with h must flush h first. If h's own input can reach its downstream
+// nodes by another path, h must run synchronously.
 func (s *Sub) keepOrder(h *Node) {
 	results := s.Reached(h, nil)
 	delete(results, h.ID)
@@ -12,21 +10,21 @@ func (s *Sub) keepOrder(h *Node) {
 		if results[from.ID] != nil {
 			continue
 		}
-		above := s.Reached(from, nil)[h.ID] != nil
+		isUpstream := s.Reached(from, nil)[h.ID] != nil
 		for id, n := range s.Reached(from, func(n *Node) bool { return n == h }) {
 			switch {
 			case results[id] == nil:
-			case above:
+			case isUpstream:
 				s.InTurn[h.ID] = true
-			case n.ordered():
+			case n.isOrderSensitive():
 				s.flushBefore(from.ID, h.ID)
 			}
 		}
 	}
 }
 
-// Reached are the nodes that records get to from one, itself included. They go no
-// further where end says so.
+// Reached returns from and the nodes downstream of it, by ID. Traversal does not continue past a node for which end
+// returns true.
 func (s *Sub) Reached(from *Node, end func(*Node) bool) map[int]*Node {
 	seen := map[int]*Node{}
 	var visit func(n *Node)
@@ -38,7 +36,7 @@ func (s *Sub) Reached(from *Node, end func(*Node) bool) map[int]*Node {
 		if end != nil && end(n) {
 			return
 		}
-		for _, child := range s.below[n.ID] {
+		for _, child := range s.children[n.ID] {
 			visit(child)
 		}
 	}
@@ -46,8 +44,8 @@ func (s *Sub) Reached(from *Node, end func(*Node) bool) map[int]*Node {
 	return seen
 }
 
-// ordered reports whether what a node does depends on the order of records from
-// several inputs. Between the partitions of topics there is none.
-func (n *Node) ordered() bool {
+// isOrderSensitive reports whether n depends on the relative order of records from different inputs. Plain sinks do
+// not, since Kafka guarantees no order across partitions.
+func (n *Node) isOrderSensitive() bool {
 	return n.Kind == Stateful || n.Kind == RepartitionSink || n.Kind == Database || n.HoldsBack || n.LooksUp
 }

@@ -10,30 +10,31 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A Pattern makes a source read all topics whose names match. Which those are is known when the app runs: see Expand.
+// A Pattern subscribes a source to all topics that match a regular expression. The topics are resolved at run time; see
+// Plan.Expand.
 type Pattern struct {
 	Text string
-	Open func(n *Node) *Reader // makes the reader of one of the topics: that of n
+	Open func(n *Node) *Reader // creates the reader for the matched topic of n
 
 	names *regexp.Regexp
 }
 
-// NewPattern returns the pattern that text is: a regular expression that matches whole names.
+// NewPattern compiles a regular expression that must match entire topic names.
 func NewPattern(text string) (*Pattern, error) {
 	if text == "" {
-		return nil, fmt.Errorf("the pattern is empty: it matches no topic")
+		return nil, fmt.Errorf("the topic pattern is empty")
 	}
-	if _, err := regexp.Compile(text); err != nil { // by itself: what is put around it could mend it
-		return nil, fmt.Errorf("the pattern %q is no regular expression: %w", text, err)
+	if _, err := regexp.Compile(text); err != nil { // compiled alone first: the wrapping group could hide a syntax error
+		return nil, fmt.Errorf("the topic pattern %q is not a valid regular expression: %w", text, err)
 	}
 	names, err := regexp.Compile(`\A(?:` + text + `)\z`)
 	return &Pattern{Text: text, names: names}, err
 }
 
-// Matches reports whether a topic's name matches. Those of internal topics never do, whichever app they are of.
+// Matches reports whether a topic matches the pattern. Internal topics of any application never match.
 func (p *Pattern) Matches(topic string) bool { return !isInternal(topic) && p.names.MatchString(topic) }
 
-// isInternal reports whether a topic is named like those that brokers, Weir and Kafka Streams keep for themselves.
+// isInternal reports whether a topic is named like an internal topic of Kafka, Weir or Kafka Streams.
 func isInternal(topic string) bool {
 	return strings.HasPrefix(topic, "__") || slices.ContainsFunc([]string{"-changelog", "-repartition", "-weir-inventory"},
 		func(end string) bool { return strings.HasSuffix(topic, end) })
@@ -49,11 +50,11 @@ func (p *Plan) Patterns() (list []*Node) {
 	return list
 }
 
-// Named returns the node that names a topic which the app reads, writes or puts dead letters into; nil if none does.
-func (p *Plan) Named(topic string) *Node { return p.named()[topic] }
+// Named returns the first node that explicitly uses topic as a source, sink or dead-letter topic, or nil.
+func (p *Plan) Named(topic string) *Node { return p.explicitTopics()[topic] }
 
-// named are the topics that the app names, with the first node that does. Those that patterns have found are not among them.
-func (p *Plan) named() map[string]*Node {
+// explicitTopics maps each topic that the topology names to the first node that uses it. Pattern matches are excluded.
+func (p *Plan) explicitTopics() map[string]*Node {
 	named := map[string]*Node{}
 	add := func(topic string, n *Node) {
 		if topic != "" && named[topic] == nil {
@@ -71,33 +72,34 @@ func (p *Plan) named() map[string]*Node {
 	return named
 }
 
-// checkPatterns returns what each pattern matches that the app names itself: what it writes would come back to it, and what
-// it reads would come twice.
-func (p *Plan) checkPatterns(note func(*Node, error)) {
-	named := p.named()
+// checkPatterns reports patterns that match an explicitly used topic. The app would consume its own output or read an
+// input twice.
+func (p *Plan) checkPatterns(report func(*Node, error)) {
+	named := p.explicitTopics()
 	for _, n := range p.Patterns() {
 		for _, topic := range slices.Sorted(maps.Keys(named)) {
 			if n.Pattern.Matches(topic) {
-				note(n, fmt.Errorf("it matches topic %s, which the %s at %s names: let the pattern leave it out, or give that topic another name",
+				report(n, fmt.Errorf("the pattern matches topic %s, which the %s at %s already uses: exclude the topic from the "+
+					"pattern, or rename it",
 					topic, named[topic].Op, named[topic].Where))
 			}
 		}
 	}
 }
 
-// Writable returns an error for a topic that the app would read again, since a pattern matches it.
+// Writable returns an error if topic matches a source pattern, since the app would consume its own output.
 func (g *Graph) Writable(topic string) error {
 	for _, n := range g.Nodes {
 		if n.Pattern != nil && n.Pattern.Matches(topic) {
-			return fmt.Errorf("topic %s matches the pattern at %s: what is written to it would come back", topic, n.Where)
+			return fmt.Errorf("topic %s matches the source pattern at %s: the application would consume its own output", topic, n.Where)
 		}
 	}
 	return nil
 }
 
-// Expand returns the plan with a source for each topic that a pattern matches, in place of the pattern: from there on they
-// are as any sources that are merged. topics are by the patterns' nodes. All that is durable keeps its name and number. The
-// plan itself stays as it is, since others may be looking at it.
+// Expand returns a copy of the plan in which each pattern becomes a merge of one source per matched topic. topics is
+// keyed by the pattern's node ID. Persistent names and IDs are preserved. p is not modified, because other goroutines
+// may be reading it.
 func (p *Plan) Expand(topics map[int][]string) *Plan {
 	next := &Plan{App: p.App, Names: slices.Clone(p.Names)}
 	for _, n := range p.Nodes {
@@ -105,7 +107,7 @@ func (p *Plan) Expand(topics map[int][]string) *Plan {
 		next.Nodes = append(next.Nodes, &copied)
 	}
 	for _, n := range next.Nodes {
-		n.Parents, n.Shares, n.Globals = next.own(n.Parents), next.own(n.Shares), next.own(n.Globals)
+		n.Parents, n.Shares, n.Globals = next.remap(n.Parents), next.remap(n.Shares), next.remap(n.Globals)
 		if n.Twin != nil {
 			n.Twin = next.Nodes[n.Twin.ID]
 		}
@@ -118,21 +120,21 @@ func (p *Plan) Expand(topics map[int][]string) *Plan {
 			continue
 		}
 		for _, topic := range topics[n.ID] {
-			next.match(n, topic)
+			next.addMatchedSource(n, topic)
 		}
 		n.Kind, n.Pattern, n.Reader = Stateless, nil, nil
 	}
-	next.cut()
+	next.split()
 	return next
 }
 
-// Varies reports whether patterns decide what a sub-topology reads, and how many tasks it has.
+// ReadsPattern reports whether a sub-topology's inputs, and therefore its task count, depend on a topic pattern.
 func (p *Plan) Varies(s *Sub) bool {
 	return slices.ContainsFunc(s.Sources, func(n *Node) bool { return n.Matched })
 }
 
-// Keep lets repartition topics that exist have the numbers of partitions that they have, where how many tasks write them
-// varies. count is 0 for a topic that does not exist.
+// KeepPartitionCounts pins existing repartition topics to their current partition counts if their writers read a topic
+// pattern. count returns 0 for a missing topic.
 func (p *Plan) Keep(count func(topic string) int32) {
 	for _, s := range p.Subs {
 		for _, n := range s.Repartitions {
@@ -143,16 +145,16 @@ func (p *Plan) Keep(count func(topic string) int32) {
 	}
 }
 
-// own returns the plan's own nodes that stand for those of another.
-func (p *Plan) own(nodes []*Node) (list []*Node) {
+// remap returns the nodes of p that have the same IDs as the given nodes of another plan.
+func (p *Plan) remap(nodes []*Node) (list []*Node) {
 	for _, n := range nodes {
 		list = append(list, p.Nodes[n.ID])
 	}
 	return list
 }
 
-// match adds a source above a pattern, for one of its topics.
-func (p *Plan) match(pattern *Node, topic string) {
+// addMatchedSource adds a source for topic as a parent of the pattern node.
+func (p *Plan) addMatchedSource(pattern *Node, topic string) {
 	n := *pattern
 	n.ID, n.Name, n.Topic, n.Matched, n.Pattern = len(p.Nodes), topic, topic, true, nil
 	n.Reader = pattern.Pattern.Open(&n)

@@ -7,16 +7,14 @@ import (
 	"strings"
 )
 
-// A Placing is a function of the user's that places the records of a topic on its
-// partitions.
+// A CustomPartitioner is a user-defined function that assigns records to partitions.
 type Placing struct {
-	Name     string // of what places keys: topics that meet have one
-	Scatters bool   // it goes by more than the key, so that equal keys may be apart
+	Name     string // co-partitioned topics must use the same name
+	Scatters bool   // it uses more than the key, so equal keys may go to different partitions
 	By       any    // func(K, int) int or, if it scatters, func(Record[K, V], int) int
 }
 
-// Scattered returns what is above n and may have equal keys on several partitions, nil
-// if there is nothing: a source, by the partitioner of its topic, or a processor.
+// Scattered returns an upstream source or processor whose output may have equal keys in different partitions, or nil.
 func (n *Node) Scattered() *Node {
 	list := slices.Clone(n.Parents)
 	for i := 0; i < len(list); i++ {
@@ -32,30 +30,29 @@ func (n *Node) Scattered() *Node {
 	return nil
 }
 
-// placedAlike returns an error if topics that meet in a store are placed by functions
-// of several names.
-func (p *Plan) placedAlike(s *Sub) error {
+// checkPartitioners returns an error if topics that must be co-partitioned use differently named custom partitioners.
+func (p *Plan) checkPartitioners(s *Sub) error {
 	if !s.Meets() {
 		return nil
 	}
 	var list []string
 	same := true
 	for _, n := range s.Sources {
-		list = append(list, fmt.Sprintf("%s by %s", p.TopicOf(n), n.placedBy()))
-		same = same && n.placedBy() == s.Sources[0].placedBy()
+		list = append(list, fmt.Sprintf("%s uses %s", p.TopicOf(n), n.partitionerName()))
+		same = same && n.partitionerName() == s.Sources[0].partitionerName()
 	}
 	if same {
 		return nil
 	}
 	slices.Sort(list)
-	return fmt.Errorf("the topics that meet here are placed by different partitioners, or equal keys would not meet: %s; let all name the "+
-		"same one (PartitionBy), or put Repartition with it in front of the others", strings.Join(list, ", "))
+	return fmt.Errorf("the input topics are not co-partitioned because their partitioners differ: %s; declare the same "+
+		"partitioner for all of them (PartitionBy), or add Repartition with that partitioner to the other inputs", strings.Join(list, ", "))
 }
 
-// placedBy names the function of the user's that places a topic's keys.
-func (n *Node) placedBy() string {
+// partitionerName describes the custom key partitioner of n's topic.
+func (n *Node) partitionerName() string {
 	if n.Own == nil || n.Own.Scatters {
-		return "none of the program's own"
+		return "no custom key partitioner"
 	}
-	return cmp.Or(n.Own.Name, "one without a name")
+	return cmp.Or(n.Own.Name, "an unnamed partitioner")
 }

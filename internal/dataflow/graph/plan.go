@@ -12,102 +12,103 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A Plan is a checked topology, cut into sub-topologies.
+// A Plan is a validated topology, split into sub-topologies.
 type Plan struct {
-	App   string // begins the names of group, internal topics and transactions
+	App   string // prefix of the group ID, internal topic names and transactional IDs
 	Subs  []*Sub
-	Names []string // of nodes, by id
+	Names []string // node names, by ID
 	Nodes []*Node
 
-	Globals []*Node // the tables that every instance reads whole
+	Globals []*Node // global tables
 
-	subs []*Sub // of nodes, by id
+	subs []*Sub // by node ID
 }
 
 // SubOf returns the sub-topology that a node is part of; nil for global tables.
 func (p *Plan) SubOf(n *Node) *Sub { return p.subs[n.ID] }
 
-// A Sub is a part of a topology that is connected without crossing a topic.
+// A Sub is a sub-topology: a set of operators that are connected without an intermediate topic.
 type Sub struct {
 	ID           int32
 	Sources      []*Node
 	Stores       []*Node // upstream first
 	Sinks        []*Node
-	Repartitions []*Node       // ends that write
-	Databases    []*Node       // that tasks write a log for
-	Holds        map[int]int64 // by node: how far its input's watermark is behind the task's, ms
-	FlushFirst   map[int][]int // by source and node with a store: nodes that must have sent on what they hold before it does anything
-	InTurn       map[int]bool  // nodes that must not hold records back: see keepOrder
+	Repartitions []*Node       // repartition sinks
+	Databases    []*Node       // database sinks
+	Holds        map[int]int64 // by node: lag of its input watermark behind the task's, in ms
+	FlushFirst   map[int][]int // by source or stateful node: the nodes to flush before it reads or fires
+	InTurn       map[int]bool  // nodes that must not buffer records; see keepOrder
 
 	LastStage   int            // 0 unless it reads a feedback topic: see assignStages
 	Stages      map[int]int    // by node
 	TopicStages map[string]int // by input topic
 
-	below map[int][]*Node // children
+	children map[int][]*Node // by node ID
 }
 
 // HasState reports whether an app needs a state directory.
 func (p *Plan) HasState() bool { return len(p.Globals) > 0 || p.HasStores() }
 
-// HasStores reports whether tasks have state.
+// HasStores reports whether any sub-topology has a state store.
 func (p *Plan) HasStores() bool {
 	return slices.ContainsFunc(p.Subs, func(s *Sub) bool { return len(s.Stores) > 0 })
 }
 
-// Build checks the graph and cuts it up. It reports every mistake, joined.
-// byDefault is the policy of operators that nothing else was said of.
-func (g *Graph) Build(app string, byDefault *flow.Policy) (*Plan, error) {
+// Build validates the graph and splits it into sub-topologies. It returns all errors, joined. defaultPolicy applies to
+// operators without an error policy.
+func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	errs := slices.Clone(g.errs)
 	if err := ValidName(app); err != nil {
-		errs = append(errs, fmt.Errorf("the topology: %w", err))
+		errs = append(errs, fmt.Errorf("invalid topology name: %w", err))
 	}
-	note := func(n *Node, err error) {
+	report := func(n *Node, err error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %s %s: %w", n.Where, n.Op, n.Name, err))
 		}
 	}
 	if len(g.Nodes) == 0 {
-		errs = append(errs, errors.New("the topology is empty: it reads nothing"))
+		errs = append(errs, errors.New("the topology is empty: add a source"))
 	}
 	p := &Plan{App: app, Nodes: g.Nodes}
 	for _, n := range g.Nodes {
 		p.Names = append(p.Names, n.Name)
-		if n.Policy == nil || n.Policy == g.byDefault {
-			n.Policy = byDefault
+		if n.Policy == nil || n.Policy == g.defaultPolicy {
+			n.Policy = defaultPolicy
 		}
 		if n.Kind != Sink && n.Kind != RepartitionSink && n.Kind != Database && !n.used {
-			note(n, errors.New(cmp.Or(n.Unused, "nothing follows it: end the chain with To")))
+			report(n, errors.New(cmp.Or(n.Unused, "the operator's output is unused: end the chain with To")))
 		}
 		if n.Check != nil {
-			note(n, n.Check(n))
+			report(n, n.Check(n))
 		}
-		note(n, n.innerAlike())
+		report(n, n.checkInnerKey())
 	}
-	for _, n := range g.unshared() {
-		note(n, errNotShared)
+	for _, n := range g.unusedSharedStores() {
+		report(n, errSharedStoreUnused)
 	}
-	g.byDefault = byDefault
-	p.checkPatterns(note)
-	p.cut()
+	g.defaultPolicy = defaultPolicy
+	p.checkPatterns(report)
+	p.split()
 	for _, s := range p.Subs {
 		if len(s.Stores) > 0 {
-			note(s.Stores[0], p.placedAlike(s))
+			report(s.Stores[0], p.checkPartitioners(s))
 		}
 		for _, n := range s.Repartitions {
 			if p.feedsItself(n) {
-				note(n, errors.New("what is read from its topic meets what is written to it, as by Merge, so that event time would wait "+
-					"for itself: write to a topic of your own instead, and read that; or, of tables that meet what is made of them, let one go "+
-					"through a topic of its own: Updates, Repartition, ToTable"))
+				report(n, errors.New("the repartition topic's output is combined with its own input, for example by Merge, so "+
+					"the watermark could never advance: write to a regular topic and read it back instead; to join "+
+					"a table with a table derived from it, pass one through a separate topic with Updates, "+
+					"Repartition, ToTable"))
 			}
 		}
 	}
 	return p, errors.Join(errs...)
 }
 
-// Prepare readies the serdes of all topics or, if dry, finds out whether that would
-// succeed. It returns all errors, joined; those that pass, only if there are no others.
+// Prepare initializes the serdes of all topics; if dry is set, it only checks that this would succeed. It returns all
+// permanent errors joined or, if there are none, all transient errors.
 func (p *Plan) Prepare(ctx context.Context, dry bool) error {
-	var lasting, passing []error
+	var permanent, transient []error
 	for _, n := range p.Nodes {
 		if n.Prepare == nil {
 			continue
@@ -116,16 +117,16 @@ func (p *Plan) Prepare(ctx context.Context, dry bool) error {
 			switch {
 			case err == nil:
 			case flow.Passes(err):
-				passing = append(passing, err)
+				transient = append(transient, err)
 			default:
-				lasting = append(lasting, fmt.Errorf("%s: %s %s: %w", n.Where, n.Op, n.Name, err))
+				permanent = append(permanent, fmt.Errorf("%s: %s %s: %w", n.Where, n.Op, n.Name, err))
 			}
 		}
 	}
-	if len(lasting) > 0 {
-		return errors.Join(lasting...)
+	if len(permanent) > 0 {
+		return errors.Join(permanent...)
 	}
-	return errors.Join(passing...)
+	return errors.Join(transient...)
 }
 
 // reader returns the sub-topology that reads the repartition topic that sink
@@ -153,8 +154,7 @@ func (p *Plan) reaches(from, to *Sub) bool {
 	return visit(from)
 }
 
-// Upstream returns the nodes that records pass on their way to n, which is the
-// first, also those before repartition topics.
+// Upstream returns n followed by all nodes upstream of it, across repartition topics.
 func (p *Plan) Upstream(n *Node) []*Node {
 	list := []*Node{n}
 	for i := 0; i < len(list); i++ {
@@ -171,26 +171,26 @@ func (p *Plan) Upstream(n *Node) []*Node {
 	return list
 }
 
-// HasDatabases reports whether databases hold some of the results.
+// HasDatabases reports whether the topology has a database sink.
 func (p *Plan) HasDatabases() bool {
 	return slices.ContainsFunc(p.Subs, func(s *Sub) bool { return len(s.Databases) > 0 })
 }
 
-// FeedsWindows reports whether the watermark of a sub-topology's tasks closes
-// windows, sessions or those of joins, here or behind repartition topics.
+// FeedsWindows reports whether a sub-topology's watermark closes any aggregation, session or join window, directly or
+// through repartition topics.
 func (p *Plan) FeedsWindows(s *Sub) bool {
 	return slices.ContainsFunc(p.Subs, func(to *Sub) bool {
 		return p.reaches(s, to) && slices.ContainsFunc(to.Stores, func(n *Node) bool { return n.Store.Window != "" })
 	})
 }
 
-// ChangelogTopic is the name of the changelog topic of a store or a database.
+// ChangelogTopic returns the changelog topic name of a state store or database sink.
 func (p *Plan) ChangelogTopic(n *Node) string { return p.App + "-" + n.Name + "-changelog" }
 
-// RepartitionTopic is the name of the repartition topic of either of its ends.
+// RepartitionTopic returns the topic name of a repartition sink or source.
 func (p *Plan) RepartitionTopic(n *Node) string { return p.App + "-" + n.Topic + "-repartition" }
 
-// TopicOf is the full name of the topic that a source or sink is about.
+// TopicOf returns the full topic name of a source or sink.
 func (p *Plan) TopicOf(n *Node) string {
 	if n.Kind == RepartitionSink || n.Kind == RepartitionSource {
 		return p.RepartitionTopic(n)
@@ -209,7 +209,7 @@ func (p *Plan) Writer(source *Node) *Sub {
 	return nil
 }
 
-// Fingerprint changes when sub-topologies, their topics or their stores do.
+// Fingerprint returns a hash of the sub-topologies, their topics and their stores.
 func (p *Plan) Fingerprint() string {
 	h := sha256.New()
 	for _, s := range p.Subs {
@@ -222,10 +222,9 @@ func (p *Plan) Fingerprint() string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-// cut finds the sub-topologies. Nodes are numbered in the order in which they
-// were described. A parent may have been described after its child, as the
-// aggregation whose late records were asked for first.
-func (p *Plan) cut() {
+// split finds the sub-topologies and computes the planner's fields. Node IDs are in declaration order, which is not
+// topological: a stream of late records can be declared before its aggregation.
+func (p *Plan) split() {
 	root := make([]int, len(p.Nodes))
 	for i := range root {
 		root[i] = i
@@ -253,7 +252,7 @@ func (p *Plan) cut() {
 		r := find(i)
 		if subs[r] == nil {
 			subs[r] = &Sub{
-				ID: int32(len(subs)), Holds: map[int]int64{}, FlushFirst: map[int][]int{}, InTurn: map[int]bool{}, below: map[int][]*Node{},
+				ID: int32(len(subs)), Holds: map[int]int64{}, FlushFirst: map[int][]int{}, InTurn: map[int]bool{}, children: map[int][]*Node{},
 			}
 			p.Subs = append(p.Subs, subs[r])
 		}
@@ -274,15 +273,14 @@ func (p *Plan) cut() {
 	}
 	for _, s := range p.Subs {
 		for _, source := range s.Sources {
-			s.findUnread(source)
+			s.markSkipDecode(source)
 		}
 	}
-	p.setAside()
+	p.markLookupOnly()
 	p.assignStages()
 }
 
-// inherit lets a node know what holds back the watermark above it, and what is
-// to be flushed before it: parents first.
+// inherit computes the watermark lag and flush dependencies of n, visiting its parents first.
 func (p *Plan) inherit(n *Node, seen []bool) {
 	if seen[n.ID] {
 		return
@@ -310,11 +308,10 @@ func (s *Sub) add(n *Node) {
 }
 
 func (s *Sub) inherit(n *Node) {
-	defer s.share(n)
-	// A node's watermark is behind by what all that is upstream of it holds
-	// back; where streams meet, by the longest.
+	defer s.linkSharedStores(n)
+	// Watermark lag accumulates along a path. A node with several inputs takes the maximum.
 	for _, parent := range n.Parents {
-		s.below[parent.ID] = append(s.below[parent.ID], n)
+		s.children[parent.ID] = append(s.children[parent.ID], n)
 		s.Holds[n.ID] = max(s.Holds[n.ID], s.Holds[parent.ID]+parent.Hold)
 		for _, up := range s.FlushFirst[parent.ID] {
 			s.flushBefore(n.ID, up)

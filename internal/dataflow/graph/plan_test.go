@@ -33,7 +33,7 @@ func plan(t *testing.T, describe func(top *stream.Topology)) *graph.Plan {
 	return p
 }
 
-// describe writes a plan as text, one sub-topology a line.
+// describe formats a plan with one line per sub-topology.
 func describe(p *graph.Plan) string {
 	var lines []string
 	names := func(nodes []*graph.Node) string {
@@ -50,7 +50,7 @@ func describe(p *graph.Plan) string {
 	return strings.Join(lines, "\n")
 }
 
-// Time is held up where it is read, for windows that may be behind a topic.
+// A source's watermark also drives windows downstream of a repartition topic.
 func TestFeedsWindows(t *testing.T) {
 	p := plan(t, func(top *stream.Topology) {
 		counts := top.Stream(a).GroupBy("by", stream.Identity).Windowed(window.Tumbling(time.Second)).Count("counts")
@@ -64,7 +64,7 @@ func TestFeedsWindows(t *testing.T) {
 	require.Equal(t, []bool{true, true, false}, feeds)
 }
 
-func TestCut(t *testing.T) {
+func TestSplitIntoSubTopologies(t *testing.T) {
 	for want, build := range map[string]func(top *stream.Topology){
 		"0: reads a, keeps , writes out, repartitions ": func(top *stream.Topology) { top.Stream(a).To(out) },
 		"0: reads a, keeps , writes out, repartitions \n1: reads b, keeps , writes out, repartitions ": func(top *stream.Topology) {
@@ -92,7 +92,7 @@ func TestCut(t *testing.T) {
 	}
 }
 
-func TestNamesOfTopics(t *testing.T) {
+func TestInternalTopicNames(t *testing.T) {
 	p := plan(t, func(top *stream.Topology) {
 		top.Stream(a).Repartition("again").GroupByKey().Count("n").Updates().To(out)
 	})
@@ -105,9 +105,8 @@ func TestNamesOfTopics(t *testing.T) {
 	require.Nil(t, p.Writer(first.Sources[0]))
 }
 
-// What is downstream of windows is behind by all that they hold back, and a
-// closing first sends on the updates that reach it.
-func TestHoldsAndUpdates(t *testing.T) {
+// Watermark lag accumulates downstream of windows, and upstream updates are flushed before a store fires.
+func TestWatermarkLagAndFlushOrder(t *testing.T) {
 	minutes := window.Tumbling(time.Minute).Grace(10 * time.Second)
 	value := func(r stream.Record[string, int64]) int64 { return r.Value }
 	p := plan(t, func(top *stream.Topology) {
@@ -129,26 +128,25 @@ func TestHoldsAndUpdates(t *testing.T) {
 	require.Equal(t, map[string][]string{"fourth": {"first"}, "fifth": {"first"}}, before)
 }
 
-// What is read or closed elsewhere waits for results that it could overtake where
-// the order matters; what they are made of cannot wait, so that they must not.
-func TestResultsKeepTheirOrder(t *testing.T) {
+// Other inputs flush MapAsync first wherever order matters. If its own input could overtake it, it runs synchronously.
+func TestAsyncOrderingPlan(t *testing.T) {
 	call := func(_ context.Context, n int64) (int64, error) { return n, nil }
 	pair := func(n, _ int64) int64 { return n }
 	everything := func(int64) bool { return true }
 	for name, c := range map[string]struct {
-		build func(s, other stream.Stream[string, int64])
-		first []string // what waits
-		turn  bool
+		build       func(s, other stream.Stream[string, int64])
+		first       []string // nodes that must flush MapAsync first
+		synchronous bool
 	}{
-		"alone":      {func(s, other stream.Stream[string, int64]) { s.MapAsync(1, call).Merge(other).To(out) }, nil, false},
-		"by a topic": {func(s, _ stream.Stream[string, int64]) { s.MapAsync(1, call).To(out); s.To(out) }, nil, false},
+		"alone":          {func(s, other stream.Stream[string, int64]) { s.MapAsync(1, call).Merge(other).To(out) }, nil, false},
+		"separate sinks": {func(s, _ stream.Stream[string, int64]) { s.MapAsync(1, call).To(out); s.To(out) }, nil, false},
 		"regrouped": {func(s, other stream.Stream[string, int64]) {
 			s.MapAsync(1, call).Merge(other).Repartition("r").To(out)
 		}, []string{"b"}, false},
-		"in a table": {func(s, other stream.Stream[string, int64]) {
+		"table from another input": {func(s, other stream.Stream[string, int64]) {
 			s.MapAsync(1, call).JoinTable(other.ToTable("t"), pair).To(out)
 		}, []string{"b", "t"}, false},
-		"in own table": {func(s, _ stream.Stream[string, int64]) {
+		"table from the same input": {func(s, _ stream.Stream[string, int64]) {
 			s.MapAsync(1, call).JoinTable(s.ToTable("t"), pair).To(out)
 		}, []string{"t"}, true},
 		"after split": {func(s, _ stream.Stream[string, int64]) {
@@ -163,9 +161,9 @@ func TestResultsKeepTheirOrder(t *testing.T) {
 				c.build(s, other)
 			})
 			var first []string
-			turn := false
+			synchronous := false
 			for _, s := range p.Subs {
-				turn = turn || len(s.InTurn) > 0
+				synchronous = synchronous || len(s.InTurn) > 0
 				for _, n := range slices.Concat(s.Sources, s.Stores) {
 					if len(s.FlushFirst[n.ID]) > 0 {
 						first = append(first, n.Name)
@@ -173,12 +171,12 @@ func TestResultsKeepTheirOrder(t *testing.T) {
 				}
 			}
 			require.Equal(t, c.first, first)
-			require.Equal(t, c.turn, turn)
+			require.Equal(t, c.synchronous, synchronous)
 		})
 	}
 }
 
-// A fingerprint tells apart what must not run side by side.
+// Topologies that cannot share a consumer group have different fingerprints.
 func TestFingerprint(t *testing.T) {
 	counts := func(s stream.Stream[string, int64], name string, opts ...stream.TopicOption) {
 		s.GroupBy("again", stream.Identity, opts...).Count(name).Updates().SelectKey(func(int64) string { return "" }).To(out)
@@ -188,7 +186,7 @@ func TestFingerprint(t *testing.T) {
 	require.Equal(t, same, plan(t, base).Fingerprint())
 	require.Equal(t, same, plan(t, func(top *stream.Topology) {
 		counts(top.Stream(a).Filter(func(int64) bool { return true }), "n")
-	}).Fingerprint(), "stateless operators come and go")
+	}).Fingerprint(), "stateless operators do not affect the fingerprint")
 	for name, build := range map[string]func(top *stream.Topology){
 		"source":     func(top *stream.Topology) { counts(top.Stream(b), "n") },
 		"store":      func(top *stream.Topology) { counts(top.Stream(a), "m") },
@@ -202,7 +200,7 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// A second Build is as good as the first, also with another default policy.
+// Build can be repeated, also with a different default policy.
 func TestBuildAgain(t *testing.T) {
 	g := graph.New("app")
 	own := &flow.Policy{Action: flow.DeadLetter}
@@ -222,7 +220,7 @@ func TestValidName(t *testing.T) {
 		require.NoError(t, graph.ValidName(name))
 	}
 	for name, want := range map[string]string{
-		"": "a name is needed", "a b": "holds ' '", "é": "holds 'é'", "a/b": "holds '/'", "\xff": "holds",
+		"": "a name is required", "a b": "contains ' '", "é": "contains 'é'", "a/b": "contains '/'", "\xff": "contains",
 		strings.Repeat("x", 101): "longer than 100 bytes",
 	} {
 		require.ErrorContains(t, graph.ValidName(name), want)

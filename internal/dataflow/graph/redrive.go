@@ -7,15 +7,15 @@ import (
 )
 
 // Forks reports whether a node can emit several records for one source record.
-func (n *Node) Forks() bool { return n.multiplies() || n.Rejoins() }
+func (n *Node) Forks() bool { return n.emitsMany() || n.Rejoins() }
 
 // Rejoins reports whether a node is a Merge that one record can reach through several inputs.
 func (n *Node) Rejoins() bool {
 	if n.Op != "merge" {
 		return false
 	}
-	for up, ways := range n.above() {
-		if ways > 1 && !up.isEitherOr() {
+	for up, paths := range n.upstreamPaths() {
+		if paths > 1 && !up.isEitherOr() {
 			return true
 		}
 	}
@@ -119,8 +119,8 @@ func (n *Node) guardName() []string {
 func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
 	g, n := p.flowFrom(topic), p.Nodes[node]
 	site := flow.FailureSite{App: p.App, Operator: n.Name, Op: n.Op, Feeds: g.feeds(n), Guards: g.guards(n)}
-	alike := g.candidates(site)
-	site.Index, site.Count = slices.Index(alike, n), len(alike)
+	candidates := g.candidates(site)
+	site.Index, site.Count = slices.Index(candidates, n), len(candidates)
 	site.Forks = len(filter(g.upstream(n), (*Node).Forks))
 	return site
 }
@@ -130,8 +130,8 @@ func (g flowGraph) targets(site flow.FailureSite) (targets []*Node) {
 	if site.Op == "" {
 		return filter(g.nodes, func(n *Node) bool { return n.Name == site.Operator })
 	}
-	if alike := g.candidates(site); len(alike) == site.Count && site.Index >= 0 && site.Index < len(alike) {
-		return []*Node{alike[site.Index]}
+	if candidates := g.candidates(site); len(candidates) == site.Count && site.Index >= 0 && site.Index < len(candidates) {
+		return []*Node{candidates[site.Index]}
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(site.Feeds))) {
 		fed := filter(g.nodes, func(n *Node) bool { return n.stableName() == name })
@@ -154,7 +154,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	}
 	r.Guards = idSet(filter(g.nodes, func(n *Node) bool {
 		// If nothing is known about the failure, a duplicate is better than a lost record.
-		return n.selects() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
+		return n.isStatefulFilter() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
 	}))
 	if r.Unresolved {
 		r.Path, r.Open = idSet(g.nodes), idSet(g.nodes)
@@ -186,7 +186,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	forks := filter(upstream, (*Node).Forks)
 	if len(forks) == 0 || len(forks) != r.Site.Forks ||
-		slices.ContainsFunc(upstream, func(n *Node) bool { return n.Kind == Stateful && !n.selects() }) {
+		slices.ContainsFunc(upstream, func(n *Node) bool { return n.Kind == Stateful && !n.isStatefulFilter() }) {
 		return
 	}
 	undecided := closure(forks, g.parentsOf)

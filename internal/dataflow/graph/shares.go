@@ -8,10 +8,10 @@ import (
 // SharedStore is the Op of a store that processors share: it has no parents.
 const SharedStore = "store"
 
-var errNotShared = errors.New("no processor uses it: give it to some, by Operator.Shared, or leave it out")
+var errSharedStoreUnused = errors.New("no processor uses this shared store: add it to Operator.Shared of a processor, or remove it")
 
-// unshared returns the stores that no processor uses.
-func (g *Graph) unshared() (list []*Node) {
+// unusedSharedStores returns the shared stores that no processor uses.
+func (g *Graph) unusedSharedStores() (list []*Node) {
 	for _, n := range g.Nodes {
 		uses := func(other *Node) bool { return slices.Contains(other.Shares, n) }
 		if n.Op == SharedStore && !slices.ContainsFunc(g.Nodes, uses) {
@@ -21,11 +21,11 @@ func (g *Graph) unshared() (list []*Node) {
 	return list
 }
 
-// share lets stores that n uses come after it: what holds back n's input holds them back,
-// and records that come to n meet there what comes to others.
-func (s *Sub) share(n *Node) {
+// linkSharedStores treats the shared stores of n as its children, so that they inherit its watermark lag and count in
+// the ordering analysis.
+func (s *Sub) linkSharedStores(n *Node) {
 	for _, store := range n.Shares {
-		s.below[n.ID] = append(s.below[n.ID], store)
+		s.children[n.ID] = append(s.children[n.ID], store)
 		s.Holds[store.ID] = max(s.Holds[store.ID], s.Holds[n.ID])
 	}
 }

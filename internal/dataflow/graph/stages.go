@@ -63,9 +63,9 @@ func feedbackDepth(n *Node, known map[*Node]int) int {
 // adjustToStages handles the operators that cannot simply follow the watermark of an early stage.
 func (s *Sub) adjustToStages(n *Node) {
 	receivers := closure([]*Node{n}, func(from *Node) []*Node {
-		return filter(s.below[from.ID], func(to *Node) bool { return to.LooksInto != from && !from.isVersioned() })
+		return filter(s.children[from.ID], func(to *Node) bool { return to.LooksInto != from && !from.isVersioned() })
 	})
-	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.goesByTime() })
+	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.usesEventTime() })
 	switch {
 	case n.isTable() && n.Store.Window == "" && !feedsTime:
 		// Rows and versions must not expire while a later stage may still look them up.

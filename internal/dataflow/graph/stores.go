@@ -8,15 +8,15 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Stores lists the stores of tasks, and global tables, as they look to those who ask for state. tasks is how many tasks a
-// sub-topology has.
+// Stores describes the state stores and global tables for interactive queries. tasks returns the task count of a
+// sub-topology.
 func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 	for _, sub := range p.Subs {
 		for _, n := range sub.Stores {
 			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, Pieces: n.Pieces, Shown: n.Shown}
-			s.Kinds, s.Refuses = n.asked()
-			place, cut := sub.placeOf(n)
-			s.Place = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-cut)], s.Partitions) }
+			s.Kinds, s.Refuses = n.queryKinds()
+			place, suffixLen := sub.partitionerOf(n)
+			s.Place = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }
 			s.PlaceIsHint = !sub.placesOwnKeys()
 			if n.Store.Kind == state.Versions {
 				s.Keeps = n.Store.TTL
@@ -36,25 +36,27 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 // placesOwnKeys reports whether the app itself has partitioned all input of the sub-topology, with one partitioner.
 func (s *Sub) placesOwnKeys() bool {
 	for _, n := range s.Sources {
-		if n.Kind != RepartitionSource || n.Partitioner != s.Sources[0].Partitioner || n.placedBy() != s.Sources[0].placedBy() {
+		if n.Kind != RepartitionSource || n.Partitioner != s.Sources[0].Partitioner || n.partitionerName() != s.Sources[0].partitionerName() {
 			return false
 		}
 	}
 	return true
 }
 
-// asked says what a store can be asked, or why nothing.
-func (n *Node) asked() (kinds []query.Kind, refuses string) {
+// queryKinds returns the kinds of query that a store supports, or the reason why it supports none.
+func (n *Node) queryKinds() (kinds []query.Kind, unsupported string) {
 	switch {
 	case n.Pieces != nil:
 		return []query.Kind{query.Entries, query.TaskEntries}, ""
-	case n.Codec == nil, n.Store.Kind == state.Processing: // which has timers only
-		return nil, fmt.Sprintf("store %s is that of %s (%s), and no table: keep what it makes in one, as by ToTable", n.Name, n.Op, n.Where)
+	case n.Codec == nil, n.Store.Kind == state.Processing: // a processor with only timers
+		return nil, fmt.Sprintf("store %s is internal to %s (%s) and cannot be queried: materialize the operator's output as a "+
+			"table, for example with ToTable", n.Name, n.Op, n.Where)
 	case strings.HasSuffix(n.Store.Window, state.BySlices):
-		return nil, fmt.Sprintf("store %s keeps parts of overlapping windows, and not the windows: "+
-			"say Queried of the table, which keeps them whole, or keep its final results in a table", n.Name)
+		return nil, fmt.Sprintf("store %s holds slices of overlapping windows and cannot be queried: call Queried on the table "+
+			"to store whole windows, or materialize its final results as a table", n.Name)
 	case n.Store.Kind == state.SlidingKind, n.Store.Kind == state.GrowingKind:
-		return nil, fmt.Sprintf("store %s keeps what its windows are made of, and not the windows: keep its final results in a table", n.Name)
+		return nil, fmt.Sprintf("store %s holds partial aggregates, not whole windows, and cannot be queried: materialize its "+
+			"final results as a table", n.Name)
 	case n.Store.Kind == "window", n.Store.Kind == "session":
 		return []query.Kind{query.Windows, query.All}, ""
 	case n.Store.Kind == state.Versions:
@@ -63,13 +65,13 @@ func (n *Node) asked() (kinds []query.Kind, refuses string) {
 	return []query.Kind{query.Get, query.Range}, ""
 }
 
-// A Leg is a sub-topology that records pass on their way to a store, and the repartition topics that lead them on.
+// A Leg is one sub-topology on the path to a store. Onward lists its repartition topics that lead toward the store.
 type Leg struct {
 	Sub    *Sub
 	Onward []string
 }
 
-// Way lists the sub-topologies that lead to another one, upstream first. The last is that one itself.
+// PathTo lists the sub-topologies that feed to, upstream first and ending with to itself.
 func (p *Plan) Way(to *Sub) (legs []Leg) {
 	seen := map[*Sub]bool{}
 	var visit func(s *Sub)

@@ -6,14 +6,13 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// aggregate folds the values of every key: Count, Reduce and Aggregate without
-// windows.
+// aggregate implements Count, Reduce and Aggregate without windows.
 type aggregate[K, V, A any] struct {
 	base[K, V, A]
 	expiring[A]
 }
 
-// Aggregate makes the operator for one task.
+// Aggregate creates a task's operator for a non-windowed aggregation.
 func Aggregate[K, V, A any](t *flow.Task, s Spec[K, V, A]) (flow.Push[K, V], error) {
 	store, err := openKeyValue(t, s)
 	if err != nil {
@@ -21,7 +20,7 @@ func Aggregate[K, V, A any](t *flow.Task, s Spec[K, V, A]) (flow.Push[K, V], err
 	}
 	op := &aggregate[K, V, A]{base[K, V, A]{Spec: s}, newExpiring(store, s.Node)}
 	op.provide(t)
-	op.protect()
+	op.initGuard()
 	t.Register(op)
 	return op.push, nil
 }
@@ -35,38 +34,38 @@ func openKeyValue[K, V, A any](t *flow.Task, s Spec[K, V, A]) (*state.KeyValue[A
 	return state.OpenKeyValue(part, log, s.Value)
 }
 
-// provide lets others look into the table, and hear of rows that expire.
+// provide registers the table for lookups and enables the change tracking that downstream operators need.
 func (op *aggregate[K, V, A]) provide(t *flow.Task) {
-	t.Provide(op.Node(), viewsOf[K](&op.expiring, op.now))
+	t.Provide(op.Node(), viewsOf[K](&op.expiring, op.expiryWatermark))
 	if op.Changes != nil {
-		op.expired = func(c *flow.Context, r *state.Row[A], old Entry[A]) error { return op.leave(c, r, old) }
+		op.expired = func(c *flow.Context, r *state.Row[A], old Entry[A]) error { return op.reportExpired(c, r, old) }
 	}
 	if op.Updates != nil {
 		op.store.TellChanges()
 	}
 }
 
-// leave reports that a row has expired.
-func (op *aggregate[K, V, A]) leave(c *flow.Context, r *state.Row[A], old Entry[A]) error {
-	gone := func(c *flow.Context, k K, _ A) { report(c, op.Changes, k, c.RawKey, Change[A]{Old: old}) }
+// reportExpired emits an expired row as a deletion.
+func (op *aggregate[K, V, A]) reportExpired(c *flow.Context, r *state.Row[A], old Entry[A]) error {
+	gone := func(c *flow.Context, k K, _ A) { emitChange(c, op.Changes, k, c.RawKey, Change[A]{Old: old}) }
 	return op.emit(c, gone, r.Key(), r, r.Time, r.Time, window.Span{}, false)
 }
 
-// before is what a row is before it changes, for those who hear of changes.
-func (op *aggregate[K, V, A]) before(r *state.Row[A], existed bool) (old Entry[A]) {
+// oldEntry captures a row before an update, if a downstream operator consumes changes.
+func (op *aggregate[K, V, A]) oldEntry(r *state.Row[A], existed bool) (old Entry[A]) {
 	if !existed || op.Changes == nil {
 		return old
 	}
 	return entryOf(r)
 }
 
-// live reports whether a row is still there for the record at hand.
-func (op *aggregate[K, V, A]) live(c *flow.Context, r *state.Row[A], existed bool) bool {
-	return existed && !op.store.IsExpired(r, op.now(c))
+// isLive reports whether a row exists and has not expired for the current record.
+func (op *aggregate[K, V, A]) isLive(c *flow.Context, r *state.Row[A], existed bool) bool {
+	return existed && !op.store.IsExpired(r, op.expiryWatermark(c))
 }
 
 func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
@@ -75,7 +74,7 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	live, was, old := op.live(c, r, existed), r.Value, op.before(r, existed)
+	live, was, old := op.isLive(c, r, existed), r.Value, op.oldEntry(r, existed)
 	if !live {
 		var zero A
 		r.Value = zero
@@ -89,10 +88,10 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 		}
 		return
 	}
-	op.latest(r, c, live)
+	op.updateMetadata(r, c, live)
 	op.touch(c, r)
 	if op.Changes != nil {
-		report(c, op.Changes, k, key, Change[A]{old, entryOf(r)})
+		emitChange(c, op.Changes, k, key, Change[A]{old, entryOf(r)})
 	}
 }
 
@@ -103,7 +102,7 @@ func (op *aggregate[K, V, A]) Flush(c *flow.Context, commit, watermark int64) er
 }
 
 func (op *base[K, V, A]) update(c *flow.Context, r *state.Row[A], watermark int64) error {
-	r.Headers = op.own(r.Headers)
+	r.Headers = op.intern(r.Headers)
 	if op.Updates == nil {
 		return nil
 	}

@@ -16,19 +16,19 @@ import (
 // A builder makes an operator for a task.
 type builder func(*flow.Task, Spec[string, int64, int64]) (flow.Push[string, int64], error)
 
-// An aggregation is an operator of sums with a rig around it.
+// An aggregation is a fixture for a summing operator.
 type aggregation struct {
-	*rig
+	*fixture
 	push    flow.Push[string, int64]
 	op      flow.Stateful
 	commits int64
-	updates []got[int64]
-	finals  []got[int64]
-	late    []got[int64]
+	updates []output[int64]
+	finals  []output[int64]
+	late    []output[int64]
 }
 
 func newAggregation(t *testing.T, spec Spec[string, int64, int64], build builder) *aggregation {
-	a := &aggregation{rig: newRig(t)}
+	a := &aggregation{fixture: newFixture(t)}
 	spec.Updates, spec.Final, spec.Late = collect(&a.updates), collect(&a.finals), collect(&a.late)
 	var err error
 	a.push, err = build(a.task, spec)
@@ -46,14 +46,14 @@ func gap5(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, int64],
 	return Session(t, s, window.Gap(5*time.Millisecond).Grace(3*time.Millisecond))
 }
 
-// at pushes a record.
-func (a *aggregation) at(ms int64, key string, v int64) {
+// pushAt pushes a record with event time ms.
+func (a *aggregation) pushAt(ms int64, key string, v int64) {
 	a.ctx.Time = ms
 	a.push(&a.ctx, key, v)
 }
 
 // commit flushes and returns the updates.
-func (a *aggregation) commit(watermark int64) []got[int64] {
+func (a *aggregation) commit(watermark int64) []output[int64] {
 	a.updates = nil
 	a.commits++
 	require.NoError(a.t, a.op.Flush(&a.ctx, a.commits, watermark))
@@ -61,52 +61,51 @@ func (a *aggregation) commit(watermark int64) []got[int64] {
 	return a.updates
 }
 
-// rows returns what the store has.
-func (a *aggregation) rows() (list []got[int64]) {
+// rows returns the store's contents.
+func (a *aggregation) rows() (list []output[int64]) {
 	require.NoError(a.t, a.op.Each(func(k any, w window.Span, v any) bool {
-		list = append(list, got[int64]{key: k.(string), window: w, value: v.(int64)})
+		list = append(list, output[int64]{key: k.(string), window: w, value: v.(int64)})
 		return true
 	}))
 	return list
 }
 
-// kinds are the operators with a store; row is what one record with the key "k"
-// and the value 1 at 3 makes.
+// kinds lists the stateful operators under test. row is the expected state after one record with key "k", value 1 and
+// time 3.
 var kinds = map[string]struct {
 	build builder
-	row   got[int64]
+	row   output[int64]
 }{
-	"key-value": {Aggregate[string, int64, int64], got[int64]{key: "k", value: 1}},
-	"table":     {Table[string, int64], got[int64]{key: "k", value: 1}},
-	"window":    {tumbling10, got[int64]{key: "k", value: 1, window: window.Millis(0, 10)}},
-	"session":   {gap5, got[int64]{key: "k", value: 1, window: window.Millis(3, 4)}},
+	"key-value": {Aggregate[string, int64, int64], output[int64]{key: "k", value: 1}},
+	"table":     {Table[string, int64], output[int64]{key: "k", value: 1}},
+	"window":    {tumbling10, output[int64]{key: "k", value: 1, window: window.Millis(0, 10)}},
+	"session":   {gap5, output[int64]{key: "k", value: 1, window: window.Millis(3, 4)}},
 }
 
-// An update carries the watermark of the task, but never one beyond its own
-// time: it would be late downstream.
+// An update carries the task's watermark, capped at its own event time so that it is not late downstream.
 func TestUpdates(t *testing.T) {
 	for name, k := range kinds {
 		t.Run(name, func(t *testing.T) {
 			for watermark, carried := range map[int64]int64{1: 1, 3: 3, 4: 3} {
 				a := newAggregation(t, sums(name), k.build)
 				a.ctx.Headers = header("a", "1")
-				a.at(3, "k", 1)
-				require.Equal(t, []got[int64]{k.row}, a.rows())
+				a.pushAt(3, "k", 1)
+				require.Equal(t, []output[int64]{k.row}, a.rows())
 				require.Equal(t, 1, a.op.Dirty())
-				a.ctx.Headers[0].Value[0] = '2' // the fetch is over: the batch was read as it came
+				a.ctx.Headers[0].Value[0] = '2' // until the flush, the row aliases the fetch buffer
 				want := k.row
 				want.time, want.carried, want.headers = 3, carried, "a:2"
-				require.Equal(t, []got[int64]{want}, a.commit(watermark))
+				require.Equal(t, []output[int64]{want}, a.commit(watermark))
 				require.Len(t, a.log, 1)
-				a.ctx.Headers[0].Value[0] = '3' // and its memory used again
+				a.ctx.Headers[0].Value[0] = '3' // after the flush, the buffer may be reused
 				_, err := a.op.WriteBehind(math.MaxInt64, math.MaxInt)
 				require.NoError(t, err)
 				require.NoError(t, a.part.Rows(func(_, row []byte) error {
-					require.Contains(t, string(row), "a\x022", "the header, with the length of its value between")
+					require.Contains(t, string(row), "a\x022", "header key, value length and value")
 					return nil
 				}))
 				a.ctx.Headers = nil
-				a.at(3, "other", 1)
+				a.pushAt(3, "other", 1)
 				require.Len(t, a.commit(1), 1)
 				require.Equal(t, 0, a.op.Dirty())
 				a.ctx.Headers = header("b", "1")
@@ -115,27 +114,26 @@ func TestUpdates(t *testing.T) {
 	}
 }
 
-// What failed leaves no row behind, and no change in one.
 func TestFailedFoldsChangeNothing(t *testing.T) {
 	for name, k := range kinds {
 		if name == "table" {
-			continue // it has no function
+			continue // tables call no user function
 		}
 		t.Run(name, func(t *testing.T) {
 			a := newAggregation(t, sums(name), k.build)
 			bytes := a.op.Bytes()
-			a.at(3, "k", 13)
+			a.pushAt(3, "k", 13)
 			require.EqualValues(t, 1, a.drops(flow.Failed))
 			require.Empty(t, a.rows())
 			require.Equal(t, bytes, a.op.Bytes())
 			require.Empty(t, a.commit(0))
 			require.Empty(t, a.lowered, "there is nothing to close")
-			a.at(3, "k", 1)
+			a.pushAt(3, "k", 1)
 			a.commit(0)
 			a.ctx.Headers = header("a", "1")
-			a.at(4, "k", 13)
+			a.pushAt(4, "k", 13)
 			require.EqualValues(t, 1, a.drops(flow.Failed))
-			require.Equal(t, []got[int64]{k.row}, a.rows())
+			require.Equal(t, []output[int64]{k.row}, a.rows())
 			require.Equal(t, 0, a.op.Dirty())
 			require.Empty(t, a.commit(0))
 		})
@@ -147,10 +145,10 @@ func TestRecordsWithoutKeyOrValue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := newAggregation(t, sums(name), k.build)
 			a.ctx.NullKey = true
-			a.at(3, "", 1)
+			a.pushAt(3, "", 1)
 			require.EqualValues(t, 1, a.drops(flow.NullKey))
 			a.ctx.NullKey, a.ctx.Deleted = false, true
-			a.at(3, "k", 0)
+			a.pushAt(3, "k", 0)
 			require.Equal(t, name != "table", a.drops(flow.NullValue) == 1)
 			require.Empty(t, a.rows())
 			require.Empty(t, a.late)
@@ -161,14 +159,14 @@ func TestRecordsWithoutKeyOrValue(t *testing.T) {
 	}
 }
 
-// A failure downstream ends a flush or a closing.
+// A downstream failure aborts Flush and Fire.
 //
 //weir:race
 func TestFailuresDownstream(t *testing.T) {
 	fails := func(c *flow.Context, _ string, _ int64) { c.Fail(errors.New("no")) }
 	for name, k := range kinds {
-		start := func(updates, final flow.Push[string, int64]) (*rig, flow.Stateful) {
-			r := newRig(t)
+		start := func(updates, final flow.Push[string, int64]) (*fixture, flow.Stateful) {
+			r := newFixture(t)
 			spec := sums(name)
 			spec.Updates, spec.Final = updates, final
 			push, err := k.build(r.task, spec)
@@ -194,12 +192,11 @@ func TestFailuresDownstream(t *testing.T) {
 	}
 }
 
-// A session has two updates: the window that it was told as goes, and then it
-// comes as it is.
+// Extending a session emits a tombstone and then an update. A failure in the first suppresses the second.
 //
 //weir:race
 func TestFailureBetweenUpdates(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	spec := sums("session")
 	calls := 0
 	spec.Updates = func(c *flow.Context, _ string, _ int64) {
@@ -219,11 +216,10 @@ func TestFailureBetweenUpdates(t *testing.T) {
 	require.Equal(t, 2, calls)
 }
 
-// A store without anyone who listens closes all the same.
-func TestNobodyListens(t *testing.T) {
+func TestStoreFiresWithoutConsumers(t *testing.T) {
 	for name, k := range kinds {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newFixture(t)
 			push, err := k.build(r.task, sums(name))
 			require.NoError(t, err)
 			op := r.task.Stateful()[0]
@@ -241,11 +237,11 @@ func TestNobodyListens(t *testing.T) {
 	}
 }
 
-// Stores of keys never close anything, and only compaction shortens their logs.
-func TestStoresOfKeysStayOpen(t *testing.T) {
+// Key-value stores have no windows, and their changelogs rely on compaction alone.
+func TestKeyValueStoresNeverFire(t *testing.T) {
 	for _, name := range []string{"key-value", "table"} {
 		a := newAggregation(t, sums(name), kinds[name].build)
-		a.at(3, "k", 1)
+		a.pushAt(3, "k", 1)
 		require.EqualValues(t, math.MaxInt64, a.op.Deadline())
 		require.Equal(t, state.Progress{Closed: math.MinInt64}, a.op.Progress())
 		require.EqualValues(t, math.MinInt64, a.op.Resume())
@@ -261,14 +257,14 @@ func TestStoresOfKeysStayOpen(t *testing.T) {
 
 func TestTable(t *testing.T) {
 	a := newAggregation(t, sums("table"), kinds["table"].build)
-	a.at(3, "k", 1)
-	a.at(2, "k", 5)
-	require.Equal(t, []got[int64]{{key: "k", value: 5, time: 2, carried: 2}}, a.commit(100))
+	a.pushAt(3, "k", 1)
+	a.pushAt(2, "k", 5)
+	require.Equal(t, []output[int64]{{key: "k", value: 5, time: 2, carried: 2}}, a.commit(100))
 	a.ctx.Deleted, a.ctx.Headers = true, header("a", "1")
-	a.at(1, "k", 0)
+	a.pushAt(1, "k", 0)
 	require.Empty(t, a.rows())
-	require.Equal(t, []got[int64]{{key: "k", deleted: true, time: 1, carried: 1, headers: "a:1"}}, a.commit(100))
+	require.Equal(t, []output[int64]{{key: "k", deleted: true, time: 1, carried: 1, headers: "a:1"}}, a.commit(100))
 	require.Equal(t, []string{"k", "k deleted"}, a.log)
-	a.at(4, "k", 0)
-	require.Empty(t, a.commit(100), "what is gone cannot go")
+	a.pushAt(4, "k", 0)
+	require.Empty(t, a.commit(100), "deleting an absent row emits nothing")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An AsOfSpec is what a join with a versioned table is made of.
+// An AsOfSpec configures a join of a stream with a versioned table.
 type AsOfSpec[K, V, V2, O any] struct {
 	Node       int32
 	Policy     *flow.Policy
@@ -16,27 +16,26 @@ type AsOfSpec[K, V, V2, O any] struct {
 	Key        serde.Serde[K]
 	Value      serde.Serde[V]
 	Table      *Versioned[K, V2]
-	Grace      int64           // ms
-	Pair       func(V, *V2) O  // nil: there was no version
-	Inner      bool            // records that find no version go no further
-	Hold       int64           // how far the operator's input is behind the task's watermark, ms
-	Next       flow.Push[K, O] // what comes out
+	Grace      int64          // ms
+	Pair       func(V, *V2) O // the second argument is nil if no version matches
+	Inner      bool           // drop records without a matching version
+	Hold       int64          // lag of the input watermark behind the task's, in ms
+	Next       flow.Push[K, O]
 }
 
-// asOf lets records wait until the watermark says that the table has all that
-// there is of their time, then looks it up: what comes out depends neither on
-// which input was read first, nor on how fast.
+// asOf buffers each record until the watermark shows that the table is complete for the record's event time, then
+// performs the lookup. Results therefore do not depend on how the inputs interleave.
 type asOf[K, V, V2, O any] struct {
 	base[K, V, V]
 	closing
-	store   *state.Buffer[V]
-	s       AsOfSpec[K, V, V2, O]
-	wait    state.Wait
-	copyRow deepcopy.Func[V2]
-	nearest int64 // the earliest deadline that the task knows of
+	store            *state.Buffer[V]
+	s                AsOfSpec[K, V, V2, O]
+	wait             state.Wait
+	copyRow          deepcopy.Func[V2]
+	reportedDeadline int64 // earliest deadline reported to the task
 }
 
-// AsOf makes the operator for one task.
+// AsOf creates a task's operator for a join with a versioned table.
 func AsOf[K, V, V2, O any](t *flow.Task, s AsOfSpec[K, V, V2, O]) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -52,20 +51,20 @@ func AsOf[K, V, V2, O any](t *flow.Task, s AsOfSpec[K, V, V2, O]) (flow.Push[K, 
 		base: base[K, V, V]{Spec: Spec[K, V, V]{
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: s.Value, Hold: s.Hold,
 		}},
-		closing: closing{store}, store: store, s: s, wait: wait, nearest: store.Deadline(), copyRow: deepcopy.For[V2](),
+		closing: closing{store}, store: store, s: s, wait: wait, reportedDeadline: store.Deadline(), copyRow: deepcopy.For[V2](),
 	}
 	t.Register(op)
 	return op.push, nil
 }
 
-// push lets a record wait.
+// push buffers a record, or drops it if it is late.
 func (op *asOf[K, V, V2, O]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
-	over := op.wait.OverAt(0, c.Time)
-	if over <= op.now(c) || op.store.ClosedAt(0, c.Time) {
+	deadline := op.wait.OverAt(0, c.Time)
+	if deadline <= op.expiryWatermark(c) || op.store.ClosedAt(0, c.Time) {
 		c.Drop(op.Spec.Node, flow.Late)
 		return
 	}
@@ -76,13 +75,13 @@ func (op *asOf[K, V, V2, O]) push(c *flow.Context, k K, v V) {
 	}
 	r.Value, r.Headers = v, c.Headers
 	op.store.Touch(r)
-	if over < op.nearest {
-		op.nearest = over
-		c.Task.Lower(int(op.Spec.Node), over)
+	if deadline < op.reportedDeadline {
+		op.reportedDeadline = deadline
+		c.Task.Lower(int(op.Spec.Node), deadline)
 	}
 }
 
-// Fire implements flow.Stateful: records leave whose wait is over.
+// Fire implements flow.Stateful. It joins and emits the records whose grace period has ended.
 func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[V]) (bool, error) {
 		key := op.store.Key(r)
@@ -90,29 +89,29 @@ func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (
 		if err != nil || v == nil && op.s.Inner {
 			return false, err
 		}
-		leave := func(c *flow.Context, k K, value V) {
+		emitJoined := func(c *flow.Context, k K, value V) {
 			o, ok := call(c, op.Policy, op.Spec.Node, func(value V) O {
 				if v == nil {
 					return op.s.Pair(value, nil)
 				}
-				found := op.copyRow.Of(v.Value) // a function that keeps or changes it does not reach the table
+				found := op.copyRow.Of(v.Value) // the user function may retain or modify its argument
 				return op.s.Pair(value, &found)
 			}, value)
 			if ok {
 				op.s.Next(c, k, o)
 			}
 		}
-		// The output is behind by grace, and so is what it carries.
-		return true, op.emit(c, leave, key, r, r.Start, r.Start, window.Span{}, false)
+		// The output watermark lags by the grace period, and so does the carried watermark.
+		return true, op.emit(c, emitJoined, key, r, r.Start, r.Start, window.Span{}, false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
 // Flush implements flow.Stateful.
 func (op *asOf[K, V, V2, O]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, func(r *state.Row[V]) error {
-		r.Headers = op.own(r.Headers)
+		r.Headers = op.intern(r.Headers)
 		return nil
 	})
 }
@@ -120,8 +119,7 @@ func (op *asOf[K, V, V2, O]) Flush(_ *flow.Context, commit, _ int64) error {
 // Resume implements flow.Stateful.
 func (op *asOf[K, V, V2, O]) Resume() int64 { return op.store.Resume() }
 
-// Each implements flow.Stateful: it shows the values that wait, with their times
-// as windows of one millisecond.
+// Each implements flow.Stateful. It yields the buffered values, with each event time as a 1 ms window.
 func (op *asOf[K, V, V2, O]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.each(op.store.All, f, func(r *state.Row[V]) window.Span { return window.Millis(r.Start, r.Start+1) })
 }

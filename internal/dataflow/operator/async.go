@@ -14,63 +14,60 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// MapAsync is TryMap for a function that waits. Up to Calls calls run at once,
-// those of one key one after the other; results go on in the order of the records,
-// whatever the calls take, and time passes between them as it did, so that what
-// follows is the same as behind TryMap.
+// MapAsync is TryMap for a blocking function. Up to Calls calls run concurrently, but calls for the same key run
+// sequentially. Results and watermarks are emitted in input order, so the output is identical to that of TryMap.
 type MapAsync[K, V, U any] struct {
 	Node   int32
 	Policy *flow.Policy
 	Key    serde.Serde[K]
 	Calls  int
-	Call   func(*flow.Context, K, V) (U, error) // the context is the record's own, and not to be changed
+	Call   func(*flow.Context, K, V) (U, error) // receives a read-only copy of the record's context
 	Next   flow.Push[K, U]
 }
 
-// windowPerCall is how many records wait for their turn, for each call that may
-// run: while a slow one holds those behind it back, others can be called for.
-const windowPerCall = 4
+// queuedPerCall is the queue capacity per concurrent call. Spare capacity lets later calls run while a slow one blocks
+// the head of the queue.
+const queuedPerCall = 4
 
-// async is the operator for one task. Only its task's goroutine touches it; a
-// call owns what it is given until it is done.
+// async is a task's MapAsync operator. Its mutable fields, except running, are owned by the task's goroutine. A running
+// call owns its pending entry until it sets done.
 type async[K, V, U any] struct {
 	noStore
-	user    MapAsync[K, V, U]
-	exec    flow.Executor
-	task    *flow.Task
-	retry   deepcopy.Func[V]
-	inTurn  bool                         // a record must have its result before the next
-	queue   []*pending[K, V, U]          // in the order of the records
-	records int                          // in the queue; the others are watermarks
-	idle    []*pending[K, V, U]          // of those, the ones whose calls have not begun
-	last    map[string]*pending[K, V, U] // of each key
-	running atomic.Int64                 // calls
-	key     []byte                       // scratch
+	user        MapAsync[K, V, U]
+	exec        flow.Executor
+	task        *flow.Task
+	retry       deepcopy.Func[V]
+	synchronous bool                         // finish each call before accepting the next record
+	queue       []*pending[K, V, U]          // in input order
+	records     int                          // number of queue entries that are not watermarks
+	unstarted   []*pending[K, V, U]          // queued records whose calls have not started
+	last        map[string]*pending[K, V, U] // most recent queued record, by key
+	running     atomic.Int64                 // number of calls in flight
+	key         []byte                       // scratch
 }
 
-// A pending is a record that waits for its result, or a watermark that waits for
-// the records before it.
+// A pending is a queue entry: a record awaiting its result, or a watermark.
 type pending[K, V, U any] struct {
-	context flow.Context // as it came with the record
-	time    bool         // it is a watermark
-	until   int64        // that watermark
-	source  kgo.Record   // a copy: the original is used again
-	key     K
-	id      string // the encoded key; empty if it has none
-	value   V
-	before  *pending[K, V, U] // of the same key; nil once it is done
+	context     flow.Context // copied on arrival
+	isWatermark bool
+	watermark   int64      // valid if isWatermark is set
+	source      kgo.Record // a copy, because the original is recycled
+	key         K
+	id          string // the encoded key; empty if it has none
+	value       V
+	previous    *pending[K, V, U] // preceding record with the same key; nil once this call starts
 
-	done     atomic.Bool // then, the rest may be read
+	done     atomic.Bool // publishes the fields below to the task's goroutine
 	result   U
 	err      error
 	attempts int
-	ended    bool // the task must end, because of err
+	fatal    bool // err must fail the task
 }
 
-// Open makes the operator for a task.
+// Open creates the operator instance for one task.
 func (m MapAsync[K, V, U]) Open(t *flow.Task) flow.Push[K, V] {
 	op := &async[K, V, U]{
-		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, inTurn: t.InTurn[int(m.Node)],
+		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, synchronous: t.InTurn[int(m.Node)],
 		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy),
 	}
 	t.Register(op)
@@ -78,7 +75,7 @@ func (m MapAsync[K, V, U]) Open(t *flow.Task) flow.Push[K, V] {
 }
 
 func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
-	if op.settle(c, windowPerCall*op.user.Calls-1); c.Err != nil {
+	if op.drain(c, queuedPerCall*op.user.Calls-1); c.Err != nil {
 		return
 	}
 	w := &pending[K, V, U]{context: *c, key: k, value: v}
@@ -86,7 +83,7 @@ func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
 		w.source = *c.Source
 		w.context.Source = &w.source
 	}
-	if !c.Deleted && !op.identify(c, w) {
+	if !c.Deleted && !op.chainByKey(c, w) {
 		return
 	}
 	op.queue = append(op.queue, w)
@@ -94,27 +91,27 @@ func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
 	if c.Deleted {
 		w.done.Store(true)
 	} else {
-		op.idle = append(op.idle, w)
+		op.unstarted = append(op.unstarted, w)
 	}
-	if op.start(); op.inTurn {
-		op.settle(c, 0)
+	if op.start(); op.synchronous {
+		op.drain(c, 0)
 	}
-	for w.line() >= windowPerCall && c.Err == nil {
-		op.settle(c, op.records-1)
+	for w.predecessors() >= queuedPerCall && c.Err == nil {
+		op.drain(c, op.records-1)
 	}
 }
 
-// line is how many records of the same key a record waits for. Their calls run
-// one after the other, and a commit waits for them all: so there are few.
-func (w *pending[K, V, U]) line() (n int) {
-	for b := w.before; b != nil && !b.done.Load(); b = b.before {
+// predecessors counts the unfinished earlier records with the same key. push keeps this small, because their calls run
+// sequentially and a commit waits for all of them.
+func (w *pending[K, V, U]) predecessors() (n int) {
+	for b := w.previous; b != nil && !b.done.Load(); b = b.previous {
 		n++
 	}
 	return n
 }
 
-// identify finds the record of the same key that a record has to wait for.
-func (op *async[K, V, U]) identify(c *flow.Context, w *pending[K, V, U]) bool {
+// chainByKey links w to the previous record with the same key. It returns false if the key cannot be encoded.
+func (op *async[K, V, U]) chainByKey(c *flow.Context, w *pending[K, V, U]) bool {
 	if c.NullKey {
 		return true
 	}
@@ -126,33 +123,32 @@ func (op *async[K, V, U]) identify(c *flow.Context, w *pending[K, V, U]) bool {
 		}
 		w.id = string(op.key)
 	}
-	w.before = op.last[w.id]
+	w.previous = op.last[w.id]
 	op.last[w.id] = w
 	return true
 }
 
-// start starts calls, as many as may run, of the records whose turn it is.
+// start starts the calls that have no unfinished predecessor, up to the concurrency limit.
 func (op *async[K, V, U]) start() {
-	kept := op.idle[:0]
-	for i, w := range op.idle {
+	kept := op.unstarted[:0]
+	for i, w := range op.unstarted {
 		if op.running.Load() >= int64(op.user.Calls) {
-			kept = append(kept, op.idle[i:]...)
+			kept = append(kept, op.unstarted[i:]...)
 			break
 		}
-		if w.before != nil && !w.before.done.Load() {
+		if w.previous != nil && !w.previous.done.Load() {
 			kept = append(kept, w)
 			continue
 		}
-		w.before = nil
+		w.previous = nil
 		op.running.Add(1)
 		op.exec.Go(func() { op.call(w) })
 	}
-	clear(op.idle[len(kept):])
-	op.idle = kept
+	clear(op.unstarted[len(kept):])
+	op.unstarted = kept
 }
 
-// call runs the user's function, again as the policy says. It runs beside the
-// task's goroutine.
+// call runs the user function, retrying according to the policy. It may run on another goroutine.
 func (op *async[K, V, U]) call(w *pending[K, V, U]) {
 	defer func() {
 		op.running.Add(-1)
@@ -165,7 +161,7 @@ func (op *async[K, V, U]) call(w *pending[K, V, U]) {
 			return
 		}
 		if err := op.task.Sleep(wait.Milliseconds()); err != nil {
-			w.err, w.ended = err, true
+			w.err, w.fatal = err, true
 			return
 		}
 		wait *= 2
@@ -181,17 +177,16 @@ func (op *async[K, V, U]) attempt(w *pending[K, V, U]) (u U, err error) {
 	return op.user.Call(&w.context, w.key, op.retry.Of(w.value))
 }
 
-// settleDone hands on the results that are there, up to the first that is not.
-func (op *async[K, V, U]) settleDone(c *flow.Context) {
+// emitCompleted emits queue entries up to the first unfinished one.
+func (op *async[K, V, U]) emitCompleted(c *flow.Context) {
 	for len(op.queue) > 0 && op.queue[0].done.Load() && c.Err == nil {
-		op.first(c)
+		op.emitHead(c)
 	}
 }
 
-// settle waits until no more than so many records wait, and hands on the results
-// that are there.
-func (op *async[K, V, U]) settle(c *flow.Context, most int) {
-	for op.settleDone(c); op.records > most && c.Err == nil; op.settleDone(c) {
+// drain emits results, blocking until at most limit records remain queued.
+func (op *async[K, V, U]) drain(c *flow.Context, limit int) {
+	for op.emitCompleted(c); op.records > limit && c.Err == nil; op.emitCompleted(c) {
 		if op.start(); !op.queue[0].done.Load() {
 			if err := op.wait(); err != nil {
 				c.Fail(err)
@@ -201,7 +196,7 @@ func (op *async[K, V, U]) settle(c *flow.Context, most int) {
 	}
 }
 
-// wait waits for a call to end.
+// wait blocks until a call completes.
 func (op *async[K, V, U]) wait() error {
 	began := time.Now()
 	defer func() { op.task.Waited += time.Since(began) }()
@@ -211,36 +206,35 @@ func (op *async[K, V, U]) wait() error {
 	return op.exec.Wait()
 }
 
-// first hands on the result of the record that has waited longest, as if it had
-// just been read.
-func (op *async[K, V, U]) first(c *flow.Context) {
+// emitHead dequeues the oldest entry and emits it with its original context.
+func (op *async[K, V, U]) emitHead(c *flow.Context) {
 	w := op.queue[0]
 	op.queue[0] = nil
 	if op.queue = op.queue[1:]; op.last[w.id] == w {
 		delete(op.last, w.id)
 	}
-	now := *c
+	saved := *c
 	*c = w.context
-	if w.time {
-		op.task.Pass(op.node, w.until)
+	if w.isWatermark {
+		op.task.Pass(op.node, w.watermark)
 	} else {
 		op.records--
-		op.hand(c, w)
+		op.emitResult(c, w)
 	}
-	now.Err = c.Err
-	*c = now
+	saved.Err = c.Err
+	*c = saved
 }
 
-func (op *async[K, V, U]) hand(c *flow.Context, w *pending[K, V, U]) {
+func (op *async[K, V, U]) emitResult(c *flow.Context, w *pending[K, V, U]) {
 	c.Operator = op.user.Node
-	life := op.task.Life.Err()
+	canceled := op.task.Life.Err()
 	switch {
 	case w.err == nil:
 		op.user.Next(c, w.key, w.result)
-	case w.ended:
+	case w.fatal:
 		c.Fail(w.err)
-	case life != nil: // what failed because of that is called again by the next owner
-		c.Fail(life)
+	case canceled != nil: // the task is stopping; its next owner repeats the call
+		c.Fail(canceled)
 	default:
 		c.Reject(op.user.Policy, op.user.Node, flow.Failed, w.err, w.attempts)
 	}
@@ -251,22 +245,21 @@ func (op *async[K, V, U]) Held() int { return len(op.queue) }
 
 // Wait implements flow.Holder.
 func (op *async[K, V, U]) Wait(c *flow.Context, watermark int64) {
-	if last := op.queue[len(op.queue)-1]; last.time && last.until == watermark {
+	if last := op.queue[len(op.queue)-1]; last.isWatermark && last.watermark == watermark {
 		return
 	}
-	w := &pending[K, V, U]{context: flow.Context{Fired: c.Fired, Bounded: c.Bounded, Task: c.Task}, time: true, until: watermark}
+	w := &pending[K, V, U]{context: flow.Context{Fired: c.Fired, Bounded: c.Bounded, Task: c.Task}, isWatermark: true, watermark: watermark}
 	w.done.Store(true)
 	op.queue = append(op.queue, w)
 }
 
-// Flush implements flow.Stateful: it waits for all that is in flight.
+// Flush implements flow.Stateful. It waits for all calls and emits their results.
 func (op *async[K, V, U]) Flush(c *flow.Context, _, _ int64) error {
-	op.settle(c, 0)
+	op.drain(c, 0)
 	return c.Err
 }
 
-// noStore is a flow.Stateful that has no store, for operators that hold records
-// back between commits.
+// noStore provides no-op flow.Stateful methods for operators that buffer records between commits but have no store.
 type noStore struct {
 	neverFires
 	node int

@@ -12,26 +12,26 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// started is an executor that counts the calls that have begun and not ended.
-type started struct {
+// countingExecutor tracks the number of calls in flight.
+type countingExecutor struct {
 	flow.Inline
-	now, most int
+	running, peak int
 }
 
-func (e *started) Go(f func()) {
-	e.now++
-	e.most = max(e.most, e.now)
+func (e *countingExecutor) Go(f func()) {
+	e.running++
+	e.peak = max(e.peak, e.running)
 	e.Inline.Go(func() {
 		f()
-		e.now--
+		e.running--
 	})
 }
 
-func TestMapAsyncCallsAtOnce(t *testing.T) {
+func TestMapAsyncConcurrencyLimit(t *testing.T) {
 	for _, calls := range []int{1, 3} {
-		r := newRig(t)
-		var exec started
-		var list []got[int64]
+		r := newFixture(t)
+		var exec countingExecutor
+		var list []output[int64]
 		r.task.Async, r.task.Life = func() flow.Executor { return &exec }, t.Context()
 		push := MapAsync[string, int64, int64]{
 			Node: node, Policy: &flow.Policy{}, Key: serde.String, Calls: calls, Next: collect(&list),
@@ -41,7 +41,7 @@ func TestMapAsyncCallsAtOnce(t *testing.T) {
 			push(&r.ctx, fmt.Sprint(n%5), n)
 		}
 		require.NoError(t, r.task.Stateful()[0].Flush(&r.ctx, 0, 0))
-		require.Equal(t, calls, exec.most)
+		require.Equal(t, calls, exec.peak)
 		require.Len(t, list, 20)
 		for n, g := range list {
 			require.EqualValues(t, -n, g.value)
@@ -49,11 +49,10 @@ func TestMapAsyncCallsAtOnce(t *testing.T) {
 	}
 }
 
-// A call that is to be made again when the task ends is not: the record is the
-// next owner's.
-func TestMapAsyncEndsBetweenRetries(t *testing.T) {
-	r := newRig(t)
-	var list []got[int64]
+// When the task stops, a pending retry is left to the task's next owner.
+func TestMapAsyncStopsRetryingOnShutdown(t *testing.T) {
+	r := newFixture(t)
+	var list []output[int64]
 	called := 0
 	r.task.Async, r.task.Life = func() flow.Executor { return new(flow.Inline) }, t.Context()
 	r.task.Sleep = func(int64) error { return context.Canceled }

@@ -17,39 +17,39 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// nowhere is an output that copies what it is given, and forgets it.
-type nowhere struct {
+// discard is an output that copies each record and then drops it.
+type discard struct {
 	buf  []byte
 	sent int
 }
 
-func (n *nowhere) Topic(name string) (*flow.Topic, error) {
+func (n *discard) Topic(name string) (*flow.Topic, error) {
 	return &flow.Topic{Name: name, Partitions: 4, MaxBytes: 1 << 20}, nil
 }
 
-func (n *nowhere) Send(_ *flow.Topic, _ int32, key, value []byte, _ int64, _ []kgo.RecordHeader) {
+func (n *discard) Send(_ *flow.Topic, _ int32, key, value []byte, _ int64, _ []kgo.RecordHeader) {
 	n.buf = append(append(n.buf[:0], key...), value...)
 	n.sent++
 }
 
-func (n *nowhere) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ int64, hs []kgo.RecordHeader) {
+func (n *discard) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ int64, hs []kgo.RecordHeader) {
 	n.Send(t, p, key, value, ms, hs)
 }
 
-// Append makes it a changelog too.
-func (n *nowhere) Append(key string, value []byte, _ int64) {
+// Append implements state.Changelog.
+func (n *discard) Append(key string, value []byte, _ int64) {
 	n.buf = append(append(n.buf[:0], key...), value...)
 }
 
-// chain is a task to measure operators in.
-type chain struct {
-	out  nowhere
+// benchTask is the task environment for benchmarks.
+type benchTask struct {
+	out  discard
 	task *flow.Task
 	ctx  flow.Context
 }
 
-func newChain(b testing.TB) *chain {
-	c := &chain{}
+func newBenchTask(b testing.TB) *benchTask {
+	c := &benchTask{}
 	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(b, err)
 	var leases []*state.Partition
@@ -70,7 +70,7 @@ func newChain(b testing.TB) *chain {
 	return c
 }
 
-// benchRecords are records of a number of keys in random order.
+// benchRecords returns n records with pseudo-random keys, of which at most keys are distinct.
 func benchRecords(n, keys int) []*kgo.Record {
 	value := make([]byte, 100)
 	recs, x := make([]*kgo.Record, n), uint64(1)
@@ -81,9 +81,9 @@ func benchRecords(n, keys int) []*kgo.Record {
 	return recs
 }
 
-// BenchmarkMap is a record from its bytes through a function to its bytes.
+// BenchmarkMap measures decoding, mapping and encoding a record.
 func BenchmarkMap(b *testing.B) {
-	c := newChain(b)
+	c := newBenchTask(b)
 	topic, _ := c.out.Topic("out")
 	sink := &Sink[[]byte, []byte]{Policy: &flow.Policy{}, Key: serde.Bytes, Value: serde.Bytes, Topic: topic}
 	source := &Source[[]byte, []byte]{
@@ -98,9 +98,9 @@ func BenchmarkMap(b *testing.B) {
 	require.NoError(b, c.ctx.Err)
 }
 
-// BenchmarkSink is a windowed count to its bytes.
+// BenchmarkSink measures encoding and sending a windowed count.
 func BenchmarkSink(b *testing.B) {
-	c := newChain(b)
+	c := newBenchTask(b)
 	topic, _ := c.out.Topic("out")
 	sink := &Sink[window.Key[[]byte], int64]{
 		Policy: &flow.Policy{}, Key: serde.TimeWindowed(serde.Bytes, 10*time.Second), Value: serde.Int64, Topic: topic,
@@ -118,7 +118,7 @@ func BenchmarkSink(b *testing.B) {
 func BenchmarkCount(b *testing.B) {
 	for _, keys := range []int{1_000, 100_000} {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
-			c := newChain(b)
+			c := newBenchTask(b)
 			push, err := Aggregate(c.task, Spec[[]byte, []byte, int64]{
 				Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 				Fold:    Fold[[]byte, int64]{Add: func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 }},
@@ -130,12 +130,11 @@ func BenchmarkCount(b *testing.B) {
 	}
 }
 
-// BenchmarkWindowedCount counts per key in windows of 10 s, 100 thousand records
-// each, with what flushes and closings cost.
+// BenchmarkWindowedCount counts per key in 10 s windows of 100,000 records, including flushes and window closing.
 func BenchmarkWindowedCount(b *testing.B) {
 	for _, keys := range []int{1_000, 250_000} {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
-			c := newChain(b)
+			c := newBenchTask(b)
 			push, err := Windowed(c.task, Spec[[]byte, []byte, int64]{
 				Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 				Fold:    Fold[[]byte, int64]{Add: func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 }},
@@ -149,9 +148,9 @@ func BenchmarkWindowedCount(b *testing.B) {
 
 const benchFlush = 50_000 // records
 
-// benchCounts pushes records into an aggregation, flushes and commits now and
-// then, and closes what is due. Event time goes on by 1 ms every ten records.
-func benchCounts(b *testing.B, c *chain, push flow.Push[[]byte, []byte], keys int) {
+// benchCounts pushes records into an aggregation, commits periodically and closes due windows. Event time advances 1 ms
+// every ten records.
+func benchCounts(b *testing.B, c *benchTask, push flow.Push[[]byte, []byte], keys int) {
 	recs := benchRecords(1<<18, keys)
 	source := &Source[[]byte, []byte]{Policy: &flow.Policy{}, Key: serde.Bytes, Value: serde.Bytes, Raw: true, Next: push}
 	op := c.task.Stateful()[0]

@@ -17,17 +17,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// openBy makes a rig whose stores are opened by open.
-func openBy(t *testing.T, open flow.OpenStore) *rig {
-	r := newRig(t)
+// fixtureWithStore returns a fixture whose stores are opened by open.
+func fixtureWithStore(t *testing.T, open flow.OpenStore) *fixture {
+	r := newFixture(t)
 	r.task = flow.NewTask(0, 5, r, r.task.Names, open)
 	return r
 }
 
-// A store that cannot be opened is no operator.
-func TestStoresThatDoNotOpen(t *testing.T) {
+func TestAggregationReturnsStoreOpenError(t *testing.T) {
 	for name, k := range kinds {
-		r := openBy(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+		r := fixtureWithStore(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
 			return nil, nil, state.Progress{}, errors.New("no store")
 		})
 		push, err := k.build(r.task, sums(name))
@@ -37,13 +36,11 @@ func TestStoresThatDoNotOpen(t *testing.T) {
 	}
 }
 
-// unread is a changelog that nobody reads.
-type unread struct{}
+type discardChangelog struct{}
 
-func (unread) Append(string, []byte, int64) {}
+func (discardChangelog) Append(string, []byte, int64) {}
 
-// unreadable leases a partition of one row, on a disk that does not let itself
-// be read any more.
+// unreadable leases a partition with one row on a disk whose reads fail.
 func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 	isBroken := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
@@ -60,7 +57,7 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 		return db, part
 	}
 	db, part := open()
-	keys, err := state.OpenKeyValue(part, unread{}, serde.Int64)
+	keys, err := state.OpenKeyValue(part, discardChangelog{}, serde.Int64)
 	require.NoError(t, err)
 	row, _, err := keys.Upsert([]byte("k"))
 	require.NoError(t, err)
@@ -76,7 +73,7 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 	db, part = open()
 	t.Cleanup(func() {
 		part.Release()
-		if err := db.Close(); err != nil { // Pebble may have been the first to find out, meanwhile
+		if err := db.Close(); err != nil { // Pebble may have hit the error in the background
 			require.ErrorContains(t, err, "broken disk")
 		}
 	})
@@ -85,10 +82,10 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 }
 
 //weir:race
-func TestBrokenDisks(t *testing.T) {
+func TestAggregationReturnsDiskError(t *testing.T) {
 	for name, k := range kinds {
-		r := openBy(t, func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-			return unreadable(t, d), unread{}, state.Progress{Closed: math.MinInt64}, nil
+		r := fixtureWithStore(t, func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+			return unreadable(t, d), discardChangelog{}, state.Progress{Closed: math.MinInt64}, nil
 		})
 		push, err := k.build(r.task, sums(name))
 		require.ErrorContains(t, err, "broken disk", name)
@@ -97,43 +94,42 @@ func TestBrokenDisks(t *testing.T) {
 	}
 }
 
-// forgetful is a serde of what it cannot read again.
-type forgetful struct {
+// writeOnlySerde encodes normally but fails to decode.
+type writeOnlySerde struct {
 	serde.Serde[int64]
-	asked *int
+	decodes *int
 }
 
-func (f forgetful) Decode([]byte) (int64, error) {
-	*f.asked++
+func (f writeOnlySerde) Decode([]byte) (int64, error) {
+	*f.decodes++
 	return 0, errors.New("forgotten")
 }
 
-// forgotten is an aggregation of an operator whose row for the key "k" at 3
-// cannot be read again.
-func forgotten(t *testing.T, name string, build builder) (a *aggregation, asked *int) {
+// withUndecodableRow returns an aggregation whose row for key "k" at time 3 is evicted and cannot be decoded.
+func withUndecodableRow(t *testing.T, name string, build builder) (a *aggregation, decodes *int) {
 	spec := sums(name)
-	asked = new(int)
-	spec.Value = forgetful{serde.Int64, asked}
+	decodes = new(int)
+	spec.Value = writeOnlySerde{serde.Int64, decodes}
 	a = newAggregation(t, spec, build)
-	a.at(3, "k", 1)
+	a.pushAt(3, "k", 1)
 	a.commit(0)
 	_, err := a.op.WriteBehind(math.MaxInt64, math.MaxInt)
 	require.NoError(t, err)
 	freed, err := a.op.Evict(math.MaxInt64)
 	require.NoError(t, err)
 	require.Positive(t, freed)
-	return a, asked
+	return a, decodes
 }
 
-// A row that cannot be read ends the task, and is not taken for one that is new.
-func TestRowsThatCannotBeRead(t *testing.T) {
+// An unreadable row must not be mistaken for a missing one.
+func TestUndecodableRowFailsTask(t *testing.T) {
 	for name, k := range kinds {
 		t.Run(name, func(t *testing.T) {
-			a, asked := forgotten(t, name, k.build)
+			a, decodes := withUndecodableRow(t, name, k.build)
 			a.lowered = nil
-			a.at(3, "k", 1)
+			a.pushAt(3, "k", 1)
 			require.ErrorContains(t, a.ctx.Err, "forgotten")
-			require.Equal(t, 1, *asked)
+			require.Equal(t, 1, *decodes)
 			a.ctx.Err = nil
 			require.Zero(t, a.op.Dirty())
 			require.Empty(t, a.lowered)
@@ -141,7 +137,7 @@ func TestRowsThatCannotBeRead(t *testing.T) {
 			require.Empty(t, a.commit(0))
 			if name == "table" {
 				a.ctx.Deleted = true
-				a.at(3, "k", 0)
+				a.pushAt(3, "k", 0)
 				require.ErrorContains(t, a.ctx.Err, "forgotten")
 			}
 		})
@@ -149,12 +145,12 @@ func TestRowsThatCannotBeRead(t *testing.T) {
 }
 
 // A record's later windows are not touched once an earlier one has failed.
-func TestOverlappingWindowsThatCannotBeRead(t *testing.T) {
-	a, asked := forgotten(t, "window", func(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
+func TestUndecodableRowSkipsLaterWindows(t *testing.T) {
+	a, decodes := withUndecodableRow(t, "window", func(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
 		return Windowed(t, s, window.Hopping(10*time.Millisecond, 5*time.Millisecond))
 	})
-	a.at(3, "k", 1) // in [-5,5) and [0,10)
+	a.pushAt(3, "k", 1) // in [-5,5) and [0,10)
 	require.ErrorContains(t, a.ctx.Err, "forgotten")
-	require.Equal(t, 1, *asked)
+	require.Equal(t, 1, *decodes)
 	require.Empty(t, a.late)
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A WindowView looks the row of a window and key up. key is encoded as in state.
+// A WindowView looks up the row for a window and a key in its store encoding.
 type WindowView[V any] func(c *flow.Context, w window.Span, key []byte) Entry[V]
 
-// ByWindow hands changes of the rows of windows on as those of a table whose keys
-// have the window in them.
+// ByWindow converts the changes of a windowed aggregation to those of a table keyed by window.Key.
 func ByWindow[K, V any](next flow.Push[window.Key[K], Change[V]]) flow.Push[K, Change[V]] {
 	return func(c *flow.Context, k K, ch Change[V]) {
 		w, raw := c.Window, c.RawKey
@@ -23,8 +22,7 @@ func ByWindow[K, V any](next flow.Push[window.Key[K], Change[V]]) flow.Push[K, C
 	}
 }
 
-// ByWindowView is the table whose keys have the window in them, as others look into
-// it: the rows are those of a node that provides them in the task.
+// ByWindowView returns a View, keyed by window.Key, of the windowed store that node provides.
 func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Sight) View[window.Key[K], V] {
 	var view WindowView[V]
 	var buf []byte
@@ -39,14 +37,14 @@ func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Sight
 		}
 		var err error
 		if buf, err = keys.Append(buf[:0], k.Key); err != nil {
-			c.Fail(fmt.Errorf("operator %s: cannot encode the key of a window: %w", t.Names[node], err))
+			c.Fail(fmt.Errorf("operator %s: cannot encode a windowed key: %w", t.Names[node], err))
 			return Entry[V]{}
 		}
 		return view(c, k.Span, buf)
 	}
 }
 
-// fixedView are the views of a store of fixed windows.
+// fixedView returns a constructor for views of a tumbling or hopping window store.
 func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Context) int64) func(Sight) WindowView[A] {
 	return func(s Sight) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
@@ -66,7 +64,7 @@ func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Con
 	}
 }
 
-// sessionView are the views of a store of sessions.
+// sessionView returns a constructor for views of a session store.
 func sessionView[A any](store *state.Session[A], w window.Session, now func(*flow.Context) int64) func(Sight) WindowView[A] {
 	return func(s Sight) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
@@ -88,10 +86,10 @@ func sessionView[A any](store *state.Session[A], w window.Session, now func(*flo
 	}
 }
 
-// tell reports what became of the row of a window, at a time.
-func (b *base[K, V, A]) tell(c *flow.Context, k K, key []byte, w window.Span, ms int64, ch Change[A]) {
+// reportWindowChange emits a change to the row of window w at event time ms.
+func (b *base[K, V, A]) reportWindowChange(c *flow.Context, k K, key []byte, w window.Span, ms int64, ch Change[A]) {
 	time, span := c.Time, c.Window
 	c.Time, c.Window = ms, w
-	report(c, b.Changes, k, key, ch)
+	emitChange(c, b.Changes, k, key, ch)
 	c.Time, c.Window = time, span
 }

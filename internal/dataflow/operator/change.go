@@ -9,10 +9,10 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// An Entry is a row of a table, or, unless it is Present, the lack of one.
+// An Entry is a table row. Present is false if the row does not exist.
 type Entry[V any] struct {
 	Value   V
-	Time    int64 // event time of what went into it last, ms
+	Time    int64 // event time of the latest update, in ms
 	Headers []kgo.RecordHeader
 	Present bool
 }
@@ -25,33 +25,30 @@ func (e *Entry[V]) notBefore(ms int64) int64 {
 	return ms
 }
 
-// A Change is what became of one row of a table. Operators on tables hand it on
-// at once, so that what is made of tables does not depend on when commits are.
-// Its time, headers and watermark are the context's. Its values are immutable.
+// A Change holds the old and new state of a table row. Table operators forward changes immediately, so derived tables
+// do not depend on commit timing. The Context supplies its time, headers and watermark. Its values are immutable.
 type Change[V any] struct{ Old, New Entry[V] }
 
-// A View looks a row of a table up. key is k as state encodes it. Errors end the
-// task.
+// A View looks up a table row. key is the store encoding of k. Errors fail the task.
 type View[K, V any] func(c *flow.Context, k K, key []byte) Entry[V]
 
-// A Sight says which rows a view shows of a table whose rows expire.
+// A Visibility specifies when a view stops returning rows whose TTL has elapsed.
 type Sight bool
 
 const (
-	// Live shows the rows that are there for the record at hand.
+	// Live hides rows that have expired for the current record.
 	Live Sight = false
-	// Told shows a row until a change has told that it has expired: what is made of
-	// changes must fit together with those that were told before.
+	// UntilDeleted returns a row until its expiry has been emitted as a Change, which keeps lookups consistent with
+	// earlier changes.
 	Told Sight = true
 )
 
-// entryOf is a row as an entry.
 func entryOf[V any](r *state.Row[V]) Entry[V] {
 	return Entry[V]{Value: r.Value, Time: r.Time, Headers: r.Headers, Present: true}
 }
 
-// Provided is a view that the operator of a node provides in the task. It is
-// looked for when it is first used: the operator may be made later than this.
+// Provided returns the view that node registers with the task. It is resolved on first use, because node's operator may
+// not be built yet.
 func Provided[K, V any](t *flow.Task, node int, s Sight) View[K, V] {
 	var view View[K, V]
 	return func(c *flow.Context, k K, key []byte) Entry[V] {
@@ -67,7 +64,7 @@ func Provided[K, V any](t *flow.Task, node int, s Sight) View[K, V] {
 	}
 }
 
-// viewsOf are the views of a key-value store.
+// viewsOf returns a constructor for views of a key-value store.
 func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight) View[K, V] {
 	return func(s Sight) View[K, V] {
 		return func(c *flow.Context, _ K, key []byte) Entry[V] {
@@ -83,18 +80,17 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight
 	}
 }
 
-// report hands a change on as it has just happened to a row: at the time that
-// the row now has.
-func report[K, V any](c *flow.Context, changes flow.Push[K, Change[V]], k K, key []byte, ch Change[V]) {
+// emitChange forwards a row change, timestamped with the later of the record's and the new row's event time.
+func emitChange[K, V any](c *flow.Context, changes flow.Push[K, Change[V]], k K, key []byte, ch Change[V]) {
 	ms, raw, deleted := c.Time, c.RawKey, c.Deleted
 	c.Time, c.RawKey, c.Deleted = ch.New.notBefore(ms), key, false
 	changes(c, k, ch)
 	c.Time, c.RawKey, c.Deleted = ms, raw, deleted
 }
 
-// quietly calls a user function again for what it was called for before: with
-// the value that a row had. What fails now has failed then, and was counted.
-func quietly[V, U any](c *flow.Context, p *flow.Policy, node int32, f func(V) U, v V) (u U, ok bool) {
+// reevaluate calls a user function on a row value that it has already processed. A repeated failure is not counted or
+// dead-lettered again.
+func reevaluate[V, U any](c *flow.Context, p *flow.Policy, node int32, f func(V) U, v V) (u U, ok bool) {
 	if p.Action == flow.Stop && p.Retry == 0 {
 		return call(c, p, node, f, v)
 	}

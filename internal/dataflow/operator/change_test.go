@@ -12,11 +12,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// An aggregate that changes in place is still what it was in the change that
-// others hear of.
-func TestChangeOfAnAggregateInPlace(t *testing.T) {
-	r := newRig(t)
-	var heard []Change[map[string]int64]
+func TestChangeKeepsOldValueOfMutatedAggregate(t *testing.T) {
+	r := newFixture(t)
+	var changes []Change[map[string]int64]
 	push, err := Aggregate(r.task, Spec[string, string, map[string]int64]{
 		Node: node, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "words", Kind: "key-value"},
 		Key: serde.String, Value: serde.JSON[map[string]int64](),
@@ -27,24 +25,23 @@ func TestChangeOfAnAggregateInPlace(t *testing.T) {
 			m[word]++
 			return m
 		}},
-		Changes: func(_ *flow.Context, _ string, ch Change[map[string]int64]) { heard = append(heard, ch) },
+		Changes: func(_ *flow.Context, _ string, ch Change[map[string]int64]) { changes = append(changes, ch) },
 	})
 	require.NoError(t, err)
 	push(&r.ctx, "k", "one")
 	push(&r.ctx, "k", "two")
 	require.Empty(t, r.failure())
-	require.Len(t, heard, 2)
-	require.False(t, heard[0].Old.Present)
-	require.Equal(t, map[string]int64{"one": 1}, heard[1].Old.Value)
-	require.Equal(t, map[string]int64{"one": 1, "two": 1}, heard[1].New.Value)
+	require.Len(t, changes, 2)
+	require.False(t, changes[0].Old.Present)
+	require.Equal(t, map[string]int64{"one": 1}, changes[1].Old.Value)
+	require.Equal(t, map[string]int64{"one": 1, "two": 1}, changes[1].New.Value)
 }
 
-// What a failed join was made of before is made again without being counted
-// again, and there is no result of it that could be taken back.
-func TestJoinedAgain(t *testing.T) {
-	r := newRig(t)
+// Re-evaluating a pair that failed before neither counts another failure nor emits a retraction.
+func TestTableJoinCountsFailureOnce(t *testing.T) {
+	r := newFixture(t)
 	left, right := Entry[int64]{}, Entry[int64]{Value: 1, Present: true}
-	var heard []Change[int64]
+	var changes []Change[int64]
 	j := (&TableJoin[string, int64, int64, int64]{
 		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Key: serde.String,
 		Left:  func(*flow.Context, string, []byte) Entry[int64] { return left },
@@ -55,31 +52,30 @@ func TestJoinedAgain(t *testing.T) {
 			}
 			return l + r
 		}},
-		Next: func(_ *flow.Context, _ string, ch Change[int64]) { heard = append(heard, ch) },
+		Next: func(_ *flow.Context, _ string, ch Change[int64]) { changes = append(changes, ch) },
 	}).Open()
 	present := func(v int64) Entry[int64] { return Entry[int64]{Value: v, Present: true} }
 
 	j.PushLeft(&r.ctx, "k", Change[int64]{New: present(13)})
 	left = present(13)
 	require.EqualValues(t, 1, r.drops(flow.Failed))
-	require.Empty(t, heard)
+	require.Empty(t, changes)
 	j.PushRight(&r.ctx, "k", Change[int64]{Old: right, New: present(2)})
 	right = present(2)
-	require.EqualValues(t, 1, r.drops(flow.Failed), "the new pair has failed, the old one before")
-	require.Empty(t, heard)
+	require.EqualValues(t, 1, r.drops(flow.Failed), "only the failure of the new pair is counted")
+	require.Empty(t, changes)
 	j.PushLeft(&r.ctx, "k", Change[int64]{Old: left, New: present(5)})
 	require.Zero(t, r.drops(flow.Failed))
-	require.Equal(t, []Change[int64]{{New: present(7)}}, heard)
+	require.Equal(t, []Change[int64]{{New: present(7)}}, changes)
 }
 
-// An update that cannot go on ends the commit.
-func TestUpdatesThatCannotGoOn(t *testing.T) {
-	r := newRig(t)
-	asked := 0
+func TestDownstreamFailureAbortsUpdatesFlush(t *testing.T) {
+	r := newFixture(t)
+	calls := 0
 	push := Updates(r.task, UpdatesSpec[string, int64]{
 		Node: node, Policy: &flow.Policy{}, Key: serde.String,
 		Next: func(c *flow.Context, _ string, _ int64) {
-			asked++
+			calls++
 			c.Fail(errors.New("no more"))
 		},
 	})
@@ -87,10 +83,10 @@ func TestUpdatesThatCannotGoOn(t *testing.T) {
 		push(&r.ctx, k, Change[int64]{New: Entry[int64]{Value: 1, Present: true}})
 	}
 	require.ErrorContains(t, r.task.Stateful()[0].Flush(&r.ctx, 0, 0), "no more")
-	require.Equal(t, 1, asked)
+	require.Equal(t, 1, calls)
 }
 
-// A change travels whole whatever the length of its values, and only one that leaves the value alone is unchanged.
+// Changes round-trip for all value lengths, and Unchanged is true only for equal old and new values.
 func TestChangeSerde(t *testing.T) {
 	s := ChangeSerde[string]{serde.String}
 	changed := func(old, now string) Change[string] {

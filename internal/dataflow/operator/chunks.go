@@ -70,15 +70,15 @@ func loadChunks[V, A any](store *state.Window[unfolded[V, A]], r *state.Row[unfo
 }
 
 // loaded returns the step in r, ready to be folded.
-func (op *growing[K, V, P, A]) loaded(r *state.Row[P]) (P, error) {
-	if op.parts.load == nil {
+func (op *cumulative[K, V, P, A]) loaded(r *state.Row[P]) (P, error) {
+	if op.funcs.load == nil {
 		return r.Value, nil
 	}
-	return op.parts.load(op.store, r)
+	return op.funcs.load(op.store, r)
 }
 
-func (op *growing[K, V, P, A]) isChunk(key string) bool {
-	return op.parts.load != nil && subkey.Is(key)
+func (op *cumulative[K, V, P, A]) isChunk(key string) bool {
+	return op.funcs.load != nil && subkey.Is(key)
 }
 
 // rejectReserved applies the error policy to a record whose key could collide with a subkey, and reports whether it did.

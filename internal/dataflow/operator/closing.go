@@ -7,9 +7,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// closing is what operators do alike whose store closes rows: as far as a task
-// asks, it is the store that answers. Operators embed this and not their store;
-// see flow.Cache.
+// closing delegates flow.Stateful methods to a store whose rows close by event time. Operators embed it instead of the
+// store; see flow.Cache.
 type closing struct{ closingStore }
 
 type closingStore interface {
@@ -24,9 +23,8 @@ func (c closing) NeededFrom(watermark int64) (int64, bool) {
 	return c.closingStore.NeededFrom(watermark), true
 }
 
-// resumeAt is the watermark that an interrupted closing of windows or sessions
-// goes on at; MinInt64 if none was. closesAt is that of a window's start, or of a
-// session's end.
+// resumeAt returns the watermark at which an interrupted Fire resumes, or MinInt64 if none was interrupted. closesAt
+// maps a window start or session end to its close time.
 func (c closing) resumeAt(closesAt func(int64) int64) int64 {
 	if at, ok := c.Progress().Time(); ok {
 		return closesAt(at)
@@ -34,8 +32,8 @@ func (c closing) resumeAt(closesAt func(int64) int64) int64 {
 	return math.MinInt64
 }
 
-// neverCloses is what operators do alike whose rows are closed by nothing: where
-// rows go one by one, the rows themselves say which have gone.
+// neverCloses provides flow.Stateful defaults for stores without windows. They delete rows individually and need no
+// resume position.
 type neverCloses struct{}
 
 // Progress implements flow.Stateful.
@@ -47,7 +45,7 @@ func (neverCloses) Resume() int64 { return math.MinInt64 }
 // NeededFrom implements flow.Stateful.
 func (neverCloses) NeededFrom(int64) (int64, bool) { return 0, false }
 
-// neverFires is what operators do alike for which nothing is ever due.
+// neverFires provides flow.Stateful defaults for operators without deadlines.
 type neverFires struct{ neverCloses }
 
 // Deadline implements flow.Stateful.

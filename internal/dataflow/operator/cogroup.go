@@ -5,38 +5,37 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A Share is what one record of several streams adds to the aggregate that they
-// have in common. Unless it is to be kept, it is the record's for as long as that is at
-// hand.
+// A Contribution is a record value from one of several cogrouped streams, bound to that stream's aggregator. Unless
+// created to be retained, it is valid only while the record is processed.
 type Share[A any] interface {
-	// AddTo calls the user's function, and returns what a becomes.
+	// AddTo calls the user's aggregator and returns the new aggregate.
 	AddTo(a A) A
-	// from is the number of the record's stream.
-	from() int
+	// inputIndex returns the index of the record's stream.
+	inputIndex() int
 	cogroupValue
 }
 
-// share is a Share of a record of one input.
-type share[V, A any] struct {
+// contribution implements Contribution for a stream with values of type V.
+type contribution[V, A any] struct {
 	input     int
 	add       func(A, V) A
 	value     V
 	copyValue deepcopy.Func[V]
 }
 
-// AddTo implements Share.
-func (s *share[V, A]) AddTo(a A) A { return s.add(a, s.value) }
+// AddTo implements Contribution.
+func (s *contribution[V, A]) AddTo(a A) A { return s.add(a, s.value) }
 
-func (s *share[V, A]) from() int { return s.input }
+func (s *contribution[V, A]) inputIndex() int { return s.input }
 
-// Contribute makes a Share of each record of an input: the same one each time, since a
-// record is folded before the next one comes, unless shares are to be kept.
-func Contribute[K, V, A any](input int, add func(A, V) A, kept bool, next flow.Push[K, Share[A]]) flow.Push[K, V] {
+// Contribute wraps each value of one input in a Contribution. Unless retained is set, it reuses one instance, since
+// each record is aggregated before the next arrives.
+func Contribute[K, V, A any](input int, add func(A, V) A, retained bool, next flow.Push[K, Share[A]]) flow.Push[K, V] {
 	copyValue := deepcopy.For[V]()
-	if kept {
-		return func(c *flow.Context, k K, v V) { next(c, k, &share[V, A]{input, add, v, copyValue}) }
+	if retained {
+		return func(c *flow.Context, k K, v V) { next(c, k, &contribution[V, A]{input, add, v, copyValue}) }
 	}
-	s := &share[V, A]{input: input, add: add, copyValue: copyValue}
+	s := &contribution[V, A]{input: input, add: add, copyValue: copyValue}
 	return func(c *flow.Context, k K, v V) {
 		s.value = v
 		next(c, k, s)
@@ -45,10 +44,10 @@ func Contribute[K, V, A any](input int, add func(A, V) A, kept bool, next flow.P
 	}
 }
 
-// Contributed hands on the records of one input, as they were before Contribute.
+// Contributed reverses Contribute: it unwraps and forwards the records of one input.
 func Contributed[K, V, A any](input int, next flow.Push[K, V]) flow.Push[K, Share[A]] {
 	return func(c *flow.Context, k K, s Share[A]) {
-		if s, ok := s.(*share[V, A]); ok && s.input == input {
+		if s, ok := s.(*contribution[V, A]); ok && s.input == input {
 			next(c, k, s.value)
 		}
 	}

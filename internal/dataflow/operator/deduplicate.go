@@ -12,12 +12,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Deduplicate drops values whose id was seen under their key at a time that is
-// less than Within from theirs.
+// Deduplicate drops a record if one with the same key and ID was accepted less than Within apart in event time.
 //
-// A record is late, and cannot be judged, at a watermark of its time + Within.
-// One that is not late may be as near as Within to one that was seen up to twice
-// that long ago: for so long are ids kept.
+// A record is late once the watermark reaches its time + Within. An on-time record can therefore duplicate one that is
+// up to 2*Within behind the watermark, so IDs are retained that long.
 type Deduplicate[K, V, ID any] struct {
 	Spec[K, V, Seen]
 	Within int64 // ms
@@ -26,8 +24,7 @@ type Deduplicate[K, V, ID any] struct {
 	Next   flow.Push[K, V]
 }
 
-// Seen are the times at which an id has passed, besides the latest, which is its
-// row's, ms.
+// Seen holds the earlier event times at which an ID was accepted, in ms. The latest is the row's timestamp.
 type Seen []int64
 
 // SeenSerde encodes Seen.
@@ -41,7 +38,7 @@ func (SeenSerde) Append(dst []byte, s Seen) ([]byte, error) {
 	return dst, nil
 }
 
-var errSeen = errors.New("the times of an id are cut short")
+var errSeen = errors.New("truncated timestamp list in the deduplication store")
 
 // Decode implements serde.Serde.
 func (SeenSerde) Decode(src []byte) (Seen, error) {
@@ -56,7 +53,7 @@ func (SeenSerde) Decode(src []byte) (Seen, error) {
 	return s, nil
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (SeenSerde) Describe() string { return "times" }
 
 // deduplicate is the operator for one task.
@@ -67,7 +64,7 @@ type deduplicate[K, V, ID any] struct {
 	row   []byte // scratch
 }
 
-// Open makes the operator for a task.
+// Open creates the operator instance for one task.
 func (d Deduplicate[K, V, ID]) Open(t *flow.Task) (flow.Push[K, V], error) {
 	store, err := openKeyValue(t, d.Spec)
 	if err != nil {
@@ -82,7 +79,7 @@ func (d Deduplicate[K, V, ID]) Open(t *flow.Task) (flow.Push[K, V], error) {
 }
 
 func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
@@ -90,14 +87,14 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	if c.Time <= flow.Behind(op.now(c), op.user.Within) {
+	if c.Time <= flow.Behind(op.expiryWatermark(c), op.user.Within) {
 		op.drop(c, k, v, flow.Late)
 		return
 	}
 	op.row = append(binary.AppendUvarint(op.row[:0], uint64(len(key))), key...)
 	var err error
 	if op.row, err = op.user.IDs.Append(op.row, id); err != nil {
-		c.Reject(op.Policy, op.Spec.Node, flow.Failed, fmt.Errorf("cannot encode the id: %w", err), 1)
+		c.Reject(op.Policy, op.Spec.Node, flow.Failed, fmt.Errorf("cannot encode the deduplication ID: %w", err), 1)
 		return
 	}
 	r, existed, err := op.store.Upsert(op.row)
@@ -109,20 +106,20 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 		op.drop(c, k, v, flow.Duplicate)
 		return
 	}
-	op.note(c, r, existed)
+	op.remember(c, r, existed)
 	op.user.Next(c, k, v)
 }
 
 // drop discards a record, unless it passed before, failed downstream and is now redriven.
-func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, why flow.Reason) {
+func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, reason flow.Reason) {
 	if c.Readmits(op.Spec.Node) {
 		op.user.Next(c, k, v)
 		return
 	}
-	c.Drop(op.Spec.Node, why)
+	c.Drop(op.Spec.Node, reason)
 }
 
-// seen reports whether the id has passed at a time that is near enough.
+// seen reports whether the ID was accepted less than Within from ms.
 func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
 	near := func(at int64) bool { return uint64(max(at, ms))-uint64(min(at, ms)) < uint64(op.user.Within) }
 	if near(r.Time) {
@@ -136,12 +133,11 @@ func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
 	return false
 }
 
-// note adds a time at which the id has passed, and forgets those that no record
-// can be near to any more.
-func (op *deduplicate[K, V, ID]) note(c *flow.Context, r *state.Row[Seen], existed bool) {
+// remember records the current event time for the ID and prunes times that can no longer match.
+func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], existed bool) {
 	var others Seen
 	if existed {
-		past := flow.Behind(op.now(c), 2*op.user.Within)
+		past := flow.Behind(op.expiryWatermark(c), 2*op.user.Within)
 		for _, at := range append(Seen{r.Time}, r.Value...) {
 			if at > past {
 				others = append(others, at)
@@ -163,7 +159,7 @@ func (op *deduplicate[K, V, ID]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, nil)
 }
 
-// Each implements flow.Stateful: with keys and ids as they are encoded.
+// Each implements flow.Stateful. Keys and IDs are yielded in encoded form.
 func (op *deduplicate[K, V, ID]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.store.All(func(key string, r *state.Row[Seen]) bool {
 		return f(key, window.Span{}, append([]int64{r.Time}, r.Value...))

@@ -1,4 +1,3 @@
-// Package operator holds the operators of a topology, one to a file: what
-// happens to each record. They are typed, are made once per task, and call one
-// another directly.
+// Package operator implements the per-record logic of the DSL operators. Operators are generic, are instantiated once
+// per task, and call each other directly. Unless documented otherwise, only the task's goroutine uses them.
 package operator

@@ -7,31 +7,29 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// expiring is a key-value store whose rows may have a time to live. A row has
-// expired for a record when the watermark that the record carries says so, and
-// is deleted when the task's does, which is never ahead of that.
+// expiring wraps a key-value store with an optional TTL. A record sees a row as expired according to its carried
+// watermark. The row is deleted according to the task's watermark, which is never ahead of that.
 type expiring[A any] struct {
-	flow.Cache // of the store; see there why it is not embedded itself
+	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverCloses
-	store   *state.KeyValue[A]
-	node    int32
-	nearest int64 // the earliest deadline that the task knows of
-	ended   bool  // a bounded run has: its end is no time at which anything expires
+	store            *state.KeyValue[A]
+	node             int32
+	reportedDeadline int64 // earliest deadline reported to the task
+	ended            bool  // a bounded run has ended; its infinite watermark must not expire rows
 
-	// expired is told of rows that have been deleted, and what they were; nil if
-	// nobody is.
+	// expired, if not nil, is called with each row deleted by expiry and its last contents.
 	expired func(c *flow.Context, r *state.Row[A], old Entry[A]) error
 }
 
 func newExpiring[A any](s *state.KeyValue[A], node int32) expiring[A] {
-	return expiring[A]{Cache: s, store: s, node: node, nearest: s.NextDue(state.Expiry)}
+	return expiring[A]{Cache: s, store: s, node: node, reportedDeadline: s.NextDue(state.Expiry)}
 }
 
 // touch marks a row as changed.
 func (e *expiring[A]) touch(c *flow.Context, r *state.Row[A]) {
 	e.store.Touch(r)
-	if d := e.store.NextDue(state.Expiry); d < e.nearest {
-		e.nearest = d
+	if d := e.store.NextDue(state.Expiry); d < e.reportedDeadline {
+		e.reportedDeadline = d
 		c.Task.Lower(int(e.node), d)
 	}
 }
@@ -52,11 +50,11 @@ func (e *expiring[A]) Fire(c *flow.Context, watermark int64, limit int) (bool, e
 	for ; ; limit-- {
 		r, at, err := e.store.Due(state.Expiry, watermark)
 		if r == nil || err != nil || limit <= 0 {
-			e.nearest = e.store.NextDue(state.Expiry)
+			e.reportedDeadline = e.store.NextDue(state.Expiry)
 			return r != nil, err
 		}
 		old := entryOf(r)
-		r.Time, r.Headers = at, nil // of the tombstone
+		r.Time, r.Headers = at, nil // for the tombstone
 		e.store.Remove(r)
 		if e.expired != nil {
 			if err := e.expired(c, r, old); err != nil {

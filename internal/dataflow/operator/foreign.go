@@ -12,47 +12,44 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A join of tables by a foreign key runs in three tasks. That of the left row
-// (ForeignLeft) tells that of the row which it refers to (ForeignRight) what the
-// left row is, or that it does not refer to it any more. That of the right row
-// remembers who refers to it, and answers, now and whenever it changes, with what
-// the two make. The third (ForeignResult) keeps the answers by left key.
+// A foreign-key join runs in three tasks. ForeignLeft subscribes each left row to the right row that it references, and
+// unsubscribes it when the reference changes. ForeignRight stores the subscriptions and responds with the join result,
+// at once and whenever the right row changes. ForeignResult stores the responses by left key.
 //
-// Answers to a row that referred to one right row and then to another come from
-// two tasks, in any order. So the left task numbers what it says, and tells the
-// third as well when a row refers elsewhere or has gone: an answer with a lower
-// number is stale. An answer may also be quicker than that message. For a key of
-// which nothing is kept the two are told apart by the highest number that the left
-// task has told of: what was answered to a lower one is about a row that has gone.
+// When a foreign key changes, responses come from two tasks in any order. ForeignLeft therefore gives its messages
+// sequence numbers, and also notifies ForeignResult directly of a changed foreign key or a deletion. A response with a
+// lower number is stale. A response can also overtake that notification. For a key with no stored row, ForeignResult
+// compares against the highest number received from the left task: a response that does not exceed it belongs to a
+// deleted row.
 
-// A Subscription is what a left row tells the right row that it refers to.
+// A Subscription subscribes a left row to the right row that it references, or unsubscribes it.
 type Subscription[V any] struct {
-	Key    []byte // of the left row, encoded
+	Key    []byte // encoded key of the left row
 	From   int32  // the left row's task
 	Number int64
-	Ends   bool // the left row does not refer to the right one any more
+	Ends   bool // unsubscribe
 	Left   V
 }
 
-// A reportKind is what a report says.
+// A reportKind is the type of a Report.
 type reportKind byte
 
 const (
-	reportGone   reportKind = iota // there is no left row any more
-	reportMoved                    // the left row refers elsewhere: an answer follows
-	reportNone                     // the left row makes no result
-	reportResult                   // the left row makes this result
+	reportGone   reportKind = iota // the left row was deleted
+	reportMoved                    // the foreign key changed; a response will follow
+	reportNone                     // the left row has no join result
+	reportResult                   // Value is the left row's join result
 )
 
-// A Report is what the task that keeps results is told about a left row.
+// A Report is a message to ForeignResult about one left row.
 type Report[O any] struct {
 	From   int32 // the left row's task
-	Number int64 // of what the left row's task said
+	Number int64 // sequence number assigned by the left task
 	Kind   reportKind
 	Value  O
 }
 
-var errForeign = errors.New("a message of a foreign-key join is cut short")
+var errForeignTruncated = errors.New("truncated or corrupt foreign-key join message")
 
 // SubscriptionSerde encodes subscriptions:
 //
@@ -82,14 +79,14 @@ func (s SubscriptionSerde[V]) Decode(src []byte) (v Subscription[V], err error) 
 	v.Key = bytes.Clone(r.Bytes())
 	switch {
 	case r.Short || flags > 1:
-		err = errForeign
+		err = errForeignTruncated
 	case !v.Ends:
 		v.Left, err = s.Value.Decode(r.Rest)
 	}
 	return v, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s SubscriptionSerde[V]) Describe() string { return "subscription of " + serde.Describe(s.Value) }
 
 // ReportSerde encodes reports: kind | varint task | varint number | [value].
@@ -111,17 +108,17 @@ func (s ReportSerde[O]) Decode(src []byte) (v Report[O], err error) {
 	v.From, v.Number = int32(r.Varint()), r.Varint()
 	switch {
 	case r.Short || v.Kind > reportResult:
-		err = errForeign
+		err = errForeignTruncated
 	case v.Kind == reportResult:
 		v.Value, err = s.Value.Decode(r.Rest)
 	}
 	return v, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s ReportSerde[O]) Describe() string { return "report of " + serde.Describe(s.Value) }
 
-// A subscriber is a left row as the right row that it refers to remembers it.
+// A subscriber is a Subscription as ForeignRight stores it.
 type subscriber[V any] struct {
 	Subscription[V]
 	time    int64 // ms
@@ -132,7 +129,7 @@ type subscriber[V any] struct {
 //
 //	varint time | uvarint headers | for each: uvarint length | key | uvarint length | value | subscription
 //
-// A value without bytes is kept as an empty one.
+// A null header value is stored as an empty one.
 type subscriberSerde[V any] struct{ of SubscriptionSerde[V] }
 
 // Append implements serde.Serde.
@@ -153,16 +150,16 @@ func (s subscriberSerde[V]) Decode(src []byte) (v subscriber[V], err error) {
 		v.headers = append(v.headers, kgo.RecordHeader{Key: string(r.Bytes()), Value: bytes.Clone(r.Bytes())})
 	}
 	if r.Short {
-		return v, errForeign
+		return v, errForeignTruncated
 	}
 	v.Subscription, err = s.of.Decode(r.Rest)
 	return v, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s subscriberSerde[V]) Describe() string { return "subscriber, " + s.of.Describe() }
 
-// notForeign says which operator cannot make out a key that it has kept.
-func notForeign(operator string, key []byte, err error) error {
-	return fmt.Errorf("operator %s: cannot decode the key %q of a row that refers to another: %w", operator, key, err)
+// leftKeyError returns the error for a stored left key that cannot be decoded.
+func leftKeyError(operator string, key []byte, err error) error {
+	return fmt.Errorf("operator %s: cannot decode left key %q of a foreign-key join: %w", operator, key, err)
 }

@@ -15,37 +15,36 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A foreignRig is a join by a foreign key of one left task, three right tasks and
-// one that keeps results. What they say to each other waits until it is delivered.
-type foreignRig struct {
+// An fkJoinFixture is a foreign-key join with one left task, three right tasks and one result task. Messages between
+// them are queued until the test delivers them.
+type fkJoinFixture struct {
 	t      *testing.T
 	rng    *rand.Rand
-	queues map[string][]func() // in order from one task to another
-	tasks  []*rig
+	queues map[string][]func() // one FIFO queue per pair of tasks
+	tasks  []*fixture
 
-	left   flow.Push[string, Change[int64]]
-	rights [3]*ForeignRight[string, int64, int64, string, string]
-	result *ForeignResult[string, string]
-	rows   map[string]int64  // of the left table
-	others map[int64]string  // of the right table
-	shown  map[string]string // the table that results make, from its changes
+	left      flow.Push[string, Change[int64]]
+	rights    [3]*ForeignRight[string, int64, int64, string, string]
+	result    *ForeignResult[string, string]
+	leftRows  map[string]int64
+	rightRows map[int64]string
+	results   map[string]string // the result table, rebuilt from its changes
 }
 
-// refersTo is the foreign key of rows: none if they are negative. Key k is of right
-// task k%3.
-func refersTo(n int64) (int64, bool) { return n % 10, n >= 0 }
+// foreignKey returns a row's foreign key; negative rows have none. Key k belongs to right task k%3.
+func foreignKey(n int64) (int64, bool) { return n % 10, n >= 0 }
 
-func newForeignRig(t *testing.T, seed uint64, left bool) *foreignRig {
-	f := &foreignRig{t: t, rng: rand.New(rand.NewPCG(seed, 1)), queues: map[string][]func(){},
-		rows: map[string]int64{}, others: map[int64]string{}, shown: map[string]string{}}
+func newFKJoinFixture(t *testing.T, seed uint64, left bool) *fkJoinFixture {
+	f := &fkJoinFixture{t: t, rng: rand.New(rand.NewPCG(seed, 1)), queues: map[string][]func(){},
+		leftRows: map[string]int64{}, rightRows: map[int64]string{}, results: map[string]string{}}
 	joiner := Joiner[KeyedEntry[string, int64], string, string]{
 		Pair: func(n KeyedEntry[string, int64], s string) string { return fmt.Sprint(n.Value, "+", s) },
 	}
 	if left {
 		joiner.Left = func(n KeyedEntry[string, int64]) string { return fmt.Sprint(n.Value, "+nothing") }
 	}
-	task := func() *rig {
-		r := newRig(t)
+	task := func() *fixture {
+		r := newFixture(t)
 		f.tasks = append(f.tasks, r)
 		return r
 	}
@@ -65,12 +64,12 @@ func newForeignRig(t *testing.T, seed uint64, left bool) *foreignRig {
 			Spec: Spec[int64, struct{}, struct{}]{Node: node, Policy: &flow.Policy{}, Key: serde.Int64, Descriptor: d},
 			Left: serde.String, Value: serde.Int64, Joiner: joiner,
 			Right: func(_ *flow.Context, k int64, _ []byte) Entry[string] {
-				s, ok := f.others[k]
+				s, ok := f.rightRows[k]
 				return Entry[string]{Value: s, Present: ok}
 			},
 			Answer: func(_ *flow.Context, k string, m Report[string]) {
 				m = throughSerde(t, ReportSerde[string]{serde.String}, m)
-				f.say(fmt.Sprint("answers of ", i), func() { f.result.PushAnswer(&keeps.ctx, k, m) })
+				f.enqueue(fmt.Sprint("answers of ", i), func() { f.result.PushAnswer(&keeps.ctx, k, m) })
 			},
 		}
 		f.rights[i], err = right.Open(r.task)
@@ -81,14 +80,14 @@ func newForeignRig(t *testing.T, seed uint64, left bool) *foreignRig {
 		Spec: Spec[string, int64, int64]{
 			Node: node, Policy: &flow.Policy{}, Key: serde.String, Descriptor: state.Descriptor{Name: "sent", Kind: "key-value"},
 		},
-		Foreign: serde.Int64, Refers: func(r KeyedEntry[string, int64]) (int64, bool) { return refersTo(r.Value) }, Alone: joiner.Left,
+		Foreign: serde.Int64, Refers: func(r KeyedEntry[string, int64]) (int64, bool) { return foreignKey(r.Value) }, Alone: joiner.Left,
 		Subscribe: func(_ *flow.Context, k int64, s Subscription[int64]) {
 			s = throughSerde(t, SubscriptionSerde[int64]{serde.Int64}, s)
-			f.say(fmt.Sprint("subscriptions to ", k%3), func() { f.rights[k%3].PushLeft(&f.tasks[1+k%3].ctx, k, s) })
+			f.enqueue(fmt.Sprint("subscriptions to ", k%3), func() { f.rights[k%3].PushLeft(&f.tasks[1+k%3].ctx, k, s) })
 		},
 		Tell: func(_ *flow.Context, k string, m Report[string]) {
 			m = throughSerde(t, ReportSerde[string]{serde.String}, m)
-			f.say("of the left", func() { f.result.PushLeft(&keeps.ctx, k, m) })
+			f.enqueue("of the left", func() { f.result.PushLeft(&keeps.ctx, k, m) })
 		},
 	}.Open(sends.task)
 	require.NoError(t, err)
@@ -103,13 +102,13 @@ func throughSerde[T any](t *testing.T, s serde.Serde[T], v T) T {
 	return v
 }
 
-func (f *foreignRig) say(queue string, deliver func()) {
+func (f *fkJoinFixture) enqueue(queue string, deliver func()) {
 	f.queues[queue] = append(f.queues[queue], deliver)
 }
 
 // deliver delivers the oldest message of some queue, and reports whether there was
 // any.
-func (f *foreignRig) deliver() bool {
+func (f *fkJoinFixture) deliver() bool {
 	names := slices.Sorted(maps.Keys(f.queues))
 	if len(names) == 0 {
 		return false
@@ -126,49 +125,48 @@ func (f *foreignRig) deliver() bool {
 	return true
 }
 
-// changed follows the changes of the table that is made.
-func (f *foreignRig) changed(_ *flow.Context, k string, ch Change[string]) {
-	was, ok := f.shown[k]
+// changed checks a change of the result table and applies it to f.results.
+func (f *fkJoinFixture) changed(_ *flow.Context, k string, ch Change[string]) {
+	was, ok := f.results[k]
 	require.Equal(f.t, ok, ch.Old.Present, "%s", k)
 	require.Equal(f.t, was, ch.Old.Value)
-	if delete(f.shown, k); ch.New.Present {
-		f.shown[k] = ch.New.Value
+	if delete(f.results, k); ch.New.Present {
+		f.results[k] = ch.New.Value
 	}
 }
 
 // change changes a row of either table.
-func (f *foreignRig) change() {
+func (f *fkJoinFixture) change() {
 	deleted := f.rng.IntN(4) == 0
 	if f.rng.IntN(3) == 0 {
 		k := f.rng.Int64N(5)
-		was, ok := f.others[k]
+		was, ok := f.rightRows[k]
 		ch := Change[string]{Old: Entry[string]{Value: was, Present: ok}}
-		if delete(f.others, k); !deleted {
+		if delete(f.rightRows, k); !deleted {
 			ch.New = Entry[string]{Value: fmt.Sprint(f.rng.IntN(100)), Present: true}
-			f.others[k] = ch.New.Value
+			f.rightRows[k] = ch.New.Value
 		}
 		f.rights[k%3].PushRight(&f.tasks[1+k%3].ctx, k, ch)
 		return
 	}
 	k := string('a' + rune(f.rng.IntN(4)))
-	was, ok := f.rows[k]
+	was, ok := f.leftRows[k]
 	ch := Change[int64]{Old: Entry[int64]{Value: was, Present: ok}}
-	if delete(f.rows, k); !deleted {
+	if delete(f.leftRows, k); !deleted {
 		ch.New = Entry[int64]{Value: 10*f.rng.Int64N(3) + f.rng.Int64N(5), Present: true}
 		if f.rng.IntN(6) == 0 {
 			ch.New.Value = -1
 		}
-		f.rows[k] = ch.New.Value
+		f.leftRows[k] = ch.New.Value
 	}
 	f.left(&f.tasks[4].ctx, k, ch)
 }
 
-// Whatever is quicker than what, the result is in the end what the tables make, and
-// nothing is kept of rows that have gone.
-func TestForeignAnswersInAnyOrder(t *testing.T) {
+// For any delivery order, the result converges to the join of both tables, and deleted rows leave no state.
+func TestForeignKeyJoinConvergesInAnyOrder(t *testing.T) {
 	for _, left := range []bool{false, true} {
 		for seed := range uint64(20) {
-			f := newForeignRig(t, seed, left)
+			f := newFKJoinFixture(t, seed, left)
 			for range 40 {
 				for range 1 + f.rng.IntN(12) {
 					f.change()
@@ -178,26 +176,26 @@ func TestForeignAnswersInAnyOrder(t *testing.T) {
 				for f.deliver() {
 				}
 				want := map[string]string{}
-				for k, n := range f.rows {
-					key, refers := refersTo(n)
-					if s, ok := f.others[key]; ok && refers {
+				for k, n := range f.leftRows {
+					key, refers := foreignKey(n)
+					if s, ok := f.rightRows[key]; ok && refers {
 						want[k] = fmt.Sprint(n, "+", s)
 					} else if left {
 						want[k] = fmt.Sprint(n, "+nothing")
 					}
 				}
-				require.Equal(t, want, f.shown, "seed %d", seed)
-				f.isKept(want)
+				require.Equal(t, want, f.results, "seed %d", seed)
+				f.checkStores(want)
 			}
 		}
 	}
 }
 
-// isKept checks what the stores hold.
-func (f *foreignRig) isKept(want map[string]string) {
+// checkStores checks the contents of the result and subscription stores.
+func (f *fkJoinFixture) checkStores(want map[string]string) {
 	kept, results := 0, map[string]string{}
 	require.NoError(f.t, f.result.store.All(func(string, *state.Row[Answered[string]]) bool { kept++; return true }))
-	require.Equal(f.t, len(f.rows), kept, "one row for each left row")
+	require.Equal(f.t, len(f.leftRows), kept, "one row for each left row")
 	require.NoError(f.t, f.result.Each(func(k any, _ window.Span, v any) bool {
 		results[k.(string)] = v.(string)
 		return true
@@ -207,17 +205,17 @@ func (f *foreignRig) isKept(want map[string]string) {
 	for _, r := range f.rights {
 		require.NoError(f.t, r.Each(func(_ any, _ window.Span, v any) bool { subscribers[v.(int64)]++; return true }))
 	}
-	for _, n := range f.rows {
-		if _, refers := refersTo(n); refers {
+	for _, n := range f.leftRows {
+		if _, refers := foreignKey(n); refers {
 			if subscribers[n]--; subscribers[n] == 0 {
 				delete(subscribers, n)
 			}
 		}
 	}
-	require.Empty(f.t, subscribers, "one for each row that refers to another")
+	require.Empty(f.t, subscribers, "expected one subscription per row with a foreign key")
 }
 
-func TestForeignMessagesThatAreCutShort(t *testing.T) {
+func TestForeignKeyJoinRejectsTruncatedMessages(t *testing.T) {
 	whole := func(b []byte, err error) []byte {
 		require.NoError(t, err)
 		return b
@@ -226,7 +224,7 @@ func TestForeignMessagesThatAreCutShort(t *testing.T) {
 	kept, report := subscriber[string]{sub, -5, nil}, Report[string]{From: 3, Number: 1 << 40, Kind: reportResult}
 	for _, c := range []struct {
 		bytes  []byte
-		least  int // how much of it can be decoded
+		least  int // length of the shortest valid prefix
 		decode func([]byte) error
 	}{
 		{whole(SubscriptionSerde[string]{serde.String}.Append(nil, sub)), 12, func(b []byte) error {
@@ -254,9 +252,9 @@ func TestForeignMessagesThatAreCutShort(t *testing.T) {
 		require.NoError(t, c.decode(c.bytes))
 	}
 	_, err := SubscriptionSerde[string]{serde.String}.Decode([]byte{2, 0, 0, 0})
-	require.ErrorIs(t, err, errForeign)
+	require.ErrorIs(t, err, errForeignTruncated)
 	_, err = ReportSerde[string]{serde.String}.Decode([]byte{4, 0, 0})
-	require.ErrorIs(t, err, errForeign)
+	require.ErrorIs(t, err, errForeignTruncated)
 	_, err = AnsweredSerde[string]{serde.String}.Decode([]byte{0, 2})
-	require.ErrorIs(t, err, errForeign)
+	require.ErrorIs(t, err, errForeignTruncated)
 }

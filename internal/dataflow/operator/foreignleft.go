@@ -8,37 +8,36 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A ForeignLeft tells what becomes of the rows of the left table of a join by a
-// foreign key.
+// A ForeignLeft turns changes of the left table of a foreign-key join into subscriptions and reports.
 type ForeignLeft[K, V, K2, O any] struct {
-	Spec    Spec[K, V, int64] // of the store that keeps the number of the last message
+	Spec    Spec[K, V, int64] // for the store of the last sequence number
 	Foreign serde.Serde[K2]
 	Refers  func(KeyedEntry[K, V]) (K2, bool)
-	Alone   func(KeyedEntry[K, V]) O // of a row that refers to nothing; nil: it makes no result
+	Alone   func(KeyedEntry[K, V]) O // result for a row without a foreign key; nil for an inner join
 
-	Subscribe flow.Push[K2, Subscription[V]] // to the row that is referred to
-	Tell      flow.Push[K, Report[O]]        // to where results are kept
+	Subscribe flow.Push[K2, Subscription[V]] // sends to ForeignRight
+	Tell      flow.Push[K, Report[O]]        // sends to ForeignResult
 }
 
 // foreignLeft is the operator for one task.
 type foreignLeft[K, V, K2, O any] struct {
 	base[K, V, int64]
-	*numbers
+	*sequenceStore
 	user ForeignLeft[K, V, K2, O]
 	buf  [2][]byte // scratch
 }
 
-// A reference is what a row refers to.
+// A reference is the foreign key extracted from a row.
 type reference[K2 any] struct {
 	key     K2
 	encoded []byte
 	refers  bool
-	present bool // there is a row
+	present bool // the row exists
 }
 
-// Open makes the operator for a task.
+// Open creates the operator instance for one task.
 func (l ForeignLeft[K, V, K2, O]) Open(t *flow.Task) (flow.Push[K, Change[V]], error) {
-	last, err := openNumbers(t, int(l.Spec.Node), l.Spec.Descriptor)
+	last, err := openSequenceStore(t, int(l.Spec.Node), l.Spec.Descriptor)
 	if err != nil {
 		return nil, err
 	}
@@ -46,36 +45,36 @@ func (l ForeignLeft[K, V, K2, O]) Open(t *flow.Task) (flow.Push[K, Change[V]], e
 		l.Refers = func(row KeyedEntry[K, V]) (K2, bool) { return refers(copyRow.Of(row)) }
 		l.Alone = onCopy(l.Alone, copyRow)
 	}
-	op := &foreignLeft[K, V, K2, O]{base: base[K, V, int64]{Spec: l.Spec}, numbers: last, user: l}
+	op := &foreignLeft[K, V, K2, O]{base: base[K, V, int64]{Spec: l.Spec}, sequenceStore: last, user: l}
 	t.Register(last)
 	return op.push, nil
 }
 
 func (op *foreignLeft[K, V, K2, O]) push(c *flow.Context, k K, ch Change[V]) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
-	was, is := op.reference(c, 0, k, ch.Old), op.reference(c, 1, k, ch.New)
-	if c.Err != nil || !was.present && !is.present {
+	oldRef, newRef := op.reference(c, 0, k, ch.Old), op.reference(c, 1, k, ch.New)
+	if c.Err != nil || !oldRef.present && !newRef.present {
 		return
 	}
-	n, err := op.next(c)
+	n, err := op.nextSequence(c)
 	if err != nil {
 		c.Fail(err)
 		return
 	}
-	same := was.refers && is.refers && bytes.Equal(was.encoded, is.encoded)
-	if was.refers && !same {
-		op.subscribe(c, was.key, Subscription[V]{Key: key, From: c.Task.Partition, Number: n, Ends: true})
+	same := oldRef.refers && newRef.refers && bytes.Equal(oldRef.encoded, newRef.encoded)
+	if oldRef.refers && !same {
+		op.subscribe(c, oldRef.key, Subscription[V]{Key: key, From: c.Task.Partition, Number: n, Ends: true})
 	}
 	ms, headers := c.Time, c.Headers
 	report := Report[O]{From: c.Task.Partition, Number: n, Kind: reportGone}
-	if is.present {
+	if newRef.present {
 		c.Time, c.Headers = ch.New.notBefore(ms), ch.New.Headers
 		report.Kind = reportMoved
 	}
-	if is.present && !is.refers {
+	if newRef.present && !newRef.refers {
 		report.Kind = reportNone
 		if op.user.Alone != nil {
 			if report.Value, ok = call(c, op.Policy, op.base.Spec.Node, op.user.Alone, KeyedEntry[K, V]{k, ch.New}); ok {
@@ -83,11 +82,11 @@ func (op *foreignLeft[K, V, K2, O]) push(c *flow.Context, k K, ch Change[V]) {
 			}
 		}
 	}
-	if !same && c.Err == nil { // else the row that is referred to says it all
+	if !same && c.Err == nil { // with an unchanged foreign key, the response is sufficient
 		op.user.Tell(c, k, report)
 	}
-	if is.refers && c.Err == nil {
-		op.subscribe(c, is.key, Subscription[V]{Key: key, From: c.Task.Partition, Number: n, Left: ch.New.Value})
+	if newRef.refers && c.Err == nil {
+		op.subscribe(c, newRef.key, Subscription[V]{Key: key, From: c.Task.Partition, Number: n, Left: ch.New.Value})
 	}
 	c.Time, c.Headers = ms, headers
 }
@@ -99,8 +98,8 @@ func (op *foreignLeft[K, V, K2, O]) subscribe(c *flow.Context, to K2, s Subscrip
 	c.RawKey = raw
 }
 
-// reference is what a row refers to: the old one at 0, the new one at 1. A row for
-// which the function fails counts as none.
+// reference extracts the foreign key of the old row (at is 0) or the new row (at is 1). A row for which the extractor
+// fails is treated as absent.
 func (op *foreignLeft[K, V, K2, O]) reference(c *flow.Context, at int, k K, e Entry[V]) (r reference[K2]) {
 	if !e.Present {
 		return r
@@ -110,7 +109,7 @@ func (op *foreignLeft[K, V, K2, O]) reference(c *flow.Context, at int, k K, e En
 		return true
 	}
 	if at == 0 {
-		_, r.present = quietly(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
+		_, r.present = reevaluate(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
 	} else {
 		_, r.present = call(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
 	}
@@ -125,10 +124,9 @@ func (op *foreignLeft[K, V, K2, O]) reference(c *flow.Context, at int, k K, e En
 	return r
 }
 
-// next is the number of the next message. Numbers rise with the clock, so that
-// those of a life that was not committed are lower, where that is not undone
-// (at_least_once), and never fall if the clock does.
-func (op *foreignLeft[K, V, K2, O]) next(c *flow.Context) (int64, error) {
+// nextSequence returns the next sequence number. Numbers follow the wall clock, so that they exceed those of an
+// uncommitted earlier attempt, which stays visible under at_least_once. They increase even if the clock goes back.
+func (op *foreignLeft[K, V, K2, O]) nextSequence(c *flow.Context) (int64, error) {
 	n := int64(0)
 	err := op.set(nil, func(last int64) int64 {
 		n = max(last+1, c.Task.Now()<<16)

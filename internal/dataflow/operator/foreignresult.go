@@ -10,15 +10,14 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An Answered is what is kept of a left row: the number of what was said of it
-// last, and what it makes.
+// A ForeignRow is the stored state of one left key: its latest sequence number and join result.
 type Answered[O any] struct {
 	Number int64
 	Has    bool // there is a result
 	Value  O
 }
 
-// AnsweredSerde encodes what is kept: varint number | has | [value].
+// ForeignRowSerde encodes a ForeignRow as varint number | has | [value].
 type AnsweredSerde[O any] struct{ Value serde.Serde[O] }
 
 // Append implements serde.Serde.
@@ -38,72 +37,70 @@ func (s AnsweredSerde[O]) Decode(src []byte) (a Answered[O], err error) {
 	a.Has = has == 1
 	switch {
 	case r.Short || has > 1:
-		err = errForeign
+		err = errForeignTruncated
 	case a.Has:
 		a.Value, err = s.Value.Decode(r.Rest)
 	}
 	return a, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s AnsweredSerde[O]) Describe() string { return "answer of " + serde.Describe(s.Value) }
 
-// resultOf is the part of what is kept that is a row of the table: nil if there is
-// none.
-func resultOf(answered []byte) []byte {
-	_, n := binary.Varint(answered)
-	if n <= 0 || n >= len(answered) || answered[n] == 0 {
+// resultOf returns an encoded ForeignRow without its sequence number, or nil if it has no result.
+func resultOf(row []byte) []byte {
+	_, n := binary.Varint(row)
+	if n <= 0 || n >= len(row) || row[n] == 0 {
 		return nil
 	}
-	return answered[n:]
+	return row[n:]
 }
 
-// ResultIn is the encoded row of the table in what is kept, nil if there is none.
-func ResultIn(answered []byte) []byte {
-	if result := resultOf(answered); result != nil {
+// ResultIn returns the encoded join result within an encoded ForeignRow, or nil if there is none.
+func ResultIn(row []byte) []byte {
+	if result := resultOf(row); result != nil {
 		return result[1:]
 	}
 	return nil
 }
 
-// A ForeignResult is the table that a join by a foreign key makes: it keeps the
-// answers by left key.
+// A ForeignResult is the result table of a foreign-key join, keyed by left key.
 type ForeignResult[K, O any] struct {
-	kept[K, Answered[O], O]
-	seen *numbers // by left task: the highest number that it has told of
+	projectedTable[K, Answered[O], O]
+	seen *sequenceStore // highest sequence number received from each left task
 }
 
-// NewForeignResult makes the operator for one task. Value of the spec is the serde
-// of results; seen is the node of the second store.
+// NewForeignResult creates the operator for one task. s.Value encodes join results; seen and d identify the store of
+// sequence numbers.
 func NewForeignResult[K, O any](t *flow.Task, s Spec[K, O, O], seen int, d state.Descriptor) (*ForeignResult[K, O], error) {
 	op := &ForeignResult[K, O]{}
-	err := op.open(t, s, AnsweredSerde[O]{s.Value}, ofAnswered[O], resultOf)
+	err := op.open(t, s, AnsweredSerde[O]{s.Value}, resultEntry[O], resultOf)
 	if err != nil {
 		return nil, err
 	}
 	t.Register(op)
-	if op.seen, err = openNumbers(t, seen, d); err == nil {
+	if op.seen, err = openSequenceStore(t, seen, d); err == nil {
 		t.Register(op.seen)
 	}
 	return op, err
 }
 
-// ofAnswered is the row of the table.
-func ofAnswered[O any](e Entry[Answered[O]]) Entry[O] {
+// resultEntry converts a stored row to a row of the result table.
+func resultEntry[O any](e Entry[Answered[O]]) Entry[O] {
 	if !e.Present || !e.Value.Has {
 		return Entry[O]{}
 	}
 	return Entry[O]{e.Value.Value, e.Time, e.Headers, true}
 }
 
-// PushLeft takes what the left task says of a row.
+// PushLeft processes a report from ForeignLeft.
 func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 	err := op.seen.set(fromKey(m.From), func(n int64) int64 { return max(n, m.Number) })
 	if err != nil {
 		c.Fail(err)
 		return
 	}
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
@@ -113,14 +110,14 @@ func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 	switch {
 	case err != nil:
 		c.Fail(err)
-	case r != nil && m.Number < r.Value.Number: // an answer was quicker
+	case r != nil && m.Number < r.Value.Number: // a newer response arrived first
 	case m.Kind == reportGone:
 		op.remove(c, k, key)
-	case m.Kind == reportMoved && r != nil: // the row stays until the answer comes
+	case m.Kind == reportMoved && r != nil: // keep the old result until the response arrives
 		r.Value.Number = m.Number
 		op.touch(c, r)
 	default:
-		op.put(c, k, m.answered())
+		op.put(c, k, m.toRow())
 	}
 	c.Time = ms
 }
@@ -134,9 +131,9 @@ func updateTime[O any](r *state.Row[Answered[O]], ms int64) int64 {
 	return max(r.Time, ms)
 }
 
-// PushAnswer takes what a row makes with the one that it refers to.
+// PushResponse stores a join result from ForeignRight, unless it is stale.
 func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
@@ -146,7 +143,7 @@ func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
 	case err != nil:
 	case r != nil:
 		last = r.Value.Number
-	default: // the row has gone, unless the left task's message is still to come
+	default: // the row was deleted, or the left task's report has not arrived yet
 		if last, err = op.seen.get(fromKey(m.From)); last < math.MaxInt64 {
 			last++
 		}
@@ -156,22 +153,22 @@ func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
 	} else if m.Number >= last {
 		ms := c.Time
 		c.Time = updateTime(r, ms)
-		op.put(c, k, m.answered())
+		op.put(c, k, m.toRow())
 		c.Time = ms
 	}
 }
 
-func (m Report[O]) answered() Answered[O] {
+func (m Report[O]) toRow() Answered[O] {
 	return Answered[O]{Number: m.Number, Has: m.Kind == reportResult, Value: m.Value}
 }
 
-// fromKey is the key of a left task's number.
+// fromKey returns the store key for a left task's sequence number.
 func fromKey(task int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(task)) }
 
-// Flush implements flow.Stateful. A row without a result is none.
+// Flush implements flow.Stateful. A row without a result is emitted as a tombstone.
 func (op *ForeignResult[K, O]) Flush(c *flow.Context, commit, watermark int64) error {
 	return op.store.Flush(commit, func(r *state.Row[Answered[O]]) error {
-		r.Headers = op.own(r.Headers)
+		r.Headers = op.intern(r.Headers)
 		if op.Updates == nil {
 			return nil
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A ForeignRight remembers, for every key of the right table of a join by a foreign
-// key, which left rows refer to it, and answers them. The key need not have a row.
+// A ForeignRight stores the left rows subscribed to each right key of a foreign-key join, and responds with their join
+// results. The right row need not exist.
 type ForeignRight[K, V, K2, V2, O any] struct {
 	Spec   Spec[K2, struct{}, struct{}]
 	Left   serde.Serde[K]
@@ -21,13 +21,13 @@ type ForeignRight[K, V, K2, V2, O any] struct {
 	Answer flow.Push[K, Report[O]]
 
 	base[K2, struct{}, struct{}]
-	flow.Cache // of the store; see there why it is not embedded itself
+	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverFires
-	pieces      *state.Pieces
+	store       *state.Pieces
 	subscribers *state.Map[[]byte, subscriber[V]] // by left key
 }
 
-// subscribersOf is the piece of state that the operator keeps.
+// subscribersOf declares the state variable that holds the subscriptions.
 func subscribersOf[V any](value serde.Serde[V]) *state.Map[[]byte, subscriber[V]] {
 	return state.NewMap[[]byte, subscriber[V]]("rows", serde.Bytes, subscriberSerde[V]{SubscriptionSerde[V]{value}})
 }
@@ -38,7 +38,7 @@ func DescribeSubscribers[V any](d *state.Descriptor, value serde.Serde[V]) {
 	d.Pieces = map[string]state.Piece{name: piece}
 }
 
-// Open readies the operator for a task.
+// Open initializes the operator for a task.
 func (op *ForeignRight[K, V, K2, V2, O]) Open(t *flow.Task) (*ForeignRight[K, V, K2, V2, O], error) {
 	part, log, _, err := t.Store(int(op.Spec.Node), op.Spec.Descriptor)
 	if err != nil {
@@ -46,22 +46,22 @@ func (op *ForeignRight[K, V, K2, V2, O]) Open(t *flow.Task) (*ForeignRight[K, V,
 	}
 	op.Joiner = joinerOnCopies(op.Joiner, rowCopier[K, V](), deepcopy.For[V2]())
 	op.subscribers = subscribersOf(op.Value)
-	if op.pieces, err = state.OpenPieces(part, log, []state.Declared{op.subscribers}); err != nil {
+	if op.store, err = state.OpenPieces(part, log, []state.Declared{op.subscribers}); err != nil {
 		return nil, err
 	}
-	op.base.Spec, op.Cache = op.Spec, op.pieces
+	op.base.Spec, op.Cache = op.Spec, op.store
 	t.Register(op)
 	return op, nil
 }
 
-// PushLeft takes what a left row says.
+// PushLeft adds or removes a subscription, and responds to an added one.
 func (op *ForeignRight[K, V, K2, V2, O]) PushLeft(c *flow.Context, k K2, s Subscription[V]) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
 	sub := subscriber[V]{s, c.Time, cloneHeaders(c.Headers)}
-	op.with(c, key, func() {
+	op.withKey(c, key, func() {
 		if s.Ends {
 			op.subscribers.Delete(s.Key)
 		} else {
@@ -72,39 +72,39 @@ func (op *ForeignRight[K, V, K2, V2, O]) PushLeft(c *flow.Context, k K2, s Subsc
 		return
 	}
 	if row := op.Right(c, k, key); c.Err == nil {
-		op.answer(c, sub, row)
+		op.respond(c, sub, row)
 	}
 }
 
-// PushRight takes a change of the right table: all who refer to the row hear of it.
+// PushRight sends a new response for every subscriber of a changed right row.
 func (op *ForeignRight[K, V, K2, V2, O]) PushRight(c *flow.Context, k K2, ch Change[V2]) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok || !ch.Old.Present && !ch.New.Present {
 		return
 	}
-	op.with(c, key, func() {
+	op.withKey(c, key, func() {
 		for _, sub := range op.subscribers.All() {
-			if op.answer(c, sub, ch.New); c.Err != nil {
+			if op.respond(c, sub, ch.New); c.Err != nil {
 				return
 			}
 		}
 	})
 }
 
-// with lets f use the subscribers of a key.
-func (op *ForeignRight[K, V, K2, V2, O]) with(c *flow.Context, key []byte, f func()) {
-	op.pieces.Begin(key, c.Time, c.Carried, false)
+// withKey calls f with op.subscribers scoped to key.
+func (op *ForeignRight[K, V, K2, V2, O]) withKey(c *flow.Context, key []byte, f func()) {
+	op.store.Begin(key, c.Time, c.Carried, false)
 	f()
-	if err := op.pieces.End(); err != nil {
+	if err := op.store.End(); err != nil {
 		c.Fail(fmt.Errorf("operator %s: %w", c.Task.Names[op.Spec.Node], err))
 	}
 }
 
-// answer tells what a left row and the row that it refers to make.
-func (op *ForeignRight[K, V, K2, V2, O]) answer(c *flow.Context, s subscriber[V], row Entry[V2]) {
+// respond joins a subscriber with the right row and sends the result.
+func (op *ForeignRight[K, V, K2, V2, O]) respond(c *flow.Context, s subscriber[V], row Entry[V2]) {
 	k, err := op.Left.Decode(s.Key)
 	if err != nil {
-		c.Fail(notForeign(c.Task.Names[op.Spec.Node], s.Key, err))
+		c.Fail(leftKeyError(c.Task.Names[op.Spec.Node], s.Key, err))
 		return
 	}
 	before := *c
@@ -130,13 +130,12 @@ func (op *ForeignRight[K, V, K2, V2, O]) answer(c *flow.Context, s subscriber[V]
 
 // Flush implements flow.Stateful.
 func (op *ForeignRight[K, V, K2, V2, O]) Flush(_ *flow.Context, commit, _ int64) error {
-	return op.pieces.Flush(commit, nil)
+	return op.store.Flush(commit, nil)
 }
 
-// Each implements flow.Stateful: it shows each left row that refers to another,
-// under the other's key.
+// Each implements flow.Stateful. It yields each subscribed left value under its right key.
 func (op *ForeignRight[K, V, K2, V2, O]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.pieces.Each("", func(key string, value any) bool {
+	return op.store.Each("", func(key string, value any) bool {
 		return f(key, window.Span{}, value.(subscriber[V]).Left)
 	})
 }

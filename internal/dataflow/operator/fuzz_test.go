@@ -46,7 +46,7 @@ func FuzzForeignKeyResultRow(f *testing.F) {
 }
 
 func FuzzJoinBufferRow(f *testing.F) {
-	fuzzEnvelope(f, waitingSerde[string, string]{left: serde.String, right: serde.String}, "\x01\x02v")
+	fuzzEnvelope(f, joinRecordSerde[string, string]{left: serde.String, right: serde.String}, "\x01\x02v")
 }
 
 func FuzzTableChange(f *testing.F) {
@@ -66,6 +66,6 @@ func FuzzCumulativeRow(f *testing.F) {
 }
 
 func FuzzCogroupValue(f *testing.F) {
-	streams := []serde.Serde[Share[string]]{shareSerde[string, string]{value: serde.String}}
-	fuzzEnvelope(f, sharesSerde[string]{streams: streams}, "\x00v")
+	streams := []serde.Serde[Share[string]]{contributionSerde[string, string]{value: serde.String}}
+	fuzzEnvelope(f, cogroupSerde[string]{streams: streams}, "\x00v")
 }

@@ -11,38 +11,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const gateRecords = 20_000
+const hotPathRecords = 20_000
 
-// A gate is a hot path: what takes each of some records through it once, and what
-// one may cost.
-type gate struct {
-	open   func(t testing.TB, c *chain, recs []*kgo.Record) (work func())
-	allocs float64 // of a record; two are the copies of key and value that serde.Bytes makes
+// A hotPath is a code path with an allocation budget. open returns a function that processes each record once.
+type hotPath struct {
+	open   func(t testing.TB, c *benchTask, recs []*kgo.Record) (work func())
+	allocs float64 // per record, including serde.Bytes's copies of key and value
 }
 
 func TestAllocations(t *testing.T) {
-	for name, g := range gates {
+	for name, g := range hotPaths {
 		t.Run(name, func(t *testing.T) {
-			c := newChain(t)
-			recs := benchRecords(gateRecords, 10_000)
+			c := newBenchTask(t)
+			recs := benchRecords(hotPathRecords, 10_000)
 			for _, r := range recs {
 				r.Timestamp = time.UnixMilli(5_000)
 			}
 			c.ctx.Carried = math.MinInt64
 			work := g.open(t, c, recs)
-			work() // rows are made
+			work() // warm up: create the rows
 			Within(t, work, len(recs), g.allocs)
 			require.NoError(t, c.ctx.Err)
 		})
 	}
 }
 
-// BenchmarkGated measures what is gated, for benchstat.
+// BenchmarkGated benchmarks the paths that have an allocation budget.
 func BenchmarkGated(b *testing.B) {
-	for name, g := range gates {
+	for name, g := range hotPaths {
 		b.Run(name, func(b *testing.B) {
-			c := newChain(b)
-			recs := benchRecords(gateRecords, 10_000)
+			c := newBenchTask(b)
+			recs := benchRecords(hotPathRecords, 10_000)
 			for _, r := range recs {
 				r.Timestamp = time.UnixMilli(5_000)
 			}
@@ -52,12 +51,12 @@ func BenchmarkGated(b *testing.B) {
 			for b.Loop() {
 				work()
 			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/gateRecords, "ns/record")
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/hotPathRecords, "ns/record")
 		})
 	}
 }
 
-// Within fails if work, which takes n records through a path, allocates more than that for one.
+// Within fails the test if work, which processes n records, exceeds the given allocations per record.
 func Within(t *testing.T, work func(), n int, most float64) {
-	require.LessOrEqual(t, testing.AllocsPerRun(3, work)/float64(n), most+0.1, "allocations of a record")
+	require.LessOrEqual(t, testing.AllocsPerRun(3, work)/float64(n), most+0.1, "allocations per record")
 }

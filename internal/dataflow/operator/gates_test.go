@@ -23,30 +23,30 @@ type (
 	bytesSpec = Spec[[]byte, []byte, int64]
 )
 
-// gates are the hot paths that are gated.
-var gates = map[string]gate{
-	"stateless":        {reads(func(c *chain) (bytesPush, error) { return changing(c, false), nil }), 2},
-	"repartition sink": {reads(func(c *chain) (bytesPush, error) { return changing(c, true), nil }), 2},
-	"count":            {reads(func(c *chain) (bytesPush, error) { return Aggregate(c.task, counting()) }), 2},
-	"windowed": {reads(func(c *chain) (bytesPush, error) {
+// hotPaths lists the paths that have an allocation budget.
+var hotPaths = map[string]hotPath{
+	"stateless":        {reads(func(c *benchTask) (bytesPush, error) { return mapToSink(c, false), nil }), 2},
+	"repartition sink": {reads(func(c *benchTask) (bytesPush, error) { return mapToSink(c, true), nil }), 2},
+	"count":            {reads(func(c *benchTask) (bytesPush, error) { return Aggregate(c.task, counting()) }), 2},
+	"windowed": {reads(func(c *benchTask) (bytesPush, error) {
 		return Windowed(c.task, counting(), window.Tumbling(10*time.Second))
 	}), 2},
-	"slices": {reads(func(c *chain) (bytesPush, error) {
+	"slices": {reads(func(c *benchTask) (bytesPush, error) {
 		return Sliced(c.task, counting(), window.Hopping(time.Minute, time.Second))
 	}), 2},
-	"session": {reads(func(c *chain) (bytesPush, error) {
+	"session": {reads(func(c *benchTask) (bytesPush, error) {
 		return Session(c.task, counting(), window.Gap(10*time.Second))
 	}), 2},
 	"table join":         {lookups, 3}, // one is the joiner's copy of the row
 	"stream join":        {joins, 5.5}, // the joiner copies both values of a match
 	"repartition source": {repartitioned, 2},
 	"flush":              {flushes, 2.5},
-	"msgpack":            {packed, 3},
+	"msgpack":            {msgpackRoundTrip, 3},
 }
 
-// reads takes records from their bytes into an operator.
-func reads(open func(*chain) (bytesPush, error)) func(testing.TB, *chain, []*kgo.Record) func() {
-	return func(t testing.TB, c *chain, recs []*kgo.Record) func() {
+// reads returns a path that decodes records and pushes them into an operator.
+func reads(open func(*benchTask) (bytesPush, error)) func(testing.TB, *benchTask, []*kgo.Record) func() {
+	return func(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 		push, err := open(c)
 		require.NoError(t, err)
 		source := &Source[[]byte, []byte]{Policy: &flow.Policy{}, Key: serde.Bytes, Value: serde.Bytes, Raw: true, Next: push}
@@ -58,8 +58,8 @@ func reads(open func(*chain) (bytesPush, error)) func(testing.TB, *chain, []*kgo
 	}
 }
 
-// changing changes a value and writes it.
-func changing(c *chain, internal bool) bytesPush {
+// mapToSink modifies each value and writes it to a sink.
+func mapToSink(c *benchTask, internal bool) bytesPush {
 	topic, _ := c.out.Topic("out")
 	sink := &Sink[[]byte, []byte]{Policy: &flow.Policy{}, Key: serde.Bytes, Value: serde.Bytes, Topic: topic, Internal: internal}
 	return MapValue(1, &flow.Policy{}, func(v []byte) []byte { v[0]++; return v }, sink.Push)
@@ -78,13 +78,13 @@ func counting() bytesSpec {
 }
 
 // lookups join records with a table that has a row for each.
-func lookups(t testing.TB, c *chain, recs []*kgo.Record) func() {
+func lookups(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	rows, err := Table(c.task, Spec[[]byte, []byte, []byte]{
 		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "rows"}, Key: serde.Bytes, Value: serde.Bytes,
 	})
 	require.NoError(t, err)
-	reads(func(*chain) (bytesPush, error) { return rows, nil })(t, c, recs)()
-	return reads(func(c *chain) (bytesPush, error) {
+	reads(func(*benchTask) (bytesPush, error) { return rows, nil })(t, c, recs)()
+	return reads(func(c *benchTask) (bytesPush, error) {
 		return Lookup(LookupSpec[[]byte, []byte, []byte, []byte]{
 			Spec:  Spec[[]byte, []byte, []byte]{Policy: &flow.Policy{}, Key: serde.Bytes},
 			Table: Provided[[]byte, []byte](c.task, 0, Live),
@@ -94,9 +94,8 @@ func lookups(t testing.TB, c *chain, recs []*kgo.Record) func() {
 	})(t, c, recs)
 }
 
-// joins join every other record with those between, within a second of each other; each pass is a minute later, so that
-// all that waits leaves.
-func joins(t testing.TB, c *chain, recs []*kgo.Record) func() {
+// joins alternates records between the sides of a 1 s join. Each pass is a minute later, so that the buffer empties.
+func joins(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	op, err := NewJoin(c.task, JoinSpec[[]byte, []byte, []byte, []byte]{
 		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs"}, Key: serde.Bytes, Left: serde.Bytes, Right: serde.Bytes,
 		Window: join.Within(time.Second), Joiner: Joiner[[]byte, []byte, []byte]{Pair: func(l, _ []byte) []byte { return l }},
@@ -121,7 +120,7 @@ func joins(t testing.TB, c *chain, recs []*kgo.Record) func() {
 }
 
 // repartitioned reads records as another task wrote them.
-func repartitioned(_ testing.TB, c *chain, recs []*kgo.Record) func() {
+func repartitioned(_ testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	for _, r := range recs {
 		r.Headers = []kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, 5_000, 4_000)}}
 	}
@@ -135,9 +134,9 @@ func repartitioned(_ testing.TB, c *chain, recs []*kgo.Record) func() {
 	}
 }
 
-// flushes count, and commit all that changed: a row for every other record.
-func flushes(t testing.TB, c *chain, recs []*kgo.Record) func() {
-	count := reads(func(c *chain) (bytesPush, error) { return Aggregate(c.task, counting()) })(t, c, recs)
+// flushes counts records and commits the dirty rows, about one per two records.
+func flushes(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
+	count := reads(func(c *benchTask) (bytesPush, error) { return Aggregate(c.task, counting()) })(t, c, recs)
 	op, commit := c.task.Stateful()[0], int64(0)
 	return func() {
 		count()
@@ -154,8 +153,8 @@ type order struct {
 	Paid     bool
 }
 
-// packed decodes and encodes structs.
-func packed(t testing.TB, c *chain, recs []*kgo.Record) func() {
+// msgpackRoundTrip decodes and encodes structs.
+func msgpackRoundTrip(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	orders := serde.MsgPack[order]()
 	value, err := orders.Append(nil, order{"customer-1001", "garden hose", 1999, true})
 	require.NoError(t, err)

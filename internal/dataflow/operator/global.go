@@ -10,31 +10,31 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A GlobalSpec is what a global table is made of.
+// A GlobalSpec configures a global table.
 type GlobalSpec[K, V any] struct {
 	Node   int32
 	Policy *flow.Policy
 	Key    serde.Serde[K]
 	Value  serde.Serde[V]
 	Store  *state.Global
-	Bytes  int64 // for rows that are kept decoded
+	Bytes  int64 // size of the cache of decoded rows
 }
 
-// A Global is the latest value of every key of a topic that is read whole. It implements flow.Global. All rows are in
-// Pebble, as the topic has them; those that were looked up lately are in memory too, decoded.
+// A Global implements flow.Global: it holds the latest value of each key in all partitions of a topic. Rows are stored
+// in Pebble in the topic's encoding, and recently used rows are cached in decoded form.
 type Global[K, V any] struct {
 	spec  GlobalSpec[K, V]
-	raw   bool // a key's bytes are those that it would be encoded to
+	raw   bool // the key serde is canonical, so keys need no re-encoding
 	cache *rowCache[V]
 }
 
-// NewGlobal returns the table over the rows of a store.
+// NewGlobal returns a global table backed by s.Store.
 func NewGlobal[K, V any](s GlobalSpec[K, V]) *Global[K, V] {
 	return &Global[K, V]{spec: s, raw: serde.Canonical(s.Key), cache: newRowCache[V](s.Bytes)}
 }
 
-// Change implements flow.Global. Records without a key are dropped and counted, and the policy is applied to those that
-// cannot be decoded: who looks a row up has no record of the table's topic that could fail.
+// Change implements flow.Global. Records with null keys are dropped and counted. Records are decoded here to apply the
+// error policy, because the source record is not available at lookup time.
 func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, bool) {
 	s := &g.spec
 	begin(c, rec, rec.Timestamp.UnixMilli())
@@ -44,12 +44,12 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 	}
 	policy := s.Policy
 	if policy.Action == flow.Stop {
-		policy = stop
+		policy = stopPolicy
 	}
 	k, _, ok := decode(c, s.Node, policy, rec, s.Key, s.Value)
 	if !ok {
 		if c.Err != nil && !flow.Passes(c.Err) {
-			c.Err = fmt.Errorf("%w; check the serde of topic %s, or go on without such records: stream.OnError(stream.Skip())", c.Err, rec.Topic)
+			c.Err = fmt.Errorf("%w; check the serde of topic %s, or skip such records with stream.OnError(stream.Skip())", c.Err, rec.Topic)
 		}
 		return state.Change{}, false
 	}
@@ -57,7 +57,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 	if !g.raw {
 		var err error
 		if key, err = s.Key.Append(nil, k); err != nil {
-			c.Reject(s.Policy, s.Node, flow.Undecodable, fmt.Errorf("cannot encode the key again: %w", err), 1)
+			c.Reject(s.Policy, s.Node, flow.Undecodable, fmt.Errorf("cannot re-encode the key: %w", err), 1)
 			return state.Change{}, false
 		}
 	}
@@ -95,7 +95,7 @@ func (g *Global[K, V]) find(c *flow.Context, key []byte) Entry[V] {
 // Show implements flow.Global.
 func (g *Global[K, V]) Show(e state.Extent) { g.spec.Store.Show(e) }
 
-// Clear implements flow.Global. Nothing was looked up yet.
+// Clear implements flow.Global. It runs before any lookup, so the cache is empty.
 func (g *Global[K, V]) Clear() error { return g.spec.Store.Clear() }
 
 // Rows implements flow.Global.

@@ -16,11 +16,10 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Tasks look into a global table while it is written. Nobody who has seen a row new may see it old again, whether rows
-// are kept in memory or not.
+// During concurrent writes, a reader never sees an old row after a newer one, for any cache size.
 //
 //weir:race
-func TestGlobalTableNeverGoesBack(t *testing.T) {
+func TestGlobalTableReadsAreMonotonic(t *testing.T) {
 	const keys, rounds, readers = 20, 60, 3
 	for name, bytes := range map[string]int64{"no cache": 0, "a cache that is too small": 64 * 400, "a large cache": 1 << 20} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +54,7 @@ func TestGlobalTableNeverGoesBack(t *testing.T) {
 	}
 }
 
-// readGlobal looks rows up until all have had their last change.
+// readGlobal looks up random rows until it has seen the final value of each.
 func readGlobal(t *testing.T, table *operator.Global[string, int64], seed uint64, keys int, last int64) {
 	seen := make([]int64, keys)
 	rng := rand.New(rand.NewPCG(seed, 0))

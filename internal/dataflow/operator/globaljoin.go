@@ -7,19 +7,19 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A GlobalJoinSpec is what a join of a stream with a global table is made of.
+// A GlobalJoinSpec configures a join of a stream with a global table.
 type GlobalJoinSpec[K, V, K2, V2, R any] struct {
 	Node   int32
 	Policy *flow.Policy
 	Table  *Global[K2, V2]
-	Refers func(V) (K2, bool) // the key to look up; false if a record refers to no row
+	Refers func(V) (K2, bool) // returns the key to look up, or false if there is none
 	Pair   func(V, V2) R
-	Alone  func(V) R // of a record that finds no row; nil: it goes nowhere
+	Alone  func(V) R // result if no row matches; nil drops the record
 	Next   flow.Push[K, R]
 }
 
-// GlobalJoin makes the operator that looks a key computed from each value up in a global table, as the table is then.
-// Tombstones are dropped and counted; records without a key of their own are not, since nobody asks for it.
+// GlobalJoin returns an operator that derives a key from each value and looks it up in the current contents of a global
+// table. Tombstones are dropped and counted. Null record keys are allowed, since they are not used.
 func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Push[K, V] {
 	retry := retryCopier[V](s.Policy)
 	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
@@ -48,6 +48,6 @@ func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Pus
 				return
 			}
 		}
-		matched(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
+		emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Regrouping says how the rows of a group become its aggregate.
+// A Regrouping holds the functions that aggregate the rows of a grouped table.
 type Regrouping[V, A any] struct {
-	Zero   func() A // nil: the first row is the aggregate
+	Zero   func() A // if nil, First initializes the aggregate
 	First  func(V) A
 	Add    func(A, V) A
 	Remove func(A, V) A
@@ -21,8 +21,8 @@ type Regrouping[V, A any] struct {
 	Rows   serde.Serde[V] // for the ledger of failed changes
 }
 
-// A Group is what is kept of a group: how many rows are in it, and what they come
-// to. A group without rows is none.
+// A Group is the stored state of one group: its row count and aggregate. A group without rows is absent from the result
+// table.
 type Group[A any] struct {
 	Rows   int64
 	Value  A
@@ -30,9 +30,9 @@ type Group[A any] struct {
 	Extra  string // the extra state of Regrouping.Update; encoded, so that the group stays free of references
 }
 
-// groupedTable folds the rows of a table into their groups, and out again.
+// groupedTable aggregates a grouped table by adding new row values and retracting old ones.
 type groupedTable[K, V, A any] struct {
-	kept[K, Group[A], A]
+	projectedTable[K, Group[A], A]
 	regrouping Regrouping[V, A]
 	apply      AddFunc[Change[V], Group[A]] // fold, for the guard
 	groups     *Guard[Change[V], Group[A]]
@@ -40,11 +40,10 @@ type groupedTable[K, V, A any] struct {
 	extra      listSerde[A]
 }
 
-// GroupedTable makes the operator for one task. Value of the spec is the serde of
-// aggregates.
+// GroupedTable creates a task's operator for aggregating a grouped table. s.Value encodes the aggregates.
 func GroupedTable[K, V, A any](t *flow.Task, s Spec[K, Change[V], A], r Regrouping[V, A]) (flow.Push[K, Change[V]], error) {
 	op := &groupedTable[K, V, A]{regrouping: r, extra: listSerde[A]{s.Value}}
-	if err := op.open(t, s, GroupSerde[A]{s.Value}, ofGroup[A], comesTo); err != nil {
+	if err := op.open(t, s, GroupSerde[A]{s.Value}, ofGroup[A], encodedAggregate); err != nil {
 		return nil, err
 	}
 	op.apply = func(g Group[A], ch Change[V], _ int64, _ bool) Group[A] { return op.fold(g, ch) }
@@ -57,7 +56,7 @@ func GroupedTable[K, V, A any](t *flow.Task, s Spec[K, Change[V], A], r Regroupi
 	return op.push, nil
 }
 
-// ofGroup is what a group comes to.
+// ofGroup converts a stored group to a row of the result table.
 func ofGroup[A any](e Entry[Group[A]]) Entry[A] {
 	return Entry[A]{e.Value.Value, e.Time, e.Headers, e.Present && e.Value.Rows > 0}
 }
@@ -90,7 +89,7 @@ func (op *groupedTable[K, V, A]) Each(f func(key any, w window.Span, value any) 
 }
 
 func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok || rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
@@ -104,9 +103,9 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 		c.Fail(err)
 		return
 	}
-	old, was, live := op.before(r, existed), r.Value, op.live(c, r, existed)
+	old, was, live := op.oldEntry(r, existed), r.Value, op.isLive(c, r, existed)
 	if !live {
-		r.Value = Group[A]{} // whose time is over, it begins anew
+		r.Value = Group[A]{} // an expired group starts empty
 	}
 	failed := r.Value.Failed
 	applied := op.applyTracked(c, r, ch, redriven)
@@ -125,7 +124,7 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	case empty:
 		op.store.Remove(r)
 	}
-	op.latest(r, c, live)
+	op.updateMetadata(r, c, live)
 	op.touch(c, r)
 	if op.Changes == nil {
 		return
@@ -136,20 +135,20 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	}
 	ms := c.Time
 	c.Time = r.Time // also for a tombstone, which has no entry to take it from
-	report(c, op.Changes, k, key, after)
+	emitChange(c, op.Changes, k, key, after)
 	c.Time = ms
 }
 
 // Flush implements flow.Stateful.
 func (op *groupedTable[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.groups.Reset()
-	return op.kept.Flush(c, commit, watermark)
+	return op.projectedTable.Flush(c, commit, watermark)
 }
 
-// fold takes the old row out before it puts the new one in.
+// fold retracts the old row, then adds the new one.
 func (op *groupedTable[K, V, A]) fold(g Group[A], ch Change[V]) Group[A] {
 	f := &op.regrouping
-	if ch.Old.Present && g.Rows <= 1 { // the last row takes the aggregate with it
+	if ch.Old.Present && g.Rows <= 1 { // removing the last row resets the aggregate
 		g, ch.Old.Present = Group[A]{Failed: g.Failed}, false
 	}
 	if f.Update != nil {

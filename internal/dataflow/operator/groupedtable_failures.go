@@ -166,7 +166,7 @@ func (op *groupedTable[K, V, A]) retryRemovals(l ledger[V, A]) {
 		}
 		g, ok := Group[A]{Failed: r.Value.Failed}, true
 		if r.Value.Rows > l.height(skippedRemovals) {
-			g, ok = quietly(l.c, op.Policy, op.Spec.Node, func(ch Change[V]) Group[A] {
+			g, ok = reevaluate(l.c, op.Policy, op.Spec.Node, func(ch Change[V]) Group[A] {
 				return op.fold(op.groups.Writable(r.Value), ch)
 			}, Change[V]{Old: removed})
 		}

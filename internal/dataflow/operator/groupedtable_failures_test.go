@@ -16,7 +16,7 @@ import (
 func TestRedrivenChangeCountsOnce(t *testing.T) {
 	changes := ChangeSerde[int64]{serde.Int64}
 	for _, values := range [][]int64{{10}, {2, 10}, {10, 0}, {10, 3}, {2, 10, 20}, {10, 2, 10}} {
-		r, fixed, sum := newRig(t), false, int64(0)
+		r, fixed, sum := newFixture(t), false, int64(0)
 		push, err := GroupedTable(r.task, Spec[string, Change[int64], int64]{
 			Node: node, Key: serde.String, Value: serde.Int64, Descriptor: state.Descriptor{Name: "sum", Kind: "key-value"},
 			Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"},
@@ -91,7 +91,7 @@ func TestGroupAndStepGoldenBytes(t *testing.T) {
 
 	type step = unfolded[string, string]
 	steps := unfoldedSerde[string, string]{listSerde[string]{serde.String}, serde.String}
-	requireEncoding(t, steps, step{total: "t", some: true, values: []string{"v"}}, "\x01\x01t\x01v") // format 1
+	requireEncoding(t, steps, step{total: "t", hasTotal: true, values: []string{"v"}}, "\x01\x01t\x01v") // format 1
 	requireEncoding(t, steps, step{chunks: 7, values: []string{"v"}}, "\x02\x00\x00\x00\x07\x00\x01v")
 	requireEncoding(t, steps, step{isChunk: true, values: []string{"v"}}, "\x03\x00\x01v")
 

@@ -34,7 +34,7 @@ func (s GroupSerde[A]) Append(dst []byte, g Group[A]) ([]byte, error) {
 func (s GroupSerde[A]) Decode(src []byte) (g Group[A], err error) {
 	e, ok := parseGroup(src)
 	if !ok {
-		return g, errors.New("a group is cut short")
+		return g, errors.New("truncated row in a grouped table's store")
 	}
 	if g.Rows, g.Failed, g.Extra = e.rows, e.failed, string(e.extra); e.value != nil {
 		g.Value, err = s.Value.Decode(e.value)
@@ -42,7 +42,7 @@ func (s GroupSerde[A]) Decode(src []byte) (g Group[A], err error) {
 	return g, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s GroupSerde[A]) Describe() string { return "group of " + serde.Describe(s.Value) }
 
 type encodedGroup struct {
@@ -69,12 +69,12 @@ func parseGroup(src []byte) (g encodedGroup, ok bool) {
 	return g, ok
 }
 
-// ValueIn is what an encoded group comes to.
-func ValueIn(group []byte) []byte { return comesTo(group) }
+// ValueIn returns the encoded aggregate within an encoded Group.
+func ValueIn(group []byte) []byte { return encodedAggregate(group) }
 
-// comesTo is the part of an encoded group that its rows come to: that another row
-// has come is no change of it. It is nil for rows that only record failures.
-func comesTo(group []byte) []byte {
+// encodedAggregate strips the row count from an encoded Group, so that a change of the count alone emits no update. It
+// returns nil for rows that only record failures.
+func encodedAggregate(group []byte) []byte {
 	if g, ok := parseGroup(group); ok {
 		return g.value
 	}

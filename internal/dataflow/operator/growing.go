@@ -11,54 +11,51 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// growing folds the values of every key and cumulative window. Each step has a row
-// of what came to the windows there; when the window closes that ends with a step,
-// what that comes to goes on into the next step. So a record costs one fold, and a
-// window one more, however many steps there are.
-type growing[K, V, P, A any] struct {
+// cumulative aggregates by key and cumulative window. Each step has its own row. When a window closes, its total is
+// carried into the next step, so each record and each window costs one fold, regardless of the number of steps.
+type cumulative[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *state.Window[P]
 	window window.Growing
 	steps  window.Fixed
-	parts  steps[V, P, A]
+	funcs  stepFuncs[V, P, A]
 
-	copy               deepcopy.Func[A] // of a result, which continues to grow
+	copy               deepcopy.Func[A] // copies a total that later steps will modify
 	copyStep           deepcopy.Func[P]
 	guard              *Guard[V, P]
-	addFirst, addLater AddFunc[V, P] // parts.add for the first open step and for the others
+	addFirst, addLater AddFunc[V, P] // funcs.add for the first open step and for later steps
 
-	changed map[whole]int64 // the first step of each in which anything changed, if anybody listens to updates
-	order   []whole         // in which they did
-	out     state.Row[A]    // the one that is emitted
-	nearest int64           // the earliest deadline that the task knows of
+	changed          map[keyPeriod]int64 // earliest changed step; tracked only if updates are consumed
+	order            []keyPeriod         // keys of changed, in insertion order
+	out              state.Row[A]        // scratch row for the result being emitted
+	reportedDeadline int64               // earliest deadline reported to the task
 }
 
-// A whole is a key and the start of its windows.
-type whole struct {
+// A keyPeriod identifies the cumulative windows of one key that share a start time.
+type keyPeriod struct {
 	start int64
 	key   string
 }
 
-// steps say what is kept of a step, and what windows make of it.
-type steps[V, P, A any] struct {
+// stepFuncs defines the stored state P of a step and how window results are computed from it.
+type stepFuncs[V, P, A any] struct {
 	value serde.Serde[P]
-	// add folds a value of the event time ms. first says that all before the step is in p
-	// already.
+	// add adds a value with event time ms. If first is set, p already includes all earlier steps.
 	add func(p P, v V, ms int64, existed, first bool) P
-	// carry is what a step comes to with all that came before it, which it may change.
+	// carry combines the total of the earlier steps, which it may modify, with step p.
 	carry func(before A, p P, existed bool) P
-	// sum is what a step comes to, if all that came before it is in p. It may change p.
+	// sum returns the result of a step that includes all earlier steps. It may modify p.
 	sum func(p P) A
 	// load completes a step whose values were moved into chunks; nil if steps buffer no values.
 	load      func(*state.Window[P], *state.Row[P]) (P, error)
 	hasChunks func(P) bool
 }
 
-// Growing makes the operator for one task, of an aggregate that can be merged.
+// Cumulative creates a task's cumulative window operator for a mergeable aggregate.
 func Growing[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Growing) (flow.Push[K, V], error) {
 	merge := mergeStored(t, s)
-	return openGrowing(t, s, w, steps[V, A, A]{
+	return openCumulative(t, s, w, stepFuncs[V, A, A]{
 		value: s.Value,
 		add:   func(a A, v V, ms int64, existed, _ bool) A { return s.Fold.Add(a, v, ms, existed) },
 		carry: func(before, a A, existed bool) A {
@@ -71,7 +68,7 @@ func Growing[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Growing) (flow
 	})
 }
 
-func openGrowing[K, V, P, A any](t *flow.Task, s Spec[K, V, A], w window.Growing, p steps[V, P, A]) (flow.Push[K, V], error) {
+func openCumulative[K, V, P, A any](t *flow.Task, s Spec[K, V, A], w window.Growing, p stepFuncs[V, P, A]) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err
@@ -80,28 +77,28 @@ func openGrowing[K, V, P, A any](t *flow.Task, s Spec[K, V, A], w window.Growing
 	if err != nil {
 		return nil, err
 	}
-	op := &growing[K, V, P, A]{
-		base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w, steps: w.Steps(), parts: p,
-		copy: deepcopy.ForStored[A](s.Value), copyStep: deepcopy.ForStored[P](p.value), changed: map[whole]int64{},
+	op := &cumulative[K, V, P, A]{
+		base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w, steps: w.Steps(), funcs: p,
+		copy: deepcopy.ForStored[A](s.Value), copyStep: deepcopy.ForStored[P](p.value), changed: map[keyPeriod]int64{},
 		addFirst: func(a P, v V, ms int64, existed bool) P { return p.add(a, v, ms, existed, true) },
 		addLater: func(a P, v V, ms int64, existed bool) P { return p.add(a, v, ms, existed, false) },
 	}
 	if op.copy != nil || !s.Fold.IgnoresValue && retryCopier[V](s.Policy) != nil {
 		op.guard = NewGuard[V](s.Policy, p.value, false)
 	}
-	op.nearest = store.Deadline()
+	op.reportedDeadline = store.Deadline()
 	t.Register(op)
 	return op.push, nil
 }
 
-func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
-	if !ok || op.parts.load != nil && rejectReserved(c, op.Policy, op.Spec.Node, key) {
+func (op *cumulative[K, V, P, A]) push(c *flow.Context, k K, v V) {
+	key, ok := op.requireKeyAndValue(c, k)
+	if !ok || op.funcs.load != nil && rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
-	here := max(op.fired(c), op.store.Progress().Closed)
+	fired := max(op.fired(c), op.store.Progress().Closed)
 	step, begin := op.steps.First(c.Time), op.window.Start(c.Time)
-	if closed := max(c.Carried, here); op.steps.Late(step, closed) { // at least the first window that holds it is closed
+	if closed := max(c.Carried, fired); op.steps.Late(step, closed) { // late for at least its earliest window
 		c.Drop(op.Spec.Node, flow.Late)
 		if step = op.firstOpen(begin, closed); op.window.Start(step) != begin {
 			if op.Late != nil {
@@ -115,8 +112,8 @@ func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	first := step == op.firstOpen(begin, here)
-	if first && op.parts.hasChunks != nil && op.parts.hasChunks(r.Value) {
+	first := step == op.firstOpen(begin, fired)
+	if first && op.funcs.hasChunks != nil && op.funcs.hasChunks(r.Value) {
 		op.guard.Forget(r.Key())
 		if r.Value, err = op.loaded(r); err != nil {
 			c.Fail(err)
@@ -126,7 +123,7 @@ func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	p, ok := call(c, op.Policy, op.Spec.Node, func(v V) P {
 		switch {
 		case op.guard == nil:
-			return op.parts.add(r.Value, v, c.Time, existed, first)
+			return op.funcs.add(r.Value, v, c.Time, existed, first)
 		case first:
 			return op.guard.Add(c, r.Key(), &r.Value, op.addFirst, v, existed)
 		}
@@ -145,54 +142,53 @@ func (op *growing[K, V, P, A]) push(c *flow.Context, k K, v V) {
 		r.Headers = op.linked(r.Headers, c.Headers, existed)
 	}
 	op.store.Touch(r)
-	op.note(whole{begin, op.store.Key(r)}, step)
-	if d := op.steps.ClosesAt(step); d < op.nearest {
-		op.nearest = d
+	op.markChanged(keyPeriod{begin, op.store.Key(r)}, step)
+	if d := op.steps.ClosesAt(step); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 }
 
-// firstOpen is the first step, of those from start on, whose window is open at a
-// watermark.
-func (op *growing[K, V, P, A]) firstOpen(start, watermark int64) int64 {
+// firstOpen returns the first step at or after start whose window is open at the watermark.
+func (op *cumulative[K, V, P, A]) firstOpen(start, watermark int64) int64 {
 	if grace := op.window.GraceMs(); watermark > math.MinInt64+grace {
 		return max(start, op.steps.First(watermark-grace))
 	}
 	return start
 }
 
-// note notes that windows have changed from a step on.
-func (op *growing[K, V, P, A]) note(w whole, step int64) {
+// markChanged records that the windows from step onward need an update.
+func (op *cumulative[K, V, P, A]) markChanged(w keyPeriod, step int64) {
 	if op.Updates == nil {
 		return
 	}
-	before, some := op.changed[w]
-	if !some {
+	before, found := op.changed[w]
+	if !found {
 		op.order = append(op.order, w)
 	}
-	if !some || step < before {
+	if !found || step < before {
 		op.changed[w] = step
 	}
 }
 
 // Fire implements flow.Stateful: it closes windows.
-func (op *growing[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
+func (op *cumulative[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[P]) error {
 		c.Operator = op.Spec.Node
 		begin, key := op.window.Start(r.Start), op.store.Key(r)
 		if op.isChunk(key) {
 			return nil
 		}
-		if err := op.grow(r, false); err != nil {
+		if err := op.accumulate(r, false); err != nil {
 			return err
 		}
 		next := op.steps.Next(r.Start)
 		if op.window.Start(next) == begin {
-			if err := op.goOn(next, key); err != nil {
+			if err := op.carryForward(next, key); err != nil {
 				return err
 			}
 		}
-		if from, some := op.changed[whole{begin, key}]; some && from <= r.Start {
+		if from, found := op.changed[keyPeriod{begin, key}]; found && from <= r.Start {
 			if err := op.update(c, key, r.Start, watermark); err != nil {
 				return err
 			}
@@ -203,12 +199,12 @@ func (op *growing[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 		end := op.steps.EndOf(r.Start)
 		return op.emit(c, op.Final, key, &op.out, end-1, end-1, window.Millis(begin, end), false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
-// goOn lets what a window came to go on into the next step.
-func (op *growing[K, V, P, A]) goOn(next int64, key string) error {
+// carryForward merges the total in op.out into the next step.
+func (op *cumulative[K, V, P, A]) carryForward(next int64, key string) error {
 	before := op.copy.Of(op.out.Value)
 	r, existed, err := op.store.Upsert(next, []byte(key))
 	if err != nil {
@@ -217,7 +213,7 @@ func (op *growing[K, V, P, A]) goOn(next int64, key string) error {
 	if r.Value, err = op.loaded(r); err != nil {
 		return err
 	}
-	r.Value = op.parts.carry(before, r.Value, existed)
+	r.Value = op.funcs.carry(before, r.Value, existed)
 	op.guard.Forget(r.Key())
 	if !existed || op.out.Time > r.Time {
 		r.Time, r.Headers = op.out.Time, op.out.Headers
@@ -226,15 +222,15 @@ func (op *growing[K, V, P, A]) goOn(next int64, key string) error {
 	return nil
 }
 
-// update tells of the window that ends with a step.
-func (op *growing[K, V, P, A]) update(c *flow.Context, key string, step, watermark int64) error {
-	op.out.Headers = op.own(op.out.Headers)
+// update emits op.out as an update of the window that ends with step.
+func (op *cumulative[K, V, P, A]) update(c *flow.Context, key string, step, watermark int64) error {
+	op.out.Headers = op.intern(op.out.Headers)
 	w := window.Millis(op.window.Start(step), op.steps.EndOf(step))
 	return op.emit(c, op.Updates, key, &op.out, op.out.Time, min(watermark, op.out.Time), w, false)
 }
 
 // Flush implements flow.Stateful.
-func (op *growing[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
+func (op *cumulative[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
 	for _, w := range op.order {
 		from := op.changed[w]
@@ -252,27 +248,27 @@ func (op *growing[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) e
 	clear(op.order)
 	op.order = op.order[:0]
 	return op.store.Flush(commit, func(r *state.Row[P]) error {
-		r.Headers = op.own(r.Headers)
+		r.Headers = op.intern(r.Headers)
 		return nil
 	})
 }
 
-// eachOf calls f with every step of a key whose window is open and holds anything.
-// What the window comes to is in op.out.
-func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
-	some := false
+// eachOf calls f with the last step of each open, non-empty window of w. During the call, op.out holds the window's
+// result.
+func (op *cumulative[K, V, P, A]) eachOf(w keyPeriod, f func(step int64) error) error {
+	found := false
 	for step := op.firstOpen(w.start, op.store.Progress().Closed); op.window.Start(step) == w.start; step = op.steps.Next(step) {
 		r, err := op.store.Get(step, []byte(w.key))
 		if err != nil {
 			return err
 		}
 		if r != nil {
-			if err := op.grow(r, some); err != nil {
+			if err := op.accumulate(r, found); err != nil {
 				return err
 			}
-			some = true
+			found = true
 		}
-		if some {
+		if found {
 			if err := f(step); err != nil {
 				return err
 			}
@@ -281,39 +277,39 @@ func (op *growing[K, V, P, A]) eachOf(w whole, f func(step int64) error) error {
 	return nil
 }
 
-// grow adds a row to op.out, which holds what came before it if there was any. It
-// changes neither the row nor what was emitted.
-func (op *growing[K, V, P, A]) grow(r *state.Row[P], some bool) error {
+// accumulate adds r to op.out, or initializes op.out if no earlier step was found. It modifies neither r nor previously
+// emitted values.
+func (op *cumulative[K, V, P, A]) accumulate(r *state.Row[P], found bool) error {
 	p, err := op.loaded(r)
 	if err != nil {
 		return err
 	}
-	if !some {
+	if !found {
 		if op.copy != nil {
 			p = op.copyStep.Of(p) // sum may change it
 		}
-		op.out = state.Row[A]{Value: op.parts.sum(p), Time: r.Time, Headers: r.Headers}
+		op.out = state.Row[A]{Value: op.funcs.sum(p), Time: r.Time, Headers: r.Headers}
 		return nil
 	}
 	before := op.copy.Of(op.out.Value)
-	if op.out.Value = op.parts.sum(op.parts.carry(before, p, true)); r.Time > op.out.Time {
+	if op.out.Value = op.funcs.sum(op.funcs.carry(before, p, true)); r.Time > op.out.Time {
 		op.out.Time, op.out.Headers = r.Time, r.Headers
 	}
 	return nil
 }
 
 // Resume implements flow.Stateful.
-func (op *growing[K, V, P, A]) Resume() int64 { return op.resumeAt(op.steps.ClosesAt) }
+func (op *cumulative[K, V, P, A]) Resume() int64 { return op.resumeAt(op.steps.ClosesAt) }
 
-// errStop ends a loop that was told to.
+// errStop ends an iteration early.
 var errStop = errors.New("stop")
 
 // Each implements flow.Stateful.
-func (op *growing[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
+func (op *cumulative[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
 	all := func(f func(key string, r *state.Row[A]) bool) error {
-		seen, keys := map[whole]bool{}, []whole(nil)
+		seen, keys := map[keyPeriod]bool{}, []keyPeriod(nil)
 		err := op.store.All(func(key string, r *state.Row[P]) bool {
-			if w := (whole{op.window.Start(r.Start), key}); !seen[w] && !op.isChunk(key) {
+			if w := (keyPeriod{op.window.Start(r.Start), key}); !seen[w] && !op.isChunk(key) {
 				seen[w] = true
 				keys = append(keys, w)
 			}

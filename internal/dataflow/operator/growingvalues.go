@@ -10,20 +10,19 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An unfolded is a step of an aggregate that cannot be merged. Values that came
-// before the windows did that end earlier have closed wait: they are folded into
-// what those come to.
+// An unfolded is the state of one step for a non-mergeable aggregate. Its values are buffered until the earlier windows
+// have closed, then folded into their total.
 type unfolded[V, A any] struct {
-	total  A
-	some   bool // there is a total
-	values []V
+	total    A
+	hasTotal bool
+	values   []V
 
 	chunks  uint32 // the number of chunks with values that precede these
 	isChunk bool
 }
 
-// GrowingValues is Growing for an aggregate that cannot be merged, nor asks for the
-// times of values: those that wait have none.
+// CumulativeValues is like Cumulative for a non-mergeable aggregate. The aggregate must not use event times, which are
+// not buffered.
 func GrowingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Growing) (flow.Push[K, V], error) {
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
@@ -32,34 +31,34 @@ func GrowingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde
 			defer t.Watch.Time(s.Node)()
 		}
 		for _, v := range p.values {
-			p.total, p.some = s.Fold.Add(p.total, v, 0, p.some), true
+			p.total, p.hasTotal = s.Fold.Add(p.total, v, 0, p.hasTotal), true
 		}
 		p.values = nil
 		return p
 	}
-	return openGrowing(t, s, w, steps[V, unfolded[V, A], A]{
+	return openCumulative(t, s, w, stepFuncs[V, unfolded[V, A], A]{
 		value:     unfoldedSerde[V, A]{listSerde[V]{value}, s.Value},
 		load:      loadChunks[V, A],
 		hasChunks: func(p unfolded[V, A]) bool { return p.chunks > 0 },
 		add: func(p unfolded[V, A], v V, _ int64, _, first bool) unfolded[V, A] {
 			if first {
 				p = folded(p)
-				p.total, p.some = s.Fold.Add(p.total, v, 0, p.some), true
+				p.total, p.hasTotal = s.Fold.Add(p.total, v, 0, p.hasTotal), true
 				return p
 			}
-			s.Fold.Add(none, v, 0, false) // a value that fails does so here, where it is the record's fault
+			s.Fold.Add(none, v, 0, false) // trial call, so that a failure is attributed to this record
 			p.values = append(p.values, v)
 			return p
 		},
 		carry: func(before A, p unfolded[V, A], _ bool) unfolded[V, A] {
-			p.total, p.some = before, true
+			p.total, p.hasTotal = before, true
 			return folded(p)
 		},
 		sum: func(p unfolded[V, A]) A { return folded(p).total },
 	})
 }
 
-// unfoldedSerde encodes what is kept of a step where an aggregate cannot be merged:
+// unfoldedSerde encodes an unfolded step:
 //
 //	0 | values, or 1 | uvarint(len(total)) | total | values
 //
@@ -76,7 +75,7 @@ func (s unfoldedSerde[V, A]) Append(dst []byte, p unfolded[V, A]) ([]byte, error
 	} else if p.chunks > 0 {
 		dst = binary.BigEndian.AppendUint32(append(dst, stepWithChunks), p.chunks)
 	}
-	if !p.some {
+	if !p.hasTotal {
 		return s.values.Append(append(dst, 0), p.values)
 	}
 	out, err := appendSized(append(dst, 1), s.total, p.total)
@@ -94,13 +93,13 @@ func (s unfoldedSerde[V, A]) Decode(src []byte) (p unfolded[V, A], err error) {
 		p.chunks, src = binary.BigEndian.Uint32(src[1:]), src[5:]
 	}
 	if len(src) == 0 || src[0] > 1 {
-		return p, errors.New("a step of cumulative windows does not begin with 0 or 1")
+		return p, errors.New("corrupt cumulative window state: the flag byte must be 0 or 1")
 	}
-	p.some, src = src[0] == 1, src[1:]
-	if p.some {
+	p.hasTotal, src = src[0] == 1, src[1:]
+	if p.hasTotal {
 		total, rest, ok := cutSized(src)
 		if !ok {
-			return p, errors.New("a step of cumulative windows is cut short")
+			return p, errors.New("truncated cumulative window state")
 		}
 		if p.total, err = s.total.Decode(total); err != nil {
 			return p, err
@@ -114,8 +113,7 @@ func (s unfoldedSerde[V, A]) Decode(src []byte) (p unfolded[V, A], err error) {
 // Describe names the encodings of values and totals.
 func (s unfoldedSerde[V, A]) Describe() string { return DescribeUnfolded(s.values, s.total) }
 
-// DescribeUnfolded is how the descriptor of cumulative windows names the encodings of
-// the values that wait, and of totals.
+// DescribeUnfolded returns the store descriptor's encoding name for cumulative windows that buffer values.
 func DescribeUnfolded[V, A any](values serde.Serde[[]V], total serde.Serde[A]) string {
 	return fmt.Sprintf("step(%s,%s)", serde.Describe(values), serde.Describe(total))
 }

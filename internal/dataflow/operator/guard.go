@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// An AddFunc is the Add of a Fold.
+// An AddFunc adds a value to an aggregate; see Fold.Add.
 type AddFunc[V, A any] = func(a A, v V, ms int64, existed bool) A
 
 // A Guard lets add functions update aggregates in place, and rolls back the changes of a call that fails.

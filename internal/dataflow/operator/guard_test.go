@@ -18,14 +18,14 @@ func addToSet(s intSet, v int, _ int64, _ bool) intSet {
 	return s
 }
 
-func TestGuardIsNilWhereNothingCanLeak(t *testing.T) {
+func TestGuardIsNilWhenNoRollbackIsNeeded(t *testing.T) {
 	require.Nil(t, NewGuard[int, intSet](&flow.Policy{}, nil, false))
 	require.Nil(t, NewGuard[int, int](&flow.Policy{Action: flow.Skip, Retry: 2}, nil, true))
 }
 
 func TestGuardCostIsAmortized(t *testing.T) {
 	const records = 20_000
-	r, g := newRig(t), NewGuard[int, intSet](&flow.Policy{Action: flow.Skip}, nil, false)
+	r, g := newFixture(t), NewGuard[int, intSet](&flow.Policy{Action: flow.Skip}, nil, false)
 	copied, copySet := 0, g.copyAggregate
 	g.copyAggregate = func(s intSet) (intSet, int) {
 		copied += len(s)
@@ -45,7 +45,7 @@ func TestGuardCostIsAmortized(t *testing.T) {
 }
 
 func TestFailedReplayAbortsTheTransaction(t *testing.T) {
-	r, g := newRig(t), NewGuard[int, intSet](&flow.Policy{Action: flow.Skip}, nil, false)
+	r, g := newFixture(t), NewGuard[int, intSet](&flow.Policy{Action: flow.Skip}, nil, false)
 	set, sign := intSet{}, 1
 	for i := range 1000 {
 		set[i] = 1

@@ -8,29 +8,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A sharing lets rows share their headers: most records of a topic have the same
-// ones.
-type sharing struct {
-	headers []kgo.RecordHeader // the last that own has returned
+// A headerInterner lets rows share one copy of their headers, which are identical for most records of a topic.
+type headerInterner struct {
+	headers []kgo.RecordHeader // last result of intern
 }
 
-// own returns headers that a row may keep.
-func (s *sharing) own(hs []kgo.RecordHeader) []kgo.RecordHeader {
+// intern returns a possibly shared copy of hs that a row may retain.
+func (s *headerInterner) intern(hs []kgo.RecordHeader) []kgo.RecordHeader {
 	if !sameHeaders(hs, s.headers) {
 		s.headers = cloneHeaders(hs)
 	}
 	return s.headers
 }
 
-// linked returns the headers of a row that a record went into. They may point into
-// the fetched bytes until own makes them the row's. Those that rows share already
-// are taken while the record is at hand: at the commit, each would have to be
-// fetched from memory to be compared.
-func (s *sharing) linked(row, record []kgo.RecordHeader, existed bool) []kgo.RecordHeader {
+// linked returns a row's headers after a record is added to it. They may point into the fetch buffer until interned.
+// The shared copy is substituted now if it matches, because comparing at commit time would cause a CPU cache miss per
+// row.
+func (s *headerInterner) linked(row, record []kgo.RecordHeader, existed bool) []kgo.RecordHeader {
 	if sameHeaders(record, s.headers) {
 		record = s.headers
 	}
-	if !existed || same(row, record) {
+	if !existed || sameSlice(row, record) {
 		return record
 	}
 	return flow.Linked(row, record)
@@ -40,7 +38,7 @@ func sameHeaders(a, b []kgo.RecordHeader) bool {
 	if len(a) != len(b) {
 		return false
 	}
-	if same(a, b) {
+	if sameSlice(a, b) {
 		return true
 	}
 	for i := range a {
@@ -52,8 +50,8 @@ func sameHeaders(a, b []kgo.RecordHeader) bool {
 	return true
 }
 
-// same reports whether a and b are one slice.
-func same(a, b []kgo.RecordHeader) bool {
+// sameSlice reports whether a and b have the same length and backing array.
+func sameSlice(a, b []kgo.RecordHeader) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 

@@ -17,37 +17,36 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The nodes of a rig.
+// Node IDs in a fixture.
 const (
 	upstream int32 = iota
 	node
 )
 
-// A rig is a task for one operator, on partition 5, whose output, drops and
-// deadlines are noted.
-type rig struct {
+// A fixture is a task for one operator, on partition 5. It records output, drops and deadlines.
+type fixture struct {
 	t       *testing.T
 	task    *flow.Task
 	ctx     flow.Context
-	sent    []sent
-	lowered []int64 // deadlines that the operator told of
+	sent    []sentRecord
+	lowered []int64 // deadlines reported by the operator
 	log     []string
 	part    *state.Partition // of the store that was opened last
 	now     int64
 }
 
-// A sent is a record written to a topic.
-type sent struct {
+// A sentRecord is a record written to a topic.
+type sentRecord struct {
 	topic      string
 	partition  int32
 	key, value []byte
 	ms         int64
-	carried    int64 // if it was sent with it
+	carried    int64 // set only by SendCarried
 	headers    []kgo.RecordHeader
 }
 
-func newRig(t *testing.T) *rig {
-	r := &rig{t: t}
+func newFixture(t *testing.T) *fixture {
+	r := &fixture{t: t}
 	open := func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
 		db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
@@ -71,23 +70,23 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (r *rig) Topic(name string) (*flow.Topic, error) {
+func (r *fixture) Topic(name string) (*flow.Topic, error) {
 	if name == "dlq" {
 		return &flow.Topic{Name: name, Partitions: 4}, nil
 	}
 	return nil, errors.New("no such topic")
 }
 
-func (r *rig) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, hs []kgo.RecordHeader) {
-	r.sent = append(r.sent, sent{t.Name, partition, clone(key), clone(value), ms, 0, hs})
+func (r *fixture) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, hs []kgo.RecordHeader) {
+	r.sent = append(r.sent, sentRecord{t.Name, partition, clone(key), clone(value), ms, 0, hs})
 }
 
-func (r *rig) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, hs []kgo.RecordHeader) {
-	r.sent = append(r.sent, sent{t.Name, partition, clone(key), clone(value), ms, carried, hs})
+func (r *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, hs []kgo.RecordHeader) {
+	r.sent = append(r.sent, sentRecord{t.Name, partition, clone(key), clone(value), ms, carried, hs})
 }
 
-// Append makes a rig the changelog of its stores.
-func (r *rig) Append(key string, value []byte, _ int64) {
+// Append implements state.Changelog.
+func (r *fixture) Append(key string, value []byte, _ int64) {
 	if value == nil {
 		key += " deleted"
 	}
@@ -101,17 +100,17 @@ func clone(b []byte) []byte {
 	return append([]byte{}, b...)
 }
 
-// drops returns how often records were dropped for a reason, and forgets it.
-func (r *rig) drops(why flow.Reason) int64 {
-	k := flow.DropKey{Node: node, Reason: why}
+// drops returns and clears the drop count for a reason. It requires all other counts to be zero.
+func (r *fixture) drops(reason flow.Reason) int64 {
+	k := flow.DropKey{Node: node, Reason: reason}
 	n := r.task.Drops[k]
 	delete(r.task.Drops, k)
 	require.Empty(r.t, r.task.Drops)
 	return n
 }
 
-// failure returns why the task ended, and forgets it.
-func (r *rig) failure() string {
+// failure returns and clears the task's error message.
+func (r *fixture) failure() string {
 	err := r.ctx.Err
 	r.ctx.Err = nil
 	if err == nil {
@@ -120,8 +119,8 @@ func (r *rig) failure() string {
 	return err.Error()
 }
 
-// A got is a record as a function downstream sees it.
-type got[V any] struct {
+// An output is a record as a downstream operator receives it.
+type output[V any] struct {
 	key     string
 	value   V
 	time    int64
@@ -131,10 +130,10 @@ type got[V any] struct {
 	headers string
 }
 
-// collect returns an operator that notes what it is given.
-func collect[V any](list *[]got[V]) flow.Push[string, V] {
+// collect returns an operator that appends its input to list.
+func collect[V any](list *[]output[V]) flow.Push[string, V] {
 	return func(c *flow.Context, k string, v V) {
-		*list = append(*list, got[V]{k, v, c.Time, c.Carried, c.Window, c.Deleted, headerText(c.Headers)})
+		*list = append(*list, output[V]{k, v, c.Time, c.Carried, c.Window, c.Deleted, headerText(c.Headers)})
 	}
 }
 
@@ -167,8 +166,7 @@ func (even) Decode(b []byte) (int64, error) {
 	return int64(b[0]), nil
 }
 
-// sums is the specification of an operator that adds numbers up, and cannot add
-// 13.
+// sums returns the Spec of a sum whose aggregator panics on the value 13.
 func sums(kind string) Spec[string, int64, int64] {
 	return Spec[string, int64, int64]{
 		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Descriptor: state.Descriptor{Name: "sums", Kind: kind},

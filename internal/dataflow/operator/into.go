@@ -6,27 +6,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// Into writes records to the log that a database follows: each to the partition of its task, with all that a user sees of it.
+// Into writes records and their metadata to the changelog of a database sink, in the task's own partition.
 type Into[K, V any] struct{ Sink[K, V] }
 
-// Push writes one record. Its timestamp is when it was written: that is what its log is kept for, and event times may be of
-// any age.
+// Push writes one record. Its Kafka timestamp is the wall-clock time, because the changelog's retention must not depend
+// on event time.
 func (s *Into[K, V]) Push(c *flow.Context, k K, v V) {
 	key, value, ok := s.encode(c, k, v)
 	if !ok {
 		return
 	}
 	own := c.Task.Trace.Create(s.Topic.Name, c.Task.Partition, c.Headers)
-	headers := make([]kgo.RecordHeader, 1, 1+len(own)) // the output keeps them
+	headers := make([]kgo.RecordHeader, 1, 1+len(own)) // retained by the output
 	headers[0] = kgo.RecordHeader{Key: flow.EntryHeader, Value: c.AppendEntry(make([]byte, 0, entryBytes))}
 	headers = append(headers, own...)
 	now := c.Task.Now()
 	if refused := s.Topic.Refuses(key, value, headers, now, now); refused != nil {
-		refuse(c, s.Policy, s.Node, key, refused)
+		rejectOutput(c, s.Policy, s.Node, key, refused)
 		return
 	}
 	c.Task.Out.Send(s.Topic, c.Task.Partition, key, value, now, headers)
 }
 
-// entryBytes is what an EntryHeader takes, about.
+// entryBytes is the typical size of an EntryHeader value.
 const entryBytes = 64

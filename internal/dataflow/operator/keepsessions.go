@@ -8,14 +8,14 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// keptSessions keeps the rows of sessions for longer than the sessions are open.
-type keptSessions[K, A any] struct {
-	keeping[K, A]
+// retainedSessions retains session results after the sessions have closed.
+type retainedSessions[K, A any] struct {
+	retention[K, A]
 	store  *state.Session[A]
 	window window.Session
 }
 
-// KeepSessions is KeepFixed for sessions.
+// KeepSessions creates a task's operator that retains session results after they close; see KeepFixed.
 func KeepSessions[K, A any](t *flow.Task, s Spec[K, A, A], w window.Session) (flow.Push[K, Change[A]], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -25,14 +25,14 @@ func KeepSessions[K, A any](t *flow.Task, s Spec[K, A, A], w window.Session) (fl
 	if err != nil {
 		return nil, err
 	}
-	op := &keptSessions[K, A]{keeping: newKeeping(s, store), store: store, window: w}
-	t.Provide(op.Node(), sessionView(store, w, op.now))
+	op := &retainedSessions[K, A]{retention: newRetention(s, store), store: store, window: w}
+	t.Provide(op.Node(), sessionView(store, w, op.expiryWatermark))
 	t.Register(op)
 	return op.push, nil
 }
 
-func (op *keptSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
-	key, ok := op.keyed(c, k)
+func (op *retainedSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
@@ -45,7 +45,7 @@ func (op *keptSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 	r := rowOf(of, first, last)
 	switch {
 	case !ch.New.Present:
-		if r != nil { // else the store is younger than the session
+		if r != nil { // nil if the session predates this store
 			op.store.Remove(of, r)
 		}
 	case r == nil:
@@ -54,12 +54,12 @@ func (op *keptSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 	default:
 		op.put(r, ch.New)
 		op.store.Touch(r)
-		op.due(c, op.window.ClosesAt(last))
+		op.lowerDeadline(c, op.window.ClosesAt(last))
 	}
-	op.pass(c, k, ch)
+	op.forward(c, k, ch)
 }
 
-// rowOf is the row of the session [first, last], nil if there is none.
+// rowOf returns the row of the session [first, last], or nil.
 func rowOf[A any](of *state.Sessions[A], first, last int64) *state.Row[A] {
 	for _, r := range of.Rows {
 		if r.Start == first && r.Last == last {
@@ -69,25 +69,25 @@ func rowOf[A any](of *state.Sessions[A], first, last int64) *state.Row[A] {
 	return nil
 }
 
-// Fire implements flow.Stateful: it forgets rows.
-func (op *keptSessions[K, A]) Fire(_ *flow.Context, watermark int64, limit int) (bool, error) {
+// Fire implements flow.Stateful. It deletes rows whose retention has ended.
+func (op *retainedSessions[K, A]) Fire(_ *flow.Context, watermark int64, limit int) (bool, error) {
 	if op.ended = watermark == math.MaxInt64; op.ended {
 		return false, nil
 	}
-	more, err := op.store.Close(watermark, limit, silently[A])
-	op.nearest = op.store.Deadline()
+	more, err := op.store.Close(watermark, limit, ignoreRow[A])
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
 // Flush implements flow.Stateful.
-func (op *keptSessions[K, A]) Flush(_ *flow.Context, commit, _ int64) error {
+func (op *retainedSessions[K, A]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, op.ownHeaders)
 }
 
 // Resume implements flow.Stateful.
-func (op *keptSessions[K, A]) Resume() int64 { return op.resumeAt(op.window.ClosesAt) }
+func (op *retainedSessions[K, A]) Resume() int64 { return op.resumeAt(op.window.ClosesAt) }
 
 // Each implements flow.Stateful.
-func (op *keptSessions[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
+func (op *retainedSessions[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, r.Last+1) })
 }

@@ -8,65 +8,64 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// keeping is what is alike in the operators that keep the rows of windows for
-// longer than the windows are open. Their stores close later, and tell nobody.
-type keeping[K, A any] struct {
+// retention is the common part of the operators that retain window results after the windows close. Retained rows
+// expire without emitting anything.
+type retention[K, A any] struct {
 	base[K, A, A]
 	closing
-	nearest int64 // the earliest deadline that the task knows of
-	ended   bool  // a bounded run has: its end is no time at which rows go
+	reportedDeadline int64 // earliest deadline reported to the task
+	ended            bool  // a bounded run has ended; its infinite watermark must not expire rows
 }
 
-func newKeeping[K, A any](s Spec[K, A, A], store closingStore) keeping[K, A] {
-	return keeping[K, A]{base: base[K, A, A]{Spec: s}, closing: closing{store}, nearest: store.Deadline()}
+func newRetention[K, A any](s Spec[K, A, A], store closingStore) retention[K, A] {
+	return retention[K, A]{base: base[K, A, A]{Spec: s}, closing: closing{store}, reportedDeadline: store.Deadline()}
 }
 
 // Deadline implements flow.Stateful.
-func (op *keeping[K, A]) Deadline() int64 {
+func (op *retention[K, A]) Deadline() int64 {
 	if op.ended {
 		return math.MaxInt64
 	}
 	return op.closing.Deadline()
 }
 
-// due notes when a row that has changed will go.
-func (op *keeping[K, A]) due(c *flow.Context, at int64) {
-	if at < op.nearest {
-		op.nearest = at
+// lowerDeadline reports a row's expiry time to the task if it is the earliest.
+func (op *retention[K, A]) lowerDeadline(c *flow.Context, at int64) {
+	if at < op.reportedDeadline {
+		op.reportedDeadline = at
 		c.Task.Lower(int(op.Spec.Node), at)
 	}
 }
 
-// put makes a row what a change says.
-func (op *keeping[K, A]) put(r *state.Row[A], e Entry[A]) {
+func (op *retention[K, A]) put(r *state.Row[A], e Entry[A]) {
 	r.Value, r.Time, r.Headers = e.Value, e.Time, e.Headers
 }
 
-// own lets a row that is about to be written have headers of its own.
-func (op *keeping[K, A]) ownHeaders(r *state.Row[A]) error {
-	r.Headers = op.own(r.Headers)
+// ownHeaders detaches a row's headers from the fetch buffer before the row is flushed.
+func (op *retention[K, A]) ownHeaders(r *state.Row[A]) error {
+	r.Headers = op.intern(r.Headers)
 	return nil
 }
 
-// pass hands a change on once the row is what it says.
-func (op *keeping[K, A]) pass(c *flow.Context, k K, ch Change[A]) {
+// forward passes a change downstream. The row must already be updated.
+func (op *retention[K, A]) forward(c *flow.Context, k K, ch Change[A]) {
 	if op.Changes != nil && c.Err == nil {
 		op.Changes(c, k, ch)
 	}
 }
 
-// silently is for rows that go without a word.
-func silently[A any](*state.Row[A]) error { return nil }
+// ignoreRow is an expiry callback that emits nothing.
+func ignoreRow[A any](*state.Row[A]) error { return nil }
 
-// keptFixed keeps the rows of fixed windows.
-type keptFixed[K, A any] struct {
-	keeping[K, A]
+// retainedWindows retains the results of tumbling or hopping windows.
+type retainedWindows[K, A any] struct {
+	retention[K, A]
 	store *state.Window[A]
 	fixed window.Fixed
 }
 
-// KeepFixed makes the operator that keeps rows until windows with the grace of w
-// close. Its input are the changes of windows that close before.
+// KeepFixed creates a task's operator that retains window results until the grace period of w ends. Its input is the
+// changes of an aggregation with a shorter grace period.
 func KeepFixed[K, A any](t *flow.Task, s Spec[K, A, A], w window.Fixed) (flow.Push[K, Change[A]], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -76,14 +75,14 @@ func KeepFixed[K, A any](t *flow.Task, s Spec[K, A, A], w window.Fixed) (flow.Pu
 	if err != nil {
 		return nil, err
 	}
-	op := &keptFixed[K, A]{keeping: newKeeping(s, store), store: store, fixed: w}
-	t.Provide(op.Node(), fixedView(store, w, op.now))
+	op := &retainedWindows[K, A]{retention: newRetention(s, store), store: store, fixed: w}
+	t.Provide(op.Node(), fixedView(store, w, op.expiryWatermark))
 	t.Register(op)
 	return op.push, nil
 }
 
-func (op *keptFixed[K, A]) push(c *flow.Context, k K, ch Change[A]) {
-	key, ok := op.keyed(c, k)
+func (op *retainedWindows[K, A]) push(c *flow.Context, k K, ch Change[A]) {
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
@@ -94,29 +93,29 @@ func (op *keptFixed[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 	}
 	op.put(r, ch.New)
 	op.store.Touch(r)
-	op.due(c, op.fixed.ClosesAt(r.Start))
-	op.pass(c, k, ch)
+	op.lowerDeadline(c, op.fixed.ClosesAt(r.Start))
+	op.forward(c, k, ch)
 }
 
-// Fire implements flow.Stateful: it forgets rows.
-func (op *keptFixed[K, A]) Fire(_ *flow.Context, watermark int64, _ int) (bool, error) {
+// Fire implements flow.Stateful. It deletes rows whose retention has ended.
+func (op *retainedWindows[K, A]) Fire(_ *flow.Context, watermark int64, _ int) (bool, error) {
 	if op.ended = watermark == math.MaxInt64; op.ended {
 		return false, nil
 	}
-	err := op.store.Discard(watermark, silently[A])
-	op.nearest = op.store.Deadline()
+	err := op.store.Discard(watermark, ignoreRow[A])
+	op.reportedDeadline = op.store.Deadline()
 	return false, err
 }
 
 // Flush implements flow.Stateful.
-func (op *keptFixed[K, A]) Flush(_ *flow.Context, commit, _ int64) error {
+func (op *retainedWindows[K, A]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, op.ownHeaders)
 }
 
 // Resume implements flow.Stateful.
-func (op *keptFixed[K, A]) Resume() int64 { return op.resumeAt(op.fixed.ClosesAt) }
+func (op *retainedWindows[K, A]) Resume() int64 { return op.resumeAt(op.fixed.ClosesAt) }
 
 // Each implements flow.Stateful.
-func (op *keptFixed[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
+func (op *retainedWindows[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
 }

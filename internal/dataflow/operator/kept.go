@@ -6,18 +6,18 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// kept is a table that keeps more of a row, a G, than the A that it shows: of a
-// group, say, how many rows are in it.
-type kept[K, G, A any] struct {
+// projectedTable is a table that stores a G per row but exposes only an A, for example an aggregate without its row
+// count.
+type projectedTable[K, G, A any] struct {
 	table[K, G]
-	row func(Entry[G]) Entry[A] // what is shown of what is kept, which may be nothing
+	row func(Entry[G]) Entry[A] // projects a stored row; the result may be absent
 }
 
-// open opens the store, and lets others hear of what is shown and look into it. s
-// is the spec of what is shown, and value encodes what is kept; shown is the part
-// of that encoding by which rows are compared, nil if nothing is shown.
-func (op *kept[K, G, A]) open[V any](
-	t *flow.Task, s Spec[K, V, A], value serde.Serde[G], row func(Entry[G]) Entry[A], shown func([]byte) []byte,
+// open opens the store and exposes the projected rows to lookups and downstream operators. s describes the projected
+// table and value encodes stored rows. visible extracts the bytes compared for emit-on-change, or nil for an absent
+// row.
+func (op *projectedTable[K, G, A]) open[V any](
+	t *flow.Task, s Spec[K, V, A], value serde.Serde[G], row func(Entry[G]) Entry[A], visible func([]byte) []byte,
 ) error {
 	in := Spec[K, G, G]{Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: value, Hold: s.Hold}
 	if s.Updates != nil {
@@ -38,9 +38,9 @@ func (op *kept[K, G, A]) open[V any](
 	op.row = row
 	op.provide(t)
 	if s.Updates != nil {
-		op.store.TellChangesOf(shown)
+		op.store.TellChangesOf(visible)
 	}
-	views := viewsOf[K](&op.expiring, op.now)
+	views := viewsOf[K](&op.expiring, op.expiryWatermark)
 	t.Provide(op.Node(), func(s Sight) View[K, A] {
 		rows := views(s)
 		return func(c *flow.Context, k K, key []byte) Entry[A] { return row(rows(c, k, key)) }
@@ -48,8 +48,8 @@ func (op *kept[K, G, A]) open[V any](
 	return nil
 }
 
-// Each implements flow.Stateful: it shows what is shown.
-func (op *kept[K, G, A]) Each(f func(key any, w window.Span, value any) bool) error {
+// Each implements flow.Stateful. It yields the projected rows.
+func (op *projectedTable[K, G, A]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.table.Each(func(key any, w window.Span, value any) bool {
 		g, _ := value.(G)
 		row := op.row(Entry[G]{Value: g, Present: true})

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// List encodes several values, each behind its length.
+// List returns a serde that encodes a slice as a sequence of length-prefixed values.
 func List[V any](of serde.Serde[V]) serde.Serde[[]V] { return listSerde[V]{of} }
 
 type listSerde[V any] struct{ of serde.Serde[V] }
@@ -29,7 +29,7 @@ func (s listSerde[V]) Decode(src []byte) (list []V, err error) {
 	for len(src) > 0 {
 		value, rest, ok := cutSized(src)
 		if !ok {
-			return nil, errors.New("a list of values is cut short")
+			return nil, errors.New("truncated list of values")
 		}
 		v, err := s.of.Decode(value)
 		if err != nil {

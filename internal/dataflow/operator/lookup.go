@@ -5,17 +5,17 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A LookupSpec is what a join of a stream with a table is made of.
+// A LookupSpec configures a stream-table join.
 type LookupSpec[K, V, V2, R any] struct {
-	Spec[K, V, R] // Node, Policy, Key
+	Spec[K, V, R] // only Node, Policy and Key are used
 	Table         View[K, V2]
 	Pair          func(V, V2) R
-	Alone         func(V) R // of a record that finds no row; nil: it goes nowhere
+	Alone         func(V) R // result if no row matches; nil drops the record
 	Next          flow.Push[K, R]
 }
 
-// Lookup makes the operator that looks the key of each record up in a table, as
-// the table is then. Records without a key or a value are dropped and counted.
+// Lookup returns an operator that joins each record with the table's current row for its key. Records with a null key
+// or value are dropped and counted.
 func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 	retry := retryCopier[V](s.Policy)
 	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
@@ -25,29 +25,29 @@ func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 			c.Drop(s.Node, flow.NullValue)
 			return
 		}
-		key, ok := op.keyed(c, k)
+		key, ok := op.requireKey(c, k)
 		if !ok {
 			return
 		}
 		row := s.Table(c, k, key)
 		if c.Err == nil {
-			matched(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
+			emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
 		}
 	}
 }
 
-// matched hands on what becomes of a record and the row that was found for it.
-func matched[K, V, V2, R any](
-	c *flow.Context, p *flow.Policy, node int32, k K, v V, row Entry[V2], pair func(V, V2) R, alone func(V) R, next flow.Push[K, R],
+// emitLookupResult joins a record with a row, which may be absent, and forwards the result.
+func emitLookupResult[K, V, V2, R any](
+	c *flow.Context, p *flow.Policy, node int32, k K, v V, row Entry[V2], pair func(V, V2) R, unmatched func(V) R, next flow.Push[K, R],
 ) {
-	if !row.Present && alone == nil {
+	if !row.Present && unmatched == nil {
 		return
 	}
 	r, ok := call(c, p, node, func(v V) R {
 		if row.Present {
 			return pair(v, row.Value)
 		}
-		return alone(v)
+		return unmatched(v)
 	}, v)
 	if ok {
 		next(c, k, r)

@@ -80,4 +80,4 @@ func (m multiSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 }
 
 // skip forgets the value that TimeOf decoded, since the record's memory will be reused.
-func (s *Source[K, V]) skip() { s.ahead.rec = nil }
+func (s *Source[K, V]) skip() { s.peeked.rec = nil }

@@ -6,16 +6,15 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// newest drops records that are older than one before them under their key,
-// tombstones included. For each key it keeps the latest time, as that of a row
-// without a value, for as long as an older record may come that is not late.
+// newest drops records, including tombstones, that are older than a previous record with the same key. It stores each
+// key's latest event time as a row timestamp, until any older record would be late.
 type newest[K, V any] struct {
 	aggregate[K, V, int64]
 	next flow.Push[K, V]
 }
 
-// Newest makes the operator for one task. The time to live of its store is how far
-// records may be behind the watermark that they carry.
+// Newest creates a task's operator that drops out-of-order records per key. The store's TTL is how far a record may lag
+// its carried watermark.
 func Newest[K, V any](t *flow.Task, s Spec[K, V, int64], next flow.Push[K, V]) (flow.Push[K, V], error) {
 	store, err := openKeyValue(t, s)
 	if err != nil {
@@ -27,11 +26,11 @@ func Newest[K, V any](t *flow.Task, s Spec[K, V, int64], next flow.Push[K, V]) (
 }
 
 func (op *newest[K, V]) push(c *flow.Context, k K, v V) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
-	if c.Time < flow.Behind(op.now(c), op.Descriptor.TTL) {
+	if c.Time < flow.Behind(op.expiryWatermark(c), op.Descriptor.TTL) {
 		c.Drop(op.Spec.Node, flow.Late)
 		return
 	}
@@ -40,8 +39,8 @@ func (op *newest[K, V]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	// A time that has been forgotten is one that only late records are older than.
-	if op.live(c, r, existed) && c.Time < r.Time {
+	// An expired row can be ignored: any older record was dropped as late above.
+	if op.isLive(c, r, existed) && c.Time < r.Time {
 		c.Drop(op.Spec.Node, flow.Older)
 		return
 	}
@@ -55,7 +54,7 @@ func (op *newest[K, V]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, nil)
 }
 
-// Each implements flow.Stateful: it shows the latest time of each key, ms.
+// Each implements flow.Stateful. It yields the latest event time of each key, in ms.
 func (op *newest[K, V]) Each(f func(key any, w window.Span, value any) bool) error {
 	return op.store.All(func(key string, r *state.Row[int64]) bool { return f(key, window.Span{}, r.Time) })
 }

@@ -7,16 +7,15 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// numbers is a store of a few numbers that an operator has to remember besides
-// rows.
-type numbers struct {
-	flow.Cache // of the store; see there why it is not embedded itself
+// sequenceStore is a small auxiliary store for the sequence numbers of a foreign-key join.
+type sequenceStore struct {
+	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverFires
 	node  int
 	store *state.KeyValue[int64]
 }
 
-func openNumbers(t *flow.Task, node int, d state.Descriptor) (*numbers, error) {
+func openSequenceStore(t *flow.Task, node int, d state.Descriptor) (*sequenceStore, error) {
 	part, log, _, err := t.Store(node, d)
 	if err != nil {
 		return nil, err
@@ -25,11 +24,11 @@ func openNumbers(t *flow.Task, node int, d state.Descriptor) (*numbers, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &numbers{Cache: store, node: node, store: store}, nil
+	return &sequenceStore{Cache: store, node: node, store: store}, nil
 }
 
 // get returns the number of a key, 0 if it has none.
-func (s *numbers) get(key []byte) (int64, error) {
+func (s *sequenceStore) get(key []byte) (int64, error) {
 	r, err := s.store.Get(key)
 	if err != nil || r == nil {
 		return 0, err
@@ -37,8 +36,8 @@ func (s *numbers) get(key []byte) (int64, error) {
 	return r.Value, nil
 }
 
-// set replaces the number of a key by what f makes of it.
-func (s *numbers) set(key []byte, f func(int64) int64) error {
+// set replaces a key's number n with f(n).
+func (s *sequenceStore) set(key []byte, f func(int64) int64) error {
 	r, _, err := s.store.Upsert(key)
 	if err != nil {
 		return err
@@ -49,12 +48,14 @@ func (s *numbers) set(key []byte, f func(int64) int64) error {
 }
 
 // Node implements flow.Stateful.
-func (s *numbers) Node() int { return s.node }
+func (s *sequenceStore) Node() int { return s.node }
 
 // Flush implements flow.Stateful.
-func (s *numbers) Flush(_ *flow.Context, commit, _ int64) error { return s.store.Flush(commit, nil) }
+func (s *sequenceStore) Flush(_ *flow.Context, commit, _ int64) error {
+	return s.store.Flush(commit, nil)
+}
 
 // Each implements flow.Stateful.
-func (s *numbers) Each(f func(key any, w window.Span, value any) bool) error {
+func (s *sequenceStore) Each(f func(key any, w window.Span, value any) bool) error {
 	return s.store.All(func(key string, r *state.Row[int64]) bool { return f(key, window.Span{}, r.Value) })
 }

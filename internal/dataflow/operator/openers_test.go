@@ -14,18 +14,18 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-var near = JoinSpec[string, int64, int64, int64]{
+var oneSecondJoin = JoinSpec[string, int64, int64, int64]{
 	Node: node, Left: serde.Int64, Right: serde.Int64, Window: join.Within(time.Second),
 }
 
-// openers open the operators with a store that are no aggregations.
+// openers opens each stateful operator that kinds does not cover.
 var openers = map[string]func(*flow.Task) error{
 	"join": func(t *flow.Task) error {
-		_, err := NewJoin(t, near)
+		_, err := NewJoin(t, oneSecondJoin)
 		return err
 	},
 	"self-join": func(t *flow.Task) error {
-		_, err := NewSelfJoin(t, near)
+		_, err := NewSelfJoin(t, oneSecondJoin)
 		return err
 	},
 	"join as of": func(t *flow.Task) error {
@@ -73,10 +73,9 @@ var openers = map[string]func(*flow.Task) error{
 	},
 }
 
-// An operator whose store cannot be opened is none: the task does not begin.
-func TestOtherStoresThatDoNotOpen(t *testing.T) {
+func TestOperatorsReturnStoreOpenError(t *testing.T) {
 	for name, open := range openers {
-		r := openBy(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+		r := fixtureWithStore(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
 			return nil, nil, state.Progress{}, errors.New("no store")
 		})
 		require.EqualError(t, open(r.task), "no store", name)
@@ -84,13 +83,12 @@ func TestOtherStoresThatDoNotOpen(t *testing.T) {
 	}
 }
 
-// A record whose key's latest time cannot be read is not taken for the newest.
-func TestNewestThatCannotBeRead(t *testing.T) {
-	r := newRig(t)
-	var list []got[int64]
-	asked := 0
+func TestNewestFailsOnUndecodableRow(t *testing.T) {
+	r := newFixture(t)
+	var list []output[int64]
+	decodes := 0
 	spec := sums("key-value")
-	spec.Value = forgetful{serde.Int64, &asked}
+	spec.Value = writeOnlySerde{serde.Int64, &decodes}
 	push, err := Newest(r.task, spec, collect(&list))
 	require.NoError(t, err)
 	push(&r.ctx, "k", 1)

@@ -22,10 +22,10 @@ func ArgumentCopier[V any]() deepcopy.Func[V] {
 	return deepcopy.For[V]()
 }
 
-// A cogroupValue is a Share. Its type is always a pointer, so only the instance knows whether a copy is needed.
+// A cogroupValue is a Contribution. Its type is always a pointer, so only the instance knows whether a copy is needed.
 type cogroupValue interface{ argument() any }
 
-func (s *share[V, A]) argument() any {
+func (s *contribution[V, A]) argument() any {
 	if s.copyValue == nil {
 		return s
 	}

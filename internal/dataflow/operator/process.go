@@ -12,55 +12,55 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Processor runs a user's processor: what it does with a record or a timer is
-// done as a whole, or not at all.
+// A Processor runs a user-defined processor. Each call for a record or timer is atomic: its state changes and outputs
+// all take effect, or none do.
 type Processor[K, V, V2 any] struct {
 	Spec[K, V, struct{}]
 	Call *Call[V2]
-	// Process and Ring are the user's functions.
+	// Process and OnTimer are the user's callbacks.
 	Process func(c *flow.Context, k K, v V) error
 	Ring    func(c *flow.Context, timer *state.Timer, k K, at int64) error
 	Next    flow.Push[K, V2]
 
-	Keyed     bool // it has state or timers of keys
-	Scheduled bool // it has timers of the task
-	Shared    commons
+	Keyed     bool // it has per-key state or timers
+	Scheduled bool // it has task-level schedules (punctuators)
+	Shared    sharedStores
 }
 
-// A Call is one call of a processor: what it may see, and what it has sent.
+// A Call holds the context and the staged output of one processor invocation.
 type Call[V any] struct {
 	Context   *flow.Context
 	Watermark int64
-	Headers   []kgo.RecordHeader // of what is sent
+	Headers   []kgo.RecordHeader // headers for subsequent outputs
 	OnFlush   func()             // for built-in processors; may be nil
-	Time      int64              // event time of what is sent, ms
-	sent      []sending[V]
-	refused   error
+	Time      int64              // event time for subsequent outputs, in ms
+	sent      []stagedOutput[V]
+	err       error
 }
 
-// A sending is a value that goes downstream once the call has succeeded.
-type sending[V any] struct {
+// A stagedOutput is a record that is forwarded once the call has succeeded.
+type stagedOutput[V any] struct {
 	value   V
 	deleted bool
 	time    int64
 	headers []kgo.RecordHeader
-	side    func(*flow.Context) // nil: it goes the main way
+	side    func(*flow.Context) // emits to a side output; nil for the main output
 }
 
-// Send sends a value, or a tombstone.
+// Send stages a value or a tombstone for the main output.
 func (c *Call[V]) Send(v V, deleted bool) {
-	c.sent = append(c.sent, sending[V]{value: v, deleted: deleted, time: c.Time, headers: c.Headers})
+	c.sent = append(c.sent, stagedOutput[V]{value: v, deleted: deleted, time: c.Time, headers: c.Headers})
 }
 
-// SendAside sends what send hands on.
+// SendSideOutput stages send, which emits a record to a side output.
 func (c *Call[V]) SendAside(send func(*flow.Context)) {
-	c.sent = append(c.sent, sending[V]{time: c.Time, headers: c.Headers, side: send})
+	c.sent = append(c.sent, stagedOutput[V]{time: c.Time, headers: c.Headers, side: send})
 }
 
-// Refuse lets the call fail.
+// Fail marks the call as failed. Only the first error is kept.
 func (c *Call[V]) Refuse(err error) {
-	if c.refused == nil {
-		c.refused = err
+	if c.err == nil {
+		c.err = err
 	}
 }
 
@@ -69,19 +69,19 @@ type processor[K, V, V2 any] struct {
 	base[K, V, struct{}]
 	*state.Pieces
 	neverCloses
-	user    Processor[K, V, V2]
-	nearest int64 // the earliest watermark that the task knows of
-	wall    int64 // the earliest time of the clock that the task knows of
-	resumed int64 // the committed watermark of its input: ahead of the current one after a grace period upstream was extended
-	ended   bool  // a bounded run has, and all timers have rung
-	armed   bool  // its schedules are set
+	user             Processor[K, V, V2]
+	reportedDeadline int64 // earliest event-time deadline reported to the task
+	wall             int64 // earliest wall-clock deadline reported to the task
+	resumed          int64 // committed input watermark; exceeds the current one after an upstream grace period was extended
+	ended            bool  // a bounded run has ended and all timers have fired
+	armed            bool  // the schedules have been started
 }
 
-// Stateless makes a processor that has declared no state.
+// Stateless creates the operator for a processor without state variables of its own.
 func (p Processor[K, V, V2]) Stateless() flow.Push[K, V] {
 	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, user: p}
 	return func(c *flow.Context, k K, v V) {
-		p.Shared.begin(c.Time, op.now(c), op.revocable())
+		p.Shared.begin(c.Time, op.expiryWatermark(c), op.needsRollback())
 		ok := op.run(c, flow.Behind(c.FiredAt(p.Node), p.Hold), func() error { return p.Process(c, k, v) })
 		if p.Shared.end(c) && ok {
 			op.deliver(c, k)
@@ -89,7 +89,7 @@ func (p Processor[K, V, V2]) Stateless() flow.Push[K, V] {
 	}
 }
 
-// Open makes the operator of a processor that has declared pieces of state.
+// Open creates a task's operator for a processor with the declared state variables.
 func (p Processor[K, V, V2]) Open(t *flow.Task, declared []state.Declared) (flow.Push[K, V], error) {
 	op, err := p.open(t, declared)
 	if err != nil {
@@ -103,15 +103,15 @@ func (p Processor[K, V, V2]) open(t *flow.Task, declared []state.Declared) (*pro
 	if err != nil {
 		return nil, err
 	}
-	pieces, err := state.OpenPieces(part, log, declared)
+	store, err := state.OpenPieces(part, log, declared)
 	if err != nil {
 		return nil, err
 	}
-	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, Pieces: pieces, user: p, resumed: progress.Closed}
+	op := &processor[K, V, V2]{base: base[K, V, struct{}]{Spec: p.Spec}, Pieces: store, user: p, resumed: progress.Closed}
 	if p.Call != nil { // the store of a shared map has no calls of its own
-		pieces.UseHeaders(&p.Call.Headers)
+		store.UseHeaders(&p.Call.Headers)
 	}
-	op.nearest, op.wall = pieces.NextEvent(), pieces.NextWall()
+	op.reportedDeadline, op.wall = store.NextEvent(), store.NextWall()
 	t.Register(op)
 	return op, nil
 }
@@ -126,46 +126,44 @@ func (op *processor[K, V, V2]) push(c *flow.Context, k K, v V) {
 	var key []byte
 	if op.user.Keyed || !c.NullKey {
 		ok := false
-		if key, ok = op.keyed(c, k); !ok {
+		if key, ok = op.requireKey(c, k); !ok {
 			return
 		}
 	}
-	op.Begin(key, c.Time, op.now(c), op.revocable())
-	op.user.Shared.begin(c.Time, op.now(c), op.revocable())
+	op.Begin(key, c.Time, op.expiryWatermark(c), op.needsRollback())
+	op.user.Shared.begin(c.Time, op.expiryWatermark(c), op.needsRollback())
 	op.call(c, k, op.fired(c), func() error { return op.user.Process(c, k, v) })
 }
 
-// arm sets the schedules of the task.
+// arm starts the task's schedules.
 func (op *processor[K, V, V2]) arm(c *flow.Context) bool {
 	if err := op.Arm(c.Time); err != nil {
 		c.Fail(fmt.Errorf("operator %s: %w", c.Task.Names[op.Spec.Node], err))
 		return false
 	}
-	op.lower(c)
+	op.lowerDeadlines(c)
 	return true
 }
 
-// revocable reports whether the task may go on after a failure.
-func (op *processor[K, V, V2]) revocable() bool {
+// needsRollback reports whether the task may continue after a failed call, whose changes must then be undone.
+func (op *processor[K, V, V2]) needsRollback() bool {
 	return op.Policy.Action != flow.Stop || op.Policy.Retry > 0
 }
 
-// call runs a user function for the key that the pieces are at, and hands on
-// what it has sent.
+// call runs a user function for the store's current key and forwards its output.
 func (op *processor[K, V, V2]) call(c *flow.Context, k K, watermark int64, f func() error) {
 	ok := op.run(c, watermark, f)
 	if err := op.End(); err != nil {
 		c.Fail(fmt.Errorf("operator %s: %w", c.Task.Names[op.Spec.Node], err))
 		return
 	}
-	op.lower(c)
+	op.lowerDeadlines(c)
 	if op.user.Shared.end(c) && ok {
 		op.deliver(c, k)
 	}
 }
 
-// run calls a user function under the policy. A call that has failed has done
-// nothing.
+// run calls a user function under the error policy and rolls back each failed attempt.
 func (op *processor[K, V, V2]) run(c *flow.Context, watermark int64, f func() error) bool {
 	call := op.user.Call
 	call.Context, call.Watermark = c, watermark
@@ -173,47 +171,47 @@ func (op *processor[K, V, V2]) run(c *flow.Context, watermark int64, f func() er
 	return c.Try(op.Policy, op.Spec.Node, func() (err error) {
 		done := false
 		defer func() {
-			if op.Pieces != nil && op.Broken() != nil { // what became of what could not be read says nothing, be it a panic
+			if op.Pieces != nil && op.Broken() != nil { // a store read error overrides any error or panic that it caused
 				_ = recover()
 				err = op.Broken()
-			} else if broken := op.user.Shared.broken(); broken != nil {
+			} else if broken := op.user.Shared.readError(); broken != nil {
 				_ = recover()
 				err = broken
 			}
 			if !done || err != nil {
-				op.revoke()
+				op.rollBack()
 			}
 		}()
 		call.Headers, call.Time = c.Headers, c.Time
 		err = f()
 		if done = true; err == nil {
-			err = op.refusal()
+			err = op.usageError()
 		}
 		return err
 	})
 }
 
-// refusal is what the user function did that cannot be, nil if nothing.
-func (op *processor[K, V, V2]) refusal() error {
-	if op.user.Call.refused != nil {
-		return op.user.Call.refused
+// usageError returns the first invalid operation that the user function performed, or nil.
+func (op *processor[K, V, V2]) usageError() error {
+	if op.user.Call.err != nil {
+		return op.user.Call.err
 	}
 	if op.Pieces != nil && op.Refused() != nil {
 		return op.Refused()
 	}
-	return op.user.Shared.refused()
+	return op.user.Shared.usageError()
 }
 
-func (op *processor[K, V, V2]) revoke() {
+func (op *processor[K, V, V2]) rollBack() {
 	clear(op.user.Call.sent)
-	op.user.Call.sent, op.user.Call.refused = op.user.Call.sent[:0], nil
+	op.user.Call.sent, op.user.Call.err = op.user.Call.sent[:0], nil
 	if op.Pieces != nil {
 		op.Revoke()
 	}
-	op.user.Shared.revoke()
+	op.user.Shared.rollBack()
 }
 
-// deliver hands on what a call has sent.
+// deliver forwards the staged output of a successful call.
 func (op *processor[K, V, V2]) deliver(c *flow.Context, k K) {
 	headers, deleted, part, ms := c.Headers, c.Deleted, c.Part, c.Time
 	for i, s := range op.user.Call.sent {
@@ -232,10 +230,10 @@ func (op *processor[K, V, V2]) deliver(c *flow.Context, k K) {
 	op.user.Call.sent = op.user.Call.sent[:0]
 }
 
-// lower tells the task when something is due earlier than it knows.
-func (op *processor[K, V, V2]) lower(c *flow.Context) {
-	if d := op.NextEvent(); d < op.nearest {
-		op.nearest = d
+// lowerDeadlines notifies the task of deadlines that are earlier than those already reported.
+func (op *processor[K, V, V2]) lowerDeadlines(c *flow.Context) {
+	if d := op.NextEvent(); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(op.Node(), d)
 	}
 	if d := op.NextWall(); d < op.wall {
@@ -252,54 +250,52 @@ func (op *processor[K, V, V2]) Deadline() int64 {
 	return op.NextEvent()
 }
 
-// Fire implements flow.Stateful: it rings timers, and forgets what expires, in
-// the order of time.
+// Fire implements flow.Stateful. It fires event-time timers and expires state, in time order.
 func (op *processor[K, V, V2]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	if watermark == math.MaxInt64 {
 		op.Ending()
 	}
-	more, err := op.ring(c, state.EventTime, watermark, limit)
+	more, err := op.fireTimers(c, state.EventTime, watermark, limit)
 	op.ended = watermark == math.MaxInt64 && !more
-	op.nearest = op.NextEvent()
+	op.reportedDeadline = op.NextEvent()
 	return more, err
 }
 
 // WallDeadline implements flow.Clocked.
 func (op *processor[K, V, V2]) WallDeadline() int64 { return op.NextWall() }
 
-// FireWall implements flow.Clocked: it rings timers.
+// FireWall implements flow.Clocked.
 func (op *processor[K, V, V2]) FireWall(c *flow.Context, now int64, limit int) (bool, error) {
-	more, err := op.ring(c, state.WallTime, now, limit)
+	more, err := op.fireTimers(c, state.WallTime, now, limit)
 	op.wall = op.NextWall()
 	return more, err
 }
 
-// ring rings the timers of a clock that are due, up to about limit.
-func (op *processor[K, V, V2]) ring(c *flow.Context, by state.Clock, now int64, limit int) (bool, error) {
+// fireTimers fires up to about limit due timers of one clock, and reports whether more may be due.
+func (op *processor[K, V, V2]) fireTimers(c *flow.Context, by state.Clock, now int64, limit int) (bool, error) {
 	for limit > 0 {
-		a, ok, forgotten, err := op.Pieces.Ring(by, now, limit)
-		if limit -= forgotten; err != nil || !ok {
+		a, ok, expired, err := op.Pieces.Ring(by, now, limit)
+		if limit -= expired; err != nil || !ok {
 			return limit <= 0 && err == nil, err
 		}
 		limit--
-		if err := op.rung(c, by, a, now); err != nil || c.Err != nil {
+		if err := op.fireTimer(c, by, a, now); err != nil || c.Err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// rung calls the user for a timer. Its results have the time that it rang for,
-// and carry the watermark before that; if that has passed already, the watermark
-// up to which all was closed when it was set.
-func (op *processor[K, V, V2]) rung(c *flow.Context, by state.Clock, a state.Alarm, now int64) error {
+// fireTimer invokes the user's timer callback. The output of an event-time timer has the timer's time, and carries the
+// watermark just before that or the fired watermark, whichever is later.
+func (op *processor[K, V, V2]) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, now int64) error {
 	var k K
 	var err error
 	if a.Key != nil {
 		k, err = op.Spec.Key.Decode(a.Key)
 	}
 	if err != nil {
-		return fmt.Errorf("operator %s: cannot decode the key %q of its own store: %w", c.Task.Names[op.Spec.Node], a.Key, err)
+		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Task.Names[op.Spec.Node], a.Key, err)
 	}
 	before, fired := *c, op.fired(c)
 	watermark, expired := now, max(a.At, fired)
@@ -310,8 +306,8 @@ func (op *processor[K, V, V2]) rung(c *flow.Context, by state.Clock, a state.Ala
 	}
 	c.Window, c.Headers, c.Deleted, c.NullKey, c.RawKey, c.Source = window.Span{}, a.Headers, false, a.Key == nil, a.Key, nil
 	op.Clock(c.Task.Now())
-	op.Take(a, c.Time, expired, op.revocable())
-	op.user.Shared.begin(c.Time, expired, op.revocable())
+	op.Take(a, c.Time, expired, op.needsRollback())
+	op.user.Shared.begin(c.Time, expired, op.needsRollback())
 	op.call(c, k, watermark, func() error { return op.user.Ring(c, a.Timer, k, a.At) })
 	before.Err = c.Err
 	*c = before
@@ -331,16 +327,16 @@ func (op *processor[K, V, V2]) Each(f func(key any, w window.Span, value any) bo
 	return op.EachOf("", f)
 }
 
-// EachOf is Each for one piece, or for all if it has no name.
-func (op *processor[K, V, V2]) EachOf(piece string, f func(key any, w window.Span, value any) bool) error {
+// EachOf is like Each for one state variable, or for all if the name is empty.
+func (op *processor[K, V, V2]) EachOf(variable string, f func(key any, w window.Span, value any) bool) error {
 	var bad error
-	err := op.Pieces.Entries(piece, func(key string, own, value any) bool {
+	err := op.Pieces.Entries(variable, func(key string, own, value any) bool {
 		if own != nil {
 			return f(own, window.Span{}, value)
 		}
 		k, err := op.Spec.Key.Decode([]byte(key))
 		if err != nil {
-			bad = fmt.Errorf("cannot decode the key %q of its own store: %w", key, err)
+			bad = fmt.Errorf("cannot decode state store key %q: %w", key, err)
 			return false
 		}
 		return f(k, window.Span{}, value)

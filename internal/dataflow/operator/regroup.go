@@ -9,9 +9,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Regroup sends changes of rows to the groups that they belong to: one where old
-// and new row are in one group, else the old row's leaving before the new one's
-// coming.
+// Regroup rekeys table changes by group. If a row moves to another group, the retraction from the old group is emitted
+// before the addition to the new one.
 func Regroup[K, V, K2 any](
 	node int32, p *flow.Policy, keys serde.Serde[K2], group func(KeyedEntry[K, V]) K2, next flow.Push[K2, Change[V]],
 ) flow.Push[K, Change[V]] {
@@ -29,7 +28,7 @@ func Regroup[K, V, K2 any](
 	return func(c *flow.Context, k K, ch Change[V]) {
 		var from, to K2
 		if ch.Old.Present {
-			from, ch.Old.Present = quietly(c, p, node, group, KeyedEntry[K, V]{k, ch.Old})
+			from, ch.Old.Present = reevaluate(c, p, node, group, KeyedEntry[K, V]{k, ch.Old})
 		}
 		if ch.New.Present {
 			to, ch.New.Present = call(c, p, node, group, KeyedEntry[K, V]{k, ch.New})
@@ -52,11 +51,11 @@ func Regroup[K, V, K2 any](
 	}
 }
 
-// ChangeSerde encodes changes, for a repartition topic:
+// ChangeSerde encodes changes for a repartition topic:
 //
 //	flags | [uvarint length | old value] | [new value]
 //
-// Times are the record's, which the rows do not need any more.
+// Row timestamps are omitted; downstream operators use the record's.
 type ChangeSerde[V any] struct{ Value serde.Serde[V] }
 
 const (
@@ -82,7 +81,8 @@ func (s ChangeSerde[V]) Append(dst []byte, ch Change[V]) ([]byte, error) {
 	return s.Value.Append(dst, ch.New.Value)
 }
 
-// Unchanged returns what reports whether an encoded change leaves the value of its row as it was, nil if a serde is not for changes.
+// Unchanged returns a function that reports whether an encoded Change has equal old and new values. It returns nil if s
+// is not a ChangeSerde.
 func Unchanged[V any](s serde.Serde[V]) func(change []byte) bool {
 	if changes, ok := any(s).(interface{ unchanged([]byte) bool }); ok {
 		return changes.unchanged
@@ -101,13 +101,13 @@ func (s ChangeSerde[V]) unchanged(change []byte) bool {
 // Decode implements serde.Serde.
 func (s ChangeSerde[V]) Decode(src []byte) (ch Change[V], err error) {
 	if len(src) == 0 || src[0]&^(hasOld|hasNew) != 0 {
-		return ch, fmt.Errorf("%d bytes are no change of a row", len(src))
+		return ch, fmt.Errorf("invalid table change record (%d bytes)", len(src))
 	}
 	flags, rest := src[0], src[1:]
 	if flags&hasOld != 0 {
 		var old []byte
 		if old, rest, ch.Old.Present = cutSized(rest); !ch.Old.Present {
-			return ch, errors.New("a change of a row is cut short")
+			return ch, errors.New("truncated table change record")
 		}
 		if ch.Old.Value, err = s.Value.Decode(old); err != nil {
 			return ch, err
@@ -120,5 +120,5 @@ func (s ChangeSerde[V]) Decode(src []byte) (ch Change[V], err error) {
 	return ch, err
 }
 
-// Describe says what the serde writes.
+// Describe returns the name of the encoding, which is stored for compatibility checks.
 func (s ChangeSerde[V]) Describe() string { return "change of " + serde.Describe(s.Value) }

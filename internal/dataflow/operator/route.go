@@ -2,9 +2,9 @@ package operator
 
 import "github.com/weirstream/weir/internal/dataflow/flow"
 
-// Route hands each record on by the way that leads to where to says.
+// Route forwards each record to a dynamic destination: to selects it, and outputFor returns its operator.
 func Route[K, V, T any](
-	node int32, p *flow.Policy, to func(*flow.Context, K, V) T, way func(T) (flow.Push[K, V], error),
+	node int32, p *flow.Policy, to func(*flow.Context, K, V) T, outputFor func(T) (flow.Push[K, V], error),
 ) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -12,7 +12,7 @@ func Route[K, V, T any](
 		if !ok {
 			return
 		}
-		next, err := way(t)
+		next, err := outputFor(t)
 		if err != nil {
 			c.Reject(p, node, flow.Failed, err, 1)
 			return

@@ -7,19 +7,18 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A rowCache keeps rows decoded that several tasks look up at the same time, in so many bytes. It keeps in mind, too,
-// which keys have no row. A lock for each of many shards costs a fraction of a decoding, and one copy of a row is
-// enough for all tasks.
+// A rowCache is a size-limited cache of a global table's decoded rows, including negative lookups. All tasks share it:
+// taking a shard's lock is much cheaper than decoding.
 //
-// While a row is written, look-ups of it go past the cache, and what was read before that does not enter it any more.
-// So nobody who has seen a row new sees it old again.
+// Lookups bypass the cache while a row is being written, and a value read before the write is never inserted after it.
+// Reads are therefore monotonic.
 type rowCache[V any] struct {
 	seed   maphash.Seed
 	shards [64]cacheShard[V]
 }
 
 type cacheShard[V any] struct {
-	mu      sync.RWMutex
+	mu      sync.RWMutex // guards the fields below
 	rows    map[string]cachedRow[V]
 	limit   int64 // bytes
 	bytes   int64
@@ -33,7 +32,7 @@ type cachedRow[V any] struct {
 	size    int64
 }
 
-// cachedOverhead is about what a row costs besides key and value, in bytes.
+// cachedOverhead is the approximate memory per entry in addition to key and value, in bytes.
 const cachedOverhead = 96
 
 func newRowCache[V any](bytes int64) *rowCache[V] {
@@ -48,7 +47,7 @@ func (c *rowCache[V]) shard(key []byte) *cacheShard[V] {
 	return &c.shards[maphash.Bytes(c.seed, key)%uint64(len(c.shards))]
 }
 
-// get returns a key's row, if it is known. If not, written is for put.
+// get returns the cached row for key. After a miss, pass written to put.
 func (s *cacheShard[V]) get(key []byte) (r cachedRow[V], known bool, written uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -56,8 +55,8 @@ func (s *cacheShard[V]) get(key []byte) (r cachedRow[V], known bool, written uin
 	return r, known, s.written
 }
 
-// put keeps a row that was read after get, unless one has been written meanwhile. Others leave for it, whichever the
-// map names first.
+// put caches a row read after get, unless a write to the shard has begun since. It evicts arbitrary entries to make
+// room.
 func (s *cacheShard[V]) put(key []byte, r cachedRow[V], written uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +74,7 @@ func (s *cacheShard[V]) put(key []byte, r cachedRow[V], written uint64) {
 	s.rows[string(key)] = r
 }
 
-// begin forgets the rows that are about to change.
+// begin invalidates the rows about to be written and suspends inserts into their shards.
 func (c *rowCache[V]) begin(changes []state.Change) {
 	for _, ch := range changes {
 		s := c.shard([]byte(ch.Key))
@@ -87,7 +86,7 @@ func (c *rowCache[V]) begin(changes []state.Change) {
 	}
 }
 
-// end lets them be kept again.
+// end resumes the inserts that begin suspended.
 func (c *rowCache[V]) end(changes []state.Change) {
 	for _, ch := range changes {
 		s := c.shard([]byte(ch.Key))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The cache of a global table keeps within its limit, and knows what it keeps.
+// The cache stays within its limit and accounts for its size exactly.
 func TestRowCacheKeepsItsLimit(t *testing.T) {
 	const limit, size = 64 << 10, 100
 	c := newRowCache[int](limit)
@@ -28,5 +28,5 @@ func TestRowCacheKeepsItsLimit(t *testing.T) {
 	rows, bytes := kept()
 	require.EqualValues(t, rows*size, bytes)
 	require.LessOrEqual(t, bytes, int64(limit))
-	require.Greater(t, bytes, int64(limit*8/10), "it is used, too")
+	require.Greater(t, bytes, int64(limit*8/10), "the cache should use most of its budget")
 }

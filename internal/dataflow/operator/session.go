@@ -8,16 +8,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// session folds the values of every key and session.
+// session aggregates by key and session window.
 type session[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store   *state.Session[A]
-	window  window.Session
-	nearest int64 // the earliest deadline that the task knows of
+	store            *state.Session[A]
+	window           window.Session
+	reportedDeadline int64 // earliest deadline reported to the task
 }
 
-// Session makes the operator for one task.
+// Session creates a task's operator for a session window aggregation.
 func Session[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Session) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -28,25 +28,25 @@ func Session[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Session) (flow
 		return nil, err
 	}
 	op := &session[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w}
-	op.nearest = store.Deadline()
-	t.Provide(op.Node(), sessionView(store, w, op.now))
-	op.protect()
+	op.reportedDeadline = store.Deadline()
+	t.Provide(op.Node(), sessionView(store, w, op.expiryWatermark))
+	op.initGuard()
 	t.Register(op)
 	return op.push, nil
 }
 
 func (op *session[K, V, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
-	of, err := op.store.Of(key)
+	sessions, err := op.store.Of(key)
 	if err != nil {
 		c.Fail(err)
 		return
 	}
-	touched := op.touched(of, c.Time)
-	if op.late(c, of, touched) {
+	touched := op.touched(sessions, c.Time)
+	if op.isLate(c, sessions, touched) {
 		c.Drop(op.Spec.Node, flow.Late)
 		if op.Late != nil {
 			op.Late(c, k, v)
@@ -57,17 +57,16 @@ func (op *session[K, V, A]) push(c *flow.Context, k K, v V) {
 	if n := len(touched); n > 0 {
 		first, last = min(first, touched[0].Start), max(last, touched[n-1].Last)
 	}
-	before := op.before(touched)
-	if r := op.fold(c, of, touched, first, last, v); r != nil && op.Changes != nil {
-		op.changed(c, k, key, before, r)
+	before := op.snapshot(touched)
+	if r := op.fold(c, sessions, touched, first, last, v); r != nil && op.Changes != nil {
+		op.emitChanges(c, k, key, before, r)
 	}
 }
 
-// late reports whether the record is late: if a session that it touches is
-// closed for the watermark that it carries, or closed here; or if it touches
-// none, and a session of its own would be.
-func (op *session[K, V, A]) late(c *flow.Context, of *state.Sessions[A], touched []*state.Row[A]) bool {
-	if op.store.Reaches(of, c.Time) {
+// isLate reports whether any session that the record would join is closed, by its carried watermark or in this task. If
+// it joins none, it is late if a new session for it would already be closed.
+func (op *session[K, V, A]) isLate(c *flow.Context, sessions *state.Sessions[A], touched []*state.Row[A]) bool {
+	if op.store.Reaches(sessions, c.Time) {
 		return true
 	}
 	closed := max(c.Carried, op.fired(c))
@@ -79,24 +78,24 @@ func (op *session[K, V, A]) late(c *flow.Context, of *state.Sessions[A], touched
 	return len(touched) == 0 && (op.window.Late(c.Time, closed) || op.store.ClosedAt(c.Time))
 }
 
-// touched returns the sessions that a record at ms belongs to. They stand side
-// by side, since sessions of one key are more than a gap apart.
-func (op *session[K, V, A]) touched(of *state.Sessions[A], ms int64) []*state.Row[A] {
+// touched returns the sessions that a record at ms would join. They are adjacent, since sessions of one key are more
+// than a gap apart.
+func (op *session[K, V, A]) touched(sessions *state.Sessions[A], ms int64) []*state.Row[A] {
 	lo := 0
-	for lo < len(of.Rows) && !op.window.Touches(of.Rows[lo].Start, of.Rows[lo].Last, ms) {
+	for lo < len(sessions.Rows) && !op.window.Touches(sessions.Rows[lo].Start, sessions.Rows[lo].Last, ms) {
 		lo++
 	}
 	hi := lo
-	for hi < len(of.Rows) && op.window.Touches(of.Rows[hi].Start, of.Rows[hi].Last, ms) {
+	for hi < len(sessions.Rows) && op.window.Touches(sessions.Rows[hi].Start, sessions.Rows[hi].Last, ms) {
 		hi++
 	}
-	return of.Rows[lo:hi:hi]
+	return sessions.Rows[lo:hi:hi]
 }
 
-// fold makes one session [first, last] of those touched and adds the value. It
-// changes nothing, and returns nil, if a user function fails.
+// fold merges the touched sessions into [first, last] and adds the value. If a user function fails, it changes nothing
+// and returns nil.
 func (op *session[K, V, A]) fold(
-	c *flow.Context, of *state.Sessions[A], touched []*state.Row[A], first, last int64, v V,
+	c *flow.Context, sessions *state.Sessions[A], touched []*state.Row[A], first, last int64, v V,
 ) *state.Row[A] {
 	merged, ok := call(c, op.Policy, op.Spec.Node, func(v V) A {
 		if len(touched) == 1 {
@@ -122,56 +121,54 @@ func (op *session[K, V, A]) fold(
 		headers = flow.Linked(headers, r.Headers)
 	}
 	headers = flow.Linked(headers, c.Headers)
-	r, newest := op.grown(of, touched, first, last)
+	r, newest := op.mergedRow(sessions, touched, first, last)
 	if newest < c.Time || len(touched) == 0 {
 		newest = c.Time
 	}
 	r.Value, r.Time, r.Headers = merged, newest, headers
 	op.store.Touch(r)
-	if d := op.window.ClosesAt(last); d < op.nearest {
-		op.nearest = d
+	if d := op.window.ClosesAt(last); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 	return r
 }
 
-// A span is a session as it was before a record changed it.
-type span[A any] struct {
+// A sessionSnapshot is a session before the current record changed it.
+type sessionSnapshot[A any] struct {
 	window window.Span
 	entry  Entry[A]
 }
 
-// before is what sessions are before they change, for those who hear of changes.
-func (op *session[K, V, A]) before(touched []*state.Row[A]) (old []span[A]) {
+// snapshot captures sessions before an update, if a downstream operator consumes changes.
+func (op *session[K, V, A]) snapshot(touched []*state.Row[A]) (old []sessionSnapshot[A]) {
 	if op.Changes != nil {
 		for _, r := range touched {
-			old = append(old, span[A]{window.Millis(r.Start, r.Last+1), entryOf(r)})
+			old = append(old, sessionSnapshot[A]{window.Millis(r.Start, r.Last+1), entryOf(r)})
 		}
 	}
 	return old
 }
 
-// changed reports what a record did: sessions that have other bounds have gone,
-// before the one that it made of them comes.
-func (op *session[K, V, A]) changed(c *flow.Context, k K, key []byte, before []span[A], r *state.Row[A]) {
+// emitChanges emits deletions for the sessions whose bounds changed, then the merged session.
+func (op *session[K, V, A]) emitChanges(c *flow.Context, k K, key []byte, before []sessionSnapshot[A], r *state.Row[A]) {
 	w, now := window.Millis(r.Start, r.Last+1), Change[A]{New: entryOf(r)}
 	for _, old := range before {
 		if old.window == w {
 			now.Old = old.entry
 		} else if c.Err == nil {
-			op.tell(c, k, key, old.window, r.Time, Change[A]{Old: old.entry})
+			op.reportWindowChange(c, k, key, old.window, r.Time, Change[A]{Old: old.entry})
 		}
 	}
 	if c.Err == nil {
-		op.tell(c, k, key, w, r.Time, now)
+		op.reportWindowChange(c, k, key, w, r.Time, now)
 	}
 }
 
-// grown returns the row of the session [first, last], after taking away those
-// that it replaces, and the latest time of a record in any of them. A session
-// is stored under its first time: one that only grew at its end stays.
-func (op *session[K, V, A]) grown(of *state.Sessions[A], touched []*state.Row[A], first, last int64) (*state.Row[A], int64) {
-	if len(touched) == 1 && touched[0].Start == first { // as most do
+// mergedRow removes the replaced sessions and returns the row for [first, last], with the latest event time among them.
+// Sessions are keyed by start time, so one that only extends its end keeps its row.
+func (op *session[K, V, A]) mergedRow(sessions *state.Sessions[A], touched []*state.Row[A], first, last int64) (*state.Row[A], int64) {
+	if len(touched) == 1 && touched[0].Start == first { // the common case
 		touched[0].Last = last
 		return touched[0], touched[0].Time
 	}
@@ -184,11 +181,11 @@ func (op *session[K, V, A]) grown(of *state.Sessions[A], touched []*state.Row[A]
 		if old.Start == first {
 			r = old
 		} else {
-			op.store.Remove(of, old)
+			op.store.Remove(sessions, old)
 		}
 	}
 	if r == nil {
-		r = op.store.Insert(of, first, last)
+		r = op.store.Insert(sessions, first, last)
 	}
 	op.guard.Forget(r.Key())
 	r.Last = last
@@ -208,7 +205,7 @@ func (op *session[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (b
 		}
 		return op.emit(c, op.Final, op.store.Key(r), r, r.Last, r.Last, window.Millis(r.Start, r.Last+1), false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
@@ -218,10 +215,10 @@ func (op *session[K, V, A]) Flush(c *flow.Context, commit, watermark int64) erro
 	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
 }
 
-// update emits what became of a session since it was last told downstream: a
-// tombstone for the window that it no longer has, and its present value.
+// update emits a session's current value, preceded by a tombstone for its previously emitted window if the bounds
+// changed.
 func (op *session[K, V, A]) update(c *flow.Context, r *state.Row[A], watermark int64) error {
-	r.Headers = op.own(r.Headers)
+	r.Headers = op.intern(r.Headers)
 	if op.Updates == nil {
 		return nil
 	}

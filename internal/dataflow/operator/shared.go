@@ -7,13 +7,13 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Shared is a store that several processors of a task use. Each call of one of them
-// uses it as it uses the processor's own state.
+// A Shared is a state store used by several processors of a task. Changes to it are atomic with each call, like a
+// processor's own state.
 type Shared struct {
 	op *processor[struct{}, struct{}, struct{}]
 }
 
-// OpenShared makes the store of a node for a task.
+// OpenShared opens a task's partition of the shared store at node.
 func OpenShared(t *flow.Task, node int, d state.Descriptor, declared []state.Declared) (*Shared, error) {
 	p := Processor[struct{}, struct{}, struct{}]{
 		Spec: Spec[struct{}, struct{}, struct{}]{Node: int32(node), Policy: &flow.Policy{}, Descriptor: d, Hold: t.Holds[node]},
@@ -22,52 +22,51 @@ func OpenShared(t *flow.Task, node int, d state.Descriptor, declared []state.Dec
 	return &Shared{op}, err
 }
 
-// Join lets a further processor use what it has declared as the first one has.
+// Join binds another processor's declaration of the same state variable to the store.
 func (s *Shared) Join(d state.Declared) { s.op.Join(d) }
 
-// A commons is the shared stores of a processor.
-type commons []*Shared
+// sharedStores lists the shared stores of one processor.
+type sharedStores []*Shared
 
-// begin lets a call use the stores, at an event time, with the watermark by which rows
-// have expired.
-func (s commons) begin(time, now int64, revocable bool) {
-	for _, one := range s {
-		one.op.Begin(nil, time, now, revocable)
+// begin starts a call at the given event time. now is the watermark used for row expiry.
+func (s sharedStores) begin(time, now int64, needsRollback bool) {
+	for _, store := range s {
+		store.op.Begin(nil, time, now, needsRollback)
 	}
 }
 
-// broken is why one of them could not be read.
-func (s commons) broken() error {
-	for _, one := range s {
-		if err := one.op.Broken(); err != nil {
+// readError returns the first read error of any store, or nil.
+func (s sharedStores) readError() error {
+	for _, store := range s {
+		if err := store.op.Broken(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s commons) refused() error {
-	for _, one := range s {
-		if err := one.op.Refused(); err != nil {
+func (s sharedStores) usageError() error {
+	for _, store := range s {
+		if err := store.op.Refused(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s commons) revoke() {
-	for _, one := range s {
-		one.op.Revoke()
+func (s sharedStores) rollBack() {
+	for _, store := range s {
+		store.op.Revoke()
 	}
 }
 
-// end ends the call, and reports whether the task can go on.
-func (s commons) end(c *flow.Context) bool {
-	for _, one := range s {
-		if err := one.op.End(); err != nil {
-			c.Fail(fmt.Errorf("operator %s: %w", c.Task.Names[one.op.Spec.Node], err))
+// end finishes the call and reports whether the task can continue.
+func (s sharedStores) end(c *flow.Context) bool {
+	for _, store := range s {
+		if err := store.op.End(); err != nil {
+			c.Fail(fmt.Errorf("operator %s: %w", c.Task.Names[store.op.Spec.Node], err))
 		}
-		one.op.lower(c)
+		store.op.lowerDeadlines(c)
 	}
 	return c.Err == nil
 }

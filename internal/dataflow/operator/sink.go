@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A Placer is a function of the user's that places a record on one of n partitions.
+// A PartitionFunc is a user function that assigns a record to one of n partitions.
 type Placer[K, V any] func(c *flow.Context, k K, v V, n int) int
 
 // A Sink encodes records and writes them to a topic.
@@ -18,13 +18,13 @@ type Sink[K, V any] struct {
 	Value       serde.Serde[V]
 	Partitioner flow.Partitioner
 	Topic       *flow.Topic
-	Place       Placer[K, V]            // the user's, in place of the partitioner; nil if there is none
+	Place       Placer[K, V]            // overrides Partitioner if not nil
 	Internal    bool                    // a repartition topic: records carry their watermark
-	Window      int                     // how many bytes at the end of keys say their window
-	Skip        func(value []byte) bool // reports whether a record need not be written; nil: all are
+	Window      int                     // length of the window suffix of keys
+	Skip        func(value []byte) bool // optional; reports whether to omit a record
 
 	buf []byte
-	taking
+	limitChecker
 }
 
 // Push writes one record.
@@ -33,18 +33,19 @@ func (s *Sink[K, V]) Push(c *flow.Context, k K, v V) {
 	if !ok || s.Skip != nil && s.Skip(value) {
 		return
 	}
-	ms, refused := s.judge(c, s.Topic, key, value)
-	if refused != nil {
-		refuse(c, s.Policy, s.Node, key, refused)
+	ms, rejection := s.checkLimits(c, s.Topic, key, value)
+	if rejection != nil {
+		rejectOutput(c, s.Policy, s.Node, key, rejection)
 		return
 	}
-	partition, ok := s.place(c, k, v, key)
+	partition, ok := s.partition(c, k, v, key)
 	if ok {
 		s.send(c, partition, key, value, ms)
 	}
 }
 
-// encode returns the record's key and value, which live until the next call, or applies the policy.
+// encode serializes the key and value into a buffer that is valid until the next call. On failure it applies the error
+// policy.
 func (s *Sink[K, V]) encode(c *flow.Context, k K, v V) (key, value []byte, ok bool) {
 	s.buf = s.buf[:0]
 	var err error
@@ -70,14 +71,14 @@ func (s *Sink[K, V]) encode(c *flow.Context, k K, v V) (key, value []byte, ok bo
 	return key, value, true
 }
 
-// place returns the record's partition, or applies the policy.
-func (s *Sink[K, V]) place(c *flow.Context, k K, v V, key []byte) (partition int32, ok bool) {
+// partition returns the record's partition. On failure it applies the error policy.
+func (s *Sink[K, V]) partition(c *flow.Context, k K, v V, key []byte) (partition int32, ok bool) {
 	n := s.Topic.Partitions
 	switch {
 	case s.Place != nil:
 		at, ok := call(c, s.Policy, s.Node, func(v V) int { return s.Place(c, k, v, int(n)) }, v)
 		if ok && (at < 0 || at >= int(n)) {
-			err := fmt.Errorf("the partitioner has placed a record on partition %d of topic %s, which has %d: it must return 0 to %d",
+			err := fmt.Errorf("the partitioner returned partition %d, but topic %s has %d partitions: it must return 0 to %d",
 				at, s.Topic.Name, n, n-1)
 			c.Reject(s.Policy, s.Node, flow.Failed, err, 1)
 			return 0, false

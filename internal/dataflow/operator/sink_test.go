@@ -11,11 +11,11 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// overhead is what a record takes besides its key and value.
+// overhead is the size of a record without key and value.
 var overhead = int32(flow.RecordSize(nil, nil, nil))
 
 func TestSink(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	s := &Sink[string, string]{
 		Node: node, Policy: &flow.Policy{}, Key: serde.String, Value: serde.String, Topic: &flow.Topic{Name: "out", Partitions: 4},
 	}
@@ -32,7 +32,7 @@ func TestSink(t *testing.T) {
 	s.Push(&r.ctx, "foobar", "")
 	s.Partitioner, s.Internal = flow.CRC32, true
 	s.Push(&r.ctx, "123456789", "")
-	require.Equal(t, []sent{
+	require.Equal(t, []sentRecord{
 		{"out", 2, []byte("foobar"), []byte("value"), 7, 0, header("a", "1")},
 		{"out", flow.Murmur2.Place(nil, 4), []byte{}, []byte{}, 7, 0, header("a", "1")},
 		{"out", flow.Murmur2.Place([]byte(strings.Repeat("k", 1000)), 4), []byte(strings.Repeat("k", 1000)), []byte(strings.Repeat("v", 10_000)),
@@ -44,29 +44,28 @@ func TestSink(t *testing.T) {
 	}, r.sent)
 }
 
-// nothing is a serde of one value that takes no bytes.
-type nothing struct{}
+// emptySerde encodes every value as zero bytes.
+type emptySerde struct{}
 
-func (nothing) Append(dst []byte, _ int64) ([]byte, error) { return dst, nil }
-func (nothing) Decode([]byte) (int64, error)               { return 0, nil }
+func (emptySerde) Append(dst []byte, _ int64) ([]byte, error) { return dst, nil }
+func (emptySerde) Decode([]byte) (int64, error)               { return 0, nil }
 
-// TestSinkOfEmptyRecords: what takes no bytes is there all the same, also in the first record of a sink, whose buffer
-// is nil.
+// Empty keys and values stay non-nil, even in a sink's first record, when its buffer is nil.
 func TestSinkOfEmptyRecords(t *testing.T) {
 	for _, first := range []struct {
 		nullKey, deleted bool
 		key, value       []byte
 	}{{false, false, []byte{}, []byte{}}, {false, true, []byte{}, nil}, {true, false, nil, []byte{}}, {true, true, nil, nil}} {
-		r := newRig(t)
-		s := &Sink[int64, int64]{Policy: &flow.Policy{}, Key: nothing{}, Value: nothing{}, Topic: &flow.Topic{Partitions: 1}}
+		r := newFixture(t)
+		s := &Sink[int64, int64]{Policy: &flow.Policy{}, Key: emptySerde{}, Value: emptySerde{}, Topic: &flow.Topic{Partitions: 1}}
 		r.ctx.NullKey, r.ctx.Deleted = first.nullKey, first.deleted
 		s.Push(&r.ctx, 0, 0)
-		require.Equal(t, sent{key: first.key, value: first.value}, r.sent[0])
+		require.Equal(t, sentRecord{key: first.key, value: first.value}, r.sent[0])
 	}
 }
 
-func TestSinkRefuses(t *testing.T) {
-	r := newRig(t)
+func TestSinkRejectsInvalidRecords(t *testing.T) {
+	r := newFixture(t)
 	s := &Sink[int64, int64]{
 		Node: node, Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"}, Key: even{}, Value: even{},
 		Topic: &flow.Topic{Name: "out", Partitions: 4, MaxBytes: overhead + 2},
@@ -84,7 +83,7 @@ func TestSinkRefuses(t *testing.T) {
 	}{
 		{1, 2, nil, flow.Failed, "cannot encode the key for topic out: odd"},
 		{2, 1, nil, flow.Failed, "cannot encode the value for topic out: odd"},
-		{2, 2, header("abc", "de"), flow.TooLarge, "the record has 141 bytes and topic out takes at most 130 (max.message.bytes)"},
+		{2, 2, header("abc", "de"), flow.TooLarge, "the record has 141 bytes, but topic out accepts at most 130 (max.message.bytes)"},
 	} {
 		r.sent, r.ctx.Headers = nil, c.headers
 		s.Push(&r.ctx, c.key, c.value)
@@ -100,15 +99,15 @@ func TestSinkRefuses(t *testing.T) {
 	s.Topic.MaxBytes = overhead + 1
 	r.sent, r.ctx.Headers = nil, nil
 	s.Push(&r.ctx, 2, 4)
-	require.EqualValues(t, 1, r.drops(flow.TooLarge), "a byte more than the topic takes")
-	s.Topic.MaxBytes = 1 // so that what is small has reached the limit, too
+	require.EqualValues(t, 1, r.drops(flow.TooLarge), "one byte over the limit")
+	s.Topic.MaxBytes = 1 // the smallest possible limit
 	s.Push(&r.ctx, 2, 4)
 	require.EqualValues(t, 1, r.drops(flow.TooLarge))
 	s.Topic.MaxBytes = 0 // not known
 	r.sent = nil
 	s.Push(&r.ctx, 2, 4)
 	require.Equal(t, "out", r.sent[0].topic)
-	r.ctx.NullKey = true // of which there is nothing to encode
+	r.ctx.NullKey = true // a null key is not encoded
 	s.Push(&r.ctx, 1, 4)
 	require.Equal(t, "out", r.sent[1].topic)
 	require.Nil(t, r.sent[1].key)

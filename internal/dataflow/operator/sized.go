@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// appendSized appends a value behind its length, for which one byte is left free at first: most values need no more.
+// appendSized appends a length-prefixed value. It reserves one byte for the length, which suffices for most values.
 func appendSized[V any](dst []byte, s serde.Serde[V], v V) ([]byte, error) {
 	at := len(dst)
 	out, err := s.Append(append(dst, 0), v)
@@ -20,7 +20,7 @@ func appendSized[V any](dst []byte, s serde.Serde[V], v V) ([]byte, error) {
 	return slices.Insert(out, at+1, size[1:n]...), nil
 }
 
-// cutSized returns the bytes of a value that appendSized wrote, and what is behind it, false if it is cut short.
+// cutSized splits src into a value written by appendSized and the remainder. ok is false if src is truncated.
 func cutSized(src []byte) (value, rest []byte, ok bool) {
 	size, n := binary.Uvarint(src)
 	if n <= 0 || size > uint64(len(src)-n) {

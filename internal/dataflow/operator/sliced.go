@@ -7,18 +7,17 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// sliced folds the values of every key and overlapping window, where only final
-// results are wanted and aggregates can be merged: a record costs one fold, not
-// one for each window that holds it.
+// sliced aggregates hopping windows by non-overlapping slices, so a record costs one fold instead of one per window. It
+// requires a mergeable aggregate and emits only final results.
 type sliced[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store   *state.Slices[A]
-	fixed   window.Fixed
-	nearest int64 // the earliest deadline that the task knows of
+	store            *state.Slices[A]
+	fixed            window.Fixed
+	reportedDeadline int64 // earliest deadline reported to the task
 }
 
-// Sliced makes the operator for one task.
+// Sliced creates a task's operator that aggregates hopping windows by slices.
 func Sliced[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -29,19 +28,19 @@ func Sliced[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.Pu
 		return nil, err
 	}
 	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
-	op.nearest = store.Deadline()
-	op.protect()
+	op.reportedDeadline = store.Deadline()
+	op.initGuard()
 	t.Register(op)
 	return op.push, nil
 }
 
 // mergeStored is Merge for a second argument that stays in the store.
 func mergeStored[K, V, A any](t *flow.Task, s Spec[K, V, A]) func(a, b A) A {
-	return measured(t, s.Node, onCopies(s.Fold.Merge, nil, deepcopy.ForStored[A](s.Value)))
+	return timedMerge(t, s.Node, onCopies(s.Fold.Merge, nil, deepcopy.ForStored[A](s.Value)))
 }
 
-// measured is a function that the store calls by itself.
-func measured[A any](t *flow.Task, node int32, merge func(a, b A) A) func(a, b A) A {
+// timedMerge adds stopwatch timing to a merge function that the store calls directly.
+func timedMerge[A any](t *flow.Task, node int32, merge func(a, b A) A) func(a, b A) A {
 	return func(a, b A) A {
 		if t.Watch != nil {
 			defer t.Watch.Time(node)()
@@ -51,11 +50,11 @@ func measured[A any](t *flow.Task, node int32, merge func(a, b A) A) func(a, b A
 }
 
 func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
-	// Which windows are missed is a matter of their ends: the earliest are.
+	// Windows close in order, so a late record misses its earliest ones.
 	start, missed, closed := op.fixed.First(c.Time), int64(0), max(c.Carried, op.fired(c))
 	for start <= c.Time && (op.fixed.Late(start, closed) || op.store.Closed(start)) {
 		c.Drop(op.Spec.Node, flow.Late)
@@ -79,10 +78,10 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 		}
 		return
 	}
-	op.latest(r, c, existed)
+	op.updateMetadata(r, c, existed)
 	op.store.Touch(r)
-	if d := op.fixed.ClosesAt(start); d < op.nearest {
-		op.nearest = d
+	if d := op.fixed.ClosesAt(start); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 }
@@ -93,7 +92,7 @@ func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bo
 		end := op.fixed.EndOf(r.Start)
 		return op.emit(c, op.Final, op.store.Key(r), r, end-1, end-1, window.Millis(r.Start, end), false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
@@ -101,7 +100,7 @@ func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bo
 func (op *sliced[K, V, A]) Flush(_ *flow.Context, commit, _ int64) error {
 	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error {
-		r.Headers = op.own(r.Headers)
+		r.Headers = op.intern(r.Headers)
 		return nil
 	})
 }

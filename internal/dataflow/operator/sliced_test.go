@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// BenchmarkHopping counts per key in windows that hold each record so many
-// times, with what flushes and closings cost: window by window, and by slices.
+// BenchmarkHopping compares per-window and sliced counting at several overlap factors, including flushes and window
+// closing.
 func BenchmarkHopping(b *testing.B) {
 	kinds := map[string]func(*flow.Task, Spec[[]byte, []byte, int64], window.Fixed) (flow.Push[[]byte, []byte], error){
 		"whole": Windowed[[]byte, []byte, int64], "slices": Sliced[[]byte, []byte, int64],
@@ -21,7 +21,7 @@ func BenchmarkHopping(b *testing.B) {
 	for _, overlap := range []string{"6", "60"} {
 		for name, open := range kinds {
 			b.Run("overlap="+overlap+"/"+name, func(b *testing.B) {
-				c := newChain(b)
+				c := newBenchTask(b)
 				advance := map[string]time.Duration{"6": 10 * time.Second, "60": time.Second}[overlap]
 				push, err := open(c.task, Spec[[]byte, []byte, int64]{
 					Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
@@ -42,13 +42,12 @@ func BenchmarkHopping(b *testing.B) {
 func TestSliceable(t *testing.T) {
 	require.True(t, state.Sliceable(window.Hopping(time.Minute, time.Second)))
 	require.False(t, state.Sliceable(window.Tumbling(time.Minute)), "nothing overlaps")
-	require.False(t, state.Sliceable(window.Hopping(10*time.Second, 4*time.Second)), "slices would not be of one length")
-	require.False(t, state.Sliceable(window.Hopping(20*time.Millisecond, 4*time.Millisecond)), "more windows than ms between them")
+	require.False(t, state.Sliceable(window.Hopping(10*time.Second, 4*time.Second)), "slices would differ in length")
+	require.False(t, state.Sliceable(window.Hopping(20*time.Millisecond, 4*time.Millisecond)), "the overlap factor exceeds the advance in ms")
 	require.False(t, state.Sliceable(window.Calendar(window.Day, time.UTC)))
 }
 
-// Records without key or value are in no window, and the first record is in all
-// that hold it.
+// Records with a null key or value are dropped, and the first valid record counts in all of its windows.
 func TestSlicedRecordsWithoutKeyOrValue(t *testing.T) {
 	spec := sums("slices")
 	spec.Fold.Zero = func() int64 { return 0 }
@@ -59,18 +58,18 @@ func TestSlicedRecordsWithoutKeyOrValue(t *testing.T) {
 		return Sliced(t, s, w)
 	})
 	a.ctx.NullKey = true
-	a.at(3, "", 1)
+	a.pushAt(3, "", 1)
 	require.EqualValues(t, 1, a.drops(flow.NullKey))
 	a.ctx.NullKey, a.ctx.Deleted = false, true
-	a.at(3, "k", 1)
+	a.pushAt(3, "k", 1)
 	require.EqualValues(t, 1, a.drops(flow.NullValue))
 	require.Zero(t, a.op.Dirty())
 	require.Empty(t, a.fire(100))
 	a.ctx.Deleted = false
-	a.at(103, "k", 1)
-	a.at(106, "k", 2)
+	a.pushAt(103, "k", 1)
+	a.pushAt(106, "k", 2)
 	a.ctx.Carried = 120
-	require.Equal(t, []got[int64]{
+	require.Equal(t, []output[int64]{
 		{key: "k", value: 1, time: 104, carried: 104, window: window.Millis(95, 105)},
 		{key: "k", value: 3, time: 109, carried: 109, window: window.Millis(100, 110)},
 		{key: "k", value: 2, time: 114, carried: 114, window: window.Millis(105, 115)},

@@ -8,45 +8,44 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// sliding folds the values of every key at each of their times into a P. Windows
-// slide over those, and are put together into an A when they close: a record costs
-// one fold, however many windows hold it.
+// sliding aggregates by key and sliding window. It stores a partial aggregate P per key and timestamp, and combines
+// those into an A when a window closes. A record costs one fold, however many windows contain it.
 type sliding[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *state.Sliding[P]
 	window window.Slide
-	parts  parts[V, P, A]
+	funcs  partialFuncs[V, P, A]
 	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
 
-	changed []*state.Times[P] // keys whose updates are still to be told, if anybody listens
-	dirty   []int64           // scratch: times of rows
-	out     state.Row[A]      // the one that is emitted
-	nearest int64             // the earliest deadline that the task knows of
+	changed          []*state.Times[P] // keys with pending updates, if updates are consumed
+	dirty            []int64           // scratch: times of rows
+	out              state.Row[A]      // scratch row for the result being emitted
+	reportedDeadline int64             // earliest deadline reported to the task
 }
 
-// parts say what is kept of the values at one time, and what windows make of it.
-type parts[V, P, A any] struct {
+// partialFuncs defines the state P stored per timestamp and how window results are computed from it.
+type partialFuncs[V, P, A any] struct {
 	value serde.Serde[P]
 	add   func(p P, v V, ms int64, existed bool) P
-	// sum is what rows come to, in their order. With g, they are all that the window
-	// under way of that key holds, and its memo may help.
+	// sum aggregates rows in order. If g is not nil, rows is the complete contents of g's current window, and g.Memo
+	// may be used.
 	sum func(g *state.Times[P], rows []*state.Row[P]) A
 }
 
-// Sliding makes the operator for one task, of an aggregate that can be merged.
+// Sliding creates a task's sliding window operator for a mergeable aggregate.
 func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.Push[K, V], error) {
 	op := &sliding[K, V, A, A]{}
-	sums := queued[A]{merge: mergeStored(t, s), zero: s.Fold.Zero, copy: deepcopy.ForStored[A](s.Value)}
+	sums := twoStacks[A]{merge: mergeStored(t, s), zero: s.Fold.Zero, copy: deepcopy.ForStored[A](s.Value)}
 	if !s.Fold.IgnoresValue {
 		op.guard = NewGuard[V](s.Policy, s.Value, false)
 	}
 	sums.weigh = func(g *state.Times[A], n int) { op.store.Weigh(g, n) }
-	return op.open(t, s, w, parts[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.of})
+	return op.open(t, s, w, partialFuncs[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.sum})
 }
 
-// SlidingValues is Sliding for an aggregate that cannot be merged. The values
-// themselves are kept, and each window folds all that it holds.
+// SlidingValues is like Sliding for a non-mergeable aggregate. It stores the raw values and folds them again for each
+// window.
 func SlidingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Slide) (flow.Push[K, V], error) {
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
@@ -63,13 +62,13 @@ func SlidingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde
 		return a
 	}
 	add := func(p []V, v V, ms int64, _ bool) []V {
-		s.Fold.Add(none, v, ms, false) // a value that fails does so here, where it is the record's fault
+		s.Fold.Add(none, v, ms, false) // trial call, so that a failure is attributed to this record
 		return append(p, v)
 	}
-	return new(sliding[K, V, []V, A]).open(t, s, w, parts[V, []V, A]{value: List(value), add: add, sum: sum})
+	return new(sliding[K, V, []V, A]).open(t, s, w, partialFuncs[V, []V, A]{value: List(value), add: add, sum: sum})
 }
 
-func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slide, p parts[V, P, A]) (flow.Push[K, V], error) {
+func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slide, p partialFuncs[V, P, A]) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err
@@ -78,21 +77,21 @@ func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slid
 	if err != nil {
 		return nil, err
 	}
-	op.base, op.closing, op.store, op.window, op.parts = base[K, V, A]{Spec: s}, closing{store}, store, w, p
-	op.nearest = store.Deadline()
+	op.base, op.closing, op.store, op.window, op.funcs = base[K, V, A]{Spec: s}, closing{store}, store, w, p
+	op.reportedDeadline = store.Deadline()
 	t.Register(op)
 	return op.push, nil
 }
 
 func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
 	fired := max(op.fired(c), op.store.ClosedTo())
 	closed := max(c.Carried, fired)
 	from := max(c.Time, op.window.FirstOpen(closed))
-	if from > c.Time { // at least the window that it would have been the last in is closed
+	if from > c.Time { // late for at least the window that ends at its timestamp
 		c.Drop(op.Spec.Node, flow.Late)
 		if op.window.Late(c.Time, closed) {
 			if op.Late != nil {
@@ -109,8 +108,8 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	op.fold(c, g, op.store.Find(g, c.Time, from, op.window.FirstOpen(fired)), from, v)
 }
 
-// fold adds a value to those of its time, whose row is nil if it is the first of
-// them. It changes nothing if a user function fails.
+// fold adds a value to r, the row for its timestamp, creating the row if r is nil. It changes nothing if a user
+// function fails.
 func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state.Row[P], from int64, v V) {
 	p, ok := op.added(c, r, v)
 	if !ok {
@@ -126,7 +125,7 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 		r.Headers = op.linked(r.Headers, c.Headers, existed)
 	}
 	op.store.Touch(r)
-	if from > c.Time { // it comes among rows that windows have been made of
+	if from > c.Time { // a late row invalidates the cached partial aggregates
 		op.store.Weigh(g, 0)
 		g.Memo = nil
 	}
@@ -134,34 +133,33 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 		g.Changed = true
 		op.changed = append(op.changed, g)
 	}
-	if d := op.store.Deadline(); d < op.nearest {
-		op.nearest = d
+	if d := op.store.Deadline(); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 }
 
-// added is what a row comes to with one more value. Where failures stop the task,
-// and it is not slow, that takes no closure.
+// added returns the row's partial aggregate with v added. The fast path avoids a closure.
 func (op *sliding[K, V, P, A]) added(c *flow.Context, r *state.Row[P], v V) (p P, ok bool) {
 	existed := r != nil
 	if existed {
 		p = r.Value
 	}
 	if c.Operator = op.Spec.Node; op.Policy.Action == flow.Stop && op.Policy.Retry == 0 && c.Task.Watch == nil {
-		return op.parts.add(p, v, c.Time, existed), true
+		return op.funcs.add(p, v, c.Time, existed), true
 	}
 	before := p
 	return call(c, op.Policy, op.Spec.Node, func(v V) P {
 		if existed {
-			return op.guard.Add(c, r.Key(), &r.Value, op.parts.add, v, true)
+			return op.guard.Add(c, r.Key(), &r.Value, op.funcs.add, v, true)
 		}
-		return op.guard.Add(c, "", &before, op.parts.add, v, false)
+		return op.guard.Add(c, "", &before, op.funcs.add, v, false)
 	}, v)
 }
 
-// in returns the rows in the window of a key that ends at last, and whether they
-// are all that could be: records that came too late for it are not.
-func (op *sliding[K, V, P, A]) in(g *state.Times[P], last int64) (rows []*state.Row[P], whole bool) {
+// rowsIn returns the rows of the window that ends at last. complete is false if rows that were late for this window may
+// have been excluded.
+func (op *sliding[K, V, P, A]) rowsIn(g *state.Times[P], last int64) (rows []*state.Row[P], complete bool) {
 	if last >= g.Lack {
 		return g.In(), true
 	}
@@ -173,30 +171,30 @@ func (op *sliding[K, V, P, A]) in(g *state.Times[P], last int64) (rows []*state.
 	return rows, false
 }
 
-// total puts a window together.
-func (op *sliding[K, V, P, A]) total(c *flow.Context, g *state.Times[P], rows []*state.Row[P], whole bool) *state.Row[A] {
+// total computes a window's result in op.out.
+func (op *sliding[K, V, P, A]) total(c *flow.Context, g *state.Times[P], rows []*state.Row[P], complete bool) *state.Row[A] {
 	c.Operator = op.Spec.Node
-	if !whole {
+	if !complete {
 		g = nil
 	}
 	latest := rows[len(rows)-1]
-	op.out.Value, op.out.Time, op.out.Headers = op.parts.sum(g, rows), latest.Start, latest.Headers
+	op.out.Value, op.out.Time, op.out.Headers = op.funcs.sum(g, rows), latest.Start, latest.Headers
 	return &op.out
 }
 
 // Fire implements flow.Stateful: it closes windows.
 func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	more, err := op.store.Close(watermark, limit, func(g *state.Times[P], last int64) (bool, error) {
-		rows, whole := op.in(g, last)
+		rows, complete := op.rowsIn(g, last)
 		if len(rows) == 0 {
 			return false, nil
 		}
-		told := !g.Changed || !g.New && !op.isDirty(rows)
-		if told && op.Final == nil {
+		upToDate := !g.Changed || !g.New && !op.isDirty(rows)
+		if upToDate && op.Final == nil {
 			return true, nil
 		}
-		r := op.total(c, g, rows, whole)
-		if !told {
+		r := op.total(c, g, rows, complete)
+		if !upToDate {
 			if err := op.update(c, g, r, last, watermark); err != nil {
 				return true, err
 			}
@@ -206,7 +204,7 @@ func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 		}
 		return true, op.emit(c, op.Final, op.store.Key(g), r, last, last, op.window.EndingAt(last), false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
@@ -220,7 +218,7 @@ func (op *sliding[K, V, P, A]) isDirty(rows []*state.Row[P]) bool {
 }
 
 func (op *sliding[K, V, P, A]) update(c *flow.Context, g *state.Times[P], r *state.Row[A], last, watermark int64) error {
-	r.Headers = op.own(r.Headers)
+	r.Headers = op.intern(r.Headers)
 	return op.emit(c, op.Updates, op.store.Key(g), r, r.Time, min(watermark, r.Time), op.window.EndingAt(last), false)
 }
 
@@ -228,7 +226,7 @@ func (op *sliding[K, V, P, A]) update(c *flow.Context, g *state.Times[P], r *sta
 func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
 	for _, g := range op.changed {
-		if err := op.updates(c, g, watermark); err != nil {
+		if err := op.emitUpdates(c, g, watermark); err != nil {
 			return err
 		}
 		g.Changed = false
@@ -236,14 +234,13 @@ func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) e
 	clear(op.changed)
 	op.changed = op.changed[:0]
 	return op.store.Flush(commit, func(r *state.Row[P]) error {
-		r.Headers = op.own(r.Headers)
+		r.Headers = op.intern(r.Headers)
 		return nil
 	})
 }
 
-// updates tells of the windows of a key that hold a changed row, and of those that
-// there are because of a new one.
-func (op *sliding[K, V, P, A]) updates(c *flow.Context, of *state.Times[P], watermark int64) (err error) {
+// emitUpdates emits each window of a key that contains a changed row or was created by a new one.
+func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], watermark int64) (err error) {
 	op.dirty = op.dirty[:0]
 	for _, r := range of.Rows {
 		if op.store.IsDirty(r) {
@@ -255,7 +252,7 @@ func (op *sliding[K, V, P, A]) updates(c *flow.Context, of *state.Times[P], wate
 	}
 	next := 0
 	op.store.Windows(of, func(g *state.Times[P], last int64) bool {
-		rows, whole := op.in(g, last)
+		rows, complete := op.rowsIn(g, last)
 		if len(rows) == 0 {
 			return true
 		}
@@ -265,8 +262,8 @@ func (op *sliding[K, V, P, A]) updates(c *flow.Context, of *state.Times[P], wate
 		if next == len(op.dirty) && !g.New {
 			return false
 		}
-		if g.New || op.dirty[next] <= last && (whole || op.isDirty(rows)) {
-			err = op.update(c, g, op.total(c, g, rows, whole), last, watermark)
+		if g.New || op.dirty[next] <= last && (complete || op.isDirty(rows)) {
+			err = op.update(c, g, op.total(c, g, rows, complete), last, watermark)
 		}
 		return err == nil
 	})
@@ -282,11 +279,11 @@ func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bo
 		return op.store.All(func(of *state.Times[P]) bool {
 			more := true
 			op.store.Windows(of, func(g *state.Times[P], last int64) bool {
-				if rows, whole := op.in(g, last); len(rows) > 0 {
-					if !whole {
+				if rows, complete := op.rowsIn(g, last); len(rows) > 0 {
+					if !complete {
 						g = nil
 					}
-					more = f(op.store.Key(of), &state.Row[A]{Value: op.parts.sum(g, rows), Last: last})
+					more = f(op.store.Key(of), &state.Row[A]{Value: op.funcs.sum(g, rows), Last: last})
 				}
 				return more
 			})

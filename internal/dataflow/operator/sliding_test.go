@@ -15,9 +15,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// BenchmarkWindows counts per key in windows of a minute of each kind, with what
-// flushes and closings cost. There are 10 records a ms: with 1,000 keys, a window that
-// slides holds 600 of them, and nearly each record leads to two results.
+// BenchmarkWindows counts per key in one-minute windows of each kind, including flushes and window closing. At 10
+// records per ms and 1,000 keys, a sliding window holds 600 records, and nearly every record produces two results.
 func BenchmarkWindows(b *testing.B) {
 	kinds := map[string]func(*flow.Task, Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error){
 		"tumbling": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
@@ -36,7 +35,7 @@ func BenchmarkWindows(b *testing.B) {
 	for _, keys := range []int{1_000, 250_000} {
 		for _, name := range []string{"tumbling", "hopping", "cumulative", "sliding"} {
 			b.Run(fmt.Sprintf("keys=%d/%s", keys, name), func(b *testing.B) {
-				c := newChain(b)
+				c := newBenchTask(b)
 				push, err := kinds[name](c.task, Spec[[]byte, []byte, int64]{
 					Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 					Fold: Fold[[]byte, int64]{
@@ -58,13 +57,12 @@ func sliding10(t *flow.Task, s Spec[string, int64, int64]) (flow.Push[string, in
 	return Sliding(t, s, window.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
 }
 
-// The queue gives what summing up each window anew does, in the order of time, and
-// takes few steps for it.
-func TestQueuedSums(t *testing.T) {
+// twoStacks preserves the merge order and needs an amortized constant number of merges.
+func TestTwoStacksMatchesDirectSum(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	merges := 0
 	for _, zero := range []func() string{nil, func() string { return "" }} {
-		s := queued[string]{zero: zero, weigh: func(*state.Times[string], int) {}, merge: func(a, b string) string {
+		s := twoStacks[string]{zero: zero, weigh: func(*state.Times[string], int) {}, merge: func(a, b string) string {
 			merges++
 			return a + b
 		}}
@@ -86,14 +84,14 @@ func TestQueuedSums(t *testing.T) {
 				want += r.Value
 			}
 			windows, rows = windows+1, rows+len(g.Rows)
-			require.Equal(t, want, s.of(g, g.Rows))
+			require.Equal(t, want, s.sum(g, g.Rows))
 		}
 		require.Greater(t, rows, 50*windows)
 		require.Less(t, merges, 4*all+3*windows)
 	}
 }
 
-// A failing function leaves nothing behind, and takes no window with it.
+// A failed aggregator call leaves no state and does not affect existing windows.
 //
 //weir:race
 func TestSlidingFailures(t *testing.T) {
@@ -106,39 +104,38 @@ func TestSlidingFailures(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := newAggregation(t, sums(state.SlidingKind), build)
 			bytes := a.op.Bytes()
-			a.at(3, "k", 13)
+			a.pushAt(3, "k", 13)
 			require.EqualValues(t, 1, a.drops(flow.Failed))
 			require.Empty(t, a.rows())
 			require.Equal(t, bytes, a.op.Bytes())
 			require.EqualValues(t, math.MaxInt64, a.op.Deadline())
-			a.at(3, "k", 1)
-			a.at(3, "k", 13)
+			a.pushAt(3, "k", 1)
+			a.pushAt(3, "k", 13)
 			require.EqualValues(t, 1, a.drops(flow.Failed))
-			require.Equal(t, []got[int64]{{key: "k", value: 1, window: window.Millis(-7, 4)}}, a.rows())
+			require.Equal(t, []output[int64]{{key: "k", value: 1, window: window.Millis(-7, 4)}}, a.rows())
 			require.Equal(t, []int64{7}, a.lowered)
 			require.EqualValues(t, 7, a.op.Deadline())
 		})
 	}
 }
 
-// Whether a record is late, the watermark says that it carries: what it missed does
-// not show it, even where that is open.
+// A record is excluded from the windows that its carried watermark has closed, even if they are still open in the task.
 func TestLateForSlidingWindows(t *testing.T) {
 	a := newAggregation(t, sums(state.SlidingKind), sliding10)
-	a.at(20, "k", 1)
-	a.ctx.Carried = 21 // windows that end at 17 or before are closed for the next
-	a.at(15, "k", 2)
+	a.pushAt(20, "k", 1)
+	a.ctx.Carried = 21 // closes windows that end at or before 17 for the next record
+	a.pushAt(15, "k", 2)
 	require.EqualValues(t, 1, a.drops(flow.Late))
-	a.at(8, "k", 4)
-	require.EqualValues(t, 1, a.drops(flow.Late), "the last that could hold it ends at 18")
+	a.pushAt(8, "k", 4)
+	require.EqualValues(t, 1, a.drops(flow.Late), "the last window that could contain it ends at 18")
 	require.Empty(t, a.late)
-	a.at(7, "k", 8)
+	a.pushAt(7, "k", 8)
 	require.EqualValues(t, 1, a.drops(flow.Late))
-	require.Equal(t, []got[int64]{{key: "k", value: 8, time: 7, carried: 21}}, a.late)
+	require.Equal(t, []output[int64]{{key: "k", value: 8, time: 7, carried: 21}}, a.late)
 	a.ctx.Carried = 0
-	a.at(16, "k", 16)
+	a.pushAt(16, "k", 16)
 	require.Zero(t, a.drops(flow.Late))
-	require.Equal(t, []got[int64]{
+	require.Equal(t, []output[int64]{
 		{key: "k", value: 16, window: window.Millis(6, 17)},
 		{key: "k", value: 16 + 2, window: window.Millis(9, 20)},
 		{key: "k", value: 16 + 2 + 1, window: window.Millis(10, 21)},
@@ -155,7 +152,7 @@ func TestListSerde(t *testing.T) {
 		require.Equal(t, list, got)
 	}
 	_, err := s.Decode([]byte{3, 'a'})
-	require.ErrorContains(t, err, "cut short")
+	require.ErrorContains(t, err, "truncated")
 	_, err = List(serde.Int64).Decode([]byte{1, 'a'})
 	require.Error(t, err)
 	require.Equal(t, "list("+serde.Describe(serde.Int64)+")", serde.Describe(List(serde.Int64)))

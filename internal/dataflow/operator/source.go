@@ -20,42 +20,41 @@ type Source[K, V any] struct {
 	Policy   *flow.Policy
 	Key      serde.Serde[K]
 	Value    serde.Serde[V]
-	Time     func(V) time.Time // nil: the Kafka record's
+	Time     func(V) time.Time // timestamp extractor; nil uses the Kafka timestamp
 	Strategy watermark.Strategy
-	Raw      bool         // a key's bytes are also what state encodes it to
-	Now      func() int64 // the engine's clock, for TimeOf
+	Raw      bool         // the topic's key bytes equal the store encoding
+	Now      func() int64 // wall clock, for TimeOf
 	Next     flow.Push[K, V]
 
-	timestamps timestamps
-	near       int64 // what is not further ahead than this is not too far
-	ahead      decoded[V]
+	timestamps timestampChecker
+	maxAllowed int64 // cached MaxAhead limit, which avoids reading the clock
+	peeked     decoded[V]
 }
 
-// decoded is a serde for one record: its value has been decoded before.
+// decoded is a serde that returns the cached result of decoding one record's value.
 type decoded[V any] struct {
 	serde.Serde[V]
 	rec   *kgo.Record
 	value V
-	err   error // one that passes
+	err   error // nil or a transient error
 }
 
 // Decode implements serde.Serde.
 func (d *decoded[V]) Decode([]byte) (V, error) { return d.value, d.err }
 
-// TimeOf implements flow.Source. What fails here fails again when the record is
-// read, and meets the policy then. A record that is refused for its time comes
-// before all others: those behind it need not wait for that time. So does one whose
-// serde fails for now: while it waits, none overtakes it.
+// TimeOf implements flow.Source. It ignores failures, which recur in Read and are handled there. It returns MinInt64
+// for a record whose time will be rejected, so that the record does not delay its partition, and after a transient
+// serde error, so that no other input overtakes it.
 func (s *Source[K, V]) TimeOf(rec *kgo.Record) int64 {
-	ms := s.claimed(rec)
-	if ms > lastTime && (s.Time == nil || rec.Value == nil) || s.Now != nil && s.tooFarAhead(ms, s.Now) {
+	ms := s.peekTime(rec)
+	if ms > endOfYear9999 && (s.Time == nil || rec.Value == nil) || s.Now != nil && s.tooFarAhead(ms, s.Now) {
 		return math.MinInt64
 	}
 	return ms
 }
 
-// claimed is the event time that a record says it has, as far as it can be told.
-func (s *Source[K, V]) claimed(rec *kgo.Record) (ms int64) {
+// peekTime extracts a record's event time, falling back to the Kafka timestamp.
+func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 	ms = rec.Timestamp.UnixMilli()
 	if s.Time == nil || rec.Value == nil {
 		return ms
@@ -63,13 +62,13 @@ func (s *Source[K, V]) claimed(rec *kgo.Record) (ms int64) {
 	defer func() { _ = recover() }()
 	v, err := s.Value.Decode(rec.Value)
 	if flow.Passes(err) {
-		s.ahead.rec, s.ahead.value, s.ahead.err = rec, v, err
+		s.peeked.rec, s.peeked.value, s.peeked.err = rec, v, err
 		return math.MinInt64
 	}
 	if err != nil {
 		return ms
 	}
-	s.ahead.rec, s.ahead.value, s.ahead.err = rec, v, nil
+	s.peeked.rec, s.peeked.value, s.peeked.err = rec, v, nil
 	if at := s.Time(v); !at.IsZero() {
 		ms = at.UnixMilli()
 	}
@@ -81,24 +80,24 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	ms := rec.Timestamp.UnixMilli()
 	begin(c, rec, ms)
 	value := s.Value
-	if s.ahead.rec == rec {
-		value = &s.ahead
+	if s.peeked.rec == rec {
+		value = &s.peeked
 	}
 	k, v, ok := decode(c, s.Node, s.Policy, rec, s.Key, value)
-	s.ahead.rec = nil // it may be used again for another
+	s.peeked.rec = nil // the record may be recycled
 	if !ok {
 		return ms, false
 	}
 	if s.Time == nil || c.Deleted {
-		if why, err := s.timestamps.allow(c, rec, ms); err != nil {
-			c.Reject(s.Policy, s.Node, why, err, 1)
+		if reason, err := s.timestamps.check(c, rec, ms); err != nil {
+			c.Reject(s.Policy, s.Node, reason, err, 1)
 			return ms, false
 		}
 	} else if ms, ok = s.timeOf(c, v, ms); !ok {
 		return ms, false
 	}
 	if s.tooFarAhead(ms, c.Task.Now) {
-		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("its event time %s is further ahead of the clock than MaxAhead, %v",
+		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("event time %s is further ahead of the clock than MaxAhead (%v)",
 			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), time.Duration(s.Strategy.MaxAheadMs())*time.Millisecond), 1)
 		return ms, false
 	}
@@ -109,37 +108,37 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	return ms, true
 }
 
-// timeOf takes the event time of a record, whose timestamp is ms, from its value.
+// timeOf extracts the event time from a value. ms is the record's Kafka timestamp.
 func (s *Source[K, V]) timeOf(c *flow.Context, v V, ms int64) (int64, bool) {
 	at, ok := call(c, s.Policy, s.Node, s.Time, v)
 	if !ok {
 		return ms, false
 	}
 	if at.IsZero() {
-		c.Reject(s.Policy, s.Node, flow.NoTime, errors.New("its value gives no event time"), 1)
+		c.Reject(s.Policy, s.Node, flow.NoTime, errors.New("the timestamp extractor returned no event time"), 1)
 		return ms, false
 	}
 	ms = at.UnixMilli()
 	c.Time = ms
 	if ms == math.MaxInt64 || ms == math.MinInt64 {
-		c.Reject(s.Policy, s.Node, flow.Future, errors.New("its event time is an end of time"), 1)
+		c.Reject(s.Policy, s.Node, flow.Future, errors.New("event time is out of range"), 1)
 		return ms, false
 	}
 	return ms, true
 }
 
-// tooFarAhead reports whether a time is further ahead of the clock than MaxAhead
-// allows. The clock is only looked at for times ahead of all before.
+// tooFarAhead reports whether ms exceeds the wall clock by more than MaxAhead. It reads the clock only if ms exceeds
+// the cached limit.
 func (s *Source[K, V]) tooFarAhead(ms int64, now func() int64) bool {
-	most := s.Strategy.MaxAheadMs()
-	if most == 0 || ms <= s.near {
+	maxAhead := s.Strategy.MaxAheadMs()
+	if maxAhead == 0 || ms <= s.maxAllowed {
 		return false
 	}
-	s.near = now() + most
-	return ms > s.near
+	s.maxAllowed = now() + maxAhead
+	return ms > s.maxAllowed
 }
 
-// begin readies the context for a record read from Kafka.
+// begin initializes the context for a record read from Kafka.
 func begin(c *flow.Context, rec *kgo.Record, ms int64) {
 	c.Time = ms
 	c.Window = window.Span{}
@@ -150,7 +149,7 @@ func begin(c *flow.Context, rec *kgo.Record, ms int64) {
 	c.Source = rec
 }
 
-// decode decodes key and value, or applies the policy.
+// decode deserializes the key and value. On failure it applies the error policy.
 func decode[K, V any](
 	c *flow.Context, node int32, p *flow.Policy, rec *kgo.Record, key serde.Serde[K], value serde.Serde[V],
 ) (k K, v V, ok bool) {
@@ -175,13 +174,13 @@ func reject(c *flow.Context, node int32, p *flow.Policy, what string, rec *kgo.R
 	c.Reject(p, node, flow.Undecodable, undecodable(what, p, rec, err), 1)
 }
 
-// undecodable says what is wrong, and what to do where the app stops for it.
+// undecodable wraps a deserialization error, adding remedies if the user's policy will stop the app.
 func undecodable(what string, p *flow.Policy, rec *kgo.Record, err error) error {
-	if p.Action != flow.Stop || p == stop || flow.Passes(err) {
+	if p.Action != flow.Stop || p == stopPolicy || flow.Passes(err) {
 		return fmt.Errorf("cannot decode the %s: %w", what, err)
 	}
-	return fmt.Errorf("cannot decode the %s: %w; check the serde of topic %s, or go on without such records: "+
-		"stream.OnError(stream.Skip()), or DeadLetter", what, err, rec.Topic)
+	return fmt.Errorf("cannot decode the %s: %w; check the serde of topic %s, or handle such records with "+
+		"stream.OnError(stream.Skip()) or DeadLetter", what, err, rec.Topic)
 }
 
 // A RepartitionSource decodes the records of a repartition topic. They carry
@@ -194,7 +193,7 @@ type RepartitionSource[K, V any] struct {
 	Next  flow.Push[K, V]
 }
 
-var stop = &flow.Policy{}
+var stopPolicy = &flow.Policy{}
 
 // TimeOf implements flow.Source.
 func (s *RepartitionSource[K, V]) TimeOf(rec *kgo.Record) int64 { return rec.Timestamp.UnixMilli() }
@@ -204,16 +203,16 @@ func (s *RepartitionSource[K, V]) TimeOf(rec *kgo.Record) int64 { return rec.Tim
 func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	begin(c, rec, rec.Timestamp.UnixMilli())
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != flow.CarriedHeader {
-		c.Reject(stop, s.Node, flow.Undecodable, errors.New("the record was not written by this application"), 1)
+		c.Reject(stopPolicy, s.Node, flow.Undecodable, errors.New("the record was not written by this application"), 1)
 		return 0, false
 	}
 	ms, carried, err := watermark.ParseCarried(rec.Headers[0].Value, c.Time)
 	if err != nil {
-		c.Reject(stop, s.Node, flow.Undecodable, err, 1)
+		c.Reject(stopPolicy, s.Node, flow.Undecodable, err, 1)
 		return 0, false
 	}
 	c.Time, c.Carried, c.Headers = ms, carried, c.Headers[1:]
-	k, v, ok := decode(c, s.Node, stop, rec, s.Key, s.Value)
+	k, v, ok := decode(c, s.Node, stopPolicy, rec, s.Key, s.Value)
 	if !ok {
 		return 0, false
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A read is what a source hands on.
+// A read is a record as forwarded by a source.
 type read struct {
 	key, value int64
 	ms         int64
@@ -35,10 +35,10 @@ func collectReads(list *[]read) flow.Push[int64, int64] {
 func at(ms int64) time.Time { return time.UnixMilli(ms) }
 
 func TestSource(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	var list []read
 	s := &Source[int64, int64]{Node: node, Policy: &flow.Policy{}, Key: even{}, Value: even{}, Next: collectReads(&list)}
-	// Of the record before, nothing stays.
+	// Read must reset the context left by the previous record.
 	r.ctx.Window, r.ctx.Deleted, r.ctx.NullKey, r.ctx.RawKey, r.ctx.Carried = window.Millis(1, 2), true, true, []byte("x"), 5
 	rec := &kgo.Record{Key: []byte{2}, Value: []byte{4}, Timestamp: at(7), Headers: header("a", "1")}
 	expect := func(want read, ms int64, moves bool) {
@@ -64,10 +64,9 @@ func TestSource(t *testing.T) {
 	expect(read{ms: 7, nullKey: true, deleted: true}, 7, true)
 }
 
-// Times as far as this are no times.
-func TestSourceOfTheEndsOfTime(t *testing.T) {
+func TestSourceRejectsOutOfRangeEventTimes(t *testing.T) {
 	for _, ms := range []int64{math.MaxInt64, math.MaxInt64 - 1, math.MinInt64 + 1, math.MinInt64} {
-		r := newRig(t)
+		r := newFixture(t)
 		var list []read
 		s := &Source[int64, int64]{
 			Node: node, Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"}, Key: even{}, Value: even{}, Next: collectReads(&list),
@@ -86,23 +85,23 @@ func TestSourceOfTheEndsOfTime(t *testing.T) {
 	}
 }
 
-func TestSourceRefuses(t *testing.T) {
+func TestSourceRejectsInvalidRecords(t *testing.T) {
 	times := map[int64]time.Time{0: at(100), 2: {}, 6: at(111), 8: at(110), 10: at(109)}
 	for _, c := range []struct {
 		key, value []byte
 		why        flow.Reason
-		text       string // in the dead letter; none if the record passes
+		text       string // expected error in the dead letter; empty for a valid record
 		ms         int64
 	}{
 		{[]byte{1}, []byte{0}, flow.Undecodable, "cannot decode the key: odd", 7},
 		{[]byte{0}, []byte{1}, flow.Undecodable, "cannot decode the value: odd", 7},
-		{[]byte{0}, []byte{2}, flow.NoTime, "its value gives no event time", 7},
+		{[]byte{0}, []byte{2}, flow.NoTime, "the timestamp extractor returned no event time", 7},
 		{[]byte{0}, []byte{4}, flow.Failed, "panic: four", 7},
-		{[]byte{0}, []byte{6}, flow.Future, "its event time 1970-01-01T00:00:00.111Z is further ahead of the clock than MaxAhead, 10ms", 111},
+		{[]byte{0}, []byte{6}, flow.Future, "event time 1970-01-01T00:00:00.111Z is further ahead of the clock than MaxAhead (10ms)", 111},
 		{[]byte{0}, []byte{8}, 0, "", 110},
 		{nil, []byte{10}, 0, "", 109},
 	} {
-		r := newRig(t)
+		r := newFixture(t)
 		r.now = 100
 		var list []read
 		s := &Source[int64, int64]{
@@ -126,24 +125,23 @@ func TestSourceRefuses(t *testing.T) {
 		require.Empty(t, list)
 		require.EqualValues(t, 1, r.drops(c.why))
 		require.Len(t, r.sent, 1)
-		require.EqualValues(t, r.ctx.Task.Now(), r.sent[0].ms, "a dead letter is as old as the failure")
+		require.EqualValues(t, r.ctx.Task.Now(), r.sent[0].ms, "a dead letter's timestamp is the failure time")
 		require.Contains(t, headerText(r.sent[0].headers), flow.HeaderError+":"+c.text)
 		require.Contains(t, headerText(r.sent[0].headers), flow.HeaderAttempts+":1 ")
 	}
 }
 
-// Where the app stops for a record, it says what can be done about it.
-func TestUndecodableHasAWayOut(t *testing.T) {
-	r := newRig(t)
+func TestDecodeErrorNamesRemedies(t *testing.T) {
+	r := newFixture(t)
 	s := &Source[int64, int64]{Node: node, Policy: &flow.Policy{}, Key: even{}, Value: even{}}
 	s.Read(&r.ctx, &kgo.Record{Topic: "in", Key: []byte{1}, Timestamp: at(7)})
-	require.Contains(t, r.failure(), "cannot decode the key: odd; check the serde of topic in, or go on without such records: "+
-		"stream.OnError(stream.Skip()), or DeadLetter")
+	require.Contains(t, r.failure(), "cannot decode the key: odd; check the serde of topic in, or handle such records with "+
+		"stream.OnError(stream.Skip()) or DeadLetter")
 }
 
-// Without MaxAhead, records may be any time ahead; and with one, behind.
+// Future event times are limited only if MaxAhead is set. Past times are never limited.
 func TestSourceWithoutMaxAhead(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	var list []read
 	s := &Source[int64, int64]{Node: node, Policy: &flow.Policy{}, Key: serde.Int64, Value: serde.Int64, Next: collectReads(&list)}
 	s.Read(&r.ctx, &kgo.Record{Timestamp: at(1)})
@@ -157,7 +155,7 @@ func TestSourceWithoutMaxAhead(t *testing.T) {
 }
 
 func TestRepartitionSource(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	var list []read
 	s := &RepartitionSource[int64, int64]{Node: node, Key: even{}, Value: even{}, Next: collectReads(&list)}
 	carried := func(ms, mark int64) []kgo.RecordHeader {
@@ -169,7 +167,7 @@ func TestRepartitionSource(t *testing.T) {
 	require.True(t, moves)
 	require.Equal(t, []read{{key: 2, value: 4, ms: 7, carried: 3, headers: "a:1", source: rec}}, list)
 
-	// Kafka has no time -1.
+	// Kafka reserves timestamp -1, so the header carries it.
 	list, s.Raw = nil, true
 	rec = &kgo.Record{Key: []byte{2}, Timestamp: at(0), Headers: carried(-1, -5)}
 	ms, moves = s.Read(&r.ctx, rec)
@@ -190,38 +188,35 @@ func TestRepartitionSource(t *testing.T) {
 		ms, moves := s.Read(&r.ctx, c.rec)
 		require.Zero(t, ms)
 		require.False(t, moves, c.text)
-		said := r.failure()
-		require.Contains(t, said, c.text)
-		require.NotContains(t, said, "OnError", "no policy applies")
+		message := r.failure()
+		require.Contains(t, message, c.text)
+		require.NotContains(t, message, "OnError", "no policy applies")
 	}
 	require.Empty(t, list)
 }
 
-// brittle is a serde that panics.
-type brittle struct{ even }
+type panickingSerde struct{ even }
 
-func (brittle) Decode([]byte) (int64, error) { panic("brittle") }
+func (panickingSerde) Decode([]byte) (int64, error) { panic("brittle") }
 
-// The time of the next record is asked for where no panic is caught: one of the
-// user's must wait until the record is read, and its operator can be named.
+// Callers of TimeOf do not recover. A user panic must be deferred to Read, where the operator can be named.
 func TestTimeOfDoesNotPanic(t *testing.T) {
 	rec := &kgo.Record{Value: []byte{2}, Timestamp: at(7)}
-	s := &Source[int64, int64]{Value: brittle{}, Time: func(int64) time.Time { return at(5) }}
+	s := &Source[int64, int64]{Value: panickingSerde{}, Time: func(int64) time.Time { return at(5) }}
 	require.EqualValues(t, 7, s.TimeOf(rec))
 	s = &Source[int64, int64]{Value: serde.Int64, Time: func(int64) time.Time { panic("no time") }}
 	rec.Value = make([]byte, 8)
 	require.EqualValues(t, 7, s.TimeOf(rec))
 }
 
-// A fetched record is used again for another one, whose value is not the one that
-// was decoded ahead.
-func TestSourceForgetsWhatItDecodedAhead(t *testing.T) {
-	var list []got[int64]
+// Records are recycled, so a value that TimeOf decoded must not be reused for the next record.
+func TestSourceClearsPeekedValue(t *testing.T) {
+	var list []output[int64]
 	s := &Source[string, int64]{
 		Node: node, Policy: &flow.Policy{}, Key: serde.String, Value: serde.Int64, Next: collect(&list),
 		Time: func(n int64) time.Time { return at(n) },
 	}
-	r := newRig(t)
+	r := newFixture(t)
 	rec := &kgo.Record{Key: []byte("k"), Timestamp: at(0)}
 	for _, n := range []byte{3, 4} {
 		rec.Value = []byte{0, 0, 0, 0, 0, 0, 0, n}

@@ -11,22 +11,19 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Fold says how values become an aggregate. The functions are the user's, or
-// ours for counts.
+// A Fold holds the functions that aggregate values. They are user-defined, except for counts.
 type Fold[V, A any] struct {
-	// Add folds v, of a record with the event time ms, into a; existed is false if the
-	// key has no aggregate yet, and a then the zero value.
+	// Add adds v, with event time ms, to a. If the key has no aggregate yet, existed is false and a is the zero value.
 	Add func(a A, v V, ms int64, existed bool) A
-	// Merge joins two sessions, or the slices of a window, the earlier one first.
+	// Merge combines the aggregates of two sessions or window slices; a is the earlier one.
 	Merge func(a, b A) A
-	// Zero is an empty aggregate, which Merge leaves the other with; nil if there
-	// is none, and windows cannot be kept by slices.
+	// Zero returns the identity of Merge. If it is nil, windows cannot be sliced.
 	Zero func() A
 	// IgnoresValue is set for counts, which need no copies of values.
 	IgnoresValue bool
 }
 
-// A Spec is what the operators with a store have in common.
+// A Spec holds the configuration common to all stateful operators.
 type Spec[K, V, A any] struct {
 	Node       int32
 	Policy     *flow.Policy
@@ -34,38 +31,37 @@ type Spec[K, V, A any] struct {
 	Key        serde.Serde[K]
 	Value      serde.Serde[A]
 	Fold       Fold[V, A]
-	Hold       int64 // how far the operator's input is behind the task's watermark, ms
+	Hold       int64 // lag of the input watermark behind the task's, in ms
 
-	Updates flow.Push[K, A] // nil if nobody listens
+	Updates flow.Push[K, A] // each output is nil if it has no consumer
 	Changes flow.Push[K, Change[A]]
 	Final   flow.Push[K, A]
 	Late    flow.Push[K, V]
 }
 
-// base is what the operators with a store do alike.
+// base implements the behavior common to all stateful operators.
 type base[K, V, A any] struct {
 	Spec[K, V, A]
-	sharing
+	headerInterner
 	key   []byte       // scratch
-	guard *Guard[V, A] // of aggregations; nil if they need none
+	guard *Guard[V, A] // rolls back failed aggregator calls; nil if not needed
 }
 
 // Node implements flow.Stateful.
 func (b *base[K, V, A]) Node() int { return int(b.Spec.Node) }
 
-// valued is keyed for operators that need a value: tombstones are dropped and
-// counted too.
-func (b *base[K, V, A]) valued(c *flow.Context, k K) ([]byte, bool) {
+// requireKeyAndValue is like requireKey, but also drops and counts tombstones.
+func (b *base[K, V, A]) requireKeyAndValue(c *flow.Context, k K) ([]byte, bool) {
 	if c.Deleted {
 		c.Drop(b.Spec.Node, flow.NullValue)
 		return nil, false
 	}
-	return b.keyed(c, k)
+	return b.requireKey(c, k)
 }
 
-// keyed encodes the record's key. Records without a key, and tombstones where a
-// value is needed, are dropped and counted.
-func (b *base[K, V, A]) keyed(c *flow.Context, k K) ([]byte, bool) {
+// requireKey returns the encoded key. It returns false after dropping a record with a null key or rejecting one whose
+// key cannot be encoded.
+func (b *base[K, V, A]) requireKey(c *flow.Context, k K) ([]byte, bool) {
 	if c.NullKey {
 		c.Drop(b.Spec.Node, flow.NullKey)
 		return nil, false
@@ -81,8 +77,8 @@ func (b *base[K, V, A]) keyed(c *flow.Context, k K) ([]byte, bool) {
 	return flow.Bytes(b.key), true
 }
 
-// protect sets up the guard of an aggregation.
-func (b *base[K, V, A]) protect() {
+// initGuard sets up the guard of an aggregation.
+func (b *base[K, V, A]) initGuard() {
 	if !b.Fold.IgnoresValue {
 		b.guard = NewGuard[V](b.Policy, b.Value, b.Changes != nil)
 	}
@@ -112,9 +108,9 @@ func (b *base[K, V, A]) add(c *flow.Context, r *state.Row[A], v V, existed bool)
 	return ok
 }
 
-// latest notes the record that went into a row: its time if it is the latest,
-// and its headers, with what those before it are known by.
-func (b *base[K, V, A]) latest(r *state.Row[A], c *flow.Context, existed bool) {
+// updateMetadata advances a row's timestamp to the current record's and adopts its headers, keeping trace links to
+// earlier records.
+func (b *base[K, V, A]) updateMetadata(r *state.Row[A], c *flow.Context, existed bool) {
 	if !existed || c.Time > r.Time {
 		r.Time = c.Time
 	}
@@ -123,15 +119,14 @@ func (b *base[K, V, A]) latest(r *state.Row[A], c *flow.Context, existed bool) {
 	}
 }
 
-// emit hands a row on, as a record of that time, window and watermark. The
-// record at hand, if there is one, is put aside.
+// emit forwards a row as a record with the given event time, carried watermark and window, then restores the context.
 func (b *base[K, V, A]) emit(
 	c *flow.Context, next flow.Push[K, A], key string, r *state.Row[A], ms, carried int64, w window.Span, deleted bool,
 ) error {
 	raw := flow.View(key)
 	k, err := b.Spec.Key.Decode(raw)
 	if err != nil {
-		return fmt.Errorf("operator %s: cannot decode the key %q of its own store: %w", c.Task.Names[b.Spec.Node], key, err)
+		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Task.Names[b.Spec.Node], key, err)
 	}
 	before := *c
 	c.Time, c.Carried, c.Window, c.Headers, c.Deleted = ms, carried, w, r.Headers, deleted
@@ -151,7 +146,7 @@ func (b *base[K, V, A]) emit(
 	return err
 }
 
-// each calls f with the rows of all, their keys decoded.
+// each calls f with the decoded key and a copy of the value of every row that all yields.
 func (b *base[K, V, A]) each(
 	all func(func(key string, r *state.Row[A]) bool) error, f func(key any, w window.Span, value any) bool,
 	span func(*state.Row[A]) window.Span,
@@ -160,7 +155,7 @@ func (b *base[K, V, A]) each(
 	err := all(func(key string, r *state.Row[A]) bool {
 		k, err := b.Spec.Key.Decode([]byte(key))
 		if err != nil {
-			bad = fmt.Errorf("cannot decode the key %q of its own store: %w", key, err)
+			bad = fmt.Errorf("cannot decode state store key %q: %w", key, err)
 			return false
 		}
 		return f(k, span(r), deepcopy.For[any]().Of(r.Value))
@@ -168,13 +163,11 @@ func (b *base[K, V, A]) each(
 	return errors.Join(err, bad)
 }
 
-// fired is the watermark, in terms of the operator's input, up to which
-// everything that was due has been closed. Only after idleness is it ahead of
-// what records carry.
+// fired returns the operator's input watermark up to which all windows and timers have fired. It exceeds a record's
+// carried watermark only after an input was idle.
 func (b *base[K, V, A]) fired(c *flow.Context) int64 {
 	return flow.Behind(c.FiredAt(b.Spec.Node), b.Hold)
 }
 
-// now is the watermark by which it is judged whether a row has expired for the
-// record at hand.
-func (b *base[K, V, A]) now(c *flow.Context) int64 { return max(c.Carried, b.fired(c)) }
+// expiryWatermark returns the watermark that decides whether a row has expired for the current record.
+func (b *base[K, V, A]) expiryWatermark(c *flow.Context) int64 { return max(c.Carried, b.fired(c)) }

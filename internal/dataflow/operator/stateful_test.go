@@ -12,37 +12,37 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func TestKeyed(t *testing.T) {
-	r := newRig(t)
+func TestRequireKey(t *testing.T) {
+	r := newFixture(t)
 	b := &base[int64, int64, int64]{Spec: Spec[int64, int64, int64]{Node: node, Policy: &flow.Policy{Action: flow.Skip}, Key: even{}}}
-	for range 2 { // the second time over the key of the first
-		key, ok := b.keyed(&r.ctx, 4)
+	for range 2 { // the second call reuses the buffer
+		key, ok := b.requireKey(&r.ctx, 4)
 		require.True(t, ok)
 		require.Equal(t, []byte{4}, key)
 	}
-	_, ok := b.keyed(&r.ctx, 1)
+	_, ok := b.requireKey(&r.ctx, 1)
 	require.False(t, ok)
 	require.EqualValues(t, 1, r.drops(flow.Failed))
 	r.ctx.RawKey = []byte("raw")
-	key, ok := b.keyed(&r.ctx, 1)
+	key, ok := b.requireKey(&r.ctx, 1)
 	require.True(t, ok)
 	require.Equal(t, "raw", string(key))
 	require.Zero(t, r.drops(flow.Failed))
 	r.ctx.NullKey = true
-	_, ok = b.keyed(&r.ctx, 4)
+	_, ok = b.requireKey(&r.ctx, 4)
 	require.False(t, ok)
 	require.EqualValues(t, 1, r.drops(flow.NullKey))
 
 	r.ctx.NullKey, r.ctx.RawKey = false, nil
 	b.Policy = &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"}
-	_, ok = b.keyed(&r.ctx, 1)
+	_, ok = b.requireKey(&r.ctx, 1)
 	require.False(t, ok)
 	require.Contains(t, headerText(r.sent[0].headers), flow.HeaderAttempts+":1 ")
 }
 
-// A result is a record of its own: the one at hand is put aside meanwhile.
+// emit gives a result its own context and then restores the current record's.
 func TestEmit(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	b := &base[int64, int64, int64]{Spec: Spec[int64, int64, int64]{Node: node, Key: even{}}}
 	r.ctx = flow.Context{
 		Task: r.task, Time: 1, Carried: 2, Fired: 3, Window: window.Millis(0, 4), Headers: header("a", "1"), Deleted: true,
@@ -57,7 +57,7 @@ func TestEmit(t *testing.T) {
 	calls := 0
 	next := func(c *flow.Context, k, v int64) {
 		got := *c
-		if got.RawKey != nil { // if it is at hand, it is that of the result
+		if got.RawKey != nil { // if set, it must be the result's key
 			require.Equal(t, []byte{4}, got.RawKey)
 			got.RawKey = nil
 		}
@@ -73,7 +73,7 @@ func TestEmit(t *testing.T) {
 	require.Equal(t, 2, calls)
 
 	err := b.emit(&r.ctx, next, "\x05", row, 5, 6, window.Span{}, false)
-	require.EqualError(t, err, `operator operator: cannot decode the key "\x05" of its own store: odd`)
+	require.EqualError(t, err, `operator operator: cannot decode state store key "\x05": odd`)
 	fails := func(c *flow.Context, _, _ int64) { c.Fail(errors.New("no")) }
 	require.EqualError(t, b.emit(&r.ctx, fails, "\x04", row, 5, 6, window.Span{}, false), "no")
 	require.Equal(t, "no", r.failure())
@@ -104,7 +104,7 @@ func TestEach(t *testing.T) {
 	require.NoError(t, b.each(all, see, span))
 	require.Len(t, list, 3)
 	keys[0] = "\x01"
-	require.EqualError(t, b.each(all, see, span), `cannot decode the key "\x01" of its own store: odd`)
+	require.EqualError(t, b.each(all, see, span), `cannot decode state store key "\x01": odd`)
 	require.Len(t, list, 3)
 }
 
@@ -118,32 +118,32 @@ func TestCloneHeaders(t *testing.T) {
 	require.Equal(t, append(header("a", "1"), header("b", "2")...), c)
 }
 
-// Rows share headers that are the same, and no others.
-func TestOwnHeaders(t *testing.T) {
+// Only equal headers are shared.
+func TestInternHeaders(t *testing.T) {
 	b := &base[string, string, string]{}
-	first := b.own(header("a", "1"))
-	require.Same(t, &first[0], &b.own(header("a", "1"))[0])
+	first := b.intern(header("a", "1"))
+	require.Same(t, &first[0], &b.intern(header("a", "1"))[0])
 	for _, other := range [][]kgo.RecordHeader{
 		header("a", "2"), header("b", "2"), {{Key: "b"}}, append(header("b", ""), header("c", "")...), nil,
 	} {
-		require.Equal(t, other, b.own(other))
+		require.Equal(t, other, b.intern(other))
 	}
 	require.Equal(t, header("a", "1"), first)
 }
 
-func TestLatest(t *testing.T) {
+func TestUpdateMetadata(t *testing.T) {
 	b, row := base[string, string, int64]{}, &state.Row[int64]{Time: 5}
 	note := func(ms int64, h string, existed bool) {
-		b.latest(row, &flow.Context{Time: ms, Headers: header(h, "")}, existed)
+		b.updateMetadata(row, &flow.Context{Time: ms, Headers: header(h, "")}, existed)
 	}
 	note(-3, "a", false)
-	require.EqualValues(t, -3, row.Time, "zero is a time, not that of a new row")
+	require.EqualValues(t, -3, row.Time, "a new row takes the record's time, even a negative one")
 	note(4, "b", true)
 	note(2, "c", true)
 	require.EqualValues(t, 4, row.Time)
 	require.Equal(t, "c:", headerText(row.Headers))
 
-	shared := b.own(header("c", ""))
+	shared := b.intern(header("c", ""))
 	note(5, "c", true)
-	require.Same(t, &shared[0], &row.Headers[0], "what rows share is taken at once")
+	require.Same(t, &shared[0], &row.Headers[0], "interned headers are reused immediately")
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// call runs a user function under the policy. Where failures stop the task, a
-// panic is left to the task, which knows the operator from the context.
+// call runs a user function under the error policy. If the policy stops the task, a panic propagates to the task, which
+// finds the operator in the context.
 //
-// All users' functions are called by call, quietly or flow.Context.Try, which
-// measure them while the task is slow.
+// User functions must be invoked through call, reevaluate or flow.Context.Try, which time them while the task is slow.
 func call[V, U any](c *flow.Context, p *flow.Policy, node int32, f func(V) U, v V) (u U, ok bool) {
 	c.Operator = node
 	if p.Action == flow.Stop && p.Retry == 0 {
@@ -29,13 +28,13 @@ func call[V, U any](c *flow.Context, p *flow.Policy, node int32, f func(V) U, v 
 	return u, ok
 }
 
-// timed is f(v), measured.
+// timed returns f(v) and records its duration.
 func timed[V, U any](w *flow.Stopwatch, node int32, f func(V) U, v V) U {
 	defer w.Time(node)()
 	return f(v)
 }
 
-// Map replaces each value by what f makes of it. Tombstones pass it by.
+// Map replaces each value with the result of f. Tombstones are forwarded without calling f.
 func Map[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) U, next flow.Push[K, U]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -50,7 +49,7 @@ func Map[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) U,
 	}
 }
 
-// MapValue is Map for a function of the value alone.
+// MapValue is like Map, but f receives only the value.
 func MapValue[K, V, U any](node int32, p *flow.Policy, f func(V) U, next flow.Push[K, U]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -65,7 +64,7 @@ func MapValue[K, V, U any](node int32, p *flow.Policy, f func(V) U, next flow.Pu
 	}
 }
 
-// TryMap is Map for a function that can fail.
+// TryMap is like Map, but f may return an error.
 func TryMap[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V) (U, error), next flow.Push[K, U]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -83,8 +82,7 @@ func TryMap[K, V, U any](node int32, p *flow.Policy, f func(*flow.Context, K, V)
 	}
 }
 
-// Filter keeps what satisfies keep. Tombstones are shown to it only if
-// tombstones says so, and else pass.
+// Filter forwards the records for which keep returns true. Tombstones bypass keep unless tombstones is set.
 func Filter[K, V any](
 	node int32, p *flow.Policy, tombstones bool, keep func(*flow.Context, K, V) bool, next flow.Push[K, V],
 ) flow.Push[K, V] {
@@ -99,7 +97,7 @@ func Filter[K, V any](
 	}
 }
 
-// FilterValue is Filter for a function of the value alone.
+// FilterValue is like Filter, but keep receives only the value.
 func FilterValue[K, V any](node int32, p *flow.Policy, keep func(V) bool, next flow.Push[K, V]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -112,8 +110,7 @@ func FilterValue[K, V any](node int32, p *flow.Policy, keep func(V) bool, next f
 	}
 }
 
-// Split sends what satisfies take one way and the rest another; tombstones go
-// both ways.
+// Split sends a record to taken if take returns true, and to rest otherwise. Tombstones go to both.
 func Split[K, V any](node int32, p *flow.Policy, take func(V) bool, taken, rest flow.Push[K, V]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -131,10 +128,8 @@ func Split[K, V any](node int32, p *flow.Policy, take func(V) bool, taken, rest 
 	}
 }
 
-// FlatMap replaces each value by any number of values under the same key.
-// Tombstones are shown to it only if tombstones says so, and else pass. Values
-// are collected before the first goes on, so that a function that fails half
-// way has sent nothing.
+// FlatMap replaces each value with zero or more values under the same key. Tombstones bypass f unless tombstones is
+// set. All values are collected before any is forwarded, so a failed call emits nothing.
 func FlatMap[K, V, U any](
 	node int32, p *flow.Policy, tombstones bool, f func(*flow.Context, K, V) iter.Seq[U], next flow.Push[K, U],
 ) flow.Push[K, V] {
@@ -179,8 +174,8 @@ func OfType[K, V, U any](next flow.Push[K, U]) flow.Push[K, V] {
 	}
 }
 
-// SelectKey replaces each key. A tombstone has no value to take a key from:
-// where f sees values only, it is dropped and counted.
+// SelectKey replaces each key with the result of f. Unless tombstones is set, tombstones are dropped and counted, since
+// they have no value to derive a key from.
 func SelectKey[K, V, K2 any](
 	node int32, p *flow.Policy, tombstones bool, f func(*flow.Context, K, V) K2, next flow.Push[K2, V],
 ) flow.Push[K, V] {
@@ -201,15 +196,15 @@ func SelectKey[K, V, K2 any](
 	}
 }
 
-// DeleteWhen turns the values that satisfy gone into tombstones.
-func DeleteWhen[K, V any](node int32, p *flow.Policy, gone func(V) bool, next flow.Push[K, V]) flow.Push[K, V] {
+// DeleteWhen turns the records for which shouldDelete returns true into tombstones.
+func DeleteWhen[K, V any](node int32, p *flow.Policy, shouldDelete func(V) bool, next flow.Push[K, V]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted {
 			next(c, k, v)
 			return
 		}
-		yes, ok := callOwned(c, p, node, gone, &v, retry)
+		yes, ok := callOwned(c, p, node, shouldDelete, &v, retry)
 		if !ok {
 			return
 		}
@@ -239,7 +234,7 @@ func SetHeaders[K, V any](
 	}
 }
 
-// Peek calls f with every record passing by.
+// Peek calls f for each record and forwards the record.
 func Peek[K, V any](node int32, p *flow.Policy, f func(*flow.Context, K, V), next flow.Push[K, V]) flow.Push[K, V] {
 	retry := retryCopier[V](p)
 	return func(c *flow.Context, k K, v V) {
@@ -249,7 +244,7 @@ func Peek[K, V any](node int32, p *flow.Policy, f func(*flow.Context, K, V), nex
 	}
 }
 
-// FanOut hands each record to several operators, in order.
+// FanOut forwards each record to several operators, in order.
 func FanOut[K, V any](next []flow.Push[K, V]) flow.Push[K, V] {
 	if len(next) == 1 {
 		return next[0]

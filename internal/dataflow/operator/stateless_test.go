@@ -13,8 +13,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// operators are all that have no store, with functions that fail for 13, and
-// drop nothing else.
+// operators builds each stateless operator with a function that panics on 13 and forwards the other test values.
 var operators = map[string]func(p *flow.Policy, next flow.Push[string, int64]) flow.Push[string, int64]{
 	"Map": func(p *flow.Policy, next flow.Push[string, int64]) flow.Push[string, int64] {
 		return Map(node, p, func(_ *flow.Context, _ string, n int64) int64 { return not13(n) }, next)
@@ -63,17 +62,17 @@ func not13(n int64) int64 {
 	return n
 }
 
-// upTo13 yields one number, or fails after one.
+// upTo13 yields one number, then panics if n is 13.
 func upTo13(n int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) { _ = yield(1) && n == 13 && yield(not13(n)) }
 }
 
-// What an operator changes for those downstream, those beside it do not see.
-func TestContextIsPutBack(t *testing.T) {
+// An operator's changes to the context must not be visible to sibling branches.
+func TestOperatorsRestoreContext(t *testing.T) {
 	for name, build := range operators {
 		for _, deleted := range []bool{false, true} {
-			r := newRig(t)
-			var list []got[int64]
+			r := newFixture(t)
+			var list []output[int64]
 			push := build(&flow.Policy{}, collect(&list))
 			r.ctx = flow.Context{
 				Task: r.task, Time: 1, Carried: 2, Fired: 3, Window: window.Millis(0, 4), Headers: header("a", "1"), Deleted: deleted,
@@ -88,25 +87,25 @@ func TestContextIsPutBack(t *testing.T) {
 }
 
 //weir:race
-func TestFailures(t *testing.T) {
+func TestStatelessOperatorsApplyErrorPolicy(t *testing.T) {
 	for name, build := range operators {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
-			var list []got[int64]
+			r := newFixture(t)
+			var list []output[int64]
 			push := build(&flow.Policy{Action: flow.Skip}, collect(&list))
 			push(&r.ctx, "k", 13)
-			require.Empty(t, list, "nothing of a record goes on that fails")
+			require.Empty(t, list, "a failed record must emit nothing")
 			require.EqualValues(t, 1, r.drops(flow.Failed))
 			require.Empty(t, r.failure())
 			push(&r.ctx, "k", 1)
 			require.Len(t, list, 1)
 
-			// The task recovers, and tells from the context whose function it was.
+			// The task recovers the panic and finds the operator in the context.
 			r.ctx.Operator = upstream
 			push = build(&flow.Policy{}, collect(&list))
 			if name == "TryMap" {
 				push(&r.ctx, "k", 13)
-				require.Contains(t, r.failure(), "operator operator: a result of the task, event time 0 ms: panic: thirteen")
+				require.Contains(t, r.failure(), "operator operator: computed result with event time 0 ms: panic: thirteen")
 			} else {
 				require.PanicsWithValue(t, "thirteen", func() { push(&r.ctx, "k", 13) })
 			}
@@ -117,8 +116,8 @@ func TestFailures(t *testing.T) {
 }
 
 func TestRetriesBeforeStopping(t *testing.T) {
-	r := newRig(t)
-	var list []got[int64]
+	r := newFixture(t)
+	var list []output[int64]
 	left := 1
 	push := MapValue[string](node, &flow.Policy{Retry: 1}, func(n int64) int64 {
 		if left--; left >= 0 {
@@ -134,8 +133,8 @@ func TestRetriesBeforeStopping(t *testing.T) {
 	require.Len(t, list, 1)
 }
 
-func TestFanOutOfNothing(t *testing.T) {
-	r := newRig(t)
+func TestFanOutWithoutChildren(t *testing.T) {
+	r := newFixture(t)
 	FanOut[string, int64](nil)(&r.ctx, "k", 1)
 	require.Empty(t, r.failure())
 }
@@ -143,8 +142,8 @@ func TestFanOutOfNothing(t *testing.T) {
 // Nothing more is done for a record once the task has failed.
 //
 //weir:race
-func TestNothingAfterAFailure(t *testing.T) {
-	r := newRig(t)
+func TestForwardingStopsAfterFailure(t *testing.T) {
+	r := newFixture(t)
 	calls := 0
 	fails := func(c *flow.Context, _ string, _ int64) {
 		calls++
@@ -162,8 +161,8 @@ func TestNothingAfterAFailure(t *testing.T) {
 
 func TestFilterOfTombstones(t *testing.T) {
 	for _, tombstones := range []bool{false, true} {
-		r := newRig(t)
-		var list []got[int64]
+		r := newFixture(t)
+		var list []output[int64]
 		push := Filter(node, &flow.Policy{}, tombstones, func(_ *flow.Context, _ string, n int64) bool { return n > 1 }, collect(&list))
 		push(&r.ctx, "k", 1)
 		push(&r.ctx, "k", 2)
@@ -175,8 +174,8 @@ func TestFilterOfTombstones(t *testing.T) {
 }
 
 func TestSplit(t *testing.T) {
-	r := newRig(t)
-	var taken, rest []got[int64]
+	r := newFixture(t)
+	var taken, rest []output[int64]
 	push := Split(node, &flow.Policy{Action: flow.Skip}, func(n int64) bool { return not13(n) > 1 }, collect(&taken), collect(&rest))
 	for n := range int64(3) {
 		push(&r.ctx, "k", n)
@@ -190,19 +189,17 @@ func TestSplit(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 0}, values(rest))
 }
 
-func values[V any](list []got[V]) (vs []V) {
+func values[V any](list []output[V]) (vs []V) {
 	for _, g := range list {
 		vs = append(vs, g.value)
 	}
 	return vs
 }
 
-// FlatMap's values have been collected before the first goes on: a record that
-// comes back into it from downstream would overwrite them, but no topology has
-// such a loop.
+// FlatMap either forwards a tombstone or, if enabled, expands it into regular records.
 func TestFlatMapOfTombstones(t *testing.T) {
-	r := newRig(t)
-	var list []got[int64]
+	r := newFixture(t)
+	var list []output[int64]
 	f := func(*flow.Context, string, int64) iter.Seq[int64] { return slices.Values([]int64{1, 2}) }
 	r.ctx.Deleted = true
 	FlatMap(node, &flow.Policy{}, false, f, collect(&list))(&r.ctx, "k", 7)
@@ -215,9 +212,8 @@ func TestFlatMapOfTombstones(t *testing.T) {
 	require.True(t, r.ctx.Deleted)
 }
 
-// A new key is no longer the one whose bytes came with the record.
-func TestSelectKeyForgetsTheBytes(t *testing.T) {
-	r := newRig(t)
+func TestSelectKeyClearsRawKey(t *testing.T) {
+	r := newFixture(t)
 	r.ctx.RawKey, r.ctx.NullKey = []byte("old"), true
 	called := false
 	SelectKey(node, &flow.Policy{}, false, func(*flow.Context, string, int64) string { return "new" },
@@ -231,14 +227,14 @@ func TestSelectKeyForgetsTheBytes(t *testing.T) {
 }
 
 func TestSetHeaders(t *testing.T) {
-	r := newRig(t)
-	var list []got[int64]
+	r := newFixture(t)
+	var list []output[int64]
 	operators["SetHeaders"](&flow.Policy{}, collect(&list))(&r.ctx, "k", 1)
 	require.Equal(t, "b:2", list[0].headers)
 }
 
 func TestPeekSeesTombstones(t *testing.T) {
-	r := newRig(t)
+	r := newFixture(t)
 	seen := 0
 	push := Peek(node, &flow.Policy{}, func(c *flow.Context, _ string, _ int64) { seen++ }, func(*flow.Context, string, int64) {})
 	push(&r.ctx, "k", 1)

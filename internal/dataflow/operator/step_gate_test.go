@@ -17,8 +17,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// steps returns what takes records, again and again, through a task that copies
-// them, as its worker does.
+// steps returns a function that runs recs through a pass-through task, as a worker would. It can be called repeatedly.
 func steps(t testing.TB, recs []*kgo.Record) (work func()) {
 	top := stream.New("copy")
 	top.Stream(stream.NewTopic("in", serde.Bytes, serde.Bytes)).To(stream.NewTopic("out", serde.Bytes, serde.Bytes))
@@ -50,7 +49,7 @@ func stepRecords(n int) []*kgo.Record {
 	return recs
 }
 
-// BenchmarkStep takes a thousand records through a task.
+// BenchmarkStep processes 1,000 records per iteration.
 func BenchmarkStep(b *testing.B) {
 	work := steps(b, stepRecords(1000))
 	b.ReportAllocs()

@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/internal/dataflow/flow"
 // table keeps the latest value of every key; tombstones delete.
 type table[K, V any] struct{ aggregate[K, V, V] }
 
-// Table makes the operator for one task.
+// Table creates a task's operator that materializes a stream as a table.
 func Table[K, V any](t *flow.Task, s Spec[K, V, V]) (flow.Push[K, V], error) {
 	store, err := openKeyValue(t, s)
 	if err != nil {
@@ -18,7 +18,7 @@ func Table[K, V any](t *flow.Task, s Spec[K, V, V]) (flow.Push[K, V], error) {
 }
 
 func (op *table[K, V]) put(c *flow.Context, k K, v V) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
 	}
@@ -38,7 +38,7 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 	r.Value, r.Time, r.Headers = v, c.Time, c.Headers
 	op.touch(c, r)
 	if op.Changes != nil {
-		report(c, op.Changes, k, key, Change[V]{old, entryOf(r)})
+		emitChange(c, op.Changes, k, key, Change[V]{old, entryOf(r)})
 	}
 }
 
@@ -55,6 +55,6 @@ func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
 	r.Time, r.Headers = c.Time, c.Headers
 	op.touch(c, r)
 	if op.Changes != nil {
-		report(c, op.Changes, k, key, Change[V]{Old: old})
+		emitChange(c, op.Changes, k, key, Change[V]{Old: old})
 	}
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A TableJoin pairs the rows of two tables that have equal keys. It keeps nothing:
-// both tables are looked into when either changes.
+// A TableJoin is a primary-key join of two tables. It has no store: a change on one side looks up the other.
 type TableJoin[K, L, R, O any] struct {
 	Node   int32
 	Policy *flow.Policy
@@ -20,37 +19,37 @@ type TableJoin[K, L, R, O any] struct {
 	base base[K, struct{}, O]
 }
 
-// Open readies the operator for a task.
+// Open initializes the operator for a task.
 func (j *TableJoin[K, L, R, O]) Open() *TableJoin[K, L, R, O] {
 	j.Joiner = joinerOnCopies(j.Joiner, deepcopy.For[L](), deepcopy.For[R]())
 	j.base.Spec = Spec[K, struct{}, O]{Node: j.Node, Policy: j.Policy, Key: j.Key}
 	return j
 }
 
-// View looks a row of the result up.
+// View computes the join result for one key.
 func (j *TableJoin[K, L, R, O]) View(c *flow.Context, k K, key []byte) Entry[O] {
-	return j.of(c, j.Left(c, k, key), j.Right(c, k, key), true)
+	return j.joinRows(c, j.Left(c, k, key), j.Right(c, k, key), true)
 }
 
-// PushLeft takes a change of the left table.
+// PushLeft processes a change of the left table.
 func (j *TableJoin[K, L, R, O]) PushLeft(c *flow.Context, k K, ch Change[L]) {
-	key, ok := j.base.keyed(c, k)
+	key, ok := j.base.requireKey(c, k)
 	if !ok {
 		return
 	}
 	if right := j.Right(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.of(c, ch.Old, right, true), j.of(c, ch.New, right, false)}, !ch.New.Present)
+		j.push(c, k, Change[O]{j.joinRows(c, ch.Old, right, true), j.joinRows(c, ch.New, right, false)}, !ch.New.Present)
 	}
 }
 
-// PushRight takes a change of the right table.
+// PushRight processes a change of the right table.
 func (j *TableJoin[K, L, R, O]) PushRight(c *flow.Context, k K, ch Change[R]) {
-	key, ok := j.base.keyed(c, k)
+	key, ok := j.base.requireKey(c, k)
 	if !ok {
 		return
 	}
 	if left := j.Left(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.of(c, left, ch.Old, true), j.of(c, left, ch.New, false)}, !ch.New.Present)
+		j.push(c, k, Change[O]{j.joinRows(c, left, ch.Old, true), j.joinRows(c, left, ch.New, false)}, !ch.New.Present)
 	}
 }
 
@@ -68,9 +67,8 @@ func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O], deleted
 	}
 }
 
-// of is what two rows make, one of which may be absent. again says that they have
-// been joined before.
-func (j *TableJoin[K, L, R, O]) of(c *flow.Context, l Entry[L], r Entry[R], again bool) (o Entry[O]) {
+// joinRows joins two rows, either of which may be absent. repeated means that they were joined before; see reevaluate.
+func (j *TableJoin[K, L, R, O]) joinRows(c *flow.Context, l Entry[L], r Entry[R], repeated bool) (o Entry[O]) {
 	var f func(L) O
 	switch {
 	case l.Present && r.Present:
@@ -85,8 +83,8 @@ func (j *TableJoin[K, L, R, O]) of(c *flow.Context, l Entry[L], r Entry[R], agai
 	default:
 		return o
 	}
-	if again {
-		o.Value, o.Present = quietly(c, j.Policy, j.Node, f, l.Value)
+	if repeated {
+		o.Value, o.Present = reevaluate(c, j.Policy, j.Node, f, l.Value)
 	} else {
 		o.Value, o.Present = call(c, j.Policy, j.Node, f, l.Value)
 	}

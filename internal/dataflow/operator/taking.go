@@ -7,31 +7,31 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// taking is what a sink knows of the topic that it writes to.
-type taking struct {
-	now int64 // when the clock was last looked at: what was not too far ahead of it then is not now
+// A limitChecker checks a sink's records against the limits of its topic.
+type limitChecker struct {
+	now int64 // cached wall-clock time; a stale value only makes the check for future timestamps stricter
 }
 
-// judge returns the time to write the record at hand with, or why the topic would refuse it.
-func (t *taking) judge(c *flow.Context, to *flow.Topic, key, value []byte) (ms int64, refused *flow.RefusalError) {
+// checkLimits returns the Kafka timestamp for the current record, or the reason why the topic would reject it.
+func (t *limitChecker) checkLimits(c *flow.Context, to *flow.Topic, key, value []byte) (ms int64, rejection *flow.RefusalError) {
 	if to.Timed && to.Behind < math.MaxInt64 {
 		t.now = c.Task.Now()
 	}
-	refused = to.Refuses(key, value, c.Headers, c.Time, t.now)
-	if refused == nil || refused.Reason != flow.Future {
-		return c.Time, refused
+	rejection = to.Refuses(key, value, c.Headers, c.Time, t.now)
+	if rejection == nil || rejection.Reason != flow.Future {
+		return c.Time, rejection
 	}
 	t.now = c.Task.Now()
-	refused = to.Refuses(key, value, c.Headers, c.Time, t.now)
-	if refused != nil && broughtForward(c) {
+	rejection = to.Refuses(key, value, c.Headers, c.Time, t.now)
+	if rejection != nil && mayBeFiredEarly(c) {
 		return t.now + min(to.Ahead, 0), nil
 	}
-	return c.Time, refused
+	return c.Time, rejection
 }
 
-// broughtForward reports whether a record may only be there because the run ends with its input: windows close then, and
-// timers ring, before their time has come. What was just read from a topic of the users' is as far ahead as they say.
-func broughtForward(c *flow.Context) bool {
+// mayBeFiredEarly reports whether the record may come from a window or timer that fired early because a bounded run
+// ended. That is never true of a record read directly from a source topic.
+func mayBeFiredEarly(c *flow.Context) bool {
 	if !c.Bounded || c.Source == nil {
 		return c.Bounded
 	}
@@ -40,13 +40,13 @@ func broughtForward(c *flow.Context) bool {
 		strings.HasSuffix(r.Topic, "-repartition")
 }
 
-// refuse applies the policy to the record at hand, which its topic would refuse. The dead letter of a result has the key
-// that the topic would have got, where the one that state has is not at hand.
-func refuse(c *flow.Context, p *flow.Policy, node int32, key []byte, why *flow.RefusalError) {
+// rejectOutput applies the error policy to a record that its topic would reject. If a computed result has no store key,
+// its dead letter uses the sink's key.
+func rejectOutput(c *flow.Context, p *flow.Policy, node int32, key []byte, rejection *flow.RefusalError) {
 	raw := c.RawKey
 	if raw == nil {
 		c.RawKey = key
 	}
-	c.Reject(p, node, why.Reason, why, 1)
+	c.Reject(p, node, rejection.Reason, rejection, 1)
 	c.RawKey = raw
 }

@@ -13,9 +13,8 @@ import (
 
 const hour = 60 * 60 * 1000
 
-// TestSinkLooksAtTheClock writes records around the limits of a topic while time passes.
-func TestSinkLooksAtTheClock(t *testing.T) {
-	r := newRig(t)
+func TestSinkChecksTimestampLimits(t *testing.T) {
+	r := newFixture(t)
 	s := &Sink[string, string]{
 		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Key: serde.String, Value: serde.String,
 		Topic: &flow.Topic{Name: "out", Partitions: 1, Limits: flow.Limits{Timed: true, Behind: math.MaxInt64, Ahead: hour}},
@@ -37,22 +36,22 @@ func TestSinkLooksAtTheClock(t *testing.T) {
 	}
 	require.False(t, push(math.MaxInt64))
 	require.EqualValues(t, 1, r.drops(flow.Future))
-	require.False(t, push(math.MinInt64), "brokers take it for ahead")
+	require.False(t, push(math.MinInt64), "overflow makes brokers treat it as a future timestamp")
 	require.EqualValues(t, 1, r.drops(flow.Past))
 
 	s.Topic.Behind = hour
 	require.True(t, push(9*hour+1))
-	require.True(t, push(-1), "Kafka's word for no time")
+	require.True(t, push(-1), "-1 means no timestamp")
 	r.now++
 	require.False(t, push(9*hour+1))
 	require.False(t, push(math.MinInt64))
 	require.EqualValues(t, 2, r.drops(flow.Past))
 }
 
-// TestResultsOfARunThatEnds are written with the time of the run, if they are only there because it ends; what was read
-// meets the policy.
-func TestResultsOfARunThatEnds(t *testing.T) {
-	r := newRig(t)
+// Results fired early by the end of a bounded run get the wall-clock time. Source records go to the error policy
+// instead.
+func TestBoundedRunClampsFutureResultTimestamps(t *testing.T) {
+	r := newFixture(t)
 	s := &Sink[string, string]{
 		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Key: serde.String, Value: serde.String,
 		Topic: &flow.Topic{Name: "out", Partitions: 1, Limits: flow.Limits{Timed: true, Behind: math.MaxInt64, Ahead: hour}},
@@ -61,7 +60,7 @@ func TestResultsOfARunThatEnds(t *testing.T) {
 	for _, c := range []struct {
 		bounded bool
 		source  *kgo.Record
-		want    int64 // 0: it is refused
+		want    int64 // 0 if the record is rejected
 	}{
 		{true, nil, 10 * hour},
 		{false, nil, 0},
@@ -80,9 +79,8 @@ func TestResultsOfARunThatEnds(t *testing.T) {
 	}
 }
 
-// TestLetterOfARefusedResult has the key that the topic would have got, where state's is not at hand.
-func TestLetterOfARefusedResult(t *testing.T) {
-	r := newRig(t)
+func TestRejectedResultDeadLetterUsesSinkKey(t *testing.T) {
+	r := newFixture(t)
 	s := &Sink[string, string]{
 		Node: node, Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"}, Key: serde.String, Value: serde.String,
 		Topic: &flow.Topic{Name: "out", Partitions: 1, MaxBytes: 1},
@@ -93,5 +91,5 @@ func TestLetterOfARefusedResult(t *testing.T) {
 	s.Push(&r.ctx, "", "v")
 	require.Nil(t, r.sent[1].key)
 	require.Contains(t, headerText(r.sent[1].headers),
-		"the record has no key, and topic out takes none without: it is compacted (cleanup.policy)")
+		"the record has no key, but topic out is compacted and requires one (cleanup.policy)")
 }

@@ -12,98 +12,98 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// Timestamps of Kafka records are ms since the epoch. Producers that write seconds
-// or microseconds, or none, or whose clocks are wrong, do not hear of it from Kafka.
+// Kafka timestamps are ms since the epoch. Kafka does not alert producers that use another unit, omit the timestamp or
+// have a wrong clock.
 const (
-	noTimestamp = -1              // how Kafka says that there is none
-	year2000    = 946_684_800_000 // nothing that Kafka holds was written before
-	lastTime    = 253_402_300_799_999
-	dayAhead    = flow.FarAhead
+	noTimestamp   = -1              // Kafka's marker for a missing timestamp
+	year2000      = 946_684_800_000 // earlier timestamps predate Kafka
+	endOfYear9999 = 253_402_300_799_999
+	dayAhead      = flow.FarAhead
 )
 
-// timestamps looks at the timestamps of one partition of a source whose event time
-// they are.
-type timestamps struct {
-	possible int64 // up to here, and from 2000, nothing is odd: a day ahead of the clock as it was last looked at
-	told     bool  // of an odd one: once is enough
+// A timestampChecker validates the Kafka timestamps of a source partition that uses them as event time.
+type timestampChecker struct {
+	maxPlausible int64 // one day after the last clock reading
+	logged       bool  // a suspicious timestamp has been logged
 }
 
-// allow returns an error for a timestamp that is no time. Of others that cannot be
-// right it tells: old data may have such. The task reports those that are ahead
-// of the clock.
-func (t *timestamps) allow(c *flow.Context, rec *kgo.Record, ms int64) (flow.Reason, error) {
-	if year2000 <= ms && ms <= t.possible {
+// check returns an error for a missing or out-of-range timestamp. One before 2000 is only logged, since historical data
+// may have it. The task reports timestamps that are ahead of the clock.
+func (t *timestampChecker) check(c *flow.Context, rec *kgo.Record, ms int64) (flow.Reason, error) {
+	if year2000 <= ms && ms <= t.maxPlausible {
 		return 0, nil
 	}
-	var why flow.Reason
+	var reason flow.Reason
 	var err error
 	switch {
 	case ms == math.MaxInt64 || ms == math.MinInt64:
-		return flow.Future, errors.New("its event time is an end of time")
+		return flow.Future, errors.New("event time is out of range")
 	case ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)):
-		why, err = flow.NoTime, fmt.Errorf("it has no timestamp; let the producers of topic %s set one, "+
-			"or take event time from values (Topic.Timestamps), "+
-			"or go on without such records: stream.OnError(stream.Skip()), or DeadLetter", rec.Topic)
-	case ms > lastTime:
-		why, err = flow.Future, fmt.Errorf("its timestamp %d is no time in milliseconds%s; let the producers of topic %s write milliseconds, "+
-			"or take event time from values (Topic.Timestamps), or go on without such records: stream.OnError(stream.Skip()), or DeadLetter",
+		reason, err = flow.NoTime, fmt.Errorf("the record has no timestamp; set one in the producers of topic %s, extract event "+
+			"time from values (Topic.Timestamps), or handle such records with stream.OnError(stream.Skip()) or "+
+			"DeadLetter", rec.Topic)
+	case ms > endOfYear9999:
+		reason, err = flow.Future, fmt.Errorf("timestamp %d is not a valid time in milliseconds%s; write milliseconds in the "+
+			"producers of topic %s, extract event time from values (Topic.Timestamps), or handle such records with "+
+			"stream.OnError(stream.Skip()) or DeadLetter",
 			ms, unitText(ms, c.Task.Now(), " but looks like "), rec.Topic)
-	case t.told:
+	case t.logged:
 		return 0, nil
 	}
 	if now := c.Task.Now(); err != nil || ms < year2000 {
-		t.tell(c, rec, ms, now)
+		t.logOnce(c, rec, ms, now)
 	} else {
-		t.possible = now + dayAhead
+		t.maxPlausible = now + dayAhead
 	}
-	return why, err
+	return reason, err
 }
 
-// tell names a timestamp that is odd, once.
-func (t *timestamps) tell(c *flow.Context, rec *kgo.Record, ms, now int64) {
-	if t.told {
+// logOnce logs the first suspicious timestamp of the partition.
+func (t *timestampChecker) logOnce(c *flow.Context, rec *kgo.Record, ms, now int64) {
+	if t.logged {
 		return
 	}
-	t.told = true
-	level, what := slog.LevelWarn, "a record has no timestamp"
+	t.logged = true
+	level, message := slog.LevelWarn, "a record has no timestamp"
 	attrs := []any{"topic", rec.Topic, "partition", rec.Partition, "offset", rec.Offset}
 	if ms != noTimestamp {
 		unit := unitOf(ms, now)
 		attrs = append(attrs, "timestamp", ms, "as milliseconds", time.UnixMilli(ms).UTC().Format(time.RFC3339))
 		switch {
 		case unit != "":
-			what = "a record's timestamp is not in milliseconds"
+			message = "a record's timestamp is not in milliseconds"
 			attrs = append(attrs, "looks like", unit)
-		case ms < year2000: // as old data has, and tests
-			level, what = slog.LevelInfo, "a record is older than Kafka"
+		case ms < year2000: // common in historical data and tests
+			level, message = slog.LevelInfo, "a record's timestamp is before the year 2000"
 		default:
-			what = "a record is more than a day ahead of the clock, and those that come after it may be late: see watermark.Strategy.MaxAhead"
+			message = "a record's timestamp is more than a day ahead of the clock, so later records may be late: see " +
+				"watermark.Strategy.MaxAhead"
 		}
 	}
-	c.Task.Log.Log(c.Task.Life, level, what+"; others of this partition will not be named", attrs...)
+	c.Task.Log.Log(c.Task.Life, level, message+"; logged once per partition", attrs...)
 }
 
-// unitOf is the unit in which a timestamp would be a time from 2000 to tomorrow;
-// empty if none is, or milliseconds are.
+// unitOf returns the unit in which ts falls between the year 2000 and tomorrow, or "" if that is milliseconds or no
+// unit fits.
 func unitOf(ts, now int64) string {
-	is := func(ms int64) bool { return year2000 <= ms && ms <= now+dayAhead }
+	plausible := func(ms int64) bool { return year2000 <= ms && ms <= now+dayAhead }
 	switch {
-	case is(ts):
+	case plausible(ts):
 		return ""
-	case ts < lastTime/1000 && is(ts*1000):
+	case ts < endOfYear9999/1000 && plausible(ts*1000):
 		return "seconds"
-	case is(ts / 1000):
+	case plausible(ts / 1000):
 		return "microseconds"
-	case is(ts / 1_000_000):
+	case plausible(ts / 1_000_000):
 		return "nanoseconds"
 	}
 	return ""
 }
 
-// unitText is the unit behind some words, or nothing.
-func unitText(ts, now int64, before string) string {
+// unitText returns prefix followed by the likely unit of ts, or "" if there is none.
+func unitText(ts, now int64, prefix string) string {
 	if unit := unitOf(ts, now); unit != "" {
-		return before + unit
+		return prefix + unit
 	}
 	return ""
 }

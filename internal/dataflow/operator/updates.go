@@ -10,36 +10,35 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An UpdatesSpec is what the updates of a table without a store are made of.
+// An UpdatesSpec configures the update stream of a table that has no store.
 type UpdatesSpec[K, V any] struct {
 	Node   int32
 	Policy *flow.Policy
 	Key    serde.Serde[K]
-	Value  serde.Serde[V] // to tell whether a row has changed; nil: whatever is set has
+	Value  serde.Serde[V] // used to suppress unchanged rows; nil emits every update
 	Next   flow.Push[K, V]
 }
 
-// updates emits at every commit what changed in a table that has no store of its
-// own, the latest of each row. What waits is of this interval only: if it is not
-// committed, it comes again.
+// updates buffers the changes of a table that has no store, and emits the latest value of each row at commit. The
+// buffer need not be durable, because reprocessing after an abort rebuilds it.
 type updates[K, V any] struct {
 	noStore
 	base  base[K, V, V]
 	value serde.Serde[V]
-	rows  map[string]int // places in dirty
+	rows  map[string]int // index into dirty, by encoded key
 	dirty []updated[K, V]
 	buf   [2][]byte // scratch
 }
 
 type updated[K, V any] struct {
-	key  string
-	k    K
-	old  Entry[V]
-	now  Entry[V]
-	time int64 // of the latest change, ms
+	key    string
+	k      K
+	old    Entry[V]
+	latest Entry[V]
+	time   int64 // of the latest change, ms
 }
 
-// Updates makes the operator for one task.
+// Updates creates a task's operator that converts table changes to an update stream.
 func Updates[K, V any](t *flow.Task, s UpdatesSpec[K, V]) flow.Push[K, Change[V]] {
 	op := &updates[K, V]{
 		noStore: noStore{node: int(s.Node)}, value: s.Value, rows: map[string]int{},
@@ -50,13 +49,13 @@ func Updates[K, V any](t *flow.Task, s UpdatesSpec[K, V]) flow.Push[K, Change[V]
 }
 
 func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
-	key, ok := op.base.keyed(c, k)
+	key, ok := op.base.requireKey(c, k)
 	if !ok {
 		return
 	}
-	ch.New.Headers = op.base.own(ch.New.Headers)
+	ch.New.Headers = op.base.intern(ch.New.Headers)
 	if i, ok := op.rows[string(key)]; ok {
-		op.dirty[i].now, op.dirty[i].time = ch.New, c.Time
+		op.dirty[i].latest, op.dirty[i].time = ch.New, c.Time
 		return
 	}
 	op.rows[string(key)] = len(op.dirty)
@@ -67,15 +66,15 @@ func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
 func (op *updates[K, V]) Flush(c *flow.Context, _, watermark int64) error {
 	for i := range op.dirty {
 		u := &op.dirty[i]
-		if same, err := op.same(u); err != nil || same {
+		if same, err := op.unchanged(u); err != nil || same {
 			if err != nil {
 				return fmt.Errorf("operator %s: cannot encode the value of key %q: %w", c.Task.Names[op.node], u.key, err)
 			}
 			continue
 		}
-		r := &state.Row[V]{Value: u.now.Value, Headers: u.now.Headers}
-		ms := u.now.notBefore(u.time)
-		if err := op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.now.Present); err != nil {
+		r := &state.Row[V]{Value: u.latest.Value, Headers: u.latest.Headers}
+		ms := u.latest.notBefore(u.time)
+		if err := op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.latest.Present); err != nil {
 			return err
 		}
 	}
@@ -85,12 +84,12 @@ func (op *updates[K, V]) Flush(c *flow.Context, _, watermark int64) error {
 	return nil
 }
 
-// same reports whether a row is what it was at the last commit.
-func (op *updates[K, V]) same(u *updated[K, V]) (bool, error) {
-	if u.old.Present != u.now.Present || !u.now.Present || op.value == nil {
-		return !u.old.Present && !u.now.Present, nil
+// unchanged reports whether a row has the same value as at the last commit.
+func (op *updates[K, V]) unchanged(u *updated[K, V]) (bool, error) {
+	if u.old.Present != u.latest.Present || !u.latest.Present || op.value == nil {
+		return !u.old.Present && !u.latest.Present, nil
 	}
-	for i, e := range []*Entry[V]{&u.old, &u.now} {
+	for i, e := range []*Entry[V]{&u.old, &u.latest} {
 		var err error
 		if op.buf[i], err = op.value.Append(op.buf[i][:0], e.Value); err != nil {
 			return false, err
@@ -99,5 +98,5 @@ func (op *updates[K, V]) same(u *updated[K, V]) (bool, error) {
 	return bytes.Equal(op.buf[0], op.buf[1]), nil
 }
 
-// Dirty is the number of rows that changed since the last barrier.
+// Dirty returns the number of rows changed since the last flush.
 func (op *updates[K, V]) Dirty() int { return len(op.dirty) }

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// LatestVersion parts the values whose version is greater than all before them
-// under their key from the stale ones.
+// LatestVersion sends a record to Newer if its version exceeds all previous versions for its key, and to Stale
+// otherwise.
 type LatestVersion[K, V any] struct {
 	Spec[K, V, int64]
 	Version      func(V) int64
@@ -21,7 +21,7 @@ type latestVersion[K, V any] struct {
 	retry deepcopy.Func[V]
 }
 
-// Open makes the operator for a task.
+// Open creates the operator instance for one task.
 func (v LatestVersion[K, V]) Open(t *flow.Task) (flow.Push[K, V], error) {
 	store, err := openKeyValue(t, v.Spec)
 	if err != nil {
@@ -35,7 +35,7 @@ func (v LatestVersion[K, V]) Open(t *flow.Task) (flow.Push[K, V], error) {
 }
 
 func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
@@ -48,7 +48,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	existed = op.live(c, r, existed)
+	existed = op.isLive(c, r, existed)
 	if existed && (version < r.Value || version == r.Value && !c.Readmits(op.Spec.Node)) {
 		op.user.Stale(c, k, v)
 		return
@@ -57,7 +57,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 	op.user.Newer(c, k, v)
 }
 
-// replace notes a greater version.
+// replace stores a key's new highest version.
 func (op *latestVersion[K, V]) replace(c *flow.Context, r *state.Row[int64], version int64, existed bool) {
 	if !existed || c.Time > r.Time {
 		r.Time = c.Time

@@ -9,19 +9,19 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Versioned keeps the recent history of every key; tombstones end a version
-// too, and keep their time.
+// A Versioned is a table that retains the recent history of each key. Tombstones are stored as timestamped versions
+// too.
 type Versioned[K, V any] struct {
 	base[K, V, []state.Version[V]]
-	flow.Cache // of the store; see there why it is not embedded itself
+	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverCloses
-	store   *state.Versioned[V]
-	lag     int64 // how far those who look things up may be behind the operator's own input, ms
-	nearest int64 // the earliest deadline that the task knows of
-	ended   bool  // a bounded run has: its end is no time at which anything expires
+	store            *state.Versioned[V]
+	lag              int64 // maximum lag of lookups behind the input watermark, in ms
+	reportedDeadline int64 // earliest deadline reported to the task
+	ended            bool  // a bounded run has ended; its infinite watermark must not expire rows
 }
 
-// NewVersioned makes the operator for one task. Its input is Push.
+// NewVersioned creates a task's versioned table. Feed it with Push.
 func NewVersioned[K, V any](t *flow.Task, s Spec[K, V, V]) (*Versioned[K, V], error) {
 	part, log, _, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -40,15 +40,14 @@ func NewVersioned[K, V any](t *flow.Task, s Spec[K, V, V]) (*Versioned[K, V], er
 	for _, hold := range t.Holds {
 		op.lag = max(op.lag, hold-s.Hold)
 	}
-	op.nearest = op.Deadline()
+	op.reportedDeadline = op.Deadline()
 	t.Register(op)
 	return op, nil
 }
 
-// Push takes a version. One that is older than history reaches back is dropped
-// and counted.
+// Push stores a version. A version older than the history retention is dropped and counted as late.
 func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
-	key, ok := op.keyed(c, k)
+	key, ok := op.requireKey(c, k)
 	if !ok || rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
@@ -63,13 +62,13 @@ func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
 		return
 	}
 	op.store.Touch(r)
-	if d := op.Deadline(); d < op.nearest {
-		op.nearest = d
+	if d := op.Deadline(); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 }
 
-// horizon is the earliest time that may still be asked for at a watermark.
+// horizon returns the earliest time that a lookup may still request at the watermark.
 func (op *Versioned[K, V]) horizon(watermark int64) int64 {
 	return flow.Behind(flow.Behind(watermark, op.lag), op.Descriptor.TTL)
 }
@@ -83,8 +82,7 @@ func (op *Versioned[K, V]) Deadline() int64 {
 	return d + op.lag + 1
 }
 
-// Fire implements flow.Stateful: it forgets keys that were deleted before what
-// may still be asked for.
+// Fire implements flow.Stateful. It removes keys that were deleted before the horizon.
 func (op *Versioned[K, V]) Fire(_ *flow.Context, watermark int64, limit int) (bool, error) {
 	if op.ended = watermark == math.MaxInt64; op.ended {
 		return false, nil
@@ -92,10 +90,10 @@ func (op *Versioned[K, V]) Fire(_ *flow.Context, watermark int64, limit int) (bo
 	for ; ; limit-- {
 		r, at, err := op.store.Due(state.Expiry, flow.Behind(watermark, op.lag+1))
 		if r == nil || err != nil || limit <= 0 {
-			op.nearest = op.Deadline()
+			op.reportedDeadline = op.Deadline()
 			return r != nil, err
 		}
-		r.Time = at // of the tombstone
+		r.Time = at // for the tombstone
 		op.store.Remove(r)
 	}
 }
@@ -105,8 +103,7 @@ func (op *Versioned[K, V]) Flush(_ *flow.Context, commit, _ int64) error {
 	return op.store.Flush(commit, nil)
 }
 
-// Each implements flow.Stateful: it shows the newest version of each key that is
-// not deleted.
+// Each implements flow.Stateful. It yields the newest version of each key that is not deleted.
 func (op *Versioned[K, V]) Each(f func(key any, w window.Span, value any) bool) error {
 	span := func(*state.Row[[]state.Version[V]]) window.Span { return window.Span{} }
 	return op.each(op.store.All, func(key any, w window.Span, value any) bool {
@@ -116,7 +113,7 @@ func (op *Versioned[K, V]) Each(f func(key any, w window.Span, value any) bool) 
 	}, span)
 }
 
-// Describe names the encoding of a history of values.
+// DescribeHistory returns the store descriptor's encoding name for a versioned table.
 func DescribeHistory[V any](value serde.Serde[V]) string {
 	return "history(" + serde.Describe(value) + ")"
 }

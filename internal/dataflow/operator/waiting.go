@@ -9,38 +9,38 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A waiting is a record in a join's buffer: a value of the side that it is of.
-type waiting[L, R any] struct {
-	left  L
-	right R
-	lag   int64 // how far the watermark that it carried was behind its time, ms
-	side  join.Side
-	met   bool // it met another; only kept where its side may leave alone
+// A joinRecord is a record in a join buffer. side selects whether left or right holds its value.
+type joinRecord[L, R any] struct {
+	left    L
+	right   R
+	lag     int64 // event time minus carried watermark, in ms
+	side    join.Side
+	matched bool // tracked only for an outer side
 }
 
-// waitingSerde is how a join keeps what waits:
+// joinRecordSerde encodes a joinRecord:
 //
 //	flags | varint lag | value
-type waitingSerde[L, R any] struct {
+type joinRecordSerde[L, R any] struct {
 	left  serde.Serde[L]
 	right serde.Serde[R]
 }
 
-// The flags of what waits.
+// Flags of an encoded joinRecord.
 const (
 	isRight = 1 << iota
-	hasMet
-	allWaiting = isRight | hasMet
+	isMatched
+	knownJoinFlags = isRight | isMatched
 )
 
 // Append implements serde.Serde.
-func (s waitingSerde[L, R]) Append(dst []byte, w waiting[L, R]) ([]byte, error) {
+func (s joinRecordSerde[L, R]) Append(dst []byte, w joinRecord[L, R]) ([]byte, error) {
 	flags := byte(0)
 	if w.side == join.Right {
 		flags |= isRight
 	}
-	if w.met {
-		flags |= hasMet
+	if w.matched {
+		flags |= isMatched
 	}
 	out := binary.AppendVarint(append(dst, flags), w.lag)
 	var err error
@@ -56,18 +56,18 @@ func (s waitingSerde[L, R]) Append(dst []byte, w waiting[L, R]) ([]byte, error) 
 }
 
 // Decode implements serde.Serde.
-func (s waitingSerde[L, R]) Decode(src []byte) (w waiting[L, R], err error) {
+func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error) {
 	if len(src) == 0 {
-		return w, errors.New("a waiting record without flags")
+		return w, errors.New("empty join buffer record")
 	}
-	if src[0]&^allWaiting != 0 {
-		return w, fmt.Errorf("a waiting record with flags %#x: written by a newer version of Weir", src[0])
+	if src[0]&^knownJoinFlags != 0 {
+		return w, fmt.Errorf("join buffer record has unknown flags %#x: written by a newer version of Weir", src[0])
 	}
 	lag, n := binary.Varint(src[1:])
 	if n <= 0 {
-		return w, errors.New("a waiting record is cut short")
+		return w, errors.New("truncated join buffer record")
 	}
-	w.lag, w.met = lag, src[0]&hasMet != 0
+	w.lag, w.matched = lag, src[0]&isMatched != 0
 	if value := src[1+n:]; src[0]&isRight != 0 {
 		w.side = join.Right
 		w.right, err = s.right.Decode(value)
@@ -78,9 +78,9 @@ func (s waitingSerde[L, R]) Decode(src []byte) (w waiting[L, R], err error) {
 }
 
 // Describe names the encodings of both sides.
-func (s waitingSerde[L, R]) Describe() string { return DescribeWaiting(s.left, s.right) }
+func (s joinRecordSerde[L, R]) Describe() string { return DescribeWaiting(s.left, s.right) }
 
-// DescribeWaiting is how a join's descriptor names the encodings of both sides.
+// DescribeJoinBuffer returns the store descriptor's encoding name for a stream-stream join.
 func DescribeWaiting[L, R any](left serde.Serde[L], right serde.Serde[R]) string {
 	return fmt.Sprintf("join(%s,%s)", serde.Describe(left), serde.Describe(right))
 }

@@ -7,13 +7,13 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// windowed folds the values of every key and fixed window.
+// windowed aggregates by key and tumbling or hopping window.
 type windowed[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store   *state.Window[A]
-	fixed   window.Fixed
-	nearest int64 // the earliest deadline that the task knows of
+	store            *state.Window[A]
+	fixed            window.Fixed
+	reportedDeadline int64 // earliest deadline reported to the task
 
 	copyValue deepcopy.Func[V]  // for records in several windows
 	staged    []stagedWindow[A] // scratch
@@ -26,7 +26,7 @@ type stagedWindow[A any] struct {
 	existed bool
 }
 
-// Windowed makes the operator for one task.
+// Windowed creates a task's operator for a tumbling or hopping window aggregation.
 func Windowed[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
@@ -37,9 +37,9 @@ func Windowed[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.
 		return nil, err
 	}
 	op := &windowed[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
-	op.nearest = store.Deadline()
-	t.Provide(op.Node(), fixedView(store, w, op.now))
-	if op.protect(); !s.Fold.IgnoresValue {
+	op.reportedDeadline = store.Deadline()
+	t.Provide(op.Node(), fixedView(store, w, op.expiryWatermark))
+	if op.initGuard(); !s.Fold.IgnoresValue {
 		op.copyValue = ArgumentCopier[V]()
 	}
 	t.Register(op)
@@ -47,11 +47,11 @@ func Windowed[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Fixed) (flow.
 }
 
 func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
-	key, ok := op.valued(c, k)
+	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
 	}
-	took, fired := false, op.fired(c)
+	accepted, fired := false, op.fired(c)
 	for next := op.fixed.First(c.Time); next <= c.Time; {
 		start := next
 		next = op.fixed.Next(start)
@@ -59,7 +59,7 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 			c.Drop(op.Spec.Node, flow.Late)
 			continue
 		}
-		took = true
+		accepted = true
 		own := v
 		if op.copyValue != nil && next <= c.Time {
 			own = op.copyValue.Of(v)
@@ -76,7 +76,7 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		clear(op.staged)
 		op.staged = op.staged[:0]
 	}
-	if !took && op.Late != nil {
+	if !accepted && op.Late != nil {
 		op.Late(c, k, v)
 	}
 }
@@ -128,23 +128,23 @@ func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *state.Ro
 	}
 	start := r.Start
 	r.Value = a
-	op.latest(r, c, existed)
+	op.updateMetadata(r, c, existed)
 	op.store.Touch(r)
-	if d := op.fixed.ClosesAt(start); d < op.nearest {
-		op.nearest = d
+	if d := op.fixed.ClosesAt(start); d < op.reportedDeadline {
+		op.reportedDeadline = d
 		c.Task.Lower(int(op.Spec.Node), d)
 	}
 	if op.Changes != nil && c.Err == nil {
-		op.tell(c, k, key, window.Millis(start, op.fixed.EndOf(start)), r.Time, Change[A]{old, entryOf(r)})
+		op.reportWindowChange(c, k, key, window.Millis(start, op.fixed.EndOf(start)), r.Time, Change[A]{old, entryOf(r)})
 	}
 }
 
-// Fire implements flow.Stateful: it closes windows. Where only updates are wanted
-// it need not go through all their rows, nor sort them.
+// Fire implements flow.Stateful: it closes windows. If final results have no consumer, it skips reading and sorting the
+// rows.
 func (op *windowed[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	if op.Final == nil {
 		err := op.store.Discard(watermark, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
-		op.nearest = op.store.Deadline()
+		op.reportedDeadline = op.store.Deadline()
 		return false, err
 	}
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[A]) error {
@@ -154,11 +154,10 @@ func (op *windowed[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (
 			}
 		}
 		end := op.fixed.EndOf(r.Start)
-		// The record carries the watermark that closed its window, less one, as
-		// it is downstream of the operator, which holds grace back.
+		// The carried watermark is the close time minus 1 ms, less the grace period by which the output watermark lags.
 		return op.emit(c, op.Final, op.store.Key(r), r, end-1, end-1, window.Millis(r.Start, end), false)
 	})
-	op.nearest = op.store.Deadline()
+	op.reportedDeadline = op.store.Deadline()
 	return more, err
 }
 
@@ -169,7 +168,7 @@ func (op *windowed[K, V, A]) Flush(c *flow.Context, commit, watermark int64) err
 }
 
 func (op *windowed[K, V, A]) update(c *flow.Context, r *state.Row[A], watermark int64) error {
-	r.Headers = op.own(r.Headers)
+	r.Headers = op.intern(r.Headers)
 	if op.Updates == nil {
 		return nil
 	}

@@ -19,7 +19,7 @@ func TestC24_JoinsWaitForASlowTable(t *testing.T) {
 	}).To(out)
 	f := newFixture(t, top, 1)
 	tk := f.open(0, 0)
-	tk.Add("right", nil, 1) // it has a record, which the broker is slow to give
+	tk.Add("right", nil, 1) // one record exists but has not been fetched
 	tk.Add("left", []*kgo.Record{rec("left", 0, 2)}, 1)
 	run(t, tk)
 	require.Empty(t, f.values("out"))
@@ -29,8 +29,8 @@ func TestC24_JoinsWaitForASlowTable(t *testing.T) {
 
 	f = newFixture(t, top, 1)
 	tk = f.open(0, 0)
-	tk.Add("right", nil, 0) // it is at its end, without records
+	tk.Add("right", nil, 0) // the partition is empty
 	tk.Add("left", []*kgo.Record{rec("left", 0, 2)}, 1)
 	run(t, tk)
-	require.Equal(t, []string{"left-0+nothing"}, f.values("out"), "nobody waits for ever")
+	require.Equal(t, []string{"left-0+nothing"}, f.values("out"), "an empty table must not block the join")
 }

@@ -25,7 +25,7 @@ const catchUpWarnAfter = 60_000
 // A catchUp is the state of a task's wall-clock timers while it catches up.
 type catchUp struct {
 	from   int64            // timers for this time or later wait; MaxInt64 if none does
-	warnAt int64            // on the engine's clock
+	warnAt int64            // wall-clock time of the next warning
 	feeds  map[int][]*Input // by repartition sink: the inputs whose records reach it
 }
 
@@ -53,7 +53,7 @@ func (t *Task) beginCatchUp() {
 	if t.cfg.Ends == nil || !slices.ContainsFunc(t.cfg.Plan.Nodes, hasWallTimers) {
 		return
 	}
-	t.catchUp = catchUp{from: t.wall, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}}
+	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}}
 	for i, in := range t.inputs {
 		in.backlog.end = t.cfg.Ends[i]
 		if in.Internal {
@@ -83,7 +83,7 @@ func (t *Task) wallClock() int64 {
 	return t.clock
 }
 
-func (t *Task) wallDue() bool { return t.wall <= t.clock && t.wall <= t.wallClock() }
+func (t *Task) wallDue() bool { return t.wallDeadline <= t.clock && t.wallDeadline <= t.wallClock() }
 
 // endCatchUp runs before timers fire. If the restored ones are among them, it delivers the part of the backlog that
 // operators still buffer: results of asynchronous calls, and table updates.
@@ -96,8 +96,8 @@ func (t *Task) endCatchUp() error {
 		if !hasWallTimers(o.node) {
 			continue
 		}
-		for _, up := range o.first {
-			if _, err := t.outcome(false, up.Flush(&t.ctx, t.interval, up.watermark())); err != nil {
+		for _, up := range o.flushFirst {
+			if _, err := t.fireResult(false, up.Flush(&t.ctx, t.interval, up.watermark())); err != nil {
 				return err
 			}
 		}
@@ -106,7 +106,7 @@ func (t *Task) endCatchUp() error {
 }
 
 func (t *Task) warnOfWaitingTimers() {
-	if t.wall > t.clock || t.clock < t.catchUp.warnAt || t.wallDue() {
+	if t.wallDeadline > t.clock || t.clock < t.catchUp.warnAt || t.wallDue() {
 		return
 	}
 	t.catchUp.warnAt = t.clock + catchUpWarnAfter

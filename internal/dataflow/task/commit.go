@@ -12,16 +12,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A mark is what tells whether a task did anything since the last commit.
-type mark struct {
-	positions int64 // summed
+// A progressSummary is compared between commits to detect whether a task has made progress.
+type progressSummary struct {
+	positions int64 // sum of the input positions
 	watermark int64
 	fired     int64
-	inputs    int64 // watermarks and idleness, mixed
+	inputs    int64 // hash of the inputs' watermarks and idle flags
 }
 
-func (t *Task) mark() mark {
-	m := mark{watermark: t.merge.Watermark(), fired: t.fired}
+func (t *Task) summarize() progressSummary {
+	m := progressSummary{watermark: t.merge.Watermark(), fired: t.fired}
 	for _, s := range t.early {
 		m.inputs = (m.inputs*31+s.merge.Watermark())*31 + s.fired
 	}
@@ -35,13 +35,15 @@ func (t *Task) mark() mark {
 	return m
 }
 
-// Changed reports whether the task did anything since the last commit.
-func (t *Task) Changed() bool { return t.firing || t.told || t.acted || t.mark() != t.committed }
+// Changed reports whether the task has uncommitted progress.
+func (t *Task) Changed() bool {
+	return t.firing || t.watermarkSent || t.mustCommit || t.summarize() != t.committed
+}
 
-// Flush implements checkpoint.Participant. What one operator's updates change
-// downstream is flushed after it.
+// Flush implements checkpoint.Participant. Operators are flushed upstream first, so that the effects of their updates
+// are flushed too.
 func (t *Task) Flush(commit int64) (err error) {
-	defer t.caught(&err)
+	defer t.recoverPanic(&err)
 	for _, o := range t.ops {
 		if err := o.Flush(&t.ctx, commit, o.watermark()); err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
@@ -53,12 +55,11 @@ func (t *Task) Flush(commit int64) (err error) {
 	return nil
 }
 
-// Begin starts an interval of that number: what is flushed in it, be it before
-// the barrier, is known by it.
+// Begin starts a commit interval. All flushes in the interval, including early ones, use the given commit number.
 func (t *Task) Begin(commit int64) { t.interval = commit }
 
-// Offsets implements checkpoint.Participant. Where a task did anything, all its
-// inputs are committed, moved or not: the group's generation then fences it.
+// Offsets implements checkpoint.Participant. A task that made any progress commits all its inputs, even unchanged ones,
+// so that the group generation fences it if it is a zombie.
 func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 	if !t.Changed() {
 		return nil, nil
@@ -67,8 +68,8 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 	offsets := make([]checkpoint.Offset, 0, len(t.inputs))
 	for i, in := range t.inputs {
 		s := t.stages[in.stage]
-		rest := t.resting(s)
-		m := checkpoint.Meta{Partition: in.Watermark(), Task: rest, Fired: min(s.fired, rest), Idle: in.Idle(), Frontiers: frontiers}
+		at := t.commitWatermark(s)
+		m := checkpoint.Meta{Partition: in.Watermark(), Task: at, Fired: min(s.fired, at), Idle: in.Idle(), Frontiers: frontiers}
 		m.Topic, m.Partitions = t.cfg.Committed[i].Meta.Topic, t.cfg.Committed[i].Meta.Partitions
 		if t.firing {
 			for _, o := range t.ops {
@@ -84,12 +85,12 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 	return offsets, nil
 }
 
-// Told says that a control record of the task is in the transaction, which its
-// offsets must therefore fence.
-func (t *Task) Told() { t.told = true }
+// MarkWatermarkSent records that the transaction contains a watermark record from this task, which must therefore
+// commit offsets to be fenced.
+func (t *Task) Told() { t.watermarkSent = true }
 
-// MayCommit reports whether the task's position fits into offset metadata. A
-// closing that was interrupted at a very long key must go on first.
+// MayCommit reports whether the task's progress fits in the offset metadata. If window closing was interrupted at a
+// very long key, it must continue before the task can commit.
 func (t *Task) MayCommit() bool {
 	if !t.firing {
 		return true
@@ -106,10 +107,9 @@ func (t *Task) MayCommit() bool {
 	return true
 }
 
-// resting is a stage's watermark as it is committed. At the end of a bounded
-// run time stands where the last window closed, so that a run that follows can
-// open new ones; or where the window is closed that is being closed.
-func (t *Task) resting(s *stage) int64 {
+// commitWatermark returns the watermark to commit for a stage. A bounded run ends with an infinite watermark; the close
+// time of the last closed or closing window is committed instead, so that a later run can open new windows.
+func (t *Task) commitWatermark(s *stage) int64 {
 	w := s.merge.Watermark()
 	if w != watermark.Infinite {
 		return w
@@ -136,7 +136,7 @@ func (t *Task) resting(s *stage) int64 {
 
 // Committed implements checkpoint.Participant.
 func (t *Task) Committed(commit, wall int64) {
-	t.committed, t.told, t.acted = t.mark(), false, false
+	t.committed, t.watermarkSent, t.mustCommit = t.summarize(), false, false
 	t.noteCommitted()
 	positions := t.positions()
 	for _, o := range t.ops {
@@ -146,12 +146,12 @@ func (t *Task) Committed(commit, wall int64) {
 		if m, ok := t.cfg.Out.(Marker); ok {
 			o.log.part.Reach(m.Mark(o.log.topic, t.ID.Partition))
 		}
-		o.log.part.Passed(flow.Behind(t.resting(o.stage), o.hold), positions)
+		o.log.part.Passed(flow.Behind(t.commitWatermark(o.stage), o.hold), positions)
 		o.Committed(commit, state.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
 	}
 }
 
-// positions are those of the inputs, in order.
+// positions returns the next offset of each input.
 func (t *Task) positions() []int64 {
 	at := make([]int64, len(t.inputs))
 	for i, in := range t.inputs {
@@ -160,8 +160,8 @@ func (t *Task) positions() []int64 {
 	return at
 }
 
-// Show lets others see the committed rows of stores that they have asked, and reports whether it must be called again for
-// that. Nothing may have been done since the last commit.
+// Show publishes the committed rows of queried stores and reports whether another call is needed to finish. The task
+// must have no uncommitted changes.
 func (t *Task) Show() (more bool) {
 	for _, o := range t.ops {
 		if o.log != nil {
@@ -171,8 +171,8 @@ func (t *Task) Show() (more bool) {
 	return more
 }
 
-// WriteBehind writes up to limit rows that have waited since commit due to
-// Pebble, and returns how many. Nothing may be dirty.
+// WriteBehind writes to Pebble up to limit rows that have been pending since commit number due, and returns the count.
+// No row may be dirty.
 func (t *Task) WriteBehind(due int64, limit int) (int, error) {
 	n := 0
 	for _, o := range t.ops {
@@ -184,7 +184,7 @@ func (t *Task) WriteBehind(due int64, limit int) (int, error) {
 	return n, nil
 }
 
-// Unwritten is the number of committed rows that Pebble does not hold.
+// Unwritten returns the number of committed rows not yet written to Pebble.
 func (t *Task) Unwritten() (n int) {
 	for _, o := range t.ops {
 		n += o.Unwritten()
@@ -201,7 +201,7 @@ func (t *Task) EachStore(f func(store string, cache flow.Cache)) {
 	}
 }
 
-// Bytes is about the memory that the task's caches take.
+// Bytes returns the approximate memory usage of the task's caches.
 func (t *Task) Bytes() (n int64) {
 	for _, o := range t.ops {
 		n += o.Bytes()
@@ -209,7 +209,7 @@ func (t *Task) Bytes() (n int64) {
 	return n
 }
 
-// Dirty is the number of rows changed since the last barrier.
+// Dirty returns the number of rows changed since the last flush.
 func (t *Task) Dirty() (n int) {
 	for _, o := range t.ops {
 		n += o.Dirty()
@@ -232,16 +232,14 @@ func (t *Task) Evict(n int64) error {
 	return nil
 }
 
-// TakeDrops returns the drops of the interval, by operator and reason, and
-// starts anew.
+// TakeDrops returns and resets the counts of dropped records, by operator and reason.
 func (t *Task) TakeDrops() map[flow.DropKey]int64 {
 	d := t.flow.Drops
 	t.flow.Drops = map[flow.DropKey]int64{}
 	return d
 }
 
-// TakeLetters returns the dead letters of the interval, by topic, and starts
-// anew.
+// TakeDeadLetters returns and resets the counts of dead letters, by topic.
 func (t *Task) TakeLetters() map[string]int64 {
 	if len(t.flow.Letters) == 0 {
 		return nil
@@ -251,29 +249,27 @@ func (t *Task) TakeLetters() map[string]int64 {
 	return l
 }
 
-// NeededFrom calls f with each changelog topic that only its head's removal
-// shortens, and the first offset that is still needed after the last commit. At
-// the end of a bounded run that is what a run that follows needs.
+// NeededFrom calls f with each changelog that is purged by advancing its log start offset, and the first offset needed
+// to restore the last commit. After a bounded run, that is the first offset that the next run needs.
 func (t *Task) NeededFrom(f func(topic string, from int64)) {
 	for _, o := range t.ops {
-		fired := min(o.stage.firedAtCommit, t.resting(o.stage))
+		fired := min(o.stage.firedAtCommit, t.commitWatermark(o.stage))
 		if from, ok := o.NeededFrom(flow.Behind(fired, o.hold)); ok {
 			f(o.log.topic.Name, from)
 		}
 	}
 }
 
-// Rows calls f with every row of the store of that name, as the open
-// transaction sees it, and reports whether the task has the store. A piece of a
-// processor's state is named by the processor and the piece, with a dot.
+// Rows calls f for every row of the named store, including uncommitted changes, and reports whether the task has that
+// store. A state variable is named "processor.variable".
 func (t *Task) Rows(store string, f func(key any, w window.Span, value any) bool) (bool, error) {
 	for _, o := range t.ops {
 		if o.node.Name == store {
 			return true, o.Each(f)
 		}
-		piece, ok := strings.CutPrefix(store, o.node.Name+".")
+		variable, ok := strings.CutPrefix(store, o.node.Name+".")
 		if p, has := o.Stateful.(flow.Piecewise); ok && has {
-			return true, p.EachOf(piece, f)
+			return true, p.EachOf(variable, f)
 		}
 	}
 	return false, nil

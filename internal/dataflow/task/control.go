@@ -11,39 +11,36 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Controls writes the control records of one worker: what its tasks say about
-// their event time to those that read the repartition topics they write. It
-// remembers what it wrote in transactions that were committed; after one that
-// was not, a new Controls takes its place.
+// A WatermarkWriter writes one worker's watermark records, which propagate event time through repartition topics. It
+// remembers what it last sent, so it must be replaced after an aborted transaction.
 type Controls struct {
-	plan     *graph.Plan
-	upstream func(topic string) int32
-	every    int64
-	said     map[string]*said // by topic
+	plan        *graph.Plan
+	upstream    func(topic string) int32
+	minInterval int64
+	lastSent    map[string]*sentWatermarks // by topic
 }
 
-// said is what a topic was told last.
-type said struct {
-	at     int64 // on the engine's clock, ms
+// sentWatermarks is the content of the last watermark record sent to a topic.
+type sentWatermarks struct {
+	at     int64 // wall-clock time in ms
 	tasks  []watermark.Progress
 	behind []byte // see writersCatchingUp
 }
 
-// The times of control records, in ms of the engine's clock.
+// Intervals between watermark records, in wall-clock ms.
 const (
-	ControlEvery   = 200  // how often a change of watermark or idleness is told, at most
-	ControlAtLeast = 5000 // how often control records are written, changes or not
+	ControlEvery   = 200  // when a watermark or idle flag has changed
+	ControlAtLeast = 5000 // when nothing has changed
 )
 
-// NewControls returns the Controls of a worker that has written nothing yet.
-// upstream is the number of tasks that write a repartition topic. Changes are
-// told at most every so many ms, as ControlEvery.
-func NewControls(p *graph.Plan, upstream func(topic string) int32, every int64) *Controls {
-	return &Controls{plan: p, upstream: upstream, every: every, said: map[string]*said{}}
+// NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. upstream returns the number
+// of tasks that write a repartition topic.
+func NewControls(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *Controls {
+	return &Controls{plan: p, upstream: upstream, minInterval: minInterval, lastSent: map[string]*sentWatermarks{}}
 }
 
-// Due reports whether Write would write something: a task is new, a watermark
-// or an idleness has changed, or the last control record is old.
+// Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, or
+// MaxWatermarkInterval has elapsed.
 func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
 	due := false
 	c.each(tasks, func(topic string, writers []*Task, ps []watermark.Progress, behind []byte) {
@@ -52,11 +49,9 @@ func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
 	return due
 }
 
-// Write writes the control records that are due in the open transaction, one to
-// each partition of each topic, behind all records of tasks, and tells the tasks
-// named in them that they have a part in it. It is called when the tasks have
-// been flushed and before their offsets are asked for. tasks are all tasks of
-// the worker, in any order.
+// Write sends the watermark records that are due to every partition of their topics, in the open transaction, and marks
+// the tasks involved as changed. Call it after flushing the tasks and before collecting their offsets. tasks must
+// contain all of the worker's tasks, in any order.
 func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 	var failed error
 	c.each(tasks, func(name string, writers []*Task, ps []watermark.Progress, behind []byte) {
@@ -65,7 +60,7 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 		}
 		topic, err := out.Topic(name)
 		if err != nil {
-			failed = fmt.Errorf("control records: %w", err)
+			failed = fmt.Errorf("writing watermark records: %w", err)
 			return
 		}
 		value := watermark.AppendControl(nil, ps)
@@ -75,13 +70,12 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 		for _, t := range writers {
 			t.Told()
 		}
-		c.said[name] = &said{nowMs, ps, behind}
+		c.lastSent[name] = &sentWatermarks{nowMs, ps, behind}
 	})
 	return failed
 }
 
-// each calls f with every repartition topic that tasks write, which of them do,
-// and what each of those says.
+// each calls f for every repartition topic that tasks write, with the writing tasks and their progress.
 func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
 	for _, sub := range c.plan.Subs {
 		if len(sub.Repartitions) == 0 {
@@ -108,9 +102,9 @@ func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps 
 	}
 }
 
-// due reports whether ps is to be said to the topic now.
+// due reports whether ps should be sent to the topic now.
 func (c *Controls) due(topic string, ps []watermark.Progress, behind []byte, nowMs int64) bool {
-	last := c.said[topic]
+	last := c.lastSent[topic]
 	if last == nil || nowMs < last.at || nowMs-last.at >= ControlAtLeast {
 		return true
 	}
@@ -118,9 +112,9 @@ func (c *Controls) due(topic string, ps []watermark.Progress, behind []byte, now
 	for _, p := range ps {
 		i := slices.IndexFunc(last.tasks, func(q watermark.Progress) bool { return q.Task == p.Task })
 		if i < 0 {
-			return true // the task has started since
+			return true // the task started after the last record
 		}
 		changed = changed || last.tasks[i] != p
 	}
-	return changed && nowMs-last.at >= c.every
+	return changed && nowMs-last.at >= c.minInterval
 }

@@ -14,11 +14,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-const again = "app-again-repartition"
+const againTopic = "app-again-repartition"
 
-// held writes two repartition topics, one of them behind windows that hold back
-// 30 ms.
-func held() *stream.Topology {
+// twoRepartitions writes two repartition topics, one downstream of windows with a 30 ms grace period.
+func twoRepartitions() *stream.Topology {
 	top := stream.New("app")
 	s := top.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(time.Second)))
 	s.Repartition("again").To(out)
@@ -27,9 +26,9 @@ func held() *stream.Topology {
 	return top
 }
 
-// controls takes the control records written to a topic since the last time, one
-// to each partition, and returns what the last said.
-func (f *fixture) controls(topic string) []watermark.Progress {
+// takeWatermarks consumes a topic's watermark records, checks that every partition got one, and returns the content of
+// the last.
+func (f *fixture) takeWatermarks(topic string) []watermark.Progress {
 	f.t.Helper()
 	var last []watermark.Progress
 	next, rest := int32(0), f.sent[:0]
@@ -52,51 +51,51 @@ func (f *fixture) controls(topic string) []watermark.Progress {
 	return last
 }
 
-func TestControlRecords(t *testing.T) {
-	f := newFixture(t, held(), 2)
+func TestWatermarkRecords(t *testing.T) {
+	f := newFixture(t, twoRepartitions(), 2)
 	c := task.NewControls(f.plan, func(string) int32 { return 2 }, task.ControlEvery)
 	one, two := f.open(0, 1), f.open(0, 0)
 	reader := f.open(1, 0)
 	tasks := []*task.Task{one, reader}
-	say := func(topic string) []watermark.Progress {
+	write := func(topic string) []watermark.Progress {
 		t.Helper()
 		due := c.Due(tasks, f.now)
 		require.NoError(t, c.Write(tasks, f.now, f))
-		ps := f.controls(topic)
-		require.True(t, due || ps == nil, "Write wrote what was not due")
+		ps := f.takeWatermarks(topic)
+		require.True(t, due || ps == nil, "Write sent a record although Due was false")
 		return ps
 	}
 
 	none := watermark.None
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: none}}, say(again), "a task has started")
+	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: none}}, write(againTopic), "a task has started")
 	offsets, err := one.Offsets()
 	require.NoError(t, err)
-	require.Len(t, offsets, 1, "a task that is named takes part in the commit")
+	require.Len(t, offsets, 1, "a task listed in a watermark record must commit offsets")
 	offsets, err = reader.Offsets()
 	require.NoError(t, err)
 	require.Empty(t, offsets)
-	require.Nil(t, say(again), "nothing has changed")
+	require.Nil(t, write(againTopic), "nothing has changed")
 
 	one.Add("left", []*kgo.Record{rec("left", 0, 100)}, 1)
 	run(t, one)
-	require.Nil(t, say(again), "not so soon")
+	require.Nil(t, write(againTopic), "the minimum interval has not elapsed")
 	f.now += task.ControlEvery
 	require.NoError(t, c.Write(tasks, f.now, f))
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 100}}, f.controls(again))
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.controls("app-results-repartition"),
-		"the windows hold 30 ms back")
+	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 100}}, f.takeWatermarks(againTopic))
+	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.takeWatermarks("app-results-repartition"),
+		"the grace period delays the watermark by 30 ms")
 
 	tasks = []*task.Task{one, two, reader}
 	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none}, {Task: 1, Tasks: 2, Watermark: 100}},
-		say(again), "at once for a new task")
-	f.controls("app-results-repartition")
+		write(againTopic), "a new task is reported immediately")
+	f.takeWatermarks("app-results-repartition")
 
 	f.now += task.ControlAtLeast - 1
-	require.Nil(t, say(again))
+	require.Nil(t, write(againTopic))
 	f.now++
-	require.Len(t, say(again), 2, "every now and then in any case")
+	require.Len(t, write(againTopic), 2, "unchanged watermarks are resent periodically")
 
 	f.now += 1000
 	two.Tick(f.now, false, func(topic string, _ int32) { two.Answer(topic, f.now, 0) })
-	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}}, say(again))
+	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}}, write(againTopic))
 }

@@ -1,6 +1,4 @@
-// Package task runs one task: one sub-topology on one partition number. A task
-// reads the queues of its inputs, pushes records through its operators, keeps
-// its watermark, closes what is due, and takes part in commits. It starts no
-// goroutine, reads no clock and makes no request: its worker does, and hands
-// in records and times.
+// Package task runs one sub-topology on one partition number. A task reads its input queues, pushes records through its
+// operators, tracks its watermark, fires windows and timers, and takes part in commits. It starts no goroutines, reads
+// no system clock and sends no requests: its worker supplies records and time.
 package task

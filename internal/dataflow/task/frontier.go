@@ -34,7 +34,7 @@ func storeHash(name string) uint64 {
 	return h.Sum64()
 }
 
-// shift moves a watermark by ms. It saturates, and leaves both ends of time where they are.
+// shift moves a watermark by ms. It saturates, and leaves None and Infinite unchanged.
 func shift(w, ms int64) int64 {
 	switch {
 	case w == watermark.None || w == watermark.Infinite:
@@ -127,7 +127,7 @@ func (t *Task) trackFrontiers() {
 			if _, ok := committedFrontier(t.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
 				continue
 			}
-			t.acted = true
+			t.mustCommit = true
 			if closesByTime(o.node) {
 				missing = append(missing, o.node.Name)
 			}
@@ -147,7 +147,7 @@ func (t *Task) trackFrontiers() {
 func (t *Task) frontiers() []checkpoint.Frontier {
 	var list []checkpoint.Frontier
 	for _, o := range t.tracked {
-		at := t.resting(o.stage)
+		at := t.commitWatermark(o.stage)
 		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, at), o.hold))
 		target := closed
 		if t.firing {

@@ -11,8 +11,8 @@ const futureWarnEvery = 60_000
 
 // A futureCheck finds event times that are so far ahead of the clock that the records after them will be late.
 type futureCheck struct {
-	checked int64 // event times up to here need no look at the clock
-	warnAt  int64 // on the engine's clock
+	checked int64 // event times up to this value need no check
+	warnAt  int64 // earliest wall-clock time of the next warning
 }
 
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

@@ -8,39 +8,38 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// mostHeld is how many records and watermarks an operator may hold back. It limits
-// its records itself, and not the watermarks that records bring which pass it by.
-const mostHeld = 100_000
+// maxBuffered limits the records and watermarks queued in one operator. The operator bounds its own records, but
+// records that bypass it can queue any number of watermarks.
+const maxBuffered = 100_000
 
-// linkHolders finds the operators that hold records back, and those that time
-// reaches through them.
+// linkHolders finds the buffering operators and the downstream operators that receive watermarks through them.
 func (t *Task) linkHolders(byNode map[int]*op) {
-	t.setAside()
+	t.excludeLookupOnly()
 	for _, o := range t.ops {
 		if o.holder, _ = o.Stateful.(flow.Holder); o.holder == nil {
 			continue
 		}
-		t.holds = append(t.holds, o)
+		t.holders = append(t.holders, o)
 		reached := t.sub.Reached(o.node, func(n *graph.Node) bool { return n.HoldsBack && n != o.node })
 		for _, below := range t.ops {
 			if below != o && reached[below.node.ID] != nil {
-				o.below = append(o.below, below)
+				o.downstream = append(o.downstream, below)
 			}
 		}
 	}
-	t.flow.OnPass(func(node int, watermark int64) { t.passed(byNode[node], watermark) })
+	t.flow.OnPass(func(node int, watermark int64) { t.propagateWatermark(byNode[node], watermark) })
 	for _, in := range t.inputs {
 		for _, up := range t.sub.FlushFirst[in.node] {
-			in.first = append(in.first, byNode[up])
+			in.flushFirst = append(in.flushFirst, byNode[up])
 		}
 	}
 }
 
-// settle lets operators send on what they hold back, if an input's next record
-// could overtake it.
-func (t *Task) settle(in *Input) error {
-	for _, o := range t.holds {
-		if o.holder.Held() > mostHeld || o.holder.Held() > 0 && slices.Contains(in.first, o) {
+// drainBeforeRecord flushes buffering operators that are over the limit, or whose records the input's next record could
+// overtake.
+func (t *Task) drainBeforeRecord(in *Input) error {
+	for _, o := range t.holders {
+		if o.holder.Held() > maxBuffered || o.holder.Held() > 0 && slices.Contains(in.flushFirst, o) {
 			if err := o.Flush(&t.ctx, t.interval, t.merge.Watermark()); err != nil {
 				return err
 			}
@@ -49,14 +48,13 @@ func (t *Task) settle(in *Input) error {
 	return nil
 }
 
-// settleDue lets operators send on what they hold back before anything is closed
-// that it could lead to, or that it must come before.
-func (t *Task) settleDue(watermark int64) error {
+// drainBeforeFire flushes buffering operators whose output must precede a window or timer that is due.
+func (t *Task) drainBeforeFire(watermark int64) error {
 	for _, o := range t.ops {
 		if !dueAt(o.Deadline(), o.watermark()) {
 			continue
 		}
-		for _, up := range o.first {
+		for _, up := range o.flushFirst {
 			if up.holder == nil {
 				continue
 			}
@@ -68,21 +66,20 @@ func (t *Task) settleDue(watermark int64) error {
 	return nil
 }
 
-// wait lets a watermark, up to which everything has been closed, wait behind the
-// records that are held back: what they lead to is due between them, as if they
-// had not waited. ctx.Fired is still the one before.
-func (t *Task) wait(watermark int64) {
-	holds := func(o *op) bool { return o.holder != nil && o.holder.Held() > 0 }
-	for _, o := range t.holds {
-		if holds(o) && !slices.ContainsFunc(o.first, holds) { // else it comes down from there
+// queueWatermark queues a fully fired watermark after the buffered records, so that the windows and timers they create
+// fire at the same point as without buffering. ctx.Fired must still hold the previous watermark.
+func (t *Task) queueWatermark(watermark int64) {
+	hasBuffered := func(o *op) bool { return o.holder != nil && o.holder.Held() > 0 }
+	for _, o := range t.holders {
+		if hasBuffered(o) && !slices.ContainsFunc(o.flushFirst, hasBuffered) { // otherwise the earlier holder forwards the watermark
 			o.holder.Wait(&t.ctx, watermark)
 		}
 	}
 }
 
-// passed closes what is due below an operator that a watermark has passed.
-func (t *Task) passed(h *op, watermark int64) {
-	for _, o := range h.below {
+// propagateWatermark fires the operators downstream of h after h has released a watermark.
+func (t *Task) propagateWatermark(h *op, watermark int64) {
+	for _, o := range h.downstream {
 		at := flow.Behind(watermark, o.hold)
 		switch {
 		case t.ctx.Err != nil:
@@ -90,28 +87,28 @@ func (t *Task) passed(h *op, watermark int64) {
 		case o.holder != nil && o.holder.Held() > 0:
 			o.holder.Wait(&t.ctx, watermark)
 		case o.holder != nil:
-			t.passed(o, watermark)
+			t.propagateWatermark(o, watermark)
 		case dueAt(o.Deadline(), at):
-			if err := t.closeBelow(h, o, at); err != nil {
+			if err := t.fireDownstream(h, o, at); err != nil {
 				t.ctx.Fail(err)
 			}
 		}
 	}
 }
 
-// closeBelow closes all that is due at an operator below h.
-func (t *Task) closeBelow(h, o *op, watermark int64) error {
-	for _, up := range o.first {
-		if up != h && up.holder == nil && !slices.Contains(h.first, up) {
+// fireDownstream fires all due windows and timers of o, which is downstream of h.
+func (t *Task) fireDownstream(h, o *op, watermark int64) error {
+	for _, up := range o.flushFirst {
+		if up != h && up.holder == nil && !slices.Contains(h.flushFirst, up) {
 			if err := up.Flush(&t.ctx, t.interval, watermark); err != nil {
 				return err
 			}
 		}
 	}
-	t.acted = true
+	t.mustCommit = true
 	for more := true; more; {
 		var err error
-		if more, err = t.outcome(o.Fire(&t.ctx, watermark, math.MaxInt)); err != nil {
+		if more, err = t.fireResult(o.Fire(&t.ctx, watermark, math.MaxInt)); err != nil {
 			return err
 		}
 	}

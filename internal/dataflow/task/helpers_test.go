@@ -26,7 +26,7 @@ var (
 	out   = stream.NewTopic("out", serde.String, serde.String)
 )
 
-// A fixture is one worker's surroundings: what tasks write is kept, in order.
+// A fixture stands in for a worker and records the tasks' output in order.
 type fixture struct {
 	t          *testing.T
 	plan       *graph.Plan
@@ -46,7 +46,7 @@ func newFixture(t *testing.T, top *stream.Topology, partitions int32) *fixture {
 	return &fixture{t: t, plan: plan, partitions: partitions, now: 1_000_000, db: db}
 }
 
-// open opens a task, from the beginning of its inputs unless told.
+// open opens a task at the given offsets, or at the start of its inputs.
 func (f *fixture) open(sub, partition int32, committed ...checkpoint.Offset) *task.Task {
 	f.t.Helper()
 	id := task.ID{Sub: sub, Partition: partition}
@@ -88,7 +88,7 @@ func (f *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte,
 
 func (f *fixture) End(*flow.Topic, int32) int64 { return int64(len(f.sent)) }
 
-// values takes the values written to a topic since the last time.
+// values returns and clears the values written to a topic.
 func (f *fixture) values(topic string) (list []string) {
 	rest := f.sent[:0]
 	for _, r := range f.sent {
@@ -102,7 +102,7 @@ func (f *fixture) values(topic string) (list []string) {
 	return list
 }
 
-// rec is a record of a topic, whose value says where it is from.
+// rec returns a record with the value "topic-offset".
 func rec(topic string, offset, ms int64) *kgo.Record {
 	return &kgo.Record{
 		Topic: topic, Offset: offset, Key: []byte("k"), Value: fmt.Appendf(nil, "%s-%d", topic, offset), Timestamp: time.UnixMilli(ms),
@@ -119,7 +119,7 @@ func run(t *testing.T, tk *task.Task) {
 	}
 }
 
-// commit takes a task through what a commit is to it, and returns its offsets.
+// commit runs a task through the commit protocol and returns its offsets.
 func commit(t *testing.T, tk *task.Task, number int64) []checkpoint.Offset {
 	t.Helper()
 	require.NoError(t, tk.Flush(number))

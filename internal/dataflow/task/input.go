@@ -13,44 +13,44 @@ import (
 
 // An Input is one topic partition that a task reads.
 type Input struct {
-	Topic     string
-	Partition int32
-	Internal  bool // a repartition topic
-	varies    bool // how many tasks write it
+	Topic       string
+	Partition   int32
+	Internal    bool // a repartition topic
+	writersVary bool // the number of upstream tasks depends on a topic pattern
 
-	node     int
-	stage    int
-	loops    bool  // see graph.Node.Loops
-	first    []*op // which must have sent on what they hold back before a record comes in
-	source   flow.Source
-	strategy watermark.Strategy
-	own      *watermark.Partition // of a source topic: what its records say
-	up       *watermark.Upstreams // of a repartition topic: what its writers say
-	idle     *watermark.Idleness
+	node       int
+	stage      int
+	loops      bool  // see graph.Node.Loops
+	flushFirst []*op // buffering operators to flush before processing a record
+	source     flow.Source
+	strategy   watermark.Strategy
+	own        *watermark.Partition // source topics only: watermark derived from event times
+	up         *watermark.Upstreams // repartition topics only: watermarks reported by upstream tasks
+	idle       *watermark.Idleness
 
 	ms     int64 // event time of the next record
 	timed  bool  // ms is known
 	queue  []*kgo.Record
 	head   int
-	next   int64    // offset of the next record to process: what is committed
-	epoch  int32    // of the leader that wrote the record before it; -1 if it is not known
-	before struct { // the last pop
+	next   int64    // offset of the next record to process, and the offset to commit
+	epoch  int32    // leader epoch of the previous record; -1 if unknown
+	before struct { // position before the last pop
 		next  int64
 		epoch int32
 	}
-	fetched int64 // offset of the next record to queue
-	end     int64 // the partition's end as far as known
-	last    int64 // where a bounded run ends; -1 in an unbounded one
-	got     bool  // records since idleness was last looked at
-	done    bool  // a bounded run has read it to its end
+	fetched    int64 // offset of the next record to queue
+	end        int64 // latest known end offset
+	stopOffset int64 // end offset of a bounded run; -1 if unbounded
+	received   bool  // records arrived since the last idleness check
+	done       bool  // a bounded run has read it to its end
 
 	backlog backlog
 	future  futureCheck
 
-	Held bool // it is not to be fetched for now: see Crowded
+	Held bool // fetching is paused; see UpdateBackpressure
 
 	read   int64     // records since the last commit, for metrics
-	newest time.Time // of the last of them
+	newest time.Time // timestamp of the last processed record
 }
 
 // TakeRead returns how many records were processed since it was last called, and
@@ -60,7 +60,7 @@ func (in *Input) TakeRead() (n int64, newest time.Time) {
 	return n, in.newest
 }
 
-// Read is how many records were processed since their inputs' TakeRead.
+// Read returns the number of records processed since TakeRead was last called on each input.
 func (t *Task) Read() (n int64) {
 	for _, in := range t.inputs {
 		n += in.read
@@ -68,26 +68,26 @@ func (t *Task) Read() (n int64) {
 	return n
 }
 
-// Position is the offset of the next record to process.
+// Position returns the offset of the next record to process.
 func (in *Input) Position() int64 { return in.next }
 
-// End is the partition's end offset as last heard.
+// End returns the partition's latest known end offset.
 func (in *Input) End() int64 { return in.end }
 
-// Queued is the number of records waiting.
+// Queued returns the number of fetched records that await processing.
 func (in *Input) Queued() int { return len(in.queue) - in.head }
 
-// Crowded changes Held, and reports that it did, when more than enough records
-// wait, and again when fewer than half of that do.
-func (in *Input) Crowded(enough int) bool {
-	if n := in.Queued(); in.Held == (n > enough || in.Held && n >= enough/2) {
+// UpdateBackpressure sets Paused when more than limit records are queued and clears it below half of limit. It reports
+// whether Paused changed.
+func (in *Input) Crowded(limit int) bool {
+	if n := in.Queued(); in.Held == (n > limit || in.Held && n >= limit/2) {
 		return false
 	}
 	in.Held = !in.Held
 	return true
 }
 
-// Watermark is the input's watermark.
+// Watermark returns the input's watermark.
 func (in *Input) Watermark() int64 {
 	if in.own != nil {
 		return in.own.Watermark()
@@ -95,7 +95,7 @@ func (in *Input) Watermark() int64 {
 	return in.up.Watermark()
 }
 
-// Idle reports whether the input was proved to be idle.
+// Idle reports whether the input is confirmed to be idle.
 func (in *Input) Idle() bool {
 	if in.own != nil {
 		return in.idle.Idle()
@@ -103,10 +103,10 @@ func (in *Input) Idle() bool {
 	return in.up.Idle()
 }
 
-// add queues records. Those that were queued before are ignored: a fetch that
-// was under way when offsets were set may still deliver them.
+// add queues records. It ignores offsets that were already queued, which a fetch in flight during a seek may deliver
+// again.
 func (in *Input) add(recs []*kgo.Record, end int64) {
-	if in.head >= len(in.queue)/2 { // what was processed makes room, even if the queue is never empty
+	if in.head >= len(in.queue)/2 { // reclaim space even if the queue never drains
 		n := copy(in.queue, in.queue[in.head:])
 		clear(in.queue[n:])
 		in.queue, in.head = in.queue[:n], 0
@@ -123,14 +123,14 @@ func (in *Input) add(recs []*kgo.Record, end int64) {
 
 func (in *Input) peek() *kgo.Record { return in.queue[in.head] }
 
-// time is the event time of the next record.
+// time returns the event time of the next record.
 func (in *Input) time() int64 {
 	if r := in.peek(); !in.timed {
 		if in.timed, in.ms = true, r.Timestamp.UnixMilli(); !r.Attrs.IsControl() {
 			in.ms = in.source.TimeOf(r)
 		}
 		// These have wall-clock timestamps, which would stall the later stages until all old input is processed.
-		if in.loops && (r.Attrs.IsControl() || isControl(r)) {
+		if in.loops && (r.Attrs.IsControl() || isWatermarkRecord(r)) {
 			in.ms = watermark.None
 		}
 	}
@@ -147,29 +147,29 @@ func (in *Input) pop() *kgo.Record {
 	return r
 }
 
-// unpop puts the record back that was popped last.
+// unpop undoes the last pop.
 func (in *Input) unpop(r *kgo.Record) {
 	in.head--
 	in.queue[in.head] = r
 	in.next, in.epoch = in.before.next, in.before.epoch
 }
 
-// waits reports whether records are still to be had that are not queued yet.
-func (in *Input) waits() bool { return in.Queued() == 0 && in.fetched < in.end && !in.done }
+// awaitsFetch reports whether the queue is empty although the partition has more records.
+func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.fetched < in.end && !in.done }
 
-func isControl(r *kgo.Record) bool {
+func isWatermarkRecord(r *kgo.Record) bool {
 	return len(r.Headers) == 1 && r.Headers[0].Key == flow.ControlHeader
 }
 
-// hear takes a control record into account.
-func (in *Input) hear(r *kgo.Record, tasks int32) error {
+// applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
+func (in *Input) applyWatermarkRecord(r *kgo.Record, tasks int32) error {
 	ps, err := watermark.ParseControl(r.Value)
 	if err == nil {
 		err = in.backlog.observe(r, ps)
 	}
 	if err == nil {
 		for _, p := range ps {
-			if in.varies && p.Tasks > tasks { // topics that a pattern matched had more partitions, and are gone
+			if in.writersVary && p.Tasks > tasks { // the task count shrank because a matched topic was deleted
 				if p.Task >= tasks {
 					continue
 				}
@@ -181,13 +181,13 @@ func (in *Input) hear(r *kgo.Record, tasks int32) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%s, partition %d, offset %d: control record of %d upstream tasks: %w", r.Topic, r.Partition, r.Offset, tasks, err)
+		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w", r.Topic, r.Partition, r.Offset, tasks, err)
 	}
 	return nil
 }
 
 func newInput(n *graph.Node, topic string, partition int32) *Input {
 	return &Input{
-		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy, last: -1,
+		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy, stopOffset: -1,
 	}
 }

@@ -7,24 +7,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// An input of which there is enough is left alone until half of it is done.
-func TestCrowded(t *testing.T) {
+// An input pauses above the limit and resumes below half of it.
+func TestBackpressureHysteresis(t *testing.T) {
 	in := &Input{}
 	for _, c := range []struct {
 		queued  int
 		changes bool
-		held    bool
+		paused  bool
 	}{
 		{100, false, false}, {101, true, true}, {101, false, true}, {50, false, true}, {49, true, false}, {100, false, false}, {0, false, false},
 	} {
 		in.queue = make([]*kgo.Record, c.queued)
 		require.Equal(t, c.changes, in.Crowded(100), "%d queued", c.queued)
-		require.Equal(t, c.held, in.Held, "%d queued", c.queued)
+		require.Equal(t, c.paused, in.Held, "%d queued", c.queued)
 	}
 }
 
-// A queue that is never empty takes no more room than what waits in it.
-func TestQueueMakesRoom(t *testing.T) {
+// A queue that never drains must not grow without bound.
+func TestQueueReclaimsSpace(t *testing.T) {
 	in := &Input{}
 	for offset := range int64(10_000) {
 		in.add([]*kgo.Record{{Offset: 2 * offset}, {Offset: 2*offset + 1}}, 0)

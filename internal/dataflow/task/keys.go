@@ -8,8 +8,7 @@ type Key struct {
 	Key   []byte
 }
 
-// TakeKeys returns keys of the first records of source topics, each once: they show
-// whether topics that meet are partitioned alike.
+// TakeKeys returns the source keys sampled since the previous call, for the co-partitioning check.
 func (t *Task) TakeKeys() (keys []Key) {
 	for _, in := range t.inputs {
 		for _, key := range flow.KeysOf(t.flow, in.node).Take() {

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The bytes of a record are a part of the fetch that it came in, of many MiB. With
-// hundreds of tasks, each holding on to its last one, all memory was full of them.
-func TestTaskHoldsOnToNoFetch(t *testing.T) {
+// A record points into a fetch buffer of many MiB. Hundreds of tasks that each retained their last record would exhaust
+// memory.
+func TestTaskReleasesFetchBuffer(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(left).GroupByKey().Count("counts").Updates().Map(func(int64) string { return "" }).To(out)
 	tk := newFixture(t, top, 1).open(0, 0)
@@ -34,8 +34,7 @@ func TestTaskHoldsOnToNoFetch(t *testing.T) {
 	runtime.KeepAlive(tk)
 }
 
-// fetched is a record whose bytes are all of one fetch, and closes gone once that
-// has left memory.
+// fetched returns a record backed by one large buffer, and closes gone when that buffer is garbage collected.
 func fetched(gone chan struct{}) *kgo.Record {
 	fetch := make([]byte, 1<<20)
 	runtime.AddCleanup(&fetch[0], func(gone chan struct{}) { close(gone) }, gone)

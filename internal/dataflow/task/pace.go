@@ -6,15 +6,14 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// Pace says how a worker wants to be kept in time. A closing emits closeStep
-// results before Step returns: fewer than CloseStep where they lead to functions
-// that take long. A stopwatch measures users' functions, unless it is nil.
+// Pace sets the maximum number of window or timer results per Step, which the worker lowers when user functions are
+// slow. If watch is not nil, it times those functions.
 func (t *Task) Pace(closeStep int, watch *flow.Stopwatch) {
 	t.cfg.CloseStep, t.flow.Watch = closeStep, watch
 }
 
-// Waited is how long the task has waited for calls that run beside it, in all.
+// Waited returns the total time that the task has been blocked on asynchronous calls.
 func (t *Task) Waited() time.Duration { return t.flow.Waited }
 
-// Emitting is about how long results and updates took that were handed on since it was last called.
+// Emitting returns the estimated time spent forwarding results and updates since the previous call.
 func (t *Task) Emitting() time.Duration { return t.flow.Emitted.Take() }

@@ -12,9 +12,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An input is silent while its partition has no records, unless it may be left
-// out for that.
-func TestSilent(t *testing.T) {
+// An input is reported while its partition has no records, unless it has an idle timeout.
+func TestEmptyInputs(t *testing.T) {
 	merged := func(s watermark.Strategy) *task.Task {
 		top := stream.New("app")
 		top.Stream(left, stream.Watermarks(s)).Merge(top.Stream(right, stream.Watermarks(s))).To(out)

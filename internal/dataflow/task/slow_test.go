@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A slowJob is a topology with functions that take a while, by a clock of the test's.
+// A slowJob is a topology whose user functions advance a fake clock.
 type slowJob struct {
 	now    time.Time
 	top    *stream.Topology
@@ -28,7 +28,7 @@ type slowJob struct {
 
 const slowFor = 10 * time.Millisecond
 
-// one is a slow function of one value; the others are made of it.
+// one is a slow identity function. The other functions wrap it.
 func (j *slowJob) one(v string) string { j.now = j.now.Add(slowFor); return v }
 
 func (j *slowJob) both(v, _ string) string { return j.one(v) }
@@ -48,7 +48,7 @@ func (j *slowJob) to(r stream.Record[string, string]) stream.Topic[string, strin
 	return out
 }
 
-// a and b are two streams, as far as a job needs them.
+// a and b add the job's two source streams.
 func (j *slowJob) a() stream.Stream[string, string] { return j.top.Stream(left).OnError(j.policy) }
 
 func (j *slowJob) b() stream.Stream[string, string] { return j.top.Stream(right).OnError(j.policy) }
@@ -57,30 +57,29 @@ func quick(v, _ string) string { return v }
 
 func key(string) string { return "k" }
 
-// rows are what a stream has, as a table.
 func rows(s stream.Stream[string, string], name string) stream.Table[string, string] {
 	return s.ToTable(name)
 }
 
-// Process makes a processor of the job.
+// Process makes slowJob a slow processor.
 func (j *slowJob) Process(_ *stream.Context[string], r stream.Record[string, string]) error {
 	j.one(r.Value)
 	return nil
 }
 
-// A ringing processor is quick, and has a timer that is not.
-type ringing struct{ timer *stream.Timer }
+// slowTimer is a fast processor with a slow timer callback.
+type slowTimer struct{ timer *stream.Timer }
 
-func (r ringing) Process(_ *stream.Context[string], rec stream.Record[string, string]) error {
+func (r slowTimer) Process(_ *stream.Context[string], rec stream.Record[string, string]) error {
 	r.timer.Set(rec.Time)
 	return nil
 }
 
-func (j *slowJob) ringing(op *stream.Operator) ringing {
-	return ringing{op.Timer("soon", func(*stream.Context[string], string, time.Time) error { j.one(""); return nil })}
+func (j *slowJob) newSlowTimer(op *stream.Operator) slowTimer {
+	return slowTimer{op.Timer("soon", func(*stream.Context[string], string, time.Time) error { j.one(""); return nil })}
 }
 
-// slowJobs has jobs for every kind of operator that calls users' functions, by what the operator does.
+// slowJobs has a job for each operator that calls user functions, keyed by graph.Node.Op.
 var slowJobs = map[string]func(j *slowJob){
 	"delete-when":              func(j *slowJob) { j.a().DeleteWhen(j.yes).To(out) },
 	"deduplicate":              func(j *slowJob) { j.a().Deduplicate("ids", j.one, time.Minute).To(out) },
@@ -98,11 +97,13 @@ var slowJobs = map[string]func(j *slowJob){
 	"map-table":                func(j *slowJob) { rows(j.a(), "a").Map(j.one).Updates().To(out) },
 	"peek":                     func(j *slowJob) { j.a().Peek(func(r stream.Record[string, string]) { j.one(r.Value) }).To(out) },
 	"process":                  func(j *slowJob) { j.a().Process("p", func(*stream.Operator) *slowJob { return j }).To(out) },
-	"process, timer":           func(j *slowJob) { j.a().Process("p", j.ringing).To(out) },
+	"process, timer":           func(j *slowJob) { j.a().Process("p", j.newSlowTimer).To(out) },
 	"reduce":                   func(j *slowJob) { j.a().GroupByKey().Reduce("r", j.both).Updates().To(out) },
-	"reduce, sessions":         func(j *slowJob) { closed(j.a().GroupByKey().Sessions(window.Gap(time.Minute)).Reduce("r", j.both)) },
+	"reduce, sessions": func(j *slowJob) {
+		writeFinals(j.a().GroupByKey().Sessions(window.Gap(time.Minute)).Reduce("r", j.both))
+	},
 	"aggregate, merged": func(j *slowJob) {
-		closed(j.a().GroupByKey().Windowed(window.Hopping(4*time.Second, time.Second)).AggregateMerged("m", empty, quick, j.both))
+		writeFinals(j.a().GroupByKey().Windowed(window.Hopping(4*time.Second, time.Second)).AggregateMerged("m", empty, quick, j.both))
 	},
 	"route":      func(j *slowJob) { j.a().Route(j.to) },
 	"select-key": func(j *slowJob) { j.a().SelectKey(j.one).To(out) },
@@ -115,8 +116,8 @@ var slowJobs = map[string]func(j *slowJob){
 
 func empty() string { return "" }
 
-// closed writes the final results of windows.
-func closed(t stream.WindowedTable[string, string]) {
+// writeFinals writes the final results of windows.
+func writeFinals(t stream.WindowedTable[string, string]) {
 	t.Final().SelectKeyRecord(func(r stream.Record[string, string]) string { return r.Key + r.Window.String() }).To(out)
 }
 
@@ -128,14 +129,14 @@ func TestSlowFunctionsAreMeasured(t *testing.T) {
 				j := &slowJob{top: stream.New("app"), policy: policy}
 				build(j)
 				op, _, _ := strings.Cut(name, ",")
-				require.Equal(t, []string{op}, slowOf(t, j))
+				require.Equal(t, []string{op}, slowOperators(t, j))
 			})
 		}
 	}
 }
 
-// slowOf runs a job's tasks over some records, and returns what its slow operators do.
-func slowOf(t *testing.T, j *slowJob) (ops []string) {
+// slowOperators runs a job over a few records and returns the Op of each operator reported as slow.
+func slowOperators(t *testing.T, j *slowJob) (ops []string) {
 	f := newFixture(t, j.top, 1)
 	watch := flow.NewStopwatch(func() time.Time { return j.now })
 	var tasks []*task.Task

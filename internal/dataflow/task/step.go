@@ -10,20 +10,18 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// CloseStep is how many results a closing emits before the worker may commit,
-// unless Config says otherwise.
+// CloseStep is the default number of window or timer results emitted before the worker gets a chance to commit.
 const CloseStep = 10_000
 
-// Add queues records of an input. end is the partition's end as the fetch
-// reported it.
+// Add queues fetched records for an input. end is the partition's end offset from the fetch response.
 func (t *Task) Add(topic string, recs []*kgo.Record, end int64) {
 	if in := t.Input(topic); in != nil {
 		in.add(recs, end)
-		in.got = in.got || len(recs) > 0
+		in.received = in.received || len(recs) > 0
 	}
 }
 
-// Queued is the number of records waiting.
+// Queued returns the number of fetched records that await processing.
 func (t *Task) Queued() (n int) {
 	for _, in := range t.inputs {
 		n += in.Queued()
@@ -31,16 +29,15 @@ func (t *Task) Queued() (n int) {
 	return n
 }
 
-// Step does some work: it processes up to limit records, fewer if it is to pause,
-// or closes up to about CloseStep results, and reports whether more can be done now. An error ends
-// the task; nothing it did since the last commit may be committed.
+// Step processes up to limit records, stopping early if Config.Pause is set, or emits up to about CloseStep window or
+// timer results. It reports whether more work is ready. After an error, the task's uncommitted work must be discarded.
 func (t *Task) Step(limit int) (more bool, err error) {
-	defer t.caught(&err)
+	defer t.recoverPanic(&err)
 	for ; limit > 0; limit-- {
 		if t.due() {
 			return true, t.fire()
 		}
-		i := t.pick()
+		i := t.nextInput()
 		if i < 0 {
 			return false, nil
 		}
@@ -52,7 +49,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 			break
 		}
 	}
-	return t.due() || t.pick() >= 0, nil
+	return t.due() || t.nextInput() >= 0, nil
 }
 
 // endSpan ends the span of the record that was read, if it has one.
@@ -63,24 +60,24 @@ func (t *Task) endSpan() {
 	}
 }
 
-// caught turns a panic of a user function, for which no policy was there, into
-// an error that names the operator and the record.
-func (t *Task) caught(err *error) {
+// recoverPanic converts a user function's panic that no error policy handled into an error naming the operator and the
+// record.
+func (t *Task) recoverPanic(err *error) {
 	if p := recover(); p != nil {
 		*err = &flow.RecordError{Operator: t.flow.Names[t.ctx.Operator], Where: t.ctx.Where(), Err: flow.Recovered(p)}
 	}
 }
 
-// Ready reports whether Step would do something.
-func (t *Task) Ready() bool { return t.due() || t.pick() >= 0 }
+// Ready reports whether Step has work to do.
+func (t *Task) Ready() bool { return t.due() || t.nextInput() >= 0 }
 
-// Firing reports whether a closing was interrupted.
+// Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing }
 
-// pick chooses the input whose next record has the earliest event time. With several inputs
-// it waits for one that is empty but not at its end.
-func (t *Task) pick() int {
-	if t.rests() {
+// nextInput returns the index of the input whose next record has the earliest event time. It returns -1 if no record is
+// queued, an input awaits a fetch, or the task is backing off.
+func (t *Task) nextInput() int {
+	if t.inBackoff() {
 		return -1
 	}
 	if len(t.inputs) == 1 {
@@ -92,7 +89,7 @@ func (t *Task) pick() int {
 	best, ts := -1, int64(0)
 	for i, in := range t.inputs {
 		if in.Queued() == 0 {
-			if in.waits() {
+			if in.awaitsFetch() {
 				return -1
 			}
 			continue
@@ -104,22 +101,22 @@ func (t *Task) pick() int {
 	return best
 }
 
-// process takes one record through the operators.
+// process pushes the next record of input i through the operators.
 func (t *Task) process(i int) {
 	in := t.inputs[i]
 	r := in.pop()
 	switch {
-	case in.last >= 0 && r.Offset >= in.last: // beyond the end of a bounded run
-		in.next = in.last
-	case r.Attrs.IsControl(): // the end of somebody's transaction
-	case in.Internal && isControl(r):
-		if err := in.hear(r, t.cfg.Upstream(in.Topic)); err != nil {
+	case in.stopOffset >= 0 && r.Offset >= in.stopOffset: // beyond the end of a bounded run
+		in.next = in.stopOffset
+	case r.Attrs.IsControl(): // transaction marker
+	case in.Internal && isWatermarkRecord(r):
+		if err := in.applyWatermarkRecord(r, t.cfg.Upstream(in.Topic)); err != nil {
 			t.ctx.Fail(err)
 			return
 		}
 		t.setIdle(i, in.up.Idle())
 	default:
-		if err := t.settle(in); err != nil {
+		if err := t.drainBeforeRecord(in); err != nil {
 			t.ctx.Fail(err)
 			return
 		}
@@ -130,11 +127,11 @@ func (t *Task) process(i int) {
 		t.ctx.Span = t.cfg.Trace.Process(r)
 		ms, moves := in.source.Read(&t.ctx, r)
 		t.endSpan()
-		if t.ctx.Err != nil && !moves && t.putBack(in, r) {
+		if t.ctx.Err != nil && !moves && t.requeueIfTransient(in, r) {
 			return
 		}
-		if t.trouble != nil {
-			t.over()
+		if t.retry != nil {
+			t.clearRetry()
 		}
 		if moves && in.own != nil {
 			in.own.Observe(ms)
@@ -150,37 +147,35 @@ func (t *Task) process(i int) {
 	if !in.done {
 		t.setWatermark(i, in.Watermark())
 	}
-	t.ended(i, in)
-	t.advanced()
-	if t.ctx.Err == nil { // a failure may still be told of the record
-		t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would hold on to the whole fetch that it came in
+	t.checkEndOfInput(i, in)
+	t.updateFired()
+	if t.ctx.Err == nil { // after a failure, error reporting still needs the record
+		t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would pin the whole fetch buffer
 		r.Recycle()
 	}
 }
 
-// advanced notes that the watermark may have moved: where nothing is due, all
-// that was due has been closed.
-func (t *Task) advanced() {
+// updateFired advances the fired watermark to the current one, unless a window or timer is due.
+func (t *Task) updateFired() {
 	if len(t.early) > 0 && !t.advanceEarlyStages() {
 		return
 	}
 	if w := t.merge.Watermark(); !t.firing && (w < t.deadline || t.deadline == math.MaxInt64) {
-		t.wait(w)
+		t.queueWatermark(w)
 		t.fired, t.ctx.Fired = w, w
 	}
 }
 
-// due reports whether something is to be closed.
+// due reports whether a window or timer must fire.
 func (t *Task) due() bool {
-	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wall <= t.clock && t.wallDue()
+	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wallDeadline <= t.clock && t.wallDue()
 }
 
-// fire closes what is due, upstream first, so that what a closing emits can
-// still go into windows downstream.
+// fire fires due windows and timers, upstream first, so that their results reach downstream windows before those close.
 func (t *Task) fire() error {
 	w := t.merge.Watermark()
 	if !t.firing {
-		if err := t.settleDue(w); err != nil {
+		if err := t.drainBeforeFire(w); err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
 		}
 	}
@@ -190,31 +185,31 @@ func (t *Task) fire() error {
 		if !due {
 			continue
 		}
-		for _, up := range o.first {
+		for _, up := range o.flushFirst {
 			if err := up.Flush(&t.ctx, t.interval, up.watermark()); err != nil {
 				return fmt.Errorf("task %v: %w", t.ID, err)
 			}
 		}
-		t.acted = true
-		if more, err := t.outcome(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
+		t.mustCommit = true
+		if more, err := t.fireResult(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
 			return err
 		}
 		o.resumed.Closed, o.resumed.target = max(o.resumed.Closed, o.resumed.target), math.MinInt64
 	}
 	t.firing = false
 	t.findDeadline()
-	t.advanced()
+	t.updateFired()
 	if t.wallDue() {
 		return t.fireWall()
 	}
 	return nil
 }
 
-// closeStep is how many results are emitted before a commit may follow.
+// closeStep returns the maximum number of results per Fire call.
 func (t *Task) closeStep() int { return cmp.Or(t.cfg.CloseStep, CloseStep) }
 
-// fireWall rings the timers that are due by the clock. What was rung is gone from
-// the state: if there are more, they are due still.
+// fireWall fires due wall-clock timers. Fired timers are deleted from the store, so an interrupted call needs no resume
+// position.
 func (t *Task) fireWall() error {
 	if err := t.endCatchUp(); err != nil {
 		return err
@@ -225,8 +220,8 @@ func (t *Task) fireWall() error {
 		if !ok || clocked.WallDeadline() > now {
 			continue
 		}
-		t.acted = true
-		if more, err := t.outcome(clocked.FireWall(&t.ctx, now, t.closeStep())); more || err != nil {
+		t.mustCommit = true
+		if more, err := t.fireResult(clocked.FireWall(&t.ctx, now, t.closeStep())); more || err != nil {
 			return err
 		}
 	}
@@ -234,8 +229,8 @@ func (t *Task) fireWall() error {
 	return nil
 }
 
-// outcome says where an error of a closing was.
-func (t *Task) outcome(more bool, err error) (bool, error) {
+// fireResult adds the task ID to an error from Fire, or else returns any downstream failure.
+func (t *Task) fireResult(more bool, err error) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("task %v: %w", t.ID, err)
 	}
@@ -244,14 +239,14 @@ func (t *Task) outcome(more bool, err error) (bool, error) {
 
 func dueAt(deadline, watermark int64) bool { return deadline <= watermark && deadline != math.MaxInt64 }
 
-// findDeadline looks for the watermark at which something is due next.
+// findDeadline recomputes the next event-time and wall-clock deadlines.
 func (t *Task) findDeadline() {
 	t.clearDeadlines()
-	t.wall = math.MaxInt64
+	t.wallDeadline = math.MaxInt64
 	for _, o := range t.ops {
 		o.stage.deadline = min(o.stage.deadline, ahead(o.Deadline(), o.hold))
 		if clocked, ok := o.Stateful.(flow.Clocked); ok {
-			t.wall = min(t.wall, clocked.WallDeadline())
+			t.wallDeadline = min(t.wallDeadline, clocked.WallDeadline())
 		}
 	}
 }

@@ -25,7 +25,7 @@ func merged(opts ...stream.SourceOption) *stream.Topology {
 	return top
 }
 
-func TestTakesTheOldestOfItsInputs(t *testing.T) {
+func TestInputsMergeInTimestampOrder(t *testing.T) {
 	f := newFixture(t, merged(), 1)
 	tk := f.open(0, 0)
 	tk.Add("left", []*kgo.Record{rec("left", 0, 10), rec("left", 1, 30)}, 2)
@@ -35,8 +35,7 @@ func TestTakesTheOldestOfItsInputs(t *testing.T) {
 	require.Equal(t, int64(30), tk.Watermark())
 }
 
-// An input that is known to hold more must come first: what it holds may be
-// older. At its end there is nothing to wait for.
+// The task waits for an input with unfetched records, which may be older, but not for a fully consumed one.
 func TestWaitsForAnInputThatIsBehind(t *testing.T) {
 	f := newFixture(t, merged(), 1)
 	tk := f.open(0, 0)
@@ -53,7 +52,7 @@ func TestWaitsForAnInputThatIsBehind(t *testing.T) {
 	require.Equal(t, []string{"left-1"}, f.values("out"))
 }
 
-func TestRecordsThatComeAgainAreIgnored(t *testing.T) {
+func TestRefetchedRecordsAreIgnored(t *testing.T) {
 	f := newFixture(t, merged(), 1)
 	tk := f.open(0, 0, checkpoint.Offset{Topic: "left", Offset: 2, Meta: checkpoint.NoMeta},
 		checkpoint.Offset{Topic: "right", Meta: checkpoint.NoMeta})
@@ -65,31 +64,31 @@ func TestRecordsThatComeAgainAreIgnored(t *testing.T) {
 	require.Equal(t, int64(6), commit(t, tk, 1)[0].Offset)
 }
 
-// C16: a partition that is slow has records that have not come yet.
-func TestSlowIsNotIdle(t *testing.T) {
+// C16: a partition with unfetched records is not idle.
+func TestLaggingInputIsNotIdle(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(time.Second))).To(out)
 	f := newFixture(t, top, 1)
 	tk := f.open(0, 0)
-	ask := func() (asked bool) {
+	tick := func() (requested bool) {
 		f.now += 1000
-		tk.Tick(f.now, false, func(string, int32) { asked = true })
-		return asked
+		tk.Tick(f.now, false, func(string, int32) { requested = true })
+		return requested
 	}
-	require.True(t, ask())
+	require.True(t, tick())
 	tk.Answer("left", f.now, 3)
 	require.False(t, tk.Idle(), "three records are still to come")
 	tk.Add("left", []*kgo.Record{rec("left", 2, 1)}, 3)
 	run(t, tk)
-	require.False(t, ask(), "it was not silent")
-	require.True(t, ask())
+	require.False(t, tick(), "a record arrived within the timeout")
+	require.True(t, tick())
 	tk.Answer("left", f.now, 3)
 	require.True(t, tk.Idle())
 	tk.Add("left", []*kgo.Record{rec("left", 3, 1)}, 4)
 	run(t, tk)
 	require.False(t, tk.Idle())
 	f.now += 1000
-	tk.Tick(f.now, true, func(string, int32) { t.Fatal("a paused partition is silent for our own reasons") })
+	tk.Tick(f.now, true, func(string, int32) { t.Fatal("a paused partition must not be checked for idleness") })
 }
 
 func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
@@ -100,15 +99,15 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 		rec  *kgo.Record
 		want string
 	}{
-		"somebody else's": {rec("app-again-repartition", 7, 1),
+		"foreign record": {rec("app-again-repartition", 7, 1),
 			"partition 0, offset 7, key \"k\": the record was not written by this application"},
 		"number of tasks": {
 			&kgo.Record{Topic: "app-again-repartition", Offset: 8, Headers: control,
 				Value: watermark.AppendControl(nil, []watermark.Progress{{Task: 0, Tasks: 3}})},
-			"app-again-repartition, partition 0, offset 8: control record of 2 upstream tasks: " +
-				"watermark: upstream task 0 says that it is one of 3 tasks",
+			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): watermark: " +
+				"upstream task 0 says that it is one of 3 tasks",
 		},
-		"damaged": {&kgo.Record{Topic: "app-again-repartition", Headers: control, Value: []byte{9}}, "control record has version 9"},
+		"corrupt": {&kgo.Record{Topic: "app-again-repartition", Headers: control, Value: []byte{9}}, "control record has version 9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, top, 2)
@@ -120,8 +119,7 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 	}
 }
 
-// A closing that was interrupted at a key too long for the metadata of offsets
-// goes on to the next.
+// A task cannot commit while window closing is paused at a key that is too long for the offset metadata.
 func TestPositionMustFitIntoMetadata(t *testing.T) {
 	top := stream.New("app")
 	w := top.Stream(left).GroupByKey().Windowed(window.Tumbling(10 * time.Millisecond))
@@ -145,8 +143,7 @@ func TestPositionMustFitIntoMetadata(t *testing.T) {
 	require.Len(t, f.values("out"), task.CloseStep+5)
 }
 
-// Without anything done there is nothing to commit; with anything, all inputs
-// are named, so that the group's generation fences the task.
+// An unchanged task commits nothing. A changed task commits all inputs, so that the group generation fences it.
 func TestOffsetsNameAllInputsOrNone(t *testing.T) {
 	f := newFixture(t, merged(), 1)
 	tk := f.open(0, 0)
@@ -173,8 +170,8 @@ func TestBoundedRunEndsAtInfinity(t *testing.T) {
 	require.True(t, tk.Done())
 	require.Equal(t, []string{"left-0", "left-1"}, f.values("out"))
 	offsets := commit(t, tk, 1)
-	require.Equal(t, int64(2), offsets[0].Offset, "what is beyond the end is read by the next run")
-	require.Equal(t, int64(30), offsets[0].Meta.Task, "time stands where the data ended")
+	require.Equal(t, int64(2), offsets[0].Offset, "records beyond the bound are left for the next run")
+	require.Equal(t, int64(30), offsets[0].Meta.Task, "the committed watermark is that of the last record")
 }
 
 func TestPanicsNameOperatorAndRecord(t *testing.T) {
@@ -188,8 +185,7 @@ func TestPanicsNameOperatorAndRecord(t *testing.T) {
 	require.ErrorContains(t, err, "step_test.go", "the stack leads to the function")
 }
 
-// Records of several topics are taken in the order of event time, wherever that is
-// from. What has none that can be told is taken by the time of the Kafka record.
+// Inputs are merged by extracted event time, falling back to the Kafka timestamp if extraction fails.
 func TestOrderByEventTime(t *testing.T) {
 	timed := func(name string) stream.Topic[string, int64] {
 		return stream.NewTopic(name, serde.String, serde.Int64).Timestamps(func(ms int64) time.Time {

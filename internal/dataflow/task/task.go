@@ -14,47 +14,46 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// An ID says which task: sub-topology and partition number.
+// An ID identifies a task by sub-topology and partition number.
 type ID struct{ Sub, Partition int32 }
 
-// String is the ID as Kafka Streams writes it: 0_3.
+// String formats the ID as Kafka Streams does, for example 0_3.
 func (id ID) String() string { return fmt.Sprintf("%d_%d", id.Sub, id.Partition) }
 
-// A Config is what a task is made of.
+// A Config holds the dependencies and starting position of a task.
 type Config struct {
 	ID    ID
 	Plan  *graph.Plan
 	Out   Output
 	Now   func() int64 // ms since the epoch
 	Sleep func(ms int64) error
-	// Upstream is the number of tasks that write a repartition topic.
+	// Upstream returns the number of tasks that write a repartition topic.
 	Upstream func(topic string) int32
-	// Lease opens the partition of a store, restored.
+	// Lease opens the restored partition of a state store.
 	Lease func(n *graph.Node) (*state.Partition, error)
-	// Partitions is the number of partitions of a topic.
+	// Partitions returns the partition count of a topic.
 	Partitions func(topic string) int32
-	// Committed is what the last commit says of each input, in the order of
-	// Inputs.
+	// Committed holds the committed offset of each input, in the order of Inputs.
 	Committed []checkpoint.Offset
 	// Ends are the end offsets of the inputs when the task opened, in the same order. Restored wall-clock timers wait
 	// until the task has reached them; they do not wait if Ends is nil.
 	Ends []int64
-	// Pause makes Step return after the record at hand.
+	// Pause makes Step return after the current record. Any goroutine may set it.
 	Pause *atomic.Bool
-	// CloseStep replaces the constant of that name, unless it is 0.
+	// CloseStep overrides the CloseStep constant if it is not 0.
 	CloseStep int
-	// Life ends when the task must stop what it is doing; never unless set.
+	// Life is canceled when the task must stop. It is optional.
 	Life context.Context
 	Log  *slog.Logger // slog.Default unless set
-	// Trace makes spans of records, unless it is nil.
+	// Trace creates spans for records; nil disables tracing.
 	Trace *flow.Tracer
-	// Async returns what runs calls that wait; flow.Inline unless set.
+	// Async creates an executor for asynchronous calls. The default is flow.Inline.
 	Async func() flow.Executor
-	// Globals are the tables that the instance's tasks share, by node.
+	// Globals holds the instance's global tables, by node.
 	Globals map[int]flow.Global
 }
 
-// An Output is a flow.Output that knows where its changelog records ended up.
+// An Output is a flow.Output that also reports the offsets of produced records.
 type Output interface {
 	flow.Output
 	// End returns the offset after the last record that was written to a
@@ -62,8 +61,8 @@ type Output interface {
 	End(t *flow.Topic, partition int32) int64
 }
 
-// A Marker is an Output that knows which record of a partition it wrote last:
-// local state remembers it, to find out whether the log still has it.
+// A Marker is an Output that can identify the last record it produced to a partition. Stores save this mark to detect
+// changelog truncation.
 type Marker interface {
 	// Mark returns the mark of the last record that was written to a partition
 	// and acknowledged.
@@ -77,48 +76,48 @@ type Task struct {
 	cfg Config
 	sub *graph.Sub
 
-	// What the user's topology is made of.
-	flow   *flow.Task
-	inputs []*Input
-	ops    []*op
-	holds  []*op // of those, the ones that hold records back
+	// Inputs and operators, fixed after New.
+	flow    *flow.Task
+	inputs  []*Input
+	ops     []*op
+	holders []*op // the subset of ops that buffer records
 
-	// What a commit records.
-	stage           // the last, and usually the only one
-	early  []*stage // the others
-	stages []*stage // all
+	// Event-time progress, saved with each commit.
+	stage           // the last stage, usually the only one
+	early  []*stage // all stages but the last
+	stages []*stage // all stages
 
 	tracked []*op // operators whose frontiers are committed
 
-	ctx       flow.Context
-	interval  int64 // number of the commit under way
-	firing    bool  // a closing was interrupted
-	clock     int64 // the engine's clock, as it was last looked at
-	wall      int64 // the time of the clock at which something is due
-	acted     bool  // something was closed, or a timer rang, in this interval
-	committed mark  // at the last commit
-	told      bool  // a control record was written in this interval
-	leases    []*state.Partition
-	idleSince int64 // on the engine's clock: since when all inputs are idle; None if they are not
-	idleAt    int64 // the watermark then
+	ctx           flow.Context
+	interval      int64           // number of the next commit
+	firing        bool            // fire was interrupted and must finish before the next record
+	clock         int64           // wall-clock time at the last Tick
+	wallDeadline  int64           // wall-clock time at which the next timer is due
+	mustCommit    bool            // there is progress besides offsets, such as a fired window or timer
+	committed     progressSummary // progress at the last commit
+	watermarkSent bool            // a watermark record was written in this interval
+	leases        []*state.Partition
+	idleSince     int64 // wall-clock time at which all inputs became idle; None if any is active
+	idleAt        int64 // the watermark at idleSince
 
 	catchUp catchUp
-	trouble *trouble // nil unless a serde fails for now
+	retry   *retryState // nil unless a transient serde error is being retried
 }
 
-// An op is an operator with a store, or one that holds records back, and where it stands in the task.
+// An op is a stateful or buffering operator together with its scheduling data.
 type op struct {
 	flow.Stateful
-	node  *graph.Node
-	stage *stage
-	hold  int64
-	first []*op      // whose updates must have been sent on before this one closes anything
-	log   *changelog // nil if it has no store
+	node       *graph.Node
+	stage      *stage
+	hold       int64
+	flushFirst []*op      // operators to flush before this one fires
+	log        *changelog // nil if it has no store
 
-	resumed frontier // where the store stood when the task opened
+	resumed frontier // the store's frontier when the task opened
 
-	holder flow.Holder // the operator, if it holds records back
-	below  []*op       // what is downstream of one, up to the next
+	holder     flow.Holder // non-nil if the operator buffers records
+	downstream []*op       // for a holder: the downstream operators, up to the next holder
 }
 
 // Inputs lists the topic partitions that a task reads, in order.
@@ -127,7 +126,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 	for _, n := range p.Subs[id.Sub].Sources {
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := newInput(n, topic, id.Partition)
-			in.varies = in.Internal && p.Varies(p.Writer(n))
+			in.writersVary = in.Internal && p.Varies(p.Writer(n))
 			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
 			list = append(list, in)
 		}
@@ -135,8 +134,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 	return list
 }
 
-// New opens the task's stores and makes its operators. Close must be called
-// even when it fails.
+// New opens the task's stores and builds its operators. The caller must close the task even if New fails.
 func New(cfg Config) (*Task, error) {
 	if cfg.Pause == nil {
 		cfg.Pause = &atomic.Bool{}
@@ -168,22 +166,22 @@ func New(cfg Config) (*Task, error) {
 	t.linkOps()
 	t.flow.OnLower(t.lowerDeadline)
 	t.clock = cfg.Now()
-	t.flow.OnLowerWall(func(at int64) { t.wall = min(t.wall, at) })
+	t.flow.OnLowerWall(func(at int64) { t.wallDeadline = min(t.wallDeadline, at) })
 	t.findDeadline()
-	t.committed = t.mark()
+	t.committed = t.summarize()
 	t.beginCatchUp()
 	t.warnOfFutureWatermarks()
 	t.trackFrontiers()
-	t.advanced()
+	t.updateFired()
 	return t, nil
 }
 
-// resume takes up offsets and watermarks where the last commit left them.
+// resume restores offsets and watermarks from the last commit.
 func (t *Task) resume() error {
 	for i, in := range t.inputs {
 		o := t.cfg.Committed[i]
 		in.next, in.fetched, in.end, in.epoch = o.Offset, o.Offset, o.Offset, o.Epoch
-		t.firing = t.firing || len(o.Meta.Stores) > 0 // it goes on before a record comes in
+		t.firing = t.firing || len(o.Meta.Stores) > 0 // finish the interrupted firing before any record
 	}
 	t.openStages()
 	t.ctx.Fired = t.fired
@@ -215,7 +213,7 @@ func (t *Task) openSources() error {
 	return nil
 }
 
-// openStore is what operators open their stores with.
+// openStore implements flow.OpenStore.
 func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
 	n := t.cfg.Plan.Nodes[node]
 	part, err := t.cfg.Lease(n)
@@ -234,7 +232,7 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 	return part, log, resumed.Progress, nil
 }
 
-// linkOps puts the operators in the order in which records pass.
+// linkOps orders the operators upstream first and resolves their flush dependencies.
 func (t *Task) linkOps() {
 	byNode := map[int]*op{}
 	for _, o := range t.ops {
@@ -252,7 +250,7 @@ func (t *Task) linkOps() {
 	}
 	for _, o := range t.ops {
 		for _, up := range t.sub.FlushFirst[o.node.ID] {
-			o.first = append(o.first, byNode[up])
+			o.flushFirst = append(o.flushFirst, byNode[up])
 		}
 	}
 	t.linkHolders(byNode)
@@ -271,11 +269,10 @@ func (t *Task) Input(topic string) *Input {
 // InputList returns the inputs, in order.
 func (t *Task) InputList() []*Input { return t.inputs }
 
-// Watermark is the task's watermark.
+// Watermark returns the task's watermark.
 func (t *Task) Watermark() int64 { return t.merge.Watermark() }
 
-// Close gives up the task's stores. What was not committed is lost, as it
-// should be.
+// Close closes the processors and releases the stores, discarding uncommitted changes.
 func (t *Task) Close() {
 	if err := t.flow.Close(); err != nil {
 		t.flow.Log.Warn("a processor could not be closed", "task", t.ID, "error", err)
@@ -299,7 +296,7 @@ func (l *changelog) Append(key string, value []byte, ms int64) {
 	l.out.Send(l.topic, l.partition, flow.View(key), value, max(ms, 0), nil)
 }
 
-// ahead is the task's watermark at which an operator's input has reached w.
+// ahead returns w + hold, saturating: the task watermark at which an operator's input reaches w.
 func ahead(w, hold int64) int64 {
 	if w > math.MaxInt64-hold {
 		return math.MaxInt64

@@ -7,27 +7,27 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Tick looks at the clock: it finds inputs that may be idle, and lets time run
-// on where the strategy says so, and timers be due. For each input whose end must be asked for, ask
-// is called; the answer goes to Answer.
-func (t *Task) Tick(nowMs int64, paused bool, ask func(topic string, partition int32)) {
+// Tick updates the task's wall clock, which drives idleness detection, watermark advancement while idle, and wall-clock
+// timers. It calls requestEnd for each input that may be idle; the caller passes that partition's end offset to
+// ReportEndOffset.
+func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, partition int32)) {
 	t.clock = nowMs
 	t.warnOfWaitingTimers()
 	for i, in := range t.inputs {
 		if in.Internal || in.strategy.IdleMs() == 0 || in.done {
 			continue
 		}
-		if in.idle.Observe(nowMs, in.next, in.got || in.Queued() > 0, paused) {
-			ask(in.Topic, in.Partition)
+		if in.idle.Observe(nowMs, in.next, in.received || in.Queued() > 0, paused) {
+			requestEnd(in.Topic, in.Partition)
 		}
-		in.got = false
+		in.received = false
 		t.setIdle(i, in.idle.Idle())
 	}
-	t.runOn(nowMs)
-	t.advanced()
+	t.advanceWhileIdle(nowMs)
+	t.updateFired()
 }
 
-// Answer tells where an input ended when it was asked.
+// ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
 func (t *Task) Answer(topic string, sentAtMs, end int64) {
 	in := t.Input(topic)
 	if in == nil || in.Internal {
@@ -40,26 +40,26 @@ func (t *Task) Answer(topic string, sentAtMs, end int64) {
 			t.setIdle(i, in.idle.Idle())
 		}
 	}
-	t.advanced()
+	t.updateFired()
 }
 
-// Silent returns the inputs without records, read to their end, that hold the
-// task's watermark back, and will until a record comes.
+// EmptyInputs returns the fully consumed inputs that have no watermark yet and no idle timeout. They block the task's
+// watermark until a record arrives.
 func (t *Task) Silent() (list []*Input) {
 	for _, in := range t.inputs {
-		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None && in.fetched >= in.end && !in.done && !t.aside(in) {
+		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None && in.fetched >= in.end && !in.done && !t.isLookupOnly(in) {
 			list = append(list, in)
 		}
 	}
 	return list
 }
 
-// runOn lets event time run with the clock while all inputs are idle, if all of
-// them want that.
-func (t *Task) runOn(nowMs int64) {
+// advanceWhileIdle advances event time with the wall clock while all inputs are idle, if all their strategies enable
+// that.
+func (t *Task) advanceWhileIdle(nowMs int64) {
 	advances := true
 	for _, in := range t.inputs {
-		advances = advances && (t.aside(in) || in.stage > 0 || !in.Internal && in.strategy.Advances() && in.Idle())
+		advances = advances && (t.isLookupOnly(in) || in.stage > 0 || !in.Internal && in.strategy.Advances() && in.Idle())
 	}
 	switch {
 	case !advances:
@@ -71,36 +71,35 @@ func (t *Task) runOn(nowMs int64) {
 	}
 }
 
-// Idle reports whether all inputs are idle, and time does not run on. It cannot
-// where there was no record yet to say what time it is.
+// Idle reports whether all inputs are idle and event time is not advancing with the wall clock. Event time cannot
+// advance before the first record.
 func (t *Task) Idle() bool { return t.idle(&t.stage) }
 
 func (t *Task) idle(s *stage) bool {
 	for _, in := range t.inputs {
-		if !in.Idle() && !t.aside(in) && in.stage <= s.number {
+		if !in.Idle() && !t.isLookupOnly(in) && in.stage <= s.number {
 			return false
 		}
 	}
 	return t.idleSince == watermark.None || t.idleAt == watermark.None
 }
 
-// Bound makes this a bounded run: each source partition ends at its offset of
-// ends. When all inputs have ended, time is at its end, and everything closes.
+// Bound makes the run bounded: each source partition stops at the offset that end returns. Once all inputs have
+// stopped, the watermark becomes infinite and all windows close.
 func (t *Task) Bound(end func(topic string, partition int32) int64) {
 	for i, in := range t.inputs {
 		if in.Internal {
 			continue
 		}
-		in.last = end(in.Topic, in.Partition)
-		t.ended(i, in)
+		in.stopOffset = end(in.Topic, in.Partition)
+		t.checkEndOfInput(i, in)
 	}
 	t.ctx.Bounded = true
-	t.advanced()
+	t.updateFired()
 }
 
-// Advance moves the watermarks of the source partitions on to ms, as records
-// can. It is how a test moves event time without a record. Topics in except keep
-// their watermarks.
+// Advance raises the watermarks of the source partitions to ms, except for the listed topics. Tests use it to advance
+// event time without a record.
 func (t *Task) Advance(ms int64, except ...string) {
 	internal := false
 	for i, in := range t.inputs {
@@ -116,12 +115,12 @@ func (t *Task) Advance(ms int64, except ...string) {
 	if first := t.stages[0].merge; !internal && first.Idle() {
 		first.Advance(ms)
 	}
-	t.advanced()
+	t.updateFired()
 }
 
-// ended notes that a bounded run has read an input to its end.
-func (t *Task) ended(i int, in *Input) {
-	if in.last >= 0 && in.next >= in.last && !in.done {
+// checkEndOfInput marks an input as done once a bounded run has consumed it.
+func (t *Task) checkEndOfInput(i int, in *Input) {
+	if in.stopOffset >= 0 && in.next >= in.stopOffset && !in.done {
 		in.done = true
 		t.setWatermark(i, watermark.Infinite)
 	}
@@ -130,8 +129,7 @@ func (t *Task) ended(i int, in *Input) {
 // Done reports whether a bounded run of the task is over.
 func (t *Task) Done() bool { return t.merge.Watermark() == watermark.Infinite && !t.due() }
 
-// Progress returns what a control record says of the task at a repartition
-// topic that it writes.
+// Progress returns the task's entry in a watermark record for the repartition sink node.
 func (t *Task) Progress(node int, tasks int32) watermark.Progress {
 	s := t.stageOf(node)
 	return watermark.Progress{

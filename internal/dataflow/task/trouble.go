@@ -6,27 +6,27 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// A trouble is a failure of a serde that will pass. The task does nothing until then, and the worker goes on: what was
-// done is committed, other tasks run, and the group hears of the worker.
-type trouble struct {
+// A retryState tracks a transient deserialization error. Only this task backs off: the worker continues to commit, run
+// other tasks and take part in the group.
+type retryState struct {
 	flow.Trouble
-	until int64 // on the engine's clock
+	until int64 // wall-clock time at which the backoff ends
 }
 
-// Trouble is what the task waits for to pass, nil if it waits for nothing of the kind.
+// TransientError returns the error that the task is retrying, or nil.
 func (t *Task) Trouble() error {
-	if t.trouble == nil {
+	if t.retry == nil {
 		return nil
 	}
-	return t.trouble.Err
+	return t.retry.Err
 }
 
-// rests reports whether the task waits for a serde to work again.
-func (t *Task) rests() bool { return t.trouble != nil && t.cfg.Now() < t.trouble.until }
+// inBackoff reports whether the task is waiting to retry a record.
+func (t *Task) inBackoff() bool { return t.retry != nil && t.cfg.Now() < t.retry.until }
 
-// putBack takes a record back that could not be decoded for now, and reports whether it was one. Nothing has been done
-// with it yet.
-func (t *Task) putBack(in *Input, r *kgo.Record) bool {
+// requeueIfTransient requeues a record whose deserialization failed with a transient error, and reports whether it did.
+// This is safe because the record has had no effect yet.
+func (t *Task) requeueIfTransient(in *Input, r *kgo.Record) bool {
 	err := t.ctx.Err
 	if !flow.Passes(err) {
 		return false
@@ -35,18 +35,18 @@ func (t *Task) putBack(in *Input, r *kgo.Record) bool {
 	in.unpop(r)
 	in.read--
 	now := t.cfg.Now()
-	if t.trouble == nil {
-		t.trouble = &trouble{}
+	if t.retry == nil {
+		t.retry = &retryState{}
 	}
-	wait, say := t.trouble.Again(err, now)
-	if t.trouble.until = now + wait.Milliseconds(); say {
-		t.flow.Log.Warn("a serde fails for now: its record waits, and is tried again", "task", t.ID, "error", err)
+	wait, shouldLog := t.retry.Again(err, now)
+	if t.retry.until = now + wait.Milliseconds(); shouldLog {
+		t.flow.Log.Warn("transient serde error; retrying the record after a backoff", "task", t.ID, "error", err)
 	}
 	return true
 }
 
-// over forgets a trouble: a record was decoded.
-func (t *Task) over() {
-	t.flow.Log.Info("the serde works again", "task", t.ID)
-	t.trouble = nil
+// clearRetry ends the backoff after a record was decoded.
+func (t *Task) clearRetry() {
+	t.flow.Log.Info("serde recovered from a transient error", "task", t.ID)
+	t.retry = nil
 }

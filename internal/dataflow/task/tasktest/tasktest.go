@@ -13,12 +13,12 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// New returns the first task of a plan without state, whose source is topic, at
-// its beginning. What it writes is forgotten. It is closed when the test ends.
+// New returns the first task of a stateless plan, positioned at the start of topic. Its output is discarded, and it is
+// closed when the test ends.
 func New(t testing.TB, plan *graph.Plan, topic string) *task.Task {
 	t.Helper()
 	tk, err := task.New(task.Config{
-		Plan: plan, Out: nowhere{}, Now: func() int64 { return 0 }, Partitions: func(string) int32 { return 1 },
+		Plan: plan, Out: discard{}, Now: func() int64 { return 0 }, Partitions: func(string) int32 { return 1 },
 		Committed: []checkpoint.Offset{{Topic: topic, Meta: checkpoint.NoMeta}},
 	})
 	require.NoError(t, err)
@@ -27,12 +27,12 @@ func New(t testing.TB, plan *graph.Plan, topic string) *task.Task {
 	return tk
 }
 
-// nowhere forgets what a task writes.
-type nowhere struct{}
+// discard is a task.Output that drops all records.
+type discard struct{}
 
-func (nowhere) Topic(name string) (*flow.Topic, error) {
+func (discard) Topic(name string) (*flow.Topic, error) {
 	return &flow.Topic{Name: name, Partitions: 4}, nil
 }
-func (nowhere) Send(*flow.Topic, int32, []byte, []byte, int64, []kgo.RecordHeader)               {}
-func (nowhere) End(*flow.Topic, int32) int64                                                     { return 0 }
-func (nowhere) SendCarried(*flow.Topic, int32, []byte, []byte, int64, int64, []kgo.RecordHeader) {}
+func (discard) Send(*flow.Topic, int32, []byte, []byte, int64, []kgo.RecordHeader)               {}
+func (discard) End(*flow.Topic, int32) int64                                                     { return 0 }
+func (discard) SendCarried(*flow.Topic, int32, []byte, []byte, int64, int64, []kgo.RecordHeader) {}
