@@ -23,7 +23,7 @@ type (
 	records = []record
 )
 
-// sum adds values up, which tells a record that counts twice, or not at all.
+// sum returns a sink that adds up values, which exposes duplicated and lost records.
 func sum(db *DB) stream.Database[string, int64] {
 	return Batch(db, func(ctx context.Context, tx pgx.Tx, records records) error {
 		for _, r := range records {
@@ -37,7 +37,7 @@ func sum(db *DB) stream.Database[string, int64] {
 
 var sums = []string{"CREATE TABLE sums (n bigint)", "INSERT INTO sums VALUES (0)"}
 
-// follow brings what a log says into the database, as an engine does: after each failure it asks how far that got.
+// follow applies all records as the engine does, claiming the log again after each failure.
 func follow(ctx context.Context, db stream.Database[string, int64], log stream.Log, all records) error {
 	for {
 		c, err := db.Claim(ctx, log)
@@ -56,8 +56,8 @@ func follow(ctx context.Context, db stream.Database[string, int64], log stream.L
 	}
 }
 
-// Two instances write what the same log says, each until the other claims it, while the server is killed again and again.
-func TestCrashes(t *testing.T) {
+// Two instances apply the same log and fence each other while the server crashes repeatedly.
+func TestExactlyOnceAcrossServerCrashes(t *testing.T) {
 	server := pgtest.Start(t)
 	pool := server.Pool(t, sums...)
 	all := make(records, 2000)
@@ -89,7 +89,7 @@ func TestCrashes(t *testing.T) {
 	instances.Wait()
 	require.NoError(t, errors.Join(<-errs, <-errs))
 	require.Equal(t, want, one[int](t, pool, "SELECT n FROM sums"))
-	require.NotZero(t, fenced.Load(), "the instances never met")
+	require.NotZero(t, fenced.Load(), "the instances never fenced each other")
 }
 
 type counting struct {
@@ -105,8 +105,8 @@ func (c counting) Apply(ctx context.Context, claim stream.Claim, records records
 	return err
 }
 
-// A process that stops in the middle of what it sends holds up nobody, and writes nothing when it goes on.
-func TestPausedWhileItSends(t *testing.T) {
+// A process paused while sending a statement blocks no one, and writes nothing when it resumes.
+func TestWriterPausedMidSendIsFenced(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, viewsTable)
 	config := pool.Config()
 	var stuck stall
@@ -141,7 +141,7 @@ func TestPausedWhileItSends(t *testing.T) {
 	require.Equal(t, 10, one[int](t, pool, "SELECT count(*) FROM views"))
 }
 
-// stall is a network that stops in the middle of a long message.
+// stall is a dialer whose connections pause in the middle of a large write.
 type stall struct{ at, resume chan struct{} }
 
 func (s *stall) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -159,7 +159,7 @@ func (c *stalling) Write(b []byte) (int, error) {
 	if c.stall.resume == nil || len(b) < 10_000 {
 		return c.Conn.Write(b)
 	}
-	const rest = 20 // the last messages, which say that the transaction is complete
+	const rest = 20 // the final protocol messages, which complete the transaction
 	n, err := c.Conn.Write(b[:len(b)-rest])
 	close(c.stall.at)
 	<-c.stall.resume
@@ -170,7 +170,7 @@ func (c *stalling) Write(b []byte) (int, error) {
 	return n + m, err
 }
 
-// A Batch that is paused holds up its successor until the server ends its transaction.
+// A paused Batch function blocks the next owner only until the idle timeout.
 func TestPausedInTransaction(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, sums...)
 	entered, resume := make(chan struct{}), make(chan struct{})
@@ -195,8 +195,7 @@ func TestPausedInTransaction(t *testing.T) {
 	require.Equal(t, 3, one[int](t, pool, "SELECT n FROM sums"))
 }
 
-// A server that says committed has the rows on its disk, even if it is set to answer earlier.
-func TestCommittedMeansCommitted(t *testing.T) {
+func TestCommitIsDurableWithoutSynchronousCommit(t *testing.T) {
 	server := pgtest.Start(t, "synchronous_commit=off", "wal_writer_delay=10000", "wal_writer_flush_after=1GB")
 	pool := server.Pool(t, viewsTable)
 	db := Upsert(New(pool), "views", toView)
@@ -212,8 +211,8 @@ func TestCommittedMeansCommitted(t *testing.T) {
 	require.Equal(t, 20, one[int](t, pool, "SELECT count(*) FROM views"))
 }
 
-// A database that was set back while an instance writes to it lacks rows: the instance must not go on where it was.
-func TestSetBack(t *testing.T) {
+// After a restore from backup, the writer must resume from the database's position, not from its own.
+func TestRestoredBackupIsDetected(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, viewsTable)
 	for _, db := range []stream.Database[string, int64]{
 		Upsert(New(pool), "views", toView),
@@ -227,13 +226,13 @@ func TestSetBack(t *testing.T) {
 		_, err = pool.Exec(t.Context(), "UPDATE weir_positions SET position = 3")
 		require.NoError(t, err)
 		err = db.Apply(t.Context(), claim, make(records, 1), 6)
-		require.ErrorContains(t, err, "not stand where it did for")
+		require.ErrorContains(t, err, "unexpected position in PostgreSQL for")
 		require.False(t, isPermanent(err))
 		again, err := db.Claim(t.Context(), log)
 		require.NoError(t, err)
 		require.EqualValues(t, 3, again.Position)
 		require.NoError(t, db.Apply(t.Context(), again, make(records, 1), 4))
-		// An answer that was lost: the same again is no second time.
+		// Repeating a write whose response was lost succeeds without effect.
 		require.NoError(t, New(pool).write(t.Context(), connection(t, pool), again, 4, statement{}))
 	}
 }

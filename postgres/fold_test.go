@@ -11,8 +11,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// However records are cut into batches, a table ends as if they were written one by one.
-func TestBatchesDoNotMatter(t *testing.T) {
+func TestBatchedWritesMatchSingleWrites(t *testing.T) {
 	type row struct {
 		ID, Version int64
 		Text        *string

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Started with INTO_DATABASE set, the tests' program is the job below, which can be killed.
+// With INTO_DATABASE set, the test binary runs the addition job, so that tests can kill it.
 func TestMain(m *testing.M) {
 	if url := os.Getenv("INTO_DATABASE"); url != "" {
 		pool, err := pgxpool.New(context.Background(), url)
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 
 var additionTables = []string{
 	"CREATE TABLE sums (key text PRIMARY KEY, n bigint NOT NULL)",
-	"CREATE TABLE windows (key bigint, start timestamptz, n bigint)", // without a key, so that a row can be there twice
+	"CREATE TABLE windows (key bigint, start timestamptz, n bigint)", // no key, so that duplicates are visible
 }
 
 var numbers = stream.NewTopic("numbers", serde.String, serde.Int64)
@@ -41,7 +41,7 @@ type windowed struct {
 	N     int64
 }
 
-// addition adds numbers up, once in the database itself, where each that counts twice or not at all shows, and once in windows.
+// addition sums numbers in the database, which exposes duplicates and losses, and also counts them per window.
 func addition(pool *pgxpool.Pool) *stream.Topology {
 	top := stream.New("addition")
 	db := New(pool)

@@ -8,9 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// The job is killed and paused, and so is its database, which is also set back to a backup: every number counts once, and every
-// window has its row once.
-func TestInto(t *testing.T) {
+// The job and the database are killed and paused, and the database is restored from a backup.
+func TestIntoIsExactlyOnceUnderFaults(t *testing.T) {
 	kills, size := 3, int64(20_000)
 	if kafkatest.Thorough {
 		kills, size = 30, 1_000_000

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 )
 
-// Poolers in front of a server allow no prepared statements.
+// Connection poolers may not support prepared statements.
 func TestWithoutPreparedStatements(t *testing.T) {
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol, pgx.QueryExecModeDescribeExec} {
 		base := pgtest.Shared(t).Pool(t, append(sums, viewsTable)...)

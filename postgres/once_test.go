@@ -15,7 +15,7 @@ func toEvent(v int64) EventID {
 	return EventID{Tenant: "acme", Event: strconv.FormatInt(v, 10), Aggregate: "order-1", Version: v}
 }
 
-// An event counts once for a consumer, in whatever record, batch and partition it comes.
+// Each consumer applies an event once, within and across batches.
 func TestOnce(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, viewsTable, "CREATE TABLE log (page text, views bigint)")
 	type row struct {
@@ -37,7 +37,7 @@ func TestOnce(t *testing.T) {
 	require.Equal(t, "a2 b3", one[string](t, pool, "SELECT string_agg(page || views, ' ' ORDER BY views) FROM views"))
 	require.Equal(t, 6, one[int](t, pool, "SELECT count(*) FROM processed_events"))
 
-	// Another task processes an event after we have looked whether it is new.
+	// Another task processes an event between the duplicate check and the write.
 	db := New(pool)
 	late := Insert(db, "log", func(r record) row {
 		require.NoError(t, pgx.BeginFunc(context.Background(), pool, func(tx pgx.Tx) error {
@@ -47,7 +47,7 @@ func TestOnce(t *testing.T) {
 		return toRow(r)
 	}, Once("history", toEvent))
 	err := try(late, record{Key: "c", Value: 4}, record{Key: "c", Value: 5})
-	require.ErrorContains(t, err, "another task has just processed one of the events")
+	require.ErrorContains(t, err, "another task processed one of the events concurrently")
 	require.False(t, isPermanent(err))
 	write(t, late, record{Key: "c", Value: 4}, record{Key: "c", Value: 5})
 	require.Equal(t, "c5", one[string](t, pool, "SELECT string_agg(page || views, ' ') FROM log WHERE page = 'c'"))
@@ -62,17 +62,17 @@ func TestOnce(t *testing.T) {
 	}))
 }
 
-// Events without an id are not the same event: they are refused, and the others count.
+// Events without an ID are rejected rather than treated as duplicates.
 func TestOnceWithoutID(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, viewsTable)
 	db := New(pool)
 	latest := Upsert(db, "views", toView, Once("latest", func(v int64) EventID { return EventID{Tenant: "acme"} }))
 	err := try(latest, record{Key: "a", Value: 1}, record{Key: "b", Value: 2})
-	require.ErrorContains(t, err, "an event has no id")
+	require.ErrorContains(t, err, "event has no ID")
 	require.True(t, isPermanent(err))
 	require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
 		_, err := db.Once(t.Context(), tx, "latest", EventID{})
-		require.ErrorContains(t, err, "an event has no id")
+		require.ErrorContains(t, err, "event has no ID")
 		return nil
 	}))
 }

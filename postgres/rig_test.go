@@ -25,20 +25,20 @@ import (
 
 const (
 	partitions = 3
-	limit      = 3 * time.Minute // for anything, on a loaded machine
+	limit      = 3 * time.Minute // timeout of each wait; allows for a loaded machine
 )
 
-// rig runs the job of TestInto, as processes of its own, while numbers come in.
+// rig runs the addition job in child processes while input is produced.
 type rig struct {
-	t      *testing.T
-	broker *kafkatest.Broker
-	admin  *kadm.Client
-	server *pgtest.Server
-	pool   *pgxpool.Pool
-	input  *input
-	job    *exec.Cmd
-	dir    string // of logs and state
-	places int    // instances so far, each with a state directory
+	t        *testing.T
+	broker   *kafkatest.Broker
+	admin    *kadm.Client
+	server   *pgtest.Server
+	pool     *pgxpool.Pool
+	input    *input
+	job      *exec.Cmd
+	dir      string // of logs and state
+	instance int    // number of the latest instance, which names its state directory
 }
 
 func newRig(t *testing.T) *rig {
@@ -65,7 +65,7 @@ func (r *rig) start(args ...string) *exec.Cmd {
 	defer log.Close()
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env = append(os.Environ(), "INTO_DATABASE="+r.pool.Config().ConnString(), "WEIR_BROKERS="+r.broker.Addr(), "WEIR_SESSION_TIMEOUT=6s",
-		"WEIR_STATE_DIR="+filepath.Join(r.dir, strconv.Itoa(r.places)))
+		"WEIR_STATE_DIR="+filepath.Join(r.dir, strconv.Itoa(r.instance)))
 	cmd.Stdout, cmd.Stderr = log, log
 	require.NoError(r.t, cmd.Start())
 	r.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
@@ -76,10 +76,10 @@ func (r *rig) start(args ...string) *exec.Cmd {
 func (r *rig) kill() {
 	r.t.Helper()
 	before := r.position()
-	r.until("the database gets on", func() bool { return r.position() > before+100 })
+	r.until("the database advances", func() bool { return r.position() > before+100 })
 	before = r.position()
 	require.NoError(r.t, r.server.Pause())
-	r.until("the log gets on", func() bool {
+	r.until("the log advances", func() bool {
 		ends, err := r.admin.ListCommittedOffsets(r.t.Context(), "addition-sums-changelog")
 		end := int64(0)
 		ends.Each(func(o kadm.ListedOffset) { end += o.Offset })
@@ -95,22 +95,22 @@ func (r *rig) kill() {
 func (r *rig) pause() {
 	r.t.Helper()
 	before := r.position()
-	r.until("the database gets on", func() bool { return r.position() > before })
-	claimed := r.ask("SELECT max(epoch) FROM weir_positions")
+	r.until("the database advances", func() bool { return r.position() > before })
+	claimed := r.queryInt("SELECT max(epoch) FROM weir_positions")
 	require.NoError(r.t, r.job.Process.Signal(syscall.SIGSTOP))
 	old := r.job
-	r.places++
+	r.instance++
 	r.job = r.start()
 	r.until("the second instance has all claims", func() bool {
-		return r.ask(fmt.Sprintf("SELECT count(*) FROM weir_positions WHERE epoch <= %d", claimed)) == 0
+		return r.queryInt(fmt.Sprintf("SELECT count(*) FROM weir_positions WHERE epoch <= %d", claimed)) == 0
 	})
 	require.NoError(r.t, old.Process.Signal(syscall.SIGCONT))
 	before = r.position()
-	r.until("the database gets on", func() bool { return r.position() > before+100 })
+	r.until("the database advances", func() bool { return r.position() > before+100 })
 	require.NoError(r.t, old.Process.Kill())
 }
 
-// finish waits until so many numbers were written, and lets the job come to their end, where it closes all windows.
+// finish waits for size input records, then runs the job to the end of the input, which closes all windows.
 func (r *rig) finish(size int64) {
 	r.t.Helper()
 	r.until("all numbers are written", func() bool { return r.input.written.Load() >= size })
@@ -120,13 +120,13 @@ func (r *rig) finish(size int64) {
 	require.NoError(r.t, r.start("-once").Wait())
 }
 
-// position is how much of the log of numbers the database has.
+// position returns the number of log offsets that the sums sink has applied.
 func (r *rig) position() int64 {
-	return r.ask("SELECT coalesce(sum(position + 1), 0)::bigint FROM weir_positions WHERE topic = 'addition-sums-changelog'")
+	return r.queryInt("SELECT coalesce(sum(position + 1), 0)::bigint FROM weir_positions WHERE topic = 'addition-sums-changelog'")
 }
 
-// ask asks the database for a number, which is -1 while there is no answer.
-func (r *rig) ask(query string) int64 {
+// queryInt returns the result of an integer query, or -1 on error.
+func (r *rig) queryInt(query string) int64 {
 	var n int64
 	if r.pool.QueryRow(r.t.Context(), query).Scan(&n) != nil {
 		return -1
@@ -158,12 +158,12 @@ func (r *rig) until(what string, done func() bool) {
 	})
 }
 
-// input writes numbers until it is stopped, and knows what the job must make of them.
+// input produces random numbers until it is stopped, and tracks the expected results.
 type input struct {
 	written atomic.Int64
 	sums    map[string]int64
 	windows map[windowed]int64
-	stop    func() // and wait
+	stop    func() // blocks until the producer exits
 }
 
 func newInput(t *testing.T, brokers []string) *input {

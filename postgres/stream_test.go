@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A record that the table refuses becomes a dead letter, and the others are written, however the app runs.
-func TestStream(t *testing.T) {
+// The other records are still written, in every test driver variant.
+func TestRejectedRowBecomesDeadLetter(t *testing.T) {
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 		pool := pgtest.Shared(t).Pool(t, "CREATE TABLE views (page text, minute timestamptz, views bigint CHECK (views <> 3))")
 		table := Insert(New(pool), "views", toView)

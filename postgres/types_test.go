@@ -94,7 +94,7 @@ func TestTypes(t *testing.T) {
 		one[string](t, pool, `SET timezone = 'UTC'; SELECT jsonb_agg(to_jsonb(t))->0 FROM "my.schema"."Every ""thing""" t`))
 }
 
-// write applies records as an engine does that has just started.
+// write checks the sink, claims the log and applies records, like a newly started engine.
 func write[K, V any](t testing.TB, db stream.Database[K, V], records ...stream.Record[K, V]) {
 	t.Helper()
 	require.NoError(t, try(db, records...))
@@ -112,7 +112,7 @@ func try[K, V any](db stream.Database[K, V], records ...stream.Record[K, V]) err
 	return db.Apply(ctx, c, records, c.Position+max(1, int64(len(records))))
 }
 
-// one returns the only value that a query has.
+// one returns the single value that a query yields.
 func one[T any](t testing.TB, pool *pgxpool.Pool, query string) (value T) {
 	t.Helper()
 	results, err := func() ([]string, error) {

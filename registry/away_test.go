@@ -19,38 +19,38 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A newer order has a field that the app does not know.
+// newerOrder adds a field that the application does not know.
 type newerOrder struct {
 	ID    string  `avro:"id"`
 	Total float64 `avro:"total"`
 	Note  string  `avro:"note,default="`
 }
 
-// A notebook keeps what an app logs.
-type notebook struct {
+// logBuffer collects an application's log output.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (n *notebook) Write(p []byte) (int, error) {
+func (n *logBuffer) Write(p []byte) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.text.Write(p)
 }
 
-func (n *notebook) await(t *testing.T, text string) {
+func (n *logBuffer) await(t *testing.T, text string) {
 	t.Helper()
 	kafkatest.Eventually(t, 2*time.Minute, func() error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if !strings.Contains(n.text.String(), text) {
-			return fmt.Errorf("the log does not say %q:\n%s", text, n.text.String())
+			return fmt.Errorf("the log does not contain %q:\n%s", text, n.text.String())
 		}
 		return nil
 	})
 }
 
-// billed waits until so many orders are billed, and checks that each is, once and in order.
+// billed waits for want bills and checks that each order was billed once and in order.
 func billed(t *testing.T, addrs []string, want int) {
 	t.Helper()
 	read := func() int {
@@ -68,8 +68,8 @@ func billed(t *testing.T, addrs []string, want int) {
 	require.Equal(t, want, read())
 }
 
-// The registry goes away while records come whose schema the app has not met. Whatever the policy, they wait, and none is lost.
-func TestRegistryAway(t *testing.T) {
+// Records with a new schema arrive while the registry is down. They are retried regardless of the error policy.
+func TestRegistryOutageLosesNoRecords(t *testing.T) {
 	t.Parallel()
 	for name, policy := range map[string]stream.ErrorPolicy{
 		"skip": stream.Skip(), "stop": stream.Fail(), "dead letter": stream.DeadLetter("billed"),
@@ -78,7 +78,7 @@ func TestRegistryAway(t *testing.T) {
 			t.Parallel()
 			s, addrs := newServer(t), newBroker(t)
 			write(t, s, addrs, "orders", 1, 10, func(i int) order { return order{fmt.Sprint(i), 1} })
-			var log notebook
+			var log logBuffer
 			app, err := bills(s.open(), policy).Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1,
 				Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			require.NoError(t, err)
@@ -104,20 +104,20 @@ func TestRegistryAway(t *testing.T) {
 	}
 }
 
-// What no registry knows, and what was never written with one, is bad input: the policy applies, and it is not asked for each time.
+// Unknown schema IDs and malformed headers are permanent errors, and unknown IDs are cached.
 func TestBadRecords(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	orders := registry.Avro[order](s.open())
-	var passes *serde.TemporaryError
+	var temporary *serde.TemporaryError
 	for in, want := range map[string]string{
-		"":                      "0 bytes that begin with  were not written with a schema registry",
-		"{\"id\":1}":            "8 bytes that begin with 7b 22 69 64 22 were not written with a schema registry",
-		"\x00\x00\x00":          "3 bytes that begin with 00 00 00 were not written",
-		"\x00\x00\x00\x01\x02x": "schema 258: the registry does not know it",
+		"":                      "0 bytes starting with  are not in schema registry wire format",
+		"{\"id\":1}":            "8 bytes starting with 7b 22 69 64 22 are not in schema registry wire format",
+		"\x00\x00\x00":          "3 bytes starting with 00 00 00 are not in schema registry",
+		"\x00\x00\x00\x01\x02x": "schema 258: not found in the registry",
 	} {
 		kafkatest.Eventually(t, time.Minute, func() error {
-			if _, err := orders.Decode([]byte(in)); err == nil || errors.As(err, &passes) {
+			if _, err := orders.Decode([]byte(in)); err == nil || errors.As(err, &temporary) {
 				return fmt.Errorf("%q: %w", in, err)
 			}
 			return nil
@@ -127,16 +127,15 @@ func TestBadRecords(t *testing.T) {
 	}
 	s.stop()
 	_, err := orders.Decode([]byte("\x00\x00\x00\x01\x02x"))
-	require.ErrorContains(t, err, "the registry does not know it", "asked again though it has said so")
+	require.ErrorContains(t, err, "not found in the registry", "the unknown ID is cached")
 	_, err = orders.Decode([]byte("\x00\x00\x00\x00\x09x"))
-	require.ErrorAs(t, err, &passes)
+	require.ErrorAs(t, err, &temporary)
 }
 
-// Records that are written with a serde that nobody has prepared wait too.
-func TestUnprepared(t *testing.T) {
+func TestUnpreparedSerdeErrorIsTransient(t *testing.T) {
 	out, err := registry.Avro[order](newServer(t).open()).Append([]byte("x"), order{})
-	var passes *serde.TemporaryError
-	require.ErrorAs(t, err, &passes)
+	var temporary *serde.TemporaryError
+	require.ErrorAs(t, err, &temporary)
 	require.ErrorContains(t, err, "Prepare was not called")
 	require.Equal(t, "x", string(out))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestMain makes the program of the tests a job, if it is asked what it is.
+// With describe.Request set, the test binary acts as a job.
 func TestMain(m *testing.M) {
 	if os.Getenv(describe.Request) == "" {
 		os.Exit(m.Run())
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// What streamrun schema check finds out. It registers nothing.
+// TestCheckSchemas covers the check behind streamrun schema check, which must not register anything.
 func TestCheckSchemas(t *testing.T) {
 	s := newServer(t)
 	t.Setenv("REGISTRY", s.addr)

@@ -50,7 +50,7 @@ var levels = map[sr.CompatibilityLevel]string{
 	sr.CompatFull: "FULL", sr.CompatFullTransitive: "full", sr.CompatNone: "",
 }
 
-// An app whose schema breaks compatibility does not start, is told which field it is, and leaves the registry as it was.
+// An incompatible schema fails Prepare with an error that names the field, and is not registered.
 func TestCompatibility(t *testing.T) {
 	for level, letter := range levels {
 		for _, e := range evolutions {
@@ -69,7 +69,7 @@ func TestCompatibility(t *testing.T) {
 					return
 				}
 				require.ErrorContains(t, err, "topic payments, subject payments-value")
-				require.ErrorContains(t, err, fmt.Sprintf("at level %v: programs with", level))
+				require.ErrorContains(t, err, fmt.Sprintf("at level %v: consumers with", level))
 				require.ErrorContains(t, err, "tip")
 				require.False(t, isNew)
 			})
@@ -77,8 +77,8 @@ func TestCompatibility(t *testing.T) {
 	}
 }
 
-// What the registry says is passed on where it alone can tell.
-func TestRefusalInTheRegistrysWords(t *testing.T) {
+// JSON Schema has no local compatibility check, so the error quotes the registry.
+func TestIncompatibilityErrorQuotesRegistry(t *testing.T) {
 	s := newServer(t)
 	s.SeedSchema("payments-value", 1, 1, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object"}`})
 	s.Refuse = `PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL at #/properties/tip`
@@ -87,8 +87,7 @@ func TestRefusalInTheRegistrysWords(t *testing.T) {
 	require.ErrorContains(t, err, "at level BACKWARD: PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL at #/properties/tip")
 }
 
-// A program can say at which level its subjects are kept. Nobody else's level is changed.
-func TestLevelOfSubjects(t *testing.T) {
+func TestCompatibilityOptionSetsOnlyNewSubjects(t *testing.T) {
 	s := newServer(t)
 	level := func(subject string) sr.CompatibilityLevel {
 		return s.client().Compatibility(sr.WithParams(t.Context(), sr.DefaultToGlobal), subject)[0].Level
@@ -99,36 +98,35 @@ func TestLevelOfSubjects(t *testing.T) {
 	require.Equal(t, sr.CompatBackward, level("new-value"), "a dry run changes nothing")
 	require.False(t, s.SubjectExists("new-value"))
 	use.Dry = false
-	for range 2 { // the second start finds it so
+	for range 2 { // the second call finds the level already set
 		require.NoError(t, serde.PreparerOf(full).Prepare(t.Context(), use))
 		require.Equal(t, sr.CompatFull, level("new-value"))
 	}
 
 	prepare(t, registry.Avro[order](s.open()), "old")
 	err := serde.PreparerOf(full).Prepare(t.Context(), serde.Use{Topic: "old", Write: true})
-	require.ErrorContains(t, err, "it is kept at compatibility level BACKWARD, and the program asks for FULL")
+	require.ErrorContains(t, err, "the subject has compatibility level BACKWARD, but the application requires FULL")
 	require.Equal(t, sr.CompatBackward, level("old-value"))
 }
 
-// Where programs may not register schemas, somebody else does so first.
+// With Register(false), Prepare fails until the schema is registered externally.
 func TestRegisterFalse(t *testing.T) {
 	s := newServer(t)
 	locked := registry.Avro[order](s.open(registry.Register(false)))
 	use := serde.Use{Topic: "orders", Write: true}
-	require.ErrorContains(t, serde.PreparerOf(locked).Prepare(t.Context(), use), "its schema is not registered, and the app may not do that")
+	require.ErrorContains(t, serde.PreparerOf(locked).Prepare(t.Context(), use), "is not registered and auto-registration is disabled")
 	require.False(t, s.SubjectExists("orders-value"))
 	prepare(t, registry.Avro[order](s.open()), "orders")
 	prepare(t, locked, "orders")
 }
 
-// A program that could not read what is written now does not start.
-func TestUnreadableAtTheStart(t *testing.T) {
+func TestPrepareRejectsUnreadableInputSchema(t *testing.T) {
 	s := newServer(t)
 	use := serde.Use{Topic: "orders"}
 	orders := registry.Avro[order](s.open())
-	require.NoError(t, serde.PreparerOf(orders).Prepare(t.Context(), use), "nobody has written any yet")
+	require.NoError(t, serde.PreparerOf(orders).Prepare(t.Context(), use), "the subject does not exist yet")
 	s.SeedSchema("orders-value", 1, 7, sr.Schema{Schema: `{"type":"record","name":"order","fields":[{"name":"id","type":"string"}]}`})
 	err := serde.PreparerOf(orders).Prepare(t.Context(), use)
-	require.ErrorContains(t, err, "it cannot be read from what is written with the latest schema, version 1")
+	require.ErrorContains(t, err, "the type cannot decode values of the latest schema, version 1")
 	require.ErrorContains(t, err, "total")
 }

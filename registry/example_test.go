@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Payment gained its tip later: payments without one have none.
+// Payment has a default for Tip, so records written before that field was added can still be read.
 type Payment struct {
 	Account string `avro:"account"`
 	Cents   int64  `avro:"cents"`
@@ -32,7 +32,7 @@ func Example() {
 		top.Stream(payments).Filter(func(p Payment) bool { return p.Cents+p.Tip > 1_000_000 }).To(large)
 		return top
 	}
-	// stream.Main(job) is all that a job's main function needs besides.
+	// A real job would call stream.Main(job) here.
 	_, err = job().Build(stream.Config{Brokers: []string{"localhost:9092"}})
 	fmt.Println(err)
 	// Output: <nil>

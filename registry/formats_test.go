@@ -20,8 +20,8 @@ func prepare(t *testing.T, s any, topic string) {
 	require.NoError(t, serde.PreparerOf(s).Prepare(t.Context(), serde.Use{Topic: topic, Write: true}))
 }
 
-// both writes a value with one serde and reads it with another that has only the registry to know its schema from.
-func both[T any](t *testing.T, v T, writer, reader serde.Serde[T]) (data []byte) {
+// roundTrip encodes v with writer and decodes it with reader, which must fetch the schema from the registry.
+func roundTrip[T any](t *testing.T, v T, writer, reader serde.Serde[T]) (data []byte) {
 	t.Helper()
 	prepare(t, writer, "t")
 	data, err := writer.Append([]byte("before"), v)
@@ -35,10 +35,10 @@ func both[T any](t *testing.T, v T, writer, reader serde.Serde[T]) (data []byte)
 	} else {
 		require.Equal(t, v, got)
 	}
-	for i := range data { // what is cut off is an error, never a value or a panic
+	for i := range data { // truncated input must return an error
 		if cut, err := reader.Decode(data[:i]); err == nil {
 			_, isMessage := any(cut).(proto.Message)
-			require.True(t, isMessage && i > 5, "%d of %d bytes are %v", i, len(data), cut) // these have no end mark
+			require.True(t, isMessage && i > 5, "%d of %d bytes are %v", i, len(data), cut) // Protobuf has no end marker
 		}
 	}
 	return data
@@ -68,18 +68,18 @@ func aPlain() plain {
 func TestFormats(t *testing.T) {
 	s := newServer(t)
 	r := s.open()
-	both(t, aPlain(), registry.Avro[plain](r), registry.Avro[plain](r))
-	both(t, "text", registry.Avro[string](r, registry.ByTopicAndRecord()), registry.Avro[string](r))
-	both(t, int64(-5), registry.Avro[int64](r, registry.ByTopicAndRecord()), registry.Avro[int64](r))
-	both(t, aPlain(), registry.JSON[plain](r, registry.ByRecord()), registry.JSON[plain](r))
+	roundTrip(t, aPlain(), registry.Avro[plain](r), registry.Avro[plain](r))
+	roundTrip(t, "text", registry.Avro[string](r, registry.ByTopicAndRecord()), registry.Avro[string](r))
+	roundTrip(t, int64(-5), registry.Avro[int64](r, registry.ByTopicAndRecord()), registry.Avro[int64](r))
+	roundTrip(t, aPlain(), registry.JSON[plain](r, registry.ByRecord()), registry.JSON[plain](r))
 
 	line := &shop.Order_Line{Item: "tea", Price: &shop.Money{Currency: "EUR", Cents: 250}}
 	anOrder := &shop.Order{Id: "1", Lines: []*shop.Order_Line{line}, Placed: timestamppb.New(time.UnixMilli(5))}
-	data := both(t, anOrder, registry.Protobuf[*shop.Order](r, registry.ByRecord()), registry.Protobuf[*shop.Order](r))
+	data := roundTrip(t, anOrder, registry.Protobuf[*shop.Order](r, registry.ByRecord()), registry.Protobuf[*shop.Order](r))
 	require.Equal(t, []byte{2, 2}, data[5:7], "one index: the second message of its file")
-	data = both(t, line, registry.Protobuf[*shop.Order_Line](r, registry.ByRecord()), registry.Protobuf[*shop.Order_Line](r))
+	data = roundTrip(t, line, registry.Protobuf[*shop.Order_Line](r, registry.ByRecord()), registry.Protobuf[*shop.Order_Line](r))
 	require.Equal(t, []byte{4, 2, 0}, data[5:8], "two indexes: the first message in the second")
-	data = both(t, line.Price, registry.Protobuf[*shop.Money](r, registry.ByRecord()), registry.Protobuf[*shop.Money](r))
+	data = roundTrip(t, line.Price, registry.Protobuf[*shop.Money](r, registry.ByRecord()), registry.Protobuf[*shop.Money](r))
 	require.Equal(t, byte(0), data[5], "the first message")
 
 	for _, subject := range []string{
@@ -90,7 +90,7 @@ func TestFormats(t *testing.T) {
 	schema, _ := s.GetSchema("shop.Order", 1)
 	require.Equal(t, []sr.SchemaReference{{Name: "shop/money.proto", Subject: "shop/money.proto", Version: 1}}, schema.References)
 
-	// Another message of the same file is not taken for the one that is asked for.
+	// A record of a different message type is rejected.
 	_, err := registry.Protobuf[*shop.Customer](r).Decode(data)
-	require.ErrorContains(t, err, "it has no message shop.Customer")
+	require.ErrorContains(t, err, "the schema has no message shop.Customer")
 }

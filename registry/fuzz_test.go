@@ -80,8 +80,8 @@ func TestDecodingLimits(t *testing.T) {
 		{decodeJSON, `{"Counts":{"k":1e999999}}`, "exponent beyond"},
 		{decodeJSON, `{"Counts":{"k":1E-99999999999999999999}}`, "exponent beyond"},
 		{decodeJSON, `{"Counts":{"k":` + strings.Repeat("9", 20000) + `}}`, "longer than"},
-		{decodeProtobuf, huge, "which message"},
-		{decodeProtobuf, "\xd0\x0f" + strings.Repeat("\x00", 1000), "which message"},
+		{decodeProtobuf, huge, "invalid message index"},
+		{decodeProtobuf, "\xd0\x0f" + strings.Repeat("\x00", 1000), "invalid message index"},
 	} {
 		assert.ErrorContains(t, c.decode(framed(c.body)), c.want, "case %d", i)
 	}

@@ -37,7 +37,7 @@ func bills(r *registry.Registry, policy stream.ErrorPolicy) *stream.Topology {
 	return top
 }
 
-// written returns records of values first to last as another program would write them, with its own serde.
+// written encodes the values first to last as an external producer would, with its own serde.
 func written[T any](t *testing.T, s *server, topic string, first, last int, value func(i int) T) (records []*kgo.Record) {
 	t.Helper()
 	values := registry.Avro[T](s.open(), registry.Schema(strings.ReplaceAll(avro.MustSchemaFor[T]().String(), "newerOrder", "order")))
@@ -61,7 +61,7 @@ func newBroker(t *testing.T) (addrs []string) {
 	return c.ListenAddrs()
 }
 
-// Avro comes in and goes out, and is in the registry.
+// A topology reads and writes Avro, and registers its output schema.
 func TestStream(t *testing.T) {
 	t.Parallel()
 	s, addrs := newServer(t), newBroker(t)

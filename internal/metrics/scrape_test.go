@@ -34,7 +34,7 @@ func aTask(b *testing.B) (*task.Task, []string) {
 	return tasktest.New(b, plan, "in"), plan.Names
 }
 
-// scrape is what Prometheus asks of an app.
+// scrape gathers and encodes all metrics, like a Prometheus scrape.
 func scrape(b *testing.B, reg *prometheus.Registry, w io.Writer) {
 	families, err := reg.Gather()
 	if err != nil {
@@ -48,11 +48,9 @@ func scrape(b *testing.B, reg *prometheus.Registry, w io.Writer) {
 	}
 }
 
-// BenchmarkScrape measures slices of 50,000 records on their way through a task,
-// with all that a worker counts, in batches and commits as a worker has them.
-// Beside every other slice somebody scrapes: about a hundred times a second,
-// which is 1,500 times as often as Prometheus does by default. It reports the
-// medians of both kinds, which other work on the machine strikes alike.
+// BenchmarkScrape measures the effect of scrapes on processing. It runs slices of 50,000 records through a task with
+// all worker metrics, and scrapes concurrently during every second slice: about 100 times per second, or 1,500 times
+// Prometheus's default rate. It reports the median with and without scrapes; interleaving cancels out background load.
 func BenchmarkScrape(b *testing.B) {
 	b.Run("beside", func(b *testing.B) {
 		reg := prometheus.NewRegistry()
@@ -96,7 +94,7 @@ func BenchmarkScrape(b *testing.B) {
 	})
 }
 
-const batchSize = 1_000 // records, as a worker has it
+const batchSize = 1_000 // same as a worker's
 
 func records() []*kgo.Record {
 	list := make([]*kgo.Record, batchSize)
@@ -108,8 +106,7 @@ func records() []*kgo.Record {
 
 const sliceSize = 50 * batchSize
 
-// slice passes so many records through a task, and counts a commit. It returns
-// the next offset.
+// slice processes sliceSize records, records a commit, and returns the next offset.
 func slice(b *testing.B, t *task.Task, w *metrics.Worker, list []*kgo.Record, offset int64) int64 {
 	for range sliceSize / batchSize {
 		batch(b, t, w, list, offset)

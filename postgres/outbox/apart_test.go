@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func say(t *testing.T, pool *pgxpool.Pool, events ...Event) {
+func writeEvents(t *testing.T, pool *pgxpool.Pool, events ...Event) {
 	t.Helper()
 	require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error { return Write(t.Context(), tx, events...) }))
 }
@@ -40,8 +40,8 @@ func relayUntilEmpty(t *testing.T, pool *pgxpool.Pool, id string, opts ...Option
 	require.NoError(t, <-ended)
 }
 
-// Relays of two databases have the same name, as when nobody gave them any. What one has published is not the other's.
-func TestNamesakes(t *testing.T) {
+// Relays of different databases can share a name, for example the default one.
+func TestSameNamedRelaysTrackProgressSeparately(t *testing.T) {
 	broker := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, broker.Addrs(), "namesakes", 1, nil)
 	event := func(id string, version int64) Event {
@@ -49,22 +49,21 @@ func TestNamesakes(t *testing.T) {
 	}
 	one, other := pgtest.Shared(t).Pool(t, Schema), pgtest.Shared(t).Pool(t, Schema)
 
-	say(t, one, event("one", 1))
+	writeEvents(t, one, event("one", 1))
 	killed := Table(one, Lease(time.Millisecond)).(*table)
 	_, err := killed.claim(t.Context(), "namesakes")
 	require.NoError(t, err)
-	_, err = killed.next(t.Context(), 0) // it is chosen, and was not published
+	_, err = killed.next(t.Context(), 0) // choose a batch without publishing it
 	require.NoError(t, err)
 	killed.release(t.Context())
 
-	say(t, other, event("other", 1), event("other", 2), event("other", 3))
+	writeEvents(t, other, event("other", 1), event("other", 2), event("other", 3))
 	relayUntilEmpty(t, other, "namesakes", Batch(1))
 	relayUntilEmpty(t, one, "namesakes")
 	follow(t, broker.Addr(), "namesakes").until(t, 4)
 }
 
-// An event may be as large as its topic takes. One that is larger ends the relay, and leaves no transaction open: readers would wait
-// for its end.
+// Events up to the topic's size limit are published. A larger one stops the relay without leaving a transaction open.
 func TestLargeEvents(t *testing.T) {
 	broker := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, broker.Addrs(), "large", 1, map[string]string{"max.message.bytes": "3000000"})
@@ -72,14 +71,14 @@ func TestLargeEvents(t *testing.T) {
 	large := func(size int) Event {
 		return Event{Topic: "large", AggregateID: "7", Version: 1, Type: "drawn", Payload: bytes.Repeat([]byte("x"), size)}
 	}
-	say(t, pool, large(2_000_000))
+	writeEvents(t, pool, large(2_000_000))
 	relayUntilEmpty(t, pool, "large")
-	say(t, pool, Event{Topic: "large", AggregateID: "8"}, large(4_000_000))
+	writeEvents(t, pool, Event{Topic: "large", AggregateID: "8"}, large(4_000_000))
 	err := Relay(t.Context(), stream.Config{Brokers: broker.Addrs(), ID: "large"}, Table(pool))
 	require.ErrorContains(t, err, "(drawn of  7) cannot be written to topic large")
 
 	admin := kadm.NewClient(kafkatest.NewClient(t, broker.Addrs()))
-	// Nothing is left open. The broker writes the end of a transaction after it has answered, but far sooner than one times out.
+	// The broker writes the abort marker asynchronously, but long before the transaction timeout.
 	kafkatest.Eventually(t, 10*time.Second, func() error {
 		committed, err := admin.ListCommittedOffsets(t.Context(), "large")
 		ends, eerr := admin.ListEndOffsets(t.Context(), "large")

@@ -8,8 +8,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Options with which nothing would be published end the relay, and it says why.
-func TestOptionsThatMakeNoSense(t *testing.T) {
+func TestRelayRejectsInvalidOptions(t *testing.T) {
 	for _, opt := range []Option{Batch(0), Lease(0)} {
 		require.ErrorContains(t, Relay(t.Context(), stream.Config{Brokers: []string{"127.0.0.1:1"}}, Table(nil, opt)), "must be positive")
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Started with RELAY_BROKER set, the tests' program is a relay, which can be killed.
+// With RELAY_BROKER set, the test binary runs a relay, so that tests can kill it.
 func TestMain(m *testing.M) {
 	if broker := os.Getenv("RELAY_BROKER"); broker != "" {
 		pool, err := pgxpool.New(context.Background(), os.Getenv("RELAY_DATABASE"))
@@ -49,9 +49,9 @@ func startRelay(t *testing.T, broker, database, id string) *exec.Cmd {
 
 const aggregates = 50
 
-// Eight writers change aggregates, and roll some changes back, while relays are killed and paused: the topic has each version of each
-// aggregate once, in order, also while a transaction is open that has written events before all others.
-func TestRelayIsKilled(t *testing.T) {
+// Eight writers commit and roll back changes while relays are killed and paused and one early transaction stays open.
+// Each version of each aggregate must be published once and in order.
+func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
 	broker := kafkatest.Shared(t)
 	server := pgtest.Start(t)
 	database := server.Database(t)
@@ -92,7 +92,7 @@ func TestRelayIsKilled(t *testing.T) {
 		relay = startRelay(t, broker.Addr(), database, "killed")
 	}
 	topic.until(t, faults*200+100)
-	for _, p := range paused { // they find that their place is taken
+	for _, p := range paused { // they resume and find themselves fenced
 		require.NoError(t, p.Process.Signal(syscall.SIGCONT))
 	}
 	writers.Wait()
@@ -118,7 +118,7 @@ func TestRelayIsKilled(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond, "published events are deleted")
 }
 
-// An event that can never be written ends the relay, which names it, and is kept.
+// An unpublishable event stops the relay with an error that names it, and stays in the outbox.
 func TestNoSuchTopic(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, Schema)
 	require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
@@ -132,7 +132,7 @@ func TestNoSuchTopic(t *testing.T) {
 	require.Equal(t, 1, left)
 }
 
-// change makes a new version of an aggregate, and tells of it.
+// change increments an aggregate's version and writes the event.
 func change(ctx context.Context, tx pgx.Tx, thing int) error {
 	id := strconv.Itoa(thing)
 	var version int64
@@ -162,7 +162,7 @@ func changeMany(ctx context.Context, pool *pgxpool.Pool, n int) error {
 	return nil
 }
 
-// versions reads a topic, and holds it to 1, 2, 3, ... for each aggregate.
+// versions consumes a topic and asserts that each aggregate's versions are 1, 2, 3, ...
 type versions struct {
 	client *kgo.Client
 	last   map[string]int

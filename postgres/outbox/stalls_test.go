@@ -18,18 +18,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// heard is what a relay says.
-type heard chan string
+// logLines receives a relay's log output.
+type logLines chan string
 
-func (h heard) Write(line []byte) (int, error) {
+func (h logLines) Write(line []byte) (int, error) {
 	select {
 	case h <- string(line):
-	default: // nobody waits for more
+	default: // drop the line if the buffer is full
 	}
 	return len(line), nil
 }
 
-func (h heard) await(t *testing.T, text string) {
+func (h logLines) await(t *testing.T, text string) {
 	t.Helper()
 	late := time.After(20 * time.Second)
 	for {
@@ -39,47 +39,45 @@ func (h heard) await(t *testing.T, text string) {
 				return
 			}
 		case <-late:
-			t.Fatalf("the relay does not say %q", text)
+			t.Fatalf("the relay did not log %q", text)
 		}
 	}
 }
 
 // relayAll relays until the test ends.
-func relayAll(t *testing.T, cfg stream.Config, from Source) heard {
-	said, ended := make(heard, 100), make(chan error, 1)
-	cfg.Logger = slog.New(slog.NewTextHandler(said, nil))
+func relayAll(t *testing.T, cfg stream.Config, from Source) logLines {
+	logs, ended := make(logLines, 100), make(chan error, 1)
+	cfg.Logger = slog.New(slog.NewTextHandler(logs, nil))
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { ended <- Relay(ctx, cfg, from) }()
 	t.Cleanup(func() {
 		stop()
 		require.NoError(t, <-ended)
 	})
-	return said
+	return logs
 }
 
-// A database whose machine is gone, or one behind a proxy, may never answer, and keep the connection open. The relay gives up on it, says
-// so, and goes on with another connection.
-func TestDatabaseDoesNotAnswer(t *testing.T) {
+// A dead host or a proxy can keep a connection open without ever responding.
+func TestRelayReconnectsAfterDatabaseTimeout(t *testing.T) {
 	broker, server := kafkatest.Fake(t), pgtest.Start(t)
 	addrs := broker.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "events", 1, nil)
 	pool := server.Pool(t, Schema)
 	from := Table(pool).(*table)
 	from.timeout = time.Second
-	said := relayAll(t, stream.Config{Brokers: addrs}, from)
+	logs := relayAll(t, stream.Config{Brokers: addrs}, from)
 	topic := follow(t, addrs[0], "events")
-	say(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
+	writeEvents(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
 	topic.until(t, 1)
 
 	require.NoError(t, server.Pause())
-	said.await(t, "the relay begins anew")
+	logs.await(t, "outbox relay failed; restarting")
 	require.NoError(t, server.Resume())
-	say(t, pool, Event{Topic: "events", AggregateID: "7", Version: 2})
+	writeEvents(t, pool, Event{Topic: "events", AggregateID: "7", Version: 2})
 	topic.until(t, 2)
 }
 
-// While brokers cannot end what the relay before has left open, this one waits, and says so.
-func TestPredecessorDoesNotEnd(t *testing.T) {
+func TestRelayRetriesWhilePreviousTransactionIsStuck(t *testing.T) {
 	broker := kafkatest.Fake(t)
 	addrs := broker.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "events", 1, nil)
@@ -91,16 +89,15 @@ func TestPredecessorDoesNotEnd(t *testing.T) {
 		return resp, nil, !ended.Load()
 	})
 	pool := pgtest.Shared(t).Pool(t, Schema)
-	said := relayAll(t, stream.Config{Brokers: addrs, TransactionTimeout: time.Second}, Table(pool))
-	said.await(t, "the relay begins anew")
+	logs := relayAll(t, stream.Config{Brokers: addrs, TransactionTimeout: time.Second}, Table(pool))
+	logs.await(t, "outbox relay failed; restarting")
 	ended.Store(true)
-	say(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
+	writeEvents(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
 	follow(t, addrs[0], "events").until(t, 1)
 }
 
-// A partition may have no leader that answers. What was sent to it is not given up by the client, which cannot tell whether it has
-// arrived: the relay begins anew with another, and says so.
-func TestPartitionDoesNotAnswer(t *testing.T) {
+// The producer never gives up in-flight records, so the relay must replace it.
+func TestRelayRestartsAfterProduceTimeout(t *testing.T) {
 	broker := kafkatest.Fake(t)
 	addrs := broker.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "events", 1, nil)
@@ -110,9 +107,9 @@ func TestPartitionDoesNotAnswer(t *testing.T) {
 		return nil, errors.New("the connection dies"), !answers.Load()
 	})
 	pool := pgtest.Shared(t).Pool(t, Schema)
-	say(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
-	said := relayAll(t, stream.Config{Brokers: addrs, TransactionTimeout: time.Second}, Table(pool))
-	said.await(t, "the relay begins anew")
+	writeEvents(t, pool, Event{Topic: "events", AggregateID: "7", Version: 1})
+	logs := relayAll(t, stream.Config{Brokers: addrs, TransactionTimeout: time.Second}, Table(pool))
+	logs.await(t, "outbox relay failed; restarting")
 	answers.Store(true)
 	follow(t, addrs[0], "events").until(t, 1)
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the expected files anew")
+var rewrite = flag.Bool("rewrite", false, "regenerate the golden files")
 
 // shop is a plan with one of everything: two sources of which one is merged in,
 // a repartition topic, a window, late records, a table, a global table, a database and dead letters.
@@ -99,7 +99,7 @@ func TestRendering(t *testing.T) {
 	}
 }
 
-func TestJSONComesBackWhole(t *testing.T) {
+func TestTopologyJSONRoundTrip(t *testing.T) {
 	d := describe.Of(shop(t), "at_least_once")
 	b, err := json.Marshal(d)
 	require.NoError(t, err)
@@ -114,9 +114,8 @@ func TestJSONComesBackWhole(t *testing.T) {
 	require.Equal(t, []string{"database of rows"}, back.Databases())
 }
 
-// TestNothingOverlaps reads the drawing: it is well-formed, and no two boxes
-// cover each other.
-func TestNothingOverlaps(t *testing.T) {
+// The SVG must also be well-formed XML.
+func TestSVGBoxesDoNotOverlap(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, describe.Of(shop(t), "exactly_once").SVG(&b))
 	require.NoError(t, xml.Unmarshal(b.Bytes(), new(struct{})))
@@ -130,7 +129,7 @@ func TestNothingOverlaps(t *testing.T) {
 		}
 		boxes = append(boxes, rect{v[0], v[1], v[2], v[3]})
 	}
-	require.Len(t, boxes, 17+8, "operators and topics that are no changelogs")
+	require.Len(t, boxes, 17+8, "operators, plus topics other than changelogs")
 	for i, a := range boxes {
 		for _, c := range boxes[:i] {
 			apart := a.x+a.w <= c.x || c.x+c.w <= a.x || a.y+a.h <= c.y || c.y+c.h <= a.y

@@ -37,7 +37,7 @@ type everything struct {
 	hidden  int
 }
 
-// TestShapeOf goes by what the encodings themselves make of the type.
+// The expected shapes match how each encoding serializes the type.
 func TestShapeOf(t *testing.T) {
 	require.Zero(t, everything{}.hidden)
 	for _, c := range []struct{ encoding, want string }{

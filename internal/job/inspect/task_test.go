@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// TestHolding looks for the input that holds a task back: an idle one does not,
-// and one without records does, unless it is idle.
-func TestHolding(t *testing.T) {
+// Idle inputs never hold back a task's watermark. An input without records does, unless it is idle.
+func TestListFindsInputThatLimitsWatermark(t *testing.T) {
 	input := func(topic string, at int64, idle bool) Input {
 		return Input{Topic: topic, Meta: checkpoint.Meta{Partition: at, Task: 5, Idle: idle}}
 	}

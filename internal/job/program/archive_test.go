@@ -29,7 +29,7 @@ func pack(t *testing.T) (file string, bytes []byte) {
 func TestArchive(t *testing.T) {
 	file, text := pack(t)
 	_, again := pack(t)
-	require.True(t, bytes.Equal(text, again), "the same binaries make the same package")
+	require.True(t, bytes.Equal(text, again), "packages are reproducible")
 	m, err := Read(file)
 	require.NoError(t, err)
 	require.Equal(t, []string{"darwin/arm64", "linux/amd64"}, m.Platforms())
@@ -42,27 +42,25 @@ func TestArchive(t *testing.T) {
 	require.NoError(t, err)
 	require.NotZero(t, info.Mode()&0o100)
 	_, err = m.Extract(file, t.TempDir(), "plan9", "arm")
-	require.ErrorContains(t, err, "this machine is plan9/arm: build it with --platform plan9/arm")
+	require.ErrorContains(t, err, "this machine is plan9/arm; build it with --platform plan9/arm")
 }
 
-// TestEveryFlippedBitIsFound damages a package everywhere: none may be taken
-// for whole, except where zip itself ignores the bit.
-func TestEveryFlippedBitIsFound(t *testing.T) {
+// Flipping a bit in any byte must fail verification, unless the zip format ignores that bit.
+func TestReadDetectsFlippedBits(t *testing.T) {
 	file, text := pack(t)
 	whole, err := Read(file)
 	require.NoError(t, err)
 	for i := range text {
-		damaged := bytes.Clone(text)
-		damaged[i] ^= 1 << (i % 8)
-		require.NoError(t, os.WriteFile(file, damaged, 0o600))
+		corrupt := bytes.Clone(text)
+		corrupt[i] ^= 1 << (i % 8)
+		require.NoError(t, os.WriteFile(file, corrupt, 0o600))
 		if m, err := Read(file); err == nil {
 			require.Equal(t, whole, m, "byte %d", i)
 		}
 	}
 }
 
-// rewritten changes the entries of a package and leaves their zip checksums
-// right.
+// rewritten returns a copy of a package with modified entries and valid zip checksums.
 func rewritten(t *testing.T, file string, change func(name string, text []byte) []byte) string {
 	z, err := zip.OpenReader(file)
 	require.NoError(t, err)
@@ -88,7 +86,7 @@ func rewritten(t *testing.T, file string, change func(name string, text []byte) 
 	return name
 }
 
-func TestBrokenPackages(t *testing.T) {
+func TestReadRejectsInvalidPackages(t *testing.T) {
 	file, _ := pack(t)
 	edit := func(entry string, f func([]byte) []byte) string {
 		return rewritten(t, file, func(name string, text []byte) []byte {
@@ -101,11 +99,11 @@ func TestBrokenPackages(t *testing.T) {
 	gone := func([]byte) []byte { return nil }
 	other := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("shop"), []byte("pohs")) }
 	for name, c := range map[string]struct{ file, says string }{
-		"manifest changed": {edit(manifestName, other), "checksum of manifest.json is wrong"},
-		"binary changed":   {edit("bin/linux_amd64/shop", func([]byte) []byte { return []byte("evil") }), "checksum of bin/linux_amd64/shop"},
+		"manifest changed": {edit(manifestName, other), "checksum mismatch for manifest.json"},
+		"binary changed":   {edit("bin/linux_amd64/shop", func([]byte) []byte { return []byte("evil") }), "checksum mismatch for bin/linux_amd64/shop"},
 		"binary missing":   {edit("bin/linux_amd64/shop", gone), "bin/linux_amd64/shop is missing"},
-		"no manifest":      {edit(manifestName, gone), "not a package of a job"},
-		"no sums":          {edit(sumsName, gone), "not a package of a job"},
+		"no manifest":      {edit(manifestName, gone), "not a job package"},
+		"no sums":          {edit(sumsName, gone), "not a job package"},
 		"newer": {edit(manifestName, func(b []byte) []byte { return bytes.Replace(b, []byte(`"format": 1`), []byte(`"format": 99`), 1) }),
 			"newer Weir than this streamrun"},
 	} {

@@ -29,8 +29,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// write replaces a client's certificate, which has that serial number, and its key.
-func write(t *testing.T, cert, key string, serial int64) {
+// writeKeyPair writes a new client certificate with the given serial number, and its key.
+func writeKeyPair(t *testing.T, cert, key string, serial int64) {
 	t.Helper()
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
@@ -43,8 +43,8 @@ func write(t *testing.T, cert, key string, serial int64) {
 	require.NoError(t, os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600))
 }
 
-// Each connection shows the certificate that the files hold by then.
-func TestRenewedCertificates(t *testing.T) {
+// Each connection presents the certificate currently in the files.
+func TestClientCertificateRotation(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.TLS.PeerCertificates[0].SerialNumber)
 	}))
@@ -54,7 +54,7 @@ func TestRenewedCertificates(t *testing.T) {
 	dir := t.TempDir()
 	ca, cert, key := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	require.NoError(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	write(t, cert, key, 1)
+	writeKeyPair(t, cert, key, 1)
 	v := Values{"tls": {Text: "true"}, "tls-ca": {Text: ca}, "tls-cert": {Text: cert}, "tls-key": {Text: key}}
 	opts, err := v.Client()
 	require.NoError(t, err)
@@ -72,11 +72,11 @@ func TestRenewedCertificates(t *testing.T) {
 		return shown
 	}
 	require.Equal(t, "1", connect())
-	write(t, cert, key, 2)
+	writeKeyPair(t, cert, key, 2)
 	require.Equal(t, "2", connect())
 	require.NoError(t, os.Truncate(key, 10))
 	require.Equal(t, "2", connect(), "while the files are being replaced")
-	write(t, cert, key, 3)
+	writeKeyPair(t, cert, key, 3)
 	require.Equal(t, "3", connect())
 }
 
@@ -98,7 +98,7 @@ func newAuthority(t *testing.T, name string) *authority {
 	return a
 }
 
-// sign makes a certificate for key; its own if it has none to sign with.
+// sign issues a certificate for key, self-signed if by is nil.
 func (a *authority) sign(t *testing.T, of, by *x509.Certificate, key *ecdsa.PrivateKey) *x509.Certificate {
 	t.Helper()
 	of.SerialNumber, of.NotAfter = big.NewInt(time.Now().UnixNano()), time.Now().Add(time.Hour)
@@ -119,8 +119,8 @@ func (a *authority) broker(t *testing.T, address string) *tls.Certificate {
 	return &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: a.key}
 }
 
-// Each connection is verified by the authorities that the file holds by then.
-func TestRenewedAuthorities(t *testing.T) {
+// Each connection is verified against the current content of the CA file.
+func TestCARotation(t *testing.T) {
 	first, second := newAuthority(t, "first"), newAuthority(t, "second")
 	var shown atomic.Pointer[tls.Certificate]
 	addrs := kafkatest.Fake(t, kfake.TLS(&tls.Config{
@@ -153,12 +153,12 @@ func TestRenewedAuthorities(t *testing.T) {
 	require.NoError(t, connect(of(second)), "while the file is being replaced")
 }
 
-// A tokenServer gives tokens that are not signed, as brokers take them unless they are told better.
+// tokenServer issues unsigned JWTs, which Kafka's default OAUTHBEARER validator accepts.
 type tokenServer struct {
 	*httptest.Server
-	life  time.Duration
-	gave  atomic.Int64
-	fails atomic.Bool
+	life   time.Duration
+	issued atomic.Int64
+	fails  atomic.Bool
 }
 
 func newTokenServer(t *testing.T, life time.Duration) *tokenServer {
@@ -176,7 +176,7 @@ func newTokenServer(t *testing.T, life time.Duration) *tokenServer {
 		}
 		now := time.Now()
 		token := encode(map[string]string{"alg": "none"}) + "." +
-			encode(map[string]any{"sub": id, "iat": now.Unix(), "exp": now.Add(s.life).Unix(), "jti": fmt.Sprint(s.gave.Add(1))}) + "."
+			encode(map[string]any{"sub": id, "iat": now.Unix(), "exp": now.Add(s.life).Unix(), "jti": fmt.Sprint(s.issued.Add(1))}) + "."
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(map[string]any{"access_token": token, "token_type": "Bearer", "expires_in": int(s.life.Seconds())})
 	}))
@@ -189,7 +189,7 @@ func (s *tokenServer) values() Values {
 		"sasl-token-url": {Text: s.URL + "/token"}, "sasl-scope": {Text: "kafka read"}}
 }
 
-func TestTokens(t *testing.T) {
+func TestOAuthTokenRefresh(t *testing.T) {
 	s := newTokenServer(t, time.Hour)
 	tokens, err := newTokenSource(s.URL, "job", "hush", "kafka read")
 	require.NoError(t, err)
@@ -197,7 +197,7 @@ func TestTokens(t *testing.T) {
 	require.NoError(t, err)
 	again, err := tokens.auth(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, first, again, "connections share it")
+	require.Equal(t, first, again, "the token is cached")
 	require.WithinDuration(t, time.Now().Add(48*time.Minute), tokens.renew, time.Minute)
 
 	tokens.renew = time.Now()
@@ -209,15 +209,15 @@ func TestTokens(t *testing.T) {
 	tokens.renew = time.Now()
 	last, err := tokens.auth(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, renewed, last, "it is good still")
+	require.Equal(t, renewed, last, "the cached token is used until it expires")
 	tokens.last.Expiry = time.Now()
 	_, err = tokens.auth(t.Context())
-	require.ErrorContains(t, err, "no token from "+s.URL+": ")
+	require.ErrorContains(t, err, "cannot fetch an OAuth token from "+s.URL+": ")
 	require.ErrorContains(t, err, "invalid_client")
 	require.NotContains(t, err.Error(), "hush")
 }
 
-func TestTokensOnKafka(t *testing.T) {
+func TestOAuthOnKafka(t *testing.T) {
 	const login = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"broker\";"
 	b := kafkatest.Start(t, kafkatest.Set("listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Set("sasl.enabled.mechanisms=OAUTHBEARER"), kafkatest.Set("inter.broker.listener.name=PLAINTEXT"),
@@ -230,5 +230,5 @@ func TestTokensOnKafka(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()))
-	require.EqualValues(t, 1, s.gave.Load())
+	require.EqualValues(t, 1, s.issued.Load())
 }

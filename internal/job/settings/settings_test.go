@@ -15,7 +15,7 @@ func file(t *testing.T, text string) string {
 	return name
 }
 
-// TestPrecedence sets one setting everywhere: who was asked first wins.
+// The source that is loaded first wins: flags, then the environment, then the file.
 func TestPrecedence(t *testing.T) {
 	v := Values{}
 	require.NoError(t, v.Set("workers", "3", "flag -workers"))
@@ -34,7 +34,7 @@ func TestPrecedence(t *testing.T) {
 	require.Contains(t, v.Environ(), "WEIR_BROKERS=a:1,b:2")
 }
 
-func TestMistakesHaveTheirLine(t *testing.T) {
+func TestFileErrorsIncludeLineNumbers(t *testing.T) {
 	v := Values{}
 	name := file(t, `# production
 brokers: kafka:9092
@@ -48,13 +48,13 @@ replication: -1
 sasl-password: [[]]
 `)
 	_, err := v.File(name)
-	require.EqualError(t, err, name+`:3: there is no setting "comit-interval": did you mean commit-interval?
+	require.EqualError(t, err, name+`:3: unknown setting "comit-interval"; did you mean commit-interval?
 `+name+`:4: workers is "many": it must be a whole number, 0 or more
 `+name+`:6: guarantee is "maybe": it must be exactly_once or at_least_once
-`+name+`:7: workers was set in line 4 already
-`+name+`:8: tls: it must be a plain value or a list
+`+name+`:7: workers is already set on line 4
+`+name+`:8: tls: must be a scalar value or a list
 `+name+`:9: replication is "-1": it must be a whole number, 0 or more
-`+name+`:10: sasl-password: a list must hold plain values`)
+`+name+`:10: sasl-password: list items must be scalar values`)
 	_, err = v.File(file(t, "just text"))
 	require.ErrorContains(t, err, ":1: expected settings")
 	_, err = v.File(file(t, "a: [1"))
@@ -63,17 +63,17 @@ sasl-password: [[]]
 	require.ErrorContains(t, err, "cannot read the configuration")
 }
 
-func TestSecretsAreNotShown(t *testing.T) {
+func TestErrorsRedactSecrets(t *testing.T) {
 	s := Setting{Name: "sasl-password", Kind: Choice, Choices: []string{"a", "b"}, Secret: true}
 	All = append(All, s)
 	All[len(All)-1].Name = "secret"
 	defer func() { All = All[:len(All)-1] }()
 	err := Values{}.Set("secret", "hush", "here")
-	require.ErrorContains(t, err, "here: secret is its value")
+	require.ErrorContains(t, err, "here: secret is (redacted)")
 	require.NotContains(t, err.Error(), "hush")
 }
 
-func TestBytes(t *testing.T) {
+func TestParseBytes(t *testing.T) {
 	for text, want := range map[string]int64{"0": 0, "17": 17, "2KiB": 2048, "1 MiB": 1 << 20, "3GiB": 3 << 30} {
 		n, err := ParseBytes(text)
 		require.NoError(t, err, text)
@@ -85,7 +85,7 @@ func TestBytes(t *testing.T) {
 	}
 }
 
-func TestClient(t *testing.T) {
+func TestSecurityOptionValidation(t *testing.T) {
 	for _, c := range []struct {
 		set  map[string]string
 		opts int
@@ -98,9 +98,9 @@ func TestClient(t *testing.T) {
 		{map[string]string{"tls": "true", "tls-cert": "x"}, 0, "must be set together"},
 		{map[string]string{"sasl": "plain"}, 0, "here: sasl needs sasl-user and sasl-password"},
 		{map[string]string{"sasl-user": "me"}, 0, "no effect without sasl"},
-		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p"}, 0, "here: sasl-token-url goes with sasl=oauthbearer"},
+		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p"}, 0, "here: sasl=oauthbearer and sasl-token-url must"},
 		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p", "sasl-token-url": "login"}, 0,
-			`here: sasl-token-url: "login" is no URL`},
+			`here: sasl-token-url: "login" is not a valid URL`},
 		{map[string]string{"sasl": "scram-sha-512", "sasl-user": "me", "sasl-password": "p", "tls": "true"}, 2, ""},
 	} {
 		v := Values{}
@@ -117,7 +117,7 @@ func TestClient(t *testing.T) {
 	}
 }
 
-// TestDefaultsAreValid also sees to it that every setting has help.
+// TestDefaultsAreValid also checks that every setting has a help text.
 func TestDefaultsAreValid(t *testing.T) {
 	for _, s := range All {
 		if s.Default != "" {

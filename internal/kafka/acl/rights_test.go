@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// app uses topics in all ways. Only sources, sinks and dead letters exist.
+// app covers every kind of topic use. Its internal topics do not exist yet.
 var app = &acl.App{Name: "job", ExactlyOnce: true, IDs: []string{"job.one.0", "job.one.1"}, Topics: map[string]acl.Use{
 	"in": acl.Reads, "out": acl.Writes, "both": acl.Reads | acl.Writes, "dead": acl.Letters,
 	"job-counts-changelog": acl.Internal, "job-by-word-repartition": acl.Internal,
@@ -30,8 +30,8 @@ func fakeACL(r acl.Right) kfake.ACL {
 	return a
 }
 
-// Whoever lacks one right is told of that one, and who has all, of none.
-func TestMissing(t *testing.T) {
+// A user who lacks one ACL is reported exactly that ACL.
+func TestMissingReportsEachAbsentACL(t *testing.T) {
 	all := app.Rights()
 	opts := []kfake.Opt{
 		kfake.EnableSASL(), kfake.EnableACLs(), kfake.SeedTopics(1, "in", "out", "both", "dead"), kfake.User("PLAIN", "nobody", "x"),
@@ -45,7 +45,7 @@ func TestMissing(t *testing.T) {
 		}
 		opts = append(opts, kfake.User("PLAIN", fmt.Sprint(lacks), "x", acls...))
 	}
-	// May create any topic, and needs no right on those of the app for that.
+	// Create on the cluster replaces Create on the internal topics.
 	anyTopic := []kfake.ACL{{Resource: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster", Pattern: kmsg.ACLResourcePatternTypeLiteral,
 		Operation: kmsg.ACLOperationCreate, Allow: true}}
 	for _, r := range all {
@@ -63,7 +63,7 @@ func TestMissing(t *testing.T) {
 	}
 	for i, r := range all {
 		needed, useful := missing(fmt.Sprint(i))
-		if r.Without == "" || r.Name == "out" && r.Operation == kmsg.ACLOperationWrite { // which alone shows the topic
+		if r.Without == "" || r.Name == "out" && r.Operation == kmsg.ACLOperationWrite { // without Write, this topic is invisible
 			require.Equal(t, []string{acl.List([]acl.Right{r})}, strings.Split(acl.List(needed), "; "))
 			require.Empty(t, useful)
 		} else {
@@ -87,8 +87,7 @@ func TestMissing(t *testing.T) {
 	require.ErrorContains(t, err, "Write on transactional ids job.one.0, job.one.1.")
 }
 
-// Topics that are read by pattern are known by how their names begin, as far as that can be said.
-func TestRightsByPattern(t *testing.T) {
+func TestTopicPatternsUsePrefixedACLs(t *testing.T) {
 	a := &acl.App{Name: "app", Patterns: []string{"orders.", ""}}
 	var got []string
 	for _, r := range a.Rights() {

@@ -31,7 +31,7 @@ func (s *script) add(topology []SubTopology, static bool) *simMember {
 	return m
 }
 
-// round has members join and the first of them plan; unless they are among failing, their syncs succeed.
+// round runs one rebalance, led by the first member. The members in failing do not sync.
 func (s *script) round(members []*simMember, failing ...*simMember) {
 	s.generation++
 	var joined []kmsg.JoinGroupResponseMember
@@ -72,7 +72,7 @@ func TestMoveTakesTwoGenerations(t *testing.T) {
 	s.round(s.members)
 	own := a.b.Owned()
 	require.Equal(t, Ownership{Seq: 2, Generation: 2, Tasks: first.Tasks[:1], Releasing: first.Tasks[1:]}, own)
-	require.True(t, own.Holds(first.Tasks[1]) && own.MayCommit(2), "what is being released may be finished")
+	require.True(t, own.Holds(first.Tasks[1]) && own.MayCommit(2), "a revoked task may still commit")
 	require.Empty(t, b.b.Owned().Tasks)
 	require.True(t, a.waiting && !b.waiting)
 
@@ -82,8 +82,8 @@ func TestMoveTakesTwoGenerations(t *testing.T) {
 	require.False(t, a.b.Owned().Holds(first.Tasks[1]) || a.waiting || b.waiting)
 }
 
-// TestFailedSync: a member that joined and whose sync failed is as good an owner as before, under both generations.
-func TestFailedSync(t *testing.T) {
+// A member whose join succeeded and whose sync failed may still commit in the new generation.
+func TestFailedSyncKeepsOwnership(t *testing.T) {
 	s := &script{t: t}
 	a, b := s.add(topologyOf(2), false), s.add(topologyOf(2), false)
 	s.round(s.members)
@@ -94,13 +94,12 @@ func TestFailedSync(t *testing.T) {
 		require.True(t, b.b.Owned().MayCommit(b.joined))
 	}
 	s.round(s.members)
-	require.Equal(t, want, b.b.Owned().Tasks, "nothing was broken")
+	require.Equal(t, want, b.b.Owned().Tasks, "the grants are unchanged")
 	require.Equal(t, []Task{{0, 0}}, grants(a.b.Owned()))
 }
 
-// TestThrownOut: a member whose session ran out unnoticed while another ran its task. It is current again once it has joined, and
-// still must not commit.
-func TestThrownOut(t *testing.T) {
+// A member's session expires unnoticed and another member runs its task. Rejoining must not allow it to commit.
+func TestEvictedMemberCannotCommit(t *testing.T) {
 	s := &script{t: t}
 	a, b := s.add(topologyOf(2), false), s.add(topologyOf(2), false)
 	s.round(s.members)
@@ -110,19 +109,19 @@ func TestThrownOut(t *testing.T) {
 
 	b.id = "m1 again"
 	s.round(s.members, b)
-	require.True(t, b.b.Owned().Holds(lost), "it has not heard yet")
+	require.True(t, b.b.Owned().Holds(lost), "it has not received an assignment yet")
 	require.False(t, b.b.Owned().MayCommit(b.joined))
 	s.round(s.members, b)
 	require.False(t, b.b.Owned().MayCommit(b.joined), "nor does another join help")
 	b.sync(t)
 	require.Empty(t, b.b.Owned().Tasks)
-	require.Empty(t, b.b.Owned().Releasing, "what was taken since cannot be finished")
+	require.Empty(t, b.b.Owned().Releasing, "a reassigned task must not commit")
 	s.round(s.members)
 	require.NotEqual(t, lost, b.b.Owned().Tasks[0], "a new grant of the task")
 	require.False(t, b.b.Owned().Holds(lost))
 }
 
-func TestLostSession(t *testing.T) {
+func TestLostSessionInvalidatesGrants(t *testing.T) {
 	s := &script{t: t}
 	a := s.add(topologyOf(2), false)
 	s.round(s.members)
@@ -134,7 +133,7 @@ func TestLostSession(t *testing.T) {
 	require.Equal(t, grants(before), grants(a.b.Owned()))
 	require.False(t, a.b.Owned().Holds(before.Tasks[0]))
 
-	// A worker that does not pass OnLost on hears of it when its client joins with nothing in hand.
+	// Even without OnLost, ownership is dropped when the client joins with no partitions.
 	b := s.add(topologyOf(2), false)
 	s.round(s.members[1:])
 	b.current = nil
@@ -164,14 +163,14 @@ func TestStaticRestart(t *testing.T) {
 	require.True(t, restarted.b.Owned().Rejoin)
 }
 
-// replay has a member take over an assignment that was made earlier, or for another.
+// replay syncs the member with a stored assignment.
 func (m *simMember) replay(t *testing.T, stored []byte) {
 	m.stored = stored
 	m.sync(t)
 }
 
-// TestOtherTopology: a running group turns a changed program away, even as its leader.
-func TestOtherTopology(t *testing.T) {
+// A running group rejects a changed topology, even if its instance is the leader.
+func TestGroupRejectsDifferentTopology(t *testing.T) {
 	for _, newcomerLeads := range []bool{false, true} {
 		s := &script{t: t}
 		a, b := s.add(topologyOf(4), false), s.add(topologyOf(4), false)
@@ -191,7 +190,7 @@ func TestOtherTopology(t *testing.T) {
 		require.Equal(t, TopologyError{Own: Fingerprint(topologyOf(6)), Group: Fingerprint(topologyOf(4)), Refused: true}, *mismatch)
 		require.ErrorContains(t, mismatch, "1 sub-topologies, 4 tasks")
 
-		// When the last of the old have gone, the new program has the group.
+		// The new topology takes over once all old members have left.
 		c.current = nil
 		s.round([]*simMember{c})
 		require.Len(t, c.b.Owned().Tasks, 6)
@@ -199,12 +198,12 @@ func TestOtherTopology(t *testing.T) {
 	}
 }
 
-// TestForeignLeaderKeepsNoDoubts: what a leader of another topology cannot name it takes away rather than guess.
-func TestForeignLeaderKeepsNoDoubts(t *testing.T) {
+// A leader with a different topology cannot map tasks to partitions, so it revokes all of a conflicting member's tasks.
+func TestLeaderWithOtherTopologyRevokesConflictingClaims(t *testing.T) {
 	s := &script{t: t}
 	a, b := s.add(topologyOf(4), false), s.add(topologyOf(4), false)
 	s.round(s.members)
-	// Both claim 0_1: that cannot be, and a lost its right to it.
+	// Make both members claim task 0_1.
 	share, err := parseShare(a.stored)
 	require.NoError(t, err)
 	share.tasks, share.partitions = []Task{{0, 0}, {0, 1}, {0, 2}}, map[string][]int32{"in": {0, 1, 2}}
@@ -231,8 +230,8 @@ func TestChangedTopologyReplayed(t *testing.T) {
 	require.Len(t, changed.b.Owned().Tasks, 6)
 }
 
-// TestRefusedHoldsBack: members of another topology get nothing, and what they still read is given to nobody.
-func TestRefusedHoldsBack(t *testing.T) {
+// The topology whose members own the most tasks wins, and the other members are rejected.
+func TestRejectedMemberGetsNoTasks(t *testing.T) {
 	s := &script{t: t}
 	other := s.add([]SubTopology{{ID: 3, Topics: []string{"x", "in"}, Partitions: 3, Counts: map[string]int32{"in": 2}}}, false)
 	s.round(s.members)
@@ -244,16 +243,16 @@ func TestRefusedHoldsBack(t *testing.T) {
 	share.generation = 2
 	other.replay(t, share.encode())
 
-	// Both hold tasks of generation 2, which can only be if somebody made a mistake. The one with more goes on.
+	// Both own tasks in generation 2, which only a bug could cause. The member with more tasks wins.
 	s.round([]*simMember{big, other})
-	require.ErrorContains(t, other.b.Owned().Err, "another topology")
+	require.ErrorContains(t, other.b.Owned().Err, "different topology")
 	require.Len(t, big.b.Owned().Tasks, 9)
 	fresh := s.add(topologyOf(9), false)
 	fresh.current = nil
 	other.replay(t, func() []byte { share.generation = 3; return share.encode() }())
 	big.lose()
 	s.round([]*simMember{big, other, fresh})
-	require.ErrorContains(t, big.b.Owned().Err, "another topology", "the only one with tasks decides")
+	require.ErrorContains(t, big.b.Owned().Err, "different topology", "the only one with tasks decides")
 }
 
 func TestUnreadableMember(t *testing.T) {
@@ -268,20 +267,20 @@ func TestUnreadableMember(t *testing.T) {
 	})
 	require.Len(t, plan, 2)
 	a.replay(t, plan[a.id])
-	require.Len(t, a.b.Owned().Tasks, 2, "the others go on")
+	require.Len(t, a.b.Owned().Tasks, 2, "other members are unaffected")
 	_, err := a.b.ParseSyncAssignment(plan["bad"])
-	require.ErrorContains(t, err, "could not read this member's metadata")
+	require.ErrorContains(t, err, "could not parse this member's metadata")
 }
 
-func TestAssignmentMistakes(t *testing.T) {
+func TestInvalidAssignments(t *testing.T) {
 	good := shareData{generation: 1, fingerprint: Fingerprint(topologyOf(2)), tasks: []Task{{0, 1}}, partitions: map[string][]int32{"in": {1}}}
 	for want, change := range map[string]func(*shareData){
-		"":                               func(*shareData) {},
-		"assigned task 0_2, which":       func(d *shareData) { d.tasks = []Task{{0, 2}} },
-		"assigned task 5_0, which":       func(d *shareData) { d.release = []Task{{5, 0}} },
-		"are not those of the tasks":     func(d *shareData) { d.partitions["in"] = []int32{0} },
-		"partitions assigned by the gro": func(d *shareData) { d.partitions["other"] = []int32{1} },
-		"group runs another topology":    func(d *shareData) { d.fingerprint = "?" },
+		"":                                func(*shareData) {},
+		"assigned task 0_2, which":        func(d *shareData) { d.tasks = []Task{{0, 2}} },
+		"assigned task 5_0, which":        func(d *shareData) { d.release = []Task{{5, 0}} },
+		"do not match the assigned tasks": func(d *shareData) { d.partitions["in"] = []int32{0} },
+		"partitions assigned by the gro":  func(d *shareData) { d.partitions["other"] = []int32{1} },
+		"group runs a different topology": func(d *shareData) { d.fingerprint = "?" },
 	} {
 		b, err := New(Config{Topology: topologyOf(2)})
 		require.NoError(t, err)
@@ -300,7 +299,7 @@ func TestAssignmentMistakes(t *testing.T) {
 	}
 }
 
-func TestWarmTravels(t *testing.T) {
+func TestWarmTasksReachLeader(t *testing.T) {
 	s := &script{t: t}
 	s.add(topologyOf(4), false)
 	b := s.add(topologyOf(4), false)
@@ -309,8 +308,8 @@ func TestWarmTravels(t *testing.T) {
 	require.Equal(t, []Task{{0, 2}, {0, 3}}, grants(b.b.Owned()))
 }
 
-// TestRebalanceLoop is the group's part of C85: one of six is slow to sync, so that each round is followed by another.
-func TestRebalanceLoop(t *testing.T) {
+// One of six members misses a sync. The group must stabilize without interrupting the tasks that stay.
+func TestRebalanceConvergesWithSlowMember(t *testing.T) {
 	s := &script{t: t}
 	for range 5 {
 		s.add(topologyOf(12), false)
@@ -334,7 +333,7 @@ func TestRebalanceLoop(t *testing.T) {
 		for _, m := range s.members {
 			now, waiting = append(now, m.b.Owned().Tasks...), waiting || m.waiting
 		}
-		require.Subset(t, now, unmoved, "tasks that need not move go on")
+		require.Subset(t, now, unmoved, "tasks that do not move keep running")
 		if !waiting {
 			require.Len(t, now, 12)
 			return

@@ -15,10 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// The tests of this file hold the client to what the worker's loop and this package rely on, so that an update of it that changes
-// one of these is noticed here.
+// These tests pin the franz-go behavior that the worker and the balancer rely on, to catch changes when it is upgraded.
 
-// A traced balancer notes when the client calls it.
+// traced is a balancer that records the client's calls.
 type traced struct {
 	*Balancer
 	note func(string)
@@ -34,7 +33,7 @@ func (b *traced) ParseSyncAssignment(assignment []byte) (map[string][]int32, err
 	return b.Balancer.ParseSyncAssignment(assignment)
 }
 
-// A trace is what happened to one client, in order.
+// trace is the ordered list of one client's events.
 type trace struct {
 	mu    sync.Mutex
 	notes []string
@@ -86,8 +85,8 @@ func signal(assigned chan struct{}) kgo.Opt {
 	return kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned <- struct{}{} })
 }
 
-// TestRevokeWaitsForTheWorker: the assignment is parsed while the worker is busy, OnPartitionsCallbackBlocked says that something
-// waits, and neither the revoke nor the join after it, which lets others have the task, come before AllowRebalance.
+// While the worker is busy, franz-go calls OnPartitionsCallbackBlocked. The revocation and the following join wait for
+// AllowRebalance.
 func TestRevokeWaitsForTheWorker(t *testing.T) {
 	addrs := oneTopic(t)
 	var first, second trace
@@ -98,16 +97,16 @@ func TestRevokeWaitsForTheWorker(t *testing.T) {
 	other := tracedClient(t, addrs, &second)
 	defer other.CloseAllowingRebalance()
 
-	// The session's end waits too: not even the first join of the new generation happens behind the worker's back.
+	// Even the first join of the new generation waits for the worker.
 	kafkatest.Eventually(t, 30*time.Second, func() error { return requires(first.all(), "blocked") })
 	require.Equal(t, []string{"join", "join", "parse", "blocked"}, first.all(), "two joins: the first gets a member id")
-	require.NotZero(t, cl.PollRecords(t.Context(), 1).NumRecords(), "a worker that holds the gate may poll on")
+	require.NotZero(t, cl.PollRecords(t.Context(), 1).NumRecords(), "polling continues while a rebalance is blocked")
 	cl.AllowRebalance()
 	kafkatest.Eventually(t, 30*time.Second, func() error { return requires(first.all(), "revoke") })
 	<-assigned
 	<-assigned
 	done := slices.DeleteFunc(first.all(), func(s string) bool { return s == "blocked" })
-	require.Equal(t, []string{"join", "parse", "revoke", "join", "parse"}, done[3:8], "the revoke is done before the next join says so")
+	require.Equal(t, []string{"join", "parse", "revoke", "join", "parse"}, done[3:8], "the revocation completes before the next join")
 	cl.CloseAllowingRebalance()
 }
 
@@ -118,8 +117,8 @@ func requires(notes []string, want string) error {
 	return nil
 }
 
-// TestEmptyPollBlocksToo: a poll that ended by its context holds rebalances back like one with records.
-func TestEmptyPollBlocksToo(t *testing.T) {
+// A poll that times out blocks rebalances just like one that returns records.
+func TestEmptyPollBlocksRebalance(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(2, "in")).ListenAddrs()
 	var r, second trace
 	assigned := make(chan struct{}, 9)
@@ -133,8 +132,8 @@ func TestEmptyPollBlocksToo(t *testing.T) {
 	cl.CloseAllowingRebalance()
 }
 
-// TestPauseAndSetOffsetsInOnAssigned: what a worker does in OnPartitionsAssigned comes before the first fetch. A partition paused
-// there delivers nothing until it is resumed, and an offset set there wins over the group's.
+// OnPartitionsAssigned runs before the first fetch: a partition paused there delivers nothing, and an offset set there
+// overrides the committed one.
 func TestPauseAndSetOffsetsInOnAssigned(t *testing.T) {
 	var r trace
 	cl := tracedClient(t, oneTopic(t), &r, kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, m map[string][]int32) {
@@ -155,14 +154,13 @@ func TestPauseAndSetOffsetsInOnAssigned(t *testing.T) {
 	}
 	require.Equal(t, map[int32][]int64{0: {7, 8, 9}}, offsets(3))
 
-	// Set again after what was read, then let the other go on too.
+	// Seek back in partition 0 and resume partition 1.
 	cl.SetOffsets(map[string]map[int32]kgo.EpochOffset{"in": {0: {Epoch: -1, Offset: 9}}})
 	cl.ResumeFetchPartitions(map[string][]int32{"in": {1}})
 	require.Equal(t, map[int32][]int64{0: {9}, 1: {8, 9}}, offsets(3))
 }
 
-// TestRefusalReachesThePoller: a topology that the group does not run comes out of the poll.
-func TestRefusalReachesThePoller(t *testing.T) {
+func TestPollReturnsTopologyError(t *testing.T) {
 	addrs := oneTopic(t)
 	var first, second trace
 	assigned := make(chan struct{}, 9)

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A cluster is a group of honest instances that copy what they are told to. Copies are ready a generation later.
+// cluster simulates instances that follow their assignments. Replicas become ready one generation later.
 type cluster struct {
 	tasks      []Task
 	stateful   []int32
@@ -28,7 +28,7 @@ func (c *cluster) join(instance, zone string, workers, standbys int) {
 	}
 }
 
-// lose has an instance die.
+// lose removes a crashed instance.
 func (c *cluster) lose(instance string) {
 	c.members = slices.DeleteFunc(c.members, func(m Member) bool { return m.Instance == instance })
 	delete(c.ready, instance)
@@ -40,7 +40,7 @@ func (c *cluster) rebalance() Assignment {
 	for i := range c.members {
 		m := &c.members[i]
 		m.Copying.Ready, m.Warm = nil, nil
-		if i == 0 || c.members[i-1].Instance != m.Instance { // one worker speaks for the instance
+		if i == 0 || c.members[i-1].Instance != m.Instance { // one worker reports for the instance
 			m.Copying.Ready = c.ready[m.Instance]
 			for _, t := range c.ready[m.Instance] {
 				m.Warm = append(m.Warm, WarmTask{t, 1})
@@ -68,8 +68,8 @@ func (c *cluster) settle(t require.TestingT) int {
 	}
 }
 
-// places returns the instance that runs each task.
-func (c *cluster) places() map[Task]string {
+// owners returns the instance that runs each task.
+func (c *cluster) owners() map[Task]string {
 	at := map[Task]string{}
 	for _, m := range c.members {
 		for _, task := range c.last.Shares[m.ID].Tasks {
@@ -79,8 +79,8 @@ func (c *cluster) places() map[Task]string {
 	return at
 }
 
-// TestCopies has instances join and die, and looks whether tasks go on where copies are ready, and nowhere else.
-func TestCopies(t *testing.T) {
+// Instances join and crash at random.
+func TestStatefulTasksMoveOnlyToReadyReplicas(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := &cluster{generation: 5, ready: map[string][]Task{}, stateful: []int32{0, 1}}
 		for i := range rapid.IntRange(1, 24).Draw(t, "tasks") {
@@ -99,7 +99,7 @@ func TestCopies(t *testing.T) {
 		c.settle(t)
 		for range rapid.IntRange(1, 5).Draw(t, "changes") {
 			checkSettled(t, c, standbys)
-			before, ready := c.places(), c.ready
+			before, ready := c.owners(), c.ready
 			lost := ""
 			if places := instances(c.members); len(places) > 1 && rapid.Bool().Draw(t, "dies") {
 				lost = rapid.SampledFrom(places).Draw(t, "which")
@@ -108,7 +108,7 @@ func TestCopies(t *testing.T) {
 				join()
 			}
 			c.rebalance()
-			for task, at := range c.places() {
+			for task, at := range c.owners() {
 				switch was := before[task]; {
 				case was != lost && slices.Contains(c.stateful, task.Sub):
 					require.Equal(t, was, at, "%v moved before its state", task)
@@ -130,9 +130,9 @@ func instances(members []Member) (list []string) {
 }
 
 func checkSettled(t require.TestingT, c *cluster, standbys int) {
-	require.NoError(t, even(runners(c.last), c.members))
+	require.NoError(t, checkBalanced(runners(c.last), c.members))
 	require.Empty(t, c.last.Withheld)
-	at, copies := c.places(), map[Task][]string{}
+	at, copies := c.owners(), map[Task][]string{}
 	for _, m := range c.members {
 		require.Empty(t, c.last.Shares[m.ID].Awaited)
 		for _, task := range c.last.Shares[m.ID].Copies {
@@ -149,8 +149,7 @@ func checkSettled(t require.TestingT, c *cluster, standbys int) {
 	}
 }
 
-// TestZones has a standby of each task in another zone than the task.
-func TestZones(t *testing.T) {
+func TestStandbysUseOtherZones(t *testing.T) {
 	c := &cluster{ready: map[string][]Task{}, stateful: []int32{0}}
 	for i := range 12 {
 		c.tasks = append(c.tasks, Task{0, int32(i)})
@@ -160,7 +159,7 @@ func TestZones(t *testing.T) {
 		c.join(instance, zones[instance], 1, 1)
 	}
 	c.settle(t)
-	at := c.places()
+	at := c.owners()
 	for _, m := range c.members {
 		require.Len(t, c.last.Shares[m.ID].Copies, 3, "standbys are even")
 		for _, task := range c.last.Shares[m.ID].Copies {
@@ -169,8 +168,8 @@ func TestZones(t *testing.T) {
 	}
 }
 
-// TestOldInstances have tasks moved to them at once: they cannot keep copies.
-func TestOldInstances(t *testing.T) {
+// Instances of older versions cannot host replicas.
+func TestTasksMoveImmediatelyWithoutReplicaSupport(t *testing.T) {
 	c := &cluster{ready: map[string][]Task{}, stateful: []int32{0}, tasks: []Task{{0, 0}, {0, 1}}}
 	c.join("new", "", 1, 0)
 	c.settle(t)
@@ -209,12 +208,12 @@ func TestManyInstances(t *testing.T) {
 			}
 		}, 100},
 	} {
-		before := c.places()
+		before := c.owners()
 		change.do()
 		rounds := c.settle(t)
 		checkSettled(t, c, 1)
 		moved := 0
-		for task, at := range c.places() {
+		for task, at := range c.owners() {
 			if before[task] != at {
 				moved++
 			}

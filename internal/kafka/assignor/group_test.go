@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A room is a group of real clients whose balancers only move while it looks on.
-type room struct {
+// testGroup is a group of real clients. It checks for doubly owned tasks at every ownership change.
+type testGroup struct {
 	t        *testing.T
 	addrs    []string
 	group    string
@@ -28,32 +28,32 @@ type room struct {
 	tasks    []Task
 
 	mu      sync.Mutex
-	workers []*roomWorker // those alive
+	workers []*testWorker // live workers
 	doubles []string      // tasks seen with two owners
 }
 
-// A roomWorker does what a worker of the engine does with its client, without the work.
-type roomWorker struct {
+// testWorker drives a client like an engine worker, but processes nothing.
+type testWorker struct {
 	*Balancer
-	room   *room
+	group  *testGroup
 	name   string
 	cl     *kgo.Client
 	cancel context.CancelFunc
 	done   chan struct{}
 
-	diesReleasing bool // dies, closing died, when its assignment takes something away, before it can act on that
+	diesReleasing bool // crash and close died as soon as an assignment revokes a task
 	died          chan struct{}
 
 	connMu sync.Mutex
 	cut    bool
 	conns  []net.Conn
 
-	assigned map[string]map[int32]bool // what the client's callbacks add up to; guarded by room.mu
+	assigned map[string]map[int32]bool // according to the client's callbacks; guarded by group.mu
 }
 
-func newRoom(t *testing.T, addrs []string) *room {
+func newTestGroup(t *testing.T, addrs []string) *testGroup {
 	name := t.Name() + "-" + uuid.NewString()[:8]
-	r := &room{t: t, addrs: addrs, group: name, topology: []SubTopology{
+	r := &testGroup{t: t, addrs: addrs, group: name, topology: []SubTopology{
 		{ID: 0, Topics: []string{name + "-clicks", name + "-rates"}, Partitions: 7, Counts: map[string]int32{name + "-rates": 2}},
 		{ID: 1, Topics: []string{name + "-orders"}, Partitions: 4},
 	}}
@@ -67,13 +67,13 @@ func newRoom(t *testing.T, addrs []string) *room {
 }
 
 // JoinGroupMetadata and ParseSyncAssignment are where ownership changes.
-func (w *roomWorker) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
-	defer w.room.watch()()
+func (w *testWorker) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
+	defer w.group.watch()()
 	return w.Balancer.JoinGroupMetadata(topics, current, generation)
 }
 
-func (w *roomWorker) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
-	defer w.room.watch()()
+func (w *testWorker) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
+	defer w.group.watch()()
 	assigned, err := w.Balancer.ParseSyncAssignment(assignment)
 	if w.diesReleasing && len(w.Owned().Releasing) > 0 {
 		w.cutOff()
@@ -82,8 +82,8 @@ func (w *roomWorker) ParseSyncAssignment(assignment []byte) (map[string][]int32,
 	return assigned, err
 }
 
-// watch locks the room and returns what looks for double owners and unlocks it.
-func (r *room) watch() func() {
+// watch locks the group and returns a function that checks for doubly owned tasks and unlocks it.
+func (r *testGroup) watch() func() {
 	r.mu.Lock()
 	return func() {
 		owner := map[Task]string{}
@@ -100,11 +100,11 @@ func (r *room) watch() func() {
 }
 
 // start adds a static member.
-func (r *room) start(name string, opts ...kgo.Opt) *roomWorker {
+func (r *testGroup) start(name string, opts ...kgo.Opt) *testWorker {
 	b, err := New(Config{Topology: r.topology, Instance: name})
 	require.NoError(r.t, err)
-	w := &roomWorker{
-		Balancer: b, room: r, name: name, done: make(chan struct{}), died: make(chan struct{}), assigned: map[string]map[int32]bool{},
+	w := &testWorker{
+		Balancer: b, group: r, name: name, done: make(chan struct{}), died: make(chan struct{}), assigned: map[string]map[int32]bool{},
 	}
 	count := func(has bool, partitions map[string][]int32) {
 		defer r.watch()()
@@ -141,7 +141,7 @@ func (r *room) start(name string, opts ...kgo.Opt) *roomWorker {
 	return w
 }
 
-func (w *roomWorker) poll(ctx context.Context) {
+func (w *testWorker) poll(ctx context.Context) {
 	defer close(w.done)
 	for ctx.Err() == nil {
 		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
@@ -151,7 +151,7 @@ func (w *roomWorker) poll(ctx context.Context) {
 	}
 }
 
-func (w *roomWorker) dial(ctx context.Context, network, host string) (net.Conn, error) {
+func (w *testWorker) dial(ctx context.Context, network, host string) (net.Conn, error) {
 	w.connMu.Lock()
 	defer w.connMu.Unlock()
 	if w.cut {
@@ -164,22 +164,22 @@ func (w *roomWorker) dial(ctx context.Context, network, host string) (net.Conn, 
 	return conn, err
 }
 
-// stop ends the worker's part in the room.
-func (w *roomWorker) stop() {
+// stop stops polling and removes the worker from the checks.
+func (w *testWorker) stop() {
 	w.cancel()
 	<-w.done
-	w.room.mu.Lock()
-	defer w.room.mu.Unlock()
-	w.room.workers = slices.DeleteFunc(w.room.workers, func(x *roomWorker) bool { return x == w })
+	w.group.mu.Lock()
+	defer w.group.mu.Unlock()
+	w.group.workers = slices.DeleteFunc(w.group.workers, func(x *testWorker) bool { return x == w })
 }
 
 // kill takes the worker's network away, as if its process had died.
-func (w *roomWorker) kill() {
+func (w *testWorker) kill() {
 	w.stop()
 	w.cutOff()
 }
 
-func (w *roomWorker) cutOff() {
+func (w *testWorker) cutOff() {
 	w.connMu.Lock()
 	defer w.connMu.Unlock()
 	w.cut = true
@@ -188,26 +188,26 @@ func (w *roomWorker) cutOff() {
 	}
 }
 
-// leave is a clean stop: a static member's client says nothing when it leaves, so the worker does.
-func (w *roomWorker) leave() {
+// leave shuts down cleanly. It sends LeaveGroup itself, because franz-go does not for static members.
+func (w *testWorker) leave() {
 	w.stop()
 	w.cl.LeaveGroup()
 	member, _ := w.cl.GroupMetadata()
 	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group = w.room.group
+	req.Group = w.group.group
 	m := kmsg.NewLeaveGroupRequestMember()
 	m.MemberID, m.InstanceID = member, &w.name
 	req.Members = append(req.Members, m)
 	resp, err := req.RequestWith(context.Background(), w.cl)
-	require.NoError(w.room.t, err)
-	require.Zero(w.room.t, resp.ErrorCode)
+	require.NoError(w.group.t, err)
+	require.Zero(w.group.t, resp.ErrorCode)
 	for _, m := range resp.Members {
-		require.Zero(w.room.t, m.ErrorCode)
+		require.Zero(w.group.t, m.ErrorCode)
 	}
 }
 
-// settle waits until the room runs every task, evenly, and its clients agree with their balancers.
-func (r *room) settle() map[string]Ownership {
+// settle waits until all tasks are assigned evenly and each client agrees with its balancer.
+func (r *testGroup) settle() map[string]Ownership {
 	r.t.Helper()
 	owned := map[string]Ownership{}
 	kafkatest.Eventually(r.t, time.Minute, func() error {
@@ -244,19 +244,19 @@ func (r *room) settle() map[string]Ownership {
 		if len(runs) != len(r.tasks) {
 			return fmt.Errorf("%d of %d tasks run", len(runs), len(r.tasks))
 		}
-		return even(runs, members)
+		return checkBalanced(runs, members)
 	})
 	return owned
 }
 
-// scenario has members come, leave, die and come back.
-func (r *room) scenario() {
+// scenario makes members join, leave, crash and restart.
+func (r *testGroup) scenario() {
 	t := r.t
 	defer func() { require.Empty(t, r.doubles) }()
 	r.start("a")
 	alone := r.settle()
 	b := r.start("b")
-	require.Subset(t, alone["a"].Tasks, r.settle()["a"].Tasks, "a started tasks over that it kept")
+	require.Subset(t, alone["a"].Tasks, r.settle()["a"].Tasks, "member a restarted tasks that it kept")
 	c := r.start("c", kgo.SessionTimeout(6*time.Second))
 	three := r.settle()
 	require.NoError(t, c.cl.Ping(t.Context()))
@@ -287,9 +287,9 @@ func (r *room) scenario() {
 	r.settle()
 }
 
-// restarts has a static member die just when it is to give tasks up. Its next process gets the stored assignment, in which those
-// tasks are nobody's, without a rebalance; it is up to that process to start one.
-func (r *room) restarts() {
+// restarts crashes a static member just as its tasks are revoked. After the restart it gets the stored assignment,
+// which leaves those tasks unowned, and must trigger a rebalance itself.
+func (r *testGroup) restarts() {
 	a := r.start("a")
 	r.settle()
 	r.mu.Lock()
@@ -304,19 +304,19 @@ func (r *room) restarts() {
 }
 
 func TestRestartWhileReleasingOnFake(t *testing.T) {
-	newRoom(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs()).restarts()
+	newTestGroup(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs()).restarts()
 }
 
 func TestRestartWhileReleasingOnKafka(t *testing.T) {
-	newRoom(t, kafkatest.Shared(t).Addrs()).restarts()
+	newTestGroup(t, kafkatest.Shared(t).Addrs()).restarts()
 }
 
 func TestGroupOnFake(t *testing.T) {
-	r := newRoom(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs())
+	r := newTestGroup(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs())
 	r.scenario()
 }
 
 func TestGroupOnKafka(t *testing.T) {
-	r := newRoom(t, kafkatest.Shared(t).Addrs())
+	r := newTestGroup(t, kafkatest.Shared(t).Addrs())
 	r.scenario()
 }

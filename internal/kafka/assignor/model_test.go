@@ -11,17 +11,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A simGroup models a broker's classic group and the clients in it, as kgo drives their balancers. It processes too: every task has
-// a committed offset, which each commit must advance from exactly where the member stands.
+// simGroup models a classic group coordinator and franz-go clients. Each task has a committed offset, and every commit
+// must continue exactly from it.
 type simGroup struct {
 	t          *rapid.T
 	topology   []SubTopology
 	tasks      []Task
 	generation int32
-	members    []*simMember // those that the broker knows
-	outside    []*simMember // those that it has thrown out and that have not noticed or not returned
+	members    []*simMember // known to the coordinator
+	evicted    []*simMember // evicted and not yet rejoined
 	leader     *simMember
-	stable     bool // the generation's assignments are out and the broker knows no reason for another
+	stable     bool // assignments are distributed and no rebalance is pending
 	names      int
 	committed  map[Task]int
 }
@@ -33,9 +33,9 @@ type simMember struct {
 	current  map[string][]int32
 	joined   int32 // the generation of the last join's response
 	metadata []byte
-	stored   []byte // the broker's: its assignment in the group's generation
-	waiting  bool   // must join: new, told to, or has revoked something
-	stale    bool   // missed a join since its last assignment, or was thrown out: what it takes for its own need not be
+	stored   []byte // the assignment stored by the coordinator
+	waiting  bool   // needs to join
+	stale    bool   // missed a join or was evicted, so its ownership may be outdated
 	position map[Task]simPosition
 }
 
@@ -80,7 +80,7 @@ func (g *simGroup) pick(from []*simMember) *simMember {
 	return from[rapid.IntRange(0, len(from)-1).Draw(g.t, "member")]
 }
 
-// remove is what the broker does when a member leaves or its session ends. The others are told to join again.
+// remove removes a member from the group and triggers a rebalance.
 func (g *simGroup) remove(m *simMember) {
 	g.members = slices.DeleteFunc(g.members, func(x *simMember) bool { return x == m })
 	g.stable = false
@@ -92,34 +92,34 @@ func (g *simGroup) remove(m *simMember) {
 	}
 }
 
-// leave ends a member for good, by leaving or by dying.
+// leave removes a random member permanently.
 func (g *simGroup) leave() {
 	if m := g.pick(g.members); m != nil {
 		g.remove(m)
 	}
 }
 
-// throwOut lets a member's session run out while it lives on: it hears of it in a heartbeat, or not before it joins.
-func (g *simGroup) throwOut() {
+// evict expires a live member's session. The member notices either at a heartbeat or only when it rejoins.
+func (g *simGroup) evict() {
 	m := g.pick(g.members)
 	if m == nil {
 		return
 	}
 	g.remove(m)
 	m.stale = true
-	g.outside = append(g.outside, m)
+	g.evicted = append(g.evicted, m)
 	if rapid.Bool().Draw(g.t, "hears") {
 		m.lose()
 	}
 }
 
-// comeBack lets a member that was thrown out join again: first with its old id, which is unknown now, then without.
+// comeBack rejoins an evicted member: first with its old member ID, which fails, then with a new one.
 func (g *simGroup) comeBack() {
-	m := g.pick(g.outside)
+	m := g.pick(g.evicted)
 	if m == nil {
 		return
 	}
-	g.outside = slices.DeleteFunc(g.outside, func(x *simMember) bool { return x == m })
+	g.evicted = slices.DeleteFunc(g.evicted, func(x *simMember) bool { return x == m })
 	m.b.JoinGroupMetadata(nil, m.current, m.joined)
 	m.id, m.waiting = g.name(), true
 	g.members, g.stable = append(g.members, m), false
@@ -149,18 +149,18 @@ func (g *simGroup) restart() {
 	}
 }
 
-// round takes the group through one join and one sync; calm ones go without mishap.
+// round runs one join and sync. Faults are injected unless calm is set.
 func (g *simGroup) round(calm bool) {
-	mishap := func(what string) bool { return !calm && rapid.IntRange(0, 3).Draw(g.t, what) == 0 }
+	fault := func(what string) bool { return !calm && rapid.IntRange(0, 3).Draw(g.t, what) == 0 }
 	var joined []*simMember
 	for _, m := range slices.Clone(g.members) {
-		if m.metadata != nil && mishap("misses the join") {
+		if m.metadata != nil && fault("misses the join") {
 			m.stale = true
 			if m.instance == nil || g.leader == m {
 				g.remove(m)
-				g.outside = append(g.outside, m)
+				g.evicted = append(g.evicted, m)
 			}
-			continue // Kafka keeps a static member with what it said when it last joined
+			continue // Kafka keeps a static member with its previous metadata
 		}
 		m.metadata = m.b.JoinGroupMetadata(nil, m.current, m.joined)
 		m.waiting = false
@@ -178,17 +178,17 @@ func (g *simGroup) round(calm bool) {
 		g.someCommit()
 	}
 	plan := g.plan()
-	if mishap("the leader's sync fails") {
+	if fault("the leader's sync fails") {
 		plan = nil
 	}
 	g.stable = plan != nil
 	for _, m := range g.members {
 		m.stored = plan[m.id]
 		if m.joined != g.generation {
-			m.waiting = true // it will hear of the new generation
+			m.waiting = true // it will learn of the new generation
 			continue
 		}
-		if m.stored == nil || mishap("sync fails") {
+		if m.stored == nil || fault("sync fails") {
 			m.waiting, g.stable = true, false
 			continue
 		}
@@ -218,7 +218,7 @@ func lead(t require.TestingT, b *Balancer, generation int32, members []kmsg.Join
 	return plan
 }
 
-// sync takes over an assignment as kgo does: what is lost is revoked, and then the member joins again.
+// sync applies an assignment as franz-go does: it revokes lost partitions and then rejoins.
 func (m *simMember) sync(t require.TestingT) {
 	old, seq := m.current, m.b.Owned().Seq
 	assigned, err := m.b.ParseSyncAssignment(m.stored)
@@ -228,13 +228,13 @@ func (m *simMember) sync(t require.TestingT) {
 	}
 	for _, grant := range m.b.Owned().Tasks {
 		require.False(t, grant.Since > seq && covers(old, m.b.Partitions(grant.Task)),
-			"%s gets %v anew, but its client, which has had the partitions all along, fetches on from where it is", m.id, grant.Task)
+			"%s gets a new grant of %v, but its client kept the partitions and fetches from a stale position", m.id, grant.Task)
 	}
 	m.current, m.stale = assigned, false
 	m.waiting = m.b.Owned().Rejoin || !covers(assigned, old)
 }
 
-// lose is kgo's way with any fatal error of a session.
+// lose handles a fatal session error as franz-go does.
 func (m *simMember) lose() {
 	//lint:ignore SA1012 nil means: do not wait
 	m.b.OnLost(nil, nil, nil)
@@ -243,11 +243,12 @@ func (m *simMember) lose() {
 
 func (g *simGroup) someCommit() {
 	if rapid.Bool().Draw(g.t, "commits") {
-		g.commit(g.pick(slices.Concat(g.members, g.outside)))
+		g.commit(g.pick(slices.Concat(g.members, g.evicted)))
 	}
 }
 
-// commit has a member process one record of each task it holds and commit, which the broker takes from members of the generation.
+// commit processes one record of each of a member's tasks and commits. The broker accepts commits of the current
+// generation.
 func (g *simGroup) commit(m *simMember) {
 	if m == nil {
 		return
@@ -271,7 +272,7 @@ func (g *simGroup) commit(m *simMember) {
 	}
 }
 
-// check looks for tasks with two owners, or with two members whose commits the broker would take.
+// check fails if two members run a task or could both commit it.
 func (g *simGroup) check() {
 	runs, commits := map[Task]string{}, map[Task]string{}
 	for _, m := range g.members {
@@ -291,9 +292,9 @@ func (g *simGroup) check() {
 	}
 }
 
-// converge lets everybody return and counts the rounds until nobody has a reason to join.
+// converge rejoins all evicted members and returns the number of rounds until the group is stable.
 func (g *simGroup) converge() int {
-	for len(g.outside) > 0 {
+	for len(g.evicted) > 0 {
 		g.comeBack()
 	}
 	rounds := 0
@@ -305,10 +306,10 @@ func (g *simGroup) converge() int {
 	return rounds
 }
 
-// TestModel is the proof of the package: whatever happens, no task has two owners, none is committed from a wrong offset, and once
-// nothing more happens every task has an owner, and within three rounds of the last change the group is even.
+// TestModel checks under random faults that no task has two owners or commits from a wrong offset, and that the group
+// is fully assigned and balanced within three rounds of the last change.
 func TestModel(t *testing.T) {
-	for range 5 { // of rapid's hundred checks each
+	for range 5 { // 100 rapid checks each
 		testModel(t)
 	}
 }
@@ -319,7 +320,7 @@ func testModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"join":     func(*rapid.T) { g.join() },
 			"leave":    func(*rapid.T) { g.leave() },
-			"throwOut": func(*rapid.T) { g.throwOut() },
+			"throwOut": func(*rapid.T) { g.evict() },
 			"comeBack": func(*rapid.T) { g.comeBack() },
 			"restart":  func(*rapid.T) { g.restart() },
 			"round":    func(*rapid.T) { g.round(false) },
@@ -327,22 +328,22 @@ func testModel(t *testing.T) {
 			"commit":   func(*rapid.T) { g.someCommit() },
 			"":         func(*rapid.T) { g.check() },
 		})
-		if len(g.members)+len(g.outside) > 0 {
+		if len(g.members)+len(g.evicted) > 0 {
 			g.converge()
-			g.requireWhole()
+			g.requireAllAssigned()
 		}
 		g.join()
 		require.LessOrEqual(t, g.converge(), 3)
-		g.requireWhole()
+		g.requireAllAssigned()
 
 		before := g.planned()
 		g.round(true)
-		require.Equal(t, before, g.planned(), "a round for nothing changed something")
+		require.Equal(t, before, g.planned(), "a rebalance without changes moved tasks")
 	})
 }
 
-// requireWhole holds the group to run every task, evenly.
-func (g *simGroup) requireWhole() {
+// requireAllAssigned asserts that all tasks are assigned and balanced.
+func (g *simGroup) requireAllAssigned() {
 	runs := map[Task]string{}
 	for _, m := range g.members {
 		for _, grant := range m.b.Owned().Tasks {
@@ -350,7 +351,7 @@ func (g *simGroup) requireWhole() {
 		}
 	}
 	require.Len(g.t, runs, len(g.tasks), "some tasks have no owner")
-	require.NoError(g.t, even(runs, g.planned()))
+	require.NoError(g.t, checkBalanced(runs, g.planned()))
 }
 
 // planned returns the members with what they own.

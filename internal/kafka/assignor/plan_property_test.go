@@ -37,7 +37,8 @@ func genGroup(t *rapid.T, maxTasks, maxMembers int) (tasks []Task, members []Mem
 	return tasks, members
 }
 
-// owners returns, by task, who rightfully runs it before the plan: a restatement of settle's rules, written the other way round.
+// owners is an independent implementation of resolveClaims. It returns each task's valid owner and whether it is
+// claimed at all.
 func owners(generation int32, tasks []Task, members []Member) (owner map[Task]string, claimed map[Task]bool) {
 	owner, claimed = map[Task]string{}, map[Task]bool{}
 	for _, task := range tasks {
@@ -74,7 +75,7 @@ func TestPlanIsSafe(t *testing.T) {
 				require.True(t, owner[task] == m.ID || !claimed[task], "%s runs %v while another member may", m.ID, task)
 			}
 			for _, task := range share.Release {
-				require.Equal(t, m.ID, owner[task], "only its own can be released")
+				require.Equal(t, m.ID, owner[task], "a member can release only its own tasks")
 				require.Contains(t, plan.Withheld, task)
 			}
 		}
@@ -83,13 +84,13 @@ func TestPlanIsSafe(t *testing.T) {
 			require.True(t, claimed[task], "%v is withheld though nobody has it", task)
 		}
 		if slices.ContainsFunc(members, func(m Member) bool { return !m.Refused }) {
-			require.Len(t, tasks, len(seen)+len(plan.Withheld), "a task that nobody has was given to nobody")
+			require.Len(t, tasks, len(seen)+len(plan.Withheld), "an unclaimed task was not assigned")
 		}
 	})
 }
 
-// TestPlanSettles follows a plan, as honest members do, until it no longer changes.
-func TestPlanSettles(t *testing.T) {
+// If members follow the plan, it stops changing after two generations.
+func TestPlanConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tasks, members := genGroup(t, 20, 8)
 		members = slices.DeleteFunc(members, func(m Member) bool { return m.Refused })
@@ -101,10 +102,10 @@ func TestPlanSettles(t *testing.T) {
 		require.Empty(t, second.Withheld)
 		for _, m := range members {
 			for _, task := range m.Owned {
-				require.Contains(t, second.Shares[m.ID].Tasks, task, "the second plan moves what the first gave")
+				require.Contains(t, second.Shares[m.ID].Tasks, task, "the second plan moves a task that the first assigned")
 			}
 		}
-		require.NoError(t, even(runners(second), members))
+		require.NoError(t, checkBalanced(runners(second), members))
 		follow(second, 7, members)
 		require.Equal(t, second, Plan(8, tasks, members), "nothing has changed, yet the plan has")
 	})
@@ -126,8 +127,8 @@ func runners(plan Assignment) map[Task]string {
 	return runs
 }
 
-// even says what about a complete assignment is not even.
-func even(runs map[Task]string, members []Member) error {
+// checkBalanced returns an error if a complete assignment is unbalanced.
+func checkBalanced(runs map[Task]string, members []Member) error {
 	load, parts, subs, places := map[string]int{}, map[string]int{}, map[int32]int{}, map[string][]string{}
 	for task, id := range runs {
 		load[id]++
@@ -158,8 +159,8 @@ func even(runs map[Task]string, members []Member) error {
 	return nil
 }
 
-// TestPlanMovesTheFewest compares with every even assignment there is.
-func TestPlanMovesTheFewest(t *testing.T) {
+// TestPlanMinimizesMoves compares the plan with all balanced assignments by brute force.
+func TestPlanMinimizesMoves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tasks, members := genGroup(t, 6, 4)
 		members = slices.DeleteFunc(members, func(m Member) bool { return m.Refused })
@@ -177,7 +178,7 @@ func TestPlanMovesTheFewest(t *testing.T) {
 		var try func(i, n int)
 		try = func(i, n int) {
 			if i == len(tasks) {
-				if n > best && even(runs, members) == nil {
+				if n > best && checkBalanced(runs, members) == nil {
 					best = n
 				}
 				return

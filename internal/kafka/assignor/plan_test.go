@@ -112,7 +112,7 @@ func TestPlanIgnoresOrder(t *testing.T) {
 	require.Equal(t, want, Plan(6, append(tasks, tasks[0]), members))
 }
 
-func TestPlanOfNobodyAndNothing(t *testing.T) {
+func TestPlanWithoutMembersOrTasks(t *testing.T) {
 	require.Equal(t, Assignment{Shares: map[string]Share{}}, Plan(1, []Task{{0, 0}}, nil))
 	require.Equal(t, Assignment{Shares: map[string]Share{"a": {}}}, Plan(1, nil, []Member{{ID: "a", Owned: []Task{{9, 9}}}}))
 }
@@ -138,7 +138,7 @@ func BenchmarkPlan(b *testing.B) {
 				Plan(6, tasks, members)
 			}
 		})
-		// An instance has come: the others own everything, and hold its state.
+		// One instance joins while the others own all tasks and their state.
 		old := members[:len(members)-bench.workers]
 		plan := Plan(6, tasks, old)
 		for i, m := range old {

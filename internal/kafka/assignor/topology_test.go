@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTopologyMistakes(t *testing.T) {
+func TestTopologyValidation(t *testing.T) {
 	for want, topology := range map[string][]SubTopology{
 		"sub-topology id -1 is negative": {{ID: -1, Topics: []string{"in"}, Partitions: 1}},
 		"sub-topology id 0 is negative or used twice": {
@@ -16,9 +16,9 @@ func TestTopologyMistakes(t *testing.T) {
 		"\"in\" is read by sub-topologies 0 and 1": {
 			{Topics: []string{"in"}, Partitions: 1}, {ID: 1, Topics: []string{"in"}, Partitions: 1},
 		},
-		"\"in\" has 3 partitions, sub-topology 0 has 2":     {{Topics: []string{"in", "b"}, Partitions: 2, Counts: map[string]int32{"in": 3}}},
-		"sub-topology 0 reads no topic with its 2 partitio": {{Topics: []string{"in"}, Partitions: 2, Counts: map[string]int32{"in": 1}}},
-		"sub-topology 4 reads no topic":                     {{ID: 4, Partitions: 2}},
+		"\"in\" has 3 partitions, sub-topology 0 has 2":      {{Topics: []string{"in", "b"}, Partitions: 2, Counts: map[string]int32{"in": 3}}},
+		"sub-topology 0 has no source topic with 2 partitio": {{Topics: []string{"in"}, Partitions: 2, Counts: map[string]int32{"in": 1}}},
+		"sub-topology 4 has no source topic":                 {{ID: 4, Partitions: 2}},
 	} {
 		_, err := New(Config{Topology: topology})
 		require.ErrorContains(t, err, want)

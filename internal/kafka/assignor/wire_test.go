@@ -44,7 +44,7 @@ func TestWireRoundTrip(t *testing.T) {
 	}
 }
 
-// TestWireSections has a later version of this one add facts that this one does not know.
+// Unknown sections from newer versions are skipped, and malformed ones are rejected.
 func TestWireSections(t *testing.T) {
 	var meta kmsg.ConsumerMemberMetadata
 	require.NoError(t, meta.ReadFrom(someMember().encode(nil)))
@@ -53,10 +53,10 @@ func TestWireSections(t *testing.T) {
 		"\x00":                     true,
 		"\x01\x05\x03abc":          true,
 		"\x02\x05\x03abc\x06\x00":  true,
-		"\x02\x05\x03abc\x05\x00":  false, // twice the same
-		"\x01\x05\x04abc":          false, // cut off
+		"\x02\x05\x03abc\x05\x00":  false, // duplicate tag
+		"\x01\x05\x04abc":          false, // truncated
 		"\x01\x05\x03abcd":         false, // bytes left over
-		"\x01\x05\x83\x00abc":      false, // a number in two ways
+		"\x01\x05\x83\x00abc":      false, // non-minimal varint
 		"\xff\xff\xff\xff\xff\x01": false,
 	} {
 		meta.UserData = append(bytes.Clone(known), sections...)
@@ -68,7 +68,7 @@ func TestWireSections(t *testing.T) {
 	}
 }
 
-func TestWireRefuses(t *testing.T) {
+func TestWireRejectsMalformedData(t *testing.T) {
 	header := string(encodeHeader())
 	for name, userData := range map[string]string{
 		"nothing":          "",
@@ -101,7 +101,7 @@ func TestSortedWarm(t *testing.T) {
 		sortedWarm([]WarmTask{{Task{1, 0}, 0}, {Task{0, 1}, 4}, {Task{0, 1}, 9}, {Task{0, 2}, -1}, {Task{-1, 2}, 5}}))
 }
 
-// FuzzParse holds the parsers to: no panic, and what is taken is what encoding would write.
+// FuzzParse checks that the parsers do not panic and that accepted input survives a round trip.
 func FuzzParse(f *testing.F) {
 	meta, assignment := kmsg.NewConsumerMemberMetadata(), kmsg.NewConsumerMemberAssignment()
 	if meta.ReadFrom(someMember().encode(nil)) != nil || assignment.ReadFrom(someShare().encode()) != nil {
@@ -130,8 +130,8 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestWireOfReleases reads what released versions write, and writes as they do where nothing new is to be said.
-func TestWireOfReleases(t *testing.T) {
+// The encoding is byte-compatible with released versions unless a newer section is present.
+func TestWireMatchesReleasedVersions(t *testing.T) {
 	var meta kmsg.ConsumerMemberMetadata
 	written := func(d memberData) []byte {
 		require.NoError(t, meta.ReadFrom(d.encode(nil)))
@@ -157,7 +157,7 @@ func TestWireOfReleases(t *testing.T) {
 	}
 }
 
-func TestLook(t *testing.T) {
+func TestParseMemberInfo(t *testing.T) {
 	member, share := someMember(), someShare()
 	member.address, member.copying = "10.0.0.7:8090", &Copying{Ready: []Task{{0, 9}, {3, 3}}}
 	share.copies = []Task{{0, 9}, {1, 1}}

@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// Partitions that are written in each commit are added to the next transaction in one request. Whatever it writes then, and
-// whether it ends well, what the client knows of the logs' ends is right, and no transaction stays open.
+// Regularly written partitions are added to the next transaction in one request. After commits and aborts alike, the
+// tracked end offsets are correct and no transaction stays open.
 func TestPartitionsAreAddedBeforehand(t *testing.T) {
 	cluster := kafkatest.Fake(t, kfake.NumBrokers(3))
 	var asked atomic.Int32
@@ -58,13 +58,13 @@ func TestPartitionsAreAddedBeforehand(t *testing.T) {
 		write(0, 1, 2, 3)
 		commit()
 	}
-	require.Zero(t, asked.Load(), "what will be written is not known yet")
+	require.Zero(t, asked.Load(), "no partition is written regularly yet")
 	write(0, 1)
 	commit()
 	require.NotZero(t, asked.Load())
 
 	for range 20 {
-		write(0, 1, 4) // dropped before, while and after partitions are added
+		write(0, 1, 4) // aborts land before, during and after AddPartitionsToTxn
 		require.NoError(t, c.Abort(t.Context()))
 	}
 	kafkatest.Eventually(t, time.Minute, func() error {
@@ -75,7 +75,7 @@ func TestPartitionsAreAddedBeforehand(t *testing.T) {
 		return err
 	})
 	write(0, 5)
-	commit(1, 4) // what was taken back there may have reached the log, and a marker after it, which nobody counts
+	commit(1, 4) // aborted records may have reached these partitions without being tracked
 }
 
 // connect returns a client that reads topics of one partition each.

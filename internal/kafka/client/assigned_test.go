@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A client may join its group before it has heard of a topic that was just created. Once it has, it takes the partitions over that it has
-// been given once more, and their tasks may run by then: they are read all the same.
-func TestTopicIsHeardOfLate(t *testing.T) {
+// When a new topic's metadata arrives after the join, franz-go reports its partitions as assigned again. They must keep
+// being fetched.
+func TestLateTopicMetadataDoesNotPausePartitions(t *testing.T) {
 	cluster := kafkatest.Fake(t)
 	addrs := cluster.ListenAddrs()
 	for _, topic := range []string{"in", "out"} {
@@ -39,7 +39,7 @@ func TestTopicIsHeardOfLate(t *testing.T) {
 			require.Equal(t, map[string][]int32{"late": {0}}, again)
 			return nil
 		default:
-			return errors.New("the client has not heard of the topic")
+			return errors.New("the client has no metadata for the topic yet")
 		}
 	})
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "late", Value: []byte("value")})
@@ -57,9 +57,9 @@ func poll(t *testing.T, c *Client) error {
 	return nil
 }
 
-// Brokers that are asked for a topic by its id may hear late of one that is new. The client would give up to ask for the committed offset
-// before long, and leave the partition out of what it reads.
-func TestOffsetsOfNewTopic(t *testing.T) {
+// A broker may not know a new topic's ID yet. With OffsetFetch by ID, franz-go would give up and never consume the
+// partition.
+func TestUnknownTopicIDDoesNotBlockFetching(t *testing.T) {
 	cluster := kafkatest.Fake(t)
 	addrs := cluster.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
@@ -88,7 +88,7 @@ func TestOffsetsOfNewTopic(t *testing.T) {
 	kafkatest.Eventually(t, 20*time.Second, func() error { return poll(t, c) })
 }
 
-// Brokers that do not take the old question any more are asked the new one.
+// The newest OffsetFetch version is used if the brokers no longer support version 6.
 func TestVersionOfOffsetFetch(t *testing.T) {
 	for oldest, want := range map[int16]int16{1: 6, 6: 6, 7: offsetFetchOf(t, kversion.Stable())} {
 		cfg := Config{OffsetFetch: oldest}

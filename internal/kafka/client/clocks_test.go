@@ -9,8 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// TestClocksDisagree has a topic refuse a record that it should take: the next must be nearer to the clock.
-func TestClocksDisagree(t *testing.T) {
+func TestClockSkewTightensTimestampLimits(t *testing.T) {
 	const hour = 60 * 60 * 1000
 	out := &flow.Topic{Name: "out", Limits: flow.Limits{Timed: true, Behind: math.MaxInt64, Ahead: hour}}
 	c := NewCatalog(nil)
@@ -25,8 +24,8 @@ func TestClocksDisagree(t *testing.T) {
 
 	require.True(t, c.adjustForSkew(*o.badTimestamp.Load()))
 	require.EqualValues(t, hour-6000, c.Known("out").Ahead)
-	require.EqualValues(t, hour, out.Ahead, "tasks look at it")
+	require.EqualValues(t, hour, out.Ahead, "the value shared with tasks is not modified")
 	require.Equal(t, flow.Unlimited, c.Known("any").Limits)
-	require.False(t, c.adjustForSkew(rejectedTimestamp{"out", hour}), "it is beyond what the topic takes")
+	require.False(t, c.adjustForSkew(rejectedTimestamp{"out", hour}), "the timestamp exceeds the limit regardless of skew")
 	require.False(t, c.adjustForSkew(rejectedTimestamp{"any", hour}))
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A client that is closed does not wait for what its group never answers. An embedded broker forgets the join of a member that leaves
-// meanwhile, and Kafka its sync; one that is gone answers neither.
-func TestCloseWithoutAnAnswer(t *testing.T) {
+// If a member leaves during a rebalance, kfake never responds to its JoinGroup, and Kafka never responds to its
+// SyncGroup.
+func TestCloseDoesNotWaitForPendingJoin(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup} {
 		t.Run(key.Name(), func(t *testing.T) {
 			t.Parallel()
@@ -36,7 +36,7 @@ func TestCloseWithoutAnAnswer(t *testing.T) {
 			<-asked
 			began := time.Now()
 			c.Close()
-			require.Less(t, time.Since(began), 20*time.Second, "the client beneath gives a join up after 40 s, and a sync after 30 s")
+			require.Less(t, time.Since(began), 20*time.Second, "franz-go alone waits 40 s for a join and 30 s for a sync")
 		})
 	}
 }

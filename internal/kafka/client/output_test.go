@@ -13,9 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A record may be routed to a topic that the brokers have not been asked for yet. If they do not answer, that is no fault of the record,
-// which a policy would drop: it is tried again. Nor does a stop wait for them.
-func TestTopicThatCannotBeAskedFor(t *testing.T) {
+// A failed metadata lookup for a routed record must bypass the error policy and must not block shutdown.
+func TestTopicLookupFailureIsTransient(t *testing.T) {
 	cluster := kafkatest.Fake(t)
 	addrs := cluster.ListenAddrs()
 	for _, topic := range []string{"in", "out", "late"} {

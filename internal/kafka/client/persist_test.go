@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// errGone is what a client says of a broker that was killed.
+// errGone is the error for a broker that is down.
 var errGone = fmt.Errorf("unable to dial: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 
-func TestPersist(t *testing.T) {
+func TestRetry(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		err  error
@@ -29,10 +29,10 @@ func TestPersist(t *testing.T) {
 		{"works", nil, 0, 0, false},
 		{"broker restarts", errGone, 20 * time.Second, 20 * time.Second, false},
 		{"no leader yet", kerr.LeaderNotAvailable, time.Second, time.Second, false},
-		{"broker stays away", errGone, time.Hour, retryTimeout + retryDelay, true},
+		{"broker stays down", errGone, time.Hour, retryTimeout + retryDelay, true},
 		{"no such topic", kerr.UnknownTopicOrPartition, time.Hour, 0, true},
-		{"no right", kerr.TopicAuthorizationFailed, time.Hour, 0, true},
-		{"not the broker's doing", errors.New("the topology is wrong"), time.Hour, 0, true},
+		{"missing ACL", kerr.TopicAuthorizationFailed, time.Hour, 0, true},
+		{"not a broker error", errors.New("the topology is wrong"), time.Hour, 0, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -53,14 +53,14 @@ func TestPersist(t *testing.T) {
 	}
 }
 
-func TestPersistIsInterrupted(t *testing.T) {
+func TestRetryStopsOnCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
 		err := Persist(ctx, slog.New(slog.DiscardHandler), func() error { return errGone })
 		require.ErrorIs(t, err, errGone)
-		require.ErrorIs(t, err, ctx.Err(), "who asked for the stop is told that it was one")
+		require.ErrorIs(t, err, ctx.Err(), "the error includes the context's error")
 		require.Equal(t, time.Second, time.Since(began))
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestPoolGivesBackWhatFits(t *testing.T) {
+func TestPoolReusesSlicesOfSimilarSize(t *testing.T) {
 	p := pool{limit: 1 << 16}
 	first := p.GetRecords(100)
 	require.Empty(t, first)
@@ -22,7 +22,7 @@ func TestPoolGivesBackWhatFits(t *testing.T) {
 	again := p.GetRecords(101)
 	require.Same(t, &first[0], &again[:1][0])
 	require.Zero(t, p.kept)
-	require.NotSame(t, &first[0], &p.GetRecords(100)[:1][0], "it is given once")
+	require.NotSame(t, &first[0], &p.GetRecords(100)[:1][0], "a slice is handed out only once")
 }
 
 func TestPoolIsBounded(t *testing.T) {
@@ -31,7 +31,7 @@ func TestPoolIsBounded(t *testing.T) {
 	require.Zero(t, p.kept)
 	p.PutRecords(make([]kgo.Record, 0, 600))
 	p.PutRecords(make([]kgo.Record, 0, 500))
-	require.Equal(t, 500, p.kept, "what came back first makes room")
+	require.Equal(t, 500, p.kept, "the oldest slice is evicted")
 	for range 2 * keepBatches {
 		p.PutRecords(make([]kgo.Record, 0, 1))
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestReach talks to brokers as they expect it, and as they do not: that is named within seconds.
-func TestReach(t *testing.T) {
+// A mismatch must be reported within seconds.
+func TestReachDetectsTLSMismatch(t *testing.T) {
 	certified := httptest.NewUnstartedServer(nil)
 	certified.StartTLS() // for its certificate
 	defer certified.Close()
@@ -32,9 +32,9 @@ func TestReach(t *testing.T) {
 		{"plain text", plain, nil, ""},
 		{"TLS", secure, []kgo.Opt{trusting}, ""},
 		{"TLS by a function", secure, []kgo.Opt{ours}, ""},
-		{"TLS by a function to plain text", plain, []kgo.Opt{ours}, "the broker at " + plain[0] + " speaks plain text"},
-		{"plain text to TLS", secure, nil, "the broker at " + secure[0] + " speaks TLS"},
-		{"TLS to plain text", plain, []kgo.Opt{trusting}, "the broker at " + plain[0] + " speaks plain text"},
+		{"TLS by a function to plain text", plain, []kgo.Opt{ours}, "the broker at " + plain[0] + " expects plaintext"},
+		{"plain text to TLS", secure, nil, "the broker at " + secure[0] + " expects TLS"},
+		{"TLS to plain text", plain, []kgo.Opt{trusting}, "the broker at " + plain[0] + " expects plaintext"},
 		{"nobody", []string{"127.0.0.1:1"}, nil, "connection refused"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

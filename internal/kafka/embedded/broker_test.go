@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/embedded"
 )
 
-// TestAbortedInLargeFetches reads partitions that hold more than a fetch may, and only aborted records.
+// Aborted records stay hidden even if the partitions hold more data than the fetch size limit.
 func TestAbortedInLargeFetches(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

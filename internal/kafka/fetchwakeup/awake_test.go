@@ -12,13 +12,12 @@ import (
 type sleeper struct{ woken int }
 
 func (s *sleeper) ResumeFetchPartitions(parts map[string][]int32) {
-	if len(parts) == 0 { // else partitions would be fetched that were paused
+	if len(parts) == 0 { // a wakeup must not resume paused partitions
 		s.woken++
 	}
 }
 
-// A client is woken as long as it is open, however often it has been.
-func TestKeep(t *testing.T) {
+func TestWakeLoopRunsUntilClientCloses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, closed := context.WithCancel(t.Context())

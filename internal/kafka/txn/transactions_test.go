@@ -22,13 +22,13 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// longAgo is the time of records that tell of the past, as those of repartition topics and changelogs may.
+// longAgo is an old event time, as found in repartition and changelog topics.
 const longAgo = 1_357_000_000_000
 
-// TestFind looks into a partition in which many short transactions come and go, of records that are years old: none hangs.
-// One that no coordinator knows of does, as Kafka's own tool says too, and is aborted; the others lose nothing.
-func TestFind(t *testing.T) {
-	broker := kafkatest.Start(t, // which takes records of a transaction without asking its coordinator, as brokers before 3.6 did
+// Short transactions with old timestamps are not reported as hanging. One that no coordinator knows is, in agreement
+// with kafka-transactions.sh, and aborting it does not affect the others.
+func TestFindAndAbortHangingTransaction(t *testing.T) {
+	broker := kafkatest.Start(t, // without partition verification, like brokers before 3.6
 		kafkatest.Set("transaction.partition.verification.enable=false"), kafkatest.Set("transaction.max.timeout.ms=60000"))
 	addrs := broker.Addrs()
 	kafkatest.CreateTopic(t, addrs, "busy", 2, map[string]string{"retention.ms": "-1"})
@@ -70,9 +70,9 @@ func TestFind(t *testing.T) {
 	found := hanging(t, admin, all)
 	require.Len(t, found, 1)
 	require.EqualValues(t, producer, found[0].Producer)
-	says, err := broker.Tool("TransactionsCommand", "--bootstrap-server", broker.Addr(), "find-hanging", "--topic", "busy", "--partition", "1")
+	output, err := broker.Tool("TransactionsCommand", "--bootstrap-server", broker.Addr(), "find-hanging", "--topic", "busy", "--partition", "1")
 	require.NoError(t, err)
-	require.Regexp(t, fmt.Sprintf(`busy\s+1\s+%d\s+0\s+-1\s+%d\s`, producer, found[0].From), says)
+	require.Regexp(t, fmt.Sprintf(`busy\s+1\s+%d\s+0\s+-1\s+%d\s`, producer, found[0].From), output)
 	require.NoError(t, Abort(t.Context(), admin, found[0]))
 	require.Empty(t, hanging(t, admin, all))
 
@@ -89,7 +89,7 @@ func TestFind(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, found, 1)
 	require.True(t, found[0].IsLost)
-	require.False(t, found[0].IsHanging, "it is younger than a transaction may be")
+	require.False(t, found[0].IsHanging, "it is younger than transaction.max.timeout.ms")
 }
 
 func hanging(t *testing.T, admin *kadm.Client, partitions kadm.TopicsSet) (list []Open) {
@@ -104,11 +104,11 @@ func hanging(t *testing.T, admin *kadm.Client, partitions kadm.TopicsSet) (list 
 	return list
 }
 
-// leaveOpen writes a record in a transaction that no coordinator has heard of.
+// leaveOpen produces a transactional record without involving a coordinator.
 func leaveOpen(t *testing.T, addrs []string, producer, timestamp int64) {
 	t.Helper()
 	record := kmsg.Record{Value: []byte("never read")}
-	record.Length = int32(len(record.AppendTo(nil)) - 1) // without itself, which is a byte while it is 0
+	record.Length = int32(len(record.AppendTo(nil)) - 1) // excludes the length field, which is one byte while zero
 	batch := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, Attributes: 1 << 4, FirstTimestamp: timestamp, MaxTimestamp: timestamp,
 		ProducerID: producer, NumRecords: 1, Records: record.AppendTo(nil),
@@ -123,7 +123,7 @@ func leaveOpen(t *testing.T, addrs []string, producer, timestamp int64) {
 	partition.Partition, partition.Records = 1, raw
 	topic.Topic, topic.Partitions = "busy", append(topic.Partitions, partition)
 	request.Topics = append(request.Topics, topic)
-	client := kafkatest.NewClient(t, addrs, kgo.MaxVersions(kversion.V3_8_0())) // later ones tell the coordinator
+	client := kafkatest.NewClient(t, addrs, kgo.MaxVersions(kversion.V3_8_0())) // newer versions add the partition implicitly
 	response, err := client.Broker(1).Request(t.Context(), request)
 	require.NoError(t, err)
 	require.NoError(t, kerr.ErrorForCode(response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode))

@@ -42,8 +42,7 @@ func rules(t *testing.T) []rulefmt.Rule {
 	return list
 }
 
-// TestDashboard parses each query, with a name in the place of Grafana's
-// variable.
+// TestDashboard parses each dashboard query after substituting the Grafana variable.
 func TestDashboard(t *testing.T) {
 	text, err := os.ReadFile(dashboard)
 	if err != nil {
@@ -68,13 +67,12 @@ func TestDashboard(t *testing.T) {
 		}
 	}
 	if queries == 0 {
-		t.Error("the dashboard asks nothing")
+		t.Error("the dashboard has no queries")
 	}
 }
 
-// A scene is 30 minutes of an app, in which an alert fires, and another in which
-// it does not. Series are written as promtool's tests write them, a value a
-// minute.
+// scenario holds two 30-minute sets of series: the alert must fire on bad and not on good. Series use promtool's test
+// notation, with one sample per minute.
 type scene struct{ bad, good, labels string }
 
 var scenes = map[string]scene{
@@ -147,31 +145,31 @@ var scenes = map[string]scene{
 	},
 }
 
-// TestAlerts lets each alert fire in its bad scene and be silent in the good one.
+// TestAlerts evaluates each alert against its scenario.
 func TestAlerts(t *testing.T) {
 	list := rules(t)
 	if len(list) != len(scenes) {
-		t.Errorf("%d alerts, and scenes for %d", len(list), len(scenes))
+		t.Errorf("%d alerts, but %d scenarios", len(list), len(scenes))
 	}
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1 << 20, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
 	for _, r := range list {
 		t.Run(r.Alert, func(t *testing.T) {
 			s, ok := scenes[r.Alert]
 			if !ok {
-				t.Fatal("no scene")
+				t.Fatal("the alert has no scenario")
 			}
 			expr := "count by (" + strings.Join(labelNames(s.labels), ", ") + ") (" + r.Expr + ")"
 			if got := eval(t, engine, s.bad, expr); got != s.labels+" => 1 @[1800000]" {
-				t.Errorf("in the bad scene: %q", got)
+				t.Errorf("alert should fire, got %q", got)
 			}
 			if got := eval(t, engine, s.good, expr); got != "" {
-				t.Errorf("in the good scene: %q", got)
+				t.Errorf("alert should not fire, got %q", got)
 			}
 		})
 	}
 }
 
-// eval returns what an expression is after 30 minutes of a scene.
+// eval evaluates an expression at minute 30 of the given series.
 func eval(t *testing.T, engine *promql.Engine, scene, expr string) string {
 	t.Helper()
 	q, err := engine.NewInstantQuery(t.Context(), load(t, scene), nil, expr, time.UnixMilli(0).Add(30*time.Minute))

@@ -28,7 +28,7 @@ func (point) FH() *histogram.FloatHistogram { return nil }
 func (point) Type() chunkenc.ValueType      { return chunkenc.ValFloat }
 func (p point) Copy() chunks.Sample         { return p }
 
-// A seriesSet is a storage.SeriesSet of what is in memory: Prometheus' own database depends on all the clouds.
+// seriesSet is an in-memory storage.SeriesSet. Prometheus's TSDB would pull in the cloud provider SDKs.
 type seriesSet []storage.Series
 
 func (s *seriesSet) Next() bool                      { *s = (*s)[1:]; return len(*s) > 0 }
@@ -36,7 +36,7 @@ func (s *seriesSet) At() storage.Series              { return (*s)[0] }
 func (*seriesSet) Err() error                        { return nil }
 func (*seriesSet) Warnings() annotations.Annotations { return nil }
 
-// load reads series, one a line, as promtool's tests write them, with a value a minute.
+// load parses one series per line in promtool's test notation, with one sample per minute.
 func load(t *testing.T, text string) storage.Queryable {
 	t.Helper()
 	var all []storage.Series

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
-// The log keeps for a while what a database has just taken: a replica that takes its place may lack that.
-func TestHeadsAreNotDeletedAtOnce(t *testing.T) {
+// Recently applied records stay in the log, because a promoted database replica may lack them.
+func TestPurgeLagsOneRoundBehindDatabase(t *testing.T) {
 	n := &graph.Node{Name: "rows"}
 	k := New(Config{Plan: &graph.Plan{Subs: []*graph.Sub{{Databases: []*graph.Node{n}}}}})
 	defer k.Close()

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// Whichever records a database refuses, it has all others, in order and each once, and passes those.
-func TestWriterFindsWhatIsRefused(t *testing.T) {
+// Rejected records are skipped, and all others are applied once and in order.
+func TestWriterIsolatesRejectedRecords(t *testing.T) {
 	entry := []kgo.RecordHeader{{Key: flow.EntryHeader, Value: new(flow.Context).AppendEntry(nil)}}
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -23,7 +23,7 @@ func TestWriterFindsWhatIsRefused(t *testing.T) {
 		var want, held []int64
 		refused, offset := map[int64]bool{}, int64(0)
 		for range 1 + rng.IntN(40) {
-			offset += 1 + rng.Int64N(2) // ends of transactions are in between
+			offset += 1 + rng.Int64N(2) // gaps stand for transaction markers
 			records = append(records, &kgo.Record{Offset: offset, Headers: entry})
 			if refused[offset] = rng.IntN(6) == 0; !refused[offset] {
 				want = append(want, offset)
@@ -55,22 +55,21 @@ func TestWriterFindsWhatIsRefused(t *testing.T) {
 	}
 }
 
-// A record is not blamed for what is wrong with the database.
-func TestWriterAsksTheDatabaseFirst(t *testing.T) {
+func TestWriterChecksDatabaseBeforeRejectingRecord(t *testing.T) {
 	missing := errors.New("there is no table people")
 	w := &Writer{
 		Node: &graph.Node{Name: "rows", Policy: &flow.Policy{Action: flow.Skip}, Database: &flow.Database{
 			Check: func(context.Context) error { return missing },
 		}},
 		Claim: &flow.Claim{Position: -1, Apply: func(context.Context, []*kgo.Record, int64) error { panic("no such table") }},
-		Task:  flow.NewTask(0, 0, nil, []string{"rows"}, nil), Held: func(int64) { t.Error("the database has passed it") },
+		Task:  flow.NewTask(0, 0, nil, []string{"rows"}, nil), Held: func(int64) { t.Error("the position advanced past the record") },
 	}
 	require.ErrorIs(t, w.Write(t.Context(), []*kgo.Record{{Offset: 3}}), missing)
 	require.Empty(t, w.Task.Drops)
 }
 
-// A database whose machine is gone does not answer, and is left for one that has taken its place.
-func TestWriterWaitsNotForEver(t *testing.T) {
+// A call to an unresponsive database must time out, so that a failover can take effect.
+func TestWriterTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &Writer{Claim: &flow.Claim{Apply: func(ctx context.Context, _ []*kgo.Record, _ int64) error {
 			<-ctx.Done()

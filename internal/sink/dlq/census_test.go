@@ -12,12 +12,11 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// TestCensus counts while letters are redriven and others come: what is closed
-// counts no more, be it in the topic or not.
-func TestCensus(t *testing.T) {
+// Closed dead letters are not counted, whether or not they are still in the topic.
+func TestCounterExcludesClosedDeadLetters(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 12)
-	census := NewCensus(client, "dead")
+	client := seedDeadLetters(t, addrs, 12)
+	counter := NewCensus(client, "dead")
 	count := func(c *Census) int64 {
 		open, oldest, err := c.Count(t.Context())
 		require.NoError(t, err)
@@ -27,10 +26,10 @@ func TestCensus(t *testing.T) {
 		}
 		return open
 	}
-	require.EqualValues(t, 12, count(census))
-	require.EqualValues(t, 12, count(census))
+	require.EqualValues(t, 12, count(counter))
+	require.EqualValues(t, 12, count(counter))
 	require.Equal(t, 8, redriveAll(t, client, Filter{}))
-	require.EqualValues(t, 4, count(census))
+	require.EqualValues(t, 4, count(counter))
 	require.EqualValues(t, 4, count(NewCensus(client, "dead")))
 
 	a, err := Begin(t.Context(), client, "dead", Purged)
@@ -43,17 +42,17 @@ func TestCensus(t *testing.T) {
 		return a.Close(t.Context(), l)
 	}))
 	require.NoError(t, a.Commit(t.Context()))
-	require.Zero(t, count(census), "letters and marks are there still")
+	require.Zero(t, count(counter), "closed but not yet deleted")
 	require.Zero(t, count(NewCensus(client, "dead")))
 	require.NoError(t, a.Trim(t.Context()))
 	start, end, err := a.bounds(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, end, start, "nothing is left, not even marks")
-	require.Zero(t, count(census))
+	require.Zero(t, count(counter))
 }
 
-// TestTallyIsBounded compares tallies of more letters than they remember, which
-// are closed and deleted at random, with what is open.
+// TestTallyIsBounded compares a tally with a model, using more than maxTracked dead letters that are closed and deleted
+// at random.
 func TestTallyIsBounded(t *testing.T) {
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -29,9 +29,8 @@ func TestRanges(t *testing.T) {
 	require.Empty(t, parseRanges("x,7-3,-1"))
 }
 
-// letters fills a topic of two partitions with n dead letters, every third of
-// which is a result.
-func letters(t *testing.T, addrs []string, n int) *kgo.Client {
+// seedDeadLetters writes n dead letters to two partitions. Every third one has no source topic.
+func seedDeadLetters(t *testing.T, addrs []string, n int) *kgo.Client {
 	kafkatest.CreateTopic(t, addrs, "dead", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "in", 3, nil)
 	var list []*kgo.Record
@@ -64,19 +63,19 @@ func open(t *testing.T, client *kgo.Client, f Filter) (ids []string) {
 	return ids
 }
 
-// redriveAll redrives what the filter lets pass, and returns how many that were.
+// redriveAll redrives the matching dead letters and returns their count.
 func redriveAll(t *testing.T, client *kgo.Client, f Filter) int {
 	a, err := Begin(t.Context(), client, "dead", Redriven)
 	require.NoError(t, err)
 	defer a.End()
-	sendBack(t, a, f)
+	stageRedrive(t, a, f)
 	require.NoError(t, a.Commit(t.Context()))
 	require.NoError(t, a.Trim(t.Context()))
 	return a.Done
 }
 
-// sendBack closes what the filter lets pass and can go back, and does not commit.
-func sendBack(t *testing.T, a *Actor, f Filter) {
+// stageRedrive redrives the matching dead letters without committing.
+func stageRedrive(t *testing.T, a *Actor, f Filter) {
 	require.NoError(t, a.Each(t.Context(), func(l *Letter) error {
 		r, err := a.Redrive(l)
 		if err != nil || !f.Match(l) {
@@ -86,11 +85,11 @@ func sendBack(t *testing.T, a *Actor, f Filter) {
 	}))
 }
 
-func TestRedriveTwiceDoesNothingTwice(t *testing.T) {
+func TestRedriveIsIdempotent(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 12)
+	client := seedDeadLetters(t, addrs, 12)
 	require.Len(t, open(t, client, Filter{}), 12)
-	require.Equal(t, 2, redriveAll(t, client, Filter{Operator: "op1"})) // 1, 5 and 9, which is a result
+	require.Equal(t, 2, redriveAll(t, client, Filter{Operator: "op1"})) // 1 and 5; 9 has no source topic
 	require.Equal(t, 0, redriveAll(t, client, Filter{Operator: "op1"}))
 	require.Equal(t, 6, redriveAll(t, client, Filter{}))
 	require.Equal(t, 0, redriveAll(t, client, Filter{}))
@@ -111,7 +110,7 @@ func TestRedriveTwiceDoesNothingTwice(t *testing.T) {
 			require.Equal(t, 2, l.Attempts)
 			require.EqualValues(t, 1000*i, l.FirstSeen.UnixMilli())
 			require.Equal(t, fmt.Sprint("c", i), l.Correlation())
-			require.Equal(t, flow.HeaderOrigin, r.Headers[len(r.Headers)-1].Key, "it is looked for there")
+			require.Equal(t, flow.HeaderOrigin, r.Headers[len(r.Headers)-1].Key, "the origin header must be last")
 			require.Equal(t, flow.PlaceOf("in", int32(p), int64(i), int64(i)), l.First)
 			edited := parse(l.Edit("dead", nil, nil, time.UnixMilli(1)))
 			require.Equal(t, l.First, edited.First)
@@ -120,17 +119,15 @@ func TestRedriveTwiceDoesNothingTwice(t *testing.T) {
 	require.Len(t, got, 8)
 }
 
-// TestAnotherTakesOver begins to act twice: the first is shut out, and nothing
-// of it is committed.
-func TestAnotherTakesOver(t *testing.T) {
+func TestNewActorFencesPreviousActor(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 12)
+	client := seedDeadLetters(t, addrs, 12)
 	first, err := Begin(t.Context(), client, "dead", Redriven)
 	require.NoError(t, err)
 	defer first.End()
-	sendBack(t, first, Filter{})
+	stageRedrive(t, first, Filter{})
 	require.Equal(t, 8, redriveAll(t, client, Filter{}))
-	require.ErrorContains(t, first.Commit(t.Context()), "another streamrun acts on topic dead now")
+	require.ErrorContains(t, first.Commit(t.Context()), "another streamrun command is modifying topic dead")
 	n := 0
 	for _, part := range kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted()) {
 		n += len(part)
@@ -138,15 +135,14 @@ func TestAnotherTakesOver(t *testing.T) {
 	require.Equal(t, 8, n)
 }
 
-// TestLookingDisturbsNobody reads a topic, as a dry run does, while somebody
-// acts on it.
-func TestLookingDisturbsNobody(t *testing.T) {
+// A read-only command, such as a dry run, does not disturb a running redrive.
+func TestOpenDoesNotFenceActor(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 12)
+	client := seedDeadLetters(t, addrs, 12)
 	a, err := Begin(t.Context(), client, "dead", Redriven)
 	require.NoError(t, err)
 	defer a.End()
-	sendBack(t, a, Filter{})
+	stageRedrive(t, a, Filter{})
 	topic, err := Open(t.Context(), client, "dead")
 	require.NoError(t, err)
 	n := 0
@@ -162,9 +158,8 @@ func TestLookingDisturbsNobody(t *testing.T) {
 	require.False(t, topic.Holds(ID{1, 6}), "it came later")
 }
 
-// TestWhatCannotGoBack has letters that their topics do not take any more, and
-// one that is larger than what clients take by default.
-func TestWhatCannotGoBack(t *testing.T) {
+// Four dead letters cannot be redriven. The fifth can, although it exceeds the client's default size limit.
+func TestRedriveErrors(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "dead", 1, map[string]string{"max.message.bytes": "5000000"})
 	kafkatest.CreateTopic(t, addrs, "in", 1, map[string]string{"max.message.bytes": "4000000"})
@@ -198,17 +193,17 @@ func TestWhatCannotGoBack(t *testing.T) {
 	require.Equal(t, 1, a.Done)
 	require.Len(t, kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted())[0], 1)
 	require.Equal(t, []string{
-		"dead letter 0:0 came from topic gone, which does not exist any more",
-		"dead letter 0:1 came from partition 7 of topic in, which has only 1 now",
+		"dead letter 0:0 came from topic gone, which no longer exists",
+		"dead letter 0:1 came from partition 7 of topic in, which now has only 1 partitions",
 		"dead letter 0:2 has 4000164 bytes and topic in takes at most 4000000 (max.message.bytes)",
-		"dead letter 0:4 is a result of operator parse, which came from no topic: there is nowhere to send it",
+		"dead letter 0:4 is a result of operator parse and has no source topic to redrive to",
 	}, stay)
 	require.ErrorContains(t, a.Takes(&kgo.Record{Value: make([]byte, 5_000_000)}), "topic dead takes at most 5000000")
 }
 
 func TestEdit(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 4)
+	client := seedDeadLetters(t, addrs, 4)
 	a, err := Begin(t.Context(), client, "dead", Replaced)
 	require.NoError(t, err)
 	defer a.End()
@@ -216,7 +211,7 @@ func TestEdit(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, a.Close(t.Context(), before, before.Edit("dead", before.Key, []byte("better"), time.UnixMilli(5))))
 	require.NoError(t, a.Commit(t.Context()))
-	require.ErrorContains(t, a.Close(t.Context(), &Letter{ID: before.ID, Status: Replaced}), "was replaced already")
+	require.ErrorContains(t, a.Close(t.Context(), &Letter{ID: before.ID, Status: Replaced}), "was already replaced")
 
 	topic, err := Open(t.Context(), client, "dead")
 	require.NoError(t, err)
@@ -233,12 +228,12 @@ func TestEdit(t *testing.T) {
 	require.Equal(t, "better", string(after.Value))
 	require.Empty(t, after.Status)
 	after.ID, after.Value, after.Edited = before.ID, before.Value, before.Edited
-	require.Equal(t, before, after, "all else stays")
+	require.Equal(t, before, after, "other fields are unchanged")
 }
 
 func TestFilters(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 9)
+	client := seedDeadLetters(t, addrs, 9)
 	for name, c := range map[string]struct {
 		f    Filter
 		want string
@@ -256,14 +251,13 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// TestRandomActs closes random letters in random order of commands, and
-// compares what is open with what should be.
-func TestRandomActs(t *testing.T) {
+// Random commands close random dead letters, and some crash before they commit.
+func TestRandomCommandsMatchModel(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	client := letters(t, addrs, 60)
+	client := seedDeadLetters(t, addrs, 60)
 	left := map[string]bool{}
 	for i := range 60 {
 		left[fmt.Sprint("k", i)] = true
@@ -279,7 +273,7 @@ func TestRandomActs(t *testing.T) {
 			chosen = append(chosen, string(l.Key))
 			return a.Close(t.Context(), l)
 		}))
-		if r.IntN(3) > 0 { // else it dies before its commit
+		if r.IntN(3) > 0 { // otherwise simulate a crash
 			require.NoError(t, a.Commit(t.Context()))
 			for _, k := range chosen {
 				delete(left, k)

@@ -17,13 +17,13 @@ import (
 
 func TestOpenTransactionDoesNotCauseSecondRedrive(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	first, err := Begin(t.Context(), letters(t, addrs, 12), "dead", Redriven)
+	first, err := Begin(t.Context(), seedDeadLetters(t, addrs, 12), "dead", Redriven)
 	require.NoError(t, err)
 	defer first.End()
 	app := kafkatest.NewClient(t, addrs, kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	require.NoError(t, app.BeginTransaction())
 	require.NoError(t, app.ProduceSync(t.Context(), &kgo.Record{Topic: "dead"}).FirstErr())
-	sendBack(t, first, Filter{})
+	stageRedrive(t, first, Filter{})
 	require.NoError(t, first.Commit(t.Context()))
 
 	// The application's transaction is still open when the second redrive first reads the last stable offsets.
@@ -44,7 +44,7 @@ func TestNoTransactionBeginsWhileLateEndTxnCouldEndIt(t *testing.T) {
 	for protocol, versions := range map[int]*kversion.Versions{1: kversion.V3_9_0(), 2: kversion.Stable()} {
 		t.Run(fmt.Sprint("transaction protocol ", protocol), func(t *testing.T) {
 			addrs := kafkatest.Fake(t).ListenAddrs()
-			letters(t, addrs, 12)
+			seedDeadLetters(t, addrs, 12)
 			late := &faultnet.Fault{Kind: faultnet.Late}
 			proxy := faultnet.Proxy{Select: late.On(kmsg.EndTxn)}
 			client := kafkatest.NewClient(t, addrs, kgo.Dialer(proxy.Dial), kgo.MaxVersions(versions),
@@ -52,10 +52,10 @@ func TestNoTransactionBeginsWhileLateEndTxnCouldEndIt(t *testing.T) {
 			a, err := Begin(t.Context(), client, "dead", Redriven)
 			require.NoError(t, err)
 			defer a.End()
-			sendBack(t, a, Filter{Operator: "op1"})
+			stageRedrive(t, a, Filter{Operator: "op1"})
 			require.NoError(t, a.Commit(t.Context()))
 			require.Equal(t, 1, late.Held())
-			sendBack(t, a, Filter{})
+			stageRedrive(t, a, Filter{})
 			if err := a.Commit(t.Context()); protocol == 1 {
 				require.ErrorContains(t, err, "an EndTxn request got no response")
 			} else {

@@ -21,48 +21,48 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A registry is a serde of strings that does not work while its schemas are away.
-type registry struct {
+// flakySerde is a string serde that returns a transient error while down is set.
+type flakySerde struct {
 	serde.Serde[string]
-	away *atomic.Bool
+	down *atomic.Bool
 }
 
-func (r registry) Decode(src []byte) (string, error) {
-	if r.away.Load() {
+func (r flakySerde) Decode(src []byte) (string, error) {
+	if r.down.Load() {
 		return "", serde.Temporary(errors.New("the registry does not answer"))
 	}
 	return r.Serde.Decode(src)
 }
 
-// A global table waits for a serde that fails for a while, when it is loaded and later, whatever its policy. The app is not
-// ready meanwhile, and says why.
-func TestSerdeAway(t *testing.T) {
+// Transient serde errors are retried during and after loading, regardless of the error policy. Meanwhile, Ready reports
+// the cause.
+func TestTransientSerdeErrorIsRetried(t *testing.T) {
 	for name, table := range map[string][]stream.SourceOption{"fail": nil, "skip": {stream.OnError(stream.Skip())}} {
 		t.Run(name, func(t *testing.T) {
-			var away atomic.Bool
+			var down atomic.Bool
 			s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-away")
-			s.prices.Value, s.table = registry{serde.String, &away}, table
-			var said bytes.Buffer
-			s.cfg.Logger = slog.New(slog.NewTextHandler(&said, nil))
+			s.prices.Value, s.table = flakySerde{serde.String, &down}, table
+			var logs bytes.Buffer
+			s.cfg.Logger = slog.New(slog.NewTextHandler(&logs, nil))
 			app := s.build()
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan error, 1)
 			for i, price := range []string{"1", "2"} {
-				away.Store(true)
+				down.Store(true)
 				s.price("apple", price)
 				if i == 0 {
 					go func() { ended <- app.Run(ctx) }()
 				}
-				kafkatest.Eventually(t, patience, func() error {
-					if err := app.Ready(); err == nil || !strings.Contains(err.Error(), "global-away-prices to work again") {
+				kafkatest.Eventually(t, timeout, func() error {
+					if err := app.Ready(); err == nil || !strings.Contains(err.Error(), "global-away-prices to recover") {
 						return fmt.Errorf("ready: %w", err)
 					}
 					return nil
 				})
-				away.Store(false)
-				kafkatest.Eventually(t, patience, app.Ready)
+				down.Store(false)
+				kafkatest.Eventually(t, timeout, app.Ready)
 				s.sell("apple")
-				kafkatest.Eventually(t, patience, func() error {
+				kafkatest.Eventually(t, timeout, func() error {
 					if got := s.results(); !slices.Contains(got, "apple="+price) {
 						return fmt.Errorf("%v", got)
 					}
@@ -71,30 +71,29 @@ func TestSerdeAway(t *testing.T) {
 			}
 			cancel()
 			require.NoError(t, <-ended)
-			require.Equal(t, 2, strings.Count(said.String(), "a serde fails for now"), said.String())
-			require.Equal(t, 2, strings.Count(said.String(), "the serde works again"))
-			require.Contains(t, said.String(), "partition 1, offset 0, key \\\"apple\\\"")
+			require.Equal(t, 2, strings.Count(logs.String(), "transient serde error in a global table"), logs.String())
+			require.Equal(t, 2, strings.Count(logs.String(), "global table serde recovered"))
+			require.Contains(t, logs.String(), "partition 1, offset 0, key \\\"apple\\\"")
 		})
 	}
 }
 
-// A table whose serde fails for now is not whole, and takes the record again.
-func TestTakeAgain(t *testing.T) {
+func TestTakeResumesAfterTransientError(t *testing.T) {
 	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-again")
-	var away atomic.Bool
-	s.prices.Value = registry{serde.String, &away}
+	var down atomic.Bool
+	s.prices.Value = flakySerde{serde.String, &down}
 	_, table := s.reader()
 	_, err := table.Begin(globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{0}, Keeps: time.Hour}, 0)
 	require.NoError(t, err)
 	records := []*kgo.Record{{Key: []byte("apple"), Value: []byte("1")}, {Offset: 1, Key: []byte("bread"), Value: []byte("2")}}
 	require.NoError(t, table.Take(0, records[:1], 1))
-	away.Store(true)
+	down.Store(true)
 	var temporary *serde.TemporaryError
 	require.ErrorAs(t, table.Take(0, records, 2), &temporary)
 	require.EqualValues(t, 1, table.Lag())
 	require.NoError(t, table.Flush(0))
-	require.EqualValues(t, 1, table.Rows(), "what came before it can be looked up")
-	away.Store(false)
+	require.EqualValues(t, 1, table.Rows(), "earlier records are visible")
+	down.Store(false)
 	require.NoError(t, table.Take(0, records, 2))
 	require.Zero(t, table.Lag())
 	require.NoError(t, table.Flush(0))

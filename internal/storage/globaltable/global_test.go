@@ -20,9 +20,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const patience = time.Minute
+const timeout = time.Minute
 
-// A shop joins what is sold with the prices of a topic that is partitioned differently, on two workers.
+// shop is a two-worker application that joins sales with a global table of prices. The topics are not co-partitioned.
 type shop struct {
 	t      *testing.T
 	addrs  []string
@@ -34,7 +34,7 @@ type shop struct {
 	seen   int
 }
 
-// open makes the topics; name tells those of tests apart that share a broker.
+// open creates the topics, prefixed with name so that tests can share a broker.
 func open(t *testing.T, addrs []string, name string) *shop {
 	topic := func(kind string) stream.Topic[string, string] {
 		return stream.NewTopic(name+"-"+kind, serde.String, serde.String)
@@ -80,7 +80,7 @@ func (s *shop) sell(items ...string) {
 	}
 }
 
-// results are what came out since they were last asked for, sorted.
+// results returns the sorted output since the previous call.
 func (s *shop) results() []string {
 	var list []string
 	for _, r := range kafkatest.ReadAll(s.t, s.addrs, s.out.Name, kgo.ReadCommitted())[0][s.seen:] {
@@ -91,15 +91,15 @@ func (s *shop) results() []string {
 	return list
 }
 
-// run processes what is there. It returns how much of prices was read before the first record was processed.
+// run processes all input and returns the number of offsets read while loading the global table.
 func (s *shop) run() (read string) {
-	var said bytes.Buffer
-	s.cfg.Logger = slog.New(slog.NewTextHandler(&said, nil))
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	var logs bytes.Buffer
+	s.cfg.Logger = slog.New(slog.NewTextHandler(&logs, nil))
+	ctx, cancel := context.WithTimeout(s.t.Context(), timeout)
 	defer cancel()
 	require.NoError(s.t, s.build().RunUntilEnd(ctx))
-	found := regexp.MustCompile(`global table is complete".* offsets_read=(\d+)`).FindStringSubmatch(said.String())
-	require.NotNil(s.t, found, said.String())
+	found := regexp.MustCompile(`global table loaded".* offsets_read=(\d+)`).FindStringSubmatch(logs.String())
+	require.NotNil(s.t, found, logs.String())
 	return found[1]
 }
 
@@ -129,9 +129,8 @@ func testRestart(t *testing.T, addrs []string) {
 	require.Equal(t, []string{"apple=?", "dates=9"}, s.results(), "the rows of the topic that was deleted are gone")
 }
 
-// Whatever the topic ends with, and if it is empty, the app starts within seconds, and with all that was committed.
-// (C67)
-func TestStartsOnAnyTail(t *testing.T) {
+// Loading finishes with all committed rows, even if the topic is empty or ends in markers or uncommitted records.
+func TestLoadCompletesWithAnyLogTail(t *testing.T) {
 	for name, tail := range map[string]func(t *testing.T, s *shop){
 		"nothing":               func(*testing.T, *shop) {},
 		"a commit marker":       func(t *testing.T, s *shop) { s.inTransaction(true, "apple") },
@@ -154,7 +153,7 @@ func TestStartsOnAnyTail(t *testing.T) {
 	}
 }
 
-// begin writes a row in a transaction that times out soon unless somebody ends it.
+// begin writes a row in an open transaction with a short timeout.
 func (s *shop) begin(key string) *kgo.Client {
 	cl := kafkatest.NewClient(s.t, s.addrs, kgo.TransactionalID("somebody"), kgo.TransactionTimeout(2*time.Second),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -170,21 +169,20 @@ func (s *shop) inTransaction(commit bool, key string) {
 	cl.Close()
 }
 
-// While the app runs, changes are seen as they arrive.
-func TestFollows(t *testing.T) {
+func TestUpdatesAreAppliedWhileRunning(t *testing.T) {
 	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-follow")
 	app := s.build()
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- app.Run(ctx) }()
-	kafkatest.Eventually(t, patience, app.Ready)
+	kafkatest.Eventually(t, timeout, app.Ready)
 	for _, price := range []string{"1", "2", ""} {
 		s.price("apple", price)
 		want := "apple=" + price
 		if price == "" {
 			want = "apple=?"
 		}
-		kafkatest.Eventually(t, patience, func() error {
+		kafkatest.Eventually(t, timeout, func() error {
 			s.sell("apple")
 			if got := s.results(); !slices.Contains(got, want) {
 				return fmt.Errorf("%v, not yet %s", got, want)

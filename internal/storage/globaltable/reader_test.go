@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// reader returns a reader of the shop's prices that looks at the topic all the time, and its table.
+// reader returns the prices table and a Reader with a short metadata check interval.
 func (s *shop) reader() (*globaltable.Reader, *globaltable.Table) {
 	top := stream.New("shop")
 	top.Stream(s.sold).JoinGlobal(top.GlobalTable(s.prices), func(item string) string { return item }, func(_, price string) string {
@@ -44,8 +44,7 @@ func (s *shop) reader() (*globaltable.Reader, *globaltable.Table) {
 	return r, table
 }
 
-// Partitions that are added to a table's topic are read. A topic that was made again is told of, and not read as if it
-// were the old one.
+// New partitions are consumed, and a recreated topic is an error.
 func TestTopicChanges(t *testing.T) {
 	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-changes")
 	s.price("apple", "1")
@@ -53,14 +52,14 @@ func TestTopicChanges(t *testing.T) {
 	require.NoError(t, r.Load(t.Context()))
 	require.EqualValues(t, 1, table.Rows())
 	ended := make(chan error, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	go func() { ended <- r.Follow(ctx) }()
 
 	_, err := r.Admin.UpdatePartitions(t.Context(), 6, s.prices.Name)
 	require.NoError(t, err)
 	kafkatest.Produce(t, s.addrs, &kgo.Record{Topic: s.prices.Name, Partition: 5, Key: []byte("bread"), Value: []byte("2")})
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, timeout, func() error {
 		if n := table.Rows(); n != 2 {
 			return fmt.Errorf("%d rows", n)
 		}
@@ -70,12 +69,10 @@ func TestTopicChanges(t *testing.T) {
 	_, err = r.Admin.DeleteTopic(t.Context(), s.prices.Name)
 	require.NoError(t, err)
 	kafkatest.CreateTopic(t, s.addrs, s.prices.Name, 4, nil)
-	require.ErrorContains(t, <-ended, "topic global-changes-prices of a global table was deleted and made again")
+	require.ErrorContains(t, <-ended, "topic global-changes-prices of a global table was deleted and recreated")
 }
 
-// Rows are thrown away when records were deleted before they were read, and when they are so old that tombstones may
-// have gone.
-func TestUselessRows(t *testing.T) {
+func TestBeginDiscardsUnusableState(t *testing.T) {
 	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-useless")
 	_, table := s.reader()
 	now := time.Now().UnixMilli()
@@ -106,7 +103,7 @@ func TestUselessRows(t *testing.T) {
 	now += 2 * time.Hour.Milliseconds()
 	begin("") // old, but there is nothing to read
 	topic.Ends[0] = 3
-	begin("they are 2h0m0s old, and tombstones may have gone since")
+	begin("the local state is 2h0m0s old, so tombstones may have expired")
 	require.Zero(t, table.Rows())
 	read()
 
@@ -116,5 +113,5 @@ func TestUselessRows(t *testing.T) {
 	topic.Ends[0] = 5
 	begin("partition 0 has lost records")
 	topic.ID = "b"
-	begin("another topic of that name")
+	begin("the topic was recreated")
 }

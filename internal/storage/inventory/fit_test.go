@@ -9,28 +9,28 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// What may change in a topology is no reason to refuse it, what would be misread is.
-func TestFit(t *testing.T) {
+// Only changes that would misread existing data are rejected.
+func TestReconcileTopologyChanges(t *testing.T) {
 	const log, by = "app-counts-changelog", "app-by-repartition"
 	ids := map[string]string{log: "1", by: "2"}
 	for name, test := range map[string]struct {
 		change func(map[string]inventory.Topic)
 		ids    map[string]string
-		want   string // is said; nothing if it fits
+		want   string // expected error; empty if compatible
 	}{
 		"the same":       {func(map[string]inventory.Topic) {}, ids, ""},
 		"another window": {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), ids, `its window is "20m" here and "1h" there`},
 		"another kind":   {edit(log, func(t *inventory.Topic) { t.Kind = "session" }), ids, `its kind is "session" here and "window" there`},
 		"another value":  {edit(log, func(t *inventory.Topic) { t.Value = "json" }), ids, `its value encoding is "json" here and "int64" there`},
 		"other records": {edit(by, func(t *inventory.Topic) { t.Value = "json" }), ids,
-			`topic app-by-repartition holds keys as "string" and values as "msgpack-map", and here they are "string" and "json"`},
+			`topic app-by-repartition has key and value encodings "string" and "msgpack-map", but the topology uses "string" and "json"`},
 		"more writers": {edit(by, func(t *inventory.Topic) { t.Writers = 3 }), ids, ""},
 		"fewer writers": {edit(by, func(t *inventory.Topic) { t.Writers, t.From = 1, []string{"new"} }), ids,
-			"was written by 2 tasks, which read [in], and is now by 1, which read [new]"},
+			"was written by 2 tasks reading [in], but is now written by 1 reading [new]"},
 		"another partitioner": {edit(by, func(t *inventory.Topic) { t.Placed = "country" }), ids,
-			`the keys of repartition topic app-by-repartition were placed by their hash, and are now by the partitioner "country"`},
-		"other sources": {edit(by, func(t *inventory.Topic) { t.From = []string{"in", "more"} }), ids, ""},
-		"made again":    {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), map[string]string{log: "3", by: "2"}, ""},
+			`the keys of repartition topic app-by-repartition were partitioned by their hash, but are now partitioned by the partitioner "country"`},
+		"other sources":   {edit(by, func(t *inventory.Topic) { t.From = []string{"in", "more"} }), ids, ""},
+		"recreated topic": {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), map[string]string{log: "3", by: "2"}, ""},
 		"renamed": {func(all map[string]inventory.Topic) {
 			all["app-renamed-changelog"] = all[log]
 			delete(all, log)
@@ -51,7 +51,7 @@ func TestFit(t *testing.T) {
 				topic.ID = test.ids[name]
 				require.Equal(t, topic, next.Topics[name])
 			}
-			require.Contains(t, next.Topics, log, "what was there once is still known")
+			require.Contains(t, next.Topics, log, "old topics stay in the inventory")
 		})
 	}
 }
@@ -64,9 +64,8 @@ func edit(name string, change func(*inventory.Topic)) func(map[string]inventory.
 	}
 }
 
-// A processor may declare other pieces: what was left out is still in its changelog,
-// and is compared when it comes back.
-func TestFitPieces(t *testing.T) {
+// A removed state variable still has rows in the changelog, so it is checked when it is declared again.
+func TestReconcileStateVariables(t *testing.T) {
 	of := func(pieces map[string]inventory.Piece) map[string]inventory.Topic {
 		return map[string]inventory.Topic{"log": {Format: 1, Role: inventory.Changelog, Store: "p", Kind: "processor", Pieces: pieces}}
 	}
@@ -81,11 +80,11 @@ func TestFitPieces(t *testing.T) {
 	maps.Copy(both, value)
 	require.Equal(t, both, has.Topics["log"].Pieces)
 	_, err = has.Fit(of(map[string]inventory.Piece{"a": {Kind: "value", Encoding: "int64"}}), ids)
-	require.ErrorContains(t, err, `store p does not fit its changelog log: its kind of a is "value" here and "list" there`)
+	require.ErrorContains(t, err, `store p is incompatible with its changelog log: its kind of a is "value" here and "list" there`)
 }
 
-// The log of a database is read again: it must hold what the database is to be told, and be one.
-func TestFitDatabaseLog(t *testing.T) {
+// A database sink's log topic must keep its role and encodings.
+func TestReconcileDatabaseLog(t *testing.T) {
 	of := func(role, key, value string) map[string]inventory.Topic {
 		return map[string]inventory.Topic{"log": {Format: 1, Role: role, Store: "rows", Key: key, Value: value}}
 	}
@@ -95,13 +94,12 @@ func TestFitDatabaseLog(t *testing.T) {
 	_, err = has.Fit(of(inventory.DatabaseLog, "string", "json"), ids)
 	require.NoError(t, err)
 	_, err = has.Fit(of(inventory.DatabaseLog, "string", "int64"), ids)
-	require.ErrorContains(t, err, `the log of the database of rows, topic log, holds keys as "string" and values as "json", and here they are`)
+	require.ErrorContains(t, err, `database sink rows: log topic log has key and value encodings "string" and "json", but the topology uses`)
 	_, err = has.Fit(of(inventory.Changelog, "string", "json"), ids)
-	require.ErrorContains(t, err, "topic log is the changelog of rows here, and was a database-log")
+	require.ErrorContains(t, err, "topic log is now the changelog of rows, but was previously a database-log")
 }
 
-// A newer version may have written what this one cannot read.
-func TestNewerFormat(t *testing.T) {
+func TestReconcileRejectsNewerFormat(t *testing.T) {
 	want := counts("1h")
 	has, err := (*inventory.Inventory)(nil).Fit(want, nil)
 	require.NoError(t, err)
@@ -113,9 +111,9 @@ func TestNewerFormat(t *testing.T) {
 		"reads formats up to 1")
 }
 
-// A topic that the brokers do not tell of may be deleted, or just have been created by
-// an instance whose topology does not go together with this one's.
-func TestFitUnseen(t *testing.T) {
+// A topic missing from the metadata was either deleted or just created, possibly by an instance with an incompatible
+// topology.
+func TestReconcileTopicMissingFromMetadata(t *testing.T) {
 	const log = "app-counts-changelog"
 	by := map[string]string{"app-by-repartition": "2"}
 	has, err := (*inventory.Inventory)(nil).Fit(counts("1h"), map[string]string{log: "1", "app-by-repartition": "2"})
@@ -124,7 +122,7 @@ func TestFitUnseen(t *testing.T) {
 	require.NoError(t, err)
 	by[log] = "1"
 	_, err = next.Fit(counts("20m"), by)
-	require.ErrorContains(t, err, "store counts does not fit")
+	require.ErrorContains(t, err, "store counts is incompatible")
 	by[log] = "3"
 	next, err = next.Fit(counts("20m"), by)
 	require.NoError(t, err)

@@ -28,8 +28,8 @@ func counts(window string) map[string]inventory.Topic {
 	}
 }
 
-// Of instances that start at the same time with topologies that do not go together,
-// one kind wins, whole, and all of the other are told so.
+// When instances with incompatible topologies start concurrently, one topology wins and all instances of the other
+// fail.
 func TestOneTopologyWins(t *testing.T) {
 	for name, broker := range map[string]func(*testing.T) []string{
 		"fake":  func(t *testing.T) []string { return kafkatest.Fake(t).ListenAddrs() },
@@ -62,13 +62,13 @@ func TestOneTopologyWins(t *testing.T) {
 			require.Empty(t, refused[won])
 			require.Len(t, refused[1-won], 4)
 			for _, err := range refused[1-won] {
-				require.ErrorContains(t, err, fmt.Sprintf("store counts does not fit its changelog app-counts-changelog: its window is %q "+
+				require.ErrorContains(t, err, fmt.Sprintf("store counts is incompatible with its changelog app-counts-changelog: its window is %q "+
 					"here and %q there",
 					windows[1-won], windows[won]))
 			}
 			has, _, stale, err := log.Read(t.Context())
 			require.NoError(t, err)
-			require.Empty(t, stale, "what does not count is the last record, and would be left by compaction")
+			require.Empty(t, stale, "the last record is invalid and would survive compaction")
 			require.Equal(t, windows[won], has.Topics["app-counts-changelog"].Window)
 		})
 	}

@@ -12,10 +12,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Local rows are kept as long as they can be trusted: they must not have missed
-// the deletion of a row whose tombstone may be gone by now, nor belong to a log
-// that had the same name.
-func TestWhatIsKept(t *testing.T) {
+// Local state is discarded if it may have missed expired tombstones or does not match the changelog's ID or offset
+// range.
+func TestPrepareKeepsOnlyUsableLocalState(t *testing.T) {
 	now := time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
 	this, former := [16]byte{1}, [16]byte{2}
 	const week, day = 7 * 24 * time.Hour, 24 * time.Hour
@@ -23,19 +22,19 @@ func TestWhatIsKept(t *testing.T) {
 		position int64
 		age      time.Duration
 		log      [16]byte
-		keeps    time.Duration // the log, deletions
+		keeps    time.Duration // tombstone retention
 		next     int64
 	}{
-		"fresh, and some was missed":           {70, time.Hour, this, week, 70},
-		"old, and nothing was missed":          {100, 30 * day, this, week, 100},
-		"old, and some was missed":             {99, 4 * day, this, week, 10},
-		"older than half of what is kept":      {99, 13 * time.Hour, this, day, 10},
-		"younger than half of what is kept":    {99, 11 * time.Hour, this, day, 99},
-		"the log begins after it":              {5, time.Hour, this, week, 10},
-		"the last marker is on its way":        {101, time.Hour, this, week, 101},
-		"the log lost its end":                 {102, time.Hour, this, week, 10},
-		"the log is another of the same name":  {70, time.Hour, former, week, 10},
-		"the log is another, and just as long": {100, time.Hour, former, week, 10},
+		"recent and lagging":              {70, time.Hour, this, week, 70},
+		"old and caught up":               {100, 30 * day, this, week, 100},
+		"old and lagging":                 {99, 4 * day, this, week, 10},
+		"older than half the retention":   {99, 13 * time.Hour, this, day, 10},
+		"younger than half the retention": {99, 11 * time.Hour, this, day, 99},
+		"before the log start offset":     {5, time.Hour, this, week, 10},
+		"last marker not written yet":     {101, time.Hour, this, week, 101},
+		"truncated log":                   {102, time.Hour, this, week, 10},
+		"recreated topic":                 {70, time.Hour, former, week, 10},
+		"recreated topic of equal length": {100, time.Hour, former, week, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }, Progress: &Progress{}}
@@ -55,9 +54,8 @@ func TestWhatIsKept(t *testing.T) {
 	}
 }
 
-// A restore that is broken off has not seen all deletions up to the time at which
-// it began: what it leaves is as old as it was.
-func TestBrokenOffRestoreStaysOld(t *testing.T) {
+// An interrupted restoration has not seen all tombstones, so the state must not appear newer.
+func TestInterruptedRestoreKeepsOldTimestamp(t *testing.T) {
 	now := time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
 	then := now.Add(-80 * time.Hour).UnixMilli()
 	r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }, Progress: &Progress{}}
@@ -75,9 +73,8 @@ func TestBrokenOffRestoreStaysOld(t *testing.T) {
 	}
 }
 
-// What a process leaves that dies soon after it has begun to restore a store is found: it is deleted if the task does not come
-// back.
-func TestLeftOfARestoreIsFound(t *testing.T) {
+// Partially restored state must be listed after a crash, so that it can be deleted if the task does not return.
+func TestPartialRestoreIsListedAfterCrash(t *testing.T) {
 	files := vfs.NewCrashableMem()
 	open := func(files vfs.FS) *state.DB {
 		db, err := state.Open(state.Options{Dir: "state", FS: files, MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
@@ -88,7 +85,7 @@ func TestLeftOfARestoreIsFound(t *testing.T) {
 	desc := state.Descriptor{Name: "a", Kind: "key-value", Key: "string", Value: "bytes"}
 	part, err := open(files).Lease(desc, 0)
 	require.NoError(t, err)
-	for _, dir := range []string{"/", "state"} { // the database has been there for long
+	for _, dir := range []string{"/", "state"} { // make the directories durable
 		f, err := files.OpenDir(dir)
 		require.NoError(t, err)
 		require.NoError(t, errors.Join(f.Sync(), f.Close()))

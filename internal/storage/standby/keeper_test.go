@@ -26,16 +26,16 @@ const changelog = "app-counts-changelog"
 
 var first = assignor.Task{}
 
-// A shelf is a keeper at work on the changelog of one store, whose tasks others run.
-type shelf struct {
+// fixture is a running Manager for the changelog of one store.
+type fixture struct {
 	*Keeper
-	t     *testing.T
-	addrs []string
-	asked atomic.Int64 // how often the group was asked for a new plan
+	t       *testing.T
+	addrs   []string
+	rejoins atomic.Int64 // rebalances triggered
 }
 
-func newShelf(t *testing.T) *shelf {
-	s := &shelf{t: t, addrs: kafkatest.Fake(t).ListenAddrs()}
+func newFixture(t *testing.T) *fixture {
+	s := &fixture{t: t, addrs: kafkatest.Fake(t).ListenAddrs()}
 	kafkatest.CreateTopic(t, s.addrs, changelog, 1, nil)
 	store := &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value"}}
 	plan := &graph.Plan{App: "app", Subs: []*graph.Sub{{Stores: []*graph.Node{store}}}}
@@ -52,7 +52,7 @@ func newShelf(t *testing.T) *shelf {
 			Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), client.Pools(1 << 20)}, Client: cl, Admin: admin, Log: quiet, Now: time.Now,
 			Progress: &restore.Progress{}, BulkBytes: 1 << 20,
 		},
-		Runs: func(assignor.Task) bool { return false }, Busy: func() bool { return false }, Rejoin: func() { s.asked.Add(1) },
+		Runs: func(assignor.Task) bool { return false }, Busy: func() bool { return false }, Rejoin: func() { s.rejoins.Add(1) },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -65,7 +65,7 @@ func newShelf(t *testing.T) *shelf {
 	return s
 }
 
-func (s *shelf) write(from, to int) {
+func (s *fixture) write(from, to int) {
 	var recs []*kgo.Record
 	for i := range to - from {
 		recs = append(recs, &kgo.Record{Topic: changelog, Key: fmt.Append(nil, from+i), Value: []byte("row")})
@@ -73,38 +73,37 @@ func (s *shelf) write(from, to int) {
 	kafkatest.Produce(s.t, s.addrs, recs...)
 }
 
-func (s *shelf) awaitReady(t assignor.Task) {
+func (s *fixture) awaitReady(t assignor.Task) {
 	s.t.Helper()
 	kafkatest.Eventually(s.t, time.Minute, func() error {
 		if ready := s.Report().Ready; !slices.Contains(ready, t) {
-			return fmt.Errorf("ready are %v", ready)
+			return fmt.Errorf("ready replicas: %v", ready)
 		}
 		return nil
 	})
 }
 
 // rows takes the first task over, as its worker would, and returns how many rows are there.
-func (s *shelf) rows() (n int) {
+func (s *fixture) rows() (n int) {
 	s.t.Helper()
 	s.Follow("w", nil, nil)
 	s.Yield(first)
 	part, err := s.cfg.DB.Lease(*s.cfg.Plan.Subs[0].Stores[0].Store, 0)
-	require.NoError(s.t, err, "a copy that was yielded is in use")
+	require.NoError(s.t, err, "the replica is still leased after Yield")
 	defer part.Release()
 	require.NoError(s.t, part.Rows(func([]byte, []byte) error { n++; return nil }))
 	return n
 }
 
-// A copy has what its changelog holds, and gets what comes, as far as that is committed. The group is asked for a new plan
-// once it is ready, if a task waits for it.
-func TestCopyFollowsWhatIsCommitted(t *testing.T) {
-	s := newShelf(t)
+// A warm-up replica also triggers a rebalance once it is ready.
+func TestReplicaAppliesOnlyCommittedRecords(t *testing.T) {
+	s := newFixture(t)
 	s.write(0, 100)
 	s.Follow("w", []assignor.Task{first}, []assignor.Task{first})
 	s.awaitReady(first)
 	kafkatest.Eventually(t, time.Minute, func() error {
-		if s.asked.Load() == 0 {
-			return fmt.Errorf("the group was not asked for a new plan")
+		if s.rejoins.Load() == 0 {
+			return fmt.Errorf("no rebalance was triggered")
 		}
 		return nil
 	})
@@ -119,16 +118,16 @@ func TestCopyFollowsWhatIsCommitted(t *testing.T) {
 		defer s.mu.Unlock()
 		behind, err := s.follower.Behind(restore.Place{Topic: changelog}, 152, time.Now()) // with the aborted record, and its marker
 		if err == nil && behind > 0 {
-			err = fmt.Errorf("the copy is %d behind", behind)
+			err = fmt.Errorf("replica lag is %d", behind)
 		}
 		return err
 	})
 	require.Equal(t, 150, s.rows())
 }
 
-// What the changelog has no more was closed, and has no deletions there: the copy must not keep it for ever.
-func TestCopyIsReadAgainWhenMostIsGone(t *testing.T) {
-	s := newShelf(t)
+// Purged rows have no tombstones, so only a rebuild removes them from the replica.
+func TestReplicaIsRebuiltAfterChangelogPurge(t *testing.T) {
+	s := newFixture(t)
 	s.write(0, acceptableLag+100)
 	s.Follow("w", []assignor.Task{first}, nil)
 	s.awaitReady(first)
@@ -139,12 +138,11 @@ func TestCopyIsReadAgainWhenMostIsGone(t *testing.T) {
 	s.checkLag(t.Context())
 	s.awaitReady(first)
 	require.Equal(t, 50, s.rows())
-	require.Zero(t, s.asked.Load(), "no task waits for a standby")
+	require.Zero(t, s.rejoins.Load(), "a standby replica triggers no rebalance")
 }
 
-// A copy that cannot be read does not hold up the others.
-func TestOthersGoOn(t *testing.T) {
-	s := newShelf(t)
+func TestFailingReplicaDoesNotBlockOthers(t *testing.T) {
+	s := newFixture(t)
 	s.write(0, 10)
 	none := assignor.Task{Partition: 7}
 	s.Follow("w", []assignor.Task{none, first}, []assignor.Task{none, first})

@@ -15,9 +15,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Internal topics may be an administrator's work: each setting that would lose
-// something is refused, those that do no harm are not.
-func TestSettingsOfInternalTopics(t *testing.T) {
+// Settings that could lose data are rejected, and harmless deviations are accepted.
+func TestInternalTopicConfigValidation(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
@@ -28,23 +27,23 @@ func TestSettingsOfInternalTopics(t *testing.T) {
 	by.Count("all").Updates().To(out)
 	by.Windowed(window.Tumbling(time.Hour)).Count("hourly").Final().SelectKeyRecord(stream.WindowKey).
 		To(stream.NewTopic("out", serde.TimeWindowed(serde.String, time.Hour), serde.Int64))
-	keeper := keeperOf(t, addrs, top, slog.DiscardHandler)
-	_, err := keeper.Prepare(context.Background())
+	manager := newManager(t, addrs, top, slog.DiscardHandler)
+	_, err := manager.Prepare(context.Background())
 	require.NoError(t, err)
 
 	const rows, windows, records = "app-all-changelog", "app-hourly-changelog", "app-by-repartition"
 	for _, test := range []struct {
 		topic    string
 		settings []string // keys and values
-		want     string   // is said; nothing if it is accepted
+		want     string   // expected error; empty if accepted
 	}{
-		{rows, []string{"cleanup.policy", "delete"}, "has cleanup.policy=delete and needs compact: rows of state would be lost"},
+		{rows, []string{"cleanup.policy", "delete"}, "has cleanup.policy=delete and needs compact: state would be lost"},
 		{rows, []string{"cleanup.policy", "compact,delete"}, ""},
 		{rows, []string{"cleanup.policy", "compact,delete", "retention.ms", "1000"}, "has retention.ms=1000 and needs -1: "},
 		{rows, []string{"cleanup.policy", "delete,compact", "retention.bytes", "9"}, "has retention.bytes=9 and needs -1: "},
-		{rows, []string{"retention.ms", "1000", "retention.bytes", "9"}, ""}, // it does not delete
+		{rows, []string{"retention.ms", "1000", "retention.bytes", "9"}, ""}, // ignored by compact-only topics
 		{rows, []string{"delete.retention.ms", "86400000"}, ""},
-		{rows, []string{"delete.retention.ms", "1000"}, "has delete.retention.ms=1000 and needs 604800000: a restore must come to deletions"},
+		{rows, []string{"delete.retention.ms", "1000"}, "has delete.retention.ms=1000 and needs 604800000: tombstones could expire"},
 		{rows, []string{"message.timestamp.type", "LogAppendTime"}, "has message.timestamp.type=LogAppendTime and needs CreateTime: event times"},
 		{windows, []string{"cleanup.policy", "compact"}, "has cleanup.policy=compact and needs compact,delete: "},
 		{windows, []string{"cleanup.policy", "delete,compact"}, ""},
@@ -64,7 +63,7 @@ func TestSettingsOfInternalTopics(t *testing.T) {
 			back = append(back, kadm.AlterConfig{Name: key, Value: &was})
 		}
 		alter(t, admin, test.topic, set)
-		_, err := keeper.Prepare(context.Background())
+		_, err := manager.Prepare(context.Background())
 		if test.want == "" {
 			require.NoError(t, err, "%s %v", test.topic, test.settings)
 		} else {

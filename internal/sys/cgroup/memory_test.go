@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMemory reads the files as they are in containers, and on machines without.
+// TestMemory covers cgroup v1 and v2 layouts, inside and outside containers.
 func TestMemory(t *testing.T) {
-	const second = "30 23 0:26 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate\n"
+	const v2Mount = "30 23 0:26 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate\n"
 	for _, test := range []struct {
 		name   string
 		mounts string
@@ -18,15 +18,15 @@ func TestMemory(t *testing.T) {
 		limit  int64
 		file   string
 	}{
-		{"a pod", second, "0::/\n", map[string]string{"memory.max": "1073741824\n", "memory.high": "max\n"},
+		{"a pod", v2Mount, "0::/\n", map[string]string{"memory.max": "1073741824\n", "memory.high": "max\n"},
 			1 << 30, "/sys/fs/cgroup/memory.max"},
-		{"a pod that is slowed down before", second, "0::/\n", map[string]string{"memory.max": "1073741824\n", "memory.high": "966367641\n"},
+		{"a pod with memory.high", v2Mount, "0::/\n", map[string]string{"memory.max": "1073741824\n", "memory.high": "966367641\n"},
 			966367641, "/sys/fs/cgroup/memory.high"},
-		{"a service in a slice with less", second, "0::/jobs.slice/weir.service\n", map[string]string{
+		{"a parent slice with a lower limit", v2Mount, "0::/jobs.slice/weir.service\n", map[string]string{
 			"jobs.slice/memory.max": "500000000\n", "jobs.slice/weir.service/memory.max": "600000000\n",
 		}, 500000000, "/sys/fs/cgroup/jobs.slice/memory.max"},
-		{"a machine", second, "0::/user.slice\n", map[string]string{"user.slice/memory.max": "max\n"}, 0, ""},
-		{"another's group", second, "0::/../other\n", map[string]string{"memory.max": "7000000\n"}, 7000000, "/sys/fs/cgroup/memory.max"},
+		{"a machine", v2Mount, "0::/user.slice\n", map[string]string{"user.slice/memory.max": "max\n"}, 0, ""},
+		{"a cgroup outside the mount", v2Mount, "0::/../other\n", map[string]string{"memory.max": "7000000\n"}, 7000000, "/sys/fs/cgroup/memory.max"},
 		{"a pod, version 1", "36 32 0:33 /kubepods/pod1/c1 /sys/fs/cgroup/memory ro master:15 - cgroup cgroup rw,memory\n",
 			"5:cpu,cpuacct:/kubepods/pod1/c1\n4:memory:/kubepods/pod1/c1\n0::/\n", map[string]string{"memory/memory.limit_in_bytes": "268435456\n"},
 			256 << 20, "/sys/fs/cgroup/memory/memory.limit_in_bytes"},
