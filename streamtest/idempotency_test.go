@@ -220,7 +220,7 @@ func TestUnavailableIdempotencyKeyStopsApp(t *testing.T) {
 		}, "a timer may fire at a different time"},
 		"another context": {func(_ *stream.Topology, s numbers, _ *provider) {
 			s.MapAsync(1, func(context.Context, int64) (string, error) { return stream.IdempotencyKey(context.Background()), nil })
-		}, "needs the context that a function of a topology was called with"},
+		}, "requires the context passed to a MapAsync function or Processor"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var p provider

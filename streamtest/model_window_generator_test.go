@@ -34,7 +34,8 @@ const (
 func (c modelCase) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v, topics merged: %v, grouped together: %v, ready aggregate: %v, by slices: %v, finals again in %d, "+
-		"commit every %d, %d workers, closing step %d, cache %d, repartition topic of %d\n", c.setup, c.merged, c.cogrouped, c.summarized, c.sliced,
+		"commit every %d, %d workers, closing step %d, cache %d, repartition topic of %d\n",
+		c.setup, c.merged, c.cogrouped, c.summarized, c.sliced,
 		c.second, c.commitEvery, c.workers, c.closeStep, c.cache, c.repartitions)
 	for _, e := range c.events {
 		if e.Kind == model.Record {

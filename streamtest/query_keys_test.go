@@ -75,7 +75,7 @@ func TestKeyedQueriesFindKeysOnAnyPartition(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, ok)
 	_, _, err = app.Versions(history).AsOf(ctx, "", start)
-	require.ErrorContains(t, err, "ask for a later time")
+	require.ErrorContains(t, err, "query a later time")
 }
 
 func TestAllListsEmptyKeyOnAnyPartition(t *testing.T) {

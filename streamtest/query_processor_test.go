@@ -77,7 +77,9 @@ func TestProcessorStateQueries(t *testing.T) {
 	})
 }
 
-func checkProcessorQueries(t *testing.T, app *stream.App, shared stream.SharedMap[string, int64], expected map[string]*expectedState, now int64) {
+func checkProcessorQueries(
+	t *testing.T, app *stream.App, shared stream.SharedMap[string, int64], expected map[string]*expectedState, now int64,
+) {
 	t.Helper()
 	ctx, last := t.Context(), map[string]int64{}
 	for key, h := range expected {
@@ -143,14 +145,14 @@ func checkInvalidQueries(t *testing.T, app *stream.App) {
 	t.Helper()
 	ctx := t.Context()
 	_, _, err := app.KeptValue[string, string]("hoard", "last").Get(ctx, "a")
-	require.ErrorContains(t, err, "keeps last as a value of int64, and not as a value of string")
+	require.ErrorContains(t, err, "declares last as a value of int64, but the query expects a value of string")
 	_, _, err = app.KeptValue[int64, int64]("hoard", "last").Get(ctx, 1)
-	require.ErrorContains(t, err, "has keys encoded as string, and not as int64")
+	require.ErrorContains(t, err, "has keys encoded as string, but the query uses int64")
 	_, _, err = app.KeptValue[string, int64]("hoard", "lost").Get(ctx, "a")
-	require.ErrorContains(t, err, "keeps no lost")
+	require.ErrorContains(t, err, "has no state variable lost")
 	_, _, err = app.KeptValue[string, int64]("horde", "last").Get(ctx, "a")
-	require.ErrorContains(t, err, "has no processor horde that keeps state")
+	require.ErrorContains(t, err, "has no stateful processor horde")
 	for _, err := range app.TaskMap[string, int64]("hoard", "counts").All(ctx) {
-		require.ErrorContains(t, err, "keeps counts as a map of int64:int64, and not as a task-map of string:int64")
+		require.ErrorContains(t, err, "declares counts as a map of int64:int64, but the query expects a task-map of string:int64")
 	}
 }

@@ -64,9 +64,9 @@ func TestInteractiveQueries(t *testing.T) {
 		_, _, err = app.Store(long).Get(ctx, "a")
 		require.ErrorContains(t, err, "is computed from counts")
 		_, _, err = app.Windows(sliced).Get(ctx, "a", at(20))
-		require.ErrorContains(t, err, "say Queried")
+		require.ErrorContains(t, err, "call Queried")
 		other := stream.New("other").Stream(words).GroupByKey().Count("counts")
 		_, _, err = app.Store(other).Get(ctx, "a")
-		require.ErrorContains(t, err, "not of the topology")
+		require.ErrorContains(t, err, "does not belong to the topology")
 	})
 }

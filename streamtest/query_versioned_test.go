@@ -70,7 +70,7 @@ func checkHistory(t *testing.T, store stream.Versions[string, int64], key string
 		require.True(t, !ok || n == want.n, "%s at %d is %d of %v", key, ms, n, list)
 	}
 	_, _, err := store.AsOf(ctx, key, at(since-1))
-	require.ErrorContains(t, err, "store history keeps versions for 40ms, which is since 1970-01-01T00:00:00")
+	require.ErrorContains(t, err, "store history retains versions for 40ms, so its history starts at 1970-01-01T00:00:00")
 	want := priceAt(list, latest)
 	n, ok, err := store.Get(ctx, key)
 	require.NoError(t, err)

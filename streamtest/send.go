@@ -80,7 +80,8 @@ func (d *Driver) send(r *kgo.Record) {
 		d.t.Fatalf("streamtest: %v", err)
 	}
 	if r.Partition < 0 || r.Partition >= topic.Topic.Partitions {
-		d.t.Fatalf("streamtest: topic %s has %d partitions, so partition %d does not exist; see Partitions", r.Topic, topic.Topic.Partitions, r.Partition)
+		d.t.Fatalf("streamtest: topic %s has %d partitions, so partition %d does not exist; see Partitions",
+			r.Topic, topic.Topic.Partitions, r.Partition)
 	}
 	if ms := time.UnixMilli(r.Timestamp.UnixMilli()); ms != noTimestamp || r.Timestamp.Equal(noTimestamp) {
 		r.Timestamp = ms // truncate, unless that would turn a real time into noTimestamp

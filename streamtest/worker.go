@@ -24,7 +24,10 @@ type worker struct {
 
 func newWorker(d *Driver) *worker {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &worker{ctx: ctx, cancel: cancel, d: d, out: newProducer(d.broker), watermarks: task.NewControls(d.plan, d.layout.upstream, 0), number: 1}
+	return &worker{
+		ctx: ctx, cancel: cancel, d: d, out: newProducer(d.broker),
+		watermarks: task.NewControls(d.plan, d.layout.upstream, 0), number: 1,
+	}
 }
 
 // openTask opens a task at its committed offsets.

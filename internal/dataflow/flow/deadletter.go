@@ -63,7 +63,9 @@ func (c *Context) deadLetter(topic string, node int32, reason Reason, err error,
 
 // deadLetterHeaders returns the record's headers plus the failure details. A redriven record keeps its attempt count
 // and first-seen time.
-func (c *Context) deadLetterHeaders(original []kgo.RecordHeader, node int32, reason Reason, err error, attempts int, now int64) []kgo.RecordHeader {
+func (c *Context) deadLetterHeaders(
+	original []kgo.RecordHeader, node int32, reason Reason, err error, attempts int, now int64,
+) []kgo.RecordHeader {
 	headers := make([]kgo.RecordHeader, 0, len(original)+12)
 	firstSeen, origin := strconv.FormatInt(now, 10), ""
 	for _, h := range original {

@@ -18,7 +18,7 @@ const (
 	DeadLetter               // the record is written to another topic, and counted
 )
 
-// A Policy says what happens to records that cannot be decoded, processed or
+// A Policy specifies how to handle records that cannot be decoded, processed or
 // produced. It is shared by tasks.
 type Policy struct {
 	Action Action

@@ -182,7 +182,7 @@ func TestRepartitionSource(t *testing.T) {
 	}{
 		{"the record was not written by this application", &kgo.Record{Value: []byte{0}}},
 		{"the record was not written by this application", &kgo.Record{Value: []byte{0}, Headers: header("a", "1")}},
-		{"header of the carried watermark is empty", &kgo.Record{Value: []byte{0}, Headers: header(flow.CarriedHeader, "")}},
+		{"the record's watermark header is empty", &kgo.Record{Value: []byte{0}, Headers: header(flow.CarriedHeader, "")}},
 		{"cannot decode the value: odd", &kgo.Record{Value: []byte{1}, Timestamp: at(7), Headers: carried(7, 3)}},
 	} {
 		ms, moves := s.Read(&r.ctx, c.rec)

@@ -170,7 +170,9 @@ func (op *Join[K, L, R, O]) admit(c *flow.Context, k K, late bool) (*state.Buffe
 
 // emitMatches joins the current record with each match in others, in event-time order, and reports whether there was
 // one.
-func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, others []*state.Row[joinRecord[L, R]], current join.Row, w *joinRecord[L, R]) (found bool) {
+func (op *Join[K, L, R, O]) emitMatches(
+	c *flow.Context, k K, others []*state.Row[joinRecord[L, R]], current join.Row, w *joinRecord[L, R],
+) (found bool) {
 	lo, hi := op.window.Range(current.Side, current.Time)
 	i := len(others)
 	for i > 0 && others[i-1].Start >= lo { // matches are usually near the end

@@ -181,7 +181,8 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record, tasks int32) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w", r.Topic, r.Partition, r.Offset, tasks, err)
+		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",
+			r.Topic, r.Partition, r.Offset, tasks, err)
 	}
 	return nil
 }

@@ -104,10 +104,10 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 		"number of tasks": {
 			&kgo.Record{Topic: "app-again-repartition", Offset: 8, Headers: control,
 				Value: watermark.AppendControl(nil, []watermark.Progress{{Task: 0, Tasks: 3}})},
-			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): watermark: " +
-				"upstream task 0 says that it is one of 3 tasks",
+			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): " +
+				"watermark: upstream task 0 reports a task count of 3",
 		},
-		"corrupt": {&kgo.Record{Topic: "app-again-repartition", Headers: control, Value: []byte{9}}, "control record has version 9"},
+		"corrupt": {&kgo.Record{Topic: "app-again-repartition", Headers: control, Value: []byte{9}}, "watermark record has version 9"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, top, 2)

@@ -47,7 +47,8 @@ func (t *Task) Answer(topic string, sentAtMs, end int64) {
 // watermark until a record arrives.
 func (t *Task) Silent() (list []*Input) {
 	for _, in := range t.inputs {
-		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None && in.fetched >= in.end && !in.done && !t.isLookupOnly(in) {
+		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None &&
+			in.fetched >= in.end && !in.done && !t.isLookupOnly(in) {
 			list = append(list, in)
 		}
 	}

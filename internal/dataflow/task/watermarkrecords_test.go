@@ -97,5 +97,6 @@ func TestWatermarkRecords(t *testing.T) {
 
 	f.now += 1000
 	two.Tick(f.now, false, func(topic string, _ int32) { two.Answer(topic, f.now, 0) })
-	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}}, write(againTopic))
+	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}},
+		write(againTopic))
 }
