@@ -295,7 +295,7 @@ func (h *harness) checkNeededFrom() error {
 	}
 	from := h.s.core().NeededFrom(h.at.Closed)
 	if from > 0 {
-		h.seen["head not needed"]++
+		h.seen["log purgeable"]++
 	}
 	rows := fold(h.log.records, from, h.log.end)
 	if err := h.checkOpenRows(rows); err != nil {
@@ -389,7 +389,7 @@ func (h *harness) purgeLog() error {
 	}
 	from := h.s.core().NeededFrom(h.at.Closed)
 	if from > h.log.start {
-		h.seen["cut"]++
+		h.seen["purged"]++
 	}
 	h.log.cut(from)
 	h.tracef("cut at %d", from)

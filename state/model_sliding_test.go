@@ -22,7 +22,7 @@ func TestSlidingAgainstModel(t *testing.T) {
 		window.Sliding(8 * time.Millisecond).Grace(20 * time.Millisecond),
 	}
 	runSeeds(t, 400, 150, func(seed uint64) subject { return newSlidingSubject(kinds[seed%uint64(len(kinds))]) },
-		"interrupted", "committed while closing", "evicted while closing", "cut", "head not needed", "opened with segments", "run again")
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
 }
 
 // slidingSubject drives a Sliding store like its operator and mirrors it in a map.

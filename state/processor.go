@@ -340,12 +340,12 @@ func isCollection(d Declared) bool {
 // Each calls f with the encoded key and the value of every row of the named state variable, in row key order, until f
 // returns false. An empty name selects all variables. Lists and maps yield each entry, and timers yield their firing
 // time.
-func (s *Pieces) Each(piece string, f func(key string, value any) bool) error {
-	return s.Entries(piece, func(key string, _, value any) bool { return f(key, value) })
+func (s *Pieces) Each(varName string, f func(key string, value any) bool) error {
+	return s.Entries(varName, func(key string, _, value any) bool { return f(key, value) })
 }
 
 // Entries is like Each, but also passes own: the map key for entries of task-scoped maps, and nil for per-key state.
-func (s *Pieces) Entries(piece string, f func(key string, own, value any) bool) error {
+func (s *Pieces) Entries(varName string, f func(key string, own, value any) bool) error {
 	var bad error
 	err := s.All(func(rowKey string, r *Row[cell]) bool {
 		name, _, suffix, err := splitVariableKey(rowKey)
@@ -358,7 +358,7 @@ func (s *Pieces) Entries(piece string, f func(key string, own, value any) bool) 
 			return false
 		}
 		isLength := d != nil && d.base().Kind == "list" && suffix == ""
-		if isLength || piece != "" && piece != name {
+		if isLength || varName != "" && varName != name {
 			return true
 		}
 		var own any

@@ -85,7 +85,8 @@ func (t *Timer) Cancel() { t.remove("") }
 func (t *Timer) set(a *timerCell) {
 	s := t.store
 	if s != nil && s.firing == t && a.at <= s.firedAt {
-		s.reject(fmt.Errorf("timer %s fired at %d ms and its callback set it to %d ms, which would loop forever; set a later time", t.name, s.firedAt, a.at))
+		s.reject(fmt.Errorf("timer %s fired at %d ms and its callback set it to %d ms, which would loop forever; set a later time",
+			t.name, s.firedAt, a.at))
 		return
 	}
 	a.setAtEnd = s != nil && s.ending

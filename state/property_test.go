@@ -22,7 +22,7 @@ func TestWindowAgainstModel(t *testing.T) {
 		window.Tumbling(30 * time.Millisecond).Offset(-4 * time.Millisecond).Grace(25 * time.Millisecond),
 	}
 	runSeeds(t, 300, 150, func(seed uint64) subject { return newWindowSubject(kinds[seed%uint64(len(kinds))]) },
-		"interrupted", "committed while closing", "evicted while closing", "cut", "head not needed", "opened with segments", "run again")
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
 }
 
 func TestSessionAgainstModel(t *testing.T) {
@@ -32,7 +32,7 @@ func TestSessionAgainstModel(t *testing.T) {
 		window.Gap(8 * time.Millisecond).Grace(20 * time.Millisecond),
 	}
 	runSeeds(t, 400, 150, func(seed uint64) subject { return newSessionSubject(kinds[seed%uint64(len(kinds))]) },
-		"interrupted", "committed while closing", "evicted while closing", "cut", "head not needed", "opened with segments", "run again",
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again",
 		"reached a closed session")
 }
 
@@ -43,5 +43,5 @@ func TestBufferAgainstModel(t *testing.T) {
 		{Reach: [2]int64{0, 0}, Apart: true}, {Reach: [2]int64{10, 30}, Grace: 4, Apart: true},
 	}
 	runSeeds(t, 800, 150, func(seed uint64) subject { return newBufferSubject(waits[seed%uint64(len(waits))]) },
-		"interrupted", "committed while closing", "evicted while closing", "cut", "head not needed", "opened with segments", "run again")
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
 }
