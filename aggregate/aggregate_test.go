@@ -26,7 +26,7 @@ type all struct {
 	Some                  aggregate.List[event]
 }
 
-const kept = 3
+const limit = 3
 
 func itself(e event) event { return e }
 
@@ -37,12 +37,12 @@ var ofAll = aggregate.All(
 	aggregate.Into(func(a *all) *aggregate.Pick[int64] { return &a.Max }, aggregate.Max(event.number)),
 	aggregate.Into(func(a *all) *aggregate.Pick[int64] { return &a.First }, aggregate.First(event.number)),
 	aggregate.Into(func(a *all) *aggregate.Pick[int64] { return &a.Last }, aggregate.Last(event.number)),
-	aggregate.Into(func(a *all) *aggregate.Ranking[event, int64] { return &a.Top }, aggregate.Top(kept, itself, event.number)),
-	aggregate.Into(func(a *all) *aggregate.List[event] { return &a.Some }, aggregate.Collect(kept, itself)),
+	aggregate.Into(func(a *all) *aggregate.Ranking[event, int64] { return &a.Top }, aggregate.Top(limit, itself, event.number)),
+	aggregate.Into(func(a *all) *aggregate.List[event] { return &a.Some }, aggregate.Collect(limit, itself)),
 )
 
-// plainly is what the aggregates are to be, of a list.
-func plainly(events []event) (a all) {
+// reference computes the expected aggregates directly from a list of events.
+func reference(events []event) (a all) {
 	pick := func(from []event, better func(a, b event) int) (p aggregate.Pick[int64]) {
 		if len(from) > 0 {
 			e := slices.MinFunc(from, better)
@@ -64,11 +64,11 @@ func plainly(events []event) (a all) {
 	a.Last = pick(latest, func(a, b event) int { return byTime(b, a) })
 	ranked := slices.Clone(events)
 	slices.SortStableFunc(ranked, func(a, b event) int { return cmp.Compare(b.N, a.N) })
-	for _, e := range ranked[:min(kept, len(ranked))] {
+	for _, e := range ranked[:min(limit, len(ranked))] {
 		a.Top.Places = append(a.Top.Places, aggregate.Place[event, int64]{Value: e, Score: e.N})
 	}
-	a.Some.Values = append(a.Some.Values, events[:min(kept, len(events))]...)
-	a.Top.Dropped = int64(max(0, len(events)-kept))
+	a.Some.Values = append(a.Some.Values, events[:min(limit, len(events))]...)
+	a.Top.Dropped = int64(max(0, len(events)-limit))
 	a.Some.Dropped = a.Top.Dropped
 	return a
 }
@@ -80,8 +80,8 @@ func folded(from all, events []event) all {
 	return from
 }
 
-// However values are parted and merged, and whenever they are stored in between, the aggregates are those of all.
-func TestAggregatesAreThoseOfAList(t *testing.T) {
+// The result must not depend on how the values are split and merged, or on serialization in between.
+func TestAggregatesMatchReference(t *testing.T) {
 	stored, err := serde.Default[all]()
 	require.NoError(t, err)
 	rapid.Check(t, func(t *rapid.T) {
@@ -93,7 +93,7 @@ func TestAggregatesAreThoseOfAList(t *testing.T) {
 		for _, part := range parts[1:] {
 			other := folded(all{}, part)
 			joined := ofAll.Join(together, other)
-			require.Equal(t, plainly(part), other, "what is merged is left alone")
+			require.Equal(t, reference(part), other, "Join must not modify its argument")
 			require.Equal(t, joined, ofAll.Merge(together, other))
 			together = joined
 			if rapid.Bool().Draw(t, "stored") {
@@ -103,12 +103,11 @@ func TestAggregatesAreThoseOfAList(t *testing.T) {
 				require.NoError(t, err)
 			}
 		}
-		require.Equal(t, plainly(slices.Concat(parts...)), together)
+		require.Equal(t, reference(slices.Concat(parts...)), together)
 	})
 }
 
-// What fails changes nothing, in no part.
-func TestValueThatFailsIsInNoPart(t *testing.T) {
+func TestFailedValueChangesNoField(t *testing.T) {
 	type two struct {
 		Some aggregate.List[int64]
 		Sum  int8
@@ -119,13 +118,13 @@ func TestValueThatFailsIsInNoPart(t *testing.T) {
 		aggregate.Into(func(t *two) *int8 { return &t.Sum }, aggregate.Sum(func(n int64) int8 { return int8(n) })),
 	)
 	sum := a.Add(a.Add(two{}, 100, 0), 20, 0)
-	require.PanicsWithError(t, "the sum of 120 and 8 does not fit an int8", func() { a.Add(sum, 8, 0) })
+	require.PanicsWithError(t, "the sum of 120 and 8 overflows int8", func() { a.Add(sum, 8, 0) })
 	want := two{Some: aggregate.List[int64]{Values: []int64{100, 20, 7}}, Sum: 127}
 	require.Equal(t, want, a.Add(sum, 7, 0))
 	require.False(t, a.Inverse())
 }
 
-func TestSumsThatDoNotFit(t *testing.T) {
+func TestSumOverflow(t *testing.T) {
 	sum := aggregate.Sum(func(n int64) int64 { return n })
 	for _, c := range [][2]int64{{math.MaxInt64, 1}, {1, math.MaxInt64}, {math.MinInt64, -1}, {-1, math.MinInt64}} {
 		require.Panics(t, func() { sum.Add(c[0], c[1], 0) }, "%v", c)
@@ -155,19 +154,19 @@ func TestNaN(t *testing.T) {
 	require.True(t, math.IsNaN(aggregate.Mean{}.Value()))
 }
 
-func TestAggregatesThatAreNone(t *testing.T) {
+func TestInvalidAggregates(t *testing.T) {
 	count := aggregate.Count[int]()
 	type pair struct{ A, B int64 }
 	a := aggregate.Into(func(p *pair) *int64 { return &p.A }, count)
 	behind := aggregate.Into(func(p **pair) *int64 { return &(*p).A }, count)
 	for want, err := range map[string]error{
-		"the aggregate is empty":                  aggregate.Aggregate[int, int]{}.Err(),
-		"the aggregate is incomplete":             aggregate.New(aggregate.Definition[int, int, int]{}).Err(),
-		"the function is nil":                     aggregate.Min[int, int](nil).Err(),
-		"two aggregates write to one field":       aggregate.All(a, a).Err(),
-		"All is given no aggregate":               aggregate.All[int, int]().Err(),
-		"may hold 0 values: it must be 1 or more": aggregate.Collect(0, func(n int) int { return n }).Err(),
-		"is not there":                            aggregate.All(behind).Err(),
+		"the aggregate is uninitialized":         aggregate.Aggregate[int, int]{}.Err(),
+		"the aggregate is incomplete":            aggregate.New(aggregate.Definition[int, int, int]{}).Err(),
+		"a function argument is nil":             aggregate.Min[int, int](nil).Err(),
+		"two aggregates write to the same field": aggregate.All(a, a).Err(),
+		"All requires at least one aggregate":    aggregate.All[int, int]().Err(),
+		"size limit 0: must be at least 1":       aggregate.Collect(0, func(n int) int { return n }).Err(),
+		"panicked on a zero":                     aggregate.All(behind).Err(),
 	} {
 		require.ErrorContains(t, err, want)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-func TestMetaComesBack(t *testing.T) {
+func TestMetaRoundTrip(t *testing.T) {
 	for _, m := range []Meta{
 		NoMeta,
 		{Partition: -1, Task: 0, Fired: 1, Idle: true},
@@ -31,20 +31,20 @@ func TestMetaComesBack(t *testing.T) {
 	}
 }
 
-func TestMetaOfOthers(t *testing.T) {
+func TestDecodeMetaFromOtherWriters(t *testing.T) {
 	m, err := DecodeMeta("")
 	require.NoError(t, err)
 	require.Equal(t, NoMeta, m, "other programs commit no metadata")
 	m, err = DecodeMeta("AQIEBgA")
 	require.NoError(t, err)
-	require.Equal(t, Meta{Partition: 1, Task: 2, Fired: 3}, m, "as the first version wrote it")
+	require.Equal(t, Meta{Partition: 1, Task: 2, Fired: 3}, m, "metadata version 1")
 	for _, text := range []string{"not base64!", "Aw", "AQ", "Ag", "AQAAAAAA" + strings.Repeat("A", 9)} {
 		_, err := DecodeMeta(text)
 		require.Error(t, err, text)
 	}
 }
 
-func TestMetaHasALimit(t *testing.T) {
+func TestMetaSizeLimit(t *testing.T) {
 	m := NoMeta
 	m.Stores = []StoreProgress{{"counts", 0, strings.Repeat("k", MaxMeta)}}
 	_, err := m.Encode()

@@ -9,9 +9,8 @@ import (
 	"github.com/weirstream/weir/join"
 )
 
-// Records within grace of their watermark meet whenever they match; that is
-// what a user may rely on.
-func TestRecordsWithinGraceMeet(t *testing.T) {
+// Records within the grace period of their watermarks must be joined whenever their timestamps match.
+func TestRecordsWithinGraceAreJoined(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	met := 0
 	for range 20_000 {
@@ -33,24 +32,24 @@ func TestRecordsWithinGraceMeet(t *testing.T) {
 		for _, k := range []join.Kind{join.Inner, join.LeftOuter, join.FullOuter} {
 			at, carried := join.Pair(left, right, w.HoldMs(k))
 			require.Equal(t, max(left.Time, right.Time), at)
-			require.LessOrEqual(t, carried, at, "it is not late downstream")
+			require.LessOrEqual(t, carried, at, "the result must not be late downstream")
 		}
 	}
 	require.Greater(t, met, 1000)
 }
 
-func TestNeitherMayBeOverForTheOther(t *testing.T) {
+func TestExpiredRecordIsNotJoined(t *testing.T) {
 	w := join.Between(millis(100), 0)
 	left := join.Row{Side: join.Left, Time: 50, Carried: 20}
 	right := join.Row{Side: join.Right, Time: 0, Carried: 50}
 	require.True(t, w.Meet(left, right))
-	right.Carried = 51 // not late itself, but the left row has left alone by then
+	right.Carried = 51 // right is not late, but left has expired at this watermark
 	require.False(t, w.Late(right))
 	require.False(t, w.Meet(left, right))
 	require.False(t, w.Meet(right, left))
 }
 
-func TestHoldIsTheLongestWaitOfThoseWhoLeaveAlone(t *testing.T) {
+func TestHoldCoversUnmatchedRecords(t *testing.T) {
 	w := join.Between(millis(10), millis(3)).Grace(millis(5))
 	require.EqualValues(t, 5, w.HoldMs(join.Inner))
 	require.EqualValues(t, 8, w.HoldMs(join.LeftOuter))

@@ -12,7 +12,7 @@ import (
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-func TestMatchesAtBothEnds(t *testing.T) {
+func TestWindowBoundsAreInclusive(t *testing.T) {
 	w := join.Between(millis(10), millis(3))
 	for right, want := range map[int64]bool{89: false, 90: true, 100: true, 103: true, 104: false} {
 		require.Equal(t, want, w.Matches(100, right), "right at %d", right)
@@ -25,7 +25,6 @@ func TestMatchesAtBothEnds(t *testing.T) {
 	require.False(t, join.Within(0).Matches(7, 8))
 }
 
-// Range is Matches from either side.
 func TestRangeAgreesWithMatches(t *testing.T) {
 	for before := int64(-3); before < 4; before++ {
 		for after := -before; after < 4; after++ {
@@ -41,18 +40,18 @@ func TestRangeAgreesWithMatches(t *testing.T) {
 	}
 }
 
-func TestTheWaitIsOver(t *testing.T) {
+func TestRecordExpiry(t *testing.T) {
 	w := join.Between(millis(10), millis(3)).Grace(millis(5))
 	require.EqualValues(t, 109, w.OverAt(join.Left, 100), "after + grace + 1")
 	require.EqualValues(t, 116, w.OverAt(join.Right, 100), "before + grace + 1")
-	require.EqualValues(t, 101, join.Between(millis(10), millis(-4)).OverAt(join.Left, 100), "a record waits for its own time at least")
+	require.EqualValues(t, 101, join.Between(millis(10), millis(-4)).OverAt(join.Left, 100), "a record must not expire before its own timestamp")
 	late := join.Row{Side: join.Left, Time: 100, Carried: 109}
 	require.True(t, w.Late(late))
 	late.Carried--
 	require.False(t, w.Late(late))
 }
 
-func TestTimesAtTheEnds(t *testing.T) {
+func TestExtremeTimestampsSaturate(t *testing.T) {
 	w := join.Within(millis(10)).Grace(millis(5))
 	require.EqualValues(t, math.MaxInt64, w.OverAt(join.Left, math.MaxInt64-3))
 	lo, hi := w.Range(join.Left, math.MinInt64+2)
@@ -66,7 +65,7 @@ func TestValidate(t *testing.T) {
 	require.NoError(t, join.Within(time.Second).Grace(time.Minute).Validate())
 	require.NoError(t, join.Window{}.Validate())
 	require.NoError(t, join.Between(-time.Second, time.Second).Validate())
-	require.ErrorContains(t, join.Between(-2*time.Second, time.Second).Validate(), "nothing lies between -2s before and 1s after")
+	require.ErrorContains(t, join.Between(-2*time.Second, time.Second).Validate(), "the window from -2s before to 1s after is empty")
 	require.ErrorContains(t, join.Within(-1).Validate(), "whole number of milliseconds")
 	require.ErrorContains(t, join.Within(1).Grace(1).Validate(), "whole number of milliseconds")
 	require.ErrorContains(t, join.Within(time.Second).Grace(-time.Second).Validate(), "grace -1s is negative")

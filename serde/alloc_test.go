@@ -11,8 +11,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// TestAllocations pins what a record costs the garbage collector: nothing to encode, and to decode hardly more than what
-// the value itself holds.
+// Encoding must not allocate, and decoding should allocate little more than the value itself.
 func TestAllocations(t *testing.T) {
 	type id string
 	allocates(t, "string", serde.String, "alice", 0, 1)
@@ -29,7 +28,7 @@ func TestAllocations(t *testing.T) {
 	allocates(t, "protobuf", serde.Protobuf[*wrapperspb.Int64Value](), wrapperspb.Int64(5), 0, 1)
 }
 
-// allocates checks that encoding v allocates exactly, and decoding it at most, so many times.
+// allocates checks the exact allocation count for encoding v and the maximum for decoding it.
 func allocates[T any](t *testing.T, name string, s serde.Serde[T], v T, encode, decode float64) {
 	t.Helper()
 	data, err := s.Append(make([]byte, 0, 1024), v)

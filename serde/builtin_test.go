@@ -20,7 +20,7 @@ func decodes[T any](s serde.Serde[T]) func([]byte) error {
 	return func(src []byte) error { _, err := s.Decode(src); return err }
 }
 
-func TestDecodeRefusesOtherSizes(t *testing.T) {
+func TestDecodeRejectsMalformedInput(t *testing.T) {
 	const id = "f81d4fae-7dec-11d0-a765-00a0c91e6bf6"
 	for _, c := range []struct {
 		name   string
@@ -28,18 +28,18 @@ func TestDecodeRefusesOtherSizes(t *testing.T) {
 		src    string
 		want   string
 	}{
-		{"int32 short", decodes(serde.Int32), "abc", "serde: int32 of 3 bytes, want 4"},
-		{"int32 trailing", decodes(serde.Int32), "abcde", "serde: int32 of 5 bytes, want 4"},
-		{"int64 empty", decodes(serde.Int64), "", "serde: int64 of 0 bytes, want 8"},
-		{"int64 trailing", decodes(serde.Int64), "123456789", "serde: int64 of 9 bytes, want 8"},
-		{"float64 short", decodes(serde.Float64), "1234567", "serde: float64 of 7 bytes, want 8"},
-		{"bool empty", decodes(serde.Bool), "", "serde: bool of 0 bytes, want 1"},
-		{"bool two", decodes(serde.Bool), "\x01\x01", "serde: bool of 2 bytes, want 1"},
-		{"bool other", decodes(serde.Bool), "\x02", "serde: bool of byte 0x02, want 0 or 1"},
-		{"time short", decodes(serde.Time), "1", "serde: time of 1 bytes, want 8"},
+		{"int32 short", decodes(serde.Int32), "abc", "serde: cannot decode int32 of 3 bytes, want 4"},
+		{"int32 trailing", decodes(serde.Int32), "abcde", "serde: cannot decode int32 of 5 bytes, want 4"},
+		{"int64 empty", decodes(serde.Int64), "", "serde: cannot decode int64 of 0 bytes, want 8"},
+		{"int64 trailing", decodes(serde.Int64), "123456789", "serde: cannot decode int64 of 9 bytes, want 8"},
+		{"float64 short", decodes(serde.Float64), "1234567", "serde: cannot decode float64 of 7 bytes, want 8"},
+		{"bool empty", decodes(serde.Bool), "", "serde: cannot decode bool of 0 bytes, want 1"},
+		{"bool two", decodes(serde.Bool), "\x01\x01", "serde: cannot decode bool of 2 bytes, want 1"},
+		{"bool other", decodes(serde.Bool), "\x02", "serde: invalid bool byte 0x02, want 0 or 1"},
+		{"time short", decodes(serde.Time), "1", "serde: cannot decode time of 1 bytes, want 8"},
 		{"time range", decodes(serde.Time), "\x7f\xff\xff\xff\xff\xff\xff\xff", "out of range"},
-		{"uuid short", decodes(serde.UUID), id[1:], "serde: UUID text of 35 bytes, want 36"},
-		{"uuid bytes", decodes(serde.UUID), id[:16], "serde: UUID text of 16 bytes, want 36"},
+		{"uuid short", decodes(serde.UUID), id[1:], "serde: cannot decode UUID text of 35 bytes, want 36"},
+		{"uuid bytes", decodes(serde.UUID), id[:16], "serde: cannot decode UUID text of 16 bytes, want 36"},
 		{"uuid upper", decodes(serde.UUID), strings.ToUpper(id), `byte 0 is 'F'`},
 		{"uuid dash", decodes(serde.UUID), strings.Replace(id, "-", "0", 1), `byte 8 is '0'`},
 		{"time window short", decodes(serde.TimeWindowed(serde.String, time.Minute)), "1234567", "time-windowed key of 7 bytes"},
@@ -47,13 +47,13 @@ func TestDecodeRefusesOtherSizes(t *testing.T) {
 		{"window short", decodes(serde.Windowed(serde.String)), "123456789012345", "windowed key of 15 bytes"},
 		{"window key", decodes(serde.Windowed(serde.Int64)), strings.Repeat("\x00", 17), "int64 of 1 bytes, want 8"},
 		{"window backwards", decodes(serde.Windowed(serde.String)), strings.Repeat("\x00", 15) + "\x01", "from 1 to 0 ms"},
-		{"window last", decodes(serde.Windowed(serde.String)), "\x7f" + strings.Repeat("\xff", 7) + strings.Repeat("\x00", 8), "no window"},
+		{"window last", decodes(serde.Windowed(serde.String)), "\x7f" + strings.Repeat("\xff", 7) + strings.Repeat("\x00", 8), "invalid window"},
 	} {
 		t.Run(c.name, func(t *testing.T) { require.ErrorContains(t, c.decode([]byte(c.src)), c.want) })
 	}
 }
 
-func TestWindowedRefusesWhatWouldNotComeBack(t *testing.T) {
+func TestWindowedRejectsUnrepresentableWindows(t *testing.T) {
 	minutes := serde.TimeWindowed(serde.String, time.Minute)
 	dst := []byte("kept")
 
@@ -70,19 +70,19 @@ func TestWindowedRefusesWhatWouldNotComeBack(t *testing.T) {
 	for _, size := range []time.Duration{0, -time.Second, time.Microsecond, 1500 * time.Microsecond} {
 		bad := serde.TimeWindowed(serde.String, size)
 		_, err = bad.Append(nil, windowKey("k", 0, size.Milliseconds()))
-		require.ErrorContains(t, err, "whole milliseconds", size)
+		require.ErrorContains(t, err, "whole number of milliseconds", size)
 		_, err = bad.Decode(make([]byte, 9))
-		require.ErrorContains(t, err, "whole milliseconds", size)
+		require.ErrorContains(t, err, "whole number of milliseconds", size)
 	}
 
 	_, err = serde.Windowed(serde.JSON[func()]()).Append(dst, window.Key[func()]{Span: window.Millis(0, 1)})
 	require.ErrorContains(t, err, "key of a window")
 }
 
-// Java has no windows before 1970, so the golden file has none; here they must work.
+// Kafka Streams has no windows before 1970, so the golden file does not cover them.
 func TestWindowedBefore1970(t *testing.T) {
-	both(t, "time", serde.TimeWindowed(serde.String, time.Millisecond), windowKey("k", -1, 0), []byte("k\xff\xff\xff\xff\xff\xff\xff\xff"))
-	both(t, "session", serde.Windowed(serde.String), windowKey("k", -3, -1),
+	requireEncoding(t, "time", serde.TimeWindowed(serde.String, time.Millisecond), windowKey("k", -1, 0), []byte("k\xff\xff\xff\xff\xff\xff\xff\xff"))
+	requireEncoding(t, "session", serde.Windowed(serde.String), windowKey("k", -3, -1),
 		[]byte("k\xff\xff\xff\xff\xff\xff\xff\xfe\xff\xff\xff\xff\xff\xff\xff\xfd"))
 	whole := windowKey("k", math.MinInt64, math.MaxInt64)
 	data, err := serde.Windowed(serde.String).Append(nil, whole)
@@ -92,7 +92,7 @@ func TestWindowedBefore1970(t *testing.T) {
 	require.Equal(t, whole, back)
 }
 
-func TestTimeIsCutToMillisecondsInUTC(t *testing.T) {
+func TestTimeTruncatesToMillisecondsInUTC(t *testing.T) {
 	zone := time.FixedZone("east", 2*3600)
 	for _, c := range []struct{ in, want time.Time }{
 		{time.Date(2024, 5, 1, 12, 0, 0, 1_999_999, zone), time.Date(2024, 5, 1, 10, 0, 0, 1_000_000, time.UTC)},
@@ -112,7 +112,7 @@ func TestTimeIsCutToMillisecondsInUTC(t *testing.T) {
 	}
 }
 
-func TestDecodeKeepsNothingOfItsInput(t *testing.T) {
+func TestDecodeDoesNotRetainInput(t *testing.T) {
 	src := []byte("abcd")
 	b, err := serde.Bytes.Decode(src)
 	require.NoError(t, err)
@@ -126,10 +126,10 @@ func TestDecodeKeepsNothingOfItsInput(t *testing.T) {
 	require.Equal(t, "abcd", string(w.Key))
 	empty, err := serde.Bytes.Decode(nil)
 	require.NoError(t, err)
-	require.NotNil(t, empty, "null is not a serde's business, so empty is not nil")
+	require.NotNil(t, empty, "empty input must decode to a non-nil slice")
 }
 
-// ownSerde is a serde as a user would write it.
+// ownSerde is a minimal user-defined serde.
 type ownSerde struct{}
 
 func (ownSerde) Append(dst []byte, v int) ([]byte, error) { return append(dst, byte(v)), nil }
@@ -184,24 +184,24 @@ func defaultOf[T any](t *testing.T) serde.Serde[T] {
 	return s
 }
 
-// What Canonical promises: bytes that Decode accepts are the bytes that Append writes.
-func TestCanonicalBytesComeBack(t *testing.T) {
+// For a canonical serde, any input that Decode accepts must re-encode to the same bytes.
+func TestCanonicalBytesRoundTrip(t *testing.T) {
 	id := uuid.MustParse("f81d4fae-7dec-11d0-a765-00a0c91e6bf6").String()
 	for _, src := range []string{"", "\x00", "\x01", "\x02", "\xff\xfe", "four", "eight by", "\x80\x00\x00\x00\x00\x00\x00\x00", id,
 		strings.ToUpper(id), "k12345678", "k\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x01"} {
-		comesBack(t, serde.String, src)
-		comesBack(t, serde.Bytes, src)
-		comesBack(t, serde.Bool, src)
-		comesBack(t, serde.Int32, src)
-		comesBack(t, serde.Int64, src)
-		comesBack(t, serde.UUID, src)
-		comesBack(t, serde.Time, src)
-		comesBack(t, serde.TimeWindowed(serde.String, time.Hour), src)
-		comesBack(t, serde.Windowed(serde.String), src)
+		requireCanonical(t, serde.String, src)
+		requireCanonical(t, serde.Bytes, src)
+		requireCanonical(t, serde.Bool, src)
+		requireCanonical(t, serde.Int32, src)
+		requireCanonical(t, serde.Int64, src)
+		requireCanonical(t, serde.UUID, src)
+		requireCanonical(t, serde.Time, src)
+		requireCanonical(t, serde.TimeWindowed(serde.String, time.Hour), src)
+		requireCanonical(t, serde.Windowed(serde.String), src)
 	}
 }
 
-func comesBack[T any](t *testing.T, s serde.Serde[T], src string) {
+func requireCanonical[T any](t *testing.T, s serde.Serde[T], src string) {
 	t.Helper()
 	v, err := s.Decode([]byte(src))
 	if err != nil {

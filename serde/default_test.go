@@ -30,7 +30,7 @@ type (
 	list      struct{ Next *list }
 	tree      struct{ Kids map[string][]tree }
 	twoViews  map[string]int // text methods on the value, binary ones on the pointer
-	//lint:ignore U1000 fields that get lost are what is tested
+	//lint:ignore U1000 the test needs a field that is never accessed
 	half       struct{ x int } // MarshalMsg without UnmarshalMsg
 	withCustom struct {
 		custom
@@ -63,8 +63,8 @@ func (o *overrides) DecodeMsgpack(d *msgpack.Decoder) error {
 	return d.DecodeMulti(&o.secret, &o.Other)
 }
 
-// refuses checks that there is no default for T and that the error names each of the given parts.
-func refuses[T any](t *testing.T, name string, parts ...string) {
+// requireRejected checks that Default fails for T with an error that contains all the given substrings.
+func requireRejected[T any](t *testing.T, name string, parts ...string) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		_, err := serde.Default[T]()
@@ -75,112 +75,112 @@ func refuses[T any](t *testing.T, name string, parts ...string) {
 	})
 }
 
-func TestDefaultRefusesFields(t *testing.T) {
+func TestDefaultRejectsLossyFields(t *testing.T) {
 	type line struct {
 		Price float64
-		//lint:ignore U1000 fields that get lost are what is tested
+		//lint:ignore U1000 the test needs a field that is never accessed
 		price int
 	}
 	type cart struct {
 		Lines []line
 		ByID  map[string]*line
-		//lint:ignore U1000 fields that get lost are what is tested
+		//lint:ignore U1000 the test needs a field that is never accessed
 		mu sync.Mutex
 	}
-	refuses[cart](t, "unexported, nested, all of them",
-		"no default for serde_test.cart", ".mu: it is unexported", ".Lines[].price: it is unexported")
-	refuses[map[string]line](t, "unexported in a map", "map[string]serde_test.line[value].price")
-	refuses[*struct{ x int }](t, "unexported behind a pointer", ".x: it is unexported")
-	refuses[struct {
+	requireRejected[cart](t, "unexported, nested, all of them",
+		"no default for serde_test.cart", ".mu: the field is unexported", ".Lines[].price: the field is unexported")
+	requireRejected[map[string]line](t, "unexported in a map", "map[string]serde_test.line[value].price")
+	requireRejected[*struct{ x int }](t, "unexported behind a pointer", ".x: the field is unexported")
+	requireRejected[struct {
 		X int `msgpack:"-"`
-	}](t, "tag -", `.X: it has the tag "-"`)
-	refuses[window.Key[string]](t, "window key", ".Span: ", "use serde.Windowed or serde.TimeWindowed")
-	refuses[timestamppb.Timestamp](t, "message by value", "use *timestamppb.Timestamp")
-	refuses[struct{ T *timestamppb.Timestamp }](t, "message as a field", ".T.state: it is unexported")
+	}](t, "tag -", `.X: the field has the tag "-"`)
+	requireRejected[window.Key[string]](t, "window key", ".Span: ", "use serde.Windowed or serde.TimeWindowed")
+	requireRejected[timestamppb.Timestamp](t, "message by value", "use *timestamppb.Timestamp")
+	requireRejected[struct{ T *timestamppb.Timestamp }](t, "message as a field", ".T.state: the field is unexported")
 }
 
-func TestDefaultRefusesKinds(t *testing.T) {
-	refuses[struct{ V any }](t, "any", ".V: it is an interface")
-	refuses[struct{ E []error }](t, "error", ".E[]: it is an interface (error)")
-	refuses[fmt.Stringer](t, "interface", "fmt.Stringer: it is an interface")
-	refuses[encoding.BinaryMarshaler](t, "interface with a codec's methods", "it is an interface")
-	refuses[struct{ F func() }](t, "func", ".F: it is a func")
-	refuses[chan int](t, "chan", "it is a chan")
-	refuses[struct{ C complex64 }](t, "complex", ".C: it is a complex64")
-	refuses[struct{ P uintptr }](t, "uintptr", ".P: msgpack has no encoding of uintptr")
-	refuses[unsafe.Pointer](t, "unsafe pointer", "it is a unsafe.Pointer")
-	refuses[struct{ P **int }](t, "pointer to pointer", ".P: it points to a ptr")
-	refuses[struct{ P *[]int }](t, "pointer to slice", ".P: it points to a slice")
-	refuses[*map[string]int](t, "pointer to map", "it points to a map")
-	refuses[map[*int]int](t, "pointer in key", "[key]: a pointer in a map's key")
-	refuses[map[time.Time]int](t, "time in key", "[key]: a time.Time in a map's key")
-	refuses[map[struct{ T time.Time }]int](t, "time deep in key", "[key].T: a time.Time")
-	refuses[map[string]named](t, "array of named bytes in a map", "cannot copy an array")
-	refuses[ptrCycle](t, "pointers without end", "points to pointers without end")
+func TestDefaultRejectsUnsupportedKinds(t *testing.T) {
+	requireRejected[struct{ V any }](t, "any", ".V: the dynamic type of an interface")
+	requireRejected[struct{ E []error }](t, "error", ".E[]: the dynamic type of an interface (error)")
+	requireRejected[fmt.Stringer](t, "interface", "fmt.Stringer: the dynamic type of an interface")
+	requireRejected[encoding.BinaryMarshaler](t, "interface with a codec's methods", "the dynamic type of an interface")
+	requireRejected[struct{ F func() }](t, "func", ".F: a func cannot be encoded")
+	requireRejected[chan int](t, "chan", "a chan cannot be encoded")
+	requireRejected[struct{ C complex64 }](t, "complex", ".C: a complex64 cannot be encoded")
+	requireRejected[struct{ P uintptr }](t, "uintptr", ".P: msgpack cannot encode uintptr")
+	requireRejected[unsafe.Pointer](t, "unsafe pointer", "a unsafe.Pointer cannot be encoded")
+	requireRejected[struct{ P **int }](t, "pointer to pointer", ".P: for a pointer to a ptr")
+	requireRejected[struct{ P *[]int }](t, "pointer to slice", ".P: for a pointer to a slice")
+	requireRejected[*map[string]int](t, "pointer to map", "for a pointer to a map")
+	requireRejected[map[*int]int](t, "pointer in key", "[key]: a pointer in a map key")
+	requireRejected[map[time.Time]int](t, "time in key", "[key]: a time.Time in a map key")
+	requireRejected[map[struct{ T time.Time }]int](t, "time deep in key", "[key].T: a time.Time")
+	requireRejected[map[string]named](t, "array of named bytes in a map", "cannot encode an array")
+	requireRejected[ptrCycle](t, "recursive pointer", "pointer type is infinitely recursive")
 }
 
-func TestDefaultRefusesMethods(t *testing.T) {
-	refuses[textOnly](t, "half a codec", "encode it by MarshalText but decode it by its fields or kind")
-	refuses[twoViews](t, "two codecs", "may be encoded in two ways")
-	refuses[map[string]ptrText](t, "codec of the pointer in a map",
+func TestDefaultRejectsInconsistentMethods(t *testing.T) {
+	requireRejected[textOnly](t, "half a codec", "encode it by MarshalText but decode it by its fields or kind")
+	requireRejected[twoViews](t, "two codecs", "may be encoded in two ways")
+	requireRejected[map[string]ptrText](t, "codec of the pointer in a map",
 		"[value]: MarshalText and UnmarshalText are methods of *serde_test.ptrText")
-	refuses[map[string]struct{ B big.Int }](t, "codec of the pointer deep in a map", "[value].B: ")
-	refuses[withCustom](t, "promoted codec", "from an embedded field, which would be encoded alone")
-	refuses[struct {
+	requireRejected[map[string]struct{ B big.Int }](t, "codec of the pointer deep in a map", "[value].B: ")
+	requireRejected[withCustom](t, "promoted codec", "from an embedded field, so its other fields would be lost")
+	requireRejected[struct {
 		time.Time
 		N int
 	}](t, "promoted codec of a time", "MarshalBinary and UnmarshalBinary from an embedded field")
-	refuses[struct {
+	requireRejected[struct {
 		*big.Int
 		N int
 	}](t, "promoted codec through a pointer", "MarshalText and UnmarshalText from an embedded field")
-	refuses[struct {
+	requireRejected[struct {
 		Inner withCustom
-	}](t, "promoted codec within", ".Inner: it has EncodeMsgpack")
-	refuses[withOwn](t, "promoted MarshalMsg does not count", ".ownCodec.hits: it is unexported")
-	refuses[half](t, "half of MarshalMsg does not count", ".x: it is unexported")
+	}](t, "promoted codec within", ".Inner: the type inherits EncodeMsgpack")
+	requireRejected[withOwn](t, "promoted MarshalMsg does not count", ".ownCodec.hits: the field is unexported")
+	requireRejected[half](t, "half of MarshalMsg does not count", ".x: the field is unexported")
 }
 
-func TestDefaultRefusesEmbeddingsAndTags(t *testing.T) {
-	refuses[selfEmbed](t, "embeds itself", "it embeds a type in itself")
-	refuses[struct{ *Base }](t, "embedded pointer", ".Base: it is an embedded pointer")
-	refuses[struct{ embeddedInt }](t, "embedded unexported int", ".embeddedInt: it is of an unexported type")
-	refuses[struct {
+func TestDefaultRejectsEmbeddingsAndTags(t *testing.T) {
+	requireRejected[selfEmbed](t, "embeds itself", "the type embeds itself")
+	requireRejected[struct{ *Base }](t, "embedded pointer", ".Base: a nil embedded pointer")
+	requireRejected[struct{ embeddedInt }](t, "embedded unexported int", ".embeddedInt: msgpack cannot set an embedded field")
+	requireRejected[struct {
 		A int
 		B int `msgpack:"A"`
-	}](t, "one name twice", `.B: it and A are both written under the name "A"`)
-	refuses[struct {
+	}](t, "one name twice", `.B: this field and A are both encoded under the name "A"`)
+	requireRejected[struct {
 		A string
 		Base
 		X int `msgpack:"Base"`
 	}](t, "shadowed embedded struct", `under the name "Base"`)
-	refuses[struct {
+	requireRejected[struct {
 		Base `msgpack:",inline"`
 		A    string
-	}](t, "inlined and shadowed", `.A: it and Base.A are both`)
-	refuses[struct {
+	}](t, "inlined and shadowed", `.A: this field and Base.A are both`)
+	requireRejected[struct {
 		A int `msgpack:"a,alias:b"`
 		B int `msgpack:"b"`
 	}](t, "alias taken", `under the name "b"`)
-	refuses[struct {
+	requireRejected[struct {
 		B big.Int `msgpack:",omitempty"`
-	}](t, "omitempty of a codec", "with omitempty msgpack never writes it")
-	refuses[struct {
+	}](t, "omitempty of a codec", "with omitempty, the field is always omitted")
+	requireRejected[struct {
 		T *time.Time `msgpack:",omitempty"`
-	}](t, "omitempty of a pointer to something that may be zero", ".T: with omitempty msgpack does not write a pointer")
-	refuses[struct {
+	}](t, "omitempty of a pointer to something that may be zero", ".T: with omitempty, a non-nil pointer")
+	requireRejected[struct {
 		_msgpack struct{} `msgpack:",omitempty"`
 		B        big.Int
-	}](t, "omitempty for all", ".B: with omitempty msgpack never writes it")
-	refuses[struct {
+	}](t, "omitempty for all", ".B: with omitempty, the field is always omitted")
+	requireRejected[struct {
 		S string `msgpack:",intern"`
-	}](t, "intern", ".S: interned strings need a stream")
+	}](t, "intern", ".S: interned strings are not supported")
 }
 
 type embeddedInt int
 
-// takes checks that T has a default, of the given description, which brings each value back.
-func takes[T any](t *testing.T, describe string, values ...T) {
+// requireDefault checks that the default serde of T has the given description and round-trips each value.
+func requireDefault[T any](t *testing.T, describe string, values ...T) {
 	t.Helper()
 	s, err := serde.Default[T]()
 	require.NoError(t, err)
@@ -194,62 +194,62 @@ func takes[T any](t *testing.T, describe string, values ...T) {
 	}
 }
 
-func TestDefaultTakes(t *testing.T) {
+func TestDefaultAcceptedTypes(t *testing.T) {
 	type userID string
 	type flags uint32
 	type payload []byte
 	type loud bool
 	now := time.Date(2024, 2, 29, 1, 2, 3, 456_789_012, time.UTC)
-	takes(t, "string", "", "a", "\xff")
-	takes(t, "bytes", []byte{}, []byte{1})
-	takes(t, "bool", true, false)
-	takes(t, "int32", int32(-1))
-	takes(t, "int64", int64(-1))
-	takes(t, "float64", 1.5)
-	takes(t, "uuid", uuid.MustParse("f81d4fae-7dec-11d0-a765-00a0c91e6bf6"))
-	takes(t, "string", userID("u1"))
-	takes(t, "uint32", flags(1<<31))
-	takes(t, "uint64", uint64(1<<63))
-	takes(t, "bytes", payload("x"))
-	takes(t, "bool", loud(true))
-	takes(t, "int64", -7, 1<<40)
-	takes(t, "int64", time.Second, -1)
-	takes(t, "msgpack-int", grade(-3), 300)
-	takes(t, "msgpack-int", uint8(200))
-	takes(t, "msgpack-float32", float32(0.1))
-	takes(t, "msgpack-time", now, time.Time{})
-	takes(t, "msgpack-map", struct{}{})
-	takes(t, "msgpack-map", anOrder, order{})
-	takes(t, "msgpack-map", &anOrder, nil)
-	takes(t, "msgpack-map", Base{1, 2})
-	takes(t, "msgpack-map", struct {
+	requireDefault(t, "string", "", "a", "\xff")
+	requireDefault(t, "bytes", []byte{}, []byte{1})
+	requireDefault(t, "bool", true, false)
+	requireDefault(t, "int32", int32(-1))
+	requireDefault(t, "int64", int64(-1))
+	requireDefault(t, "float64", 1.5)
+	requireDefault(t, "uuid", uuid.MustParse("f81d4fae-7dec-11d0-a765-00a0c91e6bf6"))
+	requireDefault(t, "string", userID("u1"))
+	requireDefault(t, "uint32", flags(1<<31))
+	requireDefault(t, "uint64", uint64(1<<63))
+	requireDefault(t, "bytes", payload("x"))
+	requireDefault(t, "bool", loud(true))
+	requireDefault(t, "int64", -7, 1<<40)
+	requireDefault(t, "int64", time.Second, -1)
+	requireDefault(t, "msgpack-int", grade(-3), 300)
+	requireDefault(t, "msgpack-int", uint8(200))
+	requireDefault(t, "msgpack-float32", float32(0.1))
+	requireDefault(t, "msgpack-time", now, time.Time{})
+	requireDefault(t, "msgpack-map", struct{}{})
+	requireDefault(t, "msgpack-map", anOrder, order{})
+	requireDefault(t, "msgpack-map", &anOrder, nil)
+	requireDefault(t, "msgpack-map", Base{1, 2})
+	requireDefault(t, "msgpack-map", struct {
 		_ int
 		Base
 		C int
 	}{Base: Base{1, 2}, C: 3})
-	takes(t, "msgpack-map", struct {
+	requireDefault(t, "msgpack-map", struct {
 		Base `msgpack:",noinline"`
 		A    string
 	}{Base{1, 2}, "x"})
-	takes(t, "msgpack-map", struct { // the embedded struct is kept apart, as a map within the map
+	requireDefault(t, "msgpack-map", struct { // the name conflict makes the embedded struct a nested map
 		A string
 		Base
 	}{"x", Base{1, 2}})
-	takes(t, "msgpack-[map]", []order{anOrder}, []order{}, nil)
-	takes(t, "msgpack-map[string][string]", map[string][]string{"a": {"b"}, "c": nil, "d": {}}, nil)
-	takes(t, "msgpack-map[int]map", map[int32]order{1: anOrder, -5: {}})
-	takes(t, "msgpack-map", list{&list{&list{}}})
-	takes(t, "msgpack-map", tree{map[string][]tree{"a": {{}, {map[string][]tree{}}}}})
-	takes(t, "msgpack-own", ownCodec{3, "x"}, ownCodec{})
-	takes(t, "msgpack-own", &ownCodec{3, "x"}, nil)
-	takes(t, "msgpack-own", custom{5})
-	takes(t, "msgpack-own", ptrText{5})
-	takes(t, "msgpack-own", overrides{custom{4}, "x"})
-	takes(t, "msgpack-own", stamped{now})
-	takes(t, "msgpack-map", struct{ P *ptrText }{&ptrText{4}}, struct{ P *ptrText }{})
-	takes(t, "msgpack-map", struct{ M map[string]*ptrText }{map[string]*ptrText{"a": {4}}})
-	takes(t, "msgpack-map", struct{ S []big.Int }{[]big.Int{*big.NewInt(7)}})
-	takes(t, "msgpack-array:2(int,string)", struct {
+	requireDefault(t, "msgpack-[map]", []order{anOrder}, []order{}, nil)
+	requireDefault(t, "msgpack-map[string][string]", map[string][]string{"a": {"b"}, "c": nil, "d": {}}, nil)
+	requireDefault(t, "msgpack-map[int]map", map[int32]order{1: anOrder, -5: {}})
+	requireDefault(t, "msgpack-map", list{&list{&list{}}})
+	requireDefault(t, "msgpack-map", tree{map[string][]tree{"a": {{}, {map[string][]tree{}}}}})
+	requireDefault(t, "msgpack-own", ownCodec{3, "x"}, ownCodec{})
+	requireDefault(t, "msgpack-own", &ownCodec{3, "x"}, nil)
+	requireDefault(t, "msgpack-own", custom{5})
+	requireDefault(t, "msgpack-own", ptrText{5})
+	requireDefault(t, "msgpack-own", overrides{custom{4}, "x"})
+	requireDefault(t, "msgpack-own", stamped{now})
+	requireDefault(t, "msgpack-map", struct{ P *ptrText }{&ptrText{4}}, struct{ P *ptrText }{})
+	requireDefault(t, "msgpack-map", struct{ M map[string]*ptrText }{map[string]*ptrText{"a": {4}}})
+	requireDefault(t, "msgpack-map", struct{ S []big.Int }{[]big.Int{*big.NewInt(7)}})
+	requireDefault(t, "msgpack-array:2(int,string)", struct {
 		_msgpack struct{} `msgpack:",as_array"`
 		A        int
 		B        string
@@ -259,10 +259,10 @@ func TestDefaultTakes(t *testing.T) {
 	require.Equal(t, "protobuf:google.protobuf.StringValue", serde.Describe(s))
 }
 
-// A type that msgpack must not be tried on is refused by each call, since the constructor cannot fail.
-func TestMsgPackOfImpossibleTypes(t *testing.T) {
-	neverEncodes(t, selfEmbed{}, "embeds a type in itself")
-	neverEncodes(t, ptrCycle(nil), "pointers without end")
+// MsgPack cannot return an error, so Append and Decode must report types that would crash the library.
+func TestMsgPackRejectsUnencodableTypes(t *testing.T) {
+	neverEncodes(t, selfEmbed{}, "the type embeds itself")
+	neverEncodes(t, ptrCycle(nil), "infinitely recursive")
 	neverEncodes(t, struct{ P uintptr }{}, "uintptr")
 	neverEncodes(t, struct {
 		S string `msgpack:",intern"`

@@ -19,16 +19,16 @@ func (r Registered) Decode(src []byte) (string, error) {
 	}
 	prefix, err := r.schema(src[0])
 	if err != nil {
-		return "", serde.Temporary(fmt.Errorf("schema %d: %w", src[0], err)) // nothing is wrong with the value: it waits
+		return "", serde.Temporary(fmt.Errorf("schema %d: %w", src[0], err)) // the value is valid, so the app retries
 	}
 	return prefix + string(src[1:]), nil
 }
 
 func ExampleTemporary() {
-	away := true
+	unavailable := true
 	values := Registered{serde.String, func(byte) (string, error) {
-		if away {
-			return "", errors.New("the registry does not answer")
+		if unavailable {
+			return "", errors.New("the registry is unavailable")
 		}
 		return "order ", nil
 	}}
@@ -36,9 +36,9 @@ func ExampleTemporary() {
 	var temporary *serde.TemporaryError
 	fmt.Println(errors.As(err, &temporary), err)
 
-	away = false
+	unavailable = false
 	fmt.Println(values.Decode([]byte("\x0142")))
 	// Output:
-	// true schema 1: the registry does not answer
+	// true schema 1: the registry is unavailable
 	// order 42 <nil>
 }

@@ -22,7 +22,7 @@ func ExampleDefault() {
 
 	type Session struct {
 		User UserID
-		//lint:ignore U1000 fields that get lost are what is tested
+		//lint:ignore U1000 the test needs a field that is never accessed
 		token string
 	}
 	_, err = serde.Default[Session]()
@@ -30,9 +30,9 @@ func ExampleDefault() {
 	// Output:
 	// string <nil>
 	// msgpack-map <nil>
-	// serde: no default for serde_test.Session, because it would not come back whole:
-	// 	serde_test.Session.token: it is unexported, so it is not written
-	// Change the type, as by exporting its fields, give it methods EncodeMsgpack and DecodeMsgpack, or choose a serde for it with Topology.Use
+	// serde: no default for serde_test.Session, because encoding would lose data:
+	// 	serde_test.Session.token: the field is unexported and is not encoded
+	// Change the type (for example, export its fields), implement EncodeMsgpack and DecodeMsgpack, or register a serde with Topology.Use
 }
 
 func ExampleMsgPack() {
@@ -48,7 +48,7 @@ func ExampleMsgPack() {
 	back, err := maps.Decode(data)
 	fmt.Println(len(data), back, err)
 
-	arrays := serde.MsgPack[Reading](serde.AsArray()) // smaller, and fixed for good
+	arrays := serde.MsgPack[Reading](serde.AsArray()) // smaller, but the fields can never change
 	data, _ = arrays.Append(nil, r)
 	fmt.Println(len(data), serde.Describe(arrays))
 	// Output:
@@ -69,7 +69,7 @@ func ExampleJSON() {
 	fmt.Println(err)
 	// Output:
 	// {"user":"ann"}
-	// serde: JSON of 23 bytes is no serde_test.Click: invalid character 'a' after top-level value
+	// serde: cannot decode JSON of 23 bytes as serde_test.Click: invalid character 'a' after top-level value
 }
 
 func ExampleWindowed() {

@@ -7,14 +7,14 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A payment was once a number of euros. Version 2 has cents, version 3 a currency.
+// Version 1 of a payment had an amount in euros. Version 2 changed it to cents, and version 3 added a currency.
 type payment struct {
 	Version  int    `json:"v"`
 	Cents    int64  `json:"cents"`
 	Currency string `json:"currency"`
 }
 
-// change returns an upcaster to a version that changes an event's fields.
+// change returns an upcaster that applies f to the fields of an event and sets its new version.
 func change(to int, f func(fields map[string]any)) serde.Upcaster {
 	return func(old []byte) ([]byte, error) {
 		var fields map[string]any
@@ -47,6 +47,6 @@ func ExampleUpcast() {
 	// 1200 EUR <nil>
 	// 1250 EUR <nil>
 	// 999 CHF <nil>
-	// 0  serde: an event for serde_test.payment has version 4; this program reads versions 1 to 3
-	// serde: an event of serde_test.payment cannot be written: it says that it has version 1, and not 3
+	// 0  serde: an event of type serde_test.payment has version 4; this program reads versions 1 to 3
+	// serde: cannot encode an event of type serde_test.payment: the event has version 1, want 3
 }

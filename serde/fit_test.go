@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// misfit checks that no T is made of a value, and that the error says why.
-func misfit[T any](t *testing.T, value any, why string) {
+// requireOverflow checks that decoding value as a T fails with the given message.
+func requireOverflow[T any](t *testing.T, value any, why string) {
 	t.Helper()
 	data, err := msgpack.Marshal(value)
 	require.NoError(t, err)
@@ -25,8 +25,8 @@ func misfit[T any](t *testing.T, value any, why string) {
 	require.ErrorContains(t, err, why, "decoded to %v", got)
 }
 
-// fits checks that a value becomes a T.
-func fits[T any](t *testing.T, value any, want T) {
+// requireDecodes checks that value decodes to want.
+func requireDecodes[T any](t *testing.T, value any, want T) {
 	t.Helper()
 	data, err := msgpack.Marshal(value)
 	require.NoError(t, err)
@@ -35,43 +35,42 @@ func fits[T any](t *testing.T, value any, want T) {
 	require.Equal(t, want, got)
 }
 
-func TestNumbersThatDoNotFit(t *testing.T) {
-	misfit[int8](t, 300, "the number 300 does not fit into int8")
-	misfit[int8](t, 128, "the number 128 does not fit into int8")
-	misfit[int8](t, int16(-129), "the number -129 does not fit into int8")
-	misfit[int16](t, 1<<15, "32768 does not fit into int16")
-	misfit[int32](t, uint32(1<<31), "2147483648 does not fit into int32")
-	misfit[int32](t, int64(math.MinInt64), "-9223372036854775808 does not fit into int32")
-	misfit[int64](t, uint64(1<<63), "9223372036854775808 does not fit into int64")
-	misfit[int](t, uint64(math.MaxUint64), "18446744073709551615 does not fit into int")
-	misfit[uint8](t, -1, "-1 does not fit into uint8")
-	misfit[uint8](t, 256, "256 does not fit into uint8")
-	misfit[uint16](t, int8(-100), "-100 does not fit into uint16")
-	misfit[uint32](t, uint64(1<<32), "4294967296 does not fit into uint32")
-	misfit[uint64](t, int64(-1<<40), "-1099511627776 does not fit into uint64")
-	misfit[int](t, 1.5, "the number 1.5 does not fit into int")
-	misfit[uint8](t, float32(0.5), "the number 0.5 does not fit into uint8")
-	misfit[float32](t, 1e40, "1e+40 does not fit into float32")
-	misfit[float64](t, uint64(1<<63), "9223372036854775808 does not fit into float64")
-	misfit[time.Duration](t, uint64(1<<63), "does not fit into time.Duration")
+func TestMsgPackRejectsOverflow(t *testing.T) {
+	requireOverflow[int8](t, 300, "the number 300 does not fit into int8")
+	requireOverflow[int8](t, 128, "the number 128 does not fit into int8")
+	requireOverflow[int8](t, int16(-129), "the number -129 does not fit into int8")
+	requireOverflow[int16](t, 1<<15, "32768 does not fit into int16")
+	requireOverflow[int32](t, uint32(1<<31), "2147483648 does not fit into int32")
+	requireOverflow[int32](t, int64(math.MinInt64), "-9223372036854775808 does not fit into int32")
+	requireOverflow[int64](t, uint64(1<<63), "9223372036854775808 does not fit into int64")
+	requireOverflow[int](t, uint64(math.MaxUint64), "18446744073709551615 does not fit into int")
+	requireOverflow[uint8](t, -1, "-1 does not fit into uint8")
+	requireOverflow[uint8](t, 256, "256 does not fit into uint8")
+	requireOverflow[uint16](t, int8(-100), "-100 does not fit into uint16")
+	requireOverflow[uint32](t, uint64(1<<32), "4294967296 does not fit into uint32")
+	requireOverflow[uint64](t, int64(-1<<40), "-1099511627776 does not fit into uint64")
+	requireOverflow[int](t, 1.5, "the number 1.5 does not fit into int")
+	requireOverflow[uint8](t, float32(0.5), "the number 0.5 does not fit into uint8")
+	requireOverflow[float32](t, 1e40, "1e+40 does not fit into float32")
+	requireOverflow[float64](t, uint64(1<<63), "9223372036854775808 does not fit into float64")
+	requireOverflow[time.Duration](t, uint64(1<<63), "does not fit into time.Duration")
 }
 
-func TestNumbersThatFit(t *testing.T) {
-	fits(t, int64(-128), int8(-128))
-	fits(t, uint64(127), int8(127))
-	fits(t, int64(255), uint8(255))
-	fits(t, int64(math.MinInt64), int64(math.MinInt64))
-	fits(t, uint64(math.MaxInt64), int64(math.MaxInt64))
-	fits(t, uint64(math.MaxUint64), uint64(math.MaxUint64))
-	fits(t, -5, float32(-5))
-	fits(t, uint64(math.MaxInt64), float64(math.MaxInt64))
-	fits(t, nil, int8(0))
-	fits(t, float32(0.5), 0.5)
-	fits(t, 0.1, 0.1)
+func TestMsgPackAcceptsNumbersInRange(t *testing.T) {
+	requireDecodes(t, int64(-128), int8(-128))
+	requireDecodes(t, uint64(127), int8(127))
+	requireDecodes(t, int64(255), uint8(255))
+	requireDecodes(t, int64(math.MinInt64), int64(math.MinInt64))
+	requireDecodes(t, uint64(math.MaxInt64), int64(math.MaxInt64))
+	requireDecodes(t, uint64(math.MaxUint64), uint64(math.MaxUint64))
+	requireDecodes(t, -5, float32(-5))
+	requireDecodes(t, uint64(math.MaxInt64), float64(math.MaxInt64))
+	requireDecodes(t, nil, int8(0))
+	requireDecodes(t, float32(0.5), 0.5)
+	requireDecodes(t, 0.1, 0.1)
 }
 
-// TestNumbersInsideThatDoNotFit has them where a value is made of others.
-func TestNumbersInsideThatDoNotFit(t *testing.T) {
+func TestMsgPackRejectsNestedOverflow(t *testing.T) {
 	type part struct {
 		Small int8 `msgpack:"s,alias:small"`
 		Large int64
@@ -102,15 +101,15 @@ func TestNumbersInsideThatDoNotFit(t *testing.T) {
 		"Next":  {map[string]any{"Next": fields("Deep", -1)}, "Next.Next.Deep: the number -1 does not fit into uint8"},
 		"Inner": {map[string]any{"Deep": 256}, "Inner.Deep: the number 256 does not fit into uint8"},
 	} {
-		misfit[whole](t, fields(name, c.value), "no serde_test.whole: "+c.why)
+		requireOverflow[whole](t, fields(name, c.value), "as serde_test.whole: "+c.why)
 	}
-	misfit[whole](t, fields("ByKey", map[int]int{1: 70_000}), "ByKey[value]: the number 70000 does not fit into uint16")
-	misfit[part](t, []int{300, 1}, "[0]: the number 300 does not fit into int8")
-	fits(t, fields("Deep", 200), whole{Name: "x", Any: uint16(300), Raw: []byte{255}, Inner: Inner{200}})
+	requireOverflow[whole](t, fields("ByKey", map[int]int{1: 70_000}), "ByKey[value]: the number 70000 does not fit into uint16")
+	requireOverflow[part](t, []int{300, 1}, "[0]: the number 300 does not fit into int8")
+	requireDecodes(t, fields("Deep", 200), whole{Name: "x", Any: uint16(300), Raw: []byte{255}, Inner: Inner{200}})
 }
 
-// TestProtobufNumbersThatDoNotFit reads what a writer has written whose fields are wider by now.
-func TestProtobufNumbersThatDoNotFit(t *testing.T) {
+// The input comes from a producer that has widened its fields to 64 bits.
+func TestProtobufRejectsOverflow(t *testing.T) {
 	wide := func(n int64) []byte {
 		data, err := proto.Marshal(wrapperspb.Int64(n))
 		require.NoError(t, err)

@@ -17,23 +17,23 @@ func TestMsgPackErrors(t *testing.T) {
 	require.NoError(t, err)
 	for n := range data {
 		_, err := s.Decode(data[:n])
-		require.ErrorContains(t, err, "serde: MessagePack of", "cut to %d bytes", n)
-		require.ErrorContains(t, err, "bytes is no serde_test.order", "cut to %d bytes", n)
+		require.ErrorContains(t, err, "serde: cannot decode MessagePack of", "cut to %d bytes", n)
+		require.ErrorContains(t, err, "bytes as serde_test.order", "cut to %d bytes", n)
 	}
 	_, err = s.Decode(append(data, 0))
-	require.EqualError(t, err, "serde: MessagePack of 72 bytes is no serde_test.order: the value ends at byte 71, 1 bytes trail it")
+	require.EqualError(t, err, "serde: cannot decode MessagePack of 72 bytes as serde_test.order: the value ends at byte 71, followed by 1 trailing bytes")
 	_, err = s.Decode([]byte("\xa5hello"))
-	require.ErrorContains(t, err, "is no serde_test.order")
+	require.ErrorContains(t, err, "as serde_test.order")
 	_, err = s.Decode([]byte("\x81\xa5Items\xa1x"))
 	require.ErrorContains(t, err, "decoding int64")
 
-	// A failed decode leaves nothing behind for the next one.
+	// A failed decode must not affect the next one.
 	back, err := s.Decode([]byte("\x81\xa5Items\x05"))
 	require.NoError(t, err)
 	require.Equal(t, order{Items: 5}, back)
 }
 
-func TestMsgPackKeepsNothingOfItsInput(t *testing.T) {
+func TestMsgPackDoesNotRetainInput(t *testing.T) {
 	s := serde.MsgPack[mixed]()
 	data, err := s.Append(nil, aMixed())
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestMsgPackKeepsNothingOfItsInput(t *testing.T) {
 	clear(data)
 	require.Equal(t, aMixed(), back)
 
-	// Nor do two decoded values share memory.
+	// Two decoded values must not share memory either.
 	data, err = s.Append(data[:0], aMixed())
 	require.NoError(t, err)
 	other, err := s.Decode(data)
@@ -64,14 +64,14 @@ func (*hostile) UnmarshalJSON([]byte) error  { panic("hostile") }
 func TestJSONErrors(t *testing.T) {
 	s := serde.JSON[order]()
 	for src, want := range map[string]string{
-		"":             "serde: JSON of 0 bytes is no serde_test.order: ",
-		`{"ID":"a"} x`: "serde: JSON of 12 bytes is no serde_test.order: ",
+		"":             "serde: cannot decode JSON of 0 bytes as serde_test.order: ",
+		`{"ID":"a"} x`: "serde: cannot decode JSON of 12 bytes as serde_test.order: ",
 		`{"ID":"a"`:    "unexpected end of JSON input",
 		`{"ID":5}`:     "cannot unmarshal number",
 	} {
 		back, err := s.Decode([]byte(src))
 		require.ErrorContains(t, err, want)
-		require.Zero(t, back, "a value that was half read")
+		require.Zero(t, back, "a partially decoded value must not be returned")
 	}
 	_, err := s.Decode([]byte(`{"ID":"a","Paid":true}`))
 	require.NoError(t, err)
@@ -80,11 +80,11 @@ func TestJSONErrors(t *testing.T) {
 	require.Equal(t, order{Items: 5}, back)
 
 	out, err := serde.JSON[func()]().Append([]byte("kept"), nil)
-	require.ErrorContains(t, err, "serde: JSON of func()")
+	require.ErrorContains(t, err, "serde: cannot encode func() as JSON")
 	require.Equal(t, "kept", string(out))
 
 	_, err = serde.JSON[hostile]().Decode([]byte("1"))
-	require.ErrorContains(t, err, "is no serde_test.hostile: panic: hostile")
+	require.ErrorContains(t, err, "as serde_test.hostile: panic: hostile")
 }
 
 func TestProtobuf(t *testing.T) {
@@ -94,7 +94,7 @@ func TestProtobuf(t *testing.T) {
 	require.Equal(t, "kept", string(out))
 
 	_, err = s.Decode([]byte{0x0a, 0x05, 0x01})
-	require.ErrorContains(t, err, "serde: protobuf of 3 bytes is no *structpb.Struct")
+	require.ErrorContains(t, err, "serde: cannot decode protobuf of 3 bytes as *structpb.Struct")
 
 	fields := map[string]any{}
 	for _, k := range []string{"e", "b", "d", "a", "c"} {
@@ -113,7 +113,7 @@ func TestProtobuf(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, proto.Equal(v, back))
 
-	// Empty is a message, and fields from a newer version of it survive.
+	// Empty input is a valid message, and unknown fields are preserved.
 	empty, err := s.Decode(nil)
 	require.NoError(t, err)
 	require.NotNil(t, empty)
@@ -128,7 +128,7 @@ func TestProtobuf(t *testing.T) {
 	out, err = open.Append(nil, wrapperspb.String("hi"))
 	require.NoError(t, err)
 	_, err = open.Decode(out)
-	require.ErrorContains(t, err, "needs a generated message type")
+	require.ErrorContains(t, err, "a generated message type is required")
 	_, err = open.Append(nil, nil)
 	require.ErrorContains(t, err, "the message is nil")
 	require.Equal(t, "protobuf", serde.Describe(open))

@@ -10,9 +10,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Each target decodes any bytes: that may fail but not panic. What it accepts must encode, and what that encodes to must decode
-// to a value with the same encoding, or, where maps have no order, with one as long. For canonical serdes the first encoding is
-// the input itself.
+// fuzz checks that Decode never panics, and that an accepted value has a stable encoding across a round trip. For
+// unordered maps, only the length is compared. For canonical serdes, the encoding must equal the input.
 
 func fuzz[T any](f *testing.F, s serde.Serde[T], values ...T) {
 	for _, v := range values {
@@ -78,7 +77,7 @@ func FuzzMsgPackArray(f *testing.F) {
 }
 func FuzzMsgPackOwn(f *testing.F) { fuzz(f, serde.MsgPack[ownCodec](), ownCodec{1, "x"}) }
 
-// The decoder follows input that has no type to stop it.
+// With an interface target, only the input limits what the decoder builds.
 func FuzzMsgPackAny(f *testing.F) {
 	fuzz(f, serde.MsgPack[map[string]any](), map[string]any{"a": []any{1, "x", nil}, "b": map[string]any{"c": time.Unix(1, 2)}})
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// TestGoldenEncodings pins the bytes of our own formats, and that those very bytes decode to the value. Run it with -rewrite
-// after a change that is meant.
+// TestGoldenEncodings pins the encoded bytes of each format and checks that they decode. Run it with -rewrite after an
+// intended change.
 func TestGoldenEncodings(t *testing.T) {
 	datadriven.RunTest(t, "testdata/encodings.txt", func(t *testing.T, d *datadriven.TestData) string {
 		name := d.CmdArgs[0].Key + " " + d.CmdArgs[1].Key
@@ -134,7 +134,7 @@ func quoteBytes(data []byte) string {
 	return `"` + out.String() + `"`
 }
 
-// golden returns a function that encodes v and checks that v comes back from that and from the pinned bytes, if there are any.
+// golden returns a function that encodes v and checks that both the result and any pinned bytes decode to v.
 func golden[T any](t *testing.T, s serde.Serde[T], v T) func([]byte) []byte {
 	return func(pinned []byte) []byte {
 		data, err := s.Append(nil, v)

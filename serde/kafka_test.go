@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TestKafkaBytes holds the built-ins against what Kafka's own serializers wrote, in both directions. How the file was made is
-// said in testdata/KafkaBytes.java.
+// TestKafkaBytes compares the built-in serdes with the output of Kafka's Java serializers, in both directions.
+// testdata/KafkaBytes.java generates the data.
 func TestKafkaBytes(t *testing.T) {
 	file, err := os.Open("testdata/kafka-bytes.txt")
 	require.NoError(t, err)
@@ -50,14 +50,14 @@ func checkKafkaRow(t *testing.T, kind, value string, data []byte) {
 	case "Long":
 		n, err := strconv.ParseInt(value, 10, 64)
 		require.NoError(t, err)
-		both(t, at, serde.Int64, n, data)
+		requireEncoding(t, at, serde.Int64, n, data)
 		if math.MinInt64/1000 < n/1000 && n/1000 < math.MaxInt64/1000 {
-			both(t, at, serde.Time, time.UnixMilli(n).UTC(), data)
+			requireEncoding(t, at, serde.Time, time.UnixMilli(n).UTC(), data)
 		}
 	case "Integer":
 		n, err := strconv.ParseInt(value, 10, 32)
 		require.NoError(t, err)
-		both(t, at, serde.Int32, int32(n), data)
+		requireEncoding(t, at, serde.Int32, int32(n), data)
 	case "Double":
 		x, err := strconv.ParseFloat(value, 64)
 		require.NoError(t, err)
@@ -70,39 +70,39 @@ func checkKafkaRow(t *testing.T, kind, value string, data []byte) {
 			require.True(t, math.IsNaN(x), at)
 			return
 		}
-		both(t, at, serde.Float64, x, data)
+		requireEncoding(t, at, serde.Float64, x, data)
 		back, err := serde.Float64.Decode(data)
 		require.NoError(t, err)
 		require.Equal(t, math.Signbit(x), math.Signbit(back), at)
 	case "Boolean":
-		both(t, at, serde.Bool, value == "true", data)
+		requireEncoding(t, at, serde.Bool, value == "true", data)
 	case "String":
-		both(t, at, serde.String, unquote(t, value), data)
+		requireEncoding(t, at, serde.String, unquote(t, value), data)
 	case "UUID":
-		both(t, at, serde.UUID, uuid.MustParse(unquote(t, value)), data)
+		requireEncoding(t, at, serde.UUID, uuid.MustParse(unquote(t, value)), data)
 	case "ByteArray":
 		raw, err := hex.DecodeString(unquote(t, value))
 		require.NoError(t, err)
-		both(t, at, serde.Bytes, raw, data)
+		requireEncoding(t, at, serde.Bytes, raw, data)
 	case "TimeWindowed[String,60000]":
 		key, start, end := windowedValue(t, value)
-		both(t, at, serde.TimeWindowed(serde.String, time.Minute), windowKey(unquote(t, key), start, end), data)
+		requireEncoding(t, at, serde.TimeWindowed(serde.String, time.Minute), windowKey(unquote(t, key), start, end), data)
 	case "TimeWindowed[Long,60000]":
 		_, start, end := windowedValue(t, value)
-		both(t, at, serde.TimeWindowed(serde.Int64, time.Minute), windowKey(int64(-7), start, end), data)
+		requireEncoding(t, at, serde.TimeWindowed(serde.Int64, time.Minute), windowKey(int64(-7), start, end), data)
 	case "SessionWindowed[String]":
 		key, first, last := windowedValue(t, value)
-		both(t, at, serde.Windowed(serde.String), windowKey(unquote(t, key), first, last+1), data)
+		requireEncoding(t, at, serde.Windowed(serde.String), windowKey(unquote(t, key), first, last+1), data)
 	case "SessionWindowed[Long]":
 		_, first, last := windowedValue(t, value)
-		both(t, at, serde.Windowed(serde.Int64), windowKey(int64(-7), first, last+1), data)
+		requireEncoding(t, at, serde.Windowed(serde.Int64), windowKey(int64(-7), first, last+1), data)
 	default:
 		require.Fail(t, "unknown kind of row", kind)
 	}
 }
 
-// both checks that v encodes to data and data decodes to v, and that Append keeps what was before.
-func both[T any](t *testing.T, at string, s serde.Serde[T], v T, data []byte) {
+// requireEncoding checks that v encodes to data, that data decodes to v, and that Append preserves its prefix.
+func requireEncoding[T any](t *testing.T, at string, s serde.Serde[T], v T, data []byte) {
 	t.Helper()
 	got, err := s.Append([]byte("before"), v)
 	require.NoError(t, err, at)
@@ -116,7 +116,7 @@ func windowKey[K any](key K, start, end int64) window.Key[K] {
 	return window.Key[K]{Key: key, Span: window.Millis(start, end)}
 }
 
-// windowedValue cuts "key start end" apart.
+// windowedValue parses "key start end".
 func windowedValue(t *testing.T, value string) (key string, start, end int64) {
 	t.Helper()
 	cols := strings.Split(value, " ")

@@ -34,8 +34,7 @@ func unhex(t *testing.T, text string) []byte {
 	return data
 }
 
-// TestKafkaStores reads the changelogs that Kafka Streams has written for counts in windows of 10 ms and in sessions, and writes
-// the same.
+// TestKafkaStores round-trips changelog records that Kafka Streams wrote for 10 ms window counts and session counts.
 func TestKafkaStores(t *testing.T) {
 	for store, keys := range map[string]serde.Serde[window.Key[string]]{
 		"windows": serde.StoreWindowed(serde.String, 10*time.Millisecond), "sessions": serde.Windowed(serde.String),
@@ -45,18 +44,18 @@ func TestKafkaStores(t *testing.T) {
 			require.NoError(t, err)
 			last, err := strconv.ParseInt(cols[3], 10, 64)
 			require.NoError(t, err)
-			both(t, strings.Join(cols, " "), keys, windowKey(cols[1], first, last+1), unhex(t, cols[6]))
+			requireEncoding(t, strings.Join(cols, " "), keys, windowKey(cols[1], first, last+1), unhex(t, cols[6]))
 			if cols[4] != "" {
 				n, err := strconv.ParseInt(cols[4], 10, 64)
 				require.NoError(t, err)
-				both(t, strings.Join(cols, " "), serde.Int64, n, unhex(t, cols[7]))
+				requireEncoding(t, strings.Join(cols, " "), serde.Int64, n, unhex(t, cols[7]))
 			}
 		}
 	}
 }
 
-// TestKafkaPlaces compares the partitions of windowed keys with those that Kafka Streams puts them on.
-func TestKafkaPlaces(t *testing.T) {
+// Windowed keys must map to the same partitions as in Kafka Streams.
+func TestInnerKeyMatchesKafkaStreams(t *testing.T) {
 	for i, cols := range storeRows(t, "placed") {
 		n, err := strconv.ParseInt(cols[1], 10, 32)
 		require.NoError(t, err)
@@ -66,17 +65,17 @@ func TestKafkaPlaces(t *testing.T) {
 	}
 }
 
-func TestStoreWindowedRefuses(t *testing.T) {
+func TestStoreWindowedErrors(t *testing.T) {
 	s := serde.StoreWindowed(serde.String, time.Minute)
 	_, err := s.Decode(make([]byte, 11))
-	require.ErrorContains(t, err, "key of a window store of 11 bytes, want the key and 12 bytes")
+	require.ErrorContains(t, err, "window store key of 11 bytes is too short for its 12-byte suffix")
 	_, err = s.Decode(append(make([]byte, 12), 1))
-	require.ErrorContains(t, err, "with the sequence number 1: it is a row of a join, and no aggregate")
+	require.ErrorContains(t, err, "has sequence number 1, so it belongs to a join store")
 	out, err := s.Append([]byte("x"), windowKey("k", 0, 1))
 	require.ErrorContains(t, err, "its end would be lost")
 	require.Equal(t, "x", string(out))
 	_, err = serde.StoreWindowed(serde.String, 0).Decode(make([]byte, 12))
-	require.ErrorContains(t, err, "must be a positive number of whole milliseconds")
+	require.ErrorContains(t, err, "must be a positive whole number of milliseconds")
 	require.Equal(t, "store-time-windowed(string,60000)", serde.Describe(s))
 	require.True(t, serde.Canonical(s))
 	require.Equal(t, 0, serde.WindowBytes(serde.String))

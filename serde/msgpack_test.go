@@ -40,7 +40,7 @@ func TestMsgPackMixed(t *testing.T) {
 	}
 }
 
-// Two encodings of a value are equal even where Go walks maps in random order.
+// The encoding must be deterministic despite Go's random map iteration order.
 func TestMsgPackSortsStringMaps(t *testing.T) {
 	s := serde.MsgPack[map[string]string]()
 	m := map[string]string{}
@@ -56,7 +56,7 @@ func TestMsgPackSortsStringMaps(t *testing.T) {
 	}
 }
 
-func TestTimesComeBackInUTC(t *testing.T) {
+func TestTimesDecodeInUTC(t *testing.T) {
 	local := time.Local
 	time.Local = time.FixedZone("machine", 5*3600)
 	t.Cleanup(func() { time.Local = local })
@@ -102,7 +102,7 @@ func TestTimesComeBackInUTC(t *testing.T) {
 
 type embeddedTime struct{ Seen time.Time }
 
-// Of types that contain each other, the one met first is left before it is known whether the other holds times.
+// These types are mutually recursive, so a single pass cannot determine that both contain a time.
 type (
 	chicken struct{ Egg *egg }
 	egg     struct {
@@ -171,8 +171,8 @@ func TestDescribeArrays(t *testing.T) {
 	require.Equal(t, "msgpack-...", serde.Describe(serde.MsgPack[ptrCycle]()))
 }
 
-// A value that contains itself would have the encoder use up the stack, which ends the program.
-func TestMsgPackOfCycles(t *testing.T) {
+// A cyclic value would otherwise overflow the encoder's stack and crash the program.
+func TestMsgPackRejectsCycles(t *testing.T) {
 	s := serde.MsgPack[list]()
 	loop := list{}
 	loop.Next = &loop
@@ -185,7 +185,7 @@ func TestMsgPackOfCycles(t *testing.T) {
 	_, err = serde.MsgPack[tree]().Append(nil, forest)
 	require.ErrorContains(t, err, "contains itself")
 
-	// The deepest value that can be written can be read, and one level more is refused by both sides.
+	// Append and Decode have the same depth limit.
 	deep := list{}
 	for range 9_999 {
 		deep = list{Next: &list{Next: deep.Next}}
@@ -206,45 +206,45 @@ func TestMsgPackOfCycles(t *testing.T) {
 	require.ErrorContains(t, err, "nested deeper")
 }
 
-func TestOwnCodec(t *testing.T) {
+func TestMarshalMsgMethods(t *testing.T) {
 	s := serde.MsgPack[ownCodec]()
 	const data = "\x92\xce\x00\x00\x00\x07\xd9\x02ab"
-	both(t, "value", s, ownCodec{7, "ab"}, []byte(data))
-	both(t, "pointer", serde.MsgPack[*ownCodec](), &ownCodec{7, "ab"}, []byte(data))
-	both(t, "nil", serde.MsgPack[*ownCodec](), nil, []byte{0xc0})
+	requireEncoding(t, "value", s, ownCodec{7, "ab"}, []byte(data))
+	requireEncoding(t, "pointer", serde.MsgPack[*ownCodec](), &ownCodec{7, "ab"}, []byte(data))
+	requireEncoding(t, "nil", serde.MsgPack[*ownCodec](), nil, []byte{0xc0})
 
 	_, err := s.Decode([]byte(data))
 	require.NoError(t, err)
 	back, err := s.Decode([]byte("\x92\xce\x00\x00\x00\x01\xd9\x00"))
 	require.NoError(t, err)
-	require.Equal(t, ownCodec{1, ""}, back, "nothing is left of the value before")
+	require.Equal(t, ownCodec{1, ""}, back, "no data from the previous value may remain")
 
 	_, err = s.Decode([]byte(data + "xyz"))
-	require.ErrorContains(t, err, "MessagePack of 13 bytes is no serde_test.ownCodec: 3 bytes trail it")
+	require.ErrorContains(t, err, "MessagePack of 13 bytes as serde_test.ownCodec: 3 trailing bytes")
 	_, err = s.Decode([]byte(data[:4]))
 	require.ErrorContains(t, err, "needs 5 bytes, but 3 are left")
 	_, err = serde.MsgPack[*ownCodec]().Decode(nil)
-	require.ErrorContains(t, err, "0 bytes are too few")
+	require.ErrorContains(t, err, "input is truncated after 0 bytes")
 	out, err := s.Append([]byte("kept"), ownCodec{name: "bad"})
 	require.ErrorContains(t, err, "bad name")
 	require.Equal(t, "kept", string(out))
 }
 
-// A type with an encoder of its own may leave the library's encoder changed; the next record must not notice.
-func TestCustomEncoderLeavesNoTrace(t *testing.T) {
+// A custom encoder may change the options of the shared encoder. That must not affect the next record.
+func TestCustomEncoderOptionsAreReset(t *testing.T) {
 	type wrapper struct {
 		N int
 		C custom
 	}
 	s := serde.MsgPack[wrapper]()
 	for range 3 {
-		both(t, "wrapper", s, wrapper{0, custom{2}}, []byte("\x82\xa1N\x00\xa1C\x02"))
+		requireEncoding(t, "wrapper", s, wrapper{0, custom{2}}, []byte("\x82\xa1N\x00\xa1C\x02"))
 	}
 }
 
-// greedy reads more or less than it wrote.
+// greedy has a faulty decoder that either consumes nothing or panics.
 //
-//lint:ignore U1000 fields that get lost are what is tested
+//lint:ignore U1000 the test needs a field that is never accessed
 type greedy struct{ reads int }
 
 func (g greedy) EncodeMsgpack(e *msgpack.Encoder) error { return e.EncodeInt(1) }
@@ -255,12 +255,12 @@ func (g *greedy) DecodeMsgpack(d *msgpack.Decoder) error {
 	panic("greedy")
 }
 
-func TestCodecsThatMisbehave(t *testing.T) {
+func TestFaultyCustomDecoders(t *testing.T) {
 	s := serde.MsgPack[greedy]()
 	_, err := s.Decode([]byte{0x05})
-	require.ErrorContains(t, err, "only 0 bytes of it were read")
+	require.ErrorContains(t, err, "the decoder consumed only 0 bytes")
 	_, err = s.Decode([]byte{0x01})
-	require.ErrorContains(t, err, "is no serde_test.greedy: panic: greedy")
+	require.ErrorContains(t, err, "as serde_test.greedy: panic: greedy")
 }
 
 func TestCheckKey(t *testing.T) {
@@ -273,7 +273,7 @@ func TestCheckKey(t *testing.T) {
 	require.NoError(t, serde.CheckKey(serde.MsgPack[order]()))
 	require.NoError(t, serde.CheckKey(serde.MsgPack[map[string]bool]()))
 	require.NoError(t, serde.CheckKey(serde.JSON[deep]()))
-	const want = "the map at serde_test.deep.B[] is written in no fixed order"
+	const want = "the map at serde_test.deep.B[] is encoded in nondeterministic order"
 	require.ErrorContains(t, serde.CheckKey(serde.MsgPack[deep]()), want)
 	require.ErrorContains(t, serde.CheckKey(defaultOf[deep](t)), want)
 	require.ErrorContains(t, serde.CheckKey(serde.Windowed(serde.MsgPack[deep]())), want)
@@ -289,8 +289,8 @@ func TestConcurrentUse(t *testing.T) {
 			for i := range 200 {
 				m, or, ow := aMixed(), anOrder, ownCodec{uint32(g), "x"}
 				m.Uint64, or.Items = uint64(g*1000+i), g*1000+i
-				if !sameBack(s, m) || !sameBack(j, or) || !sameBack(o, ow) {
-					t.Errorf("goroutine %d, round %d: another value came back", g, i)
+				if !roundTrips(s, m) || !roundTrips(j, or) || !roundTrips(o, ow) {
+					t.Errorf("goroutine %d, round %d: round trip returned a different value", g, i)
 					return
 				}
 			}
@@ -299,7 +299,7 @@ func TestConcurrentUse(t *testing.T) {
 	wg.Wait()
 }
 
-func sameBack[T any](s serde.Serde[T], v T) bool {
+func roundTrips[T any](s serde.Serde[T], v T) bool {
 	data, err := s.Append(nil, v)
 	if err != nil {
 		return false

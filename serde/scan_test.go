@@ -20,21 +20,21 @@ func TestScan(t *testing.T) {
 		{"extensions", "94 c700ff c70105ff c8000105ff c90000000105ff", ""},
 		{"arrays", "93 90 dc0001c0 dd00000001c0", ""},
 		{"maps", "93 80 de0001a161c0 df00000001a161c0", ""},
-		{"empty", "", "there is nothing to read"},
-		{"never used", "c1", "byte 0: 0xc1 begins no MessagePack value"},
-		{"never used inside", "91 c1", "byte 1: 0xc1 begins no"},
-		{"trailing", "c0 c0c0", "the value ends at byte 1, 2 bytes trail it"},
-		{"short int", "cf 000000", "byte 0: 0xcf needs 9 bytes, but 4 are left"},
-		{"short string", "a5 61", "byte 0: 0xa5 needs 6 bytes, but 2 are left"},
-		{"short length", "da 00", "byte 0: 0xda needs 3 bytes, but 2 are left"},
-		{"short extension", "c7 02", "byte 0: 0xc7 needs 3 bytes, but 2 are left"},
-		{"short body", "d6 ff 00", "byte 0: 0xd6 needs 6 bytes, but 3 are left"},
-		{"huge binary", "c6 ffffffff", "byte 0: 0xc6 needs 4294967300 bytes, but 5 are left"},
-		{"huge array", "dd ffffffff c0", "byte 0: 0xdd holds 4294967295 values, but only 1 bytes follow"},
-		{"huge map", "df ffffffff c0c0", "byte 0: 0xdf holds 8589934590 values, but only 2 bytes follow"},
-		{"array of too few", "92 c0", "byte 0: 0x92 holds 2 values, but only 1 bytes follow"},
-		{"array cut within", "92 91 c0", "3 bytes are too few: 1 more values must follow"},
-		{"map of too few", "81 c0", "byte 0: 0x81 holds 2 values, but only 1 bytes follow"},
+		{"empty", "", "the input is empty"},
+		{"never used", "c1", "byte 0: 0xc1 is not a valid MessagePack type"},
+		{"never used inside", "91 c1", "byte 1: 0xc1 is not a valid"},
+		{"trailing", "c0 c0c0", "the value ends at byte 1, followed by 2 trailing bytes"},
+		{"short int", "cf 000000", "byte 0: type 0xcf needs 9 bytes, but 4 are left"},
+		{"short string", "a5 61", "byte 0: type 0xa5 needs 6 bytes, but 2 are left"},
+		{"short length", "da 00", "byte 0: type 0xda needs 3 bytes, but 2 are left"},
+		{"short extension", "c7 02", "byte 0: type 0xc7 needs 3 bytes, but 2 are left"},
+		{"short body", "d6 ff 00", "byte 0: type 0xd6 needs 6 bytes, but 3 are left"},
+		{"huge binary", "c6 ffffffff", "byte 0: type 0xc6 needs 4294967300 bytes, but 5 are left"},
+		{"huge array", "dd ffffffff c0", "byte 0: type 0xdd declares 4294967295 values, but only 1 bytes follow"},
+		{"huge map", "df ffffffff c0c0", "byte 0: type 0xdf declares 8589934590 values, but only 2 bytes follow"},
+		{"array of too few", "92 c0", "byte 0: type 0x92 declares 2 values, but only 1 bytes follow"},
+		{"array cut within", "92 91 c0", "truncated after 3 bytes: expected 1 more values"},
+		{"map of too few", "81 c0", "byte 0: type 0x81 declares 2 values, but only 1 bytes follow"},
 		{"deepest", strings.Repeat("91", maxDepth) + "c0", ""},
 		{"too deep", strings.Repeat("91", maxDepth+1) + "c0", "nested deeper than 10000"},
 	} {
@@ -52,8 +52,7 @@ func TestScan(t *testing.T) {
 	}
 }
 
-// Where the decoder would take the body of an extension for a map, the lengths in it have not been scanned: this one announces
-// 4 billion elements.
+// The decoder would parse the unvalidated extension body as a map. This body declares 4 billion elements.
 func TestExtensionInPlaceOfMap(t *testing.T) {
 	ext := "\xc7\x06\x05\x81\xdd\xff\xff\xff\xff"
 	_, err := MsgPack[map[string][]int64]().Decode([]byte(ext))
@@ -66,7 +65,7 @@ func TestExtensionInPlaceOfMap(t *testing.T) {
 	_, err = MsgPack[times]().Decode([]byte("\x82\xa1A\xc0\xa1M" + ext))
 	require.ErrorIs(t, err, errInsideExt)
 
-	// A field that is not known is passed over, extension or not.
+	// An unknown field is skipped, even if it is an extension.
 	back, err := MsgPack[times]().Decode([]byte("\x82\xa1Z" + ext + "\xa1M\x81\xa1k\x91\x01"))
 	require.NoError(t, err)
 	require.Equal(t, times{M: map[string][]int64{"k": {1}}}, back)

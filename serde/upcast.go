@@ -57,7 +57,8 @@ func (s *upcast[T]) Decode(src []byte) (v T, err error) {
 	}
 	latest := len(s.up) + 1
 	if version < 1 || version > latest {
-		return v, fmt.Errorf("serde: an event of type %v has version %d; this program reads versions 1 to %d", reflect.TypeFor[T](), version, latest)
+		return v, fmt.Errorf("serde: an event of type %v has version %d; this program reads versions 1 to %d",
+			reflect.TypeFor[T](), version, latest)
 	}
 	if version == latest {
 		return s.Serde.Decode(src)

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Versions of a number: 1 is one byte, 2 is two, 3 is four. The first byte of each is the version.
+// versioned returns a serde for a version byte followed by a number of one, two or four bytes (versions 1 to 3).
 func versioned(ups ...serde.Upcaster) serde.Serde[[]byte] {
 	return serde.Upcast(serde.Bytes, func(b []byte) (int, error) {
 		if len(b) == 0 {
@@ -42,13 +42,13 @@ func TestUpcast(t *testing.T) {
 		{"\x03\x00\x00\x00\x07", "\x03\x00\x00\x00\x07", ""},
 		{"\x04", "", "has version 4; this program reads versions 1 to 3"},
 		{"\x00", "", "has version 0; this program reads versions 1 to 3"},
-		{"", "", "does not tell its version: it is empty"},
-		{"\x02", "", "cannot be made version 3 from 2: no number"},
+		{"", "", "cannot determine the version of a 0-byte event of type []uint8: it is empty"},
+		{"\x02", "", "to version 3 from 2: no number"},
 		{"\x01\xff", "", "panic: unheard of"},
 	} {
 		src := []byte(c.in)
 		got, err := s.Decode(src)
-		require.Equal(t, c.in, string(src), "the engine's bytes were changed")
+		require.Equal(t, c.in, string(src), "Decode modified its input")
 		if c.err != "" {
 			require.ErrorContains(t, err, c.err)
 			continue
@@ -61,17 +61,17 @@ func TestUpcast(t *testing.T) {
 	require.True(t, bytes.HasPrefix(out, []byte("before \x03")))
 	require.EqualValues(t, 1, binary.BigEndian.Uint32(out[len(out)-4:]))
 	out, err = s.Append([]byte("before "), []byte{2, 0, 1})
-	require.ErrorContains(t, err, "it says that it has version 2, and not 3")
+	require.ErrorContains(t, err, "the event has version 2, want 3")
 	require.Equal(t, "before ", string(out))
 	_, err = versioned(widen(1)).Decode([]byte{1, 7})
-	require.ErrorContains(t, err, "was not brought up to date: it says that it has version 1, and not 2")
+	require.ErrorContains(t, err, "did not produce the latest version: the event has version 1, want 2")
 }
 
-// Upcasters that are added later leave state readable, and no key may have two forms in it.
+// Adding Upcast must keep the store descriptor unchanged, and must be rejected for keys.
 func TestUpcastInState(t *testing.T) {
 	s := versioned(widen(2))
 	require.Equal(t, serde.Describe(serde.Bytes), serde.Describe(s))
 	require.False(t, serde.Canonical(s))
 	require.False(t, serde.Total(s))
-	require.ErrorContains(t, serde.CheckKey(s), "a key of an old version has other bytes")
+	require.ErrorContains(t, serde.CheckKey(s), "different versions of the same key would have different bytes")
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// TestAcceptedTypesComeBackWhole builds random types out of harmless and harmful parts. Where the checker finds nothing wrong,
-// random values must come back from msgpack equal, as maps and as arrays; so the checker overlooks nothing that the parts hold.
-func TestAcceptedTypesComeBackWhole(t *testing.T) {
+// TestAcceptedTypesRoundTrip builds random types from safe and lossy components. If the checker accepts a type, random
+// values of it must round-trip in both map and array encoding.
+func TestAcceptedTypesRoundTrip(t *testing.T) {
 	seed := rand.Uint64()
 	rng := rand.New(rand.NewPCG(seed, 1))
 	t.Logf("seed %d", seed)
-	accepted, refused := 0, 0
+	accepted, rejected := 0, 0
 	for range 1500 {
 		typ := randomType(rng, 3)
 		var format msgpackFormat
 		format.examine(typ)
 		if check(typ).err() != nil {
-			refused++
+			rejected++
 			continue
 		}
 		accepted++
@@ -33,16 +33,16 @@ func TestAcceptedTypesComeBackWhole(t *testing.T) {
 			format.array = i%2 == 1
 			v := reflect.New(typ).Elem()
 			randomize(rng, v)
-			require.NoError(t, wholeAgain(&format, v), "seed %d, type %v, value %#v", seed, typ, v)
+			require.NoError(t, roundTrip(&format, v), "seed %d, type %v, value %#v", seed, typ, v)
 		}
 	}
-	t.Logf("%d types accepted, %d refused", accepted, refused)
+	t.Logf("%d types accepted, %d rejected", accepted, rejected)
 	require.Greater(t, accepted, 100)
-	require.Greater(t, refused, 100)
+	require.Greater(t, rejected, 100)
 }
 
-// wholeAgain encodes v, decodes it elsewhere and says what differs.
-func wholeAgain(format *msgpackFormat, v reflect.Value) error {
+// roundTrip encodes and decodes v, and returns an error if the result differs.
+func roundTrip(format *msgpackFormat, v reflect.Value) error {
 	var from, to msgpackCoder
 	back := reflect.New(format.typ).Elem()
 	from.init(format, v)
@@ -55,7 +55,7 @@ func wholeAgain(format *msgpackFormat, v reflect.Value) error {
 		return err
 	}
 	if !reflect.DeepEqual(v.Interface(), back.Interface()) {
-		return fmt.Errorf("came back as %#v", back)
+		return fmt.Errorf("decoded as %#v", back)
 	}
 	return nil
 }
@@ -72,14 +72,14 @@ type (
 		Kids []loop
 	}
 	inArray struct {
-		//lint:ignore U1000 fields that get lost are what is tested
+		//lint:ignore U1000 the test needs a field that is never accessed
 		_msgpack struct{} `msgpack:",as_array"`
 		A        string
 		At       time.Time
 	}
 	hidden struct {
 		A int
-		//lint:ignore U1000 fields that get lost are what is tested
+		//lint:ignore U1000 the test needs a field that is never accessed
 		b int
 	}
 	Promoter struct{ N wholeText }
@@ -106,7 +106,7 @@ var leaves = []reflect.Type{
 	reflect.TypeFor[map[string]string](), reflect.TypeFor[map[string]bool](), reflect.TypeFor[[]string](), reflect.TypeFor[Promoter](),
 }
 
-var harmful = []reflect.Type{
+var lossyTypes = []reflect.Type{
 	reflect.TypeFor[any](), reflect.TypeFor[error](), reflect.TypeFor[func()](), reflect.TypeFor[hidden](), reflect.TypeFor[halfText](),
 	reflect.TypeFor[**int](), reflect.TypeFor[complex128](), reflect.TypeFor[struct{ *Part }](), reflect.TypeFor[map[time.Time]int](),
 	reflect.TypeFor[uintptr](), reflect.TypeFor[map[string]wholeText](),
@@ -114,7 +114,7 @@ var harmful = []reflect.Type{
 
 func randomType(rng *rand.Rand, depth int) reflect.Type {
 	if rng.IntN(40) == 0 {
-		return harmful[rng.IntN(len(harmful))]
+		return lossyTypes[rng.IntN(len(lossyTypes))]
 	}
 	if depth == 0 {
 		return leaves[rng.IntN(len(leaves))]
@@ -158,7 +158,7 @@ func msgpackTag(tag string) reflect.StructTag {
 	return reflect.StructTag(fmt.Sprintf("msgpack:%q", tag))
 }
 
-// randomize fills v. Slices and maps are nil or have elements, since omitempty brings empty ones back nil.
+// randomize fills v. Slices and maps are nil or non-empty, because omitempty decodes empty ones as nil.
 func randomize(rng *rand.Rand, v reflect.Value) {
 	if rng.IntN(4) == 0 {
 		return // zero
@@ -218,9 +218,8 @@ func randomize(rng *rand.Rand, v reflect.Value) {
 	}
 }
 
-// TestDamagedBytes decodes encodings with random damage: any error will do, but no panic outside of recovered, no hang, and
-// nothing that outgrows its input without bound.
-func TestDamagedBytes(t *testing.T) {
+// Randomly corrupted input may cause any error, but no panic, hang or unbounded allocation.
+func TestCorruptInputDoesNotPanic(t *testing.T) {
 	seed := rand.Uint64()
 	rng := rand.New(rand.NewPCG(seed, 2))
 	t.Logf("seed %d", seed)
@@ -240,19 +239,19 @@ func TestDamagedBytes(t *testing.T) {
 		data, err := from.append(nil)
 		require.NoError(t, err)
 		for range 60 {
-			damaged := append([]byte{}, data...)
+			corrupt := append([]byte{}, data...)
 			for range 1 + rng.IntN(3) {
-				at := rng.IntN(len(damaged))
+				at := rng.IntN(len(corrupt))
 				if rng.IntN(4) == 0 {
-					damaged = append(damaged[:at:at], append([]byte{codes[rng.IntN(len(codes))]}, damaged[at:]...)...)
+					corrupt = append(corrupt[:at:at], append([]byte{codes[rng.IntN(len(codes))]}, corrupt[at:]...)...)
 				} else {
-					damaged[at] = codes[rng.IntN(len(codes))]
+					corrupt[at] = codes[rng.IntN(len(codes))]
 				}
 			}
 			var to msgpackCoder
 			to.init(&format, reflect.New(typ).Elem())
-			if err := to.decode(damaged); err != nil {
-				require.NotContains(t, err.Error(), "panic", "seed %d, type %v, % x", seed, typ, damaged)
+			if err := to.decode(corrupt); err != nil {
+				require.NotContains(t, err.Error(), "panic", "seed %d, type %v, % x", seed, typ, corrupt)
 				failed++
 			}
 		}

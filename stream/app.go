@@ -77,8 +77,8 @@ func (c *Config) check() error {
 	bad(c.MemoryLimit < 0 || c.MemoryLimit > 0 && c.MemoryLimit < minMemory, "MemoryLimit is %d bytes: must be at least %d",
 		c.MemoryLimit, minMemory)
 	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d: must be between 0 and 100", c.Replication)
-	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0, "SessionTimeout, TransactionTimeout, CheckpointAge "+
-		"and StateRetention must not be negative")
+	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0,
+		"SessionTimeout, TransactionTimeout, CheckpointAge and StateRetention must not be negative")
 	bad(c.Standbys < 0, "Standbys is %d: must not be negative", c.Standbys)
 	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second: must not be negative", c.StandbyRate)
 	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)

@@ -33,9 +33,9 @@ func plus(a, b int64) int64 { return a + b }
 
 func plusAny(a int64, b *int64) int64 { return a + *b }
 
-// mistakes are what Build refuses. The line that each is made on is marked with
-// its name, and is in the error.
-var mistakes = []struct {
+// invalidTopologies lists topologies that Build must reject. A trailing comment with the name of the case marks the
+// line that the error must point to.
+var invalidTopologies = []struct {
 	name  string
 	build func(top *stream.Topology)
 	want  string
@@ -45,18 +45,18 @@ var mistakes = []struct {
 	}, "filter filter-1: nothing follows it: end the chain with To"},
 	{"dangling count", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("counts") // dangling count
-	}, "count counts: nothing reads the table: follow it with Updates, and To"},
+	}, "count counts: the table is never used: add Updates and To"},
 	{"dangling windows", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts") // dangling windows
-	}, "count counts: nothing reads the results: follow it with Final or Updates, and To"},
+	}, "count counts: the windowed results are never used: add Final or Updates, followed by To"},
 	{"dangling key", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey() // dangling key
-	}, "source orders: nothing is aggregated: follow the grouping with Count, Reduce or Aggregate"},
+	}, "source orders: the grouped stream is never aggregated: add Count, Reduce or Aggregate"},
 	{"dangling group", func(top *stream.Topology) {
 		top.Stream(orders).GroupBy("by", stream.Identity).Sessions(window.Gap(time.Second)) // dangling group
-	}, "repartition-source by: nothing is aggregated: follow the grouping with Count, Reduce or Aggregate"},
-	{"pattern of what is written", func(top *stream.Topology) {
-		top.StreamPattern(stream.NewTopicPattern("tot.*", serde.String, serde.Int64)).To(totals) // pattern of what is written
+	}, "repartition-source by: the grouped stream is never aggregated: add Count, Reduce or Aggregate"},
+	{"pattern matches sink", func(top *stream.Topology) {
+		top.StreamPattern(stream.NewTopicPattern("tot.*", serde.String, serde.Int64)).To(totals) // pattern matches sink
 	}, "pattern tot.*: it matches topic totals, which the sink at build_test.go:"},
 	{"pattern of dead letters", func(top *stream.Topology) {
 		top.StreamPattern(stream.NewTopicPattern("dead|alive", serde.String, serde.Int64), // pattern of dead letters
@@ -74,7 +74,7 @@ var mistakes = []struct {
 	}, "the pattern is empty: it matches no topic"},
 	{"pattern without serdes", func(top *stream.Topology) {
 		top.StreamPattern(stream.TopicPattern[string, int64]{}).To(totals) // pattern without serdes
-	}, "the pattern has no serde for keys or for values: make it with NewTopicPattern"},
+	}, "the pattern has no serde for keys or for values: create it with NewTopicPattern"},
 	{"twice", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("n").Updates().To(totals)
 		top.Stream(orders).ToTable("n") // twice
@@ -96,33 +96,33 @@ var mistakes = []struct {
 	}, "repartition repartition-"},
 	{"group that expires", func(top *stream.Topology) {
 		top.Table(orders).GroupBy("by", text).Count("c", state.TTL(time.Hour)).Updates().To(totals) // group that expires
-	}, "count-table c: a group is what its rows come to, and cannot be forgotten before they are"},
+	}, "count-table c: a table aggregation does not support a TTL, because a group must not expire before its rows"},
 	{"nil function", func(top *stream.Topology) {
 		top.Stream(orders).Map[int64](nil).To(totals) // nil function
-	}, "map map-1: the function is nil"},
+	}, "map map-1: a function argument is nil"},
 	{"nil key", func(top *stream.Topology) {
 		top.Stream(orders).GroupBy[string]("by", nil).Count("c").Updates().To(totals) // nil key
-	}, "select-key select-key-1: the function is nil"},
+	}, "select-key select-key-1: a function argument is nil"},
 	{"nil key of records", func(top *stream.Topology) {
 		top.Table(orders).GroupByRecord[string]("by", nil).Count("c").Updates().To(totals) // nil key of records
-	}, "regroup regroup-2: the function is nil"},
+	}, "regroup regroup-2: a function argument is nil"},
 	{"nil filter of rows", func(top *stream.Topology) {
 		top.Table(orders).FilterRecord(nil).Updates().To(totals) // nil filter of rows
-	}, "filter-table filter-table-2: the function is nil"},
+	}, "filter-table filter-table-2: a function argument is nil"},
 	{"nil joiner", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.OuterJoin[int64, int64]("pairs", s, join.Within(time.Second), nil).To(totals) // nil joiner
-	}, "outer-join pairs: the function is nil"},
+	}, "outer-join pairs: a function argument is nil"},
 	{"nil as-of joiner", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.JoinAsOf[int64, int64]("asof", s.ToVersionedTable("rows", time.Hour), 0, nil).To(totals) // nil as-of joiner
-	}, "join-as-of asof: the function is nil"},
+	}, "join-as-of asof: a function argument is nil"},
 	{"nil reducer", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Reduce("r", nil).Updates().To(totals) // nil reducer
-	}, "reduce r: the function is nil"},
+	}, "reduce r: a function argument is nil"},
 	{"unused global table", func(top *stream.Topology) {
 		top.GlobalTable(orders) // unused global table
-	}, "global-table orders: nothing looks into it: join a stream with it (JoinGlobal), ask it (Queried), or leave it out"},
+	}, "global-table orders: the global table is never used: join it with JoinGlobal, mark it as Queried, or remove it"},
 	{"global table and table", func(top *stream.Topology) {
 		top.Table(orders)
 		top.Stream(totals).JoinGlobal(top.GlobalTable(orders), text, plus).To(totals) // global table and table
@@ -132,11 +132,11 @@ var mistakes = []struct {
 		s.JoinGlobal(top.GlobalTable(orders), text, plus).To(totals)
 		other := top.GlobalTable(stream.NewTopic("orders", serde.Int64, serde.Int64)) // global table of other types
 		s.JoinGlobal(other, half, plus).To(totals)
-	}, "topic orders is a global table of other types, by build_test.go:"},
+	}, "topic orders is already declared as a global table with different types at build_test.go:"},
 	{"global table with options twice", func(top *stream.Topology) {
 		top.Stream(totals).JoinGlobal(top.GlobalTable(orders), text, plus).To(totals)
 		top.GlobalTable(orders, stream.OnError(stream.Skip())) // global table with options twice
-	}, "global table orders has its options from build_test.go:"},
+	}, "global table orders is declared with different options at build_test.go:"},
 	{"global table without serde", func(top *stream.Topology) {
 		rows := top.GlobalTable(stream.Topic[string, int64]{Name: "rows"}) // global table without serde
 		top.Stream(totals).JoinGlobal(rows, text, plus).To(totals)
@@ -144,21 +144,21 @@ var mistakes = []struct {
 	{"global table with watermarks", func(top *stream.Topology) {
 		rows := top.GlobalTable(orders, stream.Watermarks(watermark.Bounded(time.Second))) // global table with watermarks
 		top.Stream(totals).JoinGlobal(rows, text, plus).To(totals)
-	}, "global-table orders: a global table has no event time of its own"},
+	}, "global-table orders: a global table does not support the Watermarks and From options"},
 	{"global table with dead letters", func(top *stream.Topology) {
 		rows := top.GlobalTable(orders, stream.OnError(stream.DeadLetter("dead"))) // global table with dead letters
 		top.Stream(totals).JoinGlobal(rows, text, plus).To(totals)
-	}, "global-table orders: its records cannot become dead letters, since every instance reads them all"},
+	}, "global-table orders: a global table does not support DeadLetter, because every instance reads every record"},
 	{"nil key of a global table", func(top *stream.Topology) {
 		var key func(int64) string
 		top.Stream(totals).JoinGlobal(top.GlobalTable(orders), key, plus).To(totals) // nil key of a global table
-	}, "join-global join-global-2: the function is nil"},
+	}, "join-global join-global-2: a function argument is nil"},
 	{"global table of another topology", func(top *stream.Topology) {
 		top.Stream(totals).JoinGlobal(stream.New("other").GlobalTable(orders), text, plus).To(totals) // global table of another topology
 	}, "join-global join-global-1: "},
 	{"no repartition", func(top *stream.Topology) {
 		top.Stream(orders).SelectKey(text).GroupByKey().Count("counts").Updates().To(totals) // no repartition
-	}, "count counts: the key was changed by SelectKey, so equal keys may be on different partitions: put Repartition or GroupBy in between"},
+	}, "count counts: the key was changed by SelectKey, so equal keys may be on different partitions: add Repartition or GroupBy"},
 	{"no repartition after merge", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Merge(s.SelectKey(text)).ToTable("table") // no repartition after merge
@@ -166,15 +166,15 @@ var mistakes = []struct {
 	{"window lost", func(top *stream.Topology) {
 		counts := top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts")
 		counts.Final().To(totals) // window lost
-	}, "sink totals: the results of windows would be written without their windows: put the window in the key"},
+	}, "sink totals: windowed results would be written without their windows: put the window in the key"},
 	{"window lost in updates", func(top *stream.Topology) {
 		counts := top.Stream(orders).GroupByKey().Sessions(window.Gap(time.Second)).Count("counts")
 		counts.Updates().Filter(everything).To(totals) // window lost in updates
-	}, "sink totals: the results of windows would be written without their windows"},
+	}, "sink totals: windowed results would be written without their windows"},
 	{"window lost in a repartition topic", func(top *stream.Topology) {
 		counts := top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts")
 		counts.Final().GroupBy("again", stream.Identity).Count("n").Updates().SelectKey(text).To(totals) // window lost in a repartition topic
-	}, "repartition again: the results of windows would be written without their windows"},
+	}, "repartition again: windowed results would be written without their windows"},
 	{"unnamed join", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Join("", s, join.Within(time.Second), plus).To(totals) // unnamed join
@@ -182,7 +182,7 @@ var mistakes = []struct {
 	{"empty join window", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.LeftJoin("pairs", s, join.Between(-time.Second, 0), plusAny).To(totals) // empty join window
-	}, "left-join pairs: join: nothing lies between -1s before and 0s after"},
+	}, "left-join pairs: join: the window from -1s before to 0s after is empty"},
 	{"join without repartition", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Join("pairs", s.SelectKey(text), join.Within(time.Second), plus).To(totals) // join without repartition
@@ -191,7 +191,7 @@ var mistakes = []struct {
 		s := top.Stream(orders)
 		counts := s.GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts").Final()
 		s.Join("pairs", counts, join.Within(time.Second), plus).To(totals) // join of windows
-	}, "join pairs: the results of windows are joined without their windows"},
+	}, "join pairs: windowed results would lose their window in the join"},
 	{"join with another topology", func(top *stream.Topology) {
 		top.Stream(orders).Join("pairs", stream.New("other").Stream(orders), join.Within(0), plus).To(totals) // join with another topology
 	}, "join pairs: the streams belong to different topologies"},
@@ -203,22 +203,23 @@ var mistakes = []struct {
 	{"grace beyond history", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.JoinAsOf("asof", s.ToVersionedTable("table", time.Second), 2*time.Second, plus).To(totals) // grace beyond history
-	}, "join-as-of asof: a grace of 2s: it must be whole milliseconds, from zero to the table's history of 1s"},
+	}, "join-as-of asof: invalid grace period 2s: must be a whole number of milliseconds between zero and the table's history " +
+		"retention of 1s"},
 	{"no history", func(top *stream.Topology) {
 		top.Stream(orders).ToVersionedTable("table", 0) // no history
-	}, "to-versioned-table table: history is kept for 0s"},
+	}, "to-versioned-table table: invalid history retention 0s"},
 	{"lossy value", func(top *stream.Topology) {
 		s := top.Stream(orders).GroupByKey().
 			Aggregate("lossy", func() hidden { return hidden{} }, func(h hidden, _ int64) hidden { return h }) // lossy value
 		s.Updates().Map(func(h hidden) int64 { return int64(h.secret) }).To(totals)
-	}, "aggregate lossy: serde: no default for stream_test.hidden, because it would not come back whole"},
+	}, "aggregate lossy: serde: no default for stream_test.hidden, because encoding would lose data"},
 	{"lossy key", func(top *stream.Topology) {
 		s := top.Stream(orders).GroupBy("by-func", func(int64) *func() { return nil }) // lossy key
 		s.Count("n").Updates().SelectKey(text).To(totals)
 	}, "repartition by-func: serde: no default for"},
-	{"nothing late", func(top *stream.Topology) {
-		top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Late().To(totals) // nothing late
-	}, "late late-1: the windows have no aggregation yet"},
+	{"late without aggregation", func(top *stream.Topology) {
+		top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Late().To(totals) // late without aggregation
+	}, "late late-1: the windows have no aggregation"},
 	{"other topology", func(top *stream.Topology) {
 		elsewhere := stream.New("elsewhere")
 		s := elsewhere.Stream(orders)
@@ -235,10 +236,10 @@ var mistakes = []struct {
 	{"cogroup with itself", func(top *stream.Topology) {
 		g := top.Stream(orders).GroupByKey()
 		g.Cogroup(plus).With(g, plus).Aggregate("both", zero).Updates().To(totals) // cogroup with itself
-	}, "cogroup cogroup-1: it is given the same stream twice"},
+	}, "cogroup cogroup-1: the same stream is cogrouped twice"},
 	{"nil adder", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Cogroup[int64](nil).Aggregate("both", zero).Updates().To(totals) // nil adder
-	}, "cogroup cogroup-1: the function is nil"},
+	}, "cogroup cogroup-1: a function argument is nil"},
 	{"cogroup without repartition", func(top *stream.Topology) {
 		moved := top.Stream(orders).Map(half).SelectKey(text).GroupByKey()
 		both := top.Stream(orders).GroupByKey().Cogroup(plus).With(moved, plus)
@@ -248,39 +249,39 @@ var mistakes = []struct {
 		w := top.Stream(orders).GroupByKey().Cogroup(plus).Windowed(window.Tumbling(time.Second))
 		w.Aggregate("sums", zero).Final().SelectKeyRecord(windowText).To(totals)
 		w.Late(top.Stream(orders).Filter(everything).GroupByKey()).To(totals) // late for another cogroup
-	}, "late-of late-of-8: the stream is none of those that were grouped together"},
+	}, "late-of late-of-8: the stream is not an input of this cogroup"},
 	{"cogroup without aggregate", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Cogroup(plus).Windowed(window.Tumbling(time.Second)) // cogroup without aggregate
-	}, "cogroup cogroup-1: nothing is aggregated: follow it with Aggregate"},
+	}, "cogroup cogroup-1: the cogroup is never aggregated: add Aggregate"},
 	{"cogroup without merge", func(top *stream.Topology) {
 		w := top.Stream(orders).GroupByKey().Cogroup(plus).Sliding(window.Sliding(time.Second))
 		w.AggregateMerged("sums", zero, nil).Final().SelectKeyRecord(windowText).To(totals) // cogroup without merge
-	}, "aggregate sums: the function is nil"},
+	}, "aggregate sums: a function argument is nil"},
 	{"forever without merge", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Forever().AggregateMerged("s", zero, plus, nil).To(totals) // forever without merge
-	}, "process s: the function is nil"},
-	{"forever of nothing", func(top *stream.Topology) {
-		top.Stream(orders).GroupByKey().Forever().Summarize("s", aggregate.Sum[int64, int64](nil)).To(totals) // forever of nothing
-	}, "process s: the function is nil"},
+	}, "process s: a function argument is nil"},
+	{"forever with nil function", func(top *stream.Topology) {
+		top.Stream(orders).GroupByKey().Forever().Summarize("s", aggregate.Sum[int64, int64](nil)).To(totals) // forever with nil function
+	}, "process s: a function argument is nil"},
 	{"cogroup forever without aggregate", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Cogroup(plus).Forever(stream.EveryRecords(2)) // cogroup forever without aggregate
-	}, "cogroup cogroup-1: nothing is aggregated: follow it with Aggregate"},
+	}, "cogroup cogroup-1: the cogroup is never aggregated: add Aggregate"},
 	{"two aggregates in one field", func(top *stream.Topology) {
 		count := aggregate.Into(func(n *int64) *int64 { return n }, aggregate.Count[int64]())
 		top.Stream(orders).GroupByKey().Summarize("s", aggregate.All(count, count)).Updates().To(totals) // two aggregates in one field
-	}, "aggregate s: two aggregates write to one field"},
-	{"aggregate of nothing", func(top *stream.Topology) {
+	}, "aggregate s: two aggregates write to the same field"},
+	{"aggregate with nil function", func(top *stream.Topology) {
 		w := top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second))
-		w.Summarize("s", aggregate.Sum[int64, int64](nil)).Final().SelectKeyRecord(windowText).To(totals) // aggregate of nothing
-	}, "aggregate s: the function is nil"},
+		w.Summarize("s", aggregate.Sum[int64, int64](nil)).Final().SelectKeyRecord(windowText).To(totals) // aggregate with nil function
+	}, "aggregate s: a function argument is nil"},
 	{"empty aggregate", func(top *stream.Topology) {
 		w := top.Stream(orders).GroupByKey().Sessions(window.Gap(time.Second))
 		w.Summarize("s", aggregate.Aggregate[int64, int64]{}).Final().SelectKeyRecord(windowText).To(totals) // empty aggregate
-	}, "aggregate s: the aggregate is empty"},
+	}, "aggregate s: the aggregate is uninitialized"},
 	{"aggregate without inverse", func(top *stream.Topology) {
 		t := top.Table(orders).GroupBy("by", text).Summarize("s", aggregate.Max(half)) // aggregate without inverse
 		t.Updates().Map(aggregate.Pick[int64].Get).To(totals)
-	}, "aggregate-table s: rows change and leave their groups, and this aggregate cannot take a value out again"},
+	}, "aggregate-table s: a table aggregation must be able to remove values, and this aggregate cannot"},
 	{"aggregate of lossy values", func(top *stream.Topology) {
 		first := aggregate.First(func(int64) hidden { return hidden{} })
 		t := top.Stream(orders).GroupByKey().Summarize("s", first) // aggregate of lossy values
@@ -289,7 +290,7 @@ var mistakes = []struct {
 	{"two types", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.Stream(stream.NewTopic("orders", serde.String, serde.String)).SelectKey(stream.Identity).Map(length).To(totals) // two types
-	}, "topic orders is read as other types at build_test.go:"},
+	}, "topic orders is already declared with different types at build_test.go:"},
 	{"options twice", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.Stream(orders, stream.From(time.Unix(1, 0))).To(totals) // options twice
@@ -298,13 +299,13 @@ var mistakes = []struct {
 		top.Stream(orders).To(totals)
 		top.Use(serde.Int64)
 		top.Use(serde.Int64) // two serdes
-	}, "a serde for int64 has been chosen before"},
+	}, "a serde for int64 is already registered with Use"},
 	{"no topic", func(top *stream.Topology) {
 		top.Stream(orders).To(stream.NewTopic("", serde.String, serde.Int64)) // no topic
 	}, "sink sink-1: the topic has no name"},
 	{"no serde", func(top *stream.Topology) {
 		top.Stream(stream.Topic[string, int64]{Name: "raw", Key: serde.String}).To(totals) // no serde
-	}, "source raw: topic raw has no serde for its keys or for its values: make it with NewTopic"},
+	}, "source raw: topic raw has no serde for its keys or for its values: create it with NewTopic"},
 	{"bad window", func(top *stream.Topology) {
 		w := top.Stream(orders).GroupByKey().Windowed(window.Hopping(time.Second, time.Minute))
 		w.Count("counts").Final().SelectKeyRecord(windowText).To(totals) // bad window
@@ -312,67 +313,67 @@ var mistakes = []struct {
 	{"bad session", func(top *stream.Topology) {
 		w := top.Stream(orders).GroupByKey().Sessions(window.Gap(0))
 		w.Count("counts").Final().SelectKeyRecord(windowText).To(totals) // bad session
-	}, "count counts: window: session gap 0s is not at least one millisecond"},
+	}, "count counts: window: session gap 0s must be at least one millisecond"},
 	{"bad watermark", func(top *stream.Topology) {
 		top.Stream(orders, stream.Watermarks(watermark.Bounded(-time.Second))).To(totals) // bad watermark
 	}, "source orders: watermark: bound -1s is negative"},
 	{"bad partitions", func(top *stream.Topology) {
 		top.Stream(orders).Repartition("again", stream.Partitions(-1)).To(totals) // bad partitions
-	}, "repartition again: -1 partitions"},
+	}, "repartition again: invalid partition count -1"},
 	{"dangling table of windows", func(top *stream.Topology) {
 		stream.ByWindow(perSecond(top, "counts", 0)) // dangling table of windows
-	}, "by-window by-window-2: nothing reads the table: follow it with Updates, and To"},
-	{"table of windows that slide", func(top *stream.Topology) {
-		counts := top.Stream(orders).GroupByKey().Sliding(window.Sliding(time.Second)).Count("counts") // table of windows that slide
+	}, "by-window by-window-2: the table is never used: add Updates and To"},
+	{"ByWindow of sliding windows", func(top *stream.Topology) {
+		counts := top.Stream(orders).GroupByKey().Sliding(window.Sliding(time.Second)).Count("counts") // ByWindow of sliding windows
 		stream.ByWindow(counts).Updates().To(perWindow)
-	}, "count counts: its windows are put together from parts when they close, and are no rows that a table could have"},
-	{"rows kept for no time", func(top *stream.Topology) {
-		stream.ByWindow(perSecond(top, "counts", 0), stream.KeepRows("rows", 0)).Updates().To(perWindow) // rows kept for no time
-	}, "keep-rows rows: rows are kept for 0s: it must be a positive number of whole milliseconds"},
+	}, "count counts: ByWindow and Queried do not support sliding or cumulative windows, which are not stored as rows"},
+	{"zero KeepRows", func(top *stream.Topology) {
+		stream.ByWindow(perSecond(top, "counts", 0), stream.KeepRows("rows", 0)).Updates().To(perWindow) // zero KeepRows
+	}, "keep-rows rows: invalid KeepRows retention 0s: must be a positive whole number of milliseconds"},
 	{"rows kept twice", func(top *stream.Topology) {
 		stream.ByWindow(perSecond(top, "c", 0), stream.KeepRows("a", 1e9), stream.KeepRows("b", 1e9)).Updates().To(perWindow) // rows kept twice
-	}, "by-window by-window-4: rows are kept in one store: give KeepRows once"},
-	{"rows that go before others", func(top *stream.Topology) {
+	}, "by-window by-window-4: KeepRows may be passed only once"},
+	{"join with unequal retention", func(top *stream.Topology) {
 		longer := stream.ByWindow(perSecond(top, "longer", time.Minute))
-		longer.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // rows that go before others
-	}, "left-join-tables left-join-tables-5: rows of windows leave one table without a tombstone while the other one can still change"},
-	{"rows that go and rows that stay", func(top *stream.Topology) {
+		longer.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // join with unequal retention
+	}, "left-join-tables left-join-tables-5: one windowed table expires its rows while the other can still change"},
+	{"join of windowed and plain table", func(top *stream.Topology) {
 		rows := top.Table(fromStreams)
-		rows.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // rows that go and rows that stay
-	}, "left-join-tables left-join-tables-5: rows of windows leave one table without a tombstone"},
-	{"windows placed in two ways", func(top *stream.Topology) {
+		rows.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // join of windowed and plain table
+	}, "left-join-tables left-join-tables-5: one windowed table expires its rows"},
+	{"windowed partitioner mismatch", func(top *stream.Topology) {
 		rows := top.Table(fromStreams.PlacedBy(stream.Murmur2))
-		rows.Join(stream.ByWindow(perSecond(top, "counts", 0)), plus).Updates().To(perWindow) // windows placed in two ways
+		rows.Join(stream.ByWindow(perSecond(top, "counts", 0)), plus).Updates().To(perWindow) // windowed partitioner mismatch
 	}, "join-tables join-tables-5: equal keys would not meet: those of by-window-4 (build_test.go:"},
-	{"windows written to other places", func(top *stream.Topology) {
+	{"windowed sink without InnerKey", func(top *stream.Topology) {
 		to := perWindow.PlacedBy(stream.Murmur2)
-		stream.ByWindow(perSecond(top, "counts", 0)).Updates().To(to) // windows written to other places
-	}, "sink per-window: the rows are where their keys are placed without the window"},
-	{"no window to leave out", func(top *stream.Topology) {
-		top.Stream(orders).To(totals.PlacedBy(stream.InnerKey)) // no window to leave out
-	}, "sink totals: keys encoded as string cannot be placed by stream.InnerKey"},
-	{"no window to leave out of a repartition topic", func(top *stream.Topology) {
-		top.Stream(orders).Repartition("again", stream.PlacedBy(stream.InnerKey)).To(totals) // no window to leave out of a repartition topic
-	}, "repartition again: keys encoded as string cannot be placed by stream.InnerKey"},
+		stream.ByWindow(perSecond(top, "counts", 0)).Updates().To(to) // windowed sink without InnerKey
+	}, "sink per-window: the rows are partitioned by key without the window"},
+	{"InnerKey sink of plain keys", func(top *stream.Topology) {
+		top.Stream(orders).To(totals.PlacedBy(stream.InnerKey)) // InnerKey sink of plain keys
+	}, "sink totals: key serde string cannot be used with stream.InnerKey"},
+	{"InnerKey repartition of plain keys", func(top *stream.Topology) {
+		top.Stream(orders).Repartition("again", stream.PlacedBy(stream.InnerKey)).To(totals) // InnerKey repartition of plain keys
+	}, "repartition again: key serde string cannot be used with stream.InnerKey"},
 	{"foreign key of windows", func(top *stream.Topology) {
 		counts := stream.ByWindow(perSecond(top, "counts", 0))
 		counts.JoinForeign("joined", top.Table(totals), text, plus).Updates().To(perWindow) // foreign key of windows
-	}, "join-foreign joined-sent: rows of windows leave without a tombstone"},
+	}, "join-foreign joined-sent: a foreign-key join cannot use a windowed table"},
 	{"group that expires before its windows close", func(top *stream.Topology) {
 		t := stream.ByWindow(perSecond(top, "counts", time.Second)).GroupBy("by", text)
 		t.Count("c", state.TTL(1999*time.Millisecond)).Updates().To(totals) // group that expires before its windows close
-	}, "count-table c: a group is what its rows come to, and cannot be forgotten while they may change: windows take changes for 2s"},
+	}, "count-table c: a group must not expire while its rows can still change: the input windows stay open for 2s"},
 	{"windows joined with themselves", func(top *stream.Topology) {
 		counts := perSecond(top, "counts", 0)
 		stream.ByWindow(counts).Join(stream.ByWindow(counts), plus).Updates().To(perWindow) // windows joined with themselves
-	}, "join-tables join-tables-4: both tables are made of the same rows"},
-	{"circle", func(top *stream.Topology) {
+	}, "join-tables join-tables-4: both sides of the join derive from the same table"},
+	{"cycle", func(top *stream.Topology) {
 		s := top.Stream(orders)
-		s.Merge(s.Repartition("round")).To(totals) // circle
+		s.Merge(s.Repartition("round")).To(totals) // cycle
 	}, "repartition round: what is read from its topic meets what is written to it"},
 }
 
-// The topics of tables by window.
+// Topics with windowed keys.
 var (
 	perWindow   = stream.NewTopic("per-window", serde.Windowed(serde.String), serde.Int64).PlacedBy(stream.InnerKey)
 	fromStreams = stream.NewTopic("from-streams", serde.TimeWindowed(serde.String, time.Second), serde.Int64).PlacedBy(stream.InnerKey)
@@ -393,14 +394,14 @@ func length(s string) int64 { return int64(len(s)) }
 
 func windowText(r stream.Record[string, int64]) string { return r.Key + r.Window.String() }
 
-// build checks a topology alone: the configuration has no mistakes.
+// build builds top with a valid configuration, so that any error comes from the topology.
 func build(t *testing.T, top *stream.Topology) error {
 	_, err := top.Build(stream.Config{Brokers: []string{"localhost:9092"}, StateDir: t.TempDir()})
 	return err
 }
 
-// marked returns file:line of the line that ends with the comment.
-func marked(t *testing.T, comment string) string {
+// markerPosition returns the file:line of the line that ends with the given comment.
+func markerPosition(t *testing.T, comment string) string {
 	source, err := os.ReadFile("build_test.go")
 	require.NoError(t, err)
 	lines := strings.Split(string(source), "\n")
@@ -409,34 +410,33 @@ func marked(t *testing.T, comment string) string {
 	return fmt.Sprintf("build_test.go:%d: ", i+1)
 }
 
-func TestBuildRefuses(t *testing.T) {
-	for _, m := range mistakes {
+func TestBuildRejectsInvalidTopologies(t *testing.T) {
+	for _, m := range invalidTopologies {
 		t.Run(m.name, func(t *testing.T) {
 			top := stream.New("app")
 			m.build(top)
 			err := build(t, top)
 			require.ErrorContains(t, err, m.want)
 			found := slices.ContainsFunc(strings.Split(err.Error(), "\n"), func(l string) bool {
-				return strings.HasPrefix(l, marked(t, m.name)) && strings.Contains(l, m.want[:min(len(m.want), 20)])
+				return strings.HasPrefix(l, markerPosition(t, m.name)) && strings.Contains(l, m.want[:min(len(m.want), 20)])
 			})
-			require.True(t, found, "%q does not say that it is at %s", err, marked(t, m.name))
+			require.True(t, found, "%q does not report the position %s", err, markerPosition(t, m.name))
 		})
 	}
 }
 
-// All mistakes come at once, each on its own line.
-func TestBuildJoinsMistakes(t *testing.T) {
+func TestBuildReportsAllErrors(t *testing.T) {
 	top := stream.New("not a name")
-	for _, m := range mistakes {
+	for _, m := range invalidTopologies {
 		switch m.name {
-		case "dangling", "window lost", "nothing late", "circle", "twice":
+		case "dangling", "window lost", "late without aggregation", "cycle", "twice":
 			m.build(top)
 		}
 	}
 	err := build(t, top)
 	for _, want := range []string{
 		`the topology: the name "not a name" holds ' '`, "nothing follows it", "without their windows",
-		"no aggregation yet", "meets what is written", "; give one of them another name",
+		"have no aggregation", "meets what is written", "; give one of them another name",
 	} {
 		require.ErrorContains(t, err, want)
 	}
@@ -444,15 +444,14 @@ func TestBuildJoinsMistakes(t *testing.T) {
 	require.ErrorContains(t, build(t, stream.New("")), "a name is needed")
 }
 
-// What is right builds, every time, and finds no mistakes in things that look
-// like some.
+// These topologies resemble invalid ones but must build, repeatedly.
 func TestBuildAccepts(t *testing.T) {
 	for name, describe := range map[string]func(top *stream.Topology){
 		"a table by itself":          func(top *stream.Topology) { top.Stream(orders).ToTable("table") },
 		"half of a split":            func(top *stream.Topology) { even, _ := top.Stream(orders).Split(everything); even.To(totals) },
 		"a topic read and written":   func(top *stream.Topology) { top.Stream(orders).To(orders) },
 		"names of sources and sinks": func(top *stream.Topology) { top.Stream(orders).GroupByKey().Count("orders").Updates().To(totals) },
-		"a window that was looked at": func(top *stream.Topology) {
+		"window used by a function": func(top *stream.Topology) {
 			w := top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts")
 			w.Final().SelectKeyRecord(windowText).To(totals)
 			w.Updates().MapRecord(func(r stream.Record[string, int64]) int64 { return r.Window.StartMs() }).To(totals)
@@ -473,7 +472,7 @@ func TestBuildAccepts(t *testing.T) {
 			more.Name = "more"
 			again.Count("c", state.TTL(time.Second)).Join(top.Table(more), plus).Updates().To(perWindow)
 		},
-		"keys brought together": func(top *stream.Topology) {
+		"repartitioned after SelectKey": func(top *stream.Topology) {
 			top.Stream(orders).SelectKey(text).Repartition("again").GroupByKey().Count("counts").Updates().To(totals)
 		},
 	} {

@@ -80,7 +80,8 @@ func (c Cogrouped[K, A]) Windowed[_ OnDemand](w window.Fixed) CogroupedWindows[K
 
 // Sessions assigns the records of each key to session windows. Records from any input start or extend a session.
 func (c Cogrouped[K, A]) Sessions[_ OnDemand](w window.Session) CogroupedSessions[K, A] {
-	return CogroupedSessions[K, A]{c, Sessions[K, operator.Share[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Share[A]]{}}}
+	sessions := Sessions[K, operator.Share[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Share[A]]{}}
+	return CogroupedSessions[K, A]{c, sessions}
 }
 
 // Sliding assigns the records of each key to sliding windows, whose bounds are defined by the records of all inputs.

@@ -14,12 +14,11 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// spanOf is the trace context of the order with that id, of one letter.
+// spanOf returns the traceparent for a one-letter order ID.
 func spanOf(id string) string { return fmt.Sprintf("00-%032x-%016x-01", id, id) }
 
-// TestCorrelationIDsReachEveryOutput sends orders with correlation ids through
-// a repartition topic into a window, a session and a table: the id of each is on
-// each result that it led to, across crashes too.
+// Orders go through a repartition topic into a window, a session and a table. Each result must carry the correlation
+// IDs of all orders that contributed to it, even across crashes.
 func TestCorrelationIDsReachEveryOutput(t *testing.T) {
 	orders := stream.NewTopic("orders", serde.String, serde.String)
 	topics := map[string]stream.Topic[string, int64]{}
@@ -42,22 +41,22 @@ func TestCorrelationIDsReachEveryOutput(t *testing.T) {
 			})
 		}
 		send("ann", "a", 0)
-		send("ann", "b", 15) // another visit
+		send("ann", "b", 15) // a second session
 		send("bob", "c", 16)
-		send("ann", "d", 8) // which joins the two
+		send("ann", "d", 8) // bridges the two sessions
 		d.Finish()
 		ids := func(results []stream.Record[string, int64], customer string) (all []string) {
 			for _, r := range results {
 				if r.Key != customer {
 					continue
 				}
-				all = nil // of the last
+				all = nil // only the last result counts
 				for _, h := range r.Headers {
 					if h.Key == "correlation-id" {
 						all = append(all, string(h.Value))
 					}
 				}
-				require.Equal(t, spanOf(all[len(all)-1]), string(r.Headers.Get("traceparent")), "the last one's is the parent")
+				require.Equal(t, spanOf(all[len(all)-1]), string(r.Headers.Get("traceparent")), "the last record's span must be the parent")
 				links := 0
 				for _, h := range r.Headers {
 					if h.Key == "weir.link" {

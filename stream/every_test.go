@@ -9,12 +9,12 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func TestEveryRefusals(t *testing.T) {
+func TestEveryRejectsInvalidOptions(t *testing.T) {
 	for want, o := range map[string]stream.UpdateOption{
-		"updates every 0s: it must be a positive number of whole milliseconds":    stream.Every("slow", 0),
-		"updates every 1.5ms: it must be a positive number of whole milliseconds": stream.Every("slow", 1500*time.Microsecond),
-		"a name is needed: it names what is durable":                              stream.Every("", time.Second),
-		`the name "towns-slow/er" holds '/'`:                                      stream.Every("towns-slow/er", time.Second),
+		"invalid update interval 0s: must be a positive whole number of milliseconds":    stream.Every("slow", 0),
+		"invalid update interval 1.5ms: must be a positive whole number of milliseconds": stream.Every("slow", 1500*time.Microsecond),
+		"a name is needed: it names what is durable":                                     stream.Every("", time.Second),
+		`the name "towns-slow/er" holds '/'`:                                             stream.Every("towns-slow/er", time.Second),
 	} {
 		top := stream.New("every")
 		top.Table(towns).Updates(o).To(addresses)
@@ -23,9 +23,9 @@ func TestEveryRefusals(t *testing.T) {
 	}
 }
 
-func TestNewestRefusals(t *testing.T) {
+func TestNewestRejectsInvalidRetention(t *testing.T) {
 	top := stream.New("newest")
 	top.Stream(towns).Newest("times", 1500*time.Microsecond).ToTable("rows")
 	_, err := top.Build(stream.Config{})
-	require.ErrorContains(t, err, "times are kept for 1.5ms: it must be a positive number of whole milliseconds")
+	require.ErrorContains(t, err, "invalid timestamp retention 1.5ms: must be a positive whole number of milliseconds")
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Orders per click, by product and hour, in a topic that Kafka Streams can read as a
-// table; and all clicks of each hour.
+// This example writes the hourly conversion rate of each product to a topic that Kafka Streams can read as a table, and
+// also totals the clicks per hour.
 func ExampleByWindow() {
 	var (
 		clicks  = stream.NewTopic("clicks", serde.String, serde.String)

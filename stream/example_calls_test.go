@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// An exampleT stands for the t of a test.
+// exampleT is a minimal testing.TB that lets examples use streamtest.
 type exampleT struct{ testing.TB }
 
 func (exampleT) Helper()                           {}
@@ -24,9 +24,9 @@ func (exampleT) Cleanup(func())                    {}
 func (exampleT) Context() context.Context          { return context.Background() }
 func (exampleT) Fatalf(format string, args ...any) { fmt.Printf(format, args...) }
 
-// Payments are charged by a bank that executes each key once. The chain ends in the call.
+// This example charges payments through a bank API that deduplicates by idempotency key. The stream needs no sink.
 func ExampleIdempotencyKey() {
-	var done sync.Map // what a bank keeps in its database
+	var done sync.Map // keys that the bank has already executed
 	bank := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if _, known := done.LoadOrStore(r.Header.Get("Idempotency-Key"), true); !known {
 			fmt.Println("charged:", r.URL.Path)
@@ -40,16 +40,16 @@ func ExampleIdempotencyKey() {
 			return struct{}{}, err
 		}
 		request.Header.Set("Idempotency-Key", stream.IdempotencyKey(ctx))
-		answer, err := http.DefaultClient.Do(request)
+		response, err := http.DefaultClient.Do(request)
 		if err != nil {
-			return struct{}{}, stream.Temporary(err) // the bank is away: the app waits
+			return struct{}{}, stream.Temporary(err) // the bank is unavailable: retry
 		}
-		defer answer.Body.Close()
+		defer response.Body.Close()
 		switch {
-		case answer.StatusCode >= 500:
-			return struct{}{}, stream.Temporary(fmt.Errorf("the bank says %s", answer.Status))
-		case answer.StatusCode >= 400: // it will never take this one: the error policy decides
-			return struct{}{}, stream.Permanent(fmt.Errorf("the bank says %s", answer.Status))
+		case response.StatusCode >= 500:
+			return struct{}{}, stream.Temporary(fmt.Errorf("the bank returned %s", response.Status))
+		case response.StatusCode >= 400: // the payment is rejected: apply the error policy
+			return struct{}{}, stream.Permanent(fmt.Errorf("the bank returned %s", response.Status))
 		}
 		return struct{}{}, nil
 	}
@@ -62,7 +62,7 @@ func ExampleIdempotencyKey() {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	d.Send(payments, "ann", 500, now)
 	d.Send(payments, "ann", 20, now.Add(time.Second))
-	d.Crash() // nothing is committed yet: what was called for is called for again
+	d.Crash() // nothing is committed yet, so the calls are repeated
 	d.Finish()
 
 	// Output:

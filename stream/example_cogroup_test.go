@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A visit is a page that a customer looked at, a sale what he bought.
+// Page visits and sales both contribute to a customer's profile.
 type (
 	visit struct{ Page string }
 	sale  struct {
@@ -27,8 +27,8 @@ func (p profile) visited(visit) profile { p.Pages++; return p }
 
 func (p profile) bought(s sale) profile { p.Cents += s.Cents; return p }
 
-// What is known of a customer comes from two topics of different types, of which one
-// is keyed by other things.
+// This example builds customer profiles from two topics with different value types. The sales are first repartitioned
+// by customer.
 func ExampleGrouped_Cogroup() {
 	var (
 		visits   = stream.NewTopic("visits", serde.String, serde.JSON[visit]())
@@ -57,7 +57,7 @@ func ExampleGrouped_Cogroup() {
 	// ann: {Pages:2 Cents:4900}
 }
 
-// Cards from which money was drawn within ten minutes of a new address.
+// This example flags withdrawals made within ten minutes of an address change.
 func ExampleCogrouped_Sliding() {
 	type recent struct {
 		Moved bool

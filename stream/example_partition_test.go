@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// Orders of one country are to be in one partition, whatever their number is.
+// This example sends all orders of a country to the same partition.
 func ExamplePartitionBy() {
 	placed := stream.NewTopic("placed", serde.String, serde.String)
 	byCountry := stream.PartitionBy("country", func(id string, partitions int) int {

@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// noon is when the examples begin.
+// noon is the start time of the examples.
 var noon = time.Date(2026, 5, 1, 12, 0, 0, 0, time.UTC)
 
-// A program asks the app that it runs. In a test, App of streamtest answers the same questions.
+// This example queries the state of a running app. In tests, the streamtest driver provides the App.
 func ExampleApp_Store() {
 	lines := stream.NewTopic("lines", serde.String, serde.String)
 	top := stream.New("wordcount")
@@ -29,7 +29,7 @@ func ExampleApp_Store() {
 	ctx, store := context.Background(), d.App().Store(counts)
 	n, ok, err := store.Get(ctx, "the")
 	fmt.Println(n, ok, err)
-	for r, err := range store.Range(ctx, "d", "g") { // from d, before g
+	for r, err := range store.Range(ctx, "d", "g") { // keys in ["d", "g")
 		fmt.Println(r.Key, r.Value, err)
 	}
 	// Output:
@@ -66,10 +66,10 @@ func ExampleApp_Versions() {
 	d.Send(prices, "pen", 10, noon)
 	d.Send(prices, "pen", 12, noon.Add(time.Hour))
 
-	ctx, asked := context.Background(), d.App().Versions(history)
-	price, ok, err := asked.AsOf(ctx, "pen", noon.Add(30*time.Minute))
+	ctx, versions := context.Background(), d.App().Versions(history)
+	price, ok, err := versions.AsOf(ctx, "pen", noon.Add(30*time.Minute))
 	fmt.Println(price, ok, err)
-	for v, err := range asked.Fetch(ctx, "pen", time.Time{}, time.Time{}) {
+	for v, err := range versions.Fetch(ctx, "pen", time.Time{}, time.Time{}) {
 		fmt.Println(v.Value, "since", v.From.Format("15:04"), err)
 	}
 	// Output:
@@ -94,7 +94,7 @@ func ExampleApp_Global() {
 	// Output: Norway true <nil>
 }
 
-// A cart keeps what somebody has chosen.
+// cart counts the items in each customer's shopping cart.
 type cart struct{ items *state.Map[string, int64] }
 
 func (c *cart) Process(_ *stream.Context[int64], r stream.Record[string, string]) error {
@@ -114,7 +114,7 @@ func ExampleApp_KeptMap() {
 		d.Send(choices, "ann", article, noon)
 	}
 
-	items := d.App().KeptMap[string, string, int64]("carts", "items") // the types of keys, of entries and of their values
+	items := d.App().KeptMap[string, string, int64]("carts", "items") // processor key, map key and map value types
 	for r, err := range items.All(context.Background(), "ann") {
 		fmt.Println(r.Key, r.Value, err)
 	}

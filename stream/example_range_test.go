@@ -16,13 +16,13 @@ type bidder struct{ bids *state.Map[int64, string] }
 
 func newBidder(op *stream.Operator) *bidder { return &bidder{op.Map[int64, string]("bids")} }
 
-// Process emits who bids most, and forgets bids of less than half of that.
+// Process emits the highest bid and deletes bids below half of its price.
 func (b *bidder) Process(ctx *stream.Context[string], r stream.Record[string, bid]) error {
 	b.bids.Put(r.Value.Price, r.Value.By)
 	for most, by := range b.bids.Range().Backward().All() {
 		ctx.Emit(fmt.Sprintf("%s bids %d", by, most))
 		for low := range b.bids.Range().Before(most / 2).All() {
-			b.bids.Delete(low) // a loop may change what it goes over
+			b.bids.Delete(low) // the map may be modified during iteration
 		}
 		break
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A trend tells how much a price has changed within an hour.
+// trend emits the change of a price over the last hour.
 type trend struct{ prices *state.Series[int64] }
 
 func (t *trend) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
@@ -26,7 +26,7 @@ func ExampleOperator_Series() {
 	prices, changes := stream.NewTopic("prices", serde.String, serde.Int64), stream.NewTopic("changes", serde.String, serde.Int64)
 	top := stream.New("trends")
 	top.Stream(prices).Process("trend", func(op *stream.Operator) *trend {
-		return &trend{op.Series[int64]("prices", 2*time.Hour)} // what is older than that is forgotten
+		return &trend{op.Series[int64]("prices", 2*time.Hour)} // older entries expire
 	}).To(changes)
 
 	d := streamtest.New(&testing.T{}, top)
@@ -42,18 +42,18 @@ func ExampleOperator_Series() {
 	// 14:00 -4
 }
 
-// A census counts the visits of everybody, and tells once a minute.
-type census struct{ visits *state.Map[string, int64] }
+// visitCounter counts visits per user and emits the counts once a minute.
+type visitCounter struct{ visits *state.Map[string, int64] }
 
-func (c *census) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+func (c *visitCounter) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
 	n, _ := c.visits.Get(r.Key)
 	c.visits.Put(r.Key, n+1)
 	return nil
 }
 
-func (c *census) tell(ctx *stream.TaskContext[string, int64], _ time.Time) error {
-	for who, n := range c.visits.All() {
-		ctx.Emit(who, n)
+func (c *visitCounter) report(ctx *stream.TaskContext[string, int64], _ time.Time) error {
+	for user, n := range c.visits.All() {
+		ctx.Emit(user, n)
 	}
 	c.visits.Clear()
 	return nil
@@ -62,15 +62,15 @@ func (c *census) tell(ctx *stream.TaskContext[string, int64], _ time.Time) error
 func ExampleOperator_Schedule() {
 	visits, perMinute := stream.NewTopic("visits", serde.String, serde.Int64), stream.NewTopic("per-minute", serde.String, serde.Int64)
 	top := stream.New("visits")
-	top.Stream(visits).Process("census", func(op *stream.Operator) *census {
-		c := &census{op.TaskMap[string, int64]("visits")}
-		op.Schedule("tell", time.Minute, c.tell)
+	top.Stream(visits).Process("count-visits", func(op *stream.Operator) *visitCounter {
+		c := &visitCounter{op.TaskMap[string, int64]("visits")}
+		op.Schedule("report", time.Minute, c.report)
 		return c
 	}).To(perMinute)
 
 	d := streamtest.New(&testing.T{}, top)
-	for i, who := range []string{"ann", "ann", "bo", "bo"} { // the last at 12:01
-		d.Send(visits, who, 1, noon.Add(time.Duration(i+1)*15*time.Second))
+	for i, user := range []string{"ann", "ann", "bo", "bo"} { // the last at 12:01
+		d.Send(visits, user, 1, noon.Add(time.Duration(i+1)*15*time.Second))
 	}
 	for _, r := range d.Received(perMinute) {
 		fmt.Println(r.Time.Format("15:04"), r.Key, r.Value)
@@ -80,19 +80,19 @@ func ExampleOperator_Schedule() {
 	// 12:01 bo 2
 }
 
-// By the clock, results come also while there are no records.
+// A wall-clock schedule fires even when no records arrive.
 func ExampleOperator_WallSchedule() {
 	visits, perMinute := stream.NewTopic("visits", serde.String, serde.Int64), stream.NewTopic("per-minute", serde.String, serde.Int64)
 	top := stream.New("visits")
-	top.Stream(visits).Process("census", func(op *stream.Operator) *census {
-		c := &census{op.TaskMap[string, int64]("visits")}
-		op.WallSchedule("tell", time.Minute, c.tell)
+	top.Stream(visits).Process("count-visits", func(op *stream.Operator) *visitCounter {
+		c := &visitCounter{op.TaskMap[string, int64]("visits")}
+		op.WallSchedule("report", time.Minute, c.report)
 		return c
 	}).To(perMinute)
 
 	d := streamtest.New(&testing.T{}, top)
 	d.Send(visits, "ann", 1, noon)
-	d.Sleep(time.Minute) // moves the clock of the test
+	d.Sleep(time.Minute) // advances the test clock
 	for _, r := range d.Received(perMinute) {
 		fmt.Println(r.Key, r.Value)
 	}

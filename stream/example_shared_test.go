@@ -11,15 +11,15 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A keeper keeps the latest price of each article.
-type keeper struct{ prices *state.Map[string, int64] }
+// priceWriter stores the latest price of each article.
+type priceWriter struct{ prices *state.Map[string, int64] }
 
-func (k *keeper) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+func (k *priceWriter) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
 	k.prices.Put(r.Key, r.Value)
 	return nil
 }
 
-// A seller looks prices up, and raises them.
+// seller emits the total of a sale and then raises the price.
 type seller struct{ prices *state.Map[string, int64] }
 
 func (s *seller) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
@@ -33,7 +33,7 @@ func ExampleTopology_SharedMap() {
 	topic := func(name string) stream.Topic[string, int64] { return stream.NewTopic(name, serde.String, serde.Int64) }
 	top := stream.New("shop")
 	prices := top.SharedMap[string, int64]("prices")
-	top.Stream(topic("prices")).Process("keep", func(op *stream.Operator) *keeper { return &keeper{op.Shared(prices)} }).To(topic("none"))
+	top.Stream(topic("prices")).Process("keep", func(op *stream.Operator) *priceWriter { return &priceWriter{op.Shared(prices)} }).To(topic("none"))
 	top.Stream(topic("sales")).Process("sell", func(op *stream.Operator) *seller { return &seller{op.Shared(prices)} }).To(topic("sums"))
 
 	d := streamtest.New(&testing.T{}, top)

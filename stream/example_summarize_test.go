@@ -20,7 +20,7 @@ type request struct {
 func (r request) user() string    { return r.User }
 func (r request) millis() float64 { return r.Ms }
 
-// usage is a row: what is known of a page's requests.
+// usage holds the request statistics of one page.
 type usage struct {
 	Requests int64
 	Users    sketch.Set
@@ -28,7 +28,7 @@ type usage struct {
 	Slowest  aggregate.Ranking[string, float64]
 }
 
-// Several aggregates in one store, over windows that overlap.
+// This example computes several aggregates over hopping windows in one state store.
 func ExampleWindowed_Summarize() {
 	var (
 		requests = stream.NewTopic("requests", serde.String, serde.JSON[request]())

@@ -14,8 +14,8 @@ type offer struct {
 	Price int64
 }
 
-// What the highest bids of each hall's auctions come to. Bids that are not the highest leave their auction's row as it was, and
-// need not be sent to its hall.
+// This example sums the highest bids of the auctions in each hall. A losing bid leaves its auction's row unchanged, so
+// it is not repartitioned.
 func ExampleSkipUnchanged() {
 	var (
 		offers = stream.NewTopic("offers", serde.String, serde.JSON[offer]())

@@ -10,8 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Cards with which three payments or more were made within ten minutes, whenever
-// those began.
+// This example flags cards with three or more payments in any ten-minute period.
 func ExampleGrouped_Sliding() {
 	payments := stream.NewTopic("payments", serde.String, serde.Int64)
 	alarms := stream.NewTopic("alarms", serde.String, serde.Int64)
@@ -37,7 +36,7 @@ func ExampleGrouped_Sliding() {
 	// card-1 3 12:17:00
 }
 
-// Orders of a city leave in parcels of three. What is left over goes when the day is done.
+// This example batches the orders of each city into parcels of three. The remainder is emitted when the input ends.
 func ExampleGrouped_Forever() {
 	orders := stream.NewTopic("orders", serde.String, serde.String)
 	parcels := stream.NewTopic("parcels", serde.String, serde.JSON[[]string]())
@@ -63,7 +62,7 @@ func ExampleGrouped_Forever() {
 	// Oslo [vase] 15:00:00
 }
 
-// The day's total so far, every six hours.
+// This example emits the day-to-date total every six hours.
 func ExampleGrouped_Cumulative() {
 	sales := stream.NewTopic("sales", serde.String, serde.Int64)
 	totals := stream.NewTopic("totals", serde.String, serde.Int64)

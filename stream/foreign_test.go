@@ -24,7 +24,7 @@ var (
 	addresses = stream.NewTopic("addresses", serde.String, serde.String)
 )
 
-// inCountry joins towns, whose values are the keys of their countries, with those.
+// inCountry joins each town with the country whose key is the town's value.
 func inCountry() *stream.Topology {
 	top := stream.New("foreign")
 	top.Table(towns).
@@ -34,8 +34,7 @@ func inCountry() *stream.Topology {
 	return top
 }
 
-// A join by a foreign key over a broker, with several workers and another number of
-// partitions on each side, and after a loss of the state, comes to what its tables make.
+// The join must be correct with several workers, different partition counts on each side, and after losing local state.
 func TestJoinForeignOnFake(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "towns", 3, nil)
@@ -71,7 +70,7 @@ func TestJoinForeignOnFake(t *testing.T) {
 	}
 }
 
-// produceTables changes both tables, and notes what is in them.
+// produceTables produces random changes to both tables and mirrors them in rows.
 func produceTables(t *testing.T, addrs []string, rng *rand.Rand, rows map[string]map[string]string) {
 	var recs []*kgo.Record
 	for i := range 600 {
@@ -98,8 +97,7 @@ func produceTables(t *testing.T, addrs []string, rng *rand.Rand, rows map[string
 	kafkatest.Produce(t, addrs, recs...)
 }
 
-// What a join by a foreign key cannot be made of is said by Build.
-func TestJoinForeignRefusals(t *testing.T) {
+func TestJoinForeignBuildErrors(t *testing.T) {
 	ref := func(s string) string { return s }
 	pair := func(a, b string) string { return a + b }
 	build := func(f func(top *stream.Topology) stream.Table[string, string]) error {
@@ -119,7 +117,7 @@ func TestJoinForeignRefusals(t *testing.T) {
 		"a name is needed": func(top *stream.Topology) stream.Table[string, string] {
 			return top.Table(towns).JoinForeign("", top.Table(countries), ref, pair)
 		},
-		"the function is nil": func(top *stream.Topology) stream.Table[string, string] {
+		"a function argument is nil": func(top *stream.Topology) stream.Table[string, string] {
 			var none func(string) string
 			return top.Table(towns).JoinForeign("located", top.Table(countries), none, pair)
 		},

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/runtime/engine"
 )
 
-func TestLimitMemory(t *testing.T) {
+func TestConfigureGC(t *testing.T) {
 	read := func() (percent int, limit int64) {
 		percent = debug.SetGCPercent(100)
 		debug.SetGCPercent(percent)
@@ -22,22 +22,22 @@ func TestLimitMemory(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	undo := configureGC(480 << 20)
-	set, most := read()
-	require.Equal(t, gcPercent, set)
-	require.Equal(t, engine.GoLimit(480<<20), most)
+	gotPercent, gotLimit := read()
+	require.Equal(t, gcPercent, gotPercent)
+	require.Equal(t, engine.GoLimit(480<<20), gotLimit)
 	undo()
-	set, most = read()
-	require.Equal(t, percent, set)
-	require.Equal(t, limit, most)
+	gotPercent, gotLimit = read()
+	require.Equal(t, percent, gotPercent)
+	require.Equal(t, limit, gotLimit)
 
 	t.Setenv("GOGC", "50")
 	defer configureGC(0)()
-	_, most = read()
-	require.Equal(t, limit, most, "what the environment says is left alone")
+	_, gotLimit = read()
+	require.Equal(t, limit, gotLimit, "GC settings from the environment must take precedence")
 }
 
-// What a container has decides, unless the user has decided.
-func TestMemoryOfContainers(t *testing.T) {
+// The container's limit determines MemoryLimit unless the user sets a limit.
+func TestMemoryLimitFromContainer(t *testing.T) {
 	was := containerMemory
 	defer func() { containerMemory = was }()
 	for _, test := range []struct{ container, alone, part int64 }{
@@ -60,14 +60,14 @@ func TestMemoryOfContainers(t *testing.T) {
 
 	addrs := fakeWithLines(t)
 	run := func(args ...string) string {
-		var l log
+		var l syncBuffer
 		require.NoError(t, runMain(t.Context(), lengths, flags(), append(args, "-once", "-brokers", addrs[0], "-state-dir", t.TempDir()),
 			io.Discard, &l))
 		return l.String()
 	}
-	said := run()
-	require.Equal(t, 1, strings.Count(said, "memory is planned by the container's limit"), said)
-	require.Contains(t, said, `container="100 MiB" file=memory.max memory_limit="90 MiB"`)
-	require.Contains(t, said, `go_memory_limit="`+strconv.FormatInt(engine.GoLimit(90<<20)>>20, 10)+` MiB"`)
-	require.NotContains(t, run("-memory-limit", "64MiB"), "memory is planned")
+	logged := run()
+	require.Equal(t, 1, strings.Count(logged, "memory budget derived from the container limit"), logged)
+	require.Contains(t, logged, `container="100 MiB" file=memory.max memory_limit="90 MiB"`)
+	require.Contains(t, logged, `go_memory_limit="`+strconv.FormatInt(engine.GoLimit(90<<20)>>20, 10)+` MiB"`)
+	require.NotContains(t, run("-memory-limit", "64MiB"), "memory budget derived")
 }

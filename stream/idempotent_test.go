@@ -13,10 +13,10 @@ import (
 
 func TestBuildChecksIdempotency(t *testing.T) {
 	for want, describe := range map[string]func(s stream.Stream[string, int64]){
-		"deduplicate d: its ids have a time to live already": func(s stream.Stream[string, int64]) {
+		"deduplicate d: a TTL is not supported": func(s stream.Stream[string, int64]) {
 			s.Deduplicate("d", stream.Identity, time.Second, state.TTL(time.Second)).To(totals)
 		},
-		"deduplicate d: duplicates within 0s: it must be at least a millisecond": func(s stream.Stream[string, int64]) {
+		"deduplicate d: invalid deduplication interval 0s: must be at least 1ms": func(s stream.Stream[string, int64]) {
 			s.Deduplicate("d", stream.Identity, 0).To(totals)
 		},
 		"deduplicate d: nothing follows it": func(s stream.Stream[string, int64]) { _ = s.Deduplicate("d", stream.Identity, time.Second) },
@@ -32,7 +32,7 @@ func TestBuildChecksIdempotency(t *testing.T) {
 		"latest-version v: a TTL of 1µs: it must be at least a millisecond": func(s stream.Stream[string, int64]) {
 			s.LatestVersion("v", stream.Identity, state.TTL(time.Microsecond))
 		},
-		"count c: windows and sessions end by themselves, and take no TTL": func(s stream.Stream[string, int64]) {
+		"count c: window and session stores do not support a TTL": func(s stream.Stream[string, int64]) {
 			s.GroupByKey().Windowed(window.Tumbling(time.Second)).Count("c", state.TTL(time.Second)).Final().SelectKeyRecord(windowText).To(totals)
 		},
 	} {
@@ -44,5 +44,5 @@ func TestBuildChecksIdempotency(t *testing.T) {
 	}
 	top := stream.New("app")
 	top.Stream(orders).LatestVersion("v", stream.Identity)
-	require.NoError(t, build(t, top), "either side may go nowhere")
+	require.NoError(t, build(t, top), "either output may be left unused")
 }

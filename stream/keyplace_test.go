@@ -14,11 +14,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A key is asked for where its topic's writers have put it: by whatever partitioner, and however they encode it.
-func TestKeysAreFoundWhereWritersPutThem(t *testing.T) {
+func TestQueryUsesTopicPartitionerAndSerde(t *testing.T) {
 	const partitions, keys = 4, 20
 	addrs := kafkatest.Fake(t).ListenAddrs()
-	numbers := stream.NewTopic("numbers", serde.JSON[int64](), serde.String) // state has 8 bytes for each
+	numbers := stream.NewTopic("numbers", serde.JSON[int64](), serde.String) // the store encodes these keys as 8 bytes, not as JSON
 	hashed := stream.NewTopic("hashed", serde.String, serde.String)
 	hashed.Partitioner = stream.CRC32
 	last := func(key string, n int) int { return int(key[len(key)-1]) % n }
@@ -45,7 +44,7 @@ func TestKeysAreFoundWhereWritersPutThem(t *testing.T) {
 	again := top.Stream(hashed).GroupBy("again", stream.Identity, stream.PartitionBy("last", last)).Count("counts").Queried()
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	ctx, stop := running(t, app)
+	ctx, stop := startApp(t, app)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		for i := range keys {
 			key := fmt.Sprint("k", i)

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A stay is booked for a day that may be far ahead.
+// stay is a hotel booking, whose event time may be far in the future.
 type stay struct {
 	Guest string
 	From  time.Time
@@ -25,8 +25,8 @@ type stay struct {
 func (s stay) when() time.Time { return s.From }
 func (s stay) guest() string   { return s.Guest }
 
-// limited is a topology of stays, on topics of its own with a Kafka broker's default limits. It fills the first.
-func limited(t *testing.T, name string, policy map[string]string, stays ...stay) (addrs []string, from, to stream.Topic[string, stay]) {
+// createStayTopics creates input, output and dead-letter topics on a real broker, and produces stays to the input.
+func createStayTopics(t *testing.T, name string, policy map[string]string, stays ...stay) (addrs []string, from, to stream.Topic[string, stay]) {
 	t.Helper()
 	addrs = kafkatest.Shared(t).Addrs()
 	from = stream.NewTopic(name+"-stays", serde.String, serde.JSON[stay]()).Timestamps(stay.when)
@@ -34,11 +34,11 @@ func limited(t *testing.T, name string, policy map[string]string, stays ...stay)
 	kafkatest.CreateTopic(t, addrs, from.Name, 1, nil)
 	kafkatest.CreateTopic(t, addrs, to.Name, 1, policy)
 	kafkatest.CreateTopic(t, addrs, name+"-dead", 1, nil)
-	fill(t, addrs, from, stays...)
+	produceStays(t, addrs, from, stays...)
 	return addrs, from, to
 }
 
-func fill(t *testing.T, addrs []string, to stream.Topic[string, stay], stays ...stay) {
+func produceStays(t *testing.T, addrs []string, to stream.Topic[string, stay], stays ...stay) {
 	t.Helper()
 	for _, s := range stays {
 		value, err := to.Value.Append(nil, s)
@@ -51,7 +51,7 @@ func fill(t *testing.T, addrs []string, to stream.Topic[string, stay], stays ...
 	}
 }
 
-// keysIn are the keys in a topic's only partition.
+// keysIn returns the keys in a single-partition topic.
 func keysIn(t *testing.T, addrs []string, topic string) (keys []string) {
 	t.Helper()
 	for _, r := range kafkatest.ReadAll(t, addrs, topic, kgo.ReadCommitted())[0] {
@@ -69,15 +69,14 @@ func run(t *testing.T, addrs []string, top *stream.Topology, policy stream.Error
 	return app.RunUntilEnd(ctx)
 }
 
-// TestRefusedRecordsMeetThePolicy writes what a topic refuses for the settings that it has: the policy decides about that
-// record, and all others are there.
-func TestRefusedRecordsMeetThePolicy(t *testing.T) {
+// One record violates the output topic's configuration. The error policy must handle it without affecting the others.
+func TestErrorPolicyHandlesRecordsRejectedByTopic(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		configs map[string]string
-		refused stay
-		reason  string
-		says    string
+		configs  map[string]string
+		rejected stay
+		reason   string
+		want     string
 	}{
 		"ahead": {nil, stay{"bob", now.AddDate(0, 1, 0)}, "future", "takes at most 1h0m0s (message.timestamp.after.max.ms)"},
 		"behind": {map[string]string{"message.timestamp.before.max.ms": "3600000"}, stay{"bob", now.AddDate(0, 0, -1)}, "past",
@@ -88,7 +87,7 @@ func TestRefusedRecordsMeetThePolicy(t *testing.T) {
 		for i, policy := range []string{"fail", "skip", "dead"} {
 			t.Run(name+"/"+policy, func(t *testing.T) {
 				app := fmt.Sprintf("refused-%s-%d", c.reason[:4], i)
-				addrs, from, to := limited(t, app, c.configs, stay{"ann", now}, c.refused, stay{"", now})
+				addrs, from, to := createStayTopics(t, app, c.configs, stay{"ann", now}, c.rejected, stay{"", now})
 				top := stream.New(app)
 				top.Stream(from).To(to)
 				err := run(t, addrs, top, map[string]stream.ErrorPolicy{
@@ -96,7 +95,7 @@ func TestRefusedRecordsMeetThePolicy(t *testing.T) {
 				}[policy])
 				if policy == "fail" {
 					require.ErrorContains(t, err, from.Name+", partition 0, offset 1")
-					require.ErrorContains(t, err, c.says)
+					require.ErrorContains(t, err, c.want)
 					return
 				}
 				require.NoError(t, err)
@@ -111,11 +110,11 @@ func TestRefusedRecordsMeetThePolicy(t *testing.T) {
 	}
 }
 
-// TestBoundedRunClosesTheDayEarly ends a run in the middle of a window, whose result has a time that the topic does not
-// take yet: it gets the time of the run.
-func TestBoundedRunClosesTheDayEarly(t *testing.T) {
+// The run ends in the middle of a window, so the result's timestamp is too far in the future for the topic. It must get
+// the current time instead.
+func TestBoundedRunClampsFutureWindowTimestamp(t *testing.T) {
 	now := time.Now()
-	addrs, from, _ := limited(t, "early", nil, stay{"ann", now}, stay{"ann", now})
+	addrs, from, _ := createStayTopics(t, "early", nil, stay{"ann", now}, stay{"ann", now})
 	counts := stream.NewTopic("early-out", serde.Windowed(serde.String), serde.Int64)
 	top := stream.New("early")
 	top.Use(counts.Key)
@@ -131,16 +130,16 @@ func TestBoundedRunClosesTheDayEarly(t *testing.T) {
 	require.WithinRange(t, results[0].Timestamp, now.Truncate(time.Millisecond), time.Now())
 }
 
-// TestLimitsThatChange lets a topic be compacted, and take fewer times, while the app runs.
-func TestLimitsThatChange(t *testing.T) {
+// The output topic gets a stricter timestamp limit and becomes compacted while the app runs.
+func TestTopicLimitsChangeAtRuntime(t *testing.T) {
 	now := time.Now()
 	far := map[string]string{"message.timestamp.after.max.ms": "9223372036854775807"}
-	addrs, from, to := limited(t, "changing", far, stay{"nobody", now}, stay{"ann", now.AddDate(0, 1, 0)})
+	addrs, from, to := createStayTopics(t, "changing", far, stay{"nobody", now}, stay{"ann", now.AddDate(0, 1, 0)})
 	top := stream.New("changing")
 	top.Stream(from).To(to)
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), OnError: stream.DeadLetter("changing-dead")})
 	require.NoError(t, err)
-	_, stop := running(t, app)
+	_, stop := startApp(t, app)
 	await := func(topic string, n int) {
 		kafkatest.Eventually(t, time.Minute, func() error {
 			if got := keysIn(t, addrs, topic); len(got) != n {
@@ -156,10 +155,10 @@ func TestLimitsThatChange(t *testing.T) {
 		require.NoError(t, err)
 	}
 	set("message.timestamp.after.max.ms", "3600000")
-	fill(t, addrs, from, stay{"ann", now.AddDate(0, 1, 0)}, stay{"bob", now})
+	produceStays(t, addrs, from, stay{"ann", now.AddDate(0, 1, 0)}, stay{"bob", now})
 	await("changing-dead", 1)
 	set("cleanup.policy", "compact")
-	fill(t, addrs, from, stay{"nobody", now}, stay{"cid", now})
+	produceStays(t, addrs, from, stay{"nobody", now}, stay{"cid", now})
 	await("changing-dead", 2)
 	await(to.Name, 4)
 	stop()

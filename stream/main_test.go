@@ -31,7 +31,7 @@ func lengths() *Topology {
 	return top
 }
 
-// fakeWithLines is a broker that holds 100 lines of one length.
+// fakeWithLines starts a fake broker with 100 lines of equal length and returns its addresses.
 func fakeWithLines(t *testing.T) []string {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
@@ -44,8 +44,8 @@ func fakeWithLines(t *testing.T) []string {
 	return addrs
 }
 
-// counted reads the last count that was written.
-func counted(t *testing.T, addrs []string) (n int64) {
+// lastCount returns the last committed count.
+func lastCount(t *testing.T, addrs []string) (n int64) {
 	for _, partition := range kafkatest.ReadAll(t, addrs, "counts", kgo.ReadCommitted()) {
 		for _, r := range partition {
 			var err error
@@ -56,19 +56,19 @@ func counted(t *testing.T, addrs []string) (n int64) {
 	return n
 }
 
-// A log may be read while it is written.
-type log struct {
+// syncBuffer is a log buffer that is safe for concurrent use.
+type syncBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (l *log) Write(b []byte) (int, error) {
+func (l *syncBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.Write(b)
 }
 
-func (l *log) String() string {
+func (l *syncBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.buf.String()
@@ -89,15 +89,15 @@ func TestMainOnce(t *testing.T) {
 	require.NoError(t, runMain(t.Context(), func() *Topology {
 		require.Equal(t, "yes", *mine, "flags are parsed first")
 		return lengths()
-	}, own, []string{"-once", "-mine", "yes"}, io.Discard, &log{}))
-	require.EqualValues(t, 100, counted(t, addrs))
+	}, own, []string{"-once", "-mine", "yes"}, io.Discard, &syncBuffer{}))
+	require.EqualValues(t, 100, lastCount(t, addrs))
 }
 
 func TestMainServesUntilItIsStopped(t *testing.T) {
 	addrs := fakeWithLines(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var l log
+	var l syncBuffer
 	ended := make(chan error, 1)
 	go func() {
 		ended <- runMain(ctx, lengths, flags(), []string{
@@ -129,7 +129,7 @@ func TestMainServesUntilItIsStopped(t *testing.T) {
 	require.Contains(t, body, `weir_tasks{app="lengths"`)
 	require.Contains(t, body, "go_goroutines")
 	cancel()
-	require.NoError(t, <-ended, "a stop that was asked for is no error")
+	require.NoError(t, <-ended, "a requested shutdown must not return an error")
 	_, err := http.Get(url + "/healthz")
 	require.Error(t, err)
 }
@@ -144,7 +144,7 @@ func get(t *testing.T, url string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-func TestMainSaysWhatIsWrong(t *testing.T) {
+func TestMainReportsUsageErrors(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -152,11 +152,11 @@ func TestMainSaysWhatIsWrong(t *testing.T) {
 		name string
 		env  map[string]string
 		args []string
-		says string
+		want string
 	}{
 		{"no brokers", nil, nil, "set WEIR_BROKERS or give -brokers"},
 		{"environment", map[string]string{"WEIR_WORKERS": "many"}, []string{"-brokers", "localhost:9092"}, "WEIR_WORKERS"},
-		{"no directory", nil, []string{"-brokers", "localhost:9092"}, "no state directory: set WEIR_STATE_DIR or give -state-dir"},
+		{"no directory", nil, []string{"-brokers", "localhost:9092"}, "for a stateful topology: set WEIR_STATE_DIR or pass -state-dir"},
 		{"address", nil, []string{"-brokers", "localhost:9092", "-state-dir", "x", "-http", taken.Addr().String()}, "choose another address"},
 		{"argument", nil, []string{"extra", "-brokers", "localhost:9092"}, `unexpected argument "extra"; flags after it are not read`},
 		{"flag", nil, []string{"-twice"}, "flag provided but not defined: -twice"},
@@ -166,17 +166,16 @@ func TestMainSaysWhatIsWrong(t *testing.T) {
 				t.Setenv(name, value)
 			}
 			err := runMain(t.Context(), lengths, flags(), c.args, io.Discard, io.Discard)
-			require.ErrorContains(t, err, c.says)
+			require.ErrorContains(t, err, c.want)
 		})
 	}
 }
 
-// A stop while no broker answers yet is as clean as any other, unless the end of
-// the input was promised.
-func TestMainStopsWhileNoBrokerAnswers(t *testing.T) {
-	for flag, says := range map[string]string{"-v": "", "-once": "stopped before it came to its end"} {
+// Shutting down before any broker responds is not an error, except with -once, where the input was not fully processed.
+func TestMainShutsDownWhileBrokersAreUnreachable(t *testing.T) {
+	for flag, want := range map[string]string{"-v": "", "-once": "stopped before it came to its end"} {
 		ctx, cancel := context.WithCancel(t.Context())
-		var l log
+		var l syncBuffer
 		ended := make(chan error, 1)
 		go func() {
 			args := []string{"-brokers", "127.0.0.1:1", "-state-dir", t.TempDir(), flag}
@@ -191,10 +190,10 @@ func TestMainStopsWhileNoBrokerAnswers(t *testing.T) {
 		cancel()
 		err := <-ended
 		require.NotContains(t, l.String(), `level=WARN msg="kafka client`)
-		if says == "" {
+		if want == "" {
 			require.NoError(t, err)
 		} else {
-			require.ErrorContains(t, err, says)
+			require.ErrorContains(t, err, want)
 		}
 	}
 }

@@ -26,9 +26,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// measured is what the metrics of an app say: values by name and labels, summed
-// over its workers.
-func measured(t *testing.T, reg *prometheus.Registry) map[string]float64 {
+// gatherMetrics returns metric values by name and labels, summed over workers.
+func gatherMetrics(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := reg.Gather()
 	require.NoError(t, err)
@@ -47,8 +46,8 @@ func measured(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	return values
 }
 
-// refuseCommits lets as many commits fail as it is told to.
-func refuseCommits(c *kfake.Cluster) (times *atomic.Int64) {
+// failCommits returns a counter. Storing n in it makes the next n offset commits fail.
+func failCommits(c *kfake.Cluster) (times *atomic.Int64) {
 	times = &atomic.Int64{}
 	c.ControlKey(int16(kmsg.TxnOffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -70,13 +69,13 @@ func refuseCommits(c *kfake.Cluster) (times *atomic.Int64) {
 	return times
 }
 
-// A load is records of two partitions, and what is true of them.
+// load generates records for two partitions and tracks the expected metric values.
 type load struct {
-	from                  time.Time
-	records               []*kgo.Record
-	late, nullKey, unread float64
-	keys                  map[string]bool
-	latest                [2]time.Time // event time, by partition
+	from                       time.Time
+	records                    []*kgo.Record
+	late, nullKey, undecodable float64
+	keys                       map[string]bool
+	latest                     [2]time.Time // event time, by partition
 }
 
 func (l *load) add(n int) (added []*kgo.Record) {
@@ -94,7 +93,7 @@ func (l *load) add(n int) (added []*kgo.Record) {
 			l.nullKey++
 		case i%100 == 25:
 			r.Value = []byte("x")
-			l.unread++
+			l.undecodable++
 		}
 		if r.Key != nil && string(r.Value) != "x" {
 			l.keys[string(r.Key)] = true
@@ -107,15 +106,15 @@ func (l *load) add(n int) (added []*kgo.Record) {
 	return l.records[len(l.records)-n:]
 }
 
-// TestMetricsOfTimeAndStateAreTrue compares what metrics say of event time, drops,
-// dead letters, aborts, caches and restores with what was sent, refused and written.
-func TestMetricsOfTimeAndStateAreTrue(t *testing.T) {
+// TestEventTimeAndStateMetrics checks the metrics for watermarks, drops, dead letters, aborts, caches and restores
+// against known input.
+func TestEventTimeAndStateMetrics(t *testing.T) {
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "out", 1, nil)
 	kafkatest.CreateTopic(t, addrs, "dead", 1, nil)
-	refused := refuseCommits(c)
+	refused := failCommits(c)
 
 	top, out := stream.New("timed"), stream.NewTopic("out", serde.String, serde.Int64)
 	grouped := top.Stream(stream.NewTopic("in", serde.String, serde.JSON[int]()), stream.Watermarks(watermark.Bounded(0)),
@@ -139,7 +138,7 @@ func TestMetricsOfTimeAndStateAreTrue(t *testing.T) {
 	}
 
 	reg, stop := run()
-	aborts := measured(t, reg)["aborts_total"]
+	aborts := gatherMetrics(t, reg)["aborts_total"]
 	sent := load{from: time.Now().Add(-time.Hour).Truncate(time.Second), keys: map[string]bool{}}
 	for _, fail := range []int64{2, 0} {
 		refused.Store(fail)
@@ -148,19 +147,19 @@ func TestMetricsOfTimeAndStateAreTrue(t *testing.T) {
 		truth := map[string]float64{
 			"records_in_total in": float64(len(sent.records)), "records_dropped_total views late": sent.late,
 			"records_dropped_total views null_key": sent.nullKey, "records_dropped_total totals null_key": sent.nullKey,
-			"records_dropped_total in undecodable": sent.unread, "dead_letters_total dead": sent.unread, "dead_letters_open dead": sent.unread,
+			"records_dropped_total in undecodable": sent.undecodable, "dead_letters_total dead": sent.undecodable, "dead_letters_open dead": sent.undecodable,
 			"lag_records 0 in": 0, "lag_records 1 in": 0, "input_idle 0_0 in": 0, "aborts_total": aborts + 2,
 		}
 		for p, at := range sent.latest {
 			truth[fmt.Sprintf("input_watermark_seconds 0_%d in", p)] = float64(at.UnixMilli()) / 1000
 			truth[fmt.Sprintf("task_watermark_seconds 0_%d", p)] = float64(at.UnixMilli()) / 1000
 		}
-		if fail == 0 { // an abort replays into the store what was committed before
+		if fail == 0 { // after an abort, committed rows are restored to the store and no longer count as unwritten
 			truth["unwritten_rows totals"] = float64(len(sent.keys))
 		}
 		var got map[string]float64
 		kafkatest.Eventually(t, time.Minute, func() error {
-			got = measured(t, reg)
+			got = gatherMetrics(t, reg)
 			var errs []error
 			for name, want := range truth {
 				if value, ok := got[name]; !ok || value != want {
@@ -190,7 +189,7 @@ func TestMetricsOfTimeAndStateAreTrue(t *testing.T) {
 		}
 	}
 	reg, stop = run() // with an empty directory
-	got := measured(t, reg)
+	got := gatherMetrics(t, reg)
 	stop()
 	for name, want := range truth {
 		require.Equal(t, want, got[name], name)

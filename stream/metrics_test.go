@@ -14,9 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestMetricsAreTrue compares what metrics say after a run with what was sent,
-// dropped and written.
-func TestMetricsAreTrue(t *testing.T) {
+func TestRecordMetricsMatchInput(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 3, nil)
 	kafkatest.CreateTopic(t, addrs, "out", 2, nil)
@@ -36,7 +34,7 @@ func TestMetricsAreTrue(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 2, Metrics: reg})
 	require.NoError(t, err)
-	_, stop := running(t, app)
+	_, stop := startApp(t, app)
 	values := func() map[string]float64 { // sums over other labels
 		families, err := reg.Gather()
 		require.NoError(t, err)
@@ -55,7 +53,7 @@ func TestMetricsAreTrue(t *testing.T) {
 		return sums
 	}
 	kafkatest.Eventually(t, time.Minute, app.Ready)
-	before := values() // the workers share the tasks out at the start, and may drop an interval in that
+	before := values() // the initial rebalance may abort a transaction
 	kafkatest.Produce(t, addrs, list...)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if v := values(); v["weir_records_out_total out"] < records-bad || v["weir_lag_records in"] > 0 {
@@ -66,14 +64,14 @@ func TestMetricsAreTrue(t *testing.T) {
 	v := values()
 	stop()
 	require.EqualValues(t, records, v["weir_records_in_total in"])
-	require.EqualValues(t, records-bad, v["weir_records_in_total counted-across-repartition"], "control records are not counted")
+	require.EqualValues(t, records-bad, v["weir_records_in_total counted-across-repartition"], "watermark records must not be counted")
 	require.EqualValues(t, records-bad, v["weir_records_out_total out"])
 	require.EqualValues(t, bad, v["weir_records_out_total dead"])
 	require.EqualValues(t, bad, v["weir_dead_letters_total dead"])
 	require.EqualValues(t, bad, v["weir_records_dropped_total undecodable"])
 	require.GreaterOrEqual(t, v["weir_records_out_total counted-across-repartition"], float64(records-bad))
 	require.Positive(t, v["weir_commits_total"])
-	require.InDelta(t, v["weir_commits_total"], v["weir_commit_seconds"], 1, "a commit may fall into a scrape")
+	require.InDelta(t, v["weir_commits_total"], v["weir_commit_seconds"], 1, "a commit may happen during the scrape")
 	require.Positive(t, v["weir_end_to_end_seconds in"])
 	require.Positive(t, v["weir_process_seconds"])
 	require.Zero(t, v["weir_aborts_total"]-before["weir_aborts_total"])

@@ -22,22 +22,22 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What every program of the transcripts begins with.
+// prelude is prepended to every test program.
 //
 //go:embed testdata/misuse/prelude.go.txt
 var prelude string
 
-// TestMisuseDoesNotCompile shows the compiler wrong programs. Its answers are in
-// transcripts, written with -rewrite: they are part of the API.
+// TestMisuseDoesNotCompile type-checks programs that misuse the API. The compiler errors are part of the user
+// experience, so they are pinned in a golden file; update it with -rewrite.
 func TestMisuseDoesNotCompile(t *testing.T) {
 	c := newCompiler(t, prelude)
 	datadriven.RunTest(t, "testdata/misuse/programs.txt", func(t *testing.T, d *datadriven.TestData) string {
 		require.Equal(t, "compile", d.Cmd, d.Pos)
-		answer := c.answer(t, prelude+"\n"+d.Input+"\n")
-		if answer == "" {
+		got := c.typeErrors(t, prelude+"\n"+d.Input+"\n")
+		if got == "" {
 			return "compiles\n"
 		}
-		return answer
+		return got
 	})
 }
 
@@ -47,7 +47,7 @@ type compiler struct {
 	from types.Importer
 }
 
-// newCompiler returns one that knows what a program imports.
+// newCompiler returns a compiler that can resolve the imports of program.
 func newCompiler(t *testing.T, program string) *compiler {
 	c := &compiler{fset: token.NewFileSet()}
 	f, err := parser.ParseFile(c.fset, "prelude.go", program, parser.ImportsOnly)
@@ -62,18 +62,17 @@ func newCompiler(t *testing.T, program string) *compiler {
 	return c
 }
 
-// exportData is where the compiler left what packages, and all that they
-// import, export.
+// exportData returns the export data files of the imports and their dependencies, by import path.
 func exportData(t *testing.T, imports []*ast.ImportSpec) map[string]string {
 	args := []string{"list", "-export", "-deps", "-json=ImportPath,Export"}
 	for _, i := range imports {
 		args = append(args, strings.Trim(i.Path.Value, `"`))
 	}
 	cmd := exec.Command("go", args...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
+	var output bytes.Buffer
+	cmd.Stderr = &output
 	out, err := cmd.Output()
-	require.NoError(t, err, said.String())
+	require.NoError(t, err, output.String())
 	files := map[string]string{}
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p struct{ ImportPath, Export string }
@@ -86,20 +85,20 @@ func exportData(t *testing.T, imports []*ast.ImportSpec) map[string]string {
 	}
 }
 
-// answer is what the compiler says to a program; empty if that is nothing.
-func (c *compiler) answer(t *testing.T, program string) string {
+// typeErrors returns the type errors of program, or "" if it compiles.
+func (c *compiler) typeErrors(t *testing.T, program string) string {
 	f, err := parser.ParseFile(c.fset, "program.go", program, parser.SkipObjectResolution)
 	require.NoError(t, err)
-	var said strings.Builder
+	var output strings.Builder
 	conf := types.Config{Importer: c.from, Error: func(err error) {
 		var e types.Error
 		if errors.As(err, &e) && !strings.HasPrefix(e.Msg, "\t") {
-			fmt.Fprintln(&said, e.Msg)
+			fmt.Fprintln(&output, e.Msg)
 		}
 	}}
-	_, _ = conf.Check("program", c.fset, []*ast.File{f}, nil) // Error has heard of it
-	return place.ReplaceAllString(said.String(), "(declared there)")
+	_, _ = conf.Check("program", c.fset, []*ast.File{f}, nil) // conf.Error collects the errors
+	return declaredAt.ReplaceAllString(output.String(), "(declared there)")
 }
 
-// place is where something is declared on this machine.
-var place = regexp.MustCompile(`\(declared at [^)]*\)`)
+// declaredAt matches machine-specific paths in compiler errors.
+var declaredAt = regexp.MustCompile(`\(declared at [^)]*\)`)

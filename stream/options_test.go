@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// Options of the client pass, but for those that would break what Weir promises.
+// Client options are accepted unless they would break the processing guarantees.
 func TestClientOptions(t *testing.T) {
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) { return nil, net.ErrClosed }
 	for name, opt := range map[string]kgo.Opt{

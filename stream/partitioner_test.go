@@ -22,19 +22,19 @@ func TestBuildChecksPartitioners(t *testing.T) {
 	pairs := func(a, b stream.Stream[string, int64]) { a.Join("pairs", b, join.Within(time.Second), plus).To(totals) }
 	other := stream.NewTopic("other", serde.String, serde.Int64)
 	for want, describe := range map[string]func(top *stream.Topology){
-		"repartition r: the partitioner is a func(int64, int) int, and must be a func(string, int) int": func(top *stream.Topology) {
+		"repartition r: the partitioner has type func(int64, int) int, but must have type func(string, int) int": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionBy("p", func(int64, int) int { return 0 })).To(totals)
 		},
-		"a func(stream.Record[string,string], int) int, and must be a func(stream.Record[string,int64]": func(top *stream.Topology) {
+		"func(stream.Record[string,string], int) int, but must have type func(stream.Record[string,int64]": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionByRecord(func(stream.Record[string, string], int) int { return 0 })).To(totals)
 		},
-		"repartition r: the partitioner: a name is needed": func(top *stream.Topology) {
+		"repartition r: invalid partitioner name: a name is needed": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionBy("", byLength)).To(totals)
 		},
-		"sink totals: the function is nil": func(top *stream.Topology) {
+		"sink totals: a function argument is nil": func(top *stream.Topology) {
 			top.Stream(orders).To(totals.PartitionByRecord(nil))
 		},
-		"source orders: topic orders has both a Partitioner and a function that places keys": func(top *stream.Topology) {
+		"source orders: topic orders has both a Partitioner and a custom partitioner": func(top *stream.Topology) {
 			crc := orders.PartitionBy("length", byLength)
 			crc.Partitioner = stream.CRC32
 			top.Stream(crc).To(totals)
@@ -46,10 +46,10 @@ func TestBuildChecksPartitioners(t *testing.T) {
 		"other by size, r": func(top *stream.Topology) {
 			pairs(top.Stream(other.PartitionBy("size", byLength)), top.Stream(orders).Repartition("r", length))
 		},
-		"count c: topic r is placed by a function of whole records (PartitionByRecord, partitioner_test.go:": func(top *stream.Topology) {
+		"count c: topic r uses PartitionByRecord (partitioner_test.go:": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionByRecord(byValue)).Filter(everything).GroupByKey().Count("c").Updates().To(totals)
 		},
-		"join pairs: topic other is placed by a function of whole records": func(top *stream.Topology) {
+		"join pairs: topic other uses PartitionByRecord": func(top *stream.Topology) {
 			pairs(top.Stream(orders), top.Stream(other.PartitionByRecord(byValue)))
 		},
 	} {
@@ -69,8 +69,7 @@ func TestBuildChecksPartitioners(t *testing.T) {
 	require.NoError(t, build(t, top))
 }
 
-// What a partitioner says is where records are, also in a topic that is written to, and
-// what is placed by one function meets.
+// Custom partitioners apply to repartition and sink topics, and topics with the same partitioner can be joined.
 func TestPartitionBy(t *testing.T) {
 	other := stream.NewTopic("other", serde.String, serde.Int64).PartitionBy("length", byLength)
 	top := stream.New("app")
@@ -89,8 +88,8 @@ func TestPartitionBy(t *testing.T) {
 	require.ElementsMatch(t, []int64{0, 11, 22, 33, 44}, got)
 }
 
-// A partition that does not exist meets the error policy.
-func TestPartitionThatIsNone(t *testing.T) {
+// The error policy handles a record for which the partitioner returns an invalid partition.
+func TestPartitionOutOfRange(t *testing.T) {
 	topology := func(policy stream.ErrorPolicy) *stream.Topology {
 		top := stream.New("app")
 		far := stream.PartitionBy("length", func(key string, _ int) int { return len(key) })
@@ -109,7 +108,7 @@ func TestPartitionThatIsNone(t *testing.T) {
 		"it must return 0 to 1")
 }
 
-// failing is a test that is to fail; it keeps why.
+// failing records the message of an expected Fatalf call and panics.
 type failing struct {
 	*testing.T
 	text string

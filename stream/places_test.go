@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// placed writes keys to a topic of 4 partitions.
-func placed(t *testing.T, addrs []string, topic string, p flow.Partitioner, from, to int) {
+// producePartitioned writes keys to a topic with 4 partitions, using partitioner p.
+func producePartitioned(t *testing.T, addrs []string, topic string, p flow.Partitioner, from, to int) {
 	var recs []*kgo.Record
 	for i := from; i < to; i++ {
 		key := fmt.Appendf(nil, "c%d", i)
@@ -25,32 +25,31 @@ func placed(t *testing.T, addrs []string, topic string, p flow.Partitioner, from
 	kafkatest.Produce(t, addrs, recs...)
 }
 
-// A join of topics whose writers place keys differently finds few rows, and looks like
-// nothing else: so it is said, with what to do. Topics that are placed alike, in
-// whatever way, are not spoken of.
-func TestTopicsThatDoNotMeetAreNamed(t *testing.T) {
+// A join of topics with different partitioners silently misses matches, so the app must log a warning with a remedy.
+// Topics that share a partitioner must not be reported.
+func TestPartitionerMismatchIsLogged(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	topics := map[string]flow.Partitioner{"payments": flow.CRC32, "refunds": flow.CRC32, "customers": flow.Murmur2}
 	for name, p := range topics {
 		kafkatest.CreateTopic(t, addrs, name, 4, nil)
-		placed(t, addrs, name, p, 9, 10) // it is apart, and nobody can tell by that key why
+		producePartitioned(t, addrs, name, p, 9, 10) // this key is not co-partitioned, but one key cannot identify the partitioner
 	}
 	kafkatest.CreateTopic(t, addrs, "totals", 1, nil)
 	topic := func(name string) stream.Topic[string, int64] { return stream.NewTopic(name, serde.String, serde.Int64) }
 	first := func(a, _ int64) int64 { return a }
 	top := stream.New("places")
 	top.Stream(topic("payments")).JoinTable(top.Table(topic("customers")), first).JoinTable(top.Table(topic("refunds")), first).To(totals)
-	var log journal
+	var log logBuffer
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	require.NoError(t, err)
-	_, stop := running(t, app)
+	_, stop := startApp(t, app)
 	for name, p := range topics {
 		kafkatest.Eventually(t, time.Minute, func() error { return lagOf(t, addrs, name, "places") })
-		placed(t, addrs, name, p, 0, 40)
+		producePartitioned(t, addrs, name, p, 0, 40)
 	}
-	kafkatest.Eventually(t, time.Minute, log.holds(`put Repartition in front of payments" topic=payments `+
+	kafkatest.Eventually(t, time.Minute, log.contains(`put Repartition in front of payments" topic=payments `+
 		`"placed by"="CRC32, as librdkafka and the clients built on it do" `+
 		`other=customers "other placed by"="murmur2, as Java clients do"`))
 	stop()
-	require.Error(t, log.holds("topic=payments \"placed by\"=\"CRC32, as librdkafka and the clients built on it do\" other=refunds")())
+	require.Error(t, log.contains("topic=payments \"placed by\"=\"CRC32, as librdkafka and the clients built on it do\" other=refunds")())
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A prepared serde remembers what it was prepared for.
+// prepared is a serde that records its Prepare calls.
 type prepared struct {
 	serde.Serde[string]
 	mu   *sync.Mutex
@@ -40,7 +40,7 @@ func (p prepared) Prepare(_ context.Context, u serde.Use) error {
 	return p.err(u)
 }
 
-// Serdes are prepared for every topic before the first record, and for those that records are routed to with the first of them.
+// Serdes are prepared at startup for declared topics, and on first use for topics chosen by Route.
 func TestSerdesArePrepared(t *testing.T) {
 	s := newPrepared(nil)
 	windowed := stream.NewTopic("windows", serde.Windowed[string](s), serde.Int64)
@@ -66,8 +66,8 @@ func TestSerdesArePrepared(t *testing.T) {
 	require.Equal(t, []string{"routed key=false write=true dry=false"}, *s.uses)
 }
 
-// State must be readable without what such a serde needs, also where it hides in another.
-func TestPreparedSerdesAreForTopics(t *testing.T) {
+// A Preparer must be rejected for state even if another serde wraps it.
+func TestPreparerIsRejectedForState(t *testing.T) {
 	s := newPrepared(nil)
 	top := stream.New("app")
 	top.Use[string](s)
@@ -75,16 +75,16 @@ func TestPreparedSerdesAreForTopics(t *testing.T) {
 	named := top.GlobalTable(stream.NewTopic("names", serde.Serde[string](s), serde.String))
 	top.Stream(words).JoinGlobal(named, self, func(a, b string) string { return a + b }).To(words)
 	_, err := top.Build(stream.Config{Brokers: []string{"unused:9092"}, StateDir: "unused"})
-	require.ErrorContains(t, err, "is a serde for topics: state and internal topics must be readable without a schema registry")
+	require.ErrorContains(t, err, "cannot be passed to Use: state and internal topics must be readable without a schema registry")
 	require.ErrorContains(t, err, "or choose another serde for window.Key[string]")
-	require.ErrorContains(t, err, "global-table names: its keys are looked up by their bytes")
+	require.ErrorContains(t, err, "global-table names: global table keys are looked up by their bytes")
 }
 
 func self(s string) string { return s }
 
 var words = stream.NewTopic("words", serde.String, serde.String)
 
-// An app waits for what passes, and does not start on what does not; then it has changed nothing.
+// Startup retries transient Prepare errors. A permanent error fails startup during the dry run, before any side effect.
 func TestStartWaitsForSerdes(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "words", "out", "other")).ListenAddrs()
@@ -99,10 +99,10 @@ func TestStartWaitsForSerdes(t *testing.T) {
 		defer cancel()
 		return app.RunUntilEnd(ctx)
 	}
-	away := 2
+	failures := 2
 	s := newPrepared(func(serde.Use) error {
-		if away > 0 {
-			away--
+		if failures > 0 {
+			failures--
 			return serde.Temporary(errors.New("away"))
 		}
 		return nil

@@ -13,67 +13,67 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// A doing is a processor of functions.
-type doing struct {
+// funcProcessor is a Processor built from optional functions.
+type funcProcessor struct {
 	process func(ctx *stream.Context[int64], r stream.Record[string, int64]) error
 	open    func(context.Context) error
 	close   func() error
 }
 
-func (d *doing) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+func (d *funcProcessor) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
 	if d.process == nil {
 		return nil
 	}
 	return d.process(ctx, r)
 }
 
-func (d *doing) Open(ctx context.Context) error {
+func (d *funcProcessor) Open(ctx context.Context) error {
 	if d.open == nil {
 		return nil
 	}
 	return d.open(ctx)
 }
 
-func (d *doing) Close() error {
+func (d *funcProcessor) Close() error {
 	if d.close == nil {
 		return nil
 	}
 	return d.close()
 }
 
-func declaring(f func(op *stream.Operator)) func(op *stream.Operator) *doing {
-	return func(op *stream.Operator) *doing {
+func declaring(f func(op *stream.Operator)) func(op *stream.Operator) *funcProcessor {
+	return func(op *stream.Operator) *funcProcessor {
 		f(op)
-		return &doing{}
+		return &funcProcessor{}
 	}
 }
 
-func ringing(*stream.Context[int64], string, time.Time) error { return nil }
+func onTimer(*stream.Context[int64], string, time.Time) error { return nil }
 
-func telling(*stream.TaskContext[string, int64], time.Time) error { return nil }
+func onSchedule(*stream.TaskContext[string, int64], time.Time) error { return nil }
 
-func tellingText(*stream.TaskContext[string, string], time.Time) error { return nil }
+func onScheduleText(*stream.TaskContext[string, string], time.Time) error { return nil }
 
-func ringingText(*stream.Context[string], int64, time.Time) error { return nil }
+func onTimerText(*stream.Context[string], int64, time.Time) error { return nil }
 
 func TestBuildChecksProcessors(t *testing.T) {
 	for want, declare := range map[string]func(op *stream.Operator){
-		"process p: timer due calls a func(*stream.Context[string], int64, time.Time) error, and must call a func(*stream.Context[int64], " +
-			"string, time.Time) error": func(op *stream.Operator) { op.Timer("due", ringingText) },
-		"process p: timer due calls a func(*stream.Context[string]": func(op *stream.Operator) { op.WallTimer("due", ringingText) },
+		"process p: timer due has a callback of type func(*stream.Context[string], int64, time.Time) error, but requires " +
+			"func(*stream.Context[int64], string, time.Time) error": func(op *stream.Operator) { op.Timer("due", onTimerText) },
+		"process p: timer due has a callback of type func(*stream.Context[string]": func(op *stream.Operator) { op.WallTimer("due", onTimerText) },
 		"state v: the name is declared twice": func(op *stream.Operator) {
 			op.Value[int64]("v")
-			op.Timer("v", ringing)
+			op.Timer("v", onTimer)
 		},
 		`state ü: the name "ü" holds 'ü'`: func(op *stream.Operator) { op.List[int64]("ü") },
 		"state m: ":                       func(op *stream.Operator) { op.Map[string, hidden]("m") },
 		"state k: ":                       func(op *stream.Operator) { op.Map[map[int]int, string]("k") },
 		"state v: a TTL of -1s":           func(op *stream.Operator) { op.Value[int64]("v", state.TTL(-time.Second)) },
-		"state s: its values are to be kept for 0s: that must be":     func(op *stream.Operator) { op.Series[int64]("s", 0) },
-		"state t: a period of -1s: it must be at least a millisecond": func(op *stream.Operator) { op.Schedule("t", -time.Second, telling) },
-		"schedule t calls a func(*stream.TaskContext[string,string], time.Time) error, and must call a func(*stream.TaskContext[string,int64], " +
-			"time.Time) error": func(op *stream.Operator) { op.WallSchedule("t", time.Second, tellingText) },
-		"declares the processor: panic: not like this": func(*stream.Operator) { panic("not like this") },
+		"state s: invalid series retention 0s: must be":              func(op *stream.Operator) { op.Series[int64]("s", 0) },
+		"state t: invalid schedule period -1s: must be at least 1ms": func(op *stream.Operator) { op.Schedule("t", -time.Second, onSchedule) },
+		"schedule t has a callback of type func(*stream.TaskContext[string,string], time.Time) error, but requires " +
+			"func(*stream.TaskContext[string,int64], time.Time) error": func(op *stream.Operator) { op.WallSchedule("t", time.Second, onScheduleText) },
+		"processor constructor failed: panic: not like this": func(*stream.Operator) { panic("not like this") },
 	} {
 		t.Run(want, func(t *testing.T) {
 			top := stream.New("app")
@@ -91,14 +91,14 @@ func TestBuildChecksProcessors(t *testing.T) {
 		"process p: the key was changed by SelectKey, so": func(s stream.Stream[string, int64]) {
 			s.SelectKey(text).Process("p", declaring(func(op *stream.Operator) { op.TaskMap[string, int64]("m") })).To(totals)
 		},
-		"count c: the schedules of processor p (process_test.go:": func(s stream.Stream[string, int64]) {
-			s.Process("p", declaring(func(op *stream.Operator) { op.Schedule("t", time.Second, telling) })).Filter(everything).
+		"count c: scheduled callbacks of processor p (process_test.go:": func(s stream.Stream[string, int64]) {
+			s.Process("p", declaring(func(op *stream.Operator) { op.Schedule("t", time.Second, onSchedule) })).Filter(everything).
 				GroupByKey().Count("c").Updates().To(totals)
 		},
 		"only the stream that Process returns has side outputs": func(s stream.Stream[string, int64]) {
 			s.Side(stream.NewTag[int64]("t")).To(totals)
 		},
-		"tag t is read as another type elsewhere": func(s stream.Stream[string, int64]) {
+		"side output t is already declared with a different type": func(s stream.Stream[string, int64]) {
 			p := s.Process("p", declaring(func(*stream.Operator) {}))
 			p.Side(stream.NewTag[int64]("t")).To(totals)
 			p.Side(stream.NewTag[string]("t")).Map(length).To(totals)
@@ -119,12 +119,12 @@ func TestBuildChecksProcessors(t *testing.T) {
 	}
 }
 
-// A processor without state needs no key, and no keys brought together.
+// A stateless processor needs neither a key nor a repartition.
 func TestProcessWithoutState(t *testing.T) {
 	top := stream.New("app")
 	side := stream.NewTag[int64]("side")
-	top.Stream(orders).SelectKey(text).Process("p", func(*stream.Operator) *doing {
-		return &doing{process: func(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+	top.Stream(orders).SelectKey(text).Process("p", func(*stream.Operator) *funcProcessor {
+		return &funcProcessor{process: func(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
 			ctx.EmitTo(side, r.Value)
 			return nil
 		}}
@@ -137,13 +137,13 @@ func TestProcessWithoutState(t *testing.T) {
 	require.EqualValues(t, 5, got[0].Value)
 }
 
-// State of the task needs no key, and that of keys cannot be used without one.
+// Task-scoped state works without a key, whereas using keyed state in a schedule is an error.
 func TestTaskStateNeedsNoKey(t *testing.T) {
 	top := stream.New("app")
-	top.Stream(orders, stream.OnError(stream.Skip())).Process("p", func(op *stream.Operator) *doing {
+	top.Stream(orders, stream.OnError(stream.Skip())).Process("p", func(op *stream.Operator) *funcProcessor {
 		all := op.TaskMap[int64, int64]("all")
-		op.WallSchedule("t", time.Second, telling)
-		return &doing{process: func(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+		op.WallSchedule("t", time.Second, onSchedule)
+		return &funcProcessor{process: func(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
 			n, _ := all.Get(0)
 			all.Put(0, n+r.Value)
 			ctx.Emit(n + r.Value)
@@ -158,13 +158,13 @@ func TestTaskStateNeedsNoKey(t *testing.T) {
 	require.EqualValues(t, 3, got[1].Value)
 
 	top = stream.New("app")
-	top.Stream(orders).Process("p", func(op *stream.Operator) *doing {
+	top.Stream(orders).Process("p", func(op *stream.Operator) *funcProcessor {
 		v := op.Value[int64]("v")
 		op.Schedule("t", time.Millisecond, func(*stream.TaskContext[string, int64], time.Time) error {
 			v.Get()
 			return nil
 		})
-		return &doing{}
+		return &funcProcessor{}
 	}).To(totals)
 	failed := &failing{T: t}
 	d = streamtest.New(failed, top)
@@ -177,9 +177,9 @@ func TestOpenAndClose(t *testing.T) {
 	opened, closed := 0, 0
 	var life context.Context
 	top := stream.New("app")
-	top.Stream(orders).Process("p", func(op *stream.Operator) *doing {
+	top.Stream(orders).Process("p", func(op *stream.Operator) *funcProcessor {
 		op.Value[int64]("v")
-		return &doing{
+		return &funcProcessor{
 			open:  func(ctx context.Context) error { opened++; life = ctx; return nil },
 			close: func() error { closed++; return errors.New("only logged") },
 			process: func(ctx *stream.Context[int64], _ stream.Record[string, int64]) error {
@@ -196,33 +196,33 @@ func TestOpenAndClose(t *testing.T) {
 	d.Send(orders, "a", 1, time.UnixMilli(1))
 	d.Crash()
 	require.Equal(t, []int{4, 2}, []int{opened, closed})
-	require.Error(t, first.Err(), "the context of a task ends with it")
+	require.Error(t, first.Err(), "the context must be canceled when its task stops")
 	require.NoError(t, life.Err())
 
 	top = stream.New("app")
-	top.Stream(orders).Process("p", func(*stream.Operator) *doing {
-		return &doing{open: func(context.Context) error { return errors.New("no connection") }}
+	top.Stream(orders).Process("p", func(*stream.Operator) *funcProcessor {
+		return &funcProcessor{open: func(context.Context) error { return errors.New("no connection") }}
 	}).To(totals)
 	var d2 *streamtest.Driver
-	require.PanicsWithValue(t, "stopped", func() { d2 = streamtest.New(stopping{t}, top) })
+	require.PanicsWithValue(t, "stopped", func() { d2 = streamtest.New(expectOpenFailure{t}, top) })
 	require.Nil(t, d2)
 }
 
-// stopping is a test in which a failure to start is expected.
-type stopping struct{ *testing.T }
+// expectOpenFailure is a testing.T that expects Fatalf to report the processor's Open error.
+type expectOpenFailure struct{ *testing.T }
 
-func (s stopping) Fatalf(format string, args ...any) {
+func (s expectOpenFailure) Fatalf(format string, args ...any) {
 	require.Contains(s.T, args[0].(error).Error(), "processor p: Open: no connection")
 	panic("stopped")
 }
 
-// State belongs to calls: used elsewhere, it says so.
+// Using state outside Process or a timer callback panics with an explanation.
 func TestStateOutsideOfCalls(t *testing.T) {
 	var v *state.Value[int64]
 	top := stream.New("app")
-	top.Stream(orders).Process("p", func(op *stream.Operator) *doing {
+	top.Stream(orders).Process("p", func(op *stream.Operator) *funcProcessor {
 		v = op.Value[int64]("v")
-		return &doing{}
+		return &funcProcessor{}
 	}).To(totals)
 	require.NoError(t, build(t, top))
 	require.PanicsWithValue(t, "state v is used outside of Process and of timers, or after its task has ended", func() { v.Get() })

@@ -175,7 +175,8 @@ func (w Windows[K, V]) Fetch(ctx context.Context, key K, from, to time.Time) ite
 	if err != nil {
 		return w.store.errorSeq(w.store.wrapError(fmt.Errorf("cannot encode the key: %w", err)))
 	}
-	return w.store.rows(ctx, query.Request{Kind: query.Windows, Key: k, Start: timeBound(from, math.MinInt64), End: timeBound(to, math.MaxInt64)})
+	r := query.Request{Kind: query.Windows, Key: k, Start: timeBound(from, math.MinInt64), End: timeBound(to, math.MaxInt64)}
+	return w.store.rows(ctx, r)
 }
 
 // All is like Fetch for all keys. It iterates partition by partition, ordered by window and then key; sessions are

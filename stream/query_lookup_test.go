@@ -44,7 +44,7 @@ func TestQueriesWithCRC32Producer(t *testing.T) {
 	table := top.Table(stream.NewTopic("in", serde.String, serde.String)).Queried()
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	ctx, stop := running(t, app)
+	ctx, stop := startApp(t, app)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -89,7 +89,7 @@ func TestGetRightAfterRun(t *testing.T) {
 		_, _, err = store.Get(expired, "k")
 		require.ErrorIs(t, err, stream.ErrStoreUnavailable)
 
-		_, stop := running(t, app)
+		_, stop := startApp(t, app)
 		<-assigned.Done()
 		brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 		_, _, err = store.Get(brief, "k")
@@ -122,7 +122,7 @@ func TestHTTPRendersNaNAndSketches(t *testing.T) {
 	source.GroupByKey().Summarize("quantiles", sketch.Distribution(func(string) float64 { return 0 })).Queried()
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	_, stop := running(t, app)
+	_, stop := startApp(t, app)
 	defer stop()
 	kafkatest.Eventually(t, time.Minute, app.Ready)
 	for store, want := range map[string]string{

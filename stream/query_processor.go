@@ -98,7 +98,8 @@ func (a *App) checkStateVariable(processor string, keySerde any, d state.Declare
 		return fmt.Errorf("processor %s (%s) declares %s as a %s of %s, but the query expects a %s of %s",
 			n.Name, n.Where, name, got.Kind, got.Encoding, want.Kind, want.Encoding)
 	case keySerde != nil && serde.Describe(keySerde) != n.Store.Key:
-		return fmt.Errorf("processor %s (%s) has keys encoded as %s, but the query uses %s", n.Name, n.Where, n.Store.Key, serde.Describe(keySerde))
+		return fmt.Errorf("processor %s (%s) has keys encoded as %s, but the query uses %s",
+			n.Name, n.Where, n.Store.Key, serde.Describe(keySerde))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// collect returns what an iterator yields, in short.
+// collect gathers query results into a map. Windowed keys get their window start as a suffix.
 func collect[V any](t *testing.T, rows iter.Seq2[stream.Record[string, V], error]) map[string]V {
 	t.Helper()
 	got := map[string]V{}
@@ -31,7 +31,7 @@ func collect[V any](t *testing.T, rows iter.Seq2[stream.Record[string, V], error
 	return got
 }
 
-// An app that runs answers questions about its state, with what is committed.
+// Interactive queries on a running app return committed state.
 func TestQueries(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 3, nil)
@@ -50,7 +50,7 @@ func TestQueries(t *testing.T) {
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 2})
 	require.NoError(t, err)
 	store, windows := app.Store(counts), app.Windows(perMinute)
-	ctx, stop := running(t, app)
+	ctx, stop := startApp(t, app)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if n, _, err := store.Get(ctx, "the"); err != nil || n != 60 {
 			return fmt.Errorf("%d: %w", n, err)
@@ -71,7 +71,7 @@ func TestQueries(t *testing.T) {
 	require.False(t, ok)
 
 	cl := kafkatest.NewClient(t, addrs)
-	for i := range 5 { // who has written asks for what came of it
+	for i := range 5 { // read your own writes
 		rec, err := cl.ProduceSync(ctx, &kgo.Record{Topic: "lines", Value: []byte("quick"), Timestamp: noon}).First()
 		require.NoError(t, err)
 		n, _, err = store.After(stream.Origin{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}).Get(ctx, "quick")

@@ -15,12 +15,12 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A bell has a timer, and nothing that could be asked for.
-type bell struct{}
+// timerOnly is a processor with a timer but no queryable state.
+type timerOnly struct{}
 
-func (bell) Process(*stream.Context[int64], stream.Record[string, string]) error { return nil }
+func (timerOnly) Process(*stream.Context[int64], stream.Record[string, string]) error { return nil }
 
-// An instance answers from its global tables by itself, with what it has read of their topics.
+// Global table queries are served from the local replica.
 func TestQueriesOfGlobalTables(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "names", 3, nil)
@@ -37,15 +37,15 @@ func TestQueriesOfGlobalTables(t *testing.T) {
 	choices.ToTable("latest").Queried()
 	choices.Process("carts", func(op *stream.Operator) *cart { return &cart{op.Map[string, int64]("items")} }).
 		To(stream.NewTopic("out", serde.String, serde.Int64))
-	choices.Process("bells", func(op *stream.Operator) bell {
+	choices.Process("bells", func(op *stream.Operator) timerOnly {
 		op.Timer("ring", func(*stream.Context[int64], string, time.Time) error { return nil })
-		return bell{}
+		return timerOnly{}
 	}).To(stream.NewTopic("out", serde.String, serde.Int64))
 	kafkatest.CreateTopic(t, addrs, "out", 1, nil)
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "in", Key: []byte("ann"), Value: []byte("pen"), Timestamp: noon})
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	ctx, stop := running(t, app)
+	ctx, stop := startApp(t, app)
 	store := app.Global(names)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		_, ok, err := app.KeptMap[string, string, int64]("carts", "items").Get(ctx, "ann", "pen")
@@ -58,7 +58,7 @@ func TestQueriesOfGlobalTables(t *testing.T) {
 	require.Equal(t, map[string]string{"0998": "998", "0999": "999", "1000": "1000"}, collect(t, store.Range(ctx, "0998", "1001")))
 
 	cl := kafkatest.NewClient(t, addrs)
-	for i := range 3 { // who has written asks for what came of it
+	for i := range 3 { // read your own writes
 		rec, err := cl.ProduceSync(ctx, &kgo.Record{Topic: "names", Key: []byte("new"), Value: fmt.Append(nil, i)}).First()
 		require.NoError(t, err)
 		name, ok, err := store.After(stream.Origin{Topic: rec.Topic, Partition: rec.Partition, Offset: rec.Offset}).Get(ctx, "new")

@@ -39,7 +39,7 @@ func TestPageAnswers(t *testing.T) {
 	}
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	_, stop := running(t, app)
+	_, stop := startApp(t, app)
 	now := regexp.MustCompile(`"as_of":"[^"]*"`)
 	ask := func(path string) string {
 		w := httptest.NewRecorder()

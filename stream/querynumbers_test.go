@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Ranges of numbers go through zero, though the bytes of negative numbers come last.
-func TestRangesOfNumbers(t *testing.T) {
+// Ranges must follow numeric order, although negative numbers sort last in byte order.
+func TestNumericRangeCrossesZero(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "levels", 1, nil)
 	for n := int64(-4); n <= 4; n++ {
@@ -29,7 +29,7 @@ func TestRangesOfNumbers(t *testing.T) {
 	levels := top.Table(stream.NewTopic("levels", serde.Int64, serde.String)).Queried()
 	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	ctx, stop := running(t, app)
+	ctx, stop := startApp(t, app)
 	store := app.Store(levels)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if _, ok, err := store.Get(ctx, 4); err != nil || !ok {

@@ -18,9 +18,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Event times of 2013 are older than any retention that a broker has by
-// default. Brokers compare them to their clocks; internal topics must not let
-// them delete what is still needed.
+// Event times from 2013 exceed any default retention, which brokers measure against the wall clock. Internal topics
+// must be configured so that such records are not deleted.
 func TestOldEventTimesSurviveShortRetention(t *testing.T) {
 	broker := kafkatest.Start(t, kafkatest.Set("log.retention.ms=1000"), kafkatest.Set("log.retention.check.interval.ms=300"),
 		kafkatest.Set("log.segment.delete.delay.ms=100"))
@@ -63,7 +62,7 @@ func TestOldEventTimesSurviveShortRetention(t *testing.T) {
 		cancel()
 		require.NoError(t, <-done)
 	})
-	// The fault has bitten when a topic with the broker's default has lost its record.
+	// Wait until retention has run: the control topic with the broker's defaults loses its record.
 	kafkatest.Eventually(t, time.Minute, func() error {
 		starts, err := kadm.NewClient(kafkatest.NewClient(t, broker.Addrs())).ListStartOffsets(context.Background(), "short-lived")
 		if o, _ := starts.Lookup("short-lived", 0); err != nil || o.Offset == 0 {
@@ -89,7 +88,7 @@ func TestOldEventTimesSurviveShortRetention(t *testing.T) {
 	require.Len(t, finals, 10)
 	for i := range 10 {
 		name := fmt.Sprintf("name-%d", i)
-		require.EqualValues(t, 40, finals[name], "the final of %s counts what came before the restore", name)
+		require.EqualValues(t, 40, finals[name], "the final result for %s must include records from before the restore", name)
 		require.EqualValues(t, 40, totals[name], "the total of %s", name)
 	}
 }

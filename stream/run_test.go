@@ -58,9 +58,8 @@ func testWordcount(t *testing.T, addrs []string) {
 	require.Equal(t, map[string]int64{"the": 600, "quick": 300, "lazy": 300}, last)
 }
 
-// TestBoundedRunOverOpenTransaction has a source whose last transaction is being
-// committed when a bounded run starts, as after another app's bounded run: a
-// broker answers a commit before readers see it.
+// The source's last transaction is still open when the bounded run starts. This happens right after another app's
+// bounded run, because a broker acknowledges a commit before consumers can see it.
 func TestBoundedRunOverOpenTransaction(t *testing.T) {
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()

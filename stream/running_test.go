@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// running lets an app run until stop, after which it must have ended well, or until the test ends.
-func running(t *testing.T, app *stream.App) (ctx context.Context, stop func()) {
+// startApp runs app in the background until stop is called or the test ends. stop asserts that Run returned nil.
+func startApp(t *testing.T, app *stream.App) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	t.Cleanup(cancel)
 	ended := make(chan error, 1)

@@ -14,8 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// TestMainDescribes asks a job what it is: no broker is needed, and its own
-// flags have their say.
+// Describing a job needs no broker, and parses the job's own flags first.
 func TestMainDescribes(t *testing.T) {
 	t.Setenv(describe.Request, "1")
 	t.Setenv("WEIR_ID", "lengths-2")
@@ -37,7 +36,7 @@ func TestMainDescribes(t *testing.T) {
 	require.Equal(t, []string{"int64", "int64"}, []string{topic.Key, topic.Value})
 }
 
-func TestMainDescribesMistakes(t *testing.T) {
+func TestMainDescribeReportsBuildErrors(t *testing.T) {
 	t.Setenv(describe.Request, "1")
 	var errOut bytes.Buffer
 	err := runMain(t.Context(), func() *Topology { return New("empty") }, flags(), nil, io.Discard, &errOut)
@@ -46,9 +45,8 @@ func TestMainDescribesMistakes(t *testing.T) {
 	require.Contains(t, errOut.String(), "the topology is empty")
 }
 
-// TestMainReadsAFile sets one thing in three places, a flag of the job's, and
-// two things wrong.
-func TestMainReadsAFile(t *testing.T) {
+// TestMainReadsConfigFile covers precedence, a job flag set in the file, and two invalid entries.
+func TestMainReadsConfigFile(t *testing.T) {
 	addrs := fakeWithLines(t)
 	file := filepath.Join(t.TempDir(), "job.yaml")
 	write := func(text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
@@ -60,7 +58,7 @@ func TestMainReadsAFile(t *testing.T) {
 		require.Equal(t, "yes", *mine)
 		return lengths()
 	}, own, []string{"-once", "-config", file}, io.Discard, io.Discard))
-	require.EqualValues(t, 100, counted(t, addrs))
+	require.EqualValues(t, 100, lastCount(t, addrs))
 
 	write("workers: many\njob:\n  other: 1\n")
 	err := runMain(t.Context(), lengths, flags(), []string{"-config", file}, io.Discard, io.Discard)
@@ -68,8 +66,7 @@ func TestMainReadsAFile(t *testing.T) {
 	require.ErrorContains(t, err, `:3: the job has no flag "other"`)
 }
 
-// TestMainLeavesTheJobItsFlags has a job with a flag that is also a setting.
-func TestMainLeavesTheJobItsFlags(t *testing.T) {
+func TestJobFlagShadowsSetting(t *testing.T) {
 	own := flags()
 	workers := own.String("workers", "", "how many people work here")
 	err := runMain(t.Context(), lengths, own, []string{"-workers", "Ada"}, io.Discard, io.Discard)

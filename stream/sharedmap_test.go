@@ -17,7 +17,7 @@ func TestBuildChecksSharedStores(t *testing.T) {
 			top.Stream(orders).To(totals)
 		},
 		"store rates: a TTL of -1s": func(top *stream.Topology) { using(top, top.SharedMap[string, int64]("rates", state.TTL(-time.Second))) },
-		"a store is of another topology": func(top *stream.Topology) {
+		"the shared store belongs to another topology": func(top *stream.Topology) {
 			using(top, stream.New("other").SharedMap[string, int64]("rates"))
 		},
 		`count rates: the name "rates" is taken by the store`: func(top *stream.Topology) {

@@ -18,20 +18,20 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A journal is a log that may be read while it is written.
-type journal struct {
+// logBuffer is a log destination that is safe for concurrent use.
+type logBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (j *journal) Write(b []byte) (int, error) {
+func (j *logBuffer) Write(b []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.buf.Write(b)
 }
 
-// holds returns an error until the log holds text.
-func (j *journal) holds(text string) func() error {
+// contains returns a check that fails until the log contains text.
+func (j *logBuffer) contains(text string) func() error {
 	return func() error {
 		j.mu.Lock()
 		defer j.mu.Unlock()
@@ -42,7 +42,7 @@ func (j *journal) holds(text string) func() error {
 	}
 }
 
-const waits = "windows wait for partitions that have no records"
+const emptyPartitionWarning = "windows wait for partitions that have no records"
 
 // perMinute counts values per minute, through a repartition topic.
 func perMinute(s watermark.Strategy) *stream.Topology {
@@ -56,32 +56,31 @@ func perMinute(s watermark.Strategy) *stream.Topology {
 	return top
 }
 
-// runQuietly runs top on a fake broker with records in one of two partitions,
-// until the log holds text, and returns what was logged.
-func runQuietly(t *testing.T, top *stream.Topology, text string) *journal {
+// runWithEmptyPartition runs top with records in only one of two partitions until the log contains text, and returns
+// the log.
+func runWithEmptyPartition(t *testing.T, top *stream.Topology, text string) *logBuffer {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "orders", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "totals", 1, nil)
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "orders", Partition: 0, Value: make([]byte, 8), Timestamp: time.UnixMilli(5)})
-	var log journal
+	var log logBuffer
 	cfg := stream.Config{
 		Brokers: addrs, StateDir: t.TempDir(), Workers: 2, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	hooks.Override(&cfg, hooks.Replacements{SilentAfter: 20 * time.Millisecond})
 	app, err := top.Build(cfg)
 	require.NoError(t, err)
-	_, stop := running(t, app)
-	kafkatest.Eventually(t, time.Minute, log.holds(text))
+	_, stop := startApp(t, app)
+	kafkatest.Eventually(t, time.Minute, log.contains(text))
 	stop()
 	return &log
 }
 
-// Windows that wait for a partition without records look like nothing at all,
-// so it is said once.
-func TestWindowsThatWaitAreExplained(t *testing.T) {
-	log := runQuietly(t, perMinute(watermark.Strategy{}), waits)
-	require.NoError(t, log.holds("topic=orders partitions=[1]")())
-	require.Equal(t, 1, bytes.Count(log.buf.Bytes(), []byte(waits)), log.buf.String())
-	require.NoError(t, log.holds("watermark=none")())
-	require.NoError(t, log.holds("stopped: committed, left the group")())
+// An empty partition keeps windows open without any other symptom, so the app must log it.
+func TestEmptyPartitionIsLoggedOnce(t *testing.T) {
+	log := runWithEmptyPartition(t, perMinute(watermark.Strategy{}), emptyPartitionWarning)
+	require.NoError(t, log.contains("topic=orders partitions=[1]")())
+	require.Equal(t, 1, bytes.Count(log.buf.Bytes(), []byte(emptyPartitionWarning)), log.buf.String())
+	require.NoError(t, log.contains("watermark=none")())
+	require.NoError(t, log.contains("stopped: committed, left the group")())
 }

@@ -13,11 +13,11 @@ import (
 
 // declaration records how one call of Stream, Table or GlobalTable reads a topic.
 type declaration struct {
-	key, value, time  any    // the serdes and the Timestamps function
-	encodings         string // the descriptions of the serdes
-	partitioner       Partitioner
-	customPartitioner *graph.Placing
-	settings          sourceSettings
+	key, value, time any    // the serdes and the Timestamps function
+	encodings        string // the descriptions of the serdes
+	partitioner      Partitioner
+	custom           *graph.Placing
+	settings         sourceSettings
 
 	node   *graph.Node
 	outlet any // *outlet[K, V]; set for streams only
@@ -28,7 +28,7 @@ type declaration struct {
 func declare[K, V any](t Topic[K, V], inherited sourceSettings, opts []SourceOption) *declaration {
 	d := &declaration{
 		key: t.Key, value: t.Value, encodings: serde.Describe(t.Key) + " " + serde.Describe(t.Value),
-		partitioner: t.Partitioner, customPartitioner: t.custom, settings: inherited,
+		partitioner: t.Partitioner, custom: t.custom, settings: inherited,
 	}
 	if t.time != nil {
 		d.time = t.time
@@ -86,7 +86,8 @@ func (top *Topology) openDeclarations(task *flow.Task, topic string) (flow.Sourc
 func (d *declaration) consumerConflict(other *declaration) string {
 	a, b := d.settings, other.settings
 	switch {
-	case d.partitioner != other.partitioner, (d.customPartitioner == nil) != (other.customPartitioner == nil), d.customPartitioner != nil && d.customPartitioner.Name != other.customPartitioner.Name:
+	case d.partitioner != other.partitioner, (d.custom == nil) != (other.custom == nil),
+		d.custom != nil && d.custom.Name != other.custom.Name:
 		return "partitioner"
 	case !a.from.Equal(b.from):
 		return "start time (From)"
@@ -120,7 +121,8 @@ func (top *Topology) checkSameTable(kind, topic string, first, d *declaration) {
 	}
 	switch {
 	case !d.sameOptions(first):
-		top.graph.Errorf("%s %s is declared with different options at %s: repeat the same options or omit them%s", kind, topic, first.node.Where, remedy)
+		top.graph.Errorf("%s %s is declared with different options at %s: repeat the same options or omit them%s",
+			kind, topic, first.node.Where, remedy)
 	case d.encodings != first.encodings, differs(d.key, first.key), differs(d.value, first.value):
 		what = "serde"
 	case global:

@@ -14,9 +14,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Windows wait for a partition that has brought nothing new as they do for one without
-// records; that is said too.
-func TestPartitionsThatStandStillAreNamed(t *testing.T) {
+// A partition without new records holds back the watermark like an empty one, and must be logged too.
+func TestStalledPartitionIsLogged(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "orders", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "totals", 1, nil)
@@ -24,13 +23,13 @@ func TestPartitionsThatStandStillAreNamed(t *testing.T) {
 		at := time.Date(2026, 5, 1, 12, 10*int(p), 0, 0, time.UTC)
 		kafkatest.Produce(t, addrs, &kgo.Record{Topic: "orders", Partition: p, Value: make([]byte, 8), Timestamp: at})
 	}
-	var log journal
+	var log logBuffer
 	cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	hooks.Override(&cfg, hooks.Replacements{SilentAfter: 20 * time.Millisecond})
 	app, err := perMinute(watermark.Strategy{}).Build(cfg)
 	require.NoError(t, err)
-	_, stop := running(t, app)
-	kafkatest.Eventually(t, time.Minute, log.holds(
+	_, stop := startApp(t, app)
+	kafkatest.Eventually(t, time.Minute, log.contains(
 		"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))\" topic=orders partitions=[0]"))
 	stop()
 }

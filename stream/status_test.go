@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// The program of the tests is that of a job too.
+// With STREAM_TEST_MAIN set, the test binary runs as a job.
 func init() {
 	if os.Getenv("STREAM_TEST_MAIN") != "" {
 		Main(lengths)
@@ -18,7 +18,7 @@ func init() {
 	}
 }
 
-// TestMainStatus has mistakes that a supervisor must tell from a crash, which Go's runtime ends with status 2.
+// Usage errors need their own exit status, so that a supervisor can distinguish them from a panic (status 2).
 func TestMainStatus(t *testing.T) {
 	for _, c := range []struct {
 		args []string
@@ -30,7 +30,7 @@ func TestMainStatus(t *testing.T) {
 	} {
 		cmd := exec.Command(os.Args[0], c.args...)
 		cmd.Env = append(os.Environ(), "STREAM_TEST_MAIN=1")
-		out, _ := cmd.CombinedOutput() // the status says it
+		out, _ := cmd.CombinedOutput() // the exit code is checked below
 		require.Equal(t, c.want, cmd.ProcessState.ExitCode(), "%v: %s", c.args, out)
 	}
 }

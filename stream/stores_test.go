@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// What a store of windows says that it holds is recorded beside its rows, and a store that says anything else does not open them. Grace
-// is no part of it: it may change.
-func TestStoresOfWindowsStayTheSame(t *testing.T) {
+// Descriptors are stored with the state, and a store with a different descriptor does not open. They omit the grace
+// period so that it can change.
+func TestWindowStoreDescriptorsAreStable(t *testing.T) {
 	top := New("stores")
 	g := top.Stream(NewTopic("in", serde.String, serde.Int32)).GroupByKey()
 	out := NewTopic("out", serde.Windowed(serde.String), serde.Int64)

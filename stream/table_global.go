@@ -104,7 +104,8 @@ func (s Stream[K, V]) JoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](g GlobalTab
 func (s Stream[K, V]) JoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	g GlobalTable[K2, V2], key F, f func(Record[K, V], V2) R,
 ) Stream[K, R] {
-	return Stream[K, R]{joinGlobal(s.h, asRecord, g, "join-global", any(key), f, operator.Joiner[Record[K, V], V2, R]{Pair: f}).markWindowSeen()}
+	joiner := operator.Joiner[Record[K, V], V2, R]{Pair: f}
+	return Stream[K, R]{joinGlobal(s.h, asRecord, g, "join-global", any(key), f, joiner).markWindowSeen()}
 }
 
 // LeftJoinGlobal is like [Stream.JoinGlobal], but keeps records without a matching row. f receives nil for them.

@@ -18,7 +18,8 @@ var errGroupTTL = errors.New("a table aggregation does not support a TTL, becaus
 // errGroupTTLTooShort reports a TTL shorter than the time that the input windows stay open. Both arguments are in
 // milliseconds.
 func errGroupTTLTooShort(ttl, open int64) error {
-	return fmt.Errorf("a group must not expire while its rows can still change: the input windows stay open for %v, but the TTL is only %v", time.Duration(open)*time.Millisecond, time.Duration(ttl)*time.Millisecond)
+	return fmt.Errorf("a group must not expire while its rows can still change: the input windows stay open for %v, but the TTL is only %v",
+		time.Duration(open)*time.Millisecond, time.Duration(ttl)*time.Millisecond)
 }
 
 // GroupedTable is a table grouped by a new key, ready to be aggregated. The result has one row for each non-empty
@@ -55,10 +56,11 @@ func regroup[K, V, K2 any](
 		return operator.Regroup(int32(n.ID), n.Policy, keys, key, next), err
 	})
 	h := handle[K2, operator.Change[V]]{top: top, at: out}
-	return GroupedTable[K2, V]{mutableFor: t.out.mutableFor, from: repartitionAs(h, name, opts, func() (serde.Serde[operator.Change[V]], error) {
+	from := repartitionAs(h, name, opts, func() (serde.Serde[operator.Change[V]], error) {
 		value, err := valueSerdeOf[V](top)
 		return operator.ChangeSerde[V]{Value: value}, err
-	})}
+	})
+	return GroupedTable[K2, V]{mutableFor: t.out.mutableFor, from: from}
 }
 
 // Count counts the rows of each group in the state store called name.

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-func TestAJobTellsWhatItTakes(t *testing.T) {
+func TestDescribeIncludesSourceTypes(t *testing.T) {
 	type order struct {
 		Code  string `json:"code"`
 		Units int    `json:"units"`
@@ -29,5 +29,5 @@ func TestAJobTellsWhatItTakes(t *testing.T) {
 		{Name: "code", Shape: &describe.Shape{Kind: describe.Text}}, {Name: "units", Shape: &describe.Shape{Kind: describe.Integer}},
 	}}}, from.Takes)
 	to, _ := job.Topology.Topic("copies")
-	require.Nil(t, to.Takes, "others read what it writes")
+	require.Nil(t, to.Takes, "sink topics must have no input description")
 }

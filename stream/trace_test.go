@@ -22,10 +22,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// spans are those that an app made, by id.
+// spans holds the exported spans by ID.
 type spans map[trace.SpanID]tracetest.SpanStub
 
-// of is the span that a record's headers name.
+// of returns the span that the record's headers refer to.
 func (s spans) of(t *testing.T, r *kgo.Record) tracetest.SpanStub {
 	t.Helper()
 	carrier := propagation.MapCarrier{}
@@ -37,17 +37,16 @@ func (s spans) of(t *testing.T, r *kgo.Record) tracetest.SpanStub {
 	return s[c.SpanID()]
 }
 
-// way are the names of a span and of all above it.
-func (s spans) way(span tracetest.SpanStub) (names []string) {
+// ancestry returns the names of span and its ancestors.
+func (s spans) ancestry(span tracetest.SpanStub) (names []string) {
 	for ; span.Name != ""; span = s[span.Parent.SpanID()] {
 		names = append(names, span.Name)
 	}
 	return names
 }
 
-// TestTraces follows orders from a topic over a repartition topic into a window,
-// and on to a third topic: from each result, parents and links lead back to
-// exactly the orders that went into it, and their correlation ids are on it.
+// TestTraces sends orders through a repartition topic and a window to a sink. The parent and links of each result must
+// lead to exactly the orders that it aggregates, and it must carry their correlation IDs.
 func TestTraces(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	for _, topic := range []string{"orders", "per-hour", "dead"} {
@@ -76,12 +75,12 @@ func TestTraces(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, app.RunUntilEnd(t.Context()))
 
-	made := spans{}
+	exported := spans{}
 	for _, s := range exporter.GetSpans() {
-		made[s.SpanContext.SpanID()] = s
+		exported[s.SpanContext.SpanID()] = s
 	}
 	repartition := "shop-by-customer-repartition"
-	way := func(order string) []string {
+	wantAncestry := func(order string) []string {
 		return []string{"create per-hour", "process " + repartition, "create " + repartition, "process orders", "order " + order}
 	}
 	orders := map[string][]string{} // by customer
@@ -92,26 +91,26 @@ func TestTraces(t *testing.T) {
 			}
 		}
 		if string(r.Key) == "eve" {
-			require.Empty(t, r.Headers, "nobody traces her")
+			require.Empty(t, r.Headers, "untraced input must produce untraced output")
 			continue
 		}
-		created := made.of(t, r)
+		created := exported.of(t, r)
 		require.Equal(t, trace.SpanKindProducer, created.SpanKind)
 		ids := orders[string(r.Key)]
-		require.Equal(t, way(ids[len(ids)-1]), made.way(created), "the last order is the parent")
+		require.Equal(t, wantAncestry(ids[len(ids)-1]), exported.ancestry(created), "the last order is the parent")
 		require.Len(t, created.Links, len(ids)-1)
 		for i, link := range created.Links {
-			require.Equal(t, way(ids[i])[1:], made.way(made[link.SpanContext.SpanID()]), "the others are linked")
+			require.Equal(t, wantAncestry(ids[i])[1:], exported.ancestry(exported[link.SpanContext.SpanID()]), "the others are linked")
 		}
 	}
 	require.Equal(t, map[string][]string{"ann": {"a", "c"}, "bob": {"b"}}, orders)
 
 	dead := slices.Concat(kafkatest.ReadAll(t, addrs, "dead", kgo.ReadCommitted())...)
 	require.Len(t, dead, 1)
-	failed := made.of(t, dead[0])
-	require.Equal(t, []string{"process orders", "order d"}, made.way(failed))
+	failed := exported.of(t, dead[0])
+	require.Equal(t, []string{"process orders", "order d"}, exported.ancestry(failed))
 	require.Equal(t, trace.SpanKindConsumer, failed.SpanKind)
-	require.Equal(t, failed.Parent.SpanID(), failed.Links[0].SpanContext.SpanID(), "who made the record is linked too")
+	require.Equal(t, failed.Parent.SpanID(), failed.Links[0].SpanContext.SpanID(), "the producer's span must be linked too")
 	require.Equal(t, codes.Error, failed.Status.Code)
 	require.True(t, strings.HasPrefix(failed.Status.Description, "cannot decode the value"), failed.Status.Description)
 	require.ElementsMatch(t, []attribute.KeyValue{

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// TestSkipUnchanged holds what groups hear of, with the option and without.
+// TestSkipUnchanged compares the updates that reach the groups with and without the option.
 func TestSkipUnchanged(t *testing.T) {
 	in, out := stream.NewTopic("in", serde.String, serde.Int64), stream.NewTopic("out", serde.String, serde.Int64)
 	at := func(ms int64) time.Time { return time.UnixMilli(1_700_000_000_000 + ms) }
@@ -46,9 +46,8 @@ func TestSkipUnchanged(t *testing.T) {
 	}
 }
 
-// TestSkipUnchangedHoweverOftenItCommits holds what groups come to when tasks crash between their records, with other batches and
-// other commits each time.
-func TestSkipUnchangedHoweverOftenItCommits(t *testing.T) {
+// The aggregates must be the same under varying batch sizes, commit points and crashes.
+func TestSkipUnchangedIsIndependentOfCommits(t *testing.T) {
 	in, out := stream.NewTopic("in", serde.String, serde.Int64), stream.NewTopic("out", serde.String, serde.Int64)
 	for seed := range uint64(10) {
 		top := stream.New("sums")
@@ -60,7 +59,7 @@ func TestSkipUnchangedHoweverOftenItCommits(t *testing.T) {
 		for i := range int64(60) {
 			key, n := i%7, 1+i/20+i%3
 			d.Send(in, strconv.FormatInt(key, 10), n, time.UnixMilli(1_700_000_000_000+i))
-			if old := rows[key]; old != n { // 0 is no row, and adds nothing
+			if old := rows[key]; old != n { // an absent row reads as 0
 				sums[old%2] -= old
 				sums[n%2] += n
 				latest[n%2] = i
@@ -83,11 +82,10 @@ func TestSkipUnchangedHoweverOftenItCommits(t *testing.T) {
 	}
 }
 
-// TestSkipUnchangedOfStream refuses what cannot be meant.
-func TestSkipUnchangedOfStream(t *testing.T) {
+func TestSkipUnchangedIsRejectedForStreams(t *testing.T) {
 	in := stream.NewTopic("in", serde.String, serde.Int64)
 	top := stream.New("copies")
 	top.Stream(in).Repartition("again", stream.SkipUnchanged()).To(stream.NewTopic("out", serde.String, serde.Int64))
 	_, err := top.Build(stream.Config{Brokers: []string{"127.0.0.1:9"}})
-	require.ErrorContains(t, err, "SkipUnchanged is for tables that are grouped")
+	require.ErrorContains(t, err, "SkipUnchanged applies only to Table.GroupBy")
 }

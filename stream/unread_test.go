@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A word's serde counts what it decodes.
+// word is a value type whose serde, wordSerde, counts Decode calls.
 type word string
 
 type wordSerde struct {
@@ -25,15 +25,15 @@ func (s wordSerde) Decode(b []byte) (word, error) {
 	return s.Serde.Decode(b)
 }
 
-// Records that are only counted are not decoded again behind a repartition topic.
-func TestOnlyCountedIsNotDecoded(t *testing.T) {
+// Values that are only counted are not decoded again after a repartition topic.
+func TestCountSkipsDecoding(t *testing.T) {
 	counts := stream.NewTopic("counts", serde.String, serde.Int64)
 	length := func(w word) string { return string(w[:1]) }
 	later := func(a, b word) word { return max(a, b) }
 	words, err := serde.Default[word]()
 	require.NoError(t, err)
 	for name, c := range map[string]struct {
-		again    bool // decoded behind the topic too
+		again    bool // also decoded after the repartition topic
 		describe func(g stream.Grouped[string, word], words stream.Topic[string, word])
 	}{
 		"counted": {false, func(g stream.Grouped[string, word], _ stream.Topic[string, word]) {
@@ -71,8 +71,8 @@ func TestOnlyCountedIsNotDecoded(t *testing.T) {
 	}
 }
 
-// What is only counted is decoded where it may be bad: such records are not counted,
-// but dropped under their reason. (P5)
+// Input that may be invalid is decoded even for a count, so that invalid records are dropped and reported (guarantee
+// P5).
 func TestBadRecordsAreNotCounted(t *testing.T) {
 	in, out := stream.NewTopic("in", serde.Int64, serde.Int64), stream.NewTopic("out", serde.Int64, serde.Int64)
 	top := stream.New("app")
@@ -86,8 +86,7 @@ func TestBadRecordsAreNotCounted(t *testing.T) {
 	require.Equal(t, map[streamtest.Drop]int64{{Operator: "in", Reason: "undecodable"}: 2}, d.Drops())
 }
 
-// The keys of rows that others hear of are decoded, though records are only counted.
-func TestKeysOfCountsAreTold(t *testing.T) {
+func TestCountDecodesKeysForDownstream(t *testing.T) {
 	in, out := stream.NewTopic("in", serde.String, serde.String), stream.NewTopic("out", serde.String, serde.Int64)
 	top := stream.New("app")
 	lengths := func(r stream.Record[string, int64]) int64 { return int64(len(r.Key)) }

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestTheLogBeginsWithTheVersion starts apps that cannot run: that is when the log is needed.
-func TestTheLogBeginsWithTheVersion(t *testing.T) {
+// The version must be logged even if the app fails to start.
+func TestFirstLogLineHasVersion(t *testing.T) {
 	lines := stream.NewTopic("lines", serde.String, serde.String)
 	top := stream.New("copy")
 	top.Stream(lines).To(stream.NewTopic("copies", serde.String, serde.String))

@@ -17,16 +17,14 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// TestAllocatedCode builds a program of some record types, each through ten
-// operators. Only what runs per record should be generic: graph, naming and checks
-// behind a generic method swell the binaries of users, and the time that they wait
-// for a build. The limits are far above what it takes, and catch what doubles it.
+// TestAllocatedCode limits the compile time and binary size per record type, using a program that sends each type
+// through ten operators. Only per-record code should be generic, because generic graph construction and validation slow
+// down users' builds. The limits are generous and catch a doubling.
 //
-// The aim was 50 types in 10 s of CPU time; it takes 45, most of that for the stores
-// of windows. It took 240 before methods had OnDemand.
+// For scale, 50 types take about 45 s of CPU time, mostly for window stores, and 240 s without OnDemand.
 func TestAllocatedCode(t *testing.T) {
 	tier.Integration(t, "compiles three programs")
-	const program = "testdata/weight/main.go" // there only for the compiler
+	const program = "testdata/weight/main.go" // exists only in the build overlay
 	build := func(types int) (cpu time.Duration, size int64) {
 		dir := t.TempDir()
 		source, overlay, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "program")
@@ -43,7 +41,7 @@ func TestAllocatedCode(t *testing.T) {
 		require.NoError(t, err)
 		return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), info.Size()
 	}
-	build(1) // what it imports
+	build(1) // warms the build cache
 	_, small := build(2)
 	cpu, large := build(5)
 	each := (large - small) / 3

@@ -12,8 +12,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Build says what is wrong with windows that slide or grow, and with triggers.
-func TestMistakesInWindows(t *testing.T) {
+func TestBuildRejectsInvalidWindowsAndTriggers(t *testing.T) {
 	type grouped = stream.Grouped[string, int64]
 	in := stream.NewTopic("in", serde.String, serde.Int64)
 	counts := stream.NewTopic("counts", serde.Windowed(serde.String), serde.Int64)
@@ -26,24 +25,24 @@ func TestMistakesInWindows(t *testing.T) {
 			final(g.Cumulative(window.Cumulative(time.Hour, day)).Count("b"))
 			g.Forever(stream.EveryRecords(1), stream.EveryPeriod(time.Second)).Count("c").To(totals)
 		},
-		"size 0s of sliding windows": func(g grouped) { final(g.Sliding(window.Sliding(0)).Count("a")) },
-		"no multiple of step 7h0m0s": func(g grouped) { final(g.Cumulative(window.Cumulative(7*time.Hour, day)).Count("a")) },
-		"take no TTL":                func(g grouped) { final(g.Sliding(window.Sliding(time.Minute)).Count("a", state.TTL(time.Hour))) },
-		"the function is nil":        func(g grouped) { final(g.Sliding(window.Sliding(time.Minute)).Reduce("a", nil)) },
-		"no rows that a table could have": func(g grouped) {
+		"size 0s of sliding windows":    func(g grouped) { final(g.Sliding(window.Sliding(0)).Count("a")) },
+		"not a multiple of step 7h0m0s": func(g grouped) { final(g.Cumulative(window.Cumulative(7*time.Hour, day)).Count("a")) },
+		"do not support a TTL":          func(g grouped) { final(g.Sliding(window.Sliding(time.Minute)).Count("a", state.TTL(time.Hour))) },
+		"a function argument is nil":    func(g grouped) { final(g.Sliding(window.Sliding(time.Minute)).Reduce("a", nil)) },
+		"not stored as rows": func(g grouped) {
 			stream.ByWindow(g.Sliding(window.Sliding(time.Minute)).Count("a")).Updates().To(counts)
 		},
-		"windows are put together": func(g grouped) {
+		"do not support sliding or cumulative windows": func(g grouped) {
 			t := g.Cumulative(window.Cumulative(time.Hour, day)).Count("a")
 			stream.ByWindow(t, stream.KeepRows("kept", time.Hour)).Updates().To(counts)
 		},
-		"a result every 0 records": func(g grouped) { g.Forever(stream.EveryRecords(0)).Count("a").To(totals) },
-		"a result every -1s":       func(g grouped) { g.Forever(stream.EveryPeriod(-time.Second)).Count("a").To(totals) },
-		"TTL would forget it": func(g grouped) {
+		"invalid trigger count 0":    func(g grouped) { g.Forever(stream.EveryRecords(0)).Count("a").To(totals) },
+		"invalid trigger period -1s": func(g grouped) { g.Forever(stream.EveryPeriod(-time.Second)).Count("a").To(totals) },
+		"AggregateMerged does not support a TTL": func(g grouped) {
 			plus := func(a, b int64) int64 { return a + b }
 			g.Forever().AggregateMerged("a", func() int64 { return 0 }, plus, plus, state.TTL(time.Hour)).To(totals)
 		},
-		"a result every 1µs": func(g grouped) { g.Forever(stream.EveryPeriod(time.Microsecond)).Count("a").To(totals) },
+		"invalid trigger period 1µs": func(g grouped) { g.Forever(stream.EveryPeriod(time.Microsecond)).Count("a").To(totals) },
 	} {
 		top := stream.New("app")
 		build(top.Stream(in).GroupByKey())
@@ -53,6 +52,6 @@ func TestMistakesInWindows(t *testing.T) {
 			continue
 		}
 		require.ErrorContains(t, err, want)
-		require.ErrorContains(t, err, "windows_test.go", "it names the line")
+		require.ErrorContains(t, err, "windows_test.go", "the error must include the source position")
 	}
 }

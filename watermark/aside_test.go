@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Nobody waits for an input that is set aside, but for the end of time.
-func TestMergeWithoutAnInput(t *testing.T) {
+// An excluded input does not hold back the watermark, except from reaching Infinite.
+func TestMergeSetAside(t *testing.T) {
 	m := watermark.NewMerge(2, watermark.None)
 	m.SetAside(1)
 	m.SetAside(1)

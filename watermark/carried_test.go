@@ -30,7 +30,7 @@ func TestCarriedRoundTrip(t *testing.T) {
 	})
 }
 
-// The bytes are kept in topics and must not change. Most records take one to three of them.
+// The encoding is stored in topics and must not change.
 func TestCarriedBytes(t *testing.T) {
 	const now = 1_774_000_000_000
 	for _, c := range []struct {
@@ -63,7 +63,7 @@ func TestKafkaTime(t *testing.T) {
 	require.Zero(t, watermark.KafkaTime(-1))
 }
 
-func TestCarriedRefusesDamage(t *testing.T) {
+func TestParseCarriedRejectsCorruptHeader(t *testing.T) {
 	for _, c := range []struct {
 		b     []byte
 		kafka int64
@@ -72,17 +72,17 @@ func TestCarriedRefusesDamage(t *testing.T) {
 		{nil, 0, "is empty"},
 		{[]byte{0}, -1, "has no timestamp"},
 		{[]byte{1}, -1, "has no timestamp"},
-		{[]byte{2}, 5, "has the timestamp 5 where 0 was written"},
-		{[]byte{2}, -1, "has the timestamp -1 where 0 was written"},
-		{[]byte{0, 0}, 0, "damaged: 0000"},
-		{[]byte{0x80}, 0, "damaged"},
-		{[]byte{0x80, 0}, 0, "damaged"},
-		{[]byte{0x80, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, 0, "damaged"}, // 76 bits
-		{[]byte{5}, 0, "damaged"},
-		{[]byte{0x81, 1}, 0, "damaged"},
-		{[]byte{0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x08}, 0, "damaged"}, // a difference of 65 bits
-		{[]byte{0xfc, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x07}, 0, "damaged"}, // None without its flag
-		{[]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f}, 0, "damaged"},
+		{[]byte{2}, 5, "has timestamp 5 but was produced with 0"},
+		{[]byte{2}, -1, "has timestamp -1 but was produced with 0"},
+		{[]byte{0, 0}, 0, "corrupt: 0000"},
+		{[]byte{0x80}, 0, "corrupt"},
+		{[]byte{0x80, 0}, 0, "corrupt"},
+		{[]byte{0x80, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, 0, "corrupt"}, // 76 bits
+		{[]byte{5}, 0, "corrupt"},
+		{[]byte{0x81, 1}, 0, "corrupt"},
+		{[]byte{0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x08}, 0, "corrupt"}, // a difference of 65 bits
+		{[]byte{0xfc, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x07}, 0, "corrupt"}, // None without its flag
+		{[]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f}, 0, "corrupt"},
 	} {
 		ts, carried, err := watermark.ParseCarried(c.b, c.kafka)
 		require.ErrorContains(t, err, c.want, "%x", c.b)
@@ -101,7 +101,7 @@ func FuzzParseCarried(f *testing.F) {
 			require.Zero(t, carried)
 			return
 		}
-		require.Equal(t, b, watermark.AppendCarried(nil, ts, carried), "there is one form for each pair")
+		require.Equal(t, b, watermark.AppendCarried(nil, ts, carried), "the encoding must be canonical")
 		require.Equal(t, kafka, watermark.KafkaTime(ts))
 	})
 }

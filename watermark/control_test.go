@@ -35,7 +35,7 @@ func TestControlRoundTrip(t *testing.T) {
 	})
 }
 
-// The bytes are kept in topics: they must not change without a new version.
+// The encoding is stored in topics and must not change without a new version number.
 func TestControlBytes(t *testing.T) {
 	b := watermark.AppendControl(nil, []watermark.Progress{
 		{Task: 3, Tasks: 200, Watermark: -1, Idle: true},
@@ -44,21 +44,21 @@ func TestControlBytes(t *testing.T) {
 	require.Equal(t, []byte{1, 2, 3, 0xc8, 1, 1, 1, 0, 1, 2}, b)
 }
 
-func TestControlRefusesDamage(t *testing.T) {
+func TestParseControlRejectsCorruptRecord(t *testing.T) {
 	for want, b := range map[string][]byte{
-		"is empty":                         nil,
-		"has version 2":                    {2, 0},
-		"malformed number":                 {1},
-		"claims 4 entries":                 {1, 4, 0, 1, 2},
-		"entry 0: task 1 of 1":             {1, 1, 1, 1, 2},
-		"entry 0: task 0 of 0":             {1, 1, 0, 0, 2},
-		"entry 0: task 0 of 2147483648":    {1, 1, 0, 0x80, 0x80, 0x80, 0x80, 8, 2},
-		"entry 0: unknown flags 0x4":       {1, 1, 0, 1, 4, 0},
-		"entry 0: malformed number":        {1, 1, 0x80, 0, 1, 2},
-		"ends with 1 bytes":                {1, 1, 0, 1, 2, 0},
-		"10 bytes, entry 1: malformed":     {1, 2, 0, 1, 2, 0, 1, 0, 0x80, 0},
-		"entry 0: malformed number: the ":  {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
-		"entry 0: malformed number: the b": {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, // 71 bits
+		"is empty":                    nil,
+		"has version 2":               {2, 0},
+		"malformed varint":            {1},
+		"too short for its 4 entries": {1, 4, 0, 1, 2},
+		"entry 0: task number 1 is invalid for 1 tasks":    {1, 1, 1, 1, 2},
+		"entry 0: task number 0 is invalid for 0 tasks":    {1, 1, 0, 0, 2},
+		"entry 0: task number 0 is invalid for 2147483648": {1, 1, 0, 0x80, 0x80, 0x80, 0x80, 8, 2},
+		"entry 0: unknown flags 0x4":                       {1, 1, 0, 1, 4, 0},
+		"entry 0: malformed varint":                        {1, 1, 0x80, 0, 1, 2},
+		"has 1 trailing bytes":                             {1, 1, 0, 1, 2, 0},
+		"10 bytes, entry 1: malformed":                     {1, 2, 0, 1, 2, 0, 1, 0, 0x80, 0},
+		"entry 0: malformed varint: the ":                  {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
+		"entry 0: malformed varint: the d":                 {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, // 71 bits
 	} {
 		_, err := watermark.ParseControl(b)
 		require.ErrorContains(t, err, want, "%x", b)
@@ -74,7 +74,7 @@ func FuzzParseControl(f *testing.F) {
 			require.Nil(t, ps)
 			return
 		}
-		require.Equal(t, b, watermark.AppendControl(nil, ps), "there is one form for each list")
+		require.Equal(t, b, watermark.AppendControl(nil, ps), "the encoding must be canonical")
 		for _, p := range ps {
 			require.True(t, 0 <= p.Task && p.Task < p.Tasks)
 		}

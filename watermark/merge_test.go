@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// naive is a Merge that looks at every input each time.
+// naive is a reference implementation of Merge that scans all inputs on each update.
 type naive struct {
 	inputs []int64
 	idle   []bool
@@ -47,7 +47,7 @@ func (m *naive) allIdle() bool {
 	return true
 }
 
-// holds reports whether input i is one that no other active input is behind.
+// holds reports whether input i is active and has the lowest watermark.
 func (m *naive) holds(i int) bool {
 	for j, w := range m.inputs {
 		if !m.idle[j] && w < m.inputs[i] {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// drawTime draws times around zero, anywhere, and at both ends of what an int64 holds.
+// drawTime draws timestamps near zero, near the limits of int64, or anywhere.
 func drawTime(t *rapid.T, name string) int64 {
 	return rapid.OneOf(
 		rapid.Int64Range(-300, 300),
@@ -22,8 +22,8 @@ func drawTime(t *rapid.T, name string) int64 {
 	).Draw(t, name)
 }
 
-// The watermark is the greatest of the committed one and of every time seen less the bound, in arithmetic without limits,
-// but below every time's end.
+// The watermark must be the maximum of the committed watermark and each timestamp minus the bound, computed without
+// overflow and with timestamps capped below Infinite.
 func TestPartitionMatchesDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bound := rapid.Int64Range(0, 100).Draw(t, "bound")
@@ -48,7 +48,7 @@ func TestPartitionRestore(t *testing.T) {
 	p := watermark.NewPartition(watermark.Bounded(5*ms), watermark.None)
 	p.Observe(100)
 	p.Restore(40)
-	require.Equal(t, int64(40), p.Watermark(), "an abort takes the watermark back")
+	require.Equal(t, int64(40), p.Watermark(), "Restore must be able to lower the watermark")
 	p.Observe(44)
 	require.Equal(t, int64(40), p.Watermark())
 	p.Observe(46)
@@ -65,17 +65,17 @@ func TestTooFarAhead(t *testing.T) {
 		require.Equal(t, want, p.TooFarAhead(ts, 1000), "%d", ts)
 	}
 	require.True(t, watermark.NewPartition(watermark.Bounded(0).MaxAhead(1*ms), watermark.None).TooFarAhead(1002, 1000))
-	require.False(t, p.TooFarAhead(math.MaxInt64, math.MaxInt64-5), "the limit does not wrap round")
-	require.False(t, watermark.NewPartition(watermark.Strategy{}, 0).TooFarAhead(math.MaxInt64, 0), "no limit unless said")
+	require.False(t, p.TooFarAhead(math.MaxInt64, math.MaxInt64-5), "the limit must not overflow")
+	require.False(t, watermark.NewPartition(watermark.Strategy{}, 0).TooFarAhead(math.MaxInt64, 0), "there is no limit by default")
 }
 
-func TestNoRecordEndsTime(t *testing.T) {
+func TestRecordCannotReachInfinite(t *testing.T) {
 	p := watermark.NewPartition(watermark.Strategy{}, watermark.None)
 	p.Observe(math.MaxInt64)
 	require.Less(t, p.Watermark(), watermark.Infinite)
 	p.Restore(watermark.Infinite)
 	p.Observe(math.MaxInt64)
-	require.Equal(t, watermark.Infinite, p.Watermark(), "nor brings it back")
+	require.Equal(t, watermark.Infinite, p.Watermark(), "a record must not lower an infinite watermark")
 }
 
 func BenchmarkObserve(b *testing.B) {

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// TestTranscripts runs the files of testdata: each line of input is one event, and its line of output is what the state
-// machine under test says after it. The directive of a block makes a new machine.
+// TestTranscripts runs the data-driven tests in testdata. Each directive creates a state machine, each input line is an
+// event, and each output line is the resulting state.
 func TestTranscripts(t *testing.T) {
 	machines := map[string]func(*testing.T, *datadriven.TestData) func(event) string{
 		"partition": newPartitionScript,
@@ -36,7 +36,7 @@ func TestTranscripts(t *testing.T) {
 	})
 }
 
-// event is one line of input, in words.
+// event is one input line, split into words.
 type event struct {
 	t     *testing.T
 	words []string
@@ -85,7 +85,7 @@ func showMark(w int64) string {
 	return strconv.FormatInt(w, 10)
 }
 
-// arg returns the time of an argument of the directive, or the default.
+// arg returns a numeric argument of the directive, or def if it is absent.
 func arg(t *testing.T, d *datadriven.TestData, key string, def int64) int64 {
 	text := strconv.FormatInt(def, 10)
 	d.MaybeScanArgs(t, key, &text)
@@ -157,11 +157,11 @@ func newIdlenessScript(t *testing.T, d *datadriven.TestData) func(event) string 
 	return func(e event) string {
 		verdict := map[bool]string{false: "active", true: "idle"}
 		if e.has("answer") {
-			says := idleness.Answer(e.after("sent"), e.after("answer"), e.after("position"))
-			require.Equal(t, idleness.Idle(), says)
-			return verdict[says]
+			idle := idleness.Answer(e.after("sent"), e.after("answer"), e.after("position"))
+			require.Equal(t, idleness.Idle(), idle)
+			return verdict[idle]
 		}
-		ask := idleness.Observe(e.after("now"), e.after("position"), e.has("records"), e.has("paused"))
-		return verdict[idleness.Idle()] + map[bool]string{true: ", ask"}[ask]
+		probe := idleness.Observe(e.after("now"), e.after("position"), e.has("records"), e.has("paused"))
+		return verdict[idleness.Idle()] + map[bool]string{true: ", ask"}[probe]
 	}
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-func TestUpstreamsRefuseOthers(t *testing.T) {
+func TestUpstreamsRejectUnknownTasks(t *testing.T) {
 	u := watermark.NewUpstreams(2, 10)
 	require.NoError(t, u.Hear(watermark.Progress{Task: 0, Tasks: 2, Watermark: 30}))
 	for _, c := range []struct {
 		p    watermark.Progress
 		want string
 	}{
-		{watermark.Progress{Task: 1, Tasks: 3, Watermark: 50}, "upstream task 1 says that it is one of 3 tasks, the topology has 2"},
-		{watermark.Progress{Task: 2, Tasks: 2, Watermark: 50}, "upstream task 2 is not one of 2"},
-		{watermark.Progress{Task: 1, Tasks: 1, Watermark: 50}, "upstream task 1 is not one of 1"},
-		{watermark.Progress{Task: -1, Tasks: 2, Watermark: 50}, "upstream task -1 is not one"},
-		{watermark.Progress{}, "upstream task 0 is not one of 0"},
+		{watermark.Progress{Task: 1, Tasks: 3, Watermark: 50}, "upstream task 1 reports a task count of 3, but the topology has 2"},
+		{watermark.Progress{Task: 2, Tasks: 2, Watermark: 50}, "upstream task number 2 is invalid for 2 tasks"},
+		{watermark.Progress{Task: 1, Tasks: 1, Watermark: 50}, "upstream task number 1 is invalid for 1 tasks"},
+		{watermark.Progress{Task: -1, Tasks: 2, Watermark: 50}, "upstream task number -1 is invalid"},
+		{watermark.Progress{}, "upstream task number 0 is invalid for 0 tasks"},
 	} {
 		require.ErrorContains(t, u.Hear(c.p), c.want)
 		require.Equal(t, int64(10), u.Watermark(), "an error changes nothing")
@@ -30,9 +30,8 @@ func TestUpstreamsRefuseOthers(t *testing.T) {
 	require.False(t, heard)
 }
 
-// What was written before a source got more partitions holds: the tasks of those
-// that were added are waited for.
-func TestUpstreamsGrow(t *testing.T) {
+// Reports from before a source gained partitions stay valid, and the watermark waits for the new tasks.
+func TestUpstreamsAfterPartitionIncrease(t *testing.T) {
 	u := watermark.NewUpstreams(2, 10)
 	require.NoError(t, u.Hear(watermark.Progress{Task: 0, Tasks: 1, Watermark: 30}))
 	require.Equal(t, int64(10), u.Watermark())
@@ -40,8 +39,8 @@ func TestUpstreamsGrow(t *testing.T) {
 	require.Equal(t, int64(20), u.Watermark())
 }
 
-// The model: every upstream stands at the greatest of the floor and of all it has said; the partition at the least of
-// those that are not idle, and never goes back.
+// In the model, each upstream task is at the maximum of the floor and its reports. The partition's watermark is the
+// minimum over non-idle tasks, and never decreases.
 func TestUpstreamsMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 5).Draw(t, "tasks")
@@ -58,7 +57,7 @@ func TestUpstreamsMatchModel(t *testing.T) {
 			}
 			require.NoError(t, u.Hear(p))
 			model.inputs[p.Task] = max(model.inputs[p.Task], p.Watermark)
-			model.move() // what an upstream says about its time counts up to the moment at which it falls idle
+			model.move() // the reported watermark applies before the idle flag
 			model.idle[p.Task] = p.Idle
 			model.move()
 			require.Equal(t, model.at, u.Watermark())

@@ -22,8 +22,8 @@ func spans(f window.Fixed, ts int64) (all []window.Span) {
 	return all
 }
 
-// C01: a negative timestamp belongs to the window around it, not to the next one.
-func TestC01NegativeTimes(t *testing.T) {
+// A negative timestamp belongs to the window that contains it, not to the next one.
+func TestNegativeTimestamps(t *testing.T) {
 	ten := window.Tumbling(10 * ms)
 	for _, c := range []struct{ ts, start int64 }{{-11, -20}, {-10, -10}, {-1, -10}, {0, 0}, {9, 0}, {10, 10}} {
 		require.Equal(t, []window.Span{window.Millis(c.start, c.start+10)}, spans(ten, c.ts), "ts %d", c.ts)
@@ -44,8 +44,7 @@ func TestOffset(t *testing.T) {
 	require.Equal(t, window.Tumbling(10*ms).Offset(3*ms), window.Tumbling(10*ms).Offset(-7*ms), "equal windows are equal values")
 }
 
-// model lists the windows of ts by the definition alone: every start that is a multiple of advance plus offset and holds
-// ts, in arithmetic that cannot overflow.
+// model lists the windows of ts by brute force, using arithmetic that cannot overflow.
 func model(size, advance, offset, ts int64) (all []window.Span) {
 	start := new(big.Int).Sub(big.NewInt(ts), big.NewInt(size))
 	for range size {
@@ -63,7 +62,7 @@ func model(size, advance, offset, ts int64) (all []window.Span) {
 	return all
 }
 
-// drawTime draws times around zero, anywhere, and at both ends of what an int64 holds.
+// drawTime draws timestamps near zero, near the limits of int64, or anywhere.
 func drawTime(t *rapid.T) int64 {
 	return rapid.OneOf(
 		rapid.Int64Range(-300, 300),
@@ -92,8 +91,7 @@ func TestAssignmentMatchesDefinition(t *testing.T) {
 	})
 }
 
-// The windows at both ends of time, where sums wrap round.
-func TestAssignmentAtTheEndsOfTime(t *testing.T) {
+func TestAssignmentAtInt64Limits(t *testing.T) {
 	for _, shape := range [][3]int64{{10, 10, 0}, {10, 10, 3}, {25, 10, 7}, {30, 10, 1}, {7, 1, 0}} {
 		size, advance, offset := shape[0], shape[1], shape[2]
 		f := window.Hopping(time.Duration(size)*ms, time.Duration(advance)*ms).Offset(time.Duration(offset) * ms)
@@ -101,7 +99,7 @@ func TestAssignmentAtTheEndsOfTime(t *testing.T) {
 			for _, ts := range []int64{math.MinInt64 + i, math.MaxInt64 - 1 - i} {
 				want := model(size, advance, offset, ts)
 				require.Equal(t, want, spans(f, ts), "%v at %d", f, ts)
-				if len(want) == 0 { // the next window is the first that there is
+				if len(want) == 0 { // Last must return the first window that exists
 					require.Empty(t, model(size, advance, offset, f.Last(ts)-1))
 					require.NotEmpty(t, model(size, advance, offset, f.Last(ts)))
 				}
@@ -118,7 +116,7 @@ func TestHoppingWindowsPerRecord(t *testing.T) {
 		f := window.Hopping(time.Duration(times*advance)*ms, time.Duration(advance)*ms)
 		require.Len(t, spans(f, ts), int(times), "size is %d advances", times)
 
-		// One millisecond more is a window more for one time in advance, and for no other.
+		// Growing the size by 1 ms adds a window for exactly one timestamp per advance.
 		longer := window.Hopping(time.Duration(times*advance+1)*ms, time.Duration(advance)*ms)
 		more := 0
 		for at := ts; at < ts+advance; at++ {
@@ -139,7 +137,7 @@ func TestClosing(t *testing.T) {
 	require.True(t, f.Late(3, 20))
 	require.False(t, f.Late(3, math.MinInt64), "without a watermark nothing is late")
 
-	// No sum wraps round at the end of time.
+	// The arithmetic saturates at math.MaxInt64.
 	top := f.Last(math.MaxInt64 - 1)
 	require.Equal(t, int64(math.MaxInt64), f.EndOf(top))
 	require.Equal(t, int64(math.MaxInt64), f.ClosesAt(top))

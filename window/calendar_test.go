@@ -32,8 +32,8 @@ func instant(t testing.TB, text string) time.Time {
 	return at
 }
 
-// C06: days follow the wall clock over its changes, and their real length is used everywhere.
-func TestC06DaysOverClockChanges(t *testing.T) {
+// Days follow local time across daylight saving transitions, and close according to their actual length.
+func TestDaysAcrossDaylightSaving(t *testing.T) {
 	berlin := window.Calendar(window.Day, zone(t, "Europe/Berlin"))
 	short := span(t, "2026-03-28T23:00:00Z", "2026-03-29T22:00:00Z")
 	long := span(t, "2026-10-24T22:00:00Z", "2026-10-25T23:00:00Z")
@@ -80,8 +80,8 @@ func TestCalendarUnits(t *testing.T) {
 	}
 }
 
-// Midnights that do not exist, come twice, or are inside a change of the clock; and a day that was left out.
-func TestOddMidnights(t *testing.T) {
+// The cases cover skipped and repeated midnights, and a skipped day.
+func TestZoneTransitionsAtMidnight(t *testing.T) {
 	for _, c := range []struct{ zone, at, start, end string }{
 		// 2018-11-04: the clock jumped from 00:00 to 01:00.
 		{"America/Sao_Paulo", "2018-11-04T12:00:00Z", "2018-11-04T03:00:00Z", "2018-11-05T02:00:00Z"},
@@ -107,8 +107,7 @@ var oddZones = []string{
 	"Pacific/Kwajalein", "Asia/Beirut", "Asia/Kathmandu", "Antarctica/Troll", "Asia/Gaza", "UTC",
 }
 
-// earliest returns the first minute at which the zone's clock shows the given reading, or more, found by looking at
-// every minute.
+// earliest finds, by linear search, the first minute at which local time is at or after reading.
 func earliest(loc *time.Location, reading time.Time) int64 {
 	for at := reading.Add(-30 * time.Hour); ; at = at.Add(time.Minute) {
 		local := at.In(loc)
@@ -144,9 +143,9 @@ func TestDaysAroundClockChangesMatchClock(t *testing.T) {
 	}
 }
 
-// The last day of a leap year that is beyond a zone's table of changes. The standard library does not say when the
-// clock changes next on that day, and an earlier version of ours looked for it for ever.
-func TestLastDayOfLeapYearsToCome(t *testing.T) {
+// Beyond a zone's transition table, time.ZoneBounds does not report the next transition on the last day of a leap year.
+// That must not cause an infinite loop.
+func TestLastDayOfFutureLeapYears(t *testing.T) {
 	for _, name := range oddZones {
 		loc := zone(t, name)
 		f := window.Calendar(window.Day, loc)
@@ -184,7 +183,7 @@ func TestCalendarWindowsPartitionTime(t *testing.T) {
 	})
 }
 
-func TestCalendarEndsSomewhere(t *testing.T) {
+func TestCalendarHasNoWindowsOutOfRange(t *testing.T) {
 	f := window.Calendar(window.Year, zone(t, "Europe/Berlin")).Grace(time.Hour)
 	for _, ts := range []int64{math.MinInt64, math.MinInt64 + 1, -1 << 60, 1 << 60, math.MaxInt64 - 1} {
 		require.Empty(t, spans(f, ts), "%d", ts)
@@ -194,7 +193,7 @@ func TestCalendarEndsSomewhere(t *testing.T) {
 }
 
 // A calendar has windows for a hundred million days after the epoch, the last one included.
-func TestCalendarEnds(t *testing.T) {
+func TestCalendarUpperLimit(t *testing.T) {
 	const dayMs = 24 * 60 * 60 * 1000
 	const last = 100_000_000 * dayMs
 	days := window.Calendar(window.Day, time.UTC)

@@ -36,7 +36,7 @@ func TestFixedValidate(t *testing.T) {
 	tumbling := window.Tumbling(time.Minute)
 	for _, c := range []struct {
 		f    window.Fixed
-		want []string // what each line of the error says; none for a good description
+		want []string // a substring of each expected error; nil if valid
 	}{
 		{tumbling, nil},
 		{tumbling.Offset(-time.Hour).Grace(time.Hour), nil},
@@ -55,17 +55,17 @@ func TestFixedValidate(t *testing.T) {
 		{tumbling.Grace(ms + ns), []string{"grace is not"}},
 		{tumbling.Grace(ms + ns).Grace(ms), nil},
 		{tumbling.Grace(-time.Second), []string{"grace -1s is negative"}},
-		{window.Calendar(0, nil).Grace(-ms), []string{"unit(0)", "no zone", "grace -1ms"}},
+		{window.Calendar(0, nil).Grace(-ms), []string{"unit(0)", "no time zone", "grace -1ms"}},
 		{window.Calendar(6, time.UTC), []string{"unit(6)"}},
 		{window.Calendar(window.Day, time.Local), []string{"time.Local"}},
 	} {
-		requireFaults(t, c.f.Validate(), c.want, c.f.String())
+		requireErrors(t, c.f.Validate(), c.want, c.f.String())
 		require.NotPanics(t, func() { c.f.Late(c.f.Next(c.f.First(-5)), 0); c.f.Last(1 << 62) })
 	}
 }
 
-// requireFaults demands exactly the given faults, in order, or no error at all.
-func requireFaults(t *testing.T, err error, want []string, about string) {
+// requireErrors checks that err joins exactly the wanted errors, in order, or is nil if none are wanted.
+func requireErrors(t *testing.T, err error, want []string, about string) {
 	t.Helper()
 	if len(want) == 0 {
 		require.NoError(t, err, about)
@@ -74,14 +74,14 @@ func requireFaults(t *testing.T, err error, want []string, about string) {
 	require.Error(t, err, about)
 	joined, ok := err.(interface{ Unwrap() []error })
 	require.True(t, ok)
-	faults := joined.Unwrap()
-	require.Len(t, faults, len(want), "%v: %v", about, err)
-	for i, fault := range faults {
-		require.ErrorContains(t, fault, want[i])
+	errs := joined.Unwrap()
+	require.Len(t, errs, len(want), "%v: %v", about, err)
+	for i, got := range errs {
+		require.ErrorContains(t, got, want[i])
 	}
 }
 
-func TestInvalidDescriptionsHaveNoWindows(t *testing.T) {
+func TestInvalidDefinitionsHaveNoWindows(t *testing.T) {
 	for _, f := range []window.Fixed{{}, window.Tumbling(0), window.Calendar(0, time.UTC), window.Calendar(window.Day, nil)} {
 		require.Empty(t, spans(f, 0), f.String())
 		require.Empty(t, spans(f, -1_000_000), f.String())

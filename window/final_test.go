@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// counter counts the records of each key and window, and gives the count when the window closes. It is the smallest
-// operator that uses every rule of this package; the watermark is the greatest time seen.
+// counter is a minimal windowed count that exercises every rule of this package. It emits when a window closes, and
+// uses the highest timestamp seen as its watermark.
 type counter struct {
 	fixed     window.Fixed
 	session   window.Session
@@ -33,8 +33,8 @@ type count struct {
 	n    int
 }
 
-// TestFinals shows in testdata/final.txt when windows close and which records are late.
-func TestFinals(t *testing.T) {
+// TestClosingAndLateness runs testdata/final.txt, which shows when windows close and which records are late.
+func TestClosingAndLateness(t *testing.T) {
 	datadriven.RunTest(t, "testdata/final.txt", func(t *testing.T, d *datadriven.TestData) string {
 		c := newCounter(t, d)
 		for _, line := range strings.Split(d.Input, "\n") {
@@ -91,7 +91,7 @@ func (c *counter) parse(t *testing.T, text string) int64 {
 	return instant(t, text).UnixMilli()
 }
 
-// record counts one record, moves the watermark, and closes what is due.
+// record counts one record, advances the watermark and closes the windows that are due.
 func (c *counter) record(key string, ts int64) {
 	if c.sessions {
 		c.addToSession(key, ts)
@@ -139,7 +139,7 @@ func (c *counter) add(key string, span window.Span, n int) {
 	c.open = append(c.open, count{key, span, n})
 }
 
-// close gives out the counts of all windows that the watermark has reached, in the order of their ends.
+// close emits the counts of all closed windows, ordered by window end.
 func (c *counter) close() {
 	slices.SortStableFunc(c.open, func(a, b count) int { return cmp.Compare(a.span.EndMs(), b.span.EndMs()) })
 	c.open = slices.DeleteFunc(c.open, func(o count) bool {
@@ -162,7 +162,7 @@ func (c *counter) time(ts int64) string {
 	return strconv.FormatInt(ts, 10)
 }
 
-// show writes a window as the reader knows it: [start, end), and a session as [first, last].
+// show formats a window as [start, end), or a session as [first, last].
 func (c *counter) show(s window.Span) string {
 	if c.sessions {
 		return "[" + c.time(s.StartMs()) + ", " + c.time(s.EndMs()-1) + "]"

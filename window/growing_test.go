@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// grown lists the cumulative windows of ts in the way the engine does.
-func grown(g window.Growing, ts int64) (all []window.Span) {
+// cumulativeSpans lists the cumulative windows of ts the way the engine does.
+func cumulativeSpans(g window.Growing, ts int64) (all []window.Span) {
 	steps, start := g.Steps(), g.Start(ts)
 	for step := steps.First(ts); g.Start(step) == start; step = steps.Next(step) {
 		all = append(all, window.Millis(start, steps.EndOf(step)))
@@ -39,22 +39,22 @@ func TestCumulativeMatchesDefinition(t *testing.T) {
 		d := func(n int64) time.Duration { return time.Duration(n) * ms }
 		g := window.Cumulative(d(step), window.Tumbling(d(n*step)).Offset(d(offset))).Grace(5 * ms)
 		require.NoError(t, g.Validate())
-		require.Equal(t, want, grown(g, ts))
+		require.Equal(t, want, cumulativeSpans(g, ts))
 		require.Equal(t, want[0].EndMs()+5, g.Steps().ClosesAt(g.Steps().First(ts)))
 	})
 }
 
-// A day's last step ends with it, also where the clock changes.
+// The last step ends with the day, even on days with a daylight saving transition.
 func TestCumulativeDays(t *testing.T) {
 	g := window.Cumulative(6*time.Hour, window.Calendar(window.Day, zone(t, "Europe/Berlin")))
 	require.NoError(t, g.Validate())
 	require.Equal(t, []window.Span{
 		span(t, "2026-03-28T23:00:00Z", "2026-03-29T05:00:00Z"), span(t, "2026-03-28T23:00:00Z", "2026-03-29T11:00:00Z"),
 		span(t, "2026-03-28T23:00:00Z", "2026-03-29T17:00:00Z"), span(t, "2026-03-28T23:00:00Z", "2026-03-29T22:00:00Z"),
-	}, grown(g, instant(t, "2026-03-28T23:00:00Z").UnixMilli()))
+	}, cumulativeSpans(g, instant(t, "2026-03-28T23:00:00Z").UnixMilli()))
 	require.Equal(t, []window.Span{
 		span(t, "2026-10-24T22:00:00Z", "2026-10-25T22:00:00Z"), span(t, "2026-10-24T22:00:00Z", "2026-10-25T23:00:00Z"),
-	}, grown(g, instant(t, "2026-10-25T21:59:00Z").UnixMilli()))
+	}, cumulativeSpans(g, instant(t, "2026-10-25T21:59:00Z").UnixMilli()))
 }
 
 func TestCumulativeDescriptions(t *testing.T) {
@@ -64,9 +64,9 @@ func TestCumulativeDescriptions(t *testing.T) {
 		g    window.Growing
 		want string
 	}{
-		{window.Cumulative(0, day), "step 0s is not"},
+		{window.Cumulative(0, day), "step 0s must be"},
 		{window.Cumulative(ms+1, day), "step is not a whole"},
-		{window.Cumulative(7*time.Hour, day), "no multiple of step 7h0m0s"},
+		{window.Cumulative(7*time.Hour, day), "not a multiple of step 7h0m0s"},
 		{window.Cumulative(time.Hour, window.Hopping(24*time.Hour, time.Hour)), "overlap"},
 		{window.Cumulative(time.Hour, window.Tumbling(0)), "size 0s"},
 		{window.Growing{}, "step 0s"},

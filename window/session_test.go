@@ -20,7 +20,7 @@ func TestSessionTouches(t *testing.T) {
 	}
 }
 
-func TestSessionTouchesAtTheEndsOfTime(t *testing.T) {
+func TestSessionTouchesAtInt64Limits(t *testing.T) {
 	s := window.Gap(5 * ms)
 	require.True(t, s.Touches(math.MaxInt64-9, math.MaxInt64-2, math.MaxInt64-1))
 	require.False(t, s.Touches(math.MaxInt64-9, math.MaxInt64-2, math.MaxInt64-15))
@@ -46,7 +46,7 @@ func TestSessionTouchesMatchesDefinition(t *testing.T) {
 	})
 }
 
-// Merging records one by one, in any order, gives the groups that sorting and cutting at every gap gives.
+// Merging records in any order must give the same sessions as sorting them and splitting at each gap.
 func TestSessionMergingMatchesSorting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		gap := rapid.Int64Range(1, 10).Draw(t, "gap")
@@ -81,7 +81,7 @@ func TestSessionMergingMatchesSorting(t *testing.T) {
 
 // The rule for merging and the rule for closing agree: without grace a session is closed exactly when no record at the
 // watermark or after it could touch it.
-func TestSessionClosesWhenNothingCanTouchIt(t *testing.T) {
+func TestSessionClosesWhenNoRecordCanJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := window.Gap(time.Duration(rapid.Int64Range(1, 20).Draw(t, "gap")) * ms)
 		last := rapid.Int64Range(-50, 50).Draw(t, "last")
@@ -106,7 +106,7 @@ func TestSessionClosing(t *testing.T) {
 	for _, last := range []int64{math.MaxInt64, math.MaxInt64 - 1, math.MaxInt64 - 12} {
 		require.Equal(t, int64(math.MaxInt64), s.ClosesAt(last))
 		require.False(t, s.Late(last, math.MaxInt64-1))
-		require.True(t, s.Late(last, math.MaxInt64), "at the end of time every session is closed")
+		require.True(t, s.Late(last, math.MaxInt64), "an infinite watermark closes every session")
 	}
 	require.Equal(t, int64(math.MinInt64+16), s.ClosesAt(math.MinInt64))
 }
@@ -126,6 +126,6 @@ func TestSessionValidateAndString(t *testing.T) {
 		{window.Gap(ms).Grace(ms + 1), []string{"grace is not a whole"}},
 		{window.Gap(ms + 1).Grace(-ms), []string{"grace -1ms is negative", "gap is not a whole"}},
 	} {
-		requireFaults(t, c.s.Validate(), c.want, c.s.String())
+		requireErrors(t, c.s.Validate(), c.want, c.s.String())
 	}
 }

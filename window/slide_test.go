@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// slides are the windows of records at some times, in the way the engine finds them.
-func slides(s window.Slide, times []int64) (all []window.Span) {
+// slidingSpans lists the windows for the given timestamps the way the engine does.
+func slidingSpans(s window.Slide, times []int64) (all []window.Span) {
 	ends := map[int64]bool{}
 	for _, ts := range times {
 		with, after := s.Ends(ts)
@@ -30,8 +30,8 @@ func slides(s window.Slide, times []int64) (all []window.Span) {
 	return all
 }
 
-// By the definition: a span is moved on millisecond by millisecond, and each time that it holds other records than
-// before, and any, that is a window.
+// The reference moves an interval in 1 ms steps, and yields a window whenever it contains a new non-empty set of
+// records.
 func TestSlidingMatchesDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.Int64Range(1, 30).Draw(t, "size")
@@ -52,7 +52,7 @@ func TestSlidingMatchesDefinition(t *testing.T) {
 			}
 			before = fmt.Sprint(held)
 		}
-		got := slides(window.Sliding(time.Duration(size)*ms), times)
+		got := slidingSpans(window.Sliding(time.Duration(size)*ms), times)
 		require.Equal(t, want, got)
 		for set, n := range sets {
 			require.Equal(t, 1, n, "%s is in one window only", set)
@@ -77,8 +77,7 @@ func TestSlidingCloses(t *testing.T) {
 	require.False(t, s.Late(10, math.MinInt64), "without a watermark nothing is late")
 }
 
-// No sum wraps round at the ends of time.
-func TestSlidingAtTheEndsOfTime(t *testing.T) {
+func TestSlidingAtInt64Limits(t *testing.T) {
 	s := window.Sliding(10 * ms).Grace(3 * ms)
 	_, after := s.Ends(math.MaxInt64 - 5)
 	require.EqualValues(t, math.MaxInt64, after)
@@ -100,6 +99,6 @@ func TestSlidingDescriptions(t *testing.T) {
 		{window.Sliding(-ms).Grace(-ms), []string{"size -1ms", "grace -1ms"}},
 		{window.Sliding(ms + 1).Grace(1), []string{"size of sliding windows is not a whole", "grace is not a whole"}},
 	} {
-		requireFaults(t, c.s.Validate(), c.want, c.s.String())
+		requireErrors(t, c.s.Validate(), c.want, c.s.String())
 	}
 }

@@ -27,7 +27,7 @@ func TestSpanOfTimes(t *testing.T) {
 	require.Equal(t, window.Millis(s.StartMs(), s.EndMs()), s)
 	require.Equal(t, "[2026-03-28T23:00:00.001Z, 2026-03-28T23:01:00.001Z)", s.String())
 
-	before := time.Unix(0, -1) // cut downwards, also before the epoch
+	before := time.Unix(0, -1) // rounds down, even before the epoch
 	require.Equal(t, int64(-1), window.NewSpan(before, before).StartMs())
 }
 

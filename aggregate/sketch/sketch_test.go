@@ -14,47 +14,47 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// both are sketches as fields of a struct, as users have them.
-type both struct {
+// sketches holds both sketch types as struct fields, as an application would.
+type sketches struct {
 	Set       sketch.Set
 	Quantiles sketch.Quantiles
 }
 
 var ofBoth = aggregate.All(
-	aggregate.Into(func(b *both) *sketch.Set { return &b.Set }, sketch.Distinct(strconv.Itoa)),
-	aggregate.Into(func(b *both) *sketch.Quantiles { return &b.Quantiles }, sketch.Distribution(func(n int) int { return n })),
+	aggregate.Into(func(b *sketches) *sketch.Set { return &b.Set }, sketch.Distinct(strconv.Itoa)),
+	aggregate.Into(func(b *sketches) *sketch.Quantiles { return &b.Quantiles }, sketch.Distribution(func(n int) int { return n })),
 )
 
-func stored(t *testing.T, b both) []byte {
-	s, err := serde.Default[both]()
+func encode(t *testing.T, b sketches) []byte {
+	s, err := serde.Default[sketches]()
 	require.NoError(t, err)
 	data, err := s.Append(nil, b)
 	require.NoError(t, err)
 	return data
 }
 
-// The errors are those that the documentation promises, however values are parted, merged and stored; equal values have equal
-// bytes whatever their order.
-func TestErrors(t *testing.T) {
-	s, err := serde.Default[both]()
+// The documented accuracy must hold after any splitting, merging and serialization, and equal inputs must encode to
+// equal bytes.
+func TestEstimatesWithinErrorBounds(t *testing.T) {
+	s, err := serde.Default[sketches]()
 	require.NoError(t, err)
 	for _, n := range []int{0, 1, 10, 500, 30_000} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, uint64(n)))
-			var whole, merged both
-			var part both
+			var whole, merged sketches
+			var part sketches
 			for i, v := range rng.Perm(n) {
 				whole = ofBoth.Add(whole, v+1, 0)
 				part = ofBoth.Add(part, v+1, 0)
 				if i%7000 == 100 {
-					merged, part = ofBoth.Join(merged, part), both{}
+					merged, part = ofBoth.Join(merged, part), sketches{}
 				}
 			}
 			merged = ofBoth.Merge(merged, part)
-			require.Equal(t, stored(t, whole), stored(t, merged))
-			back, err := s.Decode(stored(t, merged))
+			require.Equal(t, encode(t, whole), encode(t, merged))
+			back, err := s.Decode(encode(t, merged))
 			require.NoError(t, err)
-			for _, b := range []both{whole, merged, back} {
+			for _, b := range []sketches{whole, merged, back} {
 				require.InEpsilon(t, n+1, b.Set.Count()+1, 0.03)
 				require.EqualValues(t, n, b.Quantiles.Count())
 				for _, p := range []float64{0, 0.5, 0.99, 1} {
@@ -70,20 +70,20 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// Join leaves both sets as they are: a session that a failed function touched must be as it was.
-func TestJoinLeavesBothAlone(t *testing.T) {
+// Sessions rely on this to stay unchanged when a user function fails after a merge.
+func TestJoinDoesNotModifyArguments(t *testing.T) {
 	for _, n := range []int{3, 20_000} {
-		var a, b both
+		var a, b sketches
 		for i := range n {
 			a, b = ofBoth.Add(a, i, 0), ofBoth.Add(b, -i-1, 0)
 		}
-		before := [][]byte{stored(t, a), stored(t, b)}
+		before := [][]byte{encode(t, a), encode(t, b)}
 		ofBoth.Add(ofBoth.Join(a, b), 1e9, 0)
-		require.Equal(t, before, [][]byte{stored(t, a), stored(t, b)})
+		require.Equal(t, before, [][]byte{encode(t, a), encode(t, b)})
 	}
 }
 
-func TestNumbersThatHaveNoQuantile(t *testing.T) {
+func TestDistributionHandlesNaNAndInfinity(t *testing.T) {
 	d := sketch.Distribution(func(n float64) float64 { return n })
 	require.Panics(t, func() { d.Add(sketch.Quantiles{}, math.Inf(-1), 0) })
 	q := d.Add(d.Add(sketch.Quantiles{}, math.NaN(), 0), 0, 0)
@@ -93,9 +93,8 @@ func TestNumbersThatHaveNoQuantile(t *testing.T) {
 	require.Error(t, sketch.Distribution[int, int](nil).Err())
 }
 
-// Bytes that are no sketch are an error, and never a panic.
-func TestDamagedBytes(t *testing.T) {
-	var b both
+func TestTruncatedSketchIsRejected(t *testing.T) {
+	var b sketches
 	for i := range 300 {
 		b = ofBoth.Add(b, i, 0)
 	}

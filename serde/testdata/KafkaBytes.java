@@ -6,7 +6,7 @@
 //     mvn -q dependency:build-classpath -Dmdep.outputFile=cp.txt
 //     java -cp "$(cat cp.txt)" KafkaBytes.java > kafka-bytes.txt
 //
-// Every value is also read back by Kafka's deserializer here, so that the table holds no bytes that Kafka itself refuses.
+// Every value is also read back by Kafka's deserializer here, so that the table holds no bytes that Kafka itself rejects.
 // Values are JSON strings (strings, byte arrays as hex, UUIDs), numbers in Java's notation, or "key start end" for windowed
 // keys, with the end as Kafka means it: exclusive for time windows, the last timestamp for sessions.
 

@@ -4,7 +4,7 @@
 //     java -cp "$(cat cp.txt)" KafkaStores.java > kafka-stores.txt
 //
 // Rows of a store are "store TAB key TAB first TAB last TAB count TAB time TAB hex of the key TAB hex of the value", without
-// count and value for a tombstone, and with the window's first and last millisecond. Rows of places are "placed TAB partitions TAB
+// count and value for a tombstone, and with the window's first and last millisecond. Partitioning rows are "placed TAB partitions TAB
 // partition TAB hex of the key".
 
 import java.nio.file.Files;
