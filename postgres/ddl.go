@@ -29,7 +29,8 @@ func (db *DB) ensure(ctx context.Context, table tableName, definition string) er
 	if exists, existsErr := db.exists(ctx, table); exists || existsErr != nil {
 		return existsErr
 	}
-	err = fmt.Errorf("table %s does not exist and could not be created: %w; a user with the CREATE privilege can run:\n%s;", table, err, create)
+	err = fmt.Errorf("table %s does not exist and could not be created: %w; a user with the CREATE privilege can run:\n%s;",
+		table, err, create)
 	return classifyCheckError(err)
 }
 

@@ -129,7 +129,9 @@ func (t *tableSink[K, V, R]) setLayout(l *layout) {
 }
 
 // encode builds the statement that writes the records.
-func (t *tableSink[K, V, R]) encode(ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V]) (s statement, err error) {
+func (t *tableSink[K, V, R]) encode(
+	ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V],
+) (s statement, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = stream.Permanent(fmt.Errorf("the row or event ID function panicked: %v\n%s", r, debug.Stack()))

@@ -54,7 +54,9 @@ func TestJavaBytes(t *testing.T) {
 
 // requireMatchesJava checks that a serde decodes Java's bytes to the expected value and encodes it back to the same
 // bytes.
-func requireMatchesJava[T any](t *testing.T, text string, data []byte, of func(*registry.Registry, ...registry.SerdeOption) serde.Serde[T]) {
+func requireMatchesJava[T any](
+	t *testing.T, text string, data []byte, of func(*registry.Registry, ...registry.SerdeOption) serde.Serde[T],
+) {
 	t.Helper()
 	s := newServer(t)
 	probe := newServer(t) // used only to obtain the derived schema

@@ -78,7 +78,9 @@ func (s *registered[T]) register(ctx context.Context, subject string, own resolv
 
 // lookupOrRegister returns the subject's entry for a schema, registering it if necessary. In a dry run, it returns a
 // zero entry instead of registering.
-func (s *registered[T]) lookupOrRegister(ctx context.Context, subject string, own resolvedSchema, dry bool) (found sr.SubjectSchema, err error) {
+func (s *registered[T]) lookupOrRegister(
+	ctx context.Context, subject string, own resolvedSchema, dry bool,
+) (found sr.SubjectSchema, err error) {
 	found, err = s.r.client.LookupSchema(ctx, subject, own.Schema)
 	isNew := codeOf(err) == sr.ErrSubjectNotFound.Code
 	if err != nil && !notFound(err) {

@@ -74,7 +74,9 @@ func (r *Registry) byID(ctx context.Context, id int) (w resolvedSchema, err erro
 }
 
 // resolveReferences recursively fetches refs and adds them to w.
-func (r *Registry) resolveReferences(ctx context.Context, w *resolvedSchema, refs []sr.SchemaReference, seen map[sr.SchemaReference]bool) error {
+func (r *Registry) resolveReferences(
+	ctx context.Context, w *resolvedSchema, refs []sr.SchemaReference, seen map[sr.SchemaReference]bool,
+) error {
 	for _, ref := range refs {
 		if seen[ref] {
 			continue

@@ -100,10 +100,11 @@ func TestReadRejectsInvalidPackages(t *testing.T) {
 	other := func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("shop"), []byte("pohs")) }
 	for name, c := range map[string]struct{ file, says string }{
 		"manifest changed": {edit(manifestName, other), "checksum mismatch for manifest.json"},
-		"binary changed":   {edit("bin/linux_amd64/shop", func([]byte) []byte { return []byte("evil") }), "checksum mismatch for bin/linux_amd64/shop"},
-		"binary missing":   {edit("bin/linux_amd64/shop", gone), "bin/linux_amd64/shop is missing"},
-		"no manifest":      {edit(manifestName, gone), "not a job package"},
-		"no sums":          {edit(sumsName, gone), "not a job package"},
+		"binary changed": {edit("bin/linux_amd64/shop", func([]byte) []byte { return []byte("evil") }),
+			"checksum mismatch for bin/linux_amd64/shop"},
+		"binary missing": {edit("bin/linux_amd64/shop", gone), "bin/linux_amd64/shop is missing"},
+		"no manifest":    {edit(manifestName, gone), "not a job package"},
+		"no sums":        {edit(sumsName, gone), "not a job package"},
 		"newer": {edit(manifestName, func(b []byte) []byte { return bytes.Replace(b, []byte(`"format": 1`), []byte(`"format": 99`), 1) }),
 			"newer Weir than this streamrun"},
 	} {

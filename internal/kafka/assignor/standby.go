@@ -164,7 +164,8 @@ func (p *planner) placeStandbys() {
 			taken = append(taken, instance)
 			kept[instance]++
 			p.addReplica(t, instance)
-			if i := slices.IndexFunc(p.ready[t], func(ready int) bool { return !slices.Contains(taken, ready) }); i >= 0 && !p.hasReady(t, instance) {
+			i := slices.IndexFunc(p.ready[t], func(ready int) bool { return !slices.Contains(taken, ready) })
+			if i >= 0 && !p.hasReady(t, instance) {
 				p.addReplica(t, p.ready[t][i])
 			}
 		}

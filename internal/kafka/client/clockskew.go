@@ -15,7 +15,8 @@ type rejectedTimestamp struct {
 func (o *output) recordRejectedTimestamp(topic string, ahead int64) {
 	for {
 		u := o.badTimestamp.Load()
-		if u != nil && (u.topic != topic || distance(u.ahead) >= distance(ahead)) || o.badTimestamp.CompareAndSwap(u, &rejectedTimestamp{topic, ahead}) {
+		if u != nil && (u.topic != topic || distance(u.ahead) >= distance(ahead)) ||
+			o.badTimestamp.CompareAndSwap(u, &rejectedTimestamp{topic, ahead}) {
 			return
 		}
 	}

@@ -14,7 +14,7 @@ import (
 //
 // A seek or leader change starts a new consumer session. franz-go 1.22 loses the new session's wakeup if a fetch
 // goroutine has just loaded the old session. Under load, all partitions of a broker can then stall forever.
-// franz-go.patch, under docs/, has the upstream fix.
+// franz-go.patch, under docs/, fixes this in franz-go itself.
 func Opt() kgo.Opt { return kgo.WithHooks(hook{}) }
 
 type hook struct{}

@@ -70,7 +70,8 @@ func TestFindAndAbortHangingTransaction(t *testing.T) {
 	found := hanging(t, admin, all)
 	require.Len(t, found, 1)
 	require.EqualValues(t, producer, found[0].Producer)
-	output, err := broker.Tool("TransactionsCommand", "--bootstrap-server", broker.Addr(), "find-hanging", "--topic", "busy", "--partition", "1")
+	output, err := broker.Tool("TransactionsCommand",
+		"--bootstrap-server", broker.Addr(), "find-hanging", "--topic", "busy", "--partition", "1")
 	require.NoError(t, err)
 	require.Regexp(t, fmt.Sprintf(`busy\s+1\s+%d\s+0\s+-1\s+%d\s`, producer, found[0].From), output)
 	require.NoError(t, Abort(t.Context(), admin, found[0]))

@@ -73,9 +73,9 @@ func TestDashboard(t *testing.T) {
 
 // scenario holds two 30-minute sets of series: the alert must fire on bad and not on good. Series use promtool's test
 // notation, with one sample per minute.
-type scene struct{ bad, good, labels string }
+type scenario struct{ bad, good, labels string }
 
-var scenes = map[string]scene{
+var scenarios = map[string]scenario{
 	"WeirLagGrows": {
 		bad:    `weir_lag_records{app="a", topic="t", partition="0"} 9000+500x30`,
 		good:   `weir_lag_records{app="a", topic="t", partition="0"} 90000-500x30`,
@@ -148,13 +148,13 @@ var scenes = map[string]scene{
 // TestAlerts evaluates each alert against its scenario.
 func TestAlerts(t *testing.T) {
 	list := rules(t)
-	if len(list) != len(scenes) {
-		t.Errorf("%d alerts, but %d scenarios", len(list), len(scenes))
+	if len(list) != len(scenarios) {
+		t.Errorf("%d alerts, but %d scenarios", len(list), len(scenarios))
 	}
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1 << 20, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
 	for _, r := range list {
 		t.Run(r.Alert, func(t *testing.T) {
-			s, ok := scenes[r.Alert]
+			s, ok := scenarios[r.Alert]
 			if !ok {
 				t.Fatal("the alert has no scenario")
 			}
@@ -170,9 +170,9 @@ func TestAlerts(t *testing.T) {
 }
 
 // eval evaluates an expression at minute 30 of the given series.
-func eval(t *testing.T, engine *promql.Engine, scene, expr string) string {
+func eval(t *testing.T, engine *promql.Engine, scenario, expr string) string {
 	t.Helper()
-	q, err := engine.NewInstantQuery(t.Context(), load(t, scene), nil, expr, time.UnixMilli(0).Add(30*time.Minute))
+	q, err := engine.NewInstantQuery(t.Context(), load(t, scenario), nil, expr, time.UnixMilli(0).Add(30*time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

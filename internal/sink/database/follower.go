@@ -44,7 +44,8 @@ type follower struct {
 
 func newFollower(k *Keeper, n *graph.Node, partition int32, stop context.CancelFunc) *follower {
 	f := &follower{
-		manager: k, node: n, topic: k.cfg.Plan.ChangelogTopic(n), partition: partition, stop: stop, health: k.health[n.ID], batchSize: maxBatchSize,
+		manager: k, node: n, topic: k.cfg.Plan.ChangelogTopic(n), partition: partition, stop: stop, health: k.health[n.ID],
+		batchSize:   maxBatchSize,
 		deadLetters: &deadLetterBuffer{catalog: k.cfg.Catalog},
 	}
 	f.task = flow.NewTask(k.cfg.Plan.SubOf(n).ID, partition, f.deadLetters, k.cfg.Plan.Names, nil)
@@ -78,7 +79,8 @@ func (f *follower) run(ctx context.Context) error {
 		}
 		switch {
 		case errors.Is(err, flow.ErrFenced):
-			f.manager.cfg.Log.Debug("database sink partition was claimed by another instance", "into", f.node.Name, "topic", f.topic, "partition", f.partition)
+			f.manager.cfg.Log.Debug("database sink partition was claimed by another instance",
+				"into", f.node.Name, "topic", f.topic, "partition", f.partition)
 			f.fenced.Store(true)
 			f.health.forget(f.partition)
 			wait = max(wait, fencedBackoff)

@@ -64,7 +64,8 @@ func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration
 	}
 	found, err := configs.On(name, nil)
 	if err != nil {
-		r.Log.Warn("not authorized to read the configuration of a global table's topic; local state older than 12 hours is treated as stale", "topic", name, "right", "DESCRIBE_CONFIGS", "error", err)
+		r.Log.Warn("not authorized to read the configuration of a global table's topic; local state older than 12 hours is treated as stale",
+			"topic", name, "right", "DESCRIBE_CONFIGS", "error", err)
 		return defaultDeleteRetention
 	}
 	values := map[string]string{}
@@ -72,7 +73,8 @@ func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration
 		values[kv.Key] = kv.MaybeValue()
 	}
 	if policy, kept := values["cleanup.policy"], values["retention.ms"]; strings.Contains(policy, "delete") && kept != "-1" {
-		r.Log.Warn("global table topic deletes records by age, so instances that start later will miss rows; set cleanup.policy=compact", "topic", name, "cleanup_policy", policy, "retention_ms", kept)
+		r.Log.Warn("global table topic deletes records by age, so instances that start later will miss rows; set cleanup.policy=compact",
+			"topic", name, "cleanup_policy", policy, "retention_ms", kept)
 	}
 	if ms, err := strconv.ParseInt(values["delete.retention.ms"], 10, 64); err == nil {
 		return time.Duration(ms) * time.Millisecond

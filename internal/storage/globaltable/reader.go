@@ -205,7 +205,8 @@ func (r *Reader) fetchErrors(fetches kgo.Fetches) (fatal error) {
 			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table: %w",
 				topic, partition, errTruncated, err)
 		case errors.Is(err, kgo.ErrMaxDecompress): // franz-go stops fetching the partition
-			fatal = fmt.Errorf("global table of topic %s, partition %d: raise kgo.MaxDecompressBatchBytes in Config.Client: %w", topic, partition, err)
+			fatal = fmt.Errorf("global table of topic %s, partition %d: raise kgo.MaxDecompressBatchBytes in Config.Client: %w",
+				topic, partition, err)
 		default:
 			r.Log.Warn("global table fetch failed; retrying", "topic", topic, "partition", partition, "error", err)
 		}

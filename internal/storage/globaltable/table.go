@@ -96,7 +96,8 @@ func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 		case next < topic.Starts[p]:
 			return fmt.Sprintf("records of partition %d were deleted before they were read", p)
 		case next < topic.Ends[p] && age > topic.Keeps.Milliseconds()/2:
-			return fmt.Sprintf("the local state is %v old, so tombstones may have expired", (time.Duration(age) * time.Millisecond).Round(time.Second))
+			return fmt.Sprintf("the local state is %v old, so tombstones may have expired",
+				(time.Duration(age) * time.Millisecond).Round(time.Second))
 		}
 	}
 	return ""

@@ -107,7 +107,8 @@ func (t Topic) checkCompatible(name string, stored Topic) error {
 			stored.Value, t.Key, t.Value)
 	case t.Placed != stored.Placed:
 		return fmt.Errorf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
-			"would not reach their state; rename the operator and its downstream stores, or reset the application", name, partitionerName(stored.Placed),
+			"would not reach their state; rename the operator and its downstream stores, or reset the application",
+			name, partitionerName(stored.Placed),
 			partitionerName(t.Placed))
 	case t.Writers > 0 && t.Writers < stored.Writers:
 		return fmt.Errorf("repartition topic %s was written by %d tasks reading %v, but is now written by %d reading %v, so "+

@@ -19,9 +19,9 @@ func TestReconcileTopologyChanges(t *testing.T) {
 		want   string // expected error; empty if compatible
 	}{
 		"the same":       {func(map[string]inventory.Topic) {}, ids, ""},
-		"another window": {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), ids, `its window is "20m" here and "1h" there`},
-		"another kind":   {edit(log, func(t *inventory.Topic) { t.Kind = "session" }), ids, `its kind is "session" here and "window" there`},
-		"another value":  {edit(log, func(t *inventory.Topic) { t.Value = "json" }), ids, `its value encoding is "json" here and "int64" there`},
+		"another window": {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), ids, `window is now "20m" but was "1h"`},
+		"another kind":   {edit(log, func(t *inventory.Topic) { t.Kind = "session" }), ids, `kind is now "session" but was "window"`},
+		"another value":  {edit(log, func(t *inventory.Topic) { t.Value = "json" }), ids, `value encoding is now "json" but was "int64"`},
 		"other records": {edit(by, func(t *inventory.Topic) { t.Value = "json" }), ids,
 			`topic app-by-repartition has key and value encodings "string" and "msgpack-map", but the topology uses "string" and "json"`},
 		"more writers": {edit(by, func(t *inventory.Topic) { t.Writers = 3 }), ids, ""},
@@ -80,7 +80,7 @@ func TestReconcileStateVariables(t *testing.T) {
 	maps.Copy(both, value)
 	require.Equal(t, both, has.Topics["log"].Pieces)
 	_, err = has.Fit(of(map[string]inventory.Piece{"a": {Kind: "value", Encoding: "int64"}}), ids)
-	require.ErrorContains(t, err, `store p is incompatible with its changelog log: its kind of a is "value" here and "list" there`)
+	require.ErrorContains(t, err, `store p is incompatible with its changelog log: kind of a is now "value" but was "list"`)
 }
 
 // A database sink's log topic must keep its role and encodings.

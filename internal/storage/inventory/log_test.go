@@ -62,8 +62,8 @@ func TestOneTopologyWins(t *testing.T) {
 			require.Empty(t, refused[won])
 			require.Len(t, refused[1-won], 4)
 			for _, err := range refused[1-won] {
-				require.ErrorContains(t, err, fmt.Sprintf("store counts is incompatible with its changelog app-counts-changelog: its window is %q "+
-					"here and %q there",
+				require.ErrorContains(t, err, fmt.Sprintf("store counts is incompatible with its changelog app-counts-changelog: window is now %q "+
+					"but was %q",
 					windows[1-won], windows[won]))
 			}
 			has, _, stale, err := log.Read(t.Context())

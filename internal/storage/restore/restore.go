@@ -146,7 +146,8 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		err = s.Part.Clear() // rows without a position cannot be trusted
 	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may not be written yet
 		pos.Offset < end && age > oldest:
-		r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog", "store", s.Part.Name(), "partition", s.Part.Number(),
+		r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog",
+			"store", s.Part.Name(), "partition", s.Part.Number(),
 			"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),
 			"of_this_log", pos.Log == s.Log)
 		r.Progress.Rebuilt.Add(1)

@@ -47,7 +47,8 @@ func (r *Restorer) isTruncated(ctx context.Context, s Store, start, end int64) (
 	}
 	first, err := r.batchAt(ctx, s, m.Next-1)
 	if err != nil {
-		return false, fmt.Errorf("changelog %s, partition %d, offset %d: cannot check for log truncation: %w", s.Topic, s.Part.Number(), m.Next-1, err)
+		return false, fmt.Errorf("changelog %s, partition %d, offset %d: cannot check for log truncation: %w",
+			s.Topic, s.Part.Number(), m.Next-1, err)
 	}
 	// A record removed by compaction is no evidence of truncation.
 	return first.covers(m.Next-1) && (first.producer != m.Producer || first.epoch != m.Epoch), nil

@@ -84,7 +84,8 @@ func (k *Keeper) warnUnused(ctx context.Context, inv *inventory.Inventory, unuse
 			changelogs = append(changelogs, name)
 			continue
 		case inventory.DatabaseLog:
-			k.Log.Warn("database sink log is no longer used; unapplied records are skipped unless the operator's previous name is restored", "into", inv.Topics[name].Store, "topic", name)
+			k.Log.Warn("database sink log is no longer used; unapplied records are skipped unless the operator's previous name is restored",
+				"into", inv.Topics[name].Store, "topic", name)
 			continue
 		}
 		if lost, err := k.hasUnprocessed(ctx, name); err != nil {
