@@ -44,7 +44,8 @@ func TestRecordExpiry(t *testing.T) {
 	w := join.Between(millis(10), millis(3)).Grace(millis(5))
 	require.EqualValues(t, 109, w.OverAt(join.Left, 100), "after + grace + 1")
 	require.EqualValues(t, 116, w.OverAt(join.Right, 100), "before + grace + 1")
-	require.EqualValues(t, 101, join.Between(millis(10), millis(-4)).OverAt(join.Left, 100), "a record must not expire before its own timestamp")
+	require.EqualValues(t, 101, join.Between(millis(10), millis(-4)).OverAt(join.Left, 100),
+		"a record must not expire before its own timestamp")
 	late := join.Row{Side: join.Left, Time: 100, Carried: 109}
 	require.True(t, w.Late(late))
 	late.Carried--

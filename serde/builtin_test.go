@@ -76,12 +76,13 @@ func TestWindowedRejectsUnrepresentableWindows(t *testing.T) {
 	}
 
 	_, err = serde.Windowed(serde.JSON[func()]()).Append(dst, window.Key[func()]{Span: window.Millis(0, 1)})
-	require.ErrorContains(t, err, "key of a window")
+	require.ErrorContains(t, err, "inner key of a windowed key")
 }
 
 // Kafka Streams has no windows before 1970, so the golden file does not cover them.
 func TestWindowedBefore1970(t *testing.T) {
-	requireEncoding(t, "time", serde.TimeWindowed(serde.String, time.Millisecond), windowKey("k", -1, 0), []byte("k\xff\xff\xff\xff\xff\xff\xff\xff"))
+	requireEncoding(t, "time", serde.TimeWindowed(serde.String, time.Millisecond), windowKey("k", -1, 0),
+		[]byte("k\xff\xff\xff\xff\xff\xff\xff\xff"))
 	requireEncoding(t, "session", serde.Windowed(serde.String), windowKey("k", -3, -1),
 		[]byte("k\xff\xff\xff\xff\xff\xff\xff\xfe\xff\xff\xff\xff\xff\xff\xff\xfd"))
 	whole := windowKey("k", math.MinInt64, math.MaxInt64)

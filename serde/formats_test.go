@@ -21,7 +21,8 @@ func TestMsgPackErrors(t *testing.T) {
 		require.ErrorContains(t, err, "bytes as serde_test.order", "cut to %d bytes", n)
 	}
 	_, err = s.Decode(append(data, 0))
-	require.EqualError(t, err, "serde: cannot decode MessagePack of 72 bytes as serde_test.order: the value ends at byte 71, followed by 1 trailing bytes")
+	require.EqualError(t, err,
+		"serde: cannot decode MessagePack of 72 bytes as serde_test.order: the value ends at byte 71, followed by 1 trailing bytes")
 	_, err = s.Decode([]byte("\xa5hello"))
 	require.ErrorContains(t, err, "as serde_test.order")
 	_, err = s.Decode([]byte("\x81\xa5Items\xa1x"))

@@ -42,7 +42,7 @@ var invalidTopologies = []struct {
 }{
 	{"dangling", func(top *stream.Topology) {
 		top.Stream(orders).Filter(everything) // dangling
-	}, "filter filter-1: nothing follows it: end the chain with To"},
+	}, "filter filter-1: the operator's output is unused: end the chain with To"},
 	{"dangling count", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("counts") // dangling count
 	}, "count counts: the table is never used: add Updates and To"},
@@ -57,37 +57,37 @@ var invalidTopologies = []struct {
 	}, "repartition-source by: the grouped stream is never aggregated: add Count, Reduce or Aggregate"},
 	{"pattern matches sink", func(top *stream.Topology) {
 		top.StreamPattern(stream.NewTopicPattern("tot.*", serde.String, serde.Int64)).To(totals) // pattern matches sink
-	}, "pattern tot.*: it matches topic totals, which the sink at build_test.go:"},
+	}, "pattern tot.*: the pattern matches topic totals, which the sink at build_test.go:"},
 	{"pattern of dead letters", func(top *stream.Topology) {
 		top.StreamPattern(stream.NewTopicPattern("dead|alive", serde.String, serde.Int64), // pattern of dead letters
 			stream.OnError(stream.DeadLetter("dead"))).To(totals)
-	}, "pattern dead|alive: it matches topic dead, which the pattern at build_test.go:"},
+	}, "pattern dead|alive: the pattern matches topic dead, which the pattern at build_test.go:"},
 	{"pattern of a source", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.StreamPattern(stream.NewTopicPattern("o.*", serde.String, serde.Int64)).To(totals) // pattern of a source
-	}, "pattern o.*: it matches topic orders, which the source at build_test.go:"},
+	}, "pattern o.*: the pattern matches topic orders, which the source at build_test.go:"},
 	{"no pattern", func(top *stream.Topology) {
 		top.StreamPattern(stream.NewTopicPattern("a)|(b", serde.String, serde.Int64)).To(totals) // no pattern
-	}, `the pattern "a)|(b" is no regular expression`},
+	}, `the topic pattern "a)|(b" is not a valid regular expression`},
 	{"empty pattern", func(top *stream.Topology) {
 		top.StreamPattern(stream.NewTopicPattern("", serde.String, serde.Int64)).To(totals) // empty pattern
-	}, "the pattern is empty: it matches no topic"},
+	}, "the topic pattern is empty"},
 	{"pattern without serdes", func(top *stream.Topology) {
 		top.StreamPattern(stream.TopicPattern[string, int64]{}).To(totals) // pattern without serdes
 	}, "the pattern has no serde for keys or for values: create it with NewTopicPattern"},
 	{"twice", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("n").Updates().To(totals)
 		top.Stream(orders).ToTable("n") // twice
-	}, `to-table n: the name "n" is taken by the count at build_test.go:`},
+	}, `to-table n: the name "n" is already used by the count at build_test.go:`},
 	{"repartition twice", func(top *stream.Topology) {
 		top.Stream(orders).GroupBy("n", stream.Identity).Count("n").Updates().Map(half).SelectKey(text).To(totals) // repartition twice
-	}, `count n: the name "n" is taken by the repartition at build_test.go:`},
+	}, `count n: the name "n" is already used by the repartition at build_test.go:`},
 	{"bad name", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("über").Updates().To(totals) // bad name
-	}, `count über: the name "über" holds 'ü'`},
+	}, `count über: the name "über" contains 'ü'`},
 	{"no name", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("").Updates().To(totals) // no name
-	}, "count count-1: a name is needed"},
+	}, "count count-1: a name is required"},
 	{"long name", func(top *stream.Topology) {
 		top.Stream(orders).Repartition(strings.Repeat("x", 101)).To(totals) // long name
 	}, "repartition xxx"},
@@ -126,7 +126,7 @@ var invalidTopologies = []struct {
 	{"global table and table", func(top *stream.Topology) {
 		top.Table(orders)
 		top.Stream(totals).JoinGlobal(top.GlobalTable(orders), text, plus).To(totals) // global table and table
-	}, `global-table orders: the name "orders" is taken by the table at build_test.go:`},
+	}, `global-table orders: the name "orders" is already used by the table at build_test.go:`},
 	{"global table of other types", func(top *stream.Topology) {
 		s := top.Stream(totals)
 		s.JoinGlobal(top.GlobalTable(orders), text, plus).To(totals)
@@ -178,7 +178,7 @@ var invalidTopologies = []struct {
 	{"unnamed join", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Join("", s, join.Within(time.Second), plus).To(totals) // unnamed join
-	}, "join join-1: a name is needed"},
+	}, "join join-1: a name is required"},
 	{"empty join window", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.LeftJoin("pairs", s, join.Between(-time.Second, 0), plusAny).To(totals) // empty join window
@@ -344,7 +344,7 @@ var invalidTopologies = []struct {
 	{"windowed partitioner mismatch", func(top *stream.Topology) {
 		rows := top.Table(fromStreams.PlacedBy(stream.Murmur2))
 		rows.Join(stream.ByWindow(perSecond(top, "counts", 0)), plus).Updates().To(perWindow) // windowed partitioner mismatch
-	}, "join-tables join-tables-5: equal keys would not meet: those of by-window-4 (build_test.go:"},
+	}, "join-tables join-tables-5: inputs are not co-partitioned: by-window-4 (build_test.go:"},
 	{"windowed sink without InnerKey", func(top *stream.Topology) {
 		to := perWindow.PlacedBy(stream.Murmur2)
 		stream.ByWindow(perSecond(top, "counts", 0)).Updates().To(to) // windowed sink without InnerKey
@@ -370,7 +370,7 @@ var invalidTopologies = []struct {
 	{"cycle", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Merge(s.Repartition("round")).To(totals) // cycle
-	}, "repartition round: what is read from its topic meets what is written to it"},
+	}, "repartition round: the repartition topic's output is combined with its own input"},
 }
 
 // Topics with windowed keys.
@@ -435,13 +435,13 @@ func TestBuildReportsAllErrors(t *testing.T) {
 	}
 	err := build(t, top)
 	for _, want := range []string{
-		`the topology: the name "not a name" holds ' '`, "nothing follows it", "without their windows",
-		"have no aggregation", "meets what is written", "; give one of them another name",
+		`invalid topology name: the name "not a name" contains ' '`, "the operator's output is unused", "without their windows",
+		"have no aggregation", "combined with its own input", "; rename one of them",
 	} {
 		require.ErrorContains(t, err, want)
 	}
-	require.ErrorContains(t, build(t, stream.New("empty")), "the topology is empty: it reads nothing")
-	require.ErrorContains(t, build(t, stream.New("")), "a name is needed")
+	require.ErrorContains(t, build(t, stream.New("empty")), "the topology is empty: add a source")
+	require.ErrorContains(t, build(t, stream.New("")), "a name is required")
 }
 
 // These topologies resemble invalid ones but must build, repeatedly.

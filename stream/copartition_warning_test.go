@@ -47,9 +47,9 @@ func TestPartitionerMismatchIsLogged(t *testing.T) {
 		kafkatest.Eventually(t, time.Minute, func() error { return lagOf(t, addrs, name, "places") })
 		producePartitioned(t, addrs, name, p, 0, 40)
 	}
-	kafkatest.Eventually(t, time.Minute, log.contains(`put Repartition in front of payments" topic=payments `+
-		`"placed by"="CRC32, as librdkafka and the clients built on it do" `+
-		`other=customers "other placed by"="murmur2, as Java clients do"`))
+	kafkatest.Eventually(t, time.Minute, log.contains(`add Repartition before the join for payments" topic=payments `+
+		`"placed by"="CRC32 (librdkafka-based clients)" `+
+		`other=customers "other placed by"="murmur2 (Java clients)"`))
 	stop()
-	require.Error(t, log.contains("topic=payments \"placed by\"=\"CRC32, as librdkafka and the clients built on it do\" other=refunds")())
+	require.Error(t, log.contains("topic=payments \"placed by\"=\"CRC32 (librdkafka-based clients)\" other=refunds")())
 }

@@ -19,7 +19,9 @@ func TestBuildChecksIdempotency(t *testing.T) {
 		"deduplicate d: invalid deduplication interval 0s: must be at least 1ms": func(s stream.Stream[string, int64]) {
 			s.Deduplicate("d", stream.Identity, 0).To(totals)
 		},
-		"deduplicate d: nothing follows it": func(s stream.Stream[string, int64]) { _ = s.Deduplicate("d", stream.Identity, time.Second) },
+		"deduplicate d: the operator's output is unused": func(s stream.Stream[string, int64]) {
+			_ = s.Deduplicate("d", stream.Identity, time.Second)
+		},
 		"deduplicate d: the key was changed by SelectKey": func(s stream.Stream[string, int64]) {
 			s.SelectKey(text).Deduplicate("d", stream.Identity, time.Second).To(totals)
 		},
@@ -29,7 +31,7 @@ func TestBuildChecksIdempotency(t *testing.T) {
 		"latest-version v: the key was changed by SelectKey": func(s stream.Stream[string, int64]) {
 			s.SelectKey(text).LatestVersion("v", stream.Identity)
 		},
-		"latest-version v: a TTL of 1µs: it must be at least a millisecond": func(s stream.Stream[string, int64]) {
+		"latest-version v: invalid TTL 1µs: must be at least a millisecond": func(s stream.Stream[string, int64]) {
 			s.LatestVersion("v", stream.Identity, state.TTL(time.Microsecond))
 		},
 		"count c: window and session stores do not support a TTL": func(s stream.Stream[string, int64]) {

@@ -42,7 +42,7 @@ func (j *logBuffer) contains(text string) func() error {
 	}
 }
 
-const emptyPartitionWarning = "windows wait for partitions that have no records"
+const emptyPartitionWarning = "windows cannot close because empty partitions hold back the watermark"
 
 // perMinute counts values per minute, through a repartition topic.
 func perMinute(s watermark.Strategy) *stream.Topology {

@@ -33,7 +33,8 @@ func ExampleTopology_SharedMap() {
 	topic := func(name string) stream.Topic[string, int64] { return stream.NewTopic(name, serde.String, serde.Int64) }
 	top := stream.New("shop")
 	prices := top.SharedMap[string, int64]("prices")
-	top.Stream(topic("prices")).Process("keep", func(op *stream.Operator) *priceWriter { return &priceWriter{op.Shared(prices)} }).To(topic("none"))
+	top.Stream(topic("prices")).Process("keep", func(op *stream.Operator) *priceWriter { return &priceWriter{op.Shared(prices)} }).
+		To(topic("none"))
 	top.Stream(topic("sales")).Process("sell", func(op *stream.Operator) *seller { return &seller{op.Shared(prices)} }).To(topic("sums"))
 
 	d := streamtest.New(&testing.T{}, top)

@@ -107,14 +107,14 @@ func TestJoinForeignBuildErrors(t *testing.T) {
 		return err
 	}
 	for want, f := range map[string]func(top *stream.Topology) stream.Table[string, string]{
-		"let one go through a topic of its own: Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
+		"through a separate topic with Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
 			return top.Table(towns).JoinForeign("located", top.Table(towns), ref, pair)
 		},
 		"Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
 			l := top.Table(towns)
 			return l.JoinForeign("located", top.Table(countries), ref, pair).Join(l, pair)
 		},
-		"a name is needed": func(top *stream.Topology) stream.Table[string, string] {
+		"a name is required": func(top *stream.Topology) stream.Table[string, string] {
 			return top.Table(towns).JoinForeign("", top.Table(countries), ref, pair)
 		},
 		"a function argument is nil": func(top *stream.Topology) stream.Table[string, string] {

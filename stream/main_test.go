@@ -120,7 +120,7 @@ func TestMainServesUntilItIsStopped(t *testing.T) {
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if status, body := get(t, url+"/readyz"); status != http.StatusOK {
 			require.Equal(t, http.StatusServiceUnavailable, status)
-			require.Contains(t, body, "waits")
+			require.Contains(t, body, "waiting")
 			return io.ErrNoProgress
 		}
 		return nil
@@ -173,7 +173,7 @@ func TestMainReportsUsageErrors(t *testing.T) {
 
 // Shutting down before any broker responds is not an error, except with -once, where the input was not fully processed.
 func TestMainShutsDownWhileBrokersAreUnreachable(t *testing.T) {
-	for flag, want := range map[string]string{"-v": "", "-once": "stopped before it came to its end"} {
+	for flag, want := range map[string]string{"-v": "", "-once": "stopped before the end of its input"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		var l syncBuffer
 		ended := make(chan error, 1)
@@ -182,7 +182,7 @@ func TestMainShutsDownWhileBrokersAreUnreachable(t *testing.T) {
 			ended <- runMain(ctx, lengths, flags(), args, io.Discard, &l)
 		}()
 		kafkatest.Eventually(t, time.Minute, func() error {
-			if !strings.Contains(l.String(), "no broker answers yet") {
+			if !strings.Contains(l.String(), "no broker has responded yet") {
 				return io.ErrNoProgress
 			}
 			return nil

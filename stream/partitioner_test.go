@@ -28,7 +28,7 @@ func TestBuildChecksPartitioners(t *testing.T) {
 		"func(stream.Record[string,string], int) int, but must have type func(stream.Record[string,int64]": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionByRecord(func(stream.Record[string, string], int) int { return 0 })).To(totals)
 		},
-		"repartition r: invalid partitioner name: a name is needed": func(top *stream.Topology) {
+		"repartition r: invalid partitioner name: a name is required": func(top *stream.Topology) {
 			top.Stream(orders).Repartition("r", stream.PartitionBy("", byLength)).To(totals)
 		},
 		"sink totals: a function argument is nil": func(top *stream.Topology) {
@@ -39,11 +39,11 @@ func TestBuildChecksPartitioners(t *testing.T) {
 			crc.Partitioner = stream.CRC32
 			top.Stream(crc).To(totals)
 		},
-		"join pairs: the topics that meet here are placed by different partitioners, or equal keys would not meet: " +
-			"app-r-repartition by length, other by none of the program's own; let all name the same one": func(top *stream.Topology) {
+		"join pairs: the input topics are not co-partitioned because their partitioners differ: " +
+			"app-r-repartition uses length, other uses no custom key partitioner; declare the same partitioner": func(top *stream.Topology) {
 			pairs(top.Stream(orders).Repartition("r", length), top.Stream(other))
 		},
-		"other by size, r": func(top *stream.Topology) {
+		"other uses size, r": func(top *stream.Topology) {
 			pairs(top.Stream(other.PartitionBy("size", byLength)), top.Stream(orders).Repartition("r", length))
 		},
 		"count c: topic r uses PartitionByRecord (partitioner_test.go:": func(top *stream.Topology) {
@@ -56,8 +56,8 @@ func TestBuildChecksPartitioners(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			top := stream.New("app")
 			describe(top)
-			if want == "other by size, r" {
-				want = "app-r-repartition by length, other by size"
+			if want == "other uses size, r" {
+				want = "app-r-repartition uses length, other uses size"
 			}
 			require.ErrorContains(t, build(t, top), want)
 		})
@@ -104,7 +104,7 @@ func TestPartitionOutOfRange(t *testing.T) {
 	d = streamtest.New(failed, topology(stream.Fail()), streamtest.Partitions(2))
 	require.PanicsWithValue(t, "failed", func() { d.Send(orders, "toolong", 1, time.UnixMilli(1)) })
 	require.Contains(t, failed.text, "operator r")
-	require.Contains(t, failed.text, "the partitioner has placed a record on partition 7 of topic app-r-repartition, which has 2: "+
+	require.Contains(t, failed.text, "the partitioner returned partition 7, but topic app-r-repartition has 2 partitions: "+
 		"it must return 0 to 1")
 }
 

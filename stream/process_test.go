@@ -60,19 +60,23 @@ func TestBuildChecksProcessors(t *testing.T) {
 	for want, declare := range map[string]func(op *stream.Operator){
 		"process p: timer due has a callback of type func(*stream.Context[string], int64, time.Time) error, but requires " +
 			"func(*stream.Context[int64], string, time.Time) error": func(op *stream.Operator) { op.Timer("due", onTimerText) },
-		"process p: timer due has a callback of type func(*stream.Context[string]": func(op *stream.Operator) { op.WallTimer("due", onTimerText) },
+		"process p: timer due has a callback of type func(*stream.Context[string]": func(op *stream.Operator) {
+			op.WallTimer("due", onTimerText)
+		},
 		"state v: the name is declared twice": func(op *stream.Operator) {
 			op.Value[int64]("v")
 			op.Timer("v", onTimer)
 		},
-		`state ü: the name "ü" holds 'ü'`: func(op *stream.Operator) { op.List[int64]("ü") },
-		"state m: ":                       func(op *stream.Operator) { op.Map[string, hidden]("m") },
-		"state k: ":                       func(op *stream.Operator) { op.Map[map[int]int, string]("k") },
-		"state v: a TTL of -1s":           func(op *stream.Operator) { op.Value[int64]("v", state.TTL(-time.Second)) },
+		`state ü: the name "ü" contains 'ü'`: func(op *stream.Operator) { op.List[int64]("ü") },
+		"state m: ":                          func(op *stream.Operator) { op.Map[string, hidden]("m") },
+		"state k: ":                          func(op *stream.Operator) { op.Map[map[int]int, string]("k") },
+		"state v: invalid TTL -1s":           func(op *stream.Operator) { op.Value[int64]("v", state.TTL(-time.Second)) },
 		"state s: invalid series retention 0s: must be":              func(op *stream.Operator) { op.Series[int64]("s", 0) },
 		"state t: invalid schedule period -1s: must be at least 1ms": func(op *stream.Operator) { op.Schedule("t", -time.Second, onSchedule) },
 		"schedule t has a callback of type func(*stream.TaskContext[string,string], time.Time) error, but requires " +
-			"func(*stream.TaskContext[string,int64], time.Time) error": func(op *stream.Operator) { op.WallSchedule("t", time.Second, onScheduleText) },
+			"func(*stream.TaskContext[string,int64], time.Time) error": func(op *stream.Operator) {
+			op.WallSchedule("t", time.Second, onScheduleText)
+		},
 		"processor constructor failed: panic: not like this": func(*stream.Operator) { panic("not like this") },
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -82,7 +86,7 @@ func TestBuildChecksProcessors(t *testing.T) {
 		})
 	}
 	for want, describe := range map[string]func(s stream.Stream[string, int64]){
-		"process p: nothing follows it": func(s stream.Stream[string, int64]) {
+		"process p: the operator's output is unused": func(s stream.Stream[string, int64]) {
 			_ = s.Process("p", declaring(func(*stream.Operator) {}))
 		},
 		"process p: the key was changed by SelectKey": func(s stream.Stream[string, int64]) {
@@ -103,10 +107,10 @@ func TestBuildChecksProcessors(t *testing.T) {
 			p.Side(stream.NewTag[int64]("t")).To(totals)
 			p.Side(stream.NewTag[string]("t")).Map(length).To(totals)
 		},
-		"a name is needed": func(s stream.Stream[string, int64]) {
+		"a name is required": func(s stream.Stream[string, int64]) {
 			s.Process("", declaring(func(*stream.Operator) {})).To(totals)
 		},
-		`count p: the name "p" is taken by the process`: func(s stream.Stream[string, int64]) {
+		`count p: the name "p" is already used by the process`: func(s stream.Stream[string, int64]) {
 			s.Process("p", declaring(func(*stream.Operator) {})).To(totals)
 			s.GroupByKey().Count("p").Updates().To(totals)
 		},
@@ -169,7 +173,7 @@ func TestTaskStateNeedsNoKey(t *testing.T) {
 	failed := &failing{T: t}
 	d = streamtest.New(failed, top)
 	require.PanicsWithValue(t, "failed", func() { d.Send(orders, "k", 2, time.UnixMilli(2)); d.Send(orders, "k", 2, time.UnixMilli(3)) })
-	require.Contains(t, failed.text, "state v is kept for each key, and there is none here")
+	require.Contains(t, failed.text, "state v is scoped to a key, but schedules and keyless records have no key")
 }
 
 // Open and Close are called once for each task, and again after a crash.
@@ -225,5 +229,5 @@ func TestStateOutsideOfCalls(t *testing.T) {
 		return &funcProcessor{}
 	}).To(totals)
 	require.NoError(t, build(t, top))
-	require.PanicsWithValue(t, "state v is used outside of Process and of timers, or after its task has ended", func() { v.Get() })
+	require.PanicsWithValue(t, "state v is used outside of Process or a timer callback, or after its task has closed", func() { v.Get() })
 }

@@ -67,18 +67,19 @@ func TestQueriesOfGlobalTables(t *testing.T) {
 		require.Equal(t, fmt.Sprint(i), name)
 	}
 	_, _, err = store.After(stream.Origin{Topic: "in"}).Get(ctx, "new")
-	require.ErrorContains(t, err, "has the records of its own topic, and none of topic in")
+	require.ErrorContains(t, err, "global table names does not read topic in")
 
 	for path, want := range map[string]string{
-		"/stores/names/row?key=0007":                  `{"found":true,"key":"0007","value":"7","as_of":"`,
-		"/stores/names/rows?from=0007&to=0009&page=":  `{"code":"request",`,
-		"/stores/names/rows?from=0007&to=0009":        `{"rows":[{"key":"0007","value":"7"},{"key":"0008","value":"8"}],"as_of":"`,
-		"/stores/names/row?key=0007&at=0":             `{"code":"refused","error":"the store cannot answer this: store names keeps no`,
+		"/stores/names/row?key=0007":                 `{"found":true,"key":"0007","value":"7","as_of":"`,
+		"/stores/names/rows?from=0007&to=0009&page=": `{"code":"request",`,
+		"/stores/names/rows?from=0007&to=0009":       `{"rows":[{"key":"0007","value":"7"},{"key":"0008","value":"8"}],"as_of":"`,
+		"/stores/names/row?key=0007&at=0": `{"code":"refused","error":"the store does not support this query: ` +
+			`store names is not versioned`,
 		"/stores/carts/kept/items?key=ann":            `{"rows":[{"key":"pen","value":1,"time":"2026-05-01T12:00:00.000Z"}],"as_of":"`,
 		"/stores/carts/kept/items?key=ann&entry=ink":  `{"rows":[],"as_of":"`,
 		"/stores/carts/kept/items?key=ann&from=q":     `{"rows":[],"as_of":"`,
-		"/stores/carts/kept/item?key=ann":             `store carts is the state of a processor: ask for one of what it keeps, items`,
-		"/stores/bells/row?key=ann":                   `store bells is that of process (`,
+		"/stores/carts/kept/item?key=ann":             `store carts holds processor state; query one of its state variables: items`,
+		"/stores/bells/row?key=ann":                   `store bells is internal to process (`,
 		"/stores/carts/row?key=ann":                   `{"code":"refused",`,
 		"/stores":                                     `{"name":"carts","partitions":1,"routes":["kept/items"]}`,
 		"/stores/latest/versions?key=a":               `{"code":"refused","error":"`,

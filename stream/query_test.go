@@ -79,7 +79,7 @@ func TestQueries(t *testing.T) {
 		require.Equal(t, int64(i+1), n)
 	}
 	_, _, err = store.After(stream.Origin{Topic: "elsewhere"}).Get(ctx, "quick")
-	require.ErrorContains(t, err, "nothing of topic elsewhere")
+	require.ErrorContains(t, err, "topic elsewhere, partition 0 is not an input")
 	stop()
 	_, _, err = store.Get(t.Context(), "the")
 	require.ErrorContains(t, err, "stopped")

@@ -64,14 +64,13 @@ func TestPageAnswers(t *testing.T) {
 	stop()
 }
 
-// TestBuildChecksWhereQuestionsAreAnswered gives addresses that nobody could reach.
-func TestBuildChecksWhereQuestionsAreAnswered(t *testing.T) {
+func TestBuildRejectsInvalidQueryAddresses(t *testing.T) {
 	top := stream.New("app")
 	top.Table(stream.NewTopic("in", serde.String, serde.String))
 	for text, cfg := range map[string]stream.Config{
-		`Config.Queries is "8090"`:             {Queries: "8090"},
-		"say at which one others reach it":     {Queries: "0.0.0.0:8090"},
-		"others cannot reach":                  {Queries: ":8090", QueriesAddress: "a b"},
+		`invalid Config.Queries "8090"`:        {Queries: "8090"},
+		"requires an advertised address":       {Queries: "0.0.0.0:8090"},
+		"invalid advertised address":           {Queries: ":8090", QueriesAddress: "a b"},
 		"has no effect without Config.Queries": {QueriesAddress: "10.0.0.7"},
 	} {
 		cfg.Brokers, cfg.StateDir = []string{"localhost:1"}, t.TempDir()

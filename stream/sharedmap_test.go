@@ -12,15 +12,17 @@ import (
 
 func TestBuildChecksSharedStores(t *testing.T) {
 	for want, describe := range map[string]func(top *stream.Topology){
-		"sharedmap_test.go:16: store rates: no processor uses it": func(top *stream.Topology) {
+		"sharedmap_test.go:16: store rates: no processor uses this shared store": func(top *stream.Topology) {
 			top.SharedMap[string, int64]("rates")
 			top.Stream(orders).To(totals)
 		},
-		"store rates: a TTL of -1s": func(top *stream.Topology) { using(top, top.SharedMap[string, int64]("rates", state.TTL(-time.Second))) },
+		"store rates: invalid TTL -1s": func(top *stream.Topology) {
+			using(top, top.SharedMap[string, int64]("rates", state.TTL(-time.Second)))
+		},
 		"the shared store belongs to another topology": func(top *stream.Topology) {
 			using(top, stream.New("other").SharedMap[string, int64]("rates"))
 		},
-		`count rates: the name "rates" is taken by the store`: func(top *stream.Topology) {
+		`count rates: the name "rates" is already used by the store`: func(top *stream.Topology) {
 			using(top, top.SharedMap[string, int64]("rates"))
 			top.Stream(orders).GroupByKey().Count("rates").Updates().To(totals)
 		},
@@ -28,7 +30,7 @@ func TestBuildChecksSharedStores(t *testing.T) {
 			rates := top.SharedMap[string, int64]("rates")
 			top.Stream(orders).SelectKey(text).Process("p", declaring(func(op *stream.Operator) { op.Shared(rates) })).To(totals)
 		},
-		"the topics that meet here are placed by different partitioners": func(top *stream.Topology) {
+		"the input topics are not co-partitioned because their partitioners differ": func(top *stream.Topology) {
 			rates := top.SharedMap[string, int64]("rates")
 			using(top, rates)
 			top.Stream(totals.PartitionBy("length", byLength)).

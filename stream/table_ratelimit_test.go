@@ -13,8 +13,8 @@ func TestEveryRejectsInvalidOptions(t *testing.T) {
 	for want, o := range map[string]stream.UpdateOption{
 		"invalid update interval 0s: must be a positive whole number of milliseconds":    stream.Every("slow", 0),
 		"invalid update interval 1.5ms: must be a positive whole number of milliseconds": stream.Every("slow", 1500*time.Microsecond),
-		"a name is needed: it names what is durable":                                     stream.Every("", time.Second),
-		`the name "towns-slow/er" holds '/'`:                                             stream.Every("towns-slow/er", time.Second),
+		"a name is required to identify internal topics":                                 stream.Every("", time.Second),
+		`the name "towns-slow/er" contains '/'`:                                          stream.Every("towns-slow/er", time.Second),
 	} {
 		top := stream.New("every")
 		top.Table(towns).Updates(o).To(addresses)

@@ -26,7 +26,9 @@ func (s stay) when() time.Time { return s.From }
 func (s stay) guest() string   { return s.Guest }
 
 // createStayTopics creates input, output and dead-letter topics on a real broker, and produces stays to the input.
-func createStayTopics(t *testing.T, name string, policy map[string]string, stays ...stay) (addrs []string, from, to stream.Topic[string, stay]) {
+func createStayTopics(
+	t *testing.T, name string, policy map[string]string, stays ...stay,
+) (addrs []string, from, to stream.Topic[string, stay]) {
 	t.Helper()
 	addrs = kafkatest.Shared(t).Addrs()
 	from = stream.NewTopic(name+"-stays", serde.String, serde.JSON[stay]()).Timestamps(stay.when)
@@ -78,11 +80,11 @@ func TestErrorPolicyHandlesRecordsRejectedByTopic(t *testing.T) {
 		reason   string
 		want     string
 	}{
-		"ahead": {nil, stay{"bob", now.AddDate(0, 1, 0)}, "future", "takes at most 1h0m0s (message.timestamp.after.max.ms)"},
+		"ahead": {nil, stay{"bob", now.AddDate(0, 1, 0)}, "future", "accepts at most 1h0m0s (message.timestamp.after.max.ms)"},
 		"behind": {map[string]string{"message.timestamp.before.max.ms": "3600000"}, stay{"bob", now.AddDate(0, 0, -1)}, "past",
-			"takes at most 1h0m0s (message.timestamp.before.max.ms)"},
+			"accepts at most 1h0m0s (message.timestamp.before.max.ms)"},
 		"no key": {map[string]string{"cleanup.policy": "compact"}, stay{"nobody", now}, "null_key",
-			"takes none without: it is compacted (cleanup.policy)"},
+			"is compacted and requires one (cleanup.policy)"},
 	} {
 		for i, policy := range []string{"fail", "skip", "dead"} {
 			t.Run(name+"/"+policy, func(t *testing.T) {

@@ -58,7 +58,8 @@ func TestParseControlRejectsCorruptRecord(t *testing.T) {
 		"has 1 trailing bytes":                             {1, 1, 0, 1, 2, 0},
 		"10 bytes, entry 1: malformed":                     {1, 2, 0, 1, 2, 0, 1, 0, 0x80, 0},
 		"entry 0: malformed varint: the ":                  {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
-		"entry 0: malformed varint: the d":                 {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, // 71 bits
+
+		"entry 0: malformed varint: the d": {1, 1, 0, 1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}, // 71 bits
 	} {
 		_, err := watermark.ParseControl(b)
 		require.ErrorContains(t, err, want, "%x", b)
