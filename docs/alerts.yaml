@@ -1,4 +1,4 @@
-# Rules for Prometheus: what somebody should be woken up for, and what should be looked at in the morning.
+# Prometheus alerting rules. Severity "page" needs immediate action; "warn" can wait. Runbook: operations/monitoring.md.
 groups:
   - name: weir
     rules:
@@ -7,15 +7,15 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.app }} falls behind: {{ $value }} records"
-          description: "Look who holds it back with streamrun tasks; start more instances, or see why commits are slow."
+          summary: "consumer lag of {{ $labels.app }} is growing: {{ $value }} records"
+          description: "Find the lagging tasks with streamrun tasks. Add instances, or check commit latency."
       - alert: WeirNothingCommitted
         expr: sum by (app) (rate(weir_commits_total[5m])) == 0 and sum by (app) (weir_lag_records) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.app }} has records to process and commits nothing"
-          description: "See the instances' logs and /readyz; streamrun txn list shows transactions that block readers."
+          summary: "{{ $labels.app }} has consumer lag but is not committing"
+          description: "See the instances' logs and /readyz; streamrun txn list shows transactions that block consumers."
       - alert: WeirDatabaseBehind
         expr: >-
           sum by (app, operator) (weir_database_lag_records) > 0
@@ -23,8 +23,8 @@ groups:
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "the database of {{ $labels.operator }} in {{ $labels.app }} takes nothing, and {{ $value }} records wait for it"
-          description: "The instances' logs and /readyz say why. Nothing is lost: it is written once the database takes it."
+          summary: "the database of {{ $labels.operator }} in {{ $labels.app }} accepts no writes; {{ $value }} records are pending"
+          description: "The instances' logs and /readyz show the cause. Pending records are written when the database recovers."
       - alert: WeirWatermarkStandsStill
         expr: >-
           min by (app, task) (delta(weir_task_watermark_seconds[15m])) == 0
@@ -33,27 +33,27 @@ groups:
         for: 15m
         labels: {severity: page}
         annotations:
-          summary: "event time stands still in task {{ $labels.task }} of {{ $labels.app }}: no window of it closes"
-          description: "One input partition holds it: streamrun tasks names it. A partition without records needs an idle timeout."
+          summary: "the watermark is stalled in task {{ $labels.task }} of {{ $labels.app }}: its windows cannot close"
+          description: "streamrun tasks names the partition that holds it back. A partition without records needs an idle timeout."
       - alert: WeirTasksNotRunning
         expr: sum by (app) (weir_tasks{state="assigned"}) - sum by (app) (weir_tasks{state="running"}) > 0
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} tasks of {{ $labels.app }} do not run"
-          description: "They are being restored if weir_restore_remaining_records falls; else see the instances' logs."
+          summary: "{{ $value }} tasks of {{ $labels.app }} are not running"
+          description: "State is being restored if weir_restore_remaining_records is falling. Otherwise see the instances' logs."
       - alert: WeirAborts
         expr: sum by (app) (increase(weir_aborts_total[15m])) > 10
         labels: {severity: warn}
         annotations:
-          summary: "{{ $labels.app }} aborted {{ $value }} intervals in a quarter of an hour"
-          description: "Nothing is lost or doubled, but work is done again. Brokers may be slow or restarting."
+          summary: "{{ $labels.app }} aborted {{ $value }} transactions in 15 minutes"
+          description: "Records are reprocessed without loss or duplication. Brokers may be slow or restarting."
       - alert: WeirDeadLetters
         expr: sum by (app, topic) (increase(weir_dead_letters_total[15m])) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $value }} records of {{ $labels.app }} became dead letters in {{ $labels.topic }}"
-          description: "streamrun dlq list shows them; mend what they failed of, then streamrun dlq redrive."
+          description: "Inspect them with streamrun dlq list, fix the cause, then run streamrun dlq redrive."
       - alert: WeirDeadLettersGrowOld
         expr: max by (app, topic) (weir_dead_letter_oldest_seconds) > 86400
         labels: {severity: warn}
