@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// TestPageAnswers asks an app what docs/queries.md asks, and gets what stands there.
-func TestPageAnswers(t *testing.T) {
+// TestDocumentedHTTPQueries replays the curl examples in docs/guides/interactive-queries.md and compares the responses.
+func TestDocumentedHTTPQueries(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 1, nil)
 	top := stream.New("wordcount")
@@ -54,7 +54,7 @@ func TestPageAnswers(t *testing.T) {
 		}
 		return nil
 	})
-	page, err := os.ReadFile("../docs/queries.md")
+	page, err := os.ReadFile("../docs/guides/interactive-queries.md")
 	require.NoError(t, err)
 	examples := regexp.MustCompile(`(?m)^ +\$ curl 'localhost:8090(/.*)'\n +(.*)$`).FindAllStringSubmatch(string(page), -1)
 	require.NotEmpty(t, examples)

@@ -14,12 +14,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md anew")
+var rewrite = flag.Bool("rewrite", false, "regenerate docs/reference/metrics.md")
 
 func TestDocumentIsCurrent(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, Document(&b))
-	const file = "../../docs/metrics.md"
+	const file = "../../docs/reference/metrics.md"
 	if *rewrite {
 		require.NoError(t, os.WriteFile(file, b.Bytes(), 0o644))
 	}
@@ -28,16 +28,14 @@ func TestDocumentIsCurrent(t *testing.T) {
 	require.Equal(t, string(text), b.String(), "run the test with -rewrite")
 }
 
-// TestAllAreMade compares what is registered with what is documented: name, type
-// and labels.
-func TestAllAreMade(t *testing.T) {
+func TestRegisteredMetricsMatchReference(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	a, err := New(reg, "app", "i")
 	require.NoError(t, err)
 	for _, m := range All {
 		switch m.Name {
 		case "restores", "restore_remaining_records", "state_copies_ready", "state_disk_bytes", "refused_topics":
-			a.Func(m.Name, func() float64 { return 1 }) // the engine does
+			a.Func(m.Name, func() float64 { return 1 }) // normally registered by the engine
 		}
 	}
 	descs := make(chan *prometheus.Desc, 100)
@@ -45,30 +43,29 @@ func TestAllAreMade(t *testing.T) {
 		c.Describe(descs)
 	}
 	close(descs)
-	made := map[string]string{}
+	registered := map[string]string{}
 	for d := range descs {
 		m := regexp.MustCompile(`fqName: "weir_(\w+)".*variableLabels: \{([^}]*)\}`).FindStringSubmatch(d.String())
 		require.NotNil(t, m, d.String())
-		made[m[1]] = m[2]
+		registered[m[1]] = m[2]
 	}
 	for _, m := range All {
-		labels, ok := made[m.Name]
-		require.True(t, ok, "%s is not made", m.Name)
+		labels, ok := registered[m.Name]
+		require.True(t, ok, "%s is not registered", m.Name)
 		require.Equal(t, strings.Join(m.Labels, ","), labels, m.Name)
-		delete(made, m.Name)
+		delete(registered, m.Name)
 		isTotal := strings.HasSuffix(m.Name, "_total")
-		require.Equal(t, m.Type == "counter", isTotal, "%s: counters, and no others, end in _total", m.Name)
+		require.Equal(t, m.Type == "counter", isTotal, "%s: a name must end in _total if and only if it is a counter", m.Name)
 	}
-	require.Empty(t, made, "not documented")
+	require.Empty(t, registered, "not documented")
 	a.Close()
 	_, err = New(reg, "app", "i")
-	require.NoError(t, err, "Close takes everything away")
+	require.NoError(t, err, "Close must unregister all metrics")
 }
 
 var metricName = regexp.MustCompile(`\bweir_(\w+?)(_bucket|_sum|_count)?\b[{[ )]`)
 
-// requireKnown checks that an expression is about metrics that exist, with
-// labels that they have, and that its brackets match.
+// requireKnown checks that an expression uses only existing metrics and labels, and that its brackets are balanced.
 func requireKnown(t *testing.T, expr string) {
 	t.Helper()
 	found := metricName.FindAllStringSubmatch(expr+" ", -1)
@@ -110,7 +107,7 @@ func TestAlerts(t *testing.T) {
 			requireKnown(t, r.Expr)
 			require.Contains(t, []string{"page", "warn"}, r.Labels["severity"])
 			require.NotEmpty(t, r.Annotations["summary"])
-			require.NotEmpty(t, r.Annotations["description"], "%s: say what to do", r.Alert)
+			require.NotEmpty(t, r.Annotations["description"], "%s: the alert needs a description with a remedy", r.Alert)
 		}
 	}
 	require.Greater(t, len(seen), 5)

@@ -9,15 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestProductionPage checks the settings of the manifest in docs/production.md: that they exist, and take what they are given.
-func TestProductionPage(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/production.md")
+func TestDocumentedManifestUsesValidSettings(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operations/deployment.md")
 	require.NoError(t, err)
 	given := regexp.MustCompile(`name: (WEIR_\w+)(?:, value: "?([^"}]+)"?\})?`).FindAllStringSubmatch(string(page), -1)
 	require.NotEmpty(t, given)
 	for _, g := range given {
 		i := slices.IndexFunc(All, func(s Setting) bool { return s.Env() == g[1] })
-		require.GreaterOrEqual(t, i, 0, "there is no setting %s", g[1])
+		require.GreaterOrEqual(t, i, 0, "unknown setting %s", g[1])
 		if g[2] != "" {
 			require.NoError(t, All[i].Check(g[2]), g[0])
 		}

@@ -1,8 +1,7 @@
-// Package kubernetes checks docs/production.md with Kubernetes' own types: a
-// field that they do not have, or of another type, is an error, as for an API
-// server that validates strictly.
+// Package kubernetes decodes the manifests in docs/operations/deployment.md with the Kubernetes API types.
+// Unknown or mistyped fields are errors, as under strict server-side validation.
 //
-// It is a module of its own, so that Weir's users do not depend on Kubernetes.
+// It is a separate module, so that Weir's users do not depend on Kubernetes.
 package kubernetes
 
 import (
@@ -34,7 +33,7 @@ func read(t *testing.T, name string) string {
 // manifests decodes the page's objects.
 func manifests(t *testing.T) (set apps.StatefulSet, service core.Service, budget policy.PodDisruptionBudget) {
 	t.Helper()
-	_, text, _ := strings.Cut(read(t, "production.md"), "```yaml\n")
+	_, text, _ := strings.Cut(read(t, "operations/deployment.md"), "```yaml\n")
 	text, _, found := strings.Cut(text, "```")
 	if !found {
 		t.Fatal("the page has no manifest")
@@ -47,7 +46,7 @@ func manifests(t *testing.T) (set apps.StatefulSet, service core.Service, budget
 		}
 		into := of[kind.Kind+" "+kind.APIVersion]
 		if into == nil {
-			t.Fatalf("there is another %s, or one that is not known here", kind.Kind)
+			t.Fatalf("duplicate or unexpected object of kind %s", kind.Kind)
 		}
 		delete(of, kind.Kind+" "+kind.APIVersion)
 		if err := yaml.UnmarshalStrict([]byte(object), into); err != nil {
@@ -55,16 +54,16 @@ func manifests(t *testing.T) (set apps.StatefulSet, service core.Service, budget
 		}
 	}
 	if len(of) > 0 {
-		t.Fatalf("these are missing: %v", of)
+		t.Fatalf("missing objects: %v", of)
 	}
 	return set, service, budget
 }
 
-// TestNetworkPolicy checks that who asks for state comes to the port that answers.
+// TestNetworkPolicy checks that the policy selects the pods and refers only to ports that they declare.
 func TestNetworkPolicy(t *testing.T) {
-	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(read(t, "production.md"), -1)
+	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(read(t, "operations/deployment.md"), -1)
 	if len(blocks) != 3 {
-		t.Fatalf("there are %d blocks of YAML", len(blocks))
+		t.Fatalf("got %d YAML blocks, want 3", len(blocks))
 	}
 	var container core.Container
 	var rules networking.NetworkPolicy
@@ -87,7 +86,7 @@ func TestNetworkPolicy(t *testing.T) {
 	}
 }
 
-// TestManifest checks what the types alone do not: that names lead somewhere.
+// TestManifest checks that selectors, ports and volumes refer to objects in the manifest.
 func TestManifest(t *testing.T) {
 	set, service, budget := manifests(t)
 	pod := set.Spec.Template
@@ -100,14 +99,14 @@ func TestManifest(t *testing.T) {
 		t.Errorf("there is no service %s", set.Spec.ServiceName)
 	}
 	if len(pod.Spec.Containers) != 1 {
-		t.Fatalf("there are %d containers", len(pod.Spec.Containers))
+		t.Fatalf("got %d containers, want 1", len(pod.Spec.Containers))
 	}
 	c := pod.Spec.Containers[0]
 	for path, probe := range map[string]*core.Probe{"/healthz": c.LivenessProbe, "/readyz": c.ReadinessProbe} {
 		if probe == nil || probe.HTTPGet == nil || probe.HTTPGet.Path != path {
-			t.Errorf("no probe asks %s", path)
+			t.Errorf("no probe requests %s", path)
 		} else if !slices.ContainsFunc(c.Ports, func(p core.ContainerPort) bool { return p.Name == probe.HTTPGet.Port.String() }) {
-			t.Errorf("the probe of %s asks port %s, which there is not", path, probe.HTTPGet.Port.String())
+			t.Errorf("the probe of %s uses undeclared port %s", path, probe.HTTPGet.Port.String())
 		}
 	}
 	for _, m := range c.VolumeMounts {
@@ -116,7 +115,7 @@ func TestManifest(t *testing.T) {
 		}
 		isStateDir := func(e core.EnvVar) bool { return e.Name == "WEIR_STATE_DIR" && strings.HasPrefix(e.Value, m.MountPath) }
 		if !slices.ContainsFunc(c.Env, isStateDir) {
-			t.Errorf("no state is kept in %s", m.MountPath)
+			t.Errorf("WEIR_STATE_DIR is not under %s", m.MountPath)
 		}
 	}
 	if limit := c.Resources.Limits.Memory(); limit.IsZero() || limit.Cmp(*c.Resources.Requests.Memory()) != 0 {
@@ -124,15 +123,15 @@ func TestManifest(t *testing.T) {
 	}
 }
 
-// TestEachAlertHasAnAnswer compares the page with the rules.
-func TestEachAlertHasAnAnswer(t *testing.T) {
-	page, alerts := read(t, "production.md"), regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "alerts.yaml"), -1)
+func TestEveryAlertHasRunbookEntry(t *testing.T) {
+	page := read(t, "operations/monitoring.md")
+	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "alerts.yaml"), -1)
 	if len(alerts) == 0 {
 		t.Fatal("there are no alerts")
 	}
 	for _, a := range alerts {
 		if !strings.Contains(page, "| `"+a[1]+"` | ") {
-			t.Errorf("the page does not say what to do about %s", a[1])
+			t.Errorf("the monitoring page has no action for %s", a[1])
 		}
 	}
 }

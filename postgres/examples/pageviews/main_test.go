@@ -30,9 +30,8 @@ func TestPageViews(t *testing.T) {
 	}, latest)
 }
 
-// The manual shows this program.
-func TestManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/databases.md")
+func TestGuideContainsProgram(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/guides/databases.md")
 	require.NoError(t, err)
 	program, err := os.ReadFile("main.go")
 	require.NoError(t, err)

@@ -30,9 +30,8 @@ func TestPayments(t *testing.T) {
 	require.True(t, schemas.SubjectExists("payments-value"))
 }
 
-// The manual shows this program.
-func TestManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/schemas.md")
+func TestGuideContainsProgram(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/guides/schemas.md")
 	require.NoError(t, err)
 	program, err := os.ReadFile("main.go")
 	require.NoError(t, err)
