@@ -37,6 +37,8 @@ func (p *plan) annotate(dst []byte, v reflect.Value, depth int) ([]byte, error) 
 		return dst, nil
 	case depth > maxDepth:
 		return dst, errTooDeep
+	case p.lost != nil && v.Len() > 0:
+		return dst, fmt.Errorf("JSON would lose the %v in the values of %v; use *%[1]v", p.lost, p.typ)
 	case p.typ == timeType:
 		return appendZone(dst, *v.Addr().Interface().(*time.Time)), nil
 	case p.typ == bigFloatType:

@@ -26,6 +26,7 @@ type plan struct {
 	lossy  bool // some value of the type needs an annotation
 	elem   *plan
 	fields []planField
+	lost   reflect.Type // for a JSON map, the type in its values that would be written as {}; see lostInJSONMap
 }
 
 // A planField has the name of the field in the encoding, so annotations survive the same schema changes as values.
@@ -88,6 +89,10 @@ func (b planner) build(t reflect.Type) *plan {
 		b.addFields(p, t, nil)
 	case k == reflect.Slice || k == reflect.Array || k == reflect.Map:
 		p.elem = b.build(t.Elem())
+		if k == reflect.Map && b.tags == jsonTags {
+			p.lost = lostInJSONMap(t.Elem())
+			p.lossy = p.lost != nil
+		}
 	}
 	return p
 }
@@ -134,10 +139,38 @@ func encodesItself(t reflect.Type, tags string) bool {
 	if tags == msgpackTags {
 		return codecOf(t).isCustom()
 	}
+	return isJSONMarshaler(reflect.PointerTo(t))
+}
+
+// lostInJSONMap returns a type within the map value type t that has only unexported fields and marshals itself through a
+// pointer, such as big.Int, or nil. Map values are not addressable, so encoding/json skips the method and writes {}.
+func lostInJSONMap(t reflect.Type) reflect.Type {
+	switch {
+	case isJSONMarshaler(t):
+	case t.Kind() == reflect.Array:
+		return lostInJSONMap(t.Elem())
+	case t.Kind() == reflect.Struct:
+		opaque := t.NumField() > 0
+		for f := range t.Fields() {
+			if (f.IsExported() || f.Anonymous) && f.Tag.Get(jsonTags) != "-" {
+				if lost := lostInJSONMap(f.Type); lost != nil {
+					return lost
+				}
+				opaque = false
+			}
+		}
+		if opaque && encodesItself(t, jsonTags) {
+			return t
+		}
+	}
+	return nil
+}
+
+func isJSONMarshaler(t reflect.Type) bool {
 	return slices.ContainsFunc([]reflect.Type{
 		reflect.TypeFor[json.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),
 		reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextAppender](),
-	}, reflect.PointerTo(t).Implements)
+	}, t.Implements)
 }
 
 func isNilable(k reflect.Kind) bool {
