@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
@@ -47,6 +49,9 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	}
 	var exist []string
 	for _, d := range details.Sorted() {
+		if IsMetadataUnavailable(d.Err) {
+			return fmt.Errorf("cannot read the metadata of topic %s: %w", d.Topic, d.Err)
+		}
 		if d.Err == nil {
 			exist = append(exist, d.Topic)
 		}
@@ -69,6 +74,12 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 		c.topics[name], c.ids[name], c.names[d.ID] = t, d.ID, name
 	}
 	return nil
+}
+
+// IsMetadataUnavailable reports whether a topic's error in a Metadata response is transient, as during a leader election.
+// Such a topic must not be treated as missing.
+func IsMetadataUnavailable(err error) bool {
+	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition)
 }
 
 // describe applies a topic's configuration to t and to the catalog. The caller must hold c.mu.

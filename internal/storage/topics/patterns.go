@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -104,7 +105,7 @@ func (k *Keeper) addAgreed(ctx context.Context, found kadm.TopicDetails, has *in
 	if has == nil {
 		return nil
 	}
-	missing := slices.DeleteFunc(slices.Clone(has.Matched), found.Has)
+	missing := slices.DeleteFunc(slices.Clone(has.Matched), func(name string) bool { return found.Has(name) && found[name].Err == nil })
 	if len(missing) == 0 {
 		return nil
 	}
@@ -113,6 +114,9 @@ func (k *Keeper) addAgreed(ctx context.Context, found kadm.TopicDetails, has *in
 		return fmt.Errorf("cannot list topics: %w", err)
 	}
 	for name, d := range more {
+		if client.IsMetadataUnavailable(d.Err) {
+			return fmt.Errorf("cannot read the metadata of topic %s: %w", name, d.Err)
+		}
 		if d.Err == nil {
 			found[name] = d
 		}
