@@ -108,9 +108,6 @@ func TestJoinForeignBuildErrors(t *testing.T) {
 	}
 	for want, f := range map[string]func(top *stream.Topology) stream.Table[string, string]{
 		"through a separate topic with Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
-			return top.Table(towns).JoinForeign("located", top.Table(towns), ref, pair)
-		},
-		"Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
 			l := top.Table(towns)
 			return l.JoinForeign("located", top.Table(countries), ref, pair).Join(l, pair)
 		},

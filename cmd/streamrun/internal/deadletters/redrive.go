@@ -22,8 +22,8 @@ func redriveCommand() *cobra.Command {
 transaction. Repeating or resuming a redrive therefore creates no duplicates. If a record fails again, its new dead
 letter continues the attempt count and keeps the first-seen time.
 
-A redriven record goes through the whole topology again. If the stream branches upstream of the failed operator,
-the other branches process the record twice.
+A redriven record takes only the path from its source to the operator that failed. Other branches do not process
+it again.
 
 A dead letter is skipped and reported if its source topic no longer exists, if it is too large for that topic, or
 if it is a computed result that has no source record.
