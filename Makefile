@@ -1,7 +1,6 @@
 export GOTOOLCHAIN := go1.27.3
 
-# As streamrun builds packages of jobs: what tests and checks compile is then compiled once, and their packages find it.
-# The race detector needs cgo.
+# The flags that streamrun build uses, so that tests, checks and packaged jobs share one build cache.
 AS_PACKAGED := CGO_ENABLED=0 GOFLAGS=-trimpath
 
 CHAOS_SECONDS ?= 300
@@ -16,19 +15,19 @@ GO := $(AS_PACKAGED) GOGC=400 GOMEMLIMIT=3GiB go
 MODULES = $(sort $(dir $(shell find . -name go.mod -not -path '*/testdata/*' -not -path './.*')))
 RUNNER := .build/runner
 
-# What a real Kafka broker needs and this machine lacks; kafkatest.Missing says the same to the tests.
-kafka_lacks = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
-kafka_notice = $(if $(kafka_lacks),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_lacks) not found (Java 17+ and Maven)." >&2)
+# Missing programs that a real Kafka broker needs; kafkatest.Missing makes the same check.
+kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
+kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-integration $(RUNNER) check fuzz mutate chaos pauses bench nexmark peers-diff
+.PHONY: help demo test test-integration $(RUNNER) check fuzz mutate chaos chaos-jobs pauses bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1@/p' $(MAKEFILE_LIST) | column -t -s @
 
-demo: ## run the demonstration: an embedded broker, sample data and a topology (ARGS=... passes arguments on)
-	@# Where nothing is compiled yet that takes a minute or two, of which go run says nothing. Compilers that keep their garbage,
-	@# up to 1 GiB, are faster; the demonstration itself must not.
+demo: ## run the flights example on an embedded broker (ARGS are passed to streamrun dev)
+	@# A cold build takes a minute or two and go run prints nothing, so build first and show progress. The GC settings speed up
+	@# the compiler; the demo must not inherit them.
 	@export $(AS_PACKAGED); n=0; GOGC=off GOMEMLIMIT=1GiB go build -v ./cmd/streamrun/internal/... 2>&1 | while IFS= read -r line; do \
 	  case $$line in *[\ :]*) echo "$$line"; continue;; esac; \
 	  [ $$n -gt 0 ] || { echo "compiling, which takes a minute or two the first time ..."; \
@@ -50,7 +49,7 @@ test-integration: $(RUNNER) ## run the tests that need Kafka, PostgreSQL or the 
 	@KAFKA_JVM_OPTS="-XX:TieredStopAtLevel=1 $$KAFKA_JVM_OPTS" KAFKA_START_TIMEOUT=180 $(RUN_TESTS) -integration $(ARGS)
 	$(kafka_notice)
 
-check: ## format, vet, staticcheck, and the project's own rules of style and layering
+check: ## check formatting, vet, staticcheck, and the style and layering rules
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (run go fmt ./...):"; echo "$$unformatted"; exit 1; fi
 	for module in $(MODULES); do (cd $$module && $(GO) vet ./...) || exit; done
@@ -63,29 +62,30 @@ fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" sele
 	  $(AS_PACKAGED) go -C "$$(dirname $$file)" test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) \
 	    -fuzzminimizetime 100x . || exit; done
 
-mutate: ## make MUTANTS (200) small mistakes in windows, watermarks, joins and operators, and see which the tests find
+mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
 	@go run ./internal/test/mutate -n $(MUTANTS) $(ARGS)
 
-chaos: ## kill, pause, cut off and rescale three running applications and the brokers of a cluster (CHAOS_NODES=1 for a single one), in all for CHAOS_SECONDS (300), and verify every result; then CHAOS_CASES (20000) random cases and all those of which make test plays some
-	@go run ./internal/test/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
-	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
-	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state ./streamtest ./internal/test/faults ./examples/...
-	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/faultmatrix
-	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 -run 'Into|Relay' . ./outbox
-	WEIR_TESTS=thorough go test -timeout 30m -count=1 -run '^TestKilledWhileItCalls$$' ./internal/test/brokers
-	WEIR_TESTS=thorough go test -timeout 30m -count=1 -v -run '^TestAskedAllTheTime$$' ./internal/test/queries
+chaos-jobs: ## inject faults into four jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result
+	@$(AS_PACKAGED) go run ./internal/test/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
 
-pauses: ## measure for how long tasks make no progress when instances are stopped, killed or added (ARGS="-state 1g" for large ones)
+chaos: chaos-jobs ## run chaos-jobs, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
+	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/faults ./examples/...
+	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/faultmatrix
+	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/brokers ./internal/test/queries
+
+pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./internal/test/downtime $(ARGS)
 
-bench: ## run the benchmarks, which takes an hour, those of databases last; standard output is JSON lines only
+bench: ## run all benchmarks (about an hour); prints JSON lines
 	@go run ./benchmarks
 	@$(AS_PACKAGED) go run ./benchmarks -limits
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark -n 1000000 -only q3,q4,q8
 	@cd postgres && go run ./benchmarks
 
-nexmark: ## run the queries of Nexmark beside Kafka Streams, and check their answers; standard output is JSON lines only
+nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)
 
-peers-diff: ## play random inputs to Kafka Streams and to Weir, and show what differs and is not declared (ARGS="-n 200 -t 'table*'")
+peers-diff: ## differential test against Kafka Streams; reports undocumented differences (ARGS="-n 200 -t 'table*'")
 	@$(AS_PACKAGED) go run ./internal/test/differential $(ARGS)
