@@ -1,0 +1,202 @@
+package streamtest_test
+
+// The pages in docs/reference quote these examples.
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/window"
+)
+
+func amountTopic(name string) stream.Topic[string, int64] {
+	return stream.NewTopic(name, serde.String, serde.Int64)
+}
+
+// sensorWatchdog emits a sensor's last reading after a minute without readings.
+type sensorWatchdog struct {
+	last    *state.Value[int64]
+	timeout *stream.Timer
+}
+
+func newSensorWatchdog(op *stream.Operator) *sensorWatchdog {
+	w := &sensorWatchdog{last: op.Value[int64]("last")}
+	w.timeout = op.Timer("timeout", w.onTimeout)
+	return w
+}
+
+func (w *sensorWatchdog) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+	w.last.Set(r.Value)
+	w.timeout.Set(r.Time.Add(time.Minute)) // replaces this key's previous deadline
+	return nil
+}
+
+func (w *sensorWatchdog) onTimeout(ctx *stream.Context[int64], _ string, _ time.Time) error {
+	last, _ := w.last.Get()
+	ctx.Emit(last)
+	w.last.Clear()
+	return nil
+}
+
+func Example_timer() {
+	top, readings, alerts := stream.New("sensors"), amountTopic("readings"), amountTopic("alerts")
+	top.Stream(readings).Process("watchdog", newSensorWatchdog).To(alerts)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(readings, "boiler", 70, time.Unix(0, 0))
+	d.Send(readings, "boiler", 72, time.Unix(30, 0))
+	d.Advance(time.Unix(120, 0))
+	for _, r := range d.Received(alerts) {
+		fmt.Println(r.Key, r.Value, "at second", r.Time.Unix())
+	}
+	// Output: boiler 72 at second 90
+}
+
+// bidBook emits the next lower bid for the same item.
+type bidBook struct{ bids *state.Map[int64, time.Time] }
+
+func newBidBook(op *stream.Operator) bidBook { return bidBook{op.Map[int64, time.Time]("bids")} }
+
+func (b bidBook) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+	b.bids.Put(r.Value, r.Time)
+	for price := range b.bids.Range().Before(r.Value).Backward().All() {
+		ctx.Emit(price)
+		break
+	}
+	return nil
+}
+
+func Example_mapRange() {
+	top, bids, outbid := stream.New("auction"), amountTopic("bids"), amountTopic("outbid")
+	top.Stream(bids).Process("book", newBidBook).To(outbid)
+
+	d := streamtest.New(&testing.T{}, top)
+	for _, price := range []int64{10, 30, 20, 40} {
+		d.Send(bids, "vase", price, time.Unix(1, 0))
+	}
+	fmt.Println(d.Values(outbid))
+	// Output: [10 10 30]
+}
+
+// minuteSampler emits the latest value of every key once per minute of event time.
+type minuteSampler struct{ latest *state.Map[string, int64] }
+
+func newMinuteSampler(op *stream.Operator) minuteSampler {
+	s := minuteSampler{op.TaskMap[string, int64]("latest")}
+	op.Schedule("report", time.Minute, func(ctx *stream.TaskContext[string, int64], _ time.Time) error {
+		for key, value := range s.latest.All() {
+			ctx.Emit(key, value)
+		}
+		return nil
+	})
+	return s
+}
+
+func (s minuteSampler) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+	s.latest.Put(r.Key, r.Value)
+	return nil
+}
+
+func Example_schedule() {
+	top, readings, samples := stream.New("sensors"), amountTopic("readings"), amountTopic("samples")
+	top.Stream(readings).Process("sampler", newMinuteSampler).To(samples)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(readings, "boiler", 70, time.Unix(10, 0))
+	d.Send(readings, "boiler", 72, time.Unix(30, 0))
+	d.Advance(time.Unix(70, 0))
+	fmt.Println(d.Values(samples))
+	// Output: [72]
+}
+
+func Example_cogroup() {
+	top := stream.New("bank")
+	deposits, withdrawals, balances := amountTopic("deposits"), amountTopic("withdrawals"), amountTopic("balances")
+
+	top.Stream(deposits).GroupByKey().Cogroup(func(balance, n int64) int64 { return balance + n }).
+		With(top.Stream(withdrawals).GroupByKey(), func(balance, n int64) int64 { return balance - n }).
+		Aggregate("balance", func() int64 { return 0 }).
+		Updates().To(balances)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(deposits, "ann", 100, time.Unix(1, 0))
+	d.Send(withdrawals, "ann", 30, time.Unix(2, 0))
+	fmt.Println(d.Latest(balances))
+	// Output: map[ann:70]
+}
+
+func Example_summarize() {
+	top, sales, totals := stream.New("shop"), amountTopic("sales"), amountTopic("totals")
+
+	top.Stream(sales).GroupByKey().
+		Summarize("revenue", aggregate.Sum(func(cents int64) int64 { return cents })).
+		Updates().To(totals)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(sales, "pen", 100, time.Unix(1, 0))
+	d.Send(sales, "pen", 30, time.Unix(2, 0))
+	fmt.Println(d.Latest(totals))
+	// Output: map[pen:130]
+}
+
+func Example_windowedTableJoin() {
+	top, clicks, orders := stream.New("shop"), amountTopic("clicks"), amountTopic("orders")
+
+	hourly := window.Tumbling(time.Hour)
+	rates := stream.NewTopic("rates", serde.TimeWindowed(serde.String, time.Hour), serde.Int64).PlacedBy(stream.InnerKey)
+	clicked := stream.ByWindow(top.Stream(clicks).GroupByKey().Windowed(hourly).Count("clicked"))
+	ordered := stream.ByWindow(top.Stream(orders).GroupByKey().Windowed(hourly).Count("ordered"))
+	ordered.Join(clicked, func(o, c int64) int64 { return 100 * o / c }).Updates().To(rates)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(clicks, "pen", 1, time.Unix(1, 0))
+	d.Send(clicks, "pen", 1, time.Unix(2, 0))
+	d.Send(orders, "pen", 1, time.Unix(3, 0))
+	fmt.Println(d.Values(rates))
+	// Output: [50]
+}
+
+func Example_joinCondition() {
+	top, orders, payments := stream.New("shop"), amountTopic("orders"), amountTopic("payments")
+	statuses := stream.NewTopic("statuses", serde.String, serde.String)
+	status := func(due int64, paid *int64) string { return fmt.Sprintf("due=%d paid=%t", due, paid != nil) }
+
+	covers := func(due, paid int64) bool { return paid >= due }
+	top.Stream(orders).LeftJoinWhere("paid", top.Stream(payments), join.Within(time.Hour), covers, status).To(statuses)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(orders, "order-1", 5, time.Unix(1, 0))
+	d.Send(payments, "order-1", 3, time.Unix(2, 0))
+	d.Advance(time.Unix(7200, 0))
+	fmt.Println(d.Values(statuses))
+	// Output: [due=5 paid=false]
+}
+
+func Example_joinTableTwice() {
+	type transfer struct{ From, To string }
+	top := stream.New("bank")
+	names := stream.NewTopic("names", serde.String, serde.String)
+	transfers := stream.NewTopic("transfers", serde.String, serde.JSON[transfer]())
+	enriched := stream.NewTopic("enriched", serde.String, serde.JSON[transfer]())
+	withSender := func(t transfer, name string) transfer { return transfer{name, t.To} }
+	withReceiver := func(t transfer, name string) transfer { return transfer{t.From, name} }
+
+	accounts := top.Table(names)
+	top.Stream(transfers).JoinTable(accounts, withSender).
+		SelectKey(func(t transfer) string { return t.To }).Repartition("by-receiver").
+		JoinTable(accounts, withReceiver).To(enriched)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(names, "1", "Ann", time.Unix(1, 0))
+	d.Send(names, "2", "Bob", time.Unix(2, 0))
+	d.Send(transfers, "1", transfer{"1", "2"}, time.Unix(3, 0))
+	fmt.Println(d.Values(enriched))
+	// Output: [{Ann Bob}]
+}
