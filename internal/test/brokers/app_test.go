@@ -18,20 +18,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A notebook keeps what an app logs. It is safe for concurrent use.
-type notebook struct {
+// A logBuffer captures an app's log output. It is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (n *notebook) Write(p []byte) (int, error) {
+func (n *logBuffer) Write(p []byte) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.text.Write(p)
 }
 
 // with returns the lines that hold all of these texts.
-func (n *notebook) with(texts ...string) (lines []string) {
+func (n *logBuffer) with(texts ...string) (lines []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 next:
@@ -46,32 +46,32 @@ next:
 	return lines
 }
 
-// A ledger is a registry in which the metrics of apps that have ended stay.
-type ledger struct{ *prometheus.Registry }
+// A retainingRegistry ignores Unregister, so metrics can be read after the app exits.
+type retainingRegistry struct{ *prometheus.Registry }
 
-func (ledger) Unregister(prometheus.Collector) bool { return true }
+func (retainingRegistry) Unregister(prometheus.Collector) bool { return true }
 
-// An app is one run of a topology, and what it said.
+// An app is one run of a topology, with its captured log and metrics.
 type app struct {
 	stream.Config
-	log notebook
-	reg ledger
+	log logBuffer
+	reg retainingRegistry
 }
 
 func newApp(t *testing.T, addrs []string, stateDir string) *app {
-	a := &app{reg: ledger{prometheus.NewRegistry()}}
+	a := &app{reg: retainingRegistry{prometheus.NewRegistry()}}
 	a.Config = stream.Config{Brokers: addrs, StateDir: stateDir, Workers: 1, Metrics: a.reg,
 		Logger: slog.New(slog.NewTextHandler(&a.log, nil))}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("%s said:\n%s", stateDir, strings.Join(a.log.with(), ""))
+			t.Logf("log of %s:\n%s", stateDir, strings.Join(a.log.with(), ""))
 		}
 	})
 	return a
 }
 
-// toEnd runs a topology until it has processed what there is.
-func (a *app) toEnd(t *testing.T, top *stream.Topology) {
+// runUntilEnd runs a topology until it has processed all existing input.
+func (a *app) runUntilEnd(t *testing.T, top *stream.Topology) {
 	t.Helper()
 	built, err := top.Build(a.Config)
 	require.NoError(t, err)
@@ -80,7 +80,7 @@ func (a *app) toEnd(t *testing.T, top *stream.Topology) {
 	require.NoError(t, built.RunUntilEnd(ctx))
 }
 
-// start runs a topology until stop is called, which returns what Run did.
+// start runs a topology in the background. stop shuts it down and returns the result of Run.
 func (a *app) start(t *testing.T, top *stream.Topology) (built *stream.App, stop func() error) {
 	t.Helper()
 	built, err := top.Build(a.Config)
@@ -93,8 +93,8 @@ func (a *app) start(t *testing.T, top *stream.Topology) (built *stream.App, stop
 	return built, stop
 }
 
-// counted returns the value of a counter, summed over the label values that it has for a topic.
-func (a *app) counted(t *testing.T, name, topic string) (sum float64) {
+// counterValue sums all series of a counter that have the given topic label.
+func (a *app) counterValue(t *testing.T, name, topic string) (sum float64) {
 	t.Helper()
 	families, err := a.reg.Gather()
 	require.NoError(t, err)

@@ -6,74 +6,75 @@ import (
 	"sync"
 )
 
-// A bank is a service that executes each key once. It can hold its answers back, so that who has asked dies without one.
+// A bank is an HTTP service that executes each idempotency key once. It can withhold responses, so that a test can kill
+// the caller after a request has been executed.
 type bank struct {
-	mu       sync.Mutex
-	requests map[string]string // by key
-	executed map[string]int    // by request
-	wrong    []string
-	repeated int
-	asked    int
-	answers  int           // that it will still give; any number if negative
-	held     chan struct{} // told when it holds one back
+	mu            sync.Mutex
+	requests      map[string]string // by key
+	executed      map[string]int    // by request
+	violations    []string
+	repeated      int
+	received      int
+	responsesLeft int           // negative means unlimited
+	held          chan struct{} // signaled when a response is withheld
 }
 
 func newBank() *bank {
 	return &bank{requests: map[string]string{}, executed: map[string]int{}, held: make(chan struct{}, 1)}
 }
 
-// answer lets the bank give n more answers, or any number if n is negative.
-func (b *bank) answer(n int) {
+// allowResponses permits n more responses, or unlimited responses if n is negative.
+func (b *bank) allowResponses(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.answers = n
+	b.responsesLeft = n
 	select {
 	case <-b.held:
 	default:
 	}
 }
 
-// awayEvery is how many requests come before one that the bank cannot take just then.
-const awayEvery = 331
+// unavailableEvery is the number of requests per injected 503 response.
+const unavailableEvery = 331
 
 // ServeHTTP implements http.Handler.
 func (b *bank) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	away, hold := b.take(r.Header.Get("Idempotency-Key"), r.URL.Path)
+	unavailable, hold := b.execute(r.Header.Get("Idempotency-Key"), r.URL.Path)
 	switch {
-	case away:
+	case unavailable:
 		http.Error(w, "come back later", http.StatusServiceUnavailable)
 	case hold:
 		select {
 		case b.held <- struct{}{}:
 		default:
 		}
-		<-r.Context().Done() // who asked is dead
+		<-r.Context().Done() // the caller was killed
 	}
 }
 
-// take executes a request, unless it has done so before.
-func (b *bank) take(key, request string) (away, hold bool) {
+// execute performs a request unless its idempotency key has been seen before.
+func (b *bank) execute(key, request string) (unavailable, hold bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.asked++; b.asked%awayEvery == 0 {
+	if b.received++; b.received%unavailableEvery == 0 {
 		return true, false
 	}
 	first, known := b.requests[key]
 	switch {
 	case key == "":
-		b.wrong = append(b.wrong, request+" came without a key")
+		b.violations = append(b.violations, request+" has no idempotency key")
 	case known && first != request:
-		b.wrong = append(b.wrong, fmt.Sprintf("%s came under the key of %s", request, first))
+		b.violations = append(b.violations, fmt.Sprintf("%s reused the idempotency key of %s", request, first))
 	case known:
 		b.repeated++
 	default:
 		b.requests[key] = request
 		b.executed[request]++
 	}
-	if b.answers >= 0 {
-		b.answers--
-		hold = b.answers < 0
-		b.answers = max(b.answers, 0)
+	if b.responsesLeft >= 0 {
+		b.responsesLeft--
+		hold = b.responsesLeft < 0
+		b.responsesLeft = max(b.responsesLeft, 0)
 	}
 	return false, hold
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An app that is to be killed is this program again.
+// TestMain also serves as the entry point of the child processes that tests kill.
 func TestMain(m *testing.M) {
 	if process.IsChild() {
 		os.Exit(process.Run(func(c process.Config, _ *stream.Config) (*stream.Topology, error) { return payments(c.Job), nil }))
@@ -29,19 +29,19 @@ func TestMain(m *testing.M) {
 
 const paymentsTopic = "calls-payments"
 
-// payments charges each payment at the bank, and then books it: in another task, where the chain ends.
+// payments charges each payment at the bank, then books it in a downstream task that has no sink.
 func payments(bank string) *stream.Topology {
 	top := stream.New("calls")
 	top.Stream(stream.NewTopic(paymentsTopic, serde.String, serde.Int64)).
-		MapAsyncRecord(8, ask(bank+"/charge")).
+		MapAsyncRecord(8, callBank(bank+"/charge")).
 		SelectKey(func(n int64) string { return fmt.Sprint(n % 7) }).
 		Repartition("by-account").
-		MapAsyncRecord(8, ask(bank+"/book"))
+		MapAsyncRecord(8, callBank(bank+"/book"))
 	return top
 }
 
-// ask returns a function that asks the bank for something.
-func ask(what string) func(context.Context, stream.Record[string, int64]) (int64, error) {
+// callBank returns a MapAsyncRecord function that posts the record's value to a bank endpoint.
+func callBank(what string) func(context.Context, stream.Record[string, int64]) (int64, error) {
 	return func(ctx context.Context, r stream.Record[string, int64]) (int64, error) {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("%s/%d", what, r.Value), nil)
 		if err != nil {
@@ -55,17 +55,17 @@ func ask(what string) func(context.Context, stream.Record[string, int64]) (int64
 		defer answer.Body.Close()
 		switch {
 		case answer.StatusCode >= http.StatusInternalServerError:
-			return 0, stream.Temporary(fmt.Errorf("the bank says %s", answer.Status))
+			return 0, stream.Temporary(fmt.Errorf("bank returned %s", answer.Status))
 		case answer.StatusCode >= http.StatusBadRequest:
-			return 0, stream.Permanent(fmt.Errorf("the bank says %s", answer.Status))
+			return 0, stream.Permanent(fmt.Errorf("bank returned %s", answer.Status))
 		}
 		return r.Value, nil
 	}
 }
 
-// An app is killed while it waits for answers to what has been executed. What it asks for again it asks for under the same
-// keys; in the end each payment was charged once, and booked once.
-func TestKilledWhileItCalls(t *testing.T) {
+// The app is killed while it waits for responses to executed requests. Repeated requests must carry the same
+// idempotency keys, so that each payment is charged once and booked once.
+func TestIdempotencyKeysSurviveKill(t *testing.T) {
 	t.Parallel()
 	broker := kafkatest.Shared(t)
 	kills, answers := 3, 60
@@ -98,26 +98,26 @@ func TestKilledWhileItCalls(t *testing.T) {
 		}, func(time.Time, process.Happening, string, string) {}))
 	}
 	for range kills {
-		b.answer(rand.IntN(answers))
+		b.allowResponses(rand.IntN(answers))
 		start(false)
 		select {
 		case <-b.held:
 		case <-time.After(2 * time.Minute):
-			t.Fatalf("nobody asks the bank any more: %s", app.Unexpected())
+			t.Fatalf("the app stopped calling the bank: %s", app.Unexpected())
 		}
 		app.Kill()
 	}
-	b.answer(-1)
+	b.allowResponses(-1)
 	start(true)
 	require.NoError(t, app.End(t.Context(), 3*time.Minute))
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	require.Empty(t, b.wrong)
+	require.Empty(t, b.violations)
 	require.Len(t, b.executed, 2*n)
 	for request, times := range b.executed {
 		require.Equal(t, 1, times, request)
 	}
-	t.Logf("%d requests for %d payments, %d of them repeated", b.asked, n, b.repeated)
+	t.Logf("%d requests for %d payments, %d of them repeated", b.received, n, b.repeated)
 	require.GreaterOrEqual(t, b.repeated, kills, "each kill must have left something to repeat")
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A task comes to a new instance when its state is there, and goes on at once where its standby is when its instance has gone:
-// nothing is restored by a task that waits.
-func TestTasksFollowTheirState(t *testing.T) {
+// A task moves to a new instance only after warm-up, and fails over to its standby replica. In neither case does it
+// wait for a full restore.
+func TestTasksMoveToWarmReplicas(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, b.Addrs(), "copied-in", 2, nil)
@@ -51,7 +51,7 @@ func TestTasksFollowTheirState(t *testing.T) {
 	has := func(a *app, n int, text string) {
 		kafkatest.Eventually(t, time.Minute, func() error {
 			if got := len(a.log.with(text)); got < n {
-				return fmt.Errorf("%s said %d times, not %d: %s", a.Instance, got, n, text)
+				return fmt.Errorf("%s logged the message %d times, want %d: %s", a.Instance, got, n, text)
 			}
 			return nil
 		})
@@ -61,15 +61,15 @@ func TestTasksFollowTheirState(t *testing.T) {
 	last(1)
 	_, stopTwo := two.start(t, top)
 	has(two, 1, `msg="task runs"`)
-	require.NotEmpty(t, two.log.with("a copy of a task's state is ready"))
+	require.NotEmpty(t, two.log.with("standby replica is ready"))
 	last(2)
-	has(two, 2, "a copy of a task's state is ready") // the other task's, as a standby
+	has(two, 2, "standby replica is ready") // for the other task
 	first.Leave()
 	require.NoError(t, stopOne())
 	has(two, 2, `msg="task runs"`)
 	last(3)
 	require.NoError(t, stopTwo())
-	restored := 0.0 // by tasks, while they wait: 300 if nothing was copied before, and the last changes of the second at most
+	restored := 0.0 // 300 without replicas; with them, at most the latest changes of the second task
 	families, err := two.reg.Gather()
 	require.NoError(t, err)
 	for _, f := range families {
@@ -79,5 +79,5 @@ func TestTasksFollowTheirState(t *testing.T) {
 			}
 		}
 	}
-	require.Less(t, restored, 150.0, "state was there before its tasks")
+	require.Less(t, restored, 150.0, "state must be replicated before tasks move")
 }

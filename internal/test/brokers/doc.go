@@ -1,3 +1,3 @@
-// Package brokers tests what an app makes of what real brokers do to it: they lose records, refuse settings, lack
-// rights and hold on to the transactions of others; and what a service hears of an app that is killed while it calls.
+// Package brokers tests applications against real brokers: log truncation, rejected settings, missing ACLs, open
+// transactions of other producers, and idempotency of external calls across crashes.
 package brokers

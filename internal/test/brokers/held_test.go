@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// Records behind another program's open transaction are not read. The log names it, with its partition and its age; and
-// at the start it names a source whose timestamps are the brokers'.
-func TestSourceHeldByAnotherProgram(t *testing.T) {
+// Another producer's open transaction blocks a source. The app logs the transactional ID, partition and age. At startup
+// it also warns about a source that uses LogAppendTime.
+func TestSourceBlockedByOpenTransaction(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Shared(t)
 	kafkatest.CreateTopic(t, b.Addrs(), "held-in", 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
@@ -31,7 +31,7 @@ func TestSourceHeldByAnotherProgram(t *testing.T) {
 	_, stop := a.start(t, copying("held"))
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if len(a.log.with("level=WARN", "topic=held-in partition=0 offset=1", `transactional_id="nightly import"`, "open_for=")) != 1 {
-			return fmt.Errorf("it is not said")
+			return fmt.Errorf("the blocking transaction was not logged")
 		}
 		return nil
 	})

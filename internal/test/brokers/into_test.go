@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// What a stream says is in the database when a bounded run ends, and a second run adds what is new.
+// All records are in the database when a bounded run returns, and a second run adds only new records.
 func TestInto(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Shared(t).Addrs()
@@ -34,16 +34,16 @@ func TestInto(t *testing.T) {
 	}
 	write(t, addrs, "into-in", "a=1", "b=2")
 	began := time.Now()
-	newApp(t, addrs, t.TempDir()).toEnd(t, topology())
+	newApp(t, addrs, t.TempDir()).runUntilEnd(t, topology())
 	require.Equal(t, []string{"a=1", "b=2"}, values())
 	write(t, addrs, "into-in", "a=3")
-	newApp(t, addrs, t.TempDir()).toEnd(t, topology())
+	newApp(t, addrs, t.TempDir()).runUntilEnd(t, topology())
 	require.Equal(t, []string{"a=1", "a=3", "b=2"}, values())
 	t.Log(time.Since(began))
 }
 
-// A log that lost its tail and grew again holds other records behind the same offsets: its database gets those too.
-func TestIntoLogLostItsTail(t *testing.T) {
+// After the sink's log topic is truncated, new records reuse applied offsets. They must still reach the database.
+func TestIntoAfterLogTruncation(t *testing.T) {
 	b := kafkatest.Start(t)
 	kafkatest.CreateTopic(t, b.Addrs(), "tail-in", 1, nil)
 	db := streamtest.NewDatabase[string, string]()
@@ -70,12 +70,12 @@ func TestIntoLogLostItsTail(t *testing.T) {
 		})
 	}
 	add("a", "b", "c")
-	from := end(t, b.Addrs(), "tail-rows-changelog")
+	from := endOffset(t, b.Addrs(), "tail-rows-changelog")
 	add("lost")
 	require.NoError(t, b.Stop())
 	require.NoError(t, b.CutTail("tail-rows-changelog", 0, from))
 	require.NoError(t, b.Restart())
 	add("d", "e", "f")
 	require.NoError(t, stop())
-	require.Equal(t, 1.0, a.counted(t, "weir_lost_tails_total", "tail-rows-changelog"))
+	require.Equal(t, 1.0, a.counterValue(t, "weir_lost_tails_total", "tail-rows-changelog"))
 }

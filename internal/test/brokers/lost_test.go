@@ -18,7 +18,7 @@ func text(topic string) stream.Topic[string, string] {
 	return stream.NewTopic(topic, serde.String, serde.String)
 }
 
-// copying writes what it reads.
+// copying returns a topology that copies its input to its output.
 func copying(name string) *stream.Topology {
 	top := stream.New(name)
 	top.Stream(text(name + "-in")).To(text(name + "-out"))
@@ -35,8 +35,8 @@ func counting() *stream.Topology {
 	return top
 }
 
-// looking looks each value up in a global table.
-func looking() *stream.Topology {
+// globalLookup returns a topology that looks up each value in a global table.
+func globalLookup() *stream.Topology {
 	top := stream.New("looking")
 	names := top.GlobalTable(text("names"))
 	top.Stream(text("look-in")).
@@ -49,8 +49,8 @@ func looking() *stream.Topology {
 	return top
 }
 
-// end is where the one partition of a topic ends.
-func end(t *testing.T, addrs []string, topic string) int64 {
+// endOffset returns the high watermark of a single-partition topic.
+func endOffset(t *testing.T, addrs []string, topic string) int64 {
 	t.Helper()
 	ends, err := kadm.NewClient(kafkatest.NewClient(t, addrs)).ListEndOffsets(t.Context(), topic)
 	require.NoError(t, err)
@@ -59,9 +59,9 @@ func end(t *testing.T, addrs []string, topic string) int64 {
 	return o.Offset
 }
 
-// Logs that lost their tails and grew again hold other records behind the same offsets. What took the place of records
-// that had been processed is processed, and rows that came from lost records do not stay.
-func TestLogsThatLostTheirTails(t *testing.T) {
+// After log truncation, new records reuse processed offsets. The app must process the new records and discard rows that
+// came from truncated ones.
+func TestLogTruncation(t *testing.T) {
 	b := kafkatest.Start(t)
 	for _, topic := range []string{"copy-in", "copy-out", "live-in", "live-out", "count-in", "count-out", "names", "look-in", "look-out"} {
 		kafkatest.CreateTopic(t, b.Addrs(), topic, 1, nil)
@@ -72,16 +72,16 @@ func TestLogsThatLostTheirTails(t *testing.T) {
 	was := []string{"k=0", "k=1", "k=2", "k=3", "k=4", "k=5", "k=6", "k=7", "k=8", "k=9", "k=a", "k=b", "k=c", "k=d", "k=e"}
 	is := []string{"k=A", "k=B", "k=C", "k=D", "k=E"}
 	write(t, b.Addrs(), "copy-in", was...)
-	newApp(t, b.Addrs(), "").toEnd(t, copying("copy"))
+	newApp(t, b.Addrs(), "").runUntilEnd(t, copying("copy"))
 	write(t, b.Addrs(), "count-in", "k=a", "k=b")
-	newApp(t, b.Addrs(), dirs["first"]).toEnd(t, counting())
+	newApp(t, b.Addrs(), dirs["first"]).runUntilEnd(t, counting())
 	cut := map[string]int64{"copy-in": 10, "live-in": 10, "names": 1,
-		changelog: end(t, b.Addrs(), changelog), repartition: end(t, b.Addrs(), repartition)}
+		changelog: endOffset(t, b.Addrs(), changelog), repartition: endOffset(t, b.Addrs(), repartition)}
 	write(t, b.Addrs(), "count-in", "k=a", "k=lost")
-	newApp(t, b.Addrs(), dirs["first"]).toEnd(t, counting())
+	newApp(t, b.Addrs(), dirs["first"]).runUntilEnd(t, counting())
 	write(t, b.Addrs(), "names", "1=one", "2=two", "3=three")
 	write(t, b.Addrs(), "look-in", "k=1", "k=2", "k=3")
-	newApp(t, b.Addrs(), dirs["looking"]).toEnd(t, looking())
+	newApp(t, b.Addrs(), dirs["looking"]).runUntilEnd(t, globalLookup())
 
 	write(t, b.Addrs(), "live-in", was...)
 	live := newApp(t, b.Addrs(), "")
@@ -108,38 +108,38 @@ func TestLogsThatLostTheirTails(t *testing.T) {
 
 	t.Run("a source", func(t *testing.T) {
 		a := newApp(t, b.Addrs(), "")
-		a.toEnd(t, copying("copy"))
+		a.runUntilEnd(t, copying("copy"))
 		require.Equal(t, append(was[:15:15], is...), read(t, b.Addrs(), "copy-out"))
 		require.Len(t, a.log.with("level=ERROR", "topic=copy-in partition=0", "committed=15", "going_on_at=10"), 1)
-		require.Equal(t, 1.0, a.counted(t, "weir_lost_tails_total", "copy-in"))
+		require.Equal(t, 1.0, a.counterValue(t, "weir_lost_tails_total", "copy-in"))
 		again := newApp(t, b.Addrs(), "")
-		again.toEnd(t, copying("copy"))
-		require.Empty(t, again.log.with("level=ERROR"), "it is said once")
+		again.runUntilEnd(t, copying("copy"))
+		require.Empty(t, again.log.with("level=ERROR"), "the truncation must be logged only once")
 		require.Len(t, read(t, b.Addrs(), "copy-out"), 20)
 	})
 	t.Run("a source that is being read", func(t *testing.T) {
 		kafkatest.Eventually(t, time.Minute, copied(append(was[:15:15], is...)))
 		require.NoError(t, stop())
-		require.Equal(t, 1.0, live.counted(t, "weir_lost_tails_total", "live-in"))
+		require.Equal(t, 1.0, live.counterValue(t, "weir_lost_tails_total", "live-in"))
 	})
 	t.Run("a repartition topic and a changelog", func(t *testing.T) {
 		before := read(t, b.Addrs(), "count-out")
 		write(t, b.Addrs(), "count-in", "k=c", "k=d", "k=e", "k=f", "k=g", "k=h")
 		second := newApp(t, b.Addrs(), dirs["second"])
-		second.toEnd(t, counting()) // both grow again
+		second.runUntilEnd(t, counting()) // both grow again
 		require.Len(t, second.log.with("level=ERROR", "topic="+repartition, "going_on_at"), 1)
 		write(t, b.Addrs(), "count-in", "k=a", "k=lost", "k=c")
 		first := newApp(t, b.Addrs(), dirs["first"])
-		first.toEnd(t, counting())
+		first.runUntilEnd(t, counting())
 		require.Len(t, first.log.with("level=ERROR", "topic="+changelog), 1)
-		require.Equal(t, 1.0, first.counted(t, "weir_lost_tails_total", changelog))
+		require.Equal(t, 1.0, first.counterValue(t, "weir_lost_tails_total", changelog))
 		require.ElementsMatch(t, []string{"c=c1", "d=d1", "e=e1", "f=f1", "g=g1", "h=h1", "a=a2", "lost=lost1", "c=c2"},
 			read(t, b.Addrs(), "count-out")[len(before):])
 	})
 	t.Run("a global table", func(t *testing.T) {
 		a := newApp(t, b.Addrs(), dirs["looking"])
-		a.toEnd(t, looking())
+		a.runUntilEnd(t, globalLookup())
 		require.Equal(t, []string{"k=one", "k=two", "k=three", "k=one", "k=zwei", "k=none", "k=vier"}, read(t, b.Addrs(), "look-out"))
-		require.Equal(t, 1.0, a.counted(t, "weir_lost_tails_total", "names"))
+		require.Equal(t, 1.0, a.counterValue(t, "weir_lost_tails_total", "names"))
 	})
 }

@@ -16,9 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// What the brokers will never take is not asked for again and again: Run ends, and says which setting it is and what
-// they take.
-func TestSettingsThatBrokersRefuse(t *testing.T) {
+// A permanently rejected setting is not retried. Run returns an error with the setting and the broker's limit.
+func TestRejectedSettingsAreFatal(t *testing.T) {
 	b := kafkatest.Start(t, kafkatest.Set("transaction.max.timeout.ms=40000"),
 		kafkatest.Set("group.min.session.timeout.ms=7000"), kafkatest.Set("group.max.session.timeout.ms=20000"))
 	for _, test := range []struct {
@@ -27,8 +26,7 @@ func TestSettingsThatBrokersRefuse(t *testing.T) {
 		want []string
 	}{
 		{"transaction", func(_ *testing.T, a *app) { a.TransactionTimeout = time.Minute },
-			[]string{"transaction-timeout (Config.TransactionTimeout) is 1m0s, and the brokers take at most 40s " +
-				"(transaction.max.timeout.ms=40000)"}},
+			[]string{"transaction-timeout (Config.TransactionTimeout) is 1m0s, but the brokers allow at most 40s "}},
 		{"session", func(_ *testing.T, a *app) { a.SessionTimeout = 30 * time.Second },
 			[]string{"session-timeout (Config.SessionTimeout) is 30s",
 				"7s (group.min.session.timeout.ms=7000)", "20s (group.max.session.timeout.ms=20000)"}},
@@ -45,7 +43,7 @@ func TestSettingsThatBrokersRefuse(t *testing.T) {
 				}
 				return err
 			})
-		}, []string{"group member has members that are no instances of this application", `client "billing" at `, "(Config.ID)"}},
+		}, []string{"group member has members that are not instances of this application", `client "billing" at `, "(Config.ID)"}},
 		{"large", func(t *testing.T, _ *app) {
 			little := "200"
 			resp, err := kadm.NewClient(kafkatest.NewClient(t, b.Addrs())).AlterTopicConfigs(t.Context(),
@@ -64,7 +62,7 @@ func TestSettingsThatBrokersRefuse(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			err = built.Run(ctx)
-			require.NoError(t, ctx.Err(), "it went on")
+			require.NoError(t, ctx.Err(), "the app kept running")
 			for _, want := range test.want {
 				require.ErrorContains(t, err, want)
 			}
@@ -72,8 +70,8 @@ func TestSettingsThatBrokersRefuse(t *testing.T) {
 	}
 }
 
-// refusing is a cluster that answers one kind of request with an error.
-func refusing(t *testing.T, topology string, key kmsg.Key, refuse func(kmsg.Request) kmsg.Response) []string {
+// rejectingCluster starts a cluster that fails all requests of one type.
+func rejectingCluster(t *testing.T, topology string, key kmsg.Key, refuse func(kmsg.Request) kmsg.Response) []string {
 	c := kafkatest.Fake(t)
 	kafkatest.CreateTopic(t, c.ListenAddrs(), topology+"-in", 1, nil)
 	kafkatest.CreateTopic(t, c.ListenAddrs(), topology+"-out", 1, nil)
@@ -84,9 +82,9 @@ func refusing(t *testing.T, topology string, key kmsg.Key, refuse func(kmsg.Requ
 	return c.ListenAddrs()
 }
 
-// Brokers that take less metadata with an offset than a commit has would refuse every commit.
-func TestOffsetMetadataThatBrokersRefuse(t *testing.T) {
-	addrs := refusing(t, "copy", kmsg.OffsetCommit, func(req kmsg.Request) kmsg.Response {
+// If offset.metadata.max.bytes is too small, no commit can succeed.
+func TestOffsetMetadataTooLargeIsFatal(t *testing.T) {
+	addrs := rejectingCluster(t, "copy", kmsg.OffsetCommit, func(req kmsg.Request) kmsg.Response {
 		resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
 		for _, topic := range req.(*kmsg.OffsetCommitRequest).Topics {
 			p := kmsg.NewOffsetCommitResponseTopicPartition()
@@ -102,12 +100,12 @@ func TestOffsetMetadataThatBrokersRefuse(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.ErrorContains(t, built.Run(ctx), "offset.metadata.max.bytes")
-	require.NoError(t, ctx.Err(), "it went on")
+	require.NoError(t, ctx.Err(), "the app kept running")
 }
 
-// An app without the right to delete records says once which topic grows, and goes on.
-func TestRecordsThatMayNotBeDeleted(t *testing.T) {
-	addrs := refusing(t, "count", kmsg.DeleteRecords, func(req kmsg.Request) kmsg.Response {
+// Without the DELETE ACL, the app warns once that the repartition topic will grow, and continues.
+func TestMissingDeleteACLWarnsOnce(t *testing.T) {
+	addrs := rejectingCluster(t, "count", kmsg.DeleteRecords, func(req kmsg.Request) kmsg.Response {
 		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
 		for _, topic := range req.(*kmsg.DeleteRecordsRequest).Topics {
 			rt := kmsg.NewDeleteRecordsResponseTopic()

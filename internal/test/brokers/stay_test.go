@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A restart moves nothing: the group keeps an instance's tasks for it, longer than this test may take. When it leaves, others
-// have them at once.
-func TestRestartMovesNothing(t *testing.T) {
+// A restarting instance keeps its tasks for the session timeout, which here exceeds the test's deadlines. After Leave,
+// its tasks are reassigned immediately.
+func TestRestartKeepsAssignment(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Shared(t)
 	top := copying("restarted")
@@ -41,7 +41,7 @@ func TestRestartMovesNothing(t *testing.T) {
 	runs(other, 1)
 
 	require.NoError(t, stopOne())
-	require.Len(t, one.log.with("stopped: committed; the group keeps its tasks"), 1)
+	require.Len(t, one.log.with("stopped: committed; tasks stay assigned to this instance"), 1)
 	one = instance("one")
 	app, stopOne := one.start(t, top)
 	runs(one, 1)
@@ -55,12 +55,12 @@ func TestRestartMovesNothing(t *testing.T) {
 		}
 		return nil
 	})
-	require.Len(t, other.log.with(`msg="task runs"`), 1, "nothing has moved")
+	require.Len(t, other.log.with(`msg="task runs"`), 1, "no task may move")
 
 	app.Leave()
 	require.NoError(t, stopOne())
 	require.Len(t, one.log.with("stopped: committed, left the group"), 1)
 	runs(other, 2)
 	require.NoError(t, stopOther())
-	require.Len(t, other.log.with("stopped: committed, left the group"), 1, "it was the last one")
+	require.Len(t, other.log.with("stopped: committed, left the group"), 1, "the last member must leave the group")
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An instance dies for good in the middle of a transaction that could stay open for ten minutes. Whoever takes over ends it,
-// once the group knows that the owner has gone: the owner's offsets, changelog and repartition topic could not be read before.
+// An instance crashes inside a transaction with a ten-minute timeout. Once its session expires, the new owner must
+// abort the transaction, which blocks reads of the offsets, changelog and repartition topic.
 func TestDeadInstanceLeavesTransactionOpen(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Shared(t)
@@ -44,7 +44,7 @@ func TestDeadInstanceLeavesTransactionOpen(t *testing.T) {
 			}
 			first, err := test.top.Build(instance(func(p checkpoint.Point) error {
 				if p == checkpoint.AfterOffsets {
-					return errors.New("asked for")
+					return errors.New("injected crash")
 				}
 				return nil
 			}).Config)
@@ -61,7 +61,7 @@ func TestDeadInstanceLeavesTransactionOpen(t *testing.T) {
 				return nil
 			})
 			require.NoError(t, stop())
-			require.NotEmpty(t, second.log.with("level=INFO", "the group has lost members", "transactional_id="))
+			require.NotEmpty(t, second.log.with("level=INFO", "aborted the open transactions of departed group members", "transactional_id="))
 		})
 	}
 }

@@ -11,11 +11,11 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 
 /**
- * Prints when the days, weeks, months, quarters and years of ten years start in five zones, as java.time knows them: java Starts.java >starts.txt
- * A line has zone, unit, offset in minutes, the first start, and how many minutes each lasts; 3*1440 are three of 1440.
+ * Prints ten years of day, week, month, quarter and year boundaries in five time zones: java Starts.java >starts.txt
+ * Each line has the zone, unit, offset in minutes, first start and window lengths in minutes; 3*1440 repeats 1440 three times.
  */
 final class Starts {
-    /** Their clocks change at midnight, just after it, by half an hour, or by a whole day. */
+    /** Zones whose clocks change at midnight, just after it, by half an hour, or by a whole day. */
     static final List<String> ZONES = List.of("America/Havana", "America/Sao_Paulo", "America/St_Johns", "Australia/Lord_Howe", "Pacific/Apia");
     static final LocalDate FROM = LocalDate.of(2009, 1, 1), TO = LocalDate.of(2019, 1, 1);
 
@@ -40,7 +40,7 @@ final class Starts {
             Instant end = start(rules, d, offset);
             long minutes = Duration.between(start, end).toMinutes();
             start = end;
-            if (minutes == 0) continue; // a day that did not happen
+            if (minutes == 0) continue; // the zone skipped this day
             if (minutes != length) {
                 write(line, length, times);
                 length = minutes;

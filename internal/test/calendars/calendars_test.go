@@ -1,4 +1,5 @@
-// Package calendars compares calendar windows with java.time. What that says stands in starts.txt, which Starts.java has written.
+// Package calendars compares calendar windows with java.time. Starts.java generates the expected boundaries in
+// starts.txt.
 package calendars
 
 import (
@@ -24,7 +25,7 @@ var units = map[string]window.Unit{
 	"day": window.Day, "week": window.Week, "month": window.Month, "quarter": window.Quarter, "year": window.Year,
 }
 
-func TestWindowsAreThoseOfJavaTime(t *testing.T) {
+func TestCalendarWindowsMatchJavaTime(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(starts), "\n")
 	require.Len(t, lines, 5*4*len(units))
 	for _, line := range lines {
@@ -52,7 +53,7 @@ func TestWindowsAreThoseOfJavaTime(t *testing.T) {
 	}
 }
 
-// lengths reads how long windows last, in minutes.
+// lengths decodes run-length encoded window durations, in minutes.
 func lengths(t *testing.T, fields []string) (all []int64) {
 	for _, field := range fields {
 		times, length, several := strings.Cut(field, "*")
@@ -70,10 +71,10 @@ func lengths(t *testing.T, fields []string) (all []int64) {
 	return all
 }
 
-// The file is what java.time says today.
-func TestStartsAreThoseOfJavaTime(t *testing.T) {
+// starts.txt must match the output of the installed JDK.
+func TestGoldenFileMatchesJavaTime(t *testing.T) {
 	kafkatest.Require(t, java.Missing())
 	out, err := exec.CommandContext(t.Context(), java.Tool("java"), "Starts.java").Output()
 	require.NoError(t, err)
-	require.Equal(t, starts, string(out), "java Starts.java >starts.txt writes the file anew")
+	require.Equal(t, starts, string(out), "regenerate the file with: java Starts.java >starts.txt")
 }

@@ -1,4 +1,4 @@
-// Package disk is a disk for tests, of which a crash at any moment can be tried while it is in use.
+// Package disk provides an in-memory file system that can simulate a crash while it is in use.
 package disk
 
 import (
@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// An FS links no file while another is copied: MemFS takes its locks in another order then than elsewhere, and both could wait
-// for ever.
+// An FS is a MemFS whose Link never runs concurrently with [Crashed]. MemFS acquires its locks in a different order for
+// the two operations, so they could deadlock.
 type FS struct{ *vfs.MemFS }
 
 var links sync.RWMutex
@@ -21,7 +21,8 @@ func (f FS) Link(from, to string) error {
 	return f.MemFS.Link(from, to)
 }
 
-// Crashed is what is left when a process dies, or its machine, that uses the disk as an FS: of what was not synced, some.
+// Crashed returns a copy of fs as it would be after a crash, with unsyncedPercent of the unsynced data retained.
+// Concurrent users must access fs through [FS].
 func Crashed(fs *vfs.MemFS, unsyncedPercent int, seed uint64) *vfs.MemFS {
 	links.Lock()
 	defer links.Unlock()

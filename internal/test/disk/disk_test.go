@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCrashedWhileInUse copies a disk while files are made and linked. It would wait for ever with a MemFS alone.
+// TestCrashedWhileInUse clones a disk while files are created and linked. A plain MemFS would deadlock.
 func TestCrashedWhileInUse(t *testing.T) {
 	fs := FS{vfs.NewCrashableMem()}
 	create := func(name string) error {

@@ -1,4 +1,4 @@
-// Package exchange holds the test that tables of windows go to Kafka Streams and come back.
+// Package exchange tests that Weir and Kafka Streams can read each other's windowed tables.
 package exchange
 
 import (
@@ -25,7 +25,7 @@ const (
 	size       = 10 * time.Second
 )
 
-// The topics. All but clicks hold tables of windows.
+// All topics except clicks contain windowed tables.
 var (
 	clicks    = stream.NewTopic("clicks", serde.String, serde.String)
 	ofWeir    = stream.NewTopic("counts-of-weir", serde.TimeWindowed(serde.String, size), serde.Int64).PlacedBy(stream.InnerKey)
@@ -34,9 +34,9 @@ var (
 	joined    = stream.NewTopic("joined-by-weir", serde.Windowed(serde.String), serde.String).PlacedBy(stream.InnerKey)
 )
 
-// Both count the same clicks. Weir joins its counts with the topic that Kafka Streams has written, and with the changelog of its
-// store; Kafka Streams joins its own with the topic that Weir has written. What was on another partition would not meet.
-func TestWindowsGoBothWays(t *testing.T) {
+// Both engines count the same clicks. Weir joins its counts with the output and changelog topics of Kafka Streams, and
+// Kafka Streams joins its counts with Weir's output. The joins match only if both engines partition identically.
+func TestWindowedTablesInteroperateWithKafkaStreams(t *testing.T) {
 	kafkatest.Require(t, java.Missing())
 	program, err := java.Build(t.Context(), os.DirFS("kstreams"))
 	require.NoError(t, err)
@@ -86,7 +86,7 @@ func topology() *stream.Topology {
 	return top
 }
 
-// someClicks returns clicks of a few windows, and how many are in each.
+// someClicks returns clicks that span several windows, and the expected count per window.
 func someClicks() (records []*kgo.Record, counts map[string]int) {
 	counts = map[string]int{}
 	start := time.Now().Add(-time.Minute).Truncate(size)
@@ -125,14 +125,14 @@ func latest(t *testing.T, addrs []string, topic string) map[string]string {
 // run runs Kafka Streams until the test ends.
 func run(t *testing.T, program *java.Program, addr string) {
 	cmd := program.Command([]string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, "Exchange", addr)
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("Kafka Streams said:\n%s", said.String())
+			t.Logf("Kafka Streams output:\n%s", output.String())
 		}
 	})
 }

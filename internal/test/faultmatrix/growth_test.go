@@ -67,7 +67,8 @@ func runGrowth(r *run, kind faultnet.Kind) error {
 				r.must(fmt.Errorf("key %s has moved, and its counts are %v", key, counts[key]))
 			}
 		}
-		want := "topic growth-in had 3 partitions when the app started, and has 4 now: equal keys would no longer meet their state"
+		want := "topic growth-in had 3 partitions when the app started, and has 4 now: " +
+			"keys no longer map to the partitions that hold their state"
 		if !r.byPattern && !strings.HasPrefix(fmt.Sprint(i.err), want) {
 			r.must(fmt.Errorf("the job stopped with %v, want %q", i.err, want))
 		}

@@ -15,19 +15,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// While a task waits for one of its topics, it does not queue all that the other
-// holds; and once it need not wait, nothing is left out.
+// While a task waits for a slow input, it buffers only a bounded part of its other input and loses no records.
 func TestBacklogIsBounded(t *testing.T) {
 	t.Parallel()
 	const many = 100_000
-	c := kafkatest.Fake(t, kfake.NumBrokers(2)) // a fetch is of one broker's topics
+	c := kafkatest.Fake(t, kfake.NumBrokers(2)) // separate brokers give separate fetch requests
 	addrs := c.ListenAddrs()
 	text := func(name string) stream.Topic[string, string] {
 		return stream.NewTopic(name, serde.String, serde.String)
 	}
 	for _, name := range []string{"large", "slow", "to"} {
 		kafkatest.CreateTopic(t, addrs, name, 2, nil)
-		for p := range int32(2) { // the first broker is always asked for something
+		for p := range int32(2) { // so that the first broker always receives fetches
 			require.NoError(t, c.MoveTopicPartition(name, p, 0))
 		}
 	}
@@ -38,7 +37,7 @@ func TestBacklogIsBounded(t *testing.T) {
 	}
 	kafkatest.Produce(t, addrs, append(records, &kgo.Record{Topic: "slow", Value: []byte("at last")})...)
 
-	slow, stopped, goOn := c.TopicInfo("slow").TopicID, make(chan struct{}), make(chan struct{})
+	slow, stopped, resume := c.TopicInfo("slow").TopicID, make(chan struct{}), make(chan struct{})
 	stop := sync.OnceFunc(func() { close(stopped) })
 	c.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -47,7 +46,7 @@ func TestBacklogIsBounded(t *testing.T) {
 			stop()
 		}
 		if len(req.Topics) > 0 && req.Topics[0].TopicID == slow && req.Topics[0].Partitions[0].Partition == 0 {
-			c.SleepControl(func() { <-goOn })
+			c.SleepControl(func() { <-resume })
 		}
 		return nil, nil, false
 	})
@@ -58,7 +57,7 @@ func TestBacklogIsBounded(t *testing.T) {
 		top.Stream(text("large")).Merge(top.Stream(text("slow"))).To(text("to"))
 		return top
 	}}, (*stream.App).RunUntilEnd)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		select {
 		case <-stopped:
 			return nil
@@ -66,7 +65,7 @@ func TestBacklogIsBounded(t *testing.T) {
 			return fmt.Errorf("the large topic is still being fetched")
 		}
 	})
-	close(goOn)
+	close(resume)
 	require.NoError(t, i.wait())
 	r, ctx := reader(t, addrs)
 	logs, err := r.Topic(ctx, "to")

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// cluster makes the topics of job and fills its input, in small batches.
+// cluster creates the topics of job and produces its input in small batches.
 func cluster(t *testing.T, addrs []string, records []oracle.Record[oracle.Event]) {
 	t.Helper()
 	kafkatest.CreateTopic(t, addrs, in.Name, partsIn, nil)
@@ -40,27 +40,27 @@ func fill(t *testing.T, addrs []string, records []oracle.Record[oracle.Event]) {
 	cl.Close()
 }
 
-// A verdict is what a check has seen beside what it required.
-type verdict struct {
+// A checkResult holds data that check collected for further assertions.
+type checkResult struct {
 	audit   *verify.Audit
 	aborted int // records of outputs and internal topics
 }
 
-// check verifies outputs and state after a bounded run: the input was processed
-// to its end, everything is closed, and nothing is there twice.
-func check(t *testing.T, addrs []string, records []oracle.Record[oracle.Event], fs *vfs.MemFS) verdict {
+// check verifies outputs and state after a bounded run: all input is processed, all windows are closed, and there are
+// no duplicates.
+func check(t *testing.T, addrs []string, records []oracle.Record[oracle.Event], fs *vfs.MemFS) checkResult {
 	t.Helper()
 	r, ctx := reader(t, addrs)
 	want, err := expected(records)
 	require.NoError(t, err)
-	var v verdict
+	var v checkResult
 	for _, name := range outs {
 		got, aborted := history(ctx, t, r, name)
 		v.aborted += aborted
 		switch name {
 		case "echo", "views-final", "visits-final":
 			require.NoError(t, want[name].Same(got), name)
-		case "visits": // which sessions there were on the way depends on the order between partitions
+		case "visits": // intermediate sessions depend on how partitions interleave
 			alone := func(k string) bool { return !oracle.IsShared(k) }
 			require.NoError(t, want[name].Last().Same(got.Last()), name)
 			require.NoError(t, want[name].Only(alone).Coalesced(got.Only(alone)), name)
@@ -71,7 +71,7 @@ func check(t *testing.T, addrs []string, records []oracle.Record[oracle.Event], 
 	v.audit = audit(ctx, t, r)
 	_, controls := history(ctx, t, r, "job-by-user-repartition")
 	v.aborted += v.audit.Aborted() + controls
-	audited(t, fs, func(db *state.DB) {
+	withStateDB(t, fs, func(db *state.DB) {
 		_, err := v.audit.Check(db)
 		require.NoError(t, err)
 	})
@@ -79,7 +79,7 @@ func check(t *testing.T, addrs []string, records []oracle.Record[oracle.Event], 
 	require.NoError(t, want["chains"].Last().Same(state["chains"]))
 	require.Empty(t, state["views"], "all windows are closed")
 	require.Empty(t, state["visits"], "all sessions are closed")
-	consumed(ctx, t, r)
+	requireConsumed(ctx, t, r)
 	return v
 }
 
@@ -101,14 +101,14 @@ func checkAtLeast(t *testing.T, addrs []string, records []oracle.Record[oracle.E
 			if strings.HasPrefix(name, "visits") {
 				continue // a record that is counted again may be late, or begin another session
 			}
-			require.GreaterOrEqual(t, most(got[k]), most(last), "%s, key %s", name, k)
+			require.GreaterOrEqual(t, maxCount(got[k]), maxCount(last), "%s, key %s", name, k)
 		}
 	}
-	consumed(ctx, t, r)
+	requireConsumed(ctx, t, r)
 }
 
-// most is the greatest count in a list of chains.
-func most(values []string) (n int) {
+// maxCount returns the highest count in a list of formatted oracle.Chain values.
+func maxCount(values []string) (n int) {
 	for _, v := range values {
 		count, _, _ := strings.Cut(v, ":")
 		i, err := strconv.Atoi(count)
@@ -122,7 +122,7 @@ func most(values []string) (n int) {
 
 func reader(t *testing.T, addrs []string) (*verify.Reader, context.Context) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience) // longer than who waits for something: he says what it is
+	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout) // longer than waits, which report better errors
 	t.Cleanup(cancel)
 	r, err := verify.NewReader(kgo.SeedBrokers(addrs...))
 	require.NoError(t, err)
@@ -147,7 +147,7 @@ func audit(ctx context.Context, t *testing.T, r *verify.Reader) *verify.Audit {
 	return a
 }
 
-// stateOf is what the changelogs say of job's stores: open rows.
+// stateOf returns the live rows of job's stores according to their changelogs.
 func stateOf(t *testing.T, a *verify.Audit) map[string]oracle.History {
 	t.Helper()
 	all := map[string]oracle.History{}
@@ -176,16 +176,15 @@ func stateOf(t *testing.T, a *verify.Audit) map[string]oracle.History {
 	return all
 }
 
-// consumed requires that nothing of what job reads is left: of the input not
-// even markers, of the repartition topic nothing but control records.
-func consumed(ctx context.Context, t *testing.T, r *verify.Reader) {
+// requireConsumed asserts that the input has no lag and that only watermark records remain in the repartition topic.
+func requireConsumed(ctx context.Context, t *testing.T, r *verify.Reader) {
 	t.Helper()
-	require.NoError(t, lagOf(ctx, r))
+	require.NoError(t, inputLag(ctx, r))
 	require.NoError(t, unprocessed(ctx, r))
 }
 
-// lagOf says what is left of job's input, markers included; nil if nothing is.
-func lagOf(ctx context.Context, r *verify.Reader) error {
+// inputLag returns an error unless the committed input offsets equal the end offsets, including transaction markers.
+func inputLag(ctx context.Context, r *verify.Reader) error {
 	offsets, err := r.Admin().FetchOffsets(ctx, "job")
 	if err != nil {
 		return err
@@ -196,14 +195,13 @@ func lagOf(ctx context.Context, r *verify.Reader) error {
 	}
 	for p, e := range ends[in.Name] {
 		if o, ok := offsets.Lookup(in.Name, p); !ok || o.At != e.Offset {
-			return fmt.Errorf("the input's partition %d: offset %d is committed, and it ends at %d", p, o.At, e.Offset)
+			return fmt.Errorf("input partition %d: committed offset is %d, end offset is %d", p, o.At, e.Offset)
 		}
 	}
 	return nil
 }
 
-// unprocessed says which record of job's repartition topic is left; nil if none
-// is but control records.
+// unprocessed returns an error if job's repartition topic has unprocessed records other than watermark records.
 func unprocessed(ctx context.Context, r *verify.Reader) error {
 	const topic = "job-by-user-repartition"
 	offsets, err := r.Admin().FetchOffsets(ctx, "job")

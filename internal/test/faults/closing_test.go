@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// large has windows of more keys than are closed in one step.
+// large returns a windowed count, for tests that close more windows than fit in one step.
 func large() *stream.Topology {
 	top := stream.New("large")
 	top.Stream(stream.NewTopic("wide", serde.String, serde.String)).GroupByKey().
@@ -31,8 +31,7 @@ func large() *stream.Topology {
 	return top
 }
 
-// A process dies between two steps of a closing that is too large for one, and
-// again in the next life.
+// The process crashes repeatedly between two steps of closing a large number of windows.
 func TestCrashBetweenClosing(t *testing.T) {
 	t.Parallel()
 	const width = task.CloseStep + 500
@@ -52,11 +51,11 @@ func TestCrashBetweenClosing(t *testing.T) {
 			}
 			kafkatest.Produce(t, addrs, records...)
 			fs := vfs.NewCrashableMem()
-			for nth := 1; nth <= 3; nth++ { // that many commits between steps are made before it dies, less one
+			for nth := 1; nth <= 3; nth++ { // crash after nth-1 commits between steps
 				i := &instance{cfg: stream.Config{Brokers: addrs, Instance: "one", CommitInterval: time.Millisecond}, fs: fs, top: large}
-				left := crashing(t, i, crash{checkpoint.BetweenClosing, nth, unsynced}, seed)
+				left := runUntilCrash(t, i, crash{checkpoint.BetweenClosing, nth, unsynced}, seed)
 				if left == nil && nth == 3 {
-					break // the closing was over before
+					break // all windows were already closed
 				}
 				require.NotNil(t, left, "the crash point was not reached")
 				fs = left

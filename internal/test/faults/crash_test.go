@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A crash says where a process dies, and how much of what it did not sync stays.
+// A crash specifies the nth visit to a crash point, and the percentage of unsynced data that survives.
 type crash struct {
 	at       checkpoint.Point
 	nth      int
@@ -28,23 +28,22 @@ type crash struct {
 
 func (c crash) String() string { return fmt.Sprintf("%s, time %d, %d%%", c.at, c.nth, c.unsynced) }
 
-// crashing runs an instance on a file system to the crash, and returns the disk
-// that is left. It is nil if the input ended before.
-func crashing(t *testing.T, i *instance, c crash, seed int64) *vfs.MemFS {
+// runUntilCrash runs an instance until it crashes and returns the surviving disk, or nil if the input ended first.
+func runUntilCrash(t *testing.T, i *instance, c crash, seed int64) *vfs.MemFS {
 	t.Helper()
 	var hits atomic.Int64
 	var left atomic.Pointer[vfs.MemFS]
 	i.net = &network{}
 	i.hook = func(p checkpoint.Point) error {
 		if left.Load() != nil {
-			return errors.New("it is dead already")
+			return errors.New("already crashed")
 		}
 		if p != c.at || hits.Add(1) < int64(c.nth) {
 			return nil
 		}
 		left.Store(crashed(i.fs, c.unsynced, seed))
 		i.net.Cut()
-		return errors.New("asked for")
+		return errors.New("injected crash")
 	}
 	start(t, i, (*stream.App).RunUntilEnd)
 	err := i.wait()
@@ -53,21 +52,20 @@ func crashing(t *testing.T, i *instance, c crash, seed int64) *vfs.MemFS {
 		return nil
 	}
 	var crash *checkpoint.CrashError
-	if err != nil { // it may have died while it stopped, at the end
+	if err != nil { // a crash during shutdown may return no error
 		require.ErrorAs(t, err, &crash)
 	}
 	return left.Load()
 }
 
-// points are all crash points but the one between two steps of a closing, which
-// takes a closing that is larger than job's.
+// points lists all crash points except BetweenClosing, which needs more windows than job has.
 var points = []checkpoint.Point{
 	checkpoint.AfterPoll, checkpoint.AfterProcess, checkpoint.AfterFlush, checkpoint.BeforeOffsets, checkpoint.AfterOffsets,
 	checkpoint.BeforeEnd, checkpoint.AfterEnd, checkpoint.BeforeWrite, checkpoint.DuringWrite,
 }
 
-// open says at which points a transaction with records is open.
-var open = map[checkpoint.Point]bool{
+// inOpenTransaction contains the crash points at which a non-empty transaction is open.
+var inOpenTransaction = map[checkpoint.Point]bool{
 	checkpoint.AfterFlush: true, checkpoint.BeforeOffsets: true, checkpoint.AfterOffsets: true, checkpoint.BeforeEnd: true,
 }
 
@@ -75,8 +73,7 @@ func configOf(addrs []string) stream.Config {
 	return stream.Config{Brokers: addrs, Instance: "one", FetchMaxBytes: 512}
 }
 
-// A process dies at each point. Another takes its place on what is left of its
-// disk, and the answer is the oracle's.
+// After a crash at each point, a new process on the surviving disk must produce the oracle's results.
 func TestCrashPoints(t *testing.T) {
 	t.Parallel()
 	for n, at := range points {
@@ -91,31 +88,31 @@ func TestCrashPoints(t *testing.T) {
 				records := input(rand.New(rand.NewPCG(uint64(seed), 0)), 600)
 				addrs := kafkatest.Fake(t).ListenAddrs()
 				cluster(t, addrs, records)
-				left := crashing(t, &instance{cfg: configOf(addrs)}, c, seed)
+				left := runUntilCrash(t, &instance{cfg: configOf(addrs)}, c, seed)
 				require.NotNil(t, left, "the crash point was not reached")
 				next := start(t, &instance{cfg: configOf(addrs), fs: crashed(left, 100, 0)}, (*stream.App).RunUntilEnd)
 				require.NoError(t, next.wait())
 				v := check(t, addrs, records, next.fs)
-				if open[c.at] {
+				if inOpenTransaction[c.at] {
 					require.Positive(t, v.aborted, "the crash aborted nothing")
 				}
-				auditLeft(t, v.audit, left)
+				auditCrashedDisk(t, v.audit, left)
 			})
 		}
 	}
 }
 
-// auditLeft audits the disk that a crash has left.
-func auditLeft(t *testing.T, a *verify.Audit, left *vfs.MemFS) {
+// auditCrashedDisk compares the state on a crashed disk with the changelogs.
+func auditCrashedDisk(t *testing.T, a *verify.Audit, left *vfs.MemFS) {
 	t.Helper()
-	audited(t, left, func(db *state.DB) {
+	withStateDB(t, left, func(db *state.DB) {
 		found, err := a.Check(db)
 		require.NoError(t, err)
 		t.Logf("left on disk: %+v", found)
 	})
 }
 
-// Processes die again and again, at random points, one on the other's disk.
+// The process crashes repeatedly at random points and restarts on the surviving disk.
 func TestManyCrashes(t *testing.T) {
 	t.Parallel()
 	for n := range 3 {
@@ -131,7 +128,7 @@ func TestManyCrashes(t *testing.T) {
 			for range 6 {
 				c := crash{points[rng.IntN(len(points))], 1 + rng.IntN(6), []int{0, 30, 70, 100}[rng.IntN(4)]}
 				t.Log(c)
-				left := crashing(t, &instance{cfg: configOf(addrs), fs: fs}, c, rng.Int64())
+				left := runUntilCrash(t, &instance{cfg: configOf(addrs), fs: fs}, c, rng.Int64())
 				if left == nil {
 					break
 				}
@@ -143,13 +140,13 @@ func TestManyCrashes(t *testing.T) {
 			require.NotEmpty(t, disks, "nothing crashed")
 			v := check(t, addrs, records, last.fs)
 			for _, left := range disks {
-				auditLeft(t, v.audit, left)
+				auditCrashedDisk(t, v.audit, left)
 			}
 		})
 	}
 }
 
-// Processes are killed at any moment, wherever they are. (C76)
+// The process is killed at random times, independently of crash points.
 func TestKilledAnytime(t *testing.T) {
 	t.Parallel()
 	for n := range 2 {
@@ -182,13 +179,13 @@ func TestKilledAnytime(t *testing.T) {
 			last := finish(t, configOf(addrs), fs)
 			v := check(t, addrs, records, last.fs)
 			for _, left := range disks {
-				auditLeft(t, v.audit, left)
+				auditCrashedDisk(t, v.audit, left)
 			}
 		})
 	}
 }
 
-// Without transactions a crash may repeat, but not lose.
+// With at-least-once processing, a crash may duplicate results but must not lose any.
 func TestCrashPointsAtLeastOnce(t *testing.T) {
 	t.Parallel()
 	for n, at := range points {
@@ -204,13 +201,13 @@ func TestCrashPointsAtLeastOnce(t *testing.T) {
 			cluster(t, addrs, records)
 			cfg := configOf(addrs)
 			cfg.Guarantee = stream.AtLeastOnce
-			left := crashing(t, &instance{cfg: cfg}, c, seed)
+			left := runUntilCrash(t, &instance{cfg: cfg}, c, seed)
 			require.NotNil(t, left, "the crash point was not reached")
 			next := start(t, &instance{cfg: cfg, fs: left}, (*stream.App).RunUntilEnd)
 			require.NoError(t, next.wait())
 			checkAtLeast(t, addrs, records)
 			r, ctx := reader(t, addrs)
-			auditLeft(t, audit(ctx, t, r), next.fs)
+			auditCrashedDisk(t, audit(ctx, t, r), next.fs)
 		})
 	}
 }

@@ -1,6 +1,4 @@
-// Package faults holds tests that make everything around an application go
-// wrong on purpose, at every step of the commit protocol: processes die, are
-// paused and come back, brokers refuse, lose and delay, and logs are not what
-// they were. After each, outputs are compared with an oracle and state with its
+// Package faults injects faults at every step of the commit protocol: process crashes and pauses, broker errors, lost
+// or delayed responses, and modified topics. Tests then compare outputs with an oracle and state stores with their
 // changelogs.
 package faults

@@ -18,21 +18,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An ending is what becomes of some requests to commit a transaction.
-type ending struct {
-	name    string
-	applied string        // commit, abort, or empty: the broker does nothing
-	code    *kerr.Error   // what it answers; nil: the answer is lost
-	lasting time.Duration // for how long it does so from the first time on; 0: once
+// An endTxnFault describes how the broker mishandles EndTxn requests.
+type endTxnFault struct {
+	name     string
+	applied  string        // commit, abort, or empty: the broker does nothing
+	code     *kerr.Error   // response code; nil drops the response
+	duration time.Duration // how long the fault persists; 0 means one request
 }
 
-var endings = []ending{
+var endTxnFaults = []endTxnFault{
 	{name: "committed, reply lost", applied: "commit"},
-	{name: "committed, replies lost for long", applied: "commit", lasting: 3 * time.Second},
+	{name: "committed, replies lost for long", applied: "commit", duration: 3 * time.Second},
 	{name: "request lost"},
-	{name: "requests lost for long", lasting: 3 * time.Second},
+	{name: "requests lost for long", duration: 3 * time.Second},
 	{name: "aborted, reply lost", applied: "abort"},
-	{name: "aborted, replies lost for long", applied: "abort", lasting: 3 * time.Second},
+	{name: "aborted, replies lost for long", applied: "abort", duration: 3 * time.Second},
 	{name: "committed, unknown server error", applied: "commit", code: kerr.UnknownServerError},
 	{name: "not committed, unknown server error", code: kerr.UnknownServerError},
 	{name: "aborted, unknown server error", applied: "abort", code: kerr.UnknownServerError},
@@ -45,9 +45,8 @@ var endings = []ending{
 	{name: "concurrent transactions", code: kerr.ConcurrentTransactions},
 }
 
-// inject lets the nth commit of a transaction, and what is asked while it lasts,
-// have that ending. It returns how many requests had.
-func (e ending) inject(t *testing.T, c *kfake.Cluster, nth int64) (hit *atomic.Int64) {
+// inject applies the fault from the nth commit on. It returns a counter of affected requests.
+func (e endTxnFault) inject(t *testing.T, c *kfake.Cluster, nth int64) (hit *atomic.Int64) {
 	t.Helper()
 	own := kafkatest.NewClient(t, c.ListenAddrs(), kgo.RequestRetries(0))
 	var seen atomic.Int64
@@ -57,7 +56,7 @@ func (e ending) inject(t *testing.T, c *kfake.Cluster, nth int64) (hit *atomic.I
 	c.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		req := r.(*kmsg.EndTxnRequest)
-		if inner.Load() || !req.Commit && e.lasting == 0 {
+		if inner.Load() || !req.Commit && e.duration == 0 {
 			return nil, nil, false
 		}
 		n := seen.Add(1)
@@ -66,13 +65,13 @@ func (e ending) inject(t *testing.T, c *kfake.Cluster, nth int64) (hit *atomic.I
 		}
 		hit.Add(1)
 		if n == nth {
-			until = time.Now().Add(e.lasting)
+			until = time.Now().Add(e.duration)
 			if e.applied != "" {
 				e.apply(t, c, own, *req, &inner)
 			}
 		}
 		if e.code == nil {
-			return nil, errors.New("the connection dies"), true
+			return nil, errors.New("injected connection loss"), true
 		}
 		resp := req.ResponseKind().(*kmsg.EndTxnResponse)
 		resp.ErrorCode = e.code.Code
@@ -81,8 +80,8 @@ func (e ending) inject(t *testing.T, c *kfake.Cluster, nth int64) (hit *atomic.I
 	return hit
 }
 
-// apply lets the broker end the transaction by another, equal request.
-func (e ending) apply(t *testing.T, c *kfake.Cluster, own *kgo.Client, req kmsg.EndTxnRequest, inner *atomic.Bool) {
+// apply ends the transaction by sending a copy of the request from a separate client.
+func (e endTxnFault) apply(t *testing.T, c *kfake.Cluster, own *kgo.Client, req kmsg.EndTxnRequest, inner *atomic.Bool) {
 	req.Commit = e.applied == "commit"
 	done := make(chan struct{})
 	inner.Store(true)
@@ -95,18 +94,17 @@ func (e ending) apply(t *testing.T, c *kfake.Cluster, own *kgo.Client, req kmsg.
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if err != nil {
-			t.Errorf("the transaction could not be ended beside the app: %v", err)
+			t.Errorf("cannot end the transaction from a separate client: %v", err)
 		}
 		inner.Store(false)
 	}()
 	c.SleepControl(func() { <-done })
 }
 
-// Whatever becomes of the end of a transaction, and whatever the broker says of
-// it, the app goes on, and the answer is the oracle's. (C55)
-func TestEndings(t *testing.T) {
+// The app must produce the oracle's results for every combination of EndTxn outcome and response.
+func TestEndTxnFaults(t *testing.T) {
 	t.Parallel()
-	for _, e := range endings {
+	for _, e := range endTxnFaults {
 		if kafkatest.LeaveOut() {
 			continue
 		}
@@ -121,7 +119,7 @@ func TestEndings(t *testing.T) {
 			hit := e.inject(t, c, 3)
 			i := start(t, &instance{cfg: cfg}, (*stream.App).RunUntilEnd)
 			require.NoError(t, i.wait())
-			require.Positive(t, hit.Load(), "it did not happen")
+			require.Positive(t, hit.Load(), "the fault was not injected")
 			check(t, c.ListenAddrs(), records, i.fs)
 		})
 	}

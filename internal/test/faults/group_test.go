@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// shortSessions is an embedded broker that lets sessions be short.
+// shortSessions starts an embedded broker that allows short session timeouts.
 func shortSessions(t *testing.T) *kfake.Cluster {
 	return kafkatest.Fake(t, kfake.GroupMinSessionTimeout(500*time.Millisecond))
 }
@@ -32,7 +32,7 @@ func configFor(addrs []string, name string) stream.Config {
 	return cfg
 }
 
-// finish runs job to the end of its input, as another instance on that disk.
+// finish runs job to the end of its input in a new instance on fs.
 func finish(t *testing.T, cfg stream.Config, fs *vfs.MemFS) *instance {
 	t.Helper()
 	i := start(t, &instance{cfg: cfg, fs: fs}, (*stream.App).RunUntilEnd)
@@ -40,10 +40,8 @@ func finish(t *testing.T, cfg stream.Config, fs *vfs.MemFS) *instance {
 	return i
 }
 
-// An instance is paused at a point of a commit, for longer than its session and
-// its transaction last. Another takes over and processes what there is. When the
-// first comes back, its commit is fenced, what it did is rolled back, and it
-// takes part again without a restart. (C59)
+// An instance pauses during a commit for longer than its session and transaction timeouts, and another takes over. When
+// the zombie resumes, it must be fenced, roll back, and rejoin without a restart.
 func TestZombie(t *testing.T) {
 	t.Parallel()
 	for _, at := range []checkpoint.Point{
@@ -56,34 +54,33 @@ func TestZombie(t *testing.T) {
 		t.Run(string(at), func(t *testing.T) {
 			t.Parallel()
 			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
-			addrs, zombie, heir, revive := zombified(t, at, stream.ExactlyOnce, job, records[:450])
+			addrs, zombie, successor, revive := startZombie(t, at, stream.ExactlyOnce, job, records[:450])
 			revive()
 			fill(t, addrs, records[450:])
-			settled(t, addrs)
-			require.NoError(t, heir.stop())
+			awaitCaughtUp(t, addrs)
+			require.NoError(t, successor.stop())
 			require.NoError(t, zombie.stop())
 			last := finish(t, configFor(addrs, "zombie"), zombie.fs)
 			v := check(t, addrs, records, last.fs)
-			if open[at] {
+			if inOpenTransaction[at] {
 				require.Positive(t, v.aborted, "the zombie was not fenced")
 			}
-			auditLeft(t, v.audit, heir.fs)
+			auditCrashedDisk(t, v.audit, successor.fs)
 		})
 	}
 }
 
-// Without transactions, nobody takes back what a zombie writes: it must ask
-// whether its tasks are still its own before it writes rows, or those of its heir
-// are lost to whoever restores them next. (C59)
+// Without transactions, a zombie's writes cannot be aborted. It must verify task ownership before writing to a
+// changelog, or it would overwrite its successor's rows.
 func TestZombieAtLeastOnce(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
-	counts := func() *stream.Topology { // without a repartition topic, whose doubled records its heir would have to count
+	counts := func() *stream.Topology { // no repartition topic: the successor would count duplicates from it
 		top := stream.New("job")
 		top.Stream(in).GroupByKey().Count("chains").Updates().Map(func(n int64) string { return strconv.FormatInt(n, 10) }).To(asText("chains"))
 		return top
 	}
-	addrs, zombie, heir, revive := zombified(t, checkpoint.AfterProcess, stream.AtLeastOnce, counts, records)
+	addrs, zombie, successor, revive := startZombie(t, checkpoint.AfterProcess, stream.AtLeastOnce, counts, records)
 	r, ctx := reader(t, addrs)
 	written := func() (ends []int64) {
 		logs, err := r.Topic(ctx, changelogs[0])
@@ -96,74 +93,71 @@ func TestZombieAtLeastOnce(t *testing.T) {
 	before := written()
 	revive()
 	require.NoError(t, zombie.stop())
-	require.Equal(t, before, written(), "the zombie has written rows of tasks that are not its own")
-	require.NoError(t, heir.stop())
+	require.Equal(t, before, written(), "the zombie wrote to changelogs of tasks it no longer owns")
+	require.NoError(t, successor.stop())
 }
 
-// zombified runs two instances, the first of which is paused at a point until the
-// second has gone far beyond it, to the end of records. revive lets the first go
-// on, and returns when both are running.
-func zombified(t *testing.T, at checkpoint.Point, g stream.Guarantee, top func() *stream.Topology, records []oracle.Record[oracle.Event]) (
-	addrs []string, zombie, heir *instance, revive func(),
+// startZombie pauses one instance at a crash point until a second instance has processed all records. revive resumes
+// the first and waits until both are ready.
+func startZombie(t *testing.T, at checkpoint.Point, g stream.Guarantee, top func() *stream.Topology, records []oracle.Record[oracle.Event]) (
+	addrs []string, zombie, successor *instance, revive func(),
 ) {
 	addrs = shortSessions(t).ListenAddrs()
 	cluster(t, addrs, records[:300])
 	cfg, other := configFor(addrs, "zombie"), configFor(addrs, "heir")
 	cfg.Guarantee, other.Guarantee = g, g
 	zombie = &instance{cfg: cfg, top: top, net: &network{}}
-	pausedAt, goOn := make(chan struct{}), make(chan struct{})
+	pausedAt, resume := make(chan struct{}), make(chan struct{})
 	var hits atomic.Int64
 	var release func()
 	zombie.hook = func(p checkpoint.Point) error {
 		if p == at && hits.Add(1) == 3 {
 			release = zombie.net.Hold()
 			close(pausedAt)
-			<-goOn
+			<-resume
 		}
 		return nil
 	}
 	start(t, zombie, (*stream.App).Run)
 	select {
 	case <-pausedAt:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Fatal("the point was not reached")
 	}
-	heir = start(t, &instance{cfg: other, top: top}, (*stream.App).Run)
+	successor = start(t, &instance{cfg: other, top: top}, (*stream.App).Run)
 	fill(t, addrs, records[300:])
 	r, ctx := reader(t, addrs)
-	kafkatest.Eventually(t, patience, func() error { return lagOf(ctx, r) }) // none, without the zombie
-	return addrs, zombie, heir, func() {
+	kafkatest.Eventually(t, waitTimeout, func() error { return inputLag(ctx, r) }) // the successor catches up alone
+	return addrs, zombie, successor, func() {
 		release()
-		close(goOn)
-		kafkatest.Eventually(t, patience, func() error { return errors.Join(zombie.ready(), heir.ready()) })
+		close(resume)
+		kafkatest.Eventually(t, waitTimeout, func() error { return errors.Join(zombie.ready(), successor.ready()) })
 	}
 }
 
-// A process that dies and comes back under its id has its tasks back at once,
-// with its predecessor's transaction ended: it waits neither for that one's
-// session nor for its transaction to time out.
-func TestBackAtOnce(t *testing.T) {
+// A process that restarts with the same instance ID aborts its predecessor's transaction and regains its tasks without
+// waiting for the session or transaction timeout.
+func TestRestartAfterCrashWaitsForNoTimeout(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	cluster(t, addrs, records[:300])
 	cfg := configOf(addrs)
 	cfg.SessionTimeout, cfg.TransactionTimeout = 45*time.Second, time.Minute
-	left := crashing(t, &instance{cfg: cfg}, crash{checkpoint.BeforeEnd, 3, 100}, 0)
+	left := runUntilCrash(t, &instance{cfg: cfg}, crash{checkpoint.BeforeEnd, 3, 100}, 0)
 	require.NotNil(t, left, "the crash point was not reached")
 	died := time.Now()
 	next := start(t, &instance{cfg: cfg, fs: crashed(left, 100, 0)}, (*stream.App).Run)
 	kafkatest.Eventually(t, cfg.SessionTimeout/2, next.ready)
 	t.Logf("back after %v", time.Since(died))
 	fill(t, addrs, records[300:])
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, next.stop())
 	check(t, addrs, records, finish(t, cfg, next.fs).fs)
 }
 
-// A group grows and shrinks while input flows: cleanly, by crashes, with fetches
-// that are slow to be answered, and with commits that are refused meanwhile. No
-// record is skipped or processed twice, and state follows. (C53, C64, C83, C90)
+// The group scales up and down under load, with clean stops, crashes, slow fetches and failed commits. Every record
+// must be processed exactly once, and state must move with its task.
 func TestRescale(t *testing.T) {
 	t.Parallel()
 	for name, disturb := range map[string]func(*testing.T, *kfake.Cluster, *rand.Rand){
@@ -189,7 +183,7 @@ func TestRescale(t *testing.T) {
 func rescale(t *testing.T, c *kfake.Cluster, records []oracle.Record[oracle.Event], crash bool) {
 	addrs := c.ListenAddrs()
 	disks := map[string]*vfs.MemFS{}
-	life := func(name string) *instance {
+	launch := func(name string) *instance {
 		i := start(t, &instance{cfg: configFor(addrs, name), fs: disks[name]}, (*stream.App).Run)
 		disks[name] = i.fs
 		return i
@@ -207,18 +201,18 @@ func rescale(t *testing.T, c *kfake.Cluster, records []oracle.Record[oracle.Even
 		next += 100
 	}
 	running := func(list ...*instance) {
-		kafkatest.Eventually(t, patience, func() (err error) {
+		kafkatest.Eventually(t, waitTimeout, func() (err error) {
 			for _, i := range list {
 				err = errors.Join(err, i.ready())
 			}
 			return err
 		})
 	}
-	a := life("a")
+	a := launch("a")
 	more()
-	b := life("b")
+	b := launch("b")
 	more()
-	d := life("c")
+	d := launch("c")
 	more()
 	running(a, b, d)
 	more()
@@ -226,7 +220,7 @@ func rescale(t *testing.T, c *kfake.Cluster, records []oracle.Record[oracle.Even
 	more()
 	running(a, d)
 	more()
-	b = life("b")
+	b = launch("b")
 	more()
 	end("a", a)
 	more()
@@ -235,16 +229,16 @@ func rescale(t *testing.T, c *kfake.Cluster, records []oracle.Record[oracle.Even
 	more()
 	running(b)
 	fill(t, addrs, records[next:])
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, b.stop())
 	last := finish(t, configFor(addrs, "b"), b.fs)
 	v := check(t, addrs, records, last.fs)
 	for _, fs := range disks {
-		auditLeft(t, v.audit, fs)
+		auditCrashedDisk(t, v.audit, fs)
 	}
 }
 
-// slowFetches delays the answers to some fetches.
+// slowFetches delays random fetch responses.
 func slowFetches(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 	slow := rand.New(rand.NewPCG(rng.Uint64(), 0))
 	c.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -257,7 +251,7 @@ func slowFetches(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 	})
 }
 
-// abortSome lets some commits fail, before or at the end of the transaction.
+// abortSome fails random TxnOffsetCommit and EndTxn requests.
 func abortSome(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 	chance := rand.New(rand.NewPCG(rng.Uint64(), 0))
 	c.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -274,12 +268,11 @@ func abortSome(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 		if chance.IntN(10) > 0 {
 			return nil, nil, false
 		}
-		return refuse(r, kerr.CoordinatorLoadInProgress.Code), nil, true
+		return errorResponse(r, kerr.CoordinatorLoadInProgress.Code), nil, true
 	})
 }
 
-// While a task restores for longer than a transaction may last, the others go
-// on and commit. (C60, and C83: what arrives meanwhile is not lost)
+// While one task restores for longer than the transaction timeout, other tasks keep committing and no input is lost.
 func TestSlowRestore(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 900)
@@ -287,7 +280,7 @@ func TestSlowRestore(t *testing.T) {
 	addrs := c.ListenAddrs()
 	cluster(t, addrs, records[:300])
 	first := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run)
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, first.stop())
 	r, ctx := reader(t, addrs)
 	var held atomic.Bool
@@ -298,62 +291,61 @@ func TestSlowRestore(t *testing.T) {
 		c.KeepControl()
 		for _, rt := range req.(*kmsg.FetchRequest).Topics {
 			if rt.TopicID == [16]byte(topic["job-chains-changelog"].ID) && held.Load() {
-				return nil, errors.New("not now"), true
+				return nil, errors.New("injected fetch failure"), true
 			}
 		}
 		return nil, nil, false
 	})
 	next := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run) // on an empty disk
 	began := time.Now()
-	for n := 300; n < 900; n += 100 { // the tasks that have no state go on
+	for n := 300; n < 900; n += 100 { // stateless tasks keep running
 		fill(t, addrs, records[n:n+100])
-		kafkatest.Eventually(t, patience, func() error { return lagOf(ctx, r) })
+		kafkatest.Eventually(t, waitTimeout, func() error { return inputLag(ctx, r) })
 		<-time.After(500 * time.Millisecond)
 	}
-	require.Greater(t, time.Since(began), 2*time.Second, "longer than a transaction lasts")
+	require.Greater(t, time.Since(began), 2*time.Second, "the restore must outlast the transaction timeout")
 	require.Error(t, next.ready(), "the tasks with state are still waiting")
 	held.Store(false)
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, next.stop())
 	last := finish(t, configFor(addrs, "one"), next.fs)
 	check(t, addrs, records, last.fs)
 }
 
-// Of two processes with one instance id, one goes on, and the other stops and
-// says why.
+// If two processes share an instance ID, one keeps running and the other exits with an explanation.
 func TestSameInstanceTwice(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
 	addrs := shortSessions(t).ListenAddrs()
 	cluster(t, addrs, records[:300])
 	stays := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, stays.ready)
+	kafkatest.Eventually(t, waitTimeout, stays.ready)
 	stops := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run)
 	select {
 	case <-stops.ended:
 	case <-stays.ended:
 		stays, stops = stops, stays
-	case <-time.After(patience):
-		t.Fatal("both go on")
+	case <-time.After(waitTimeout):
+		t.Fatal("both processes are still running")
 	}
-	require.ErrorContains(t, stops.err, "ids must be unique") // said by the group, or after having been fenced too often
+	require.ErrorContains(t, stops.err, "ids must be unique") // after FENCED_INSTANCE_ID or repeated producer fencing
 	fill(t, addrs, records[300:])
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, stays.stop())
 	last := finish(t, configFor(addrs, "one"), stays.fs)
 	check(t, addrs, records, last.fs)
 }
 
-// A broker that dies during a rebalance forgets who has joined last, and refuses him then, as if another had his name. He
-// waits until his former self is forgotten too, and goes on.
-func TestMemberIsTakenForAnother(t *testing.T) {
+// A coordinator that crashes during a rebalance forgets the latest member ID and rejects it with FENCED_INSTANCE_ID.
+// The worker must wait for its old session to expire and rejoin.
+func TestSpuriousFencedInstanceID(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
 	c := shortSessions(t)
 	addrs := c.ListenAddrs()
 	cluster(t, addrs, records[:300])
 	one := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, one.ready)
+	kafkatest.Eventually(t, waitTimeout, one.ready)
 	var forgotten atomic.Pointer[string]
 	c.ControlKey(int16(kmsg.JoinGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -369,15 +361,15 @@ func TestMemberIsTakenForAnother(t *testing.T) {
 		return answer, nil, true
 	})
 	two := start(t, &instance{cfg: configFor(addrs, "two")}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		if forgotten.Load() == nil {
-			return errors.New("the first has not joined again")
+			return errors.New("the first instance has not rejoined")
 		}
 		return nil
 	})
 	fill(t, addrs, records[300:])
-	settled(t, addrs)
-	kafkatest.Eventually(t, patience, one.ready)
+	awaitCaughtUp(t, addrs)
+	kafkatest.Eventually(t, waitTimeout, one.ready)
 	require.NoError(t, one.stop())
 	require.NoError(t, two.stop())
 	last := finish(t, configFor(addrs, "one"), one.fs)

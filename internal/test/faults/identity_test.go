@@ -11,23 +11,23 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Whoever takes over a state directory ends what its former users may have left
-// open, under whatever ids and with however many workers, once.
-func TestFormerIdentities(t *testing.T) {
+// An instance fences, once, every transactional ID previously used with its state directory, even if the instance ID or
+// worker count has changed.
+func TestPreviousTransactionalIDsAreFenced(t *testing.T) {
 	t.Parallel()
 	c, _, i := processed(t, 50)
 	var mu sync.Mutex
-	asked := map[string]bool{}
+	initialized := map[string]bool{}
 	c.ControlKey(int16(kmsg.InitProducerID), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		mu.Lock()
 		defer mu.Unlock()
 		if id := req.(*kmsg.InitProducerIDRequest).TransactionalID; id != nil {
-			asked[*id] = true
+			initialized[*id] = true
 		}
 		return nil, nil, false
 	})
-	for _, life := range []struct {
+	for _, run := range []struct {
 		instance  string
 		workers   int
 		guarantee stream.Guarantee
@@ -39,16 +39,16 @@ func TestFormerIdentities(t *testing.T) {
 		{"one", 1, stream.ExactlyOnce, []string{"job.one.0", "job.three.0", "job.three.1"}},
 	} {
 		cfg := configOf(c.ListenAddrs())
-		cfg.Instance, cfg.Workers, cfg.Guarantee = life.instance, life.workers, life.guarantee
+		cfg.Instance, cfg.Workers, cfg.Guarantee = run.instance, run.workers, run.guarantee
 		require.NoError(t, start(t, &instance{cfg: cfg, fs: i.fs}, (*stream.App).RunUntilEnd).wait())
 		mu.Lock()
 		var ids []string
-		for id := range asked {
+		for id := range initialized {
 			ids = append(ids, id)
 		}
-		clear(asked)
+		clear(initialized)
 		mu.Unlock()
 		slices.Sort(ids)
-		require.Equal(t, life.want, ids, "%v", life)
+		require.Equal(t, run.want, ids, "%v", run)
 	}
 }

@@ -26,24 +26,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A network is an instance's way to the brokers. It can be cut for good, as when
-// the process dies, or held up, as when it is paused.
+// A network connects one instance to the brokers. It can be cut permanently to simulate a crash, or blocked to simulate
+// a process pause.
 type network struct {
 	mu    sync.Mutex
 	conns map[net.Conn]bool
 	cut   bool
 	down  bool
-	held  chan struct{} // closed when it goes on; nil unless held up
+	held  chan struct{} // non-nil while blocked; closed on release
 }
 
-// errCut is for processes that are dead: clients do not try again.
+// errCut is returned after a simulated crash. Clients do not retry it.
 var errCut = errors.New("the process was killed")
 
-// errDown is what a dead network answers, as the operating system says it.
+// errDown mimics the operating system's connection-refused error.
 var errDown = &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 
 func (n *network) dial(ctx context.Context, kind, addr string) (net.Conn, error) {
-	if err := n.pass(ctx.Done(), nil); err != nil {
+	if err := n.waitUnblocked(ctx.Done(), nil); err != nil {
 		return nil, err
 	}
 	c, err := (&net.Dialer{}).DialContext(ctx, kind, addr)
@@ -62,8 +62,8 @@ func (n *network) dial(ctx context.Context, kind, addr string) (net.Conn, error)
 	return &conn{Conn: c, n: n, closed: make(chan struct{})}, nil
 }
 
-// pass waits while the network is held up, until the deadline.
-func (n *network) pass(done <-chan struct{}, deadline *atomic.Int64) error {
+// waitUnblocked waits until the network is released or the deadline passes.
+func (n *network) waitUnblocked(done <-chan struct{}, deadline *atomic.Int64) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -89,7 +89,7 @@ func (n *network) pass(done <-chan struct{}, deadline *atomic.Int64) error {
 	}
 }
 
-// Cut ends all connections, and there will be no others.
+// Cut closes all connections and permanently rejects new ones.
 func (n *network) Cut() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -103,7 +103,7 @@ func (n *network) Cut() {
 	}
 }
 
-// Break ends all connections, and refuses others until Mend.
+// Break closes all connections and rejects new ones until Mend is called.
 func (n *network) Break() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -120,8 +120,7 @@ func (n *network) Mend() {
 	n.down = false
 }
 
-// Hold lets nothing through, either way, until the function that it returns is
-// called.
+// Hold blocks traffic in both directions until release is called.
 func (n *network) Hold() (release func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -147,14 +146,14 @@ type conn struct {
 
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if perr := c.n.pass(c.closed, &c.read); perr != nil {
+	if perr := c.n.waitUnblocked(c.closed, &c.read); perr != nil {
 		return 0, perr
 	}
 	return n, err
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	if err := c.n.pass(c.closed, &c.write); err != nil {
+	if err := c.n.waitUnblocked(c.closed, &c.write); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)
@@ -191,8 +190,7 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// An instance is one life of an application's process. What survives it is its
-// file system, and what it wrote to Kafka.
+// An instance simulates one run of an application process. Only its file system and its writes to Kafka outlive it.
 type instance struct {
 	t    *testing.T
 	cfg  stream.Config
@@ -202,17 +200,16 @@ type instance struct {
 	hook checkpoint.Hook
 
 	purgeEvery, watchEvery time.Duration
-	mostWaiting            int64 // for a database
+	mostWaiting            int64 // backlog limit of a database sink
 
 	app    *stream.App
 	cancel context.CancelFunc
 	ended  chan struct{}
-	err    error // of Run, once ended
+	err    error // result of Run; valid once ended is closed
 	killed bool
 }
 
-// start starts an instance. Config has the defaults of tests where it is not
-// set.
+// start starts an instance, using test defaults for unset Config fields.
 func start(t *testing.T, i *instance, run func(*stream.App, context.Context) error) *instance {
 	t.Helper()
 	i.t = t
@@ -247,7 +244,7 @@ func start(t *testing.T, i *instance, run func(*stream.App, context.Context) err
 	hooks.Override(c, hooks.Replacements{
 		FS: disk.FS{MemFS: i.fs}, Hook: i.hook, Client: []kgo.Opt{kgo.Dialer(i.net.dial)}, PurgeEvery: i.purgeEvery, WatchEvery: i.watchEvery,
 		MostWaiting: i.mostWaiting,
-		CarryOnFor:  patience,
+		CarryOnFor:  waitTimeout,
 		BulkFrom:    1 + seedOf(t)%2*1_000_000, // half of all instances restore in bulk
 	})
 	var err error
@@ -263,41 +260,40 @@ func start(t *testing.T, i *instance, run func(*stream.App, context.Context) err
 	t.Cleanup(func() {
 		i.cancel()
 		i.net.Cut()
-		if !i.killed { // a stop waits for long, without brokers
+		if !i.killed { // shutdown is slow without brokers
 			<-i.ended
 		}
 	})
 	return i
 }
 
-// wait returns how the instance ended.
+// wait waits for the instance to exit and returns its error.
 func (i *instance) wait() error {
 	i.t.Helper()
 	select {
 	case <-i.ended:
 		return i.err
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		var stacks strings.Builder
 		if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err == nil {
 			i.t.Log(stacks.String())
 		}
 		r, ctx := reader(i.t, i.cfg.Brokers)
-		i.t.Logf("of the input is left: %v; of the repartition topic: %v", lagOf(ctx, r), unprocessed(ctx, r))
-		i.t.Fatalf("the app has not ended within %v; ready: %v", patience, i.app.Ready())
+		i.t.Logf("input lag: %v; repartition lag: %v", inputLag(ctx, r), unprocessed(ctx, r))
+		i.t.Fatalf("the app did not exit within %v; ready: %v", waitTimeout, i.app.Ready())
 		return nil
 	}
 }
 
-// stop stops the instance and returns how it ended.
+// stop shuts the instance down and returns its error.
 func (i *instance) stop() error {
 	i.t.Helper()
 	i.cancel()
 	return i.wait()
 }
 
-// kill ends the instance as if its process had died now, and returns what is
-// left of its disk: of what was not synced, some. What it still does can reach
-// nobody.
+// kill simulates a process crash and returns the surviving disk, with the given percentage of unsynced data. The
+// instance's remaining goroutines can reach neither that disk nor the brokers.
 func (i *instance) kill(unsynced int, seed int64) *vfs.MemFS {
 	left := crashed(i.fs, unsynced, seed)
 	i.net.Cut()
@@ -310,17 +306,16 @@ func (i *instance) kill(unsynced int, seed int64) *vfs.MemFS {
 func (i *instance) ready() error {
 	select {
 	case <-i.ended:
-		i.t.Fatalf("the app has ended: %v", i.err)
+		i.t.Fatalf("the app exited: %v", i.err)
 	default:
 	}
 	return i.app.Ready()
 }
 
-// patience is how long a test waits for what must happen.
-const patience = 5 * time.Minute
+// waitTimeout bounds every wait for an expected condition.
+const waitTimeout = 5 * time.Minute
 
-// crashed is what is left on disk when a process dies that has had this file
-// system: of what was not synced, some.
+// crashed returns a post-crash copy of fs that retains the given percentage of unsynced data.
 func crashed(fs *vfs.MemFS, unsynced int, seed int64) *vfs.MemFS {
 	return disk.Crashed(fs, unsynced, uint64(seed))
 }
@@ -335,7 +330,7 @@ func logger(t *testing.T) *slog.Logger {
 // A writer writes to a test's log for as long as the test runs.
 type writer struct {
 	mu sync.Mutex
-	t  *testing.T // nil once it has ended
+	t  *testing.T // nil after the test ends
 }
 
 func (w *writer) Write(b []byte) (int, error) {
@@ -353,8 +348,8 @@ func (w *writer) end() {
 	w.t = nil
 }
 
-// audited opens the state that an instance has left and hands it to f.
-func audited(t *testing.T, fs *vfs.MemFS, f func(*state.DB)) {
+// withStateDB opens a copy of the state database on fs and passes it to f.
+func withStateDB(t *testing.T, fs *vfs.MemFS, f func(*state.DB)) {
 	t.Helper()
 	copied := crashed(fs, 100, 0)
 	db, err := state.Open(state.Options{Dir: "state", FS: copied, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})

@@ -21,17 +21,17 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A rows is a database of what records say, by key.
+// rows is an in-memory sink database with string keys and values.
 type rows = streamtest.Database[string, string]
 
-// held are two databases: of the input as it comes, and of the final results of windows.
-type held struct{ echo, finals *rows }
+// sinkDatabases receive the unmodified input and the final window results.
+type sinkDatabases struct{ echo, finals *rows }
 
-func newHeld() held {
-	return held{streamtest.NewDatabase[string, string](), streamtest.NewDatabase[string, string]()}
+func newSinkDatabases() sinkDatabases {
+	return sinkDatabases{streamtest.NewDatabase[string, string](), streamtest.NewDatabase[string, string]()}
 }
 
-func (h held) topology() *stream.Topology {
+func (h sinkDatabases) topology() *stream.Topology {
 	top := stream.New("job")
 	events := top.Stream(in, stream.Watermarks(watermark.Bounded(bound)))
 	events.MapRecord(func(r stream.Record[string, oracle.Event]) string { return strconv.FormatInt(r.Value.N, 10) }).Into("echo", h.echo)
@@ -40,8 +40,8 @@ func (h held) topology() *stream.Topology {
 	return top
 }
 
-// check requires that each record is held once, in the order of its key.
-func (h held) check(t *testing.T, records []oracle.Record[oracle.Event]) {
+// check asserts that each record was stored exactly once, in per-key order.
+func (h sinkDatabases) check(t *testing.T, records []oracle.Record[oracle.Event]) {
 	t.Helper()
 	want, err := expected(records)
 	require.NoError(t, err)
@@ -57,9 +57,9 @@ func historyOf(db *rows) oracle.History {
 	return h
 }
 
-// fail lets a database be away now and then: before it has written anything, or after, so that nobody hears of it. It returns
-// how often that happened.
-func fail(db *rows, seed uint64) (before, after *atomic.Int64) {
+// failRandomly makes random writes fail, either before they are applied or afterwards (a lost acknowledgement). It
+// returns a counter for each kind.
+func failRandomly(db *rows, seed uint64) (before, after *atomic.Int64) {
 	var mu sync.Mutex
 	rng := rand.New(rand.NewPCG(seed, 3))
 	sometimes := func(text string, n *atomic.Int64) func([]stream.Record[string, string]) error {
@@ -74,12 +74,11 @@ func fail(db *rows, seed uint64) (before, after *atomic.Int64) {
 		}
 	}
 	before, after = &atomic.Int64{}, &atomic.Int64{}
-	db.Before, db.After = sometimes("the database is away", before), sometimes("the connection broke", after)
+	db.Before, db.After = sometimes("database unavailable", before), sometimes("the connection broke", after)
 	return before, after
 }
 
-// Processes are killed at any moment, databases fail before and after they have written, and what the dead still write is
-// fenced: each record is held once.
+// Each record must be stored exactly once despite random kills, database failures and writes by zombies.
 func TestIntoKilledAnytime(t *testing.T) {
 	t.Parallel()
 	for n := range 2 {
@@ -98,9 +97,9 @@ func TestIntoKilledAnytime(t *testing.T) {
 				fetches.Add(1)
 				return nil, nil, false
 			})
-			h := newHeld()
-			before, after := fail(h.echo, uint64(seed))
-			fail(h.finals, uint64(seed)+1)
+			h := newSinkDatabases()
+			before, after := failRandomly(h.echo, uint64(seed))
+			failRandomly(h.finals, uint64(seed)+1)
 			fs := vfs.NewCrashableMem()
 			for range 5 {
 				until := fetches.Load() + 10 + rng.Int64N(60)

@@ -30,7 +30,7 @@ func copied(db stream.Database[string, string], policy stream.ErrorPolicy, opts 
 	}
 }
 
-// texts makes a broker with a topic that holds the numbers up to n.
+// texts starts a broker whose topic "text" contains the numbers 0 to n-1.
 func texts(t *testing.T, n int) []string {
 	t.Helper()
 	addrs := kafkatest.Fake(t).ListenAddrs()
@@ -48,8 +48,8 @@ func more(t *testing.T, addrs []string, from, n int) {
 	kafkatest.Produce(t, addrs, records...)
 }
 
-// numbers requires that a database holds the numbers up to n, in order and each once, without some.
-func numbers(t *testing.T, db *rows, n int, without ...string) {
+// requireNumbers asserts that db contains 0 to n-1 exactly once and in order, except for the values in without.
+func requireNumbers(t *testing.T, db *rows, n int, without ...string) {
 	t.Helper()
 	var want []string
 	for i := range n {
@@ -60,29 +60,30 @@ func numbers(t *testing.T, db *rows, n int, without ...string) {
 	require.Equal(t, want, historyOf(db)["k"])
 }
 
-// holds waits until a database has so many records.
-func holds(t *testing.T, i *instance, db *rows, n int) {
+// awaitRecordCount waits until db contains exactly n records.
+func awaitRecordCount(t *testing.T, i *instance, db *rows, n int) {
 	t.Helper()
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		has := len(db.Records())
 		if has > n {
-			t.Fatalf("the database holds %d records, and not %d", has, n)
+			t.Fatalf("database has %d records, want %d", has, n)
 		}
 		if has != n {
-			return errors.Join(fmt.Errorf("the database holds %d records, and not %d", has, n), i.ready())
+			return errors.Join(fmt.Errorf("database has %d records, want %d", has, n), i.ready())
 		}
 		return nil
 	})
 }
 
-// A database is away: its instance says so, and goes on until much waits; then it reads no more, and all is held in the end.
-func TestIntoAway(t *testing.T) {
+// During a database outage the instance reports not ready and keeps processing until the backlog limit pauses its
+// input. After the outage, all records are stored.
+func TestIntoDatabaseOutage(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()
-	kafkatest.CreateTopic(t, addrs, "text", 2, nil) // one of which goes on being fetched
+	kafkatest.CreateTopic(t, addrs, "text", 2, nil) // the second partition keeps fetch requests flowing
 	more(t, addrs, 0, 20)
-	var left atomic.Bool // the first is not fetched any more
+	var left atomic.Bool // set when the first partition is paused
 	c.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		if len(req.(*kmsg.FetchRequest).ForgottenTopics) > 0 {
@@ -91,43 +92,43 @@ func TestIntoAway(t *testing.T) {
 		return nil, nil, false
 	})
 	db := streamtest.NewDatabase[string, string]()
-	var away atomic.Bool
+	var unavailable atomic.Bool
 	db.Before = func([]stream.Record[string, string]) error {
-		if away.Load() {
+		if unavailable.Load() {
 			return errors.New("nobody listens there")
 		}
 		return nil
 	}
 	i := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail()), mostWaiting: 100}, (*stream.App).Run)
-	holds(t, i, db, 20)
-	kafkatest.Eventually(t, patience, i.ready)
+	awaitRecordCount(t, i, db, 20)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	require.False(t, left.Load())
-	away.Store(true)
+	unavailable.Store(true)
 	more(t, addrs, 20, 200)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		err := i.ready()
 		if err == nil || !strings.Contains(err.Error(), "the database of rows") || !strings.Contains(err.Error(), "nobody listens") {
-			return fmt.Errorf("it is not said that the database is away, but: %w", err)
+			return fmt.Errorf("readiness does not report the database outage: %w", err)
 		}
 		return nil
 	})
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		if !left.Load() {
 			return errors.New("the task's input is still fetched")
 		}
 		return nil
 	})
 	waiting := kafkatest.ReadAll(t, addrs, "job-rows-changelog", kgo.ReadCommitted())[0]
-	require.Equal(t, "219", string(waiting[len(waiting)-1].Value), "processing has not gone on")
+	require.Equal(t, "219", string(waiting[len(waiting)-1].Value), "processing did not continue during the outage")
 	more(t, addrs, 220, 500)
-	away.Store(false)
-	holds(t, i, db, 720)
-	kafkatest.Eventually(t, patience, i.ready)
+	unavailable.Store(false)
+	awaitRecordCount(t, i, db, 720)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	require.NoError(t, i.stop())
-	numbers(t, db, 720)
+	requireNumbers(t, db, 720)
 }
 
-// An instance that was paused for longer than its session writes nothing more once another has claimed its log.
+// An instance paused beyond its session timeout must not write after another instance has claimed its log partition.
 func TestIntoPaused(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 500)
@@ -135,22 +136,22 @@ func TestIntoPaused(t *testing.T) {
 	cfg := configOf(addrs)
 	cfg.SessionTimeout, cfg.TransactionTimeout = 6*time.Second, 3*time.Second
 	paused := start(t, &instance{cfg: cfg, top: copied(db, stream.Fail())}, (*stream.App).Run)
-	holds(t, paused, db, 500)
+	awaitRecordCount(t, paused, db, 500)
 	release := paused.net.Hold()
 	more(t, addrs, 500, 500)
 	cfg.Instance = "two"
 	next := start(t, &instance{cfg: cfg, top: copied(db, stream.Fail())}, (*stream.App).Run)
-	holds(t, next, db, 1000)
+	awaitRecordCount(t, next, db, 1000)
 	release()
 	more(t, addrs, 1000, 500)
-	holds(t, next, db, 1500)
+	awaitRecordCount(t, next, db, 1500)
 	require.NoError(t, paused.stop())
 	require.NoError(t, next.stop())
-	numbers(t, db, 1500)
+	requireNumbers(t, db, 1500)
 }
 
-// A record that the database refuses ends the app, or does not, as the error policy says. Those before it are held.
-func TestIntoRefused(t *testing.T) {
+// The error policy handles a record that the database rejects. Earlier records are stored regardless.
+func TestIntoRejectedRecord(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 100)
 	kafkatest.CreateTopic(t, addrs, "dead", 1, nil)
@@ -164,23 +165,23 @@ func TestIntoRefused(t *testing.T) {
 		return nil
 	}
 	failed := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
-	// Ends of transactions take offsets too.
+	// Transaction markers also occupy offsets.
 	require.Regexp(t, `operator rows: job-rows-changelog, partition 0, offset 7\d, key "k": .*70 is taken`, failed.wait())
-	numbers(t, db, 70)
+	requireNumbers(t, db, 70)
 	letters := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.DeadLetter("dead"))}, (*stream.App).RunUntilEnd)
 	require.NoError(t, letters.wait())
-	numbers(t, db, 100, "70")
+	requireNumbers(t, db, 100, "70")
 	db.Before = nil
-	require.Equal(t, 1, redriven(t, addrs, "dead"))
-	mended := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
-	require.NoError(t, mended.wait())
+	require.Equal(t, 1, redriveAll(t, addrs, "dead"))
+	fixed := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
+	require.NoError(t, fixed.wait())
 	held := historyOf(db)["k"]
 	require.Len(t, held, 100)
-	require.Equal(t, "70", held[99], "what was refused comes to the database when its dead letter is redriven")
+	require.Equal(t, "70", held[99], "the rejected record must be stored after a redrive")
 }
 
-// A dead letter says more than the record that the log has just taken, and is written if its own topic takes that.
-func TestIntoRefusedLarge(t *testing.T) {
+// A dead letter is larger than the original record. Only the dead-letter topic's own size limit applies to it.
+func TestIntoRejectedLargeRecord(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 1)
 	kafkatest.CreateTopic(t, addrs, "dead", 1, map[string]string{"max.message.bytes": "3000000"})
@@ -196,13 +197,13 @@ func TestIntoRefusedLarge(t *testing.T) {
 		return nil
 	}
 	i := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.DeadLetter("dead"))}, (*stream.App).Run)
-	holds(t, i, db, 2)
+	awaitRecordCount(t, i, db, 2)
 	require.NoError(t, i.stop())
 	require.Len(t, kafkatest.ReadAll(t, addrs, "dead", kgo.ReadCommitted())[0], 1)
 }
 
-// A server that ends what takes long gets less at a time.
-func TestIntoTooMuchAtOnce(t *testing.T) {
+// The sink sends smaller batches after a statement timeout.
+func TestIntoShrinksBatchAfterTimeout(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 1000)
 	db := streamtest.NewDatabase[string, string]()
@@ -216,11 +217,11 @@ func TestIntoTooMuchAtOnce(t *testing.T) {
 	}
 	require.NoError(t, start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd).wait())
 	require.Positive(t, refused.Load())
-	numbers(t, db, 1000)
+	requireNumbers(t, db, 1000)
 }
 
-// redriven sends all dead letters back to where they came from, and returns how many there were.
-func redriven(t *testing.T, addrs []string, topic string) int {
+// redriveAll sends all dead letters back to their source topics and returns their number.
+func redriveAll(t *testing.T, addrs []string, topic string) int {
 	t.Helper()
 	actor, err := dlq.Begin(t.Context(), kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())), topic, dlq.Redriven)
 	require.NoError(t, err)
@@ -236,8 +237,9 @@ func redriven(t *testing.T, addrs []string, topic string) int {
 	return actor.Done
 }
 
-// A database that was emptied is filled from the log, if that was kept; else the app says from where records are missing.
-func TestIntoSetBack(t *testing.T) {
+// An emptied database is refilled from the log topic if KeepLog is set. Otherwise the app fails and reports the missing
+// offsets.
+func TestIntoEmptiedDatabase(t *testing.T) {
 	t.Parallel()
 	for _, kept := range []bool{false, true} {
 		t.Run(fmt.Sprint(kept), func(t *testing.T) {
@@ -251,13 +253,13 @@ func TestIntoSetBack(t *testing.T) {
 			i := start(t, &instance{
 				cfg: configOf(addrs), top: copied(before, stream.Fail(), opts...), purgeEvery: time.Millisecond,
 			}, (*stream.App).Run)
-			holds(t, i, before, 100)
+			awaitRecordCount(t, i, before, 100)
 			r, ctx := reader(t, addrs)
 			sent := 100
-			kafkatest.Eventually(t, patience, func() error { // each commit deletes what was held before it
+			kafkatest.Eventually(t, waitTimeout, func() error { // each commit purges the records applied before it
 				more(t, addrs, sent, 1)
 				sent++
-				holds(t, i, before, sent)
+				awaitRecordCount(t, i, before, sent)
 				starts, err := r.Admin().ListStartOffsets(ctx, "job-rows-changelog")
 				require.NoError(t, err)
 				if at, _ := starts.Lookup("job-rows-changelog", 0); !kept && at.Offset < 100 {
@@ -270,22 +272,24 @@ func TestIntoSetBack(t *testing.T) {
 			err := next.wait()
 			if kept {
 				require.NoError(t, err)
-				numbers(t, after, sent)
+				requireNumbers(t, after, sent)
 				return
 			}
-			require.ErrorContains(t, err, "the database of rows lacks records: it holds topic job-rows-changelog, partition 0, up to offset -1")
+			require.ErrorContains(t, err,
+				"the database of rows is missing records: it has applied topic job-rows-changelog, "+
+					"partition 0, up to offset -1")
 			require.Empty(t, after.Records())
 		})
 	}
 }
 
-// checked is a database that is not as it should be.
-type checked struct {
+// failingCheckDB is a database whose startup check can be made to fail.
+type failingCheckDB struct {
 	*rows
-	errs chan error // that Check returns; nil once they are used up
+	errs chan error // errors for Check to return, one per call
 }
 
-func (c checked) Check(context.Context) error {
+func (c failingCheckDB) Check(context.Context) error {
 	select {
 	case err := <-c.errs:
 		return err
@@ -294,26 +298,26 @@ func (c checked) Check(context.Context) error {
 	}
 }
 
-// A database that lacks a table ends the app before it has done anything, and one that is away is waited for.
+// A missing table stops the app before it creates topics. An unavailable database is retried.
 func TestIntoChecksFirst(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 10)
-	db := checked{streamtest.NewDatabase[string, string](), make(chan error, 1)}
+	db := failingCheckDB{streamtest.NewDatabase[string, string](), make(chan error, 1)}
 	db.errs <- stream.Permanent(errors.New("there is no table people"))
 	i := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
-	require.ErrorContains(t, i.wait(), "the database of rows cannot hold it: there is no table people")
+	require.ErrorContains(t, i.wait(), "the database of rows cannot store the stream: there is no table people")
 	r, ctx := reader(t, addrs)
 	topics, err := r.Admin().ListTopics(ctx)
 	require.NoError(t, err)
-	require.False(t, topics.Has("job-rows-changelog"), "a topic was made")
+	require.False(t, topics.Has("job-rows-changelog"), "no topic may be created")
 	db.errs <- errors.New("nobody listens there")
 	i = start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
 	require.NoError(t, i.wait())
-	numbers(t, db.rows, 10)
+	requireNumbers(t, db.rows, 10)
 }
 
-// A source gets more partitions: the log of its database grows with it.
-func TestIntoGrows(t *testing.T) {
+// When a source gains partitions, the sink's log topic is expanded to match.
+func TestIntoSourceGainsPartitions(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 10)
 	db := streamtest.NewDatabase[string, string]()

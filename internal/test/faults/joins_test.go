@@ -18,23 +18,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Instances come and go in good order while a backlog is processed without
-// transactions: as nothing fails, nothing is done twice.
-func TestJoinsRepeatNothing(t *testing.T) {
+// Instances join and stop cleanly during at-least-once processing. Without failures there must be no duplicates.
+func TestCleanRebalancesCauseNoDuplicates(t *testing.T) {
 	t.Parallel()
 	for n := range 4 {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
-			joinsRepeatNothing(t, shortSessions(t).ListenAddrs(), "repeats")
+			testCleanRebalances(t, shortSessions(t).ListenAddrs(), "repeats")
 		})
 	}
 	t.Run("real", func(t *testing.T) {
 		t.Parallel()
-		joinsRepeatNothing(t, kafkatest.Shared(t).Addrs(), "repeats")
+		testCleanRebalances(t, kafkatest.Shared(t).Addrs(), "repeats")
 	})
 }
 
-func joinsRepeatNothing(t *testing.T, addrs []string, app string) {
+func testCleanRebalances(t *testing.T, addrs []string, app string) {
 	const partitions, each = 6, 100
 	from, to := asText(app+"-in"), asText(app+"-out")
 	kafkatest.CreateTopic(t, addrs, from.Name, partitions, nil)
@@ -47,7 +46,7 @@ func joinsRepeatNothing(t *testing.T, addrs []string, app string) {
 		want[key] = []string{value}
 	}
 	kafkatest.Produce(t, addrs, records...)
-	life := func(name string) *instance {
+	launch := func(name string) *instance {
 		cfg := configFor(addrs, name)
 		cfg.Guarantee, cfg.FetchMaxBytes, cfg.SessionTimeout, cfg.Workers = stream.AtLeastOnce, 0, 6*time.Second, 2
 		return start(t, &instance{cfg: cfg, top: func() *stream.Topology {
@@ -56,21 +55,21 @@ func joinsRepeatNothing(t *testing.T, addrs []string, app string) {
 			return top
 		}}, (*stream.App).Run)
 	}
-	stays := life("stays")
+	stays := launch("stays")
 	for range 2 {
-		comes := life("comes")
-		kafkatest.Eventually(t, patience, comes.ready)
+		comes := launch("comes")
+		kafkatest.Eventually(t, waitTimeout, comes.ready)
 		require.NoError(t, comes.stop())
 	}
 	r, ctx := reader(t, addrs)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		logs, err := r.Topic(ctx, to.Name)
 		n := 0
 		for _, l := range logs {
 			n += len(l.Records)
 		}
 		if err == nil && n < len(records) {
-			err = fmt.Errorf("%d records are there", n)
+			err = fmt.Errorf("only %d output records", n)
 		}
 		return err
 	})
@@ -79,8 +78,8 @@ func joinsRepeatNothing(t *testing.T, addrs []string, app string) {
 	require.NoError(t, want.Same(got))
 }
 
-// An instance is stopped while it joins, which takes as long as others need to
-// join too. The group need not find out by itself that it is gone.
+// An instance is stopped while its JoinGroup waits for other members. It must leave the group without a session
+// timeout.
 func TestStopWhileJoining(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Shared(t).Addrs()
@@ -100,8 +99,8 @@ func TestStopWhileJoining(t *testing.T) {
 	cfg := configFor(addrs, "busy")
 	cfg.SessionTimeout, cfg.TransactionTimeout = 40*time.Second, 40*time.Second
 	busy := &instance{cfg: cfg, top: top}
-	pausedAt, goOn := make(chan struct{}), make(chan struct{})
-	pause := sync.OnceFunc(func() { close(pausedAt); <-goOn })
+	pausedAt, resume := make(chan struct{}), make(chan struct{})
+	pause := sync.OnceFunc(func() { close(pausedAt); <-resume })
 	busy.hook = func(p checkpoint.Point) error {
 		if p == checkpoint.AfterProcess {
 			pause()
@@ -109,13 +108,13 @@ func TestStopWhileJoining(t *testing.T) {
 		return nil
 	}
 	start(t, busy, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, busy.ready)
+	kafkatest.Eventually(t, waitTimeout, busy.ready)
 	write()
 	<-pausedAt
 	cfg.Instance = "joins"
 	joins := start(t, &instance{cfg: cfg, top: top}, (*stream.App).Run)
 	r, ctx := reader(t, addrs)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		groups, err := r.Admin().DescribeGroups(ctx, "leaves")
 		if err == nil && len(groups["leaves"].Members) < 2 {
 			err = fmt.Errorf("the group is %s, with %d members", groups["leaves"].State, len(groups["leaves"].Members))
@@ -123,7 +122,7 @@ func TestStopWhileJoining(t *testing.T) {
 		return err
 	})
 	require.NoError(t, joins.stop())
-	close(goOn)
+	close(resume)
 	write()
 	kafkatest.Eventually(t, cfg.SessionTimeout/2, func() error {
 		logs, err := r.Topic(ctx, to.Name)
@@ -133,22 +132,22 @@ func TestStopWhileJoining(t *testing.T) {
 		}
 		groups, gerr := r.Admin().DescribeGroups(ctx, "leaves")
 		if err = errors.Join(err, gerr); err == nil && (n < 8 || len(groups["leaves"].Members) != 1) {
-			err = fmt.Errorf("%d records are there, and %d members", n, len(groups["leaves"].Members))
+			err = fmt.Errorf("%d output records, %d members", n, len(groups["leaves"].Members))
 		}
 		return err
 	})
 	require.NoError(t, busy.stop())
 }
 
-// An instance that is to come back is stopped while it joins its group again, and another does not join. It neither waits for that one, nor
-// stays a member that answers nobody: as the group's leader it would hold up all others until its session is over.
-func TestStopWhileJoiningAgain(t *testing.T) {
+// A static member is stopped while rejoining, and another member is slow to join. It must neither wait nor remain in
+// the group: an unresponsive leader would block all members until its session expires.
+func TestStopWhileRejoining(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 3, nil)
 	kafkatest.CreateTopic(t, addrs, "done", 1, nil)
-	life := func(name string) *instance {
+	launch := func(name string) *instance {
 		cfg := configFor(addrs, name)
 		cfg.SessionTimeout = 40 * time.Second
 		return start(t, &instance{cfg: cfg, top: func() *stream.Topology {
@@ -158,7 +157,7 @@ func TestStopWhileJoiningAgain(t *testing.T) {
 		}}, (*stream.App).Run)
 	}
 	var armed, joining, held atomic.Bool
-	goOn := make(chan struct{})
+	resume := make(chan struct{})
 	c.ControlKey(int16(kmsg.JoinGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		switch name := *r.(*kmsg.JoinGroupRequest).InstanceID; {
@@ -166,7 +165,7 @@ func TestStopWhileJoiningAgain(t *testing.T) {
 			joining.Store(true)
 		case name == "stays.0" && armed.Load():
 			held.Store(true)
-			c.SleepControl(func() { <-goOn })
+			c.SleepControl(func() { <-resume })
 		}
 		return nil, nil, false
 	})
@@ -177,15 +176,15 @@ func TestStopWhileJoiningAgain(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	stops := life("stops") // which has all tasks at first
-	kafkatest.Eventually(t, patience, stops.ready)
-	stays := life("stays")
-	kafkatest.Eventually(t, patience, func() error { return errors.Join(stops.ready(), stays.ready()) })
+	stops := launch("stops") // initially owns all tasks
+	kafkatest.Eventually(t, waitTimeout, stops.ready)
+	stays := launch("stays")
+	kafkatest.Eventually(t, waitTimeout, func() error { return errors.Join(stops.ready(), stays.ready()) })
 	armed.Store(true)
-	comes := life("comes")
-	kafkatest.Eventually(t, patience, func() error {
+	comes := launch("comes")
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		if !joining.Load() || !held.Load() {
-			return errors.New("nobody waits for the other to join")
+			return errors.New("the rebalance is not blocked yet")
 		}
 		return nil
 	})
@@ -196,8 +195,8 @@ func TestStopWhileJoiningAgain(t *testing.T) {
 	for _, m := range groups["job"].Members {
 		require.NotEqual(t, "stops.0", *m.InstanceID)
 	}
-	close(goOn)
-	kafkatest.Eventually(t, patience, func() error { return errors.Join(stays.ready(), comes.ready()) })
+	close(resume)
+	kafkatest.Eventually(t, waitTimeout, func() error { return errors.Join(stays.ready(), comes.ready()) })
 	require.NoError(t, stays.stop())
 	require.NoError(t, comes.stop())
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// TestMain lets more tests run at once than there are processors: they wait for
-// brokers most of the time. Under the race detector they need more CPU, so fewer run at once.
+// TestMain raises parallelism above the core count, because the tests mostly wait for brokers. Under the race detector
+// they need more CPU, so fewer run at once.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := flag.Set("test.parallel", strconv.Itoa(tier.Size(12, 6))); err != nil {

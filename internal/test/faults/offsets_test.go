@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// processed is a cluster whose input an instance has processed to its end.
+// processed returns a cluster whose input has been fully processed.
 func processed(t *testing.T, n int) (*kfake.Cluster, []oracle.Record[oracle.Event], *instance) {
 	t.Helper()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), n)
@@ -31,9 +31,8 @@ func processed(t *testing.T, n int) (*kfake.Cluster, []oracle.Record[oracle.Even
 	return c, records, i
 }
 
-// Committed offsets that are gone, or that point out of the log, are errors that
-// name them. The reset policy is for the very first start.
-func TestCommittedOffsetsOutOfReach(t *testing.T) {
+// Missing or out-of-range committed offsets are errors. The offset reset policy applies only to the first start.
+func TestMissingOrOutOfRangeOffsetsAreFatal(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name string
@@ -44,9 +43,9 @@ func TestCommittedOffsetsOutOfReach(t *testing.T) {
 			_, err := a.DeleteGroup(ctx, "job")
 			return err
 		}, `^task (0|1)_\d cannot start: group job has no committed offset for topic (in|job-by-user-repartition), partition \d, ` +
-			`but .*(changelog job-chains-changelog holds state|records of it were processed|` +
+			`but .*(changelog job-chains-changelog holds state|some of its records were already processed|` +
 			`repartition topic job-by-user-repartition holds records)`},
-		{"lost of the state's input", deleteOffset("job-by-user-repartition", 1),
+		{"lost for the stateful task", deleteOffset("job-by-user-repartition", 1),
 			"^task 1_1 cannot start: group job has no committed offset for topic job-by-user-repartition, partition 1, but "},
 		{"before the log", func(ctx context.Context, a *kadm.Client) error {
 			o := kadm.Offsets{}
@@ -56,13 +55,13 @@ func TestCommittedOffsetsOutOfReach(t *testing.T) {
 			d.AddOffset(in.Name, 2, 10, -1)
 			_, derr := a.DeleteRecords(ctx, d)
 			return errors.Join(err, derr)
-		}, "^task 0_2 cannot start: group job: topic in, partition 2: offset 3 was committed, and the log begins at 10: "},
+		}, "^task 0_2 cannot start: group job: topic in, partition 2: committed offset 3 is below the log start offset 10: "},
 		{"after the log", func(ctx context.Context, a *kadm.Client) error {
 			o := kadm.Offsets{}
 			o.AddOffset(in.Name, 0, 1_000_000, -1)
 			_, err := a.CommitOffsets(ctx, "job", o)
 			return err
-		}, "^task 0_0 cannot start: group job: topic in, partition 0: offset 1000000 was committed, and the log ends "},
+		}, "^task 0_0 cannot start: group job: topic in, partition 0: committed offset 1000000 is beyond the end of the log"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -90,8 +89,7 @@ func deleteOffset(topic string, partition int32) func(context.Context, *kadm.Cli
 	}
 }
 
-// The committed offset steps over the marker of a transaction, so that no lag is
-// left, and another start finds nothing to do. (C65)
+// The committed offset skips trailing transaction markers, so lag reaches zero and a restart reprocesses nothing.
 func TestInputEndsInTransactions(t *testing.T) {
 	t.Parallel()
 	for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
@@ -106,7 +104,7 @@ func TestInputEndsInTransactions(t *testing.T) {
 			}
 			i := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
 			r, ctx := reader(t, addrs)
-			kafkatest.Eventually(t, patience, func() error { return lagOf(ctx, r) })
+			kafkatest.Eventually(t, waitTimeout, func() error { return inputLag(ctx, r) })
 			require.NoError(t, i.stop())
 			before, _ := history(ctx, t, r, "echo")
 			i = start(t, &instance{cfg: i.cfg, fs: i.fs}, (*stream.App).RunUntilEnd)
@@ -131,8 +129,7 @@ func inTransaction(t *testing.T, addrs []string, records []*kgo.Record, end kgo.
 	cl.Close()
 }
 
-// Nothing of a repartition topic is deleted that was not committed as processed,
-// however often, and a crash in between loses nothing. (C78)
+// Purging a repartition topic never deletes beyond the committed offset, even with frequent purges and crashes.
 func TestPurgeNeverAheadOfCommits(t *testing.T) {
 	t.Parallel()
 	seed := seedOf(t)
@@ -167,7 +164,7 @@ func TestPurgeNeverAheadOfCommits(t *testing.T) {
 	})
 	fs := vfs.NewCrashableMem()
 	for n := range 5 {
-		left := crashing(t, &instance{cfg: configOf(c.ListenAddrs()), purgeEvery: 1, fs: fs},
+		left := runUntilCrash(t, &instance{cfg: configOf(c.ListenAddrs()), purgeEvery: 1, fs: fs},
 			crash{points[rng.IntN(len(points))], 3 + n, 50}, seed)
 		if left == nil {
 			break

@@ -18,8 +18,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Brokers that cannot be reached for longer than every timeout are waited for,
-// whenever it happens, and nothing is lost or done twice. (C91)
+// The app survives a broker outage longer than all its timeouts, in any phase, without violating its guarantee.
 func TestOutage(t *testing.T) {
 	tier.Integration(t, "waits through many retries")
 	t.Parallel()
@@ -37,15 +36,15 @@ func TestOutage(t *testing.T) {
 				r, ctx := reader(t, addrs)
 				switch when {
 				case "opening":
-					kafkatest.Eventually(t, patience, func() error { // the group, but not all tasks
+					kafkatest.Eventually(t, waitTimeout, func() error { // the group exists, but tasks may not be open yet
 						_, err := r.Offsets(ctx, "job")
 						return err
 					})
 				case "idle":
-					settled(t, addrs)
+					awaitCaughtUp(t, addrs)
 				}
 				if when == "busy" {
-					kafkatest.Eventually(t, patience, i.ready)
+					kafkatest.Eventually(t, waitTimeout, i.ready)
 					fill(t, addrs, records[200:400])
 				}
 				i.net.Break()
@@ -53,11 +52,11 @@ func TestOutage(t *testing.T) {
 				after := time.NewTimer(8 * time.Second)
 				<-after.C
 				if when != "opening" {
-					require.Len(t, rangesOf(t, i.fs), 9, "no other instance has the tasks, and this one needs their state")
+					require.Len(t, rangesOf(t, i.fs), 9, "local state must be retained during the outage")
 				}
 				i.net.Mend()
 				began := time.Now()
-				settled(t, addrs)
+				awaitCaughtUp(t, addrs)
 				t.Logf("caught up after %v", time.Since(began))
 				require.NoError(t, i.stop())
 				last := start(t, &instance{cfg: cfg, fs: i.fs}, (*stream.App).RunUntilEnd)
@@ -75,7 +74,7 @@ func TestOutage(t *testing.T) {
 // rangesOf lists the state that an instance has on disk.
 func rangesOf(t *testing.T, fs *vfs.MemFS) (ranges []state.Range) {
 	t.Helper()
-	audited(t, fs, func(db *state.DB) {
+	withStateDB(t, fs, func(db *state.DB) {
 		var err error
 		ranges, err = db.Ranges()
 		require.NoError(t, err)
@@ -90,7 +89,7 @@ func rest(when string) int {
 	return 200
 }
 
-// An app that is started while no broker can be reached waits a while for one.
+// An app started during an outage waits for a broker.
 func TestStartDuringOutage(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
@@ -105,8 +104,7 @@ func TestStartDuringOutage(t *testing.T) {
 	check(t, addrs, records, i.fs)
 }
 
-// Brokers that go away again while an app that they have answered makes ready are
-// waited for as well.
+// The app also survives an outage that begins during startup, after its first successful request.
 func TestOutageWhileStarting(t *testing.T) {
 	tier.Integration(t, "waits through many retries")
 	t.Parallel()
@@ -133,8 +131,7 @@ func TestOutageWhileStarting(t *testing.T) {
 	}
 }
 
-// Connections that die every few hundred milliseconds slow an app down, but do
-// not stop it.
+// The app makes progress although its connections are closed several times per second.
 func TestFlakyNetwork(t *testing.T) {
 	tier.Integration(t, "waits through many retries")
 	t.Parallel()

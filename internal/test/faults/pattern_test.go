@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// counted counts how often each value is in the topics that match, behind a repartition topic.
-func counted(name string) *stream.Topology {
+// countRepartitioned counts the values of all matching topics, downstream of a repartition topic.
+func countRepartitioned(name string) *stream.Topology {
 	top := stream.New(name)
 	top.StreamPattern(stream.NewTopicPattern(name+"-from-.*", serde.String, serde.String)).
 		GroupBy("by", stream.Identity).Count("all").Updates().
@@ -27,28 +27,28 @@ func counted(name string) *stream.Topology {
 	return top
 }
 
-// kept does the same with state that follows the pattern directly.
-func kept(name string) *stream.Topology {
+// countDirect counts by key without a repartition topic.
+func countDirect(name string) *stream.Topology {
 	top := stream.New(name)
 	top.StreamPattern(stream.NewTopicPattern(name+"-from-.*", serde.String, serde.String)).GroupByKey().Count("all").Updates().
 		Map(func(n int64) string { return strconv.FormatInt(n, 10) }).To(asText(name + "-to"))
 	return top
 }
 
-// A patterned is an app whose topics come and go, and what was written to them.
-type patterned struct {
+// A patternApp manages an app with a pattern source, its topics and its input.
+type patternApp struct {
 	t       *testing.T
 	addrs   []string
-	name    string // of the app, and what the names of its topics begin with
+	name    string // app name and topic prefix
 	of      func(name string) *stream.Topology
-	session time.Duration // and how long transactions may take
+	session time.Duration // session and transaction timeout
 	written int
-	parts   map[string]int // of each topic that there is
+	parts   map[string]int // partition count by existing topic
 	metrics *prometheus.Registry
 }
 
-// refuses returns an error unless so many topics are refused.
-func refuses(t *testing.T, metrics *prometheus.Registry, n float64) error {
+// checkRejectedTopics returns an error unless weir_refused_topics equals n.
+func checkRejectedTopics(t *testing.T, metrics *prometheus.Registry, n float64) error {
 	families, err := metrics.Gather()
 	require.NoError(t, err)
 	for _, f := range families {
@@ -56,18 +56,18 @@ func refuses(t *testing.T, metrics *prometheus.Registry, n float64) error {
 			return nil
 		}
 	}
-	return errors.New("the topic is not refused yet")
+	return errors.New("the topic has not been rejected yet")
 }
 
-// tellsOf returns an error if there are metrics of a topic.
-func tellsOf(t *testing.T, metrics *prometheus.Registry, topic string) error {
+// checkNoMetrics returns an error if any metric is labeled with topic.
+func checkNoMetrics(t *testing.T, metrics *prometheus.Registry, topic string) error {
 	families, err := metrics.Gather()
 	require.NoError(t, err)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			for _, l := range m.GetLabel() {
 				if l.GetName() == "topic" && l.GetValue() == topic {
-					return fmt.Errorf("%s tells of topic %s", f.GetName(), topic)
+					return fmt.Errorf("%s has a series for topic %s", f.GetName(), topic)
 				}
 			}
 		}
@@ -75,46 +75,46 @@ func tellsOf(t *testing.T, metrics *prometheus.Registry, topic string) error {
 	return nil
 }
 
-// newPatterned is an app on an embedded broker of its own.
-func newPatterned(t *testing.T) *patterned {
-	return patternedOn(t, shortSessions(t).ListenAddrs(), "counted", 2*time.Second)
+// newPatternApp returns a patternApp with its own embedded broker.
+func newPatternApp(t *testing.T) *patternApp {
+	return newPatternAppOn(t, shortSessions(t).ListenAddrs(), "counted", 2*time.Second)
 }
 
-func patternedOn(t *testing.T, addrs []string, name string, session time.Duration) *patterned {
-	p := &patterned{t: t, addrs: addrs, name: name, of: counted, session: session, parts: map[string]int{}, metrics: prometheus.NewRegistry()}
+func newPatternAppOn(t *testing.T, addrs []string, name string, session time.Duration) *patternApp {
+	p := &patternApp{t: t, addrs: addrs, name: name, of: countRepartitioned, session: session, parts: map[string]int{}, metrics: prometheus.NewRegistry()}
 	kafkatest.CreateTopic(t, addrs, name+"-to", 1, nil)
 	return p
 }
 
-func (p *patterned) top() *stream.Topology { return p.of(p.name) }
+func (p *patternApp) top() *stream.Topology { return p.of(p.name) }
 
-// from is the whole name of a topic.
-func (p *patterned) from(topic string) string { return p.name + "-from-" + topic }
+// from returns the full name of an input topic.
+func (p *patternApp) from(topic string) string { return p.name + "-from-" + topic }
 
-func (p *patterned) start(name string, watchEvery time.Duration) *instance {
+func (p *patternApp) start(name string, watchEvery time.Duration) *instance {
 	cfg := configFor(p.addrs, name)
 	cfg.Metrics, cfg.SessionTimeout, cfg.TransactionTimeout = p.metrics, p.session, p.session
 	return p.run(&instance{cfg: cfg, watchEvery: watchEvery})
 }
 
-// again starts an instance that has ended on what is left of its disk.
-func (p *patterned) again(i *instance, left *vfs.MemFS) *instance {
+// restart starts an exited instance again on the given disk.
+func (p *patternApp) restart(i *instance, left *vfs.MemFS) *instance {
 	cfg := i.cfg
-	cfg.Metrics = nil // one that was killed still has them
-	return p.run(&instance{cfg: cfg, fs: left, watchEvery: quickly})
+	cfg.Metrics = nil // a killed instance's metrics are still registered
+	return p.run(&instance{cfg: cfg, fs: left, watchEvery: fastWatch})
 }
 
-func (p *patterned) run(i *instance) *instance {
+func (p *patternApp) run(i *instance) *instance {
 	i.top = p.top
 	return start(p.t, i, (*stream.App).Run)
 }
 
-func (p *patterned) create(topic string, partitions int) {
+func (p *patternApp) create(topic string, partitions int) {
 	kafkatest.CreateTopic(p.t, p.addrs, p.from(topic), int32(partitions), nil)
 	p.parts[topic] = partitions
 }
 
-func (p *patterned) remove(topic string) {
+func (p *patternApp) remove(topic string) {
 	p.t.Helper()
 	r, ctx := reader(p.t, p.addrs)
 	_, err := r.Admin().DeleteTopic(ctx, p.from(topic))
@@ -122,14 +122,14 @@ func (p *patterned) remove(topic string) {
 	delete(p.parts, topic)
 }
 
-// grow gives a topic one partition more.
-func (p *patterned) grow(topic string) {
+// grow adds one partition to a topic.
+func (p *patternApp) grow(topic string) {
 	p.t.Helper()
 	r, ctx := reader(p.t, p.addrs)
 	resp, err := r.Admin().CreatePartitions(ctx, 1, p.from(topic))
 	require.NoError(p.t, errors.Join(err, resp.Error()))
 	p.parts[topic]++
-	kafkatest.Eventually(p.t, patience, func() error {
+	kafkatest.Eventually(p.t, waitTimeout, func() error {
 		found, err := r.Admin().ListTopics(ctx, p.from(topic))
 		if n := len(found[p.from(topic)].Partitions); err == nil && n != p.parts[topic] {
 			err = fmt.Errorf("%s has %d partitions", topic, n)
@@ -138,8 +138,8 @@ func (p *patterned) grow(topic string) {
 	})
 }
 
-// write writes records that nobody has written before, to all partitions.
-func (p *patterned) write(topic string, n int) {
+// write produces n unique records, spread over all partitions.
+func (p *patternApp) write(topic string, n int) {
 	var records []*kgo.Record
 	for range n {
 		p.written++
@@ -149,11 +149,11 @@ func (p *patterned) write(topic string, n int) {
 	kafkatest.Produce(p.t, p.addrs, records...)
 }
 
-// counted waits until each record was counted, and fails if one was counted twice.
-func (p *patterned) counted() {
+// awaitCounts waits until every record is counted, and fails on a duplicate.
+func (p *patternApp) awaitCounts() {
 	p.t.Helper()
 	r, ctx := reader(p.t, p.addrs)
-	kafkatest.Eventually(p.t, patience, func() error {
+	kafkatest.Eventually(p.t, waitTimeout, func() error {
 		got, _ := history(ctx, p.t, r, p.name+"-to")
 		for value, counts := range got {
 			require.Equal(p.t, []string{"1"}, counts, value)
@@ -165,99 +165,99 @@ func (p *patterned) counted() {
 	})
 }
 
-const quickly = 50 * time.Millisecond
+const fastWatch = 50 * time.Millisecond
 
 // Topics that match appear and disappear while two instances run, and each record is counted once.
 func TestTopicsByPattern(t *testing.T) {
 	t.Parallel()
-	p := newPatterned(t)
-	one, two := p.start("one", quickly), p.start("two", quickly)
-	kafkatest.Eventually(t, patience, func() error {
-		if err := one.ready(); err == nil || err.Error() != `the app waits for a topic that matches "counted-from-.*"` {
-			return fmt.Errorf("it does not wait for a topic: %w", err)
+	p := newPatternApp(t)
+	one, two := p.start("one", fastWatch), p.start("two", fastWatch)
+	kafkatest.Eventually(t, waitTimeout, func() error {
+		if err := one.ready(); err == nil || err.Error() != `the app is waiting for a topic that matches "counted-from-.*"` {
+			return fmt.Errorf("the app is not waiting for a topic: %w", err)
 		}
 		return nil
 	})
 	p.create("a", 2)
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	p.create("b", 2)
 	kafkatest.CreateTopic(t, p.addrs, "other", 2, nil)
 	p.write("b", 50)
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	p.create("wide", 5)
 	p.write("wide", 50)
-	p.counted()
-	p.remove("wide") // those that are left have fewer partitions than had those who wrote the repartition topic
+	p.awaitCounts()
+	p.remove("wide") // reduces the number of tasks that write the repartition topic
 	p.create("grown", 1)
 	p.grow("grown")
 	p.write("grown", 50)
 	p.remove("a")
 	p.write("b", 50)
-	p.counted()
-	p.create("a", 2) // another of that name
+	p.awaitCounts()
+	p.create("a", 2) // recreated under the same name
 	p.write("a", 50)
 	p.write("b", 50)
-	p.counted()
-	require.Error(t, tellsOf(t, p.metrics, p.from("b")))
-	kafkatest.Eventually(t, patience, func() error { return tellsOf(t, p.metrics, p.from("wide")) })
+	p.awaitCounts()
+	require.Error(t, checkNoMetrics(t, p.metrics, p.from("b")))
+	kafkatest.Eventually(t, waitTimeout, func() error { return checkNoMetrics(t, p.metrics, p.from("wide")) })
 	require.NoError(t, one.stop())
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	require.NoError(t, two.stop())
 }
 
-// State that follows a pattern directly stays, and takes only topics with as many partitions as it has.
-func TestStateBehindPattern(t *testing.T) {
+// A store fed directly by a pattern keeps its state and accepts only topics with its own partition count.
+func TestPatternFeedsStateStore(t *testing.T) {
 	t.Parallel()
-	p := newPatterned(t)
-	p.of = kept
+	p := newPatternApp(t)
+	p.of = countDirect
 	p.create("a", 2)
-	one, two := p.start("one", quickly), p.start("two", quickly)
+	one, two := p.start("one", fastWatch), p.start("two", fastWatch)
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	p.create("b", 2)
 	p.create("narrow", 1)
-	kafkatest.Eventually(t, patience, func() error { return refuses(t, p.metrics, 1) })
+	kafkatest.Eventually(t, waitTimeout, func() error { return checkRejectedTopics(t, p.metrics, 1) })
 	p.write("b", 50)
-	p.counted()
+	p.awaitCounts()
 	left := one.kill(50, seedOf(t))
 	p.remove("a")
 	p.write("b", 50)
-	one = p.again(one, left)
-	p.counted()
+	one = p.restart(one, left)
+	p.awaitCounts()
 	require.NoError(t, one.stop())
 	require.NoError(t, two.stop())
 }
 
-// An instance that is started again reads topics that the other has not noticed yet: they come together, and lose nothing.
-func TestPatternsDifferForAWhile(t *testing.T) {
+// A restarted instance matches topics that the other has not discovered yet. They must converge without losing records.
+func TestPatternMatchesConverge(t *testing.T) {
 	t.Parallel()
-	p := newPatterned(t)
+	p := newPatternApp(t)
 	p.create("a", 2)
-	slow, two := p.start("one", 2*time.Second), p.start("two", quickly)
+	slow, two := p.start("one", 2*time.Second), p.start("two", fastWatch)
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	require.NoError(t, two.stop())
 	p.create("b", 2)
 	p.write("b", 50)
-	two = p.again(two, two.fs)
+	two = p.restart(two, two.fs)
 	p.write("a", 50)
-	p.counted()
-	kafkatest.Eventually(t, patience, two.ready)
+	p.awaitCounts()
+	kafkatest.Eventually(t, waitTimeout, two.ready)
 	require.NoError(t, slow.stop())
 	require.NoError(t, two.stop())
 }
 
-// An instance dies after it has written which topics the group is to read, and before it joins.
-func TestCrashAfterPatternsWereAgreedOn(t *testing.T) {
+// An instance crashes after recording new matches in the inventory and before joining the group.
+func TestCrashAfterRecordingPatternMatches(t *testing.T) {
 	t.Parallel()
-	p := newPatterned(t)
+	p := newPatternApp(t)
 	p.create("a", 2)
-	one := p.start("one", quickly)
+	one := p.start("one", fastWatch)
 	p.write("a", 50)
-	p.counted()
+	p.awaitCounts()
 	p.create("b", 2)
 	log := &inventory.Log{Topic: inventory.TopicOf("counted"), Options: []kgo.Opt{kgo.SeedBrokers(p.addrs...)}}
 	_, _, err := log.Update(t.Context(), func(has *inventory.Inventory) (*inventory.Inventory, error) {
@@ -265,10 +265,10 @@ func TestCrashAfterPatternsWereAgreedOn(t *testing.T) {
 	})
 	require.NoError(t, err)
 	p.write("b", 50)
-	p.counted()
+	p.awaitCounts()
 	left := one.kill(50, seedOf(t))
 	p.write("a", 50)
-	again := p.again(one, left)
-	p.counted()
+	again := p.restart(one, left)
+	p.awaitCounts()
 	require.NoError(t, again.stop())
 }

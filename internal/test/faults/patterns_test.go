@@ -14,16 +14,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Topics that match come, grow, are deleted and made again at random, while instances are killed, stopped and started
-// anew, in between and at the same time. Each record is counted once.
+// Matching topics are randomly created, expanded, deleted and recreated while instances are killed and restarted. Each
+// record must be counted once.
 func TestPatternsAtRandom(t *testing.T) {
 	t.Parallel()
-	of := map[string]func(string) *stream.Topology{"counted": counted, "kept": kept}
+	of := map[string]func(string) *stream.Topology{"counted": countRepartitioned, "kept": countDirect}
 	for name, top := range of {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if !kafkatest.LeaveOut() {
-				p := newPatterned(t)
+				p := newPatternApp(t)
 				p.of = top
 				p.atRandom(12, name == "counted")
 			}
@@ -32,20 +32,20 @@ func TestPatternsAtRandom(t *testing.T) {
 	for _, name := range kafkatest.Some([]string{"counted", "kept"}) {
 		t.Run(name+" on Kafka", func(t *testing.T) {
 			t.Parallel()
-			p := patternedOn(t, kafkatest.Shared(t).Addrs(), "random-"+name, 20*time.Second)
+			p := newPatternAppOn(t, kafkatest.Shared(t).Addrs(), "random-"+name, 20*time.Second)
 			p.of = of[name]
 			p.atRandom(8, name == "counted")
 		})
 	}
 }
 
-// atRandom lets so many things happen, also that topics get partitions if grow is set. One topic stays: where all are gone,
-// nothing says how many tasks there are to be.
-func (p *patterned) atRandom(steps int, grow bool) {
+// atRandom performs random steps, which include adding partitions if grow is set. One topic is never deleted, because
+// the task count is undefined without a match.
+func (p *patternApp) atRandom(steps int, grow bool) {
 	rng := rand.New(rand.NewPCG(uint64(seedOf(p.t)), 0))
 	p.create("stays", 2)
 	p.write("stays", 10)
-	instances := []*instance{p.start("one", quickly), p.start("two", quickly)}
+	instances := []*instance{p.start("one", fastWatch), p.start("two", fastWatch)}
 	for n := range steps {
 		i := rng.IntN(len(instances))
 		at := instances[i]
@@ -55,13 +55,13 @@ func (p *patterned) atRandom(steps int, grow bool) {
 		p.t.Logf("%v step %d: %d", time.Now().Format(time.TimeOnly), n, what)
 		switch {
 		case what == 0:
-			instances[i] = p.again(at, at.kill(rng.IntN(101), rng.Int64()))
+			instances[i] = p.restart(at, at.kill(rng.IntN(101), rng.Int64()))
 		case what == 1:
 			require.NoError(p.t, at.stop())
-			instances[i] = p.again(at, at.fs)
+			instances[i] = p.restart(at, at.fs)
 		case what == 2 && len(others) > 0:
 			topic := others[rng.IntN(len(others))]
-			p.counted() // what was not would be gone
+			p.awaitCounts() // deletion would lose unprocessed records
 			p.remove(topic)
 			if rng.IntN(2) == 0 {
 				p.create(topic, 2)
@@ -71,7 +71,7 @@ func (p *patterned) atRandom(steps int, grow bool) {
 			p.create(topic, 1+rng.IntN(3))
 			p.write(topic, 5)
 			if rng.IntN(2) == 0 {
-				p.counted()
+				p.awaitCounts()
 			}
 			p.grow(topic)
 		default:
@@ -81,7 +81,7 @@ func (p *patterned) atRandom(steps int, grow bool) {
 			p.write(topic, 5)
 		}
 	}
-	p.counted()
+	p.awaitCounts()
 	for _, i := range instances {
 		require.NoError(p.t, i.stop())
 	}

@@ -11,9 +11,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// One partition begins with a record that cannot be processed, and the app ends
-// each time that it is started. The others get on all the same, and what the
-// record had done before it failed is never seen.
+// A poison pill at the start of one partition stops the app. Other partitions must still make progress, and the failed
+// record's partial output must not be committed.
 func TestPoison(t *testing.T) {
 	t.Parallel()
 	const each = 3000

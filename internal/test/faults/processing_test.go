@@ -17,31 +17,30 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// atOnce is how many calls of a task run at once.
-const atOnce = 16
+// concurrency is the number of concurrent calls per task.
+const concurrency = 16
 
-// remindAfter is how long after a record its timer rings, in event time. Records
-// are a second apart.
+// remindAfter is the event-time delay of each record's timer. Records are one second apart.
 const remindAfter = 30 * time.Second
 
-// An asker is a topology of calls that wait, and of timers.
-type asker struct{ running, made atomic.Int64 }
+// An asyncApp builds a topology with asynchronous calls and timers, and counts the calls.
+type asyncApp struct{ running, made atomic.Int64 }
 
-func (a *asker) top() *stream.Topology {
+func (a *asyncApp) top() *stream.Topology {
 	top := stream.New("asker")
 	asked := top.Stream(asText("asked"))
-	asked.MapAsync(atOnce, a.ask).To(asText("answered"))
+	asked.MapAsync(concurrency, a.call).To(asText("answered"))
 	asked.Process("reminders", func(op *stream.Operator) *reminders {
 		r := &reminders{}
 		r.due = op.Timer("due", r.remind)
-		r.wall = op.WallTimer("wall", r.rung)
+		r.wall = op.WallTimer("wall", r.onWallTimer)
 		return r
 	}).To(asText("reminded"))
 	return top
 }
 
-// ask answers after a while.
-func (a *asker) ask(ctx context.Context, v string) (string, error) {
+// call simulates a remote call of a few milliseconds.
+func (a *asyncApp) call(ctx context.Context, v string) (string, error) {
 	a.running.Add(1)
 	defer a.running.Add(-1)
 	a.made.Add(1)
@@ -55,7 +54,7 @@ func (a *asker) ask(ctx context.Context, v string) (string, error) {
 	}
 }
 
-// reminders remind of every record once, in event time, and once by the clock.
+// reminders sets an event-time timer and a wall-clock timer for every record.
 type reminders struct{ due, wall *stream.Timer }
 
 func (r *reminders) Process(ctx *stream.Context[string], rec stream.Record[string, string]) error {
@@ -69,14 +68,13 @@ func (r *reminders) remind(ctx *stream.Context[string], _ string, at time.Time) 
 	return nil
 }
 
-func (r *reminders) rung(ctx *stream.Context[string], _ string, _ time.Time) error {
+func (r *reminders) onWallTimer(ctx *stream.Context[string], _ string, _ time.Time) error {
 	ctx.Emit("wall")
 	return nil
 }
 
-// Processes are killed 30 times with 16 calls in flight, and with timers that are
-// set and have not rung: every answer is there once, in the order of its key, and
-// every timer has rung once.
+// The process is killed 30 times with 16 calls in flight and timers pending. Every result must appear once, in per-key
+// order, and every timer must fire once.
 func TestKilledWithCallsInFlight(t *testing.T) {
 	t.Parallel()
 	const records, keys, kills = 6000, 50, 30
@@ -90,7 +88,7 @@ func TestKilledWithCallsInFlight(t *testing.T) {
 	var input []*kgo.Record
 	for i := range records {
 		key, value, at := fmt.Sprintf("k%d", i%keys), fmt.Sprint(i), int64(i)*1000
-		if i >= keys { // most keys come again long after their timers have rung
+		if i >= keys { // keys recur long after their timers have fired
 			at += int64(i/keys) * remindAfter.Milliseconds()
 		}
 		input = append(input, &kgo.Record{Topic: "asked", Key: []byte(key), Value: []byte(value), Timestamp: time.UnixMilli(at)})
@@ -101,25 +99,25 @@ func TestKilledWithCallsInFlight(t *testing.T) {
 
 	fs := vfs.NewCrashableMem()
 	for range kills {
-		a := &asker{}
-		until := atOnce + rng.Int64N(120)
+		a := &asyncApp{}
+		until := concurrency + rng.Int64N(120)
 		i := start(t, &instance{cfg: configOf(addrs), fs: fs, top: a.top}, (*stream.App).Run)
-		for tick := time.Tick(time.Millisecond); a.made.Load() < until || a.running.Load() < atOnce; {
+		for tick := time.Tick(time.Millisecond); a.made.Load() < until || a.running.Load() < concurrency; {
 			<-tick
 			require.NoError(t, ended(i))
 		}
 		fs = crashed(i.kill([]int{0, 50, 100}[rng.IntN(3)], rng.Int64()), 100, 0)
 	}
-	last := &asker{}
+	last := &asyncApp{}
 	i := start(t, &instance{cfg: configOf(addrs), fs: fs, top: last.top}, (*stream.App).RunUntilEnd)
 	require.NoError(t, i.wait())
-	require.Less(t, last.made.Load(), int64(records), "nothing was committed in former lives")
+	require.Less(t, last.made.Load(), int64(records), "the killed runs committed nothing")
 
 	r, ctx := reader(t, addrs)
 	got, _ := history(ctx, t, r, "answered")
 	require.NoError(t, answers.Same(got))
 	reminded, _ := history(ctx, t, r, "reminded")
-	rung := map[string]int{}
+	fired := map[string]int{}
 	walls := 0
 	for key, texts := range reminded {
 		for _, text := range texts {
@@ -127,18 +125,18 @@ func TestKilledWithCallsInFlight(t *testing.T) {
 				walls++
 				continue
 			}
-			rung[key+" "+text]++
+			fired[key+" "+text]++
 		}
 	}
-	require.Positive(t, walls, "no wall-clock timer has rung")
-	require.LessOrEqual(t, walls, records, "a wall-clock timer has rung that was not set")
+	require.Positive(t, walls, "no wall-clock timer fired")
+	require.LessOrEqual(t, walls, records, "more wall-clock timers fired than were set")
 	for what := range due {
-		require.Equal(t, 1, rung[what], "%s rang so often", what)
+		require.Equal(t, 1, fired[what], "number of times that %s fired", what)
 	}
-	require.Len(t, rung, len(due))
+	require.Len(t, fired, len(due))
 }
 
-// ended returns an error once an instance has ended by itself.
+// ended returns an error if the instance has exited.
 func ended(i *instance) error {
 	select {
 	case <-i.ended:

@@ -21,10 +21,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A record that a broker will never take stops the app, with an error that names
-// topic, partition and record. Nothing of the transaction is committed, of no
-// task. (C56)
-func TestProduceRefusedForGood(t *testing.T) {
+// A non-retriable produce error stops the app and names the topic, partition and record. The whole transaction is
+// aborted.
+func TestNonRetriableProduceErrorIsFatal(t *testing.T) {
 	t.Parallel()
 	for _, topic := range []string{"echo", "chains", "job-chains-changelog"} {
 		t.Run(topic, func(t *testing.T) {
@@ -33,25 +32,25 @@ func TestProduceRefusedForGood(t *testing.T) {
 			c := kafkatest.Fake(t)
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records[:300])
-			i := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run) // and internal topics are made
-			settled(t, addrs)
+			i := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run) // creates the internal topics
+			awaitCaughtUp(t, addrs)
 			require.NoError(t, i.stop())
 			r, ctx := reader(t, addrs)
-			isIt := topicOf(ctx, t, r, topic)
+			isTarget := topicOf(ctx, t, r, topic)
 			fill(t, addrs, records[300:])
 			var over atomic.Bool
 			c.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				c.KeepControl()
 				p := req.(*kmsg.ProduceRequest)
-				if !slices.ContainsFunc(p.Topics, isIt) || over.Load() {
+				if !slices.ContainsFunc(p.Topics, isTarget) || over.Load() {
 					return nil, nil, false
 				}
-				return refuseProduce(p, kerr.InvalidRecord.Code, isIt), nil, true
+				return produceError(p, kerr.InvalidRecord.Code, isTarget), nil, true
 			})
 			i = start(t, &instance{cfg: i.cfg, fs: i.fs}, (*stream.App).RunUntilEnd)
 			err := i.wait()
 			require.ErrorIs(t, err, kerr.InvalidRecord)
-			require.Regexp(t, "nothing of the interval was committed.*"+topic+`, partition \d, key ".+", \d+ bytes: cannot be written`, err)
+			require.Regexp(t, "commit failed with a non-retriable error.*cannot produce to "+topic+`, partition \d, key ".+", \d+ bytes: `, err)
 			over.Store(true)
 			require.NoError(t, start(t, &instance{cfg: i.cfg, fs: i.fs}, (*stream.App).RunUntilEnd).wait())
 			check(t, addrs, records, i.fs)
@@ -59,7 +58,7 @@ func TestProduceRefusedForGood(t *testing.T) {
 	}
 }
 
-// topicOf tells a topic in a produce request, by name or by id.
+// topicOf returns a predicate that matches a topic in a produce request by name or ID.
 func topicOf(ctx context.Context, t *testing.T, r *verify.Reader, topic string) func(kmsg.ProduceRequestTopic) bool {
 	t.Helper()
 	var id [16]byte
@@ -71,7 +70,7 @@ func topicOf(ctx context.Context, t *testing.T, r *verify.Reader, topic string) 
 	}
 }
 
-// widening makes large results of some of its input.
+// widening produces oversized results for values that start with "wide".
 func widening() *stream.Topology {
 	top := stream.New("widening")
 	values := top.Stream(stream.NewTopic("narrow", serde.String, serde.String))
@@ -84,10 +83,8 @@ func widening() *stream.Topology {
 	return top
 }
 
-// A result that is too large for its topic meets the error policy: the app stops
-// and names it, having committed nothing of it or behind it; or it is dropped,
-// or put aside, and all others are there. Batches of small results are cut to
-// size. (C57)
+// The error policy handles a result that is too large for its topic. Fail commits nothing from that record on; Skip and
+// DeadLetter deliver all other results. Batches of small results are split to fit the limit.
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	const n, at = 20_000, 12_345
@@ -116,7 +113,7 @@ func TestTooLarge(t *testing.T) {
 				out, _ := history(ctx, t, r, "wide-out")
 				if name == "fail" {
 					require.ErrorContains(t, err, "narrow, partition 0, offset 12345, key \"12345\"")
-					require.ErrorContains(t, err, "topic wide-out takes at most 100000")
+					require.ErrorContains(t, err, "topic wide-out accepts at most 100000")
 					offsets, err := r.Admin().FetchOffsets(ctx, "widening")
 					require.NoError(t, err)
 					o, _ := offsets.Lookup("narrow", 0)
@@ -133,7 +130,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// collecting has state whose values grow without end.
+// collecting has an aggregate that grows without bound.
 func collecting() *stream.Topology {
 	top := stream.New("collecting")
 	top.Stream(stream.NewTopic("narrow", serde.String, serde.String)).GroupByKey().
@@ -143,9 +140,8 @@ func collecting() *stream.Topology {
 	return top
 }
 
-// A row that is too large for its changelog stops the app, whatever the policy:
-// state that is not backed up is none. Rows that its topic takes are not refused
-// because another topic takes less. (C57)
+// A row that is too large for its changelog stops the app under any policy, because it could not be restored. The lower
+// size limit of another topic must not apply to the changelog.
 func TestTooLargeForChangelog(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
@@ -165,7 +161,7 @@ func TestTooLargeForChangelog(t *testing.T) {
 	for range 20 {
 		produce()
 	}
-	cfg.CommitInterval = 5 * time.Second // all in one
+	cfg.CommitInterval = 5 * time.Second // process all records in one transaction
 	i = start(t, &instance{cfg: cfg, top: collecting, fs: i.fs}, (*stream.App).RunUntilEnd)
 	err := i.wait()
 	require.ErrorIs(t, err, kerr.MessageTooLarge)

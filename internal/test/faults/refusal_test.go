@@ -17,16 +17,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A refusal is what the broker answers to some requests of one kind, instead of
-// doing what they ask.
-type refusal struct {
+// A brokerError lists the error codes to inject for one request type.
+type brokerError struct {
 	key   kmsg.Key
 	codes []*kerr.Error
 }
 
-// refusals are errors that the requests' own documentation names, and that an
-// app must get over.
-var refusals = []refusal{
+// brokerErrors lists documented error codes from which an app must recover.
+var brokerErrors = []brokerError{
 	{kmsg.Produce, []*kerr.Error{
 		kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.NotEnoughReplicas, kerr.UnknownTopicOrPartition, kerr.KafkaStorageError,
 		kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch, kerr.TransactionAbortable, kerr.InvalidTxnState,
@@ -46,23 +44,23 @@ var refusals = []refusal{
 	{kmsg.Heartbeat, []*kerr.Error{kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.RebalanceInProgress, kerr.NotCoordinator}},
 	{kmsg.JoinGroup, []*kerr.Error{kerr.CoordinatorLoadInProgress, kerr.NotCoordinator, kerr.UnknownMemberID}},
 	{kmsg.SyncGroup, []*kerr.Error{kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.UnknownMemberID, kerr.NotCoordinator}},
-	// A position may be out of range for a worker that was away: whoever had the task meanwhile purged.
+	// A stale worker can get OFFSET_OUT_OF_RANGE after the task's interim owner has purged the topic.
 	{kmsg.Fetch, []*kerr.Error{kerr.NotLeaderForPartition, kerr.KafkaStorageError, kerr.UnknownTopicOrPartition,
 		kerr.UnknownLeaderEpoch, kerr.UnknownServerError, kerr.OffsetOutOfRange}},
 	{kmsg.ListOffsets, []*kerr.Error{kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.OffsetNotAvailable, kerr.UnknownServerError}},
 }
 
-// inject refuses every nth request of the kind, at most times times. Requests of
-// others than the app are to be made before.
-func (r refusal) inject(c *kfake.Cluster, code *kerr.Error, nth, times int64) (hit *atomic.Int64) {
+// inject fails every nth request of the type, up to the given number of times. It affects all clients, so finish test
+// setup first.
+func (r brokerError) inject(c *kfake.Cluster, code *kerr.Error, nth, times int64) (hit *atomic.Int64) {
 	var seen atomic.Int64
 	hit = &atomic.Int64{}
 	c.ControlKey(int16(r.key), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		if isQuestion(req) || hit.Load() >= times || seen.Add(1)%nth != 0 {
+		if isACLProbe(req) || hit.Load() >= times || seen.Add(1)%nth != 0 {
 			return nil, nil, false
 		}
-		resp := refuse(req, code.Code)
+		resp := errorResponse(req, code.Code)
 		if resp == nil {
 			return nil, nil, false
 		}
@@ -72,8 +70,8 @@ func (r refusal) inject(c *kfake.Cluster, code *kerr.Error, nth, times int64) (h
 	return hit
 }
 
-// isQuestion reports whether a request only finds out whether the app has a right.
-func isQuestion(r kmsg.Request) bool {
+// isACLProbe reports whether a request only checks the app's authorization.
+func isACLProbe(r kmsg.Request) bool {
 	switch req := r.(type) {
 	case *kmsg.HeartbeatRequest:
 		return req.MemberID == ""
@@ -83,12 +81,11 @@ func isQuestion(r kmsg.Request) bool {
 	return false
 }
 
-// Whatever a broker refuses with an error that passes, the app goes on, and the
-// answer is the oracle's. (C62 is one of these)
-func TestRefusals(t *testing.T) {
+// The app must produce the oracle's results after every transient broker error.
+func TestTransientBrokerErrors(t *testing.T) {
 	tier.Integration(t, "waits through many retries")
 	t.Parallel()
-	for _, r := range refusals {
+	for _, r := range brokerErrors {
 		for _, code := range r.codes {
 			if kafkatest.LeaveOut() {
 				continue
@@ -108,12 +105,12 @@ func TestRefusals(t *testing.T) {
 				}
 				hit := r.inject(c, code, nth, times)
 				run := (*stream.App).RunUntilEnd
-				if r.key == kmsg.Heartbeat { // the first is late
+				if r.key == kmsg.Heartbeat { // a bounded run could end before the first heartbeat
 					run = (*stream.App).Run
 				}
 				i := start(t, &instance{cfg: cfg}, run)
 				if r.key == kmsg.Heartbeat {
-					kafkatest.Eventually(t, patience, func() error {
+					kafkatest.Eventually(t, waitTimeout, func() error {
 						if hit.Load() == 0 {
 							return fmt.Errorf("no heartbeat yet")
 						}
@@ -122,24 +119,23 @@ func TestRefusals(t *testing.T) {
 					more := input(rng, 100)
 					fill(t, c.ListenAddrs(), more)
 					records = append(records, more...)
-					settled(t, c.ListenAddrs())
+					awaitCaughtUp(t, c.ListenAddrs())
 					require.NoError(t, i.stop())
 					i = start(t, &instance{cfg: cfg, fs: i.fs}, (*stream.App).RunUntilEnd)
 				}
 				require.NoError(t, i.wait())
-				require.Positive(t, hit.Swap(times), "it did not happen") // and it does not any more
+				require.Positive(t, hit.Swap(times), "the error was not injected") // the swap also disables injection
 				check(t, c.ListenAddrs(), records, i.fs)
 			})
 		}
 	}
 }
 
-// refuse is an answer that says nothing but an error code; nil if the request
-// asks for nothing that could be refused.
-func refuse(r kmsg.Request, code int16) kmsg.Response {
+// errorResponse builds a response with the given error code, or returns nil if the request has nothing to fail.
+func errorResponse(r kmsg.Request, code int16) kmsg.Response {
 	switch req := r.(type) {
 	case *kmsg.ProduceRequest:
-		return refuseProduce(req, code, func(kmsg.ProduceRequestTopic) bool { return true })
+		return produceError(req, code, func(kmsg.ProduceRequestTopic) bool { return true })
 	case *kmsg.TxnOffsetCommitRequest:
 		resp := req.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 		for _, t := range req.Topics {
@@ -167,9 +163,9 @@ func refuse(r kmsg.Request, code int16) kmsg.Response {
 		}
 		return resp
 	case *kmsg.FetchRequest:
-		return refuseFetch(req, code)
+		return fetchError(req, code)
 	case *kmsg.ListOffsetsRequest:
-		return refuseListOffsets(req, code)
+		return listOffsetsError(req, code)
 	case *kmsg.OffsetFetchRequest:
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 		resp.ErrorCode = code
@@ -180,11 +176,11 @@ func refuse(r kmsg.Request, code int16) kmsg.Response {
 		}
 		return resp
 	}
-	return refuseWhole(r, code)
+	return topLevelError(r, code)
 }
 
-// refuseWhole is refuse for requests that have one error code.
-func refuseWhole(r kmsg.Request, code int16) kmsg.Response {
+// topLevelError builds the error response for request types with a single error code.
+func topLevelError(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	switch resp := resp.(type) {
 	case *kmsg.InitProducerIDResponse:
@@ -201,9 +197,8 @@ func refuseWhole(r kmsg.Request, code int16) kmsg.Response {
 	return resp
 }
 
-// refuseProduce refuses what is for some topics. What is for others is refused
-// with an error that is tried again.
-func refuseProduce(req *kmsg.ProduceRequest, code int16, which func(kmsg.ProduceRequestTopic) bool) kmsg.Response {
+// produceError fails the selected topics with code, and all others with a retriable error.
+func produceError(req *kmsg.ProduceRequest, code int16, which func(kmsg.ProduceRequestTopic) bool) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.ProduceResponse)
 	for _, t := range req.Topics {
 		rt := kmsg.NewProduceResponseTopic()
@@ -220,9 +215,9 @@ func refuseProduce(req *kmsg.ProduceRequest, code int16, which func(kmsg.Produce
 	return resp
 }
 
-// refuseFetch answers outside of any fetch session (ID 0), and the client begins another: the broker has not seen this request,
-// so its session would lack the partitions that were added by it, and they would never be fetched again.
-func refuseFetch(req *kmsg.FetchRequest, code int16) kmsg.Response {
+// fetchError responds with session ID 0, which makes the client start a new fetch session. The broker never saw this
+// request, so the old session would permanently lack any partitions that the request added.
+func fetchError(req *kmsg.FetchRequest, code int16) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.FetchResponse)
 	for _, t := range req.Topics {
 		rt := kmsg.NewFetchResponseTopic()
@@ -240,7 +235,7 @@ func refuseFetch(req *kmsg.FetchRequest, code int16) kmsg.Response {
 	return resp
 }
 
-func refuseListOffsets(req *kmsg.ListOffsetsRequest, code int16) kmsg.Response {
+func listOffsetsError(req *kmsg.ListOffsetsRequest, code int16) kmsg.Response {
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 	for _, t := range req.Topics {
 		rt := kmsg.NewListOffsetsResponseTopic()

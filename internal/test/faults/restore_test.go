@@ -23,35 +23,32 @@ import (
 // changelogs are the topics that job's stores are restored from.
 var changelogs = []string{"job-chains-changelog", "job-views-changelog", "job-visits-changelog"}
 
-// paused is a cluster whose input was processed, with windows left open, by an
-// instance that was then stopped. Records are the whole input; those after n
-// are not written yet.
-func paused(t *testing.T, n int) (addrs []string, records []oracle.Record[oracle.Event], i *instance) {
+// halfProcessed generates 2n records, then produces and processes the first n and stops the instance with windows still
+// open.
+func halfProcessed(t *testing.T, n int) (addrs []string, records []oracle.Record[oracle.Event], i *instance) {
 	t.Helper()
 	records = input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 2*n)
 	addrs = kafkatest.Fake(t).ListenAddrs()
 	cluster(t, addrs, records[:n])
 	i = start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, i.stop())
 	return addrs, records, i
 }
 
-// settled waits until nothing of the input, nor of the repartition topic's
-// records, is left.
-func settled(t *testing.T, addrs []string) {
+// awaitCaughtUp waits until the input and the repartition topic are fully processed.
+func awaitCaughtUp(t *testing.T, addrs []string) {
 	t.Helper()
 	r, ctx := reader(t, addrs)
-	kafkatest.Eventually(t, patience, func() error {
-		if err := lagOf(ctx, r); err != nil {
+	kafkatest.Eventually(t, waitTimeout, func() error {
+		if err := inputLag(ctx, r); err != nil {
 			return err
 		}
 		return unprocessed(ctx, r)
 	})
 }
 
-// Whatever a changelog ends with, restoring it from nothing does not hang.
-// (C67)
+// A full restore must finish even if the changelog ends with markers or uncommitted records.
 func TestRestoreTails(t *testing.T) {
 	t.Parallel()
 	for name, tail := range map[string]func(*testing.T, []string, string){
@@ -71,7 +68,7 @@ func TestRestoreTails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addrs, records, i := paused(t, 300)
+			addrs, records, i := halfProcessed(t, 300)
 			for _, topic := range changelogs {
 				tail(t, addrs, topic)
 			}
@@ -80,7 +77,7 @@ func TestRestoreTails(t *testing.T) {
 			kafkatest.Eventually(t, time.Minute, next.ready)
 			t.Logf("restored in %v", time.Since(began))
 			fill(t, addrs, records[300:])
-			settled(t, addrs)
+			awaitCaughtUp(t, addrs)
 			require.NoError(t, next.stop())
 			last := start(t, &instance{cfg: i.cfg, fs: next.fs}, (*stream.App).RunUntilEnd)
 			require.NoError(t, last.wait())
@@ -89,7 +86,7 @@ func TestRestoreTails(t *testing.T) {
 	}
 }
 
-// junk is a record for every partition of a changelog that must never be seen.
+// junk returns one record per changelog partition. These records must never be restored.
 func junk(topic string) (list []*kgo.Record) {
 	for p := range partsIn {
 		list = append(list, &kgo.Record{Topic: topic, Partition: p, Key: []byte("junk"), Value: []byte("junk")})
@@ -97,8 +94,7 @@ func junk(topic string) (list []*kgo.Record) {
 	return list
 }
 
-// emptyTransaction ends a transaction that the partitions were part of, and that
-// holds nothing.
+// emptyTransaction commits a transaction that includes the topic's partitions but has no records.
 func emptyTransaction(t *testing.T, addrs []string, topic string) {
 	t.Helper()
 	ctx := context.Background()
@@ -127,22 +123,20 @@ func emptyTransaction(t *testing.T, addrs []string, topic string) {
 	require.NoError(t, kerr.ErrorForCode(ended.ErrorCode))
 }
 
-// A store whose position lies before the changelog's start is rebuilt from what
-// is left of it, and no row of before lives on. Other stores are left alone. A
-// changelog that is empty, but does not begin at 0, is restored at once. (C69,
-// C70)
-func TestChangelogCut(t *testing.T) {
+// A store whose position is below the log start offset is wiped and rebuilt; other stores are unaffected. An empty
+// changelog with a nonzero start offset is restored immediately.
+func TestRestoreAfterLogStartAdvances(t *testing.T) {
 	t.Parallel()
 	for _, fromNothing := range []bool{false, true} {
-		t.Run(fmt.Sprintf("from nothing=%v", fromNothing), func(t *testing.T) {
+		t.Run(fmt.Sprintf("empty disk=%v", fromNothing), func(t *testing.T) {
 			t.Parallel()
-			addrs, records, i := paused(t, 300)
+			addrs, records, i := halfProcessed(t, 300)
 			old := crashed(i.fs, 100, 0)
 			fill(t, addrs, records[300:])
 			next := start(t, &instance{cfg: i.cfg, fs: i.fs}, (*stream.App).Run)
-			settled(t, addrs)
+			awaitCaughtUp(t, addrs)
 			require.NoError(t, next.stop())
-			cut(t, addrs, "job-views-changelog")
+			deleteAllRecords(t, addrs, "job-views-changelog")
 			if fromNothing {
 				old = vfs.NewCrashableMem()
 			}
@@ -151,7 +145,7 @@ func TestChangelogCut(t *testing.T) {
 			require.NoError(t, last.stop())
 			r, ctx := reader(t, addrs)
 			a := audit(ctx, t, r)
-			audited(t, last.fs, func(db *state.DB) {
+			withStateDB(t, last.fs, func(db *state.DB) {
 				found, err := a.Check(db)
 				require.NoError(t, err)
 				require.Equal(t, 9, found.Partitions)
@@ -161,7 +155,7 @@ func TestChangelogCut(t *testing.T) {
 					l := a.Logs["job-"+g.Store+"-changelog"][g.Partition]
 					require.GreaterOrEqual(t, g.Position.Offset, l.Start, g.Store)
 					if g.Store == "views" {
-						require.Equal(t, l.End, l.Start, "it was cut off at its end")
+						require.Equal(t, l.End, l.Start, "the changelog must be empty")
 					}
 				}
 			})
@@ -175,8 +169,7 @@ func TestChangelogCut(t *testing.T) {
 	}
 }
 
-// cut deletes all records of a topic.
-func cut(t *testing.T, addrs []string, topic string) {
+func deleteAllRecords(t *testing.T, addrs []string, topic string) {
 	t.Helper()
 	r, ctx := reader(t, addrs)
 	ends, err := r.Admin().ListEndOffsets(ctx, topic)
@@ -188,8 +181,7 @@ func cut(t *testing.T, addrs []string, topic string) {
 	require.NoError(t, resp.Error())
 }
 
-// Windows that were open when their state was lost close once it is restored,
-// each once, and what is closed is gone from disk. (C74)
+// Open windows restored from the changelog close exactly once and are then deleted from disk.
 func TestWindowsCloseAfterRestore(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
@@ -216,20 +208,20 @@ func TestWindowsCloseAfterRestore(t *testing.T) {
 		}
 	}
 	i := start(t, &instance{cfg: cfg, top: large}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, consumedTo(50))
+	kafkatest.Eventually(t, waitTimeout, consumedTo(50))
 	i.kill(0, 0)
 	kafkatest.Produce(t, addrs, record("x", 1_000_000))
 	for range 2 {
 		i = start(t, &instance{cfg: cfg, top: large}, (*stream.App).Run) // on an empty disk
-		kafkatest.Eventually(t, patience, i.ready)
-		kafkatest.Eventually(t, patience, consumedTo(51))
-		kafkatest.Eventually(t, patience, func() error {
+		kafkatest.Eventually(t, waitTimeout, i.ready)
+		kafkatest.Eventually(t, waitTimeout, consumedTo(51))
+		kafkatest.Eventually(t, waitTimeout, func() error {
 			got, _ := history(ctx, t, r, "wide-counts")
 			return want.Same(got)
 		})
 		require.NoError(t, i.stop())
 	}
-	audited(t, i.fs, func(db *state.DB) {
+	withStateDB(t, i.fs, func(db *state.DB) {
 		ranges, err := db.Ranges()
 		require.NoError(t, err)
 		require.Len(t, ranges, 1)
@@ -238,7 +230,7 @@ func TestWindowsCloseAfterRestore(t *testing.T) {
 	require.NoError(t, want.Same(got))
 }
 
-// A process that dies while it restores leaves what the next can go on from.
+// After a crash during a restore, the next process can continue from the surviving disk.
 func TestKilledWhileRestoring(t *testing.T) {
 	t.Parallel()
 	for _, unsynced := range []int{0, 50, 100} {
@@ -250,40 +242,40 @@ func TestKilledWhileRestoring(t *testing.T) {
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records)
 			first := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
-			settled(t, addrs)
+			awaitCaughtUp(t, addrs)
 			require.NoError(t, first.stop())
 			release := holdFetches(t, c, addrs, changelogs[2:])
 			i := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run) // on an empty disk
-			kafkatest.Eventually(t, patience, i.assigned)
+			kafkatest.Eventually(t, waitTimeout, i.assigned)
 			left := i.kill(unsynced, seed)
 			release()
 			last := finish(t, configOf(addrs), crashed(left, 100, 0))
 			v := check(t, addrs, records, last.fs)
-			auditLeft(t, v.audit, left)
+			auditCrashedDisk(t, v.audit, left)
 		})
 	}
 }
 
-// A state directory that a reset has left behind is not taken for the state that
-// was made since, however long its changelogs have become.
-func TestStateOfBeforeTheReset(t *testing.T) {
+// A state directory from before an application reset must not be reused, even once the new changelogs have grown past
+// its positions.
+func TestStateFromBeforeResetIsDiscarded(t *testing.T) {
 	t.Parallel()
-	addrs, _, i := paused(t, 100)
+	addrs, _, i := halfProcessed(t, 100)
 	r, ctx := reader(t, addrs)
 	_, err := r.Admin().DeleteGroup(ctx, "job")
 	require.NoError(t, err)
 	_, err = r.Admin().DeleteTopics(ctx, append([]string{"job-by-user-repartition"}, changelogs...)...)
 	require.NoError(t, err)
-	cut(t, addrs, in.Name) // what was counted then is not counted again
+	deleteAllRecords(t, addrs, in.Name) // so that the new state differs from the old
 	fill(t, addrs, input(rand.New(rand.NewPCG(uint64(seedOf(t)), 1)), 600))
 	elsewhere := start(t, &instance{cfg: i.cfg}, (*stream.App).Run)
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, elsewhere.stop())
 	next := start(t, &instance{cfg: i.cfg, fs: i.fs}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, next.ready)
+	kafkatest.Eventually(t, waitTimeout, next.ready)
 	require.NoError(t, next.stop())
 	a := audit(ctx, t, r)
-	audited(t, next.fs, func(db *state.DB) {
+	withStateDB(t, next.fs, func(db *state.DB) {
 		_, err := a.Check(db)
 		require.NoError(t, err)
 	})

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A flaky serde of strings fails for now at every so many calls.
+// flaky is a string serde that periodically returns a transient error.
 type flaky struct {
 	serde.Serde[string]
 	every int64
@@ -42,9 +42,8 @@ func (f flaky) Decode(src []byte) (string, error) {
 	return f.Serde.Decode(src)
 }
 
-// Serdes fail for now wherever there are any: in sources, in front of calls that wait, in state and repartition topics, and in
-// sinks. Under a policy that drops what fails, every result is there, once: also where far more than one call fails in what an
-// interval would hold.
+// Transient serde errors occur in sources, before async calls, in stores, in repartition topics and in sinks. Even
+// under the Skip policy, and with many failures per commit interval, every result must appear exactly once.
 func TestFlakySerdes(t *testing.T) {
 	t.Parallel()
 	const records = 120
@@ -83,7 +82,7 @@ func TestFlakySerdes(t *testing.T) {
 	}
 }
 
-// A service is one that a processor connects to when its task starts. It is away the first times.
+// A service is a processor whose first two Open calls fail with a transient error.
 type service struct{ opened, closed *atomic.Int64 }
 
 func (s service) Open(context.Context) error {
@@ -103,10 +102,10 @@ func (s service) Process(ctx *stream.Context[string], r stream.Record[string, st
 	return nil
 }
 
-// A task that cannot start for now closes what it has opened, before it is tried again.
-func TestProcessorsAreClosedThatCannotOpen(t *testing.T) {
+// A task that fails to open closes its processors before the retry.
+func TestProcessorIsClosedAfterFailedOpen(t *testing.T) {
 	t.Parallel()
-	broker := backlog(t, 1, 10, own)
+	broker := backlog(t, 1, 10, uniqueKey)
 	var opened, closed atomic.Int64
 	top := func() *stream.Topology {
 		top := stream.New("away")

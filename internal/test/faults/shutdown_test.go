@@ -24,16 +24,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A stop ends an app from every state it can be in, and soon. (C88)
+// Shutdown completes promptly in every state of the app.
 func TestStopFromEveryState(t *testing.T) {
 	t.Parallel()
 	for name, reach := range map[string]func(t *testing.T, i *instance){
 		"at once":               func(*testing.T, *instance) {},
 		"waiting for brokers":   func(_ *testing.T, i *instance) { i.net.Break() },
-		"restoring":             func(t *testing.T, i *instance) { kafkatest.Eventually(t, patience, i.assigned) },
-		"running":               func(t *testing.T, i *instance) { kafkatest.Eventually(t, patience, i.ready) },
-		"brokers gone":          func(t *testing.T, i *instance) { kafkatest.Eventually(t, patience, i.ready); i.net.Break() },
-		"brokers do not answer": func(t *testing.T, i *instance) { kafkatest.Eventually(t, patience, i.ready); i.net.Hold() },
+		"restoring":             func(t *testing.T, i *instance) { kafkatest.Eventually(t, waitTimeout, i.assigned) },
+		"running":               func(t *testing.T, i *instance) { kafkatest.Eventually(t, waitTimeout, i.ready) },
+		"brokers gone":          func(t *testing.T, i *instance) { kafkatest.Eventually(t, waitTimeout, i.ready); i.net.Break() },
+		"brokers do not answer": func(t *testing.T, i *instance) { kafkatest.Eventually(t, waitTimeout, i.ready); i.net.Hold() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -42,7 +42,7 @@ func TestStopFromEveryState(t *testing.T) {
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records[:300])
 			first := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
-			settled(t, addrs)
+			awaitCaughtUp(t, addrs)
 			require.NoError(t, first.stop())
 			fill(t, addrs, records[300:])
 			release := func() {}
@@ -63,7 +63,7 @@ func TestStopFromEveryState(t *testing.T) {
 	}
 }
 
-// holdFetches answers no fetch of some topics any more, until it is released.
+// holdFetches fails all fetches of the given topics until release is called.
 func holdFetches(t *testing.T, c *kfake.Cluster, addrs, topics []string) (release func()) {
 	t.Helper()
 	r, ctx := reader(t, addrs)
@@ -78,7 +78,7 @@ func holdFetches(t *testing.T, c *kfake.Cluster, addrs, topics []string) (releas
 		c.KeepControl()
 		for _, rt := range req.(*kmsg.FetchRequest).Topics {
 			if ids[rt.TopicID] && !released.Load() {
-				return nil, errors.New("not now"), true
+				return nil, errors.New("injected fetch failure"), true
 			}
 		}
 		return nil, nil, false
@@ -96,12 +96,11 @@ func (i *instance) assigned() error {
 	return fmt.Errorf("not restoring: %w", err)
 }
 
-// A stop while a commit is in doubt does not commit the interval again, whatever
-// has become of it.
-func TestStopInDoubt(t *testing.T) {
+// Shutdown must not repeat a commit whose outcome is unknown.
+func TestStopWithUnknownCommitOutcome(t *testing.T) {
 	t.Parallel()
-	for _, e := range endings {
-		if e.lasting == 0 || kafkatest.LeaveOut() {
+	for _, e := range endTxnFaults {
+		if e.duration == 0 || kafkatest.LeaveOut() {
 			continue
 		}
 		t.Run(e.name, func(t *testing.T) {
@@ -113,9 +112,9 @@ func TestStopInDoubt(t *testing.T) {
 			cfg.TransactionTimeout = 2 * time.Second
 			hit := e.inject(t, c, 3)
 			i := start(t, &instance{cfg: cfg}, (*stream.App).Run)
-			kafkatest.Eventually(t, patience, func() error {
+			kafkatest.Eventually(t, waitTimeout, func() error {
 				if hit.Load() == 0 {
-					return errors.New("it did not happen yet")
+					return errors.New("the fault has not been injected yet")
 				}
 				return nil
 			})
@@ -126,8 +125,8 @@ func TestStopInDoubt(t *testing.T) {
 	}
 }
 
-// A call that hangs takes all the time that a stop has. The worker ends its transaction and leaves its group all the same: others would
-// wait until both have timed out.
+// A hanging call uses up the shutdown timeout. The worker must still end its transaction and leave the group, or other
+// instances would wait for both timeouts.
 func TestStopWhileCallHangs(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
@@ -162,28 +161,27 @@ func TestStopWhileCallHangs(t *testing.T) {
 	require.Empty(t, open)
 }
 
-// An instance that is stopped while a function is tried again comes back, and does then what it has not committed. Its group keeps its
-// tasks for it, as after any stop.
-func TestStopWhileTryingAgain(t *testing.T) {
+// An instance stopped during a retry backoff keeps its static membership, as after any other stop.
+func TestStopDuringRetryBackoff(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "done", 1, nil)
 	failed := make(chan string, 10)
-	life := func(name string) *instance {
+	launch := func(name string) *instance {
 		cfg := configFor(addrs, name)
 		cfg.SessionTimeout = 45 * time.Second
 		return start(t, &instance{cfg: cfg, top: func() *stream.Topology {
 			top := stream.New("job")
 			top.Stream(asText("lines")).OnError(stream.Fail().Retry(1, time.Hour)).TryMap(func(line string) (string, error) {
 				failed <- name
-				return "", errors.New("the service is away")
+				return "", errors.New("service unavailable")
 			}).To(asText("done"))
 			return top
 		}}, (*stream.App).Run)
 	}
-	instances := map[string]*instance{"one": life("one"), "other": life("other")}
-	kafkatest.Eventually(t, patience, func() error { return errors.Join(instances["one"].ready(), instances["other"].ready()) })
+	instances := map[string]*instance{"one": launch("one"), "other": launch("other")}
+	kafkatest.Eventually(t, waitTimeout, func() error { return errors.Join(instances["one"].ready(), instances["other"].ready()) })
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "lines", Key: []byte("k"), Value: []byte("v")})
 	stopped := <-failed
 	require.NoError(t, instances[stopped].stop())
@@ -197,7 +195,7 @@ func TestStopWhileTryingAgain(t *testing.T) {
 	require.ElementsMatch(t, []string{"one.0", "other.0"}, members)
 }
 
-// A user's function can stop its own app, and stopping twice is stopping once.
+// A user function can stop its own app, and stopping is idempotent.
 func TestStopFromWithin(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
@@ -213,13 +211,12 @@ func TestStopFromWithin(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, start(t, i, (*stream.App).Run).wait())
-	require.ErrorContains(t, i.app.Run(context.Background()), "has run before")
+	require.ErrorContains(t, i.app.Run(context.Background()), "can be run only once")
 	last := finish(t, configOf(addrs), i.fs)
 	check(t, addrs, records, last.fs)
 }
 
-// An app that has ended leaves no goroutine. The test has a process to itself,
-// or it could not tell whose it sees.
+// An app must not leak goroutines. The test runs in a child process to exclude the goroutines of other tests.
 func TestNothingIsLeft(t *testing.T) {
 	if os.Getenv("FAULTS_ALONE") == "" {
 		t.Parallel()
@@ -239,7 +236,7 @@ func TestNothingIsLeft(t *testing.T) {
 		if crash {
 			i.hook = func(p checkpoint.Point) error {
 				if p == checkpoint.AfterEnd {
-					return errors.New("asked for")
+					return errors.New("injected crash")
 				}
 				return nil
 			}
@@ -248,12 +245,13 @@ func TestNothingIsLeft(t *testing.T) {
 		if err := i.wait(); !crash {
 			require.NoError(t, err)
 		}
-		kafkatest.Eventually(t, 10*time.Second, func() error { return strays(crash) })
+		kafkatest.Eventually(t, 10*time.Second, func() error { return leakedGoroutines(crash) })
 	}
 }
 
-// strays finds goroutines of apps. After a crash its database is left as it is.
-func strays(crash bool) error {
+// leakedGoroutines returns the stacks of remaining app goroutines. A simulated crash leaves the database open, so its
+// goroutines are then ignored.
+func leakedGoroutines(crash bool) error {
 	var stacks strings.Builder
 	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 2); err != nil {
 		return err
@@ -261,8 +259,9 @@ func strays(crash bool) error {
 	var errs []error
 	for _, s := range strings.Split(stacks.String(), "\n\n") {
 		ours := strings.Contains(s, "weirstream/weir/internal/runtime/worker") || strings.Contains(s, "weirstream/weir/internal/runtime/engine") ||
+			strings.Contains(s, "weirstream/weir/internal/runtime/queryservice") ||
 			strings.Contains(s, "weirstream/weir/internal/storage/restore") || !crash && strings.Contains(s, "cockroachdb/pebble/v2.") ||
-			strings.Contains(s, "weirstream/weir/state") && !(crash && strings.Contains(s, "state.(*scheduler)"))
+			strings.Contains(s, "weirstream/weir/state") && !(crash && strings.Contains(s, "compaction.(*Scheduler)"))
 		if ours {
 			errs = append(errs, errors.New(s))
 		}
@@ -270,15 +269,14 @@ func strays(crash bool) error {
 	return errors.Join(errs...)
 }
 
-// Two processes cannot have one state directory: the second is told so at once.
-// (C77)
+// A second process on the same state directory fails immediately.
 func TestDirectoryInUse(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	cluster(t, addrs, nil)
 	fs := vfs.NewCrashableMem()
 	first := start(t, &instance{cfg: configOf(addrs), fs: fs}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, first.ready)
+	kafkatest.Eventually(t, waitTimeout, first.ready)
 	began := time.Now()
 	second := start(t, &instance{cfg: configOf(addrs), fs: fs}, (*stream.App).Run)
 	require.ErrorContains(t, second.wait(), "state directory state is in use by another process; each instance needs its own")
@@ -286,8 +284,8 @@ func TestDirectoryInUse(t *testing.T) {
 	require.NoError(t, first.stop())
 }
 
-// State that is deleted as soon as its task is elsewhere is never that of a task
-// that is being opened or runs, though tasks come and go all the time. (C77)
+// With minimal state retention and constant rebalancing, cleanup must never delete the state of an opening or running
+// task.
 func TestStateRetentionRacesRebalances(t *testing.T) {
 	t.Parallel()
 	seed := seedOf(t)
@@ -304,14 +302,14 @@ func TestStateRetentionRacesRebalances(t *testing.T) {
 	for n := 100; n < 1100; n += 200 {
 		fill(t, addrs, records[n:n+100])
 		guest := start(t, &instance{cfg: cfg("guest"), fs: fs}, (*stream.App).Run)
-		kafkatest.Eventually(t, patience, func() error { return errors.Join(stays.ready(), guest.ready()) })
+		kafkatest.Eventually(t, waitTimeout, func() error { return errors.Join(stays.ready(), guest.ready()) })
 		fill(t, addrs, records[n+100:n+200])
 		require.NoError(t, guest.stop())
 	}
 	fill(t, addrs, records[1100:])
-	settled(t, addrs)
+	awaitCaughtUp(t, addrs)
 	require.NoError(t, stays.stop())
 	last := finish(t, cfg("stays"), stays.fs)
 	v := check(t, addrs, records, last.fs)
-	auditLeft(t, v.audit, fs)
+	auditCrashedDisk(t, v.audit, fs)
 }

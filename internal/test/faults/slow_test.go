@@ -20,11 +20,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// transactionTimeout is that of the tests of slow functions: what they do to a
-// backlog takes longer.
+// transactionTimeout is shorter than the time that these tests need to process their backlog.
 const transactionTimeout = time.Second
 
-// after is a function that takes a while, as one that asks a database.
+// after returns an identity function that blocks for d, like a database call.
 func after(d time.Duration) func(string) string {
 	return func(v string) string {
 		<-time.After(d)
@@ -32,7 +31,7 @@ func after(d time.Duration) func(string) string {
 	}
 }
 
-// lines is a topology that reads the topic lines and writes what f makes of it.
+// lines returns a topology that applies f between the topics "lines" and "done".
 func lines(f func(stream.Stream[string, string]) stream.Stream[string, string]) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("slow")
@@ -41,7 +40,7 @@ func lines(f func(stream.Stream[string, string]) stream.Stream[string, string]) 
 	}
 }
 
-// backlog is an embedded broker with a topic of lines, each of a key of its own.
+// backlog starts an embedded broker and fills its topic "lines".
 func backlog(t *testing.T, partitions int32, each int, key func(i int) string) *kfake.Cluster {
 	c := shortSessions(t)
 	kafkatest.CreateTopic(t, c.ListenAddrs(), "lines", partitions, nil)
@@ -56,8 +55,8 @@ func backlog(t *testing.T, partitions int32, each int, key func(i int) string) *
 	return c
 }
 
-func own(i int) string { return fmt.Sprintf("k%d", i) }
-func one(int) string   { return "k" }
+func uniqueKey(i int) string { return fmt.Sprintf("k%d", i) }
+func sameKey(int) string     { return "k" }
 
 // commitsOf counts the transactions that are committed.
 func commitsOf(c *kfake.Cluster) *atomic.Int64 {
@@ -72,8 +71,8 @@ func commitsOf(c *kfake.Cluster) *atomic.Int64 {
 	return &n
 }
 
-// A backlog of records that take long, for longer than a transaction may last:
-// commits come at their interval all the same, and nothing is done twice.
+// A backlog of slow records outlasts the transaction timeout. Commits must still happen on schedule, without
+// reprocessing.
 func TestSlowFunctions(t *testing.T) {
 	t.Parallel()
 	type texts = stream.Stream[string, string]
@@ -84,16 +83,16 @@ func TestSlowFunctions(t *testing.T) {
 		f          func(texts) texts
 		commits    int64 // at least
 	}{
-		"a function":    {1, 80, own, func(s texts) texts { return s.Map(after(20 * time.Millisecond)) }, 5},
-		"of many tasks": {8, 50, own, func(s texts) texts { return s.Map(after(4 * time.Millisecond)) }, 5},
-		"calls of one key": {1, 80, one, func(s texts) texts {
+		"a function": {1, 80, uniqueKey, func(s texts) texts { return s.Map(after(20 * time.Millisecond)) }, 5},
+		"many tasks": {8, 50, uniqueKey, func(s texts) texts { return s.Map(after(4 * time.Millisecond)) }, 5},
+		"calls of one key": {1, 80, sameKey, func(s texts) texts {
 			return s.MapAsync(16, func(_ context.Context, v string) (string, error) { return after(20 * time.Millisecond)(v), nil })
 		}, 5},
-		"of closed windows": {1, 80, own, func(s texts) texts {
+		"closed windows": {1, 80, uniqueKey, func(s texts) texts {
 			return s.GroupByKey().Windowed(window.Tumbling(time.Second)).Reduce("last", func(_, v string) string { return v }).Final().
 				Map(after(20 * time.Millisecond)).SelectKeyRecord(func(r stream.Record[string, string]) string { return r.Key })
 		}, 5},
-		"of updates": {1, 80, own, func(s texts) texts {
+		"updates": {1, 80, uniqueKey, func(s texts) texts {
 			return s.GroupByKey().Reduce("last", func(_, v string) string { return v }).Updates().Map(after(20 * time.Millisecond))
 		}, 4},
 	} {
@@ -118,11 +117,11 @@ func TestSlowFunctions(t *testing.T) {
 	}
 }
 
-// A record takes longer than a transaction may last, and others before it have
-// been written. It is done again once; after that, none is open meanwhile.
+// One record outlasts the transaction timeout after earlier records opened a transaction. It is reprocessed once, with
+// no transaction open.
 func TestRecordLongerThanTransaction(t *testing.T) {
 	t.Parallel()
-	broker := backlog(t, 1, 8, one)
+	broker := backlog(t, 1, 8, sameKey)
 	var calls atomic.Int64
 	cfg := configFor(broker.ListenAddrs(), "one")
 	cfg.TransactionTimeout, cfg.FetchMaxBytes = transactionTimeout, 0
@@ -142,19 +141,19 @@ func TestRecordLongerThanTransaction(t *testing.T) {
 	require.EqualValues(t, 2, calls.Load())
 }
 
-// A machine that rests for longer than a transaction may last has an interval done again, and no more: those that follow are as long
-// as ever.
-func TestMachineThatRests(t *testing.T) {
+// A single stall beyond the transaction timeout causes one transaction to be repeated. Later transactions have their
+// normal size.
+func TestSingleStallKeepsTransactionSize(t *testing.T) {
 	t.Parallel()
 	const records = 3000
-	broker := backlog(t, 1, records, one)
+	broker := backlog(t, 1, records, sameKey)
 	commits := commitsOf(broker)
-	var rested atomic.Bool
+	var stalled atomic.Bool
 	cfg := configFor(broker.ListenAddrs(), "one")
 	cfg.TransactionTimeout, cfg.FetchMaxBytes = transactionTimeout, 0
 	i := start(t, &instance{cfg: cfg, top: lines(func(s stream.Stream[string, string]) stream.Stream[string, string] {
 		return s.Map(func(v string) string {
-			if v == "3" && rested.CompareAndSwap(false, true) {
+			if v == "3" && stalled.CompareAndSwap(false, true) {
 				return after(2 * transactionTimeout)(v)
 			}
 			return v
@@ -167,10 +166,10 @@ func TestMachineThatRests(t *testing.T) {
 	require.Less(t, commits.Load(), int64(records/10))
 }
 
-// A record is written to one topic, and takes longer than a transaction may last on its way to the next.
-func TestRecordThatWaitsAfterWriting(t *testing.T) {
+// A record is written to one sink, then outlasts the transaction timeout before it reaches the next.
+func TestSlowRecordBetweenTwoSinks(t *testing.T) {
 	t.Parallel()
-	broker := backlog(t, 1, 4, one)
+	broker := backlog(t, 1, 4, sameKey)
 	kafkatest.CreateTopic(t, broker.ListenAddrs(), "begun", partsOut, nil)
 	cfg := configFor(broker.ListenAddrs(), "one")
 	cfg.TransactionTimeout, cfg.FetchMaxBytes = transactionTimeout, 0
@@ -191,13 +190,13 @@ func TestRecordThatWaitsAfterWriting(t *testing.T) {
 	}
 }
 
-// While a record takes long, others can join: the group does not wait for it.
+// A slow record must not block a rebalance.
 func TestJoinWhileRecordTakesLong(t *testing.T) {
 	t.Parallel()
-	broker := backlog(t, 2, 1, own)
+	broker := backlog(t, 2, 1, uniqueKey)
 	addrs := broker.ListenAddrs()
-	started, goOn := make(chan struct{}), make(chan struct{})
-	begin := sync.OnceFunc(func() { close(started); <-goOn })
+	started, resume := make(chan struct{}), make(chan struct{})
+	begin := sync.OnceFunc(func() { close(started); <-resume })
 	top := lines(func(s stream.Stream[string, string]) stream.Stream[string, string] {
 		return s.Map(func(v string) string {
 			begin()
@@ -208,13 +207,13 @@ func TestJoinWhileRecordTakesLong(t *testing.T) {
 	<-started
 	quick := lines(func(s stream.Stream[string, string]) stream.Stream[string, string] { return s })
 	joins := start(t, &instance{cfg: configFor(addrs, "joins"), top: quick}, (*stream.App).Run)
-	kafkatest.Eventually(t, 20*time.Second, joins.ready) // the group would wait for 30
-	close(goOn)
+	kafkatest.Eventually(t, 20*time.Second, joins.ready) // less than the 30 s rebalance timeout
+	close(resume)
 	r, ctx := reader(t, addrs)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		logs, err := r.Topic(ctx, "done")
 		if n := len(logs); err == nil && (n < 2 || len(logs[0].Records)+len(logs[1].Records) < 2) {
-			err = errors.New("not all is done")
+			err = errors.New("output is incomplete")
 		}
 		return err
 	})
@@ -223,19 +222,18 @@ func TestJoinWhileRecordTakesLong(t *testing.T) {
 	require.Equal(t, oracle.History{"k0": {"0"}, "k1": {"1"}}, got)
 }
 
-// Timers by the clock ring while a backlog is worked on, long before its end and
-// between commits.
+// Wall-clock timers fire between commits while a backlog is being processed.
 func TestWallTimerDuringBacklog(t *testing.T) {
 	t.Parallel()
-	broker := backlog(t, 1, 60, own)
+	broker := backlog(t, 1, 60, uniqueKey)
 	cfg := configFor(broker.ListenAddrs(), "one")
 	cfg.CommitInterval, cfg.TransactionTimeout, cfg.FetchMaxBytes = 20*time.Second, 100*time.Second, 0
-	var rang, processed atomic.Int64
+	var firedAt, processed atomic.Int64
 	top := lines(func(s stream.Stream[string, string]) stream.Stream[string, string] {
-		return s.Map(after(10*time.Millisecond)).Process("timers", func(op *stream.Operator) *ringing {
-			r := &ringing{processed: &processed}
+		return s.Map(after(10*time.Millisecond)).Process("timers", func(op *stream.Operator) *timerSetter {
+			r := &timerSetter{processed: &processed}
 			r.timer = op.WallTimer("soon", func(*stream.Context[string], string, time.Time) error {
-				rang.CompareAndSwap(0, processed.Load())
+				firedAt.CompareAndSwap(0, processed.Load())
 				return nil
 			})
 			return r
@@ -244,17 +242,17 @@ func TestWallTimerDuringBacklog(t *testing.T) {
 	i := start(t, &instance{cfg: cfg, top: top}, (*stream.App).RunUntilEnd)
 	require.NoError(t, i.wait())
 	require.EqualValues(t, 60, processed.Load())
-	require.Positive(t, rang.Load())
-	require.Less(t, rang.Load(), int64(40))
+	require.Positive(t, firedAt.Load())
+	require.Less(t, firedAt.Load(), int64(40))
 }
 
-// ringing sets a timer for each record.
-type ringing struct {
+// timerSetter sets a wall-clock timer for each record.
+type timerSetter struct {
 	timer     *stream.Timer
 	processed *atomic.Int64
 }
 
-func (r *ringing) Process(ctx *stream.Context[string], _ stream.Record[string, string]) error {
+func (r *timerSetter) Process(ctx *stream.Context[string], _ stream.Record[string, string]) error {
 	r.processed.Add(1)
 	r.timer.Set(ctx.Now().Add(time.Millisecond))
 	return nil

@@ -18,9 +18,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A coordinator that cannot end what a worker's predecessor left open asks for patience, for as long as that lasts. The worker waits, and
-// says so.
-func TestPredecessorDoesNotEnd(t *testing.T) {
+// The coordinator returns CONCURRENT_TRANSACTIONS while it cannot end the previous transaction. The worker logs this
+// and keeps retrying.
+func TestStuckPreviousTransactionIsLogged(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
 	c := kafkatest.Fake(t)
@@ -28,18 +28,18 @@ func TestPredecessorDoesNotEnd(t *testing.T) {
 	var ended atomic.Bool
 	c.ControlKey(int16(kmsg.InitProducerID), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		if ended.Load() || isQuestion(r) {
+		if ended.Load() || isACLProbe(r) {
 			return nil, nil, false
 		}
-		return refuse(r, kerr.ConcurrentTransactions.Code), nil, true
+		return errorResponse(r, kerr.ConcurrentTransactions.Code), nil, true
 	})
-	var log journal
+	var log logBuffer
 	cfg := configOf(c.ListenAddrs())
 	cfg.TransactionTimeout, cfg.Logger = 2*time.Second, log.logger()
 	i := start(t, &instance{cfg: cfg}, (*stream.App).RunUntilEnd)
 	kafkatest.Eventually(t, 20*time.Second, func() error {
-		if log.lines("a transaction does not end") == nil {
-			return errors.New("nothing is said")
+		if log.lines("an earlier transaction with this transactional ID may be stuck") == nil {
+			return errors.New("the stuck transaction was not logged")
 		}
 		return nil
 	})
@@ -48,7 +48,7 @@ func TestPredecessorDoesNotEnd(t *testing.T) {
 	check(t, c.ListenAddrs(), records, i.fs)
 }
 
-// Records that take more memory than the client allows are never fetched again: the app ends, and says which and what to do.
+// A batch over the client's decompression limit stops the app with an error that names the partition and the option.
 func TestRecordsDecompressTooLarge(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t).ListenAddrs()
@@ -77,7 +77,7 @@ func TestRecordsDecompressTooLarge(t *testing.T) {
 			select {
 			case <-i.ended:
 			case <-time.After(20 * time.Second):
-				t.Fatal("the app goes on")
+				t.Fatal("the app kept running")
 			}
 			require.ErrorContains(t, i.err, "topic large, partition 0: ")
 			require.ErrorContains(t, i.err, "kgo.MaxDecompressBatchBytes")
@@ -85,8 +85,8 @@ func TestRecordsDecompressTooLarge(t *testing.T) {
 	}
 }
 
-// A transaction that does not end holds up the tasks whose offsets it has, and no others.
-func TestTransactionHoldsUpOneTask(t *testing.T) {
+// A stuck transaction blocks only the tasks whose offsets it contains.
+func TestPendingOffsetsBlockOnlyTheirTask(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()

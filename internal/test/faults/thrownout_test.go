@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A worker that the group has thrown out hears of it when it commits. It joins
-// anew then: whatever it did as the member that it was would be refused too.
-func TestThrownOut(t *testing.T) {
+// A worker learns of its eviction from the group when a commit fails. It must rejoin, because further commits with the
+// old member ID would fail too.
+func TestEvictedMemberRejoins(t *testing.T) {
 	t.Parallel()
 	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 400)
 	c := kafkatest.Fake(t)
@@ -25,11 +25,11 @@ func TestThrownOut(t *testing.T) {
 	var commits, refused, joined atomic.Int64
 	c.ControlKey(int16(kmsg.TxnOffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		if commits.Add(1) == 1 || joined.Load() > 0 || refused.Load() == 20 { // enough to see it
+		if commits.Add(1) == 1 || joined.Load() > 0 || refused.Load() == 20 { // enough to detect a retry loop
 			return nil, nil, false
 		}
 		refused.Add(1)
-		return refuse(req, kerr.UnknownMemberID.Code), nil, true
+		return errorResponse(req, kerr.UnknownMemberID.Code), nil, true
 	})
 	c.ControlKey(int16(kmsg.JoinGroup), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -40,6 +40,6 @@ func TestThrownOut(t *testing.T) {
 	})
 	i := start(t, &instance{cfg: cfg}, (*stream.App).RunUntilEnd)
 	require.NoError(t, i.wait())
-	require.EqualValues(t, 1, refused.Load(), "refused as a member that it was no more")
+	require.EqualValues(t, 1, refused.Load(), "commits attempted with the evicted member ID")
 	check(t, c.ListenAddrs(), records, i.fs)
 }

@@ -16,20 +16,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A journal keeps what is logged.
-type journal struct {
+// A logBuffer captures log output.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (j *journal) Write(b []byte) (int, error) {
+func (j *logBuffer) Write(b []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.text.Write(b)
 }
 
-// lines are those that have a text in them.
-func (j *journal) lines(with string) (found []string) {
+// lines returns the log lines that contain the given text.
+func (j *logBuffer) lines(with string) (found []string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for line := range strings.Lines(j.text.String()) {
@@ -40,10 +40,10 @@ func (j *journal) lines(with string) (found []string) {
 	return found
 }
 
-func (j *journal) logger() *slog.Logger { return slog.New(slog.NewTextHandler(j, nil)) }
+func (j *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(j, nil)) }
 
-// Each worker finds out that topics which are joined are placed on partitions differently, and one of them says so.
-func TestMismatchIsToldOnce(t *testing.T) {
+// Every worker detects that the joined topics are not co-partitioned, but only one logs it.
+func TestPartitionerMismatchIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	const workers = 4
 	addrs := shortSessions(t).ListenAddrs()
@@ -63,34 +63,34 @@ func TestMismatchIsToldOnce(t *testing.T) {
 		top.Stream(asText("payments")).JoinTable(top.Table(asText("customers")), both).To(asText("done"))
 		return top
 	}
-	var log journal
+	var log logBuffer
 	cfg := configFor(addrs, "one")
 	cfg.Workers, cfg.Logger = workers, log.logger()
 	require.NoError(t, start(t, &instance{cfg: cfg, top: top}, (*stream.App).RunUntilEnd).wait())
-	require.Len(t, log.lines("topics that are joined have equal keys on different partitions"), 1)
+	require.Len(t, log.lines("joined topics are not co-partitioned"), 1)
 }
 
-// A processor that takes long is named, with what helps, by one of the workers that wait for it.
-func TestSlowFunctionIsToldOnce(t *testing.T) {
+// Only one worker logs the warning about a slow processor, with its name and a remedy.
+func TestSlowFunctionIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	const workers = 2
-	broker := backlog(t, workers, 60, own)
-	var log journal
+	broker := backlog(t, workers, 60, uniqueKey)
+	var log logBuffer
 	cfg := configFor(broker.ListenAddrs(), "one")
 	cfg.Workers, cfg.Logger, cfg.FetchMaxBytes = workers, log.logger(), 0
 	top := lines(func(s stream.Stream[string, string]) stream.Stream[string, string] {
-		return s.Process("asking", func(*stream.Operator) asking { return asking{} })
+		return s.Process("asking", func(*stream.Operator) slowProcessor { return slowProcessor{} })
 	})
 	require.NoError(t, start(t, &instance{cfg: cfg, top: top}, (*stream.App).RunUntilEnd).wait())
-	said := log.lines("a function is slow")
-	require.Len(t, said, 1)
-	require.Regexp(t, `operator=asking made_at=\S*told_test.go:\d+ per_record=\d+ms hint=.*MapAsync`, said[0])
+	warnings := log.lines("a slow user function is limiting throughput")
+	require.Len(t, warnings, 1)
+	require.Regexp(t, `operator=asking made_at=\S*warnings_test.go:\d+ per_record=\d+ms hint=.*MapAsync`, warnings[0])
 }
 
-// asking is a processor that waits for something.
-type asking struct{}
+// slowProcessor blocks for 10 ms per record.
+type slowProcessor struct{}
 
-func (asking) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+func (slowProcessor) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
 	ctx.Emit(after(10 * time.Millisecond)(r.Value))
 	return nil
 }

@@ -19,11 +19,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A topic that is deleted, or made again, or gets other partitions while the app
-// runs, stops it with an error that says so and what to do. (C80, C81)
+// Deleting, recreating or expanding a topic stops a running app with an error that gives the cause and the remedy.
 func TestTopicsChangeWhileRunning(t *testing.T) {
 	t.Parallel()
-	again := func(topic string, partitions int32) func(*testing.T, *kfake.Cluster) {
+	recreate := func(topic string, partitions int32) func(*testing.T, *kfake.Cluster) {
 		return func(t *testing.T, c *kfake.Cluster) {
 			require.NoError(t, c.DeleteTopic(topic))
 			require.NoError(t, c.CreateTopic(topic, partitions, nil))
@@ -33,17 +32,17 @@ func TestTopicsChangeWhileRunning(t *testing.T) {
 		do   func(*testing.T, *kfake.Cluster)
 		want string
 	}{
-		"source made again": {again(in.Name, partsIn), "^topic in was deleted and made again while the app ran"},
+		"source recreated": {recreate(in.Name, partsIn), "^topic in was deleted and recreated while the application was running"},
 		"source deleted": {func(t *testing.T, c *kfake.Cluster) {
 			require.NoError(t, c.DeleteTopic(in.Name))
-		}, "^topic in was deleted while the app ran"},
+		}, "^topic in was deleted while the application was running"},
 		"source has grown": {func(t *testing.T, c *kfake.Cluster) {
 			r, ctx := reader(t, c.ListenAddrs())
 			resp, err := r.Admin().CreatePartitions(ctx, 2, in.Name)
 			require.NoError(t, errors.Join(err, resp.Error()))
 		}, "^topic in had 3 partitions when the app started, and has 5 now"},
-		"changelog made again": {again(changelogs[0], partsOut), "^topic job-chains-changelog was deleted and made again"},
-		"output made again":    {again("echo", partsOut), "^topic echo was deleted and made again"},
+		"changelog recreated": {recreate(changelogs[0], partsOut), "^topic job-chains-changelog was deleted and recreated"},
+		"output recreated":    {recreate("echo", partsOut), "^topic echo was deleted and recreated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -51,14 +50,14 @@ func TestTopicsChangeWhileRunning(t *testing.T) {
 			c := kafkatest.Fake(t)
 			cluster(t, c.ListenAddrs(), records)
 			i := start(t, &instance{cfg: configOf(c.ListenAddrs()), watchEvery: 50 * time.Millisecond}, (*stream.App).Run)
-			settled(t, c.ListenAddrs())
+			awaitCaughtUp(t, c.ListenAddrs())
 			test.do(t, c)
 			require.Regexp(t, test.want, i.wait())
 		})
 	}
 }
 
-// copying is a topology without state that begins with records of a time.
+// copying returns a stateless topology that starts reading at the given time.
 func copying(from time.Time) func() *stream.Topology {
 	return func() *stream.Topology {
 		top := stream.New("copying")
@@ -68,8 +67,7 @@ func copying(from time.Time) func() *stream.Topology {
 	}
 }
 
-// fromTo starts a broker with the topics from and to, and returns what writes to
-// the first.
+// fromTo starts a broker with the topics "from" and "to". write produces to "from".
 func fromTo(t *testing.T) (addrs []string, write func(partition int32, value string)) {
 	addrs = kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "from", 1, nil)
@@ -79,20 +77,19 @@ func fromTo(t *testing.T) (addrs []string, write func(partition int32, value str
 	}
 }
 
-// What is written to partitions that were added while the app ran is read from
-// their beginning once it is started again, whatever it began with itself. (C81)
-func TestAddedPartitionsAreReadWhole(t *testing.T) {
+// After a restart, added partitions are read from the beginning, regardless of the From option.
+func TestAddedPartitionsAreReadFromStart(t *testing.T) {
 	t.Parallel()
 	addrs, write := fromTo(t)
 	write(0, "of before")
 	r, ctx := reader(t, addrs)
 	i := start(t, &instance{cfg: configOf(addrs), top: copying(time.Now()), watchEvery: 50 * time.Millisecond}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, i.ready)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	write(0, "a")
 	resp, err := r.Admin().CreatePartitions(ctx, 1, "from")
 	require.NoError(t, errors.Join(err, resp.Error()))
 	write(1, "b")
-	require.ErrorContains(t, i.wait(), "start the application again, and it reads the new ones from their beginning")
+	require.ErrorContains(t, i.wait(), "restart the application to read the new partitions from the beginning")
 	write(1, "c")
 	for range 2 {
 		next := start(t, &instance{cfg: i.cfg, top: copying(time.Now()), fs: i.fs}, (*stream.App).RunUntilEnd)
@@ -102,8 +99,7 @@ func TestAddedPartitionsAreReadWhole(t *testing.T) {
 	}
 }
 
-// counting has as many tasks with state as it says, however many partitions its
-// source has.
+// counting has two stateful tasks, regardless of the source's partition count.
 func counting() *stream.Topology {
 	top := stream.New("counting")
 	top.Stream(stream.NewTopic("from", serde.String, serde.String)).GroupBy("by", stream.Identity, stream.Partitions(2)).
@@ -112,20 +108,19 @@ func counting() *stream.Topology {
 	return top
 }
 
-// State behind a repartition topic whose number of partitions was said goes on
-// when the source has got others. (C81)
-func TestStateBehindGrownSource(t *testing.T) {
+// State downstream of a repartition topic with a fixed partition count stays valid when the source is expanded.
+func TestFixedRepartitionSurvivesSourceGrowth(t *testing.T) {
 	t.Parallel()
 	addrs, write := fromTo(t)
 	write(0, "a")
 	write(0, "b")
 	r, ctx := reader(t, addrs)
 	i := start(t, &instance{cfg: configOf(addrs), top: counting, watchEvery: 50 * time.Millisecond}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, i.ready)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	resp, err := r.Admin().CreatePartitions(ctx, 2, "from")
 	require.NoError(t, errors.Join(err, resp.Error()))
 	write(2, "a")
-	require.ErrorContains(t, i.wait(), "start the application again, and it reads the new ones from their beginning")
+	require.ErrorContains(t, i.wait(), "restart the application to read the new partitions from the beginning")
 	write(1, "b")
 	next := start(t, &instance{cfg: i.cfg, top: counting, fs: i.fs}, (*stream.App).RunUntilEnd)
 	require.NoError(t, next.wait())
@@ -133,20 +128,19 @@ func TestStateBehindGrownSource(t *testing.T) {
 	require.Equal(t, oracle.History{"a": {"2"}, "b": {"2"}}, got.Last())
 }
 
-// A topic that was made again is not read from where the former had been, also
-// if that offset was committed again in between. (C80)
-func TestTopicMadeAgainBetweenRuns(t *testing.T) {
+// An offset of a deleted topic must not be used for its replacement, even if the offset was committed again.
+func TestTopicRecreatedBetweenRuns(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "from", 1, nil)
 	kafkatest.CreateTopic(t, addrs, "to", 1, nil)
 	i := start(t, &instance{cfg: configOf(addrs), top: copying(time.Time{})}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, i.ready)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "from", Value: []byte("a")})
 	r, ctx := reader(t, addrs)
 	var committed kadm.Offsets
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		committed = kafkatest.CommittedOffsets(t, addrs, "copying")
 		if o, _ := committed.Lookup("from", 0); o.At != 1 {
 			return errors.New("not committed yet")
@@ -159,12 +153,11 @@ func TestTopicMadeAgainBetweenRuns(t *testing.T) {
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "from", Value: []byte("b")}, &kgo.Record{Topic: "from", Value: []byte("c")})
 	require.NoError(t, r.Admin().CommitAllOffsets(ctx, "copying", committed))
 	next := start(t, &instance{cfg: i.cfg, top: copying(time.Time{}), fs: i.fs}, (*stream.App).RunUntilEnd)
-	require.ErrorContains(t, next.wait(), "topic from, partition 0: it was deleted and made again since offset 1 was committed")
+	require.ErrorContains(t, next.wait(), "topic from, partition 0: the topic was deleted and recreated after offset 1 was committed")
 }
 
-// On Kafka too an app does not wait in silence at an offset of a topic that is no
-// more, and nothing of the new one is left out when it is started again. (C80)
-func TestTopicMadeAgainOnKafka(t *testing.T) {
+// On a real broker, the app must also detect a recreated topic, and must not skip any of its records after a restart.
+func TestTopicRecreatedOnKafka(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Shared(t).Addrs()
 	kafkatest.CreateTopic(t, addrs, "from", 1, nil)
@@ -180,9 +173,9 @@ func TestTopicMadeAgainOnKafka(t *testing.T) {
 	}
 	r, ctx := reader(t, addrs)
 	i := start(t, &instance{cfg: configOf(addrs), top: copying(time.Time{}), watchEvery: 100 * time.Millisecond}, (*stream.App).Run)
-	kafkatest.Eventually(t, patience, i.ready)
+	kafkatest.Eventually(t, waitTimeout, i.ready)
 	want := write(100)
-	kafkatest.Eventually(t, patience, func() error {
+	kafkatest.Eventually(t, waitTimeout, func() error {
 		if o, _ := kafkatest.CommittedOffsets(t, addrs, "copying").Lookup("from", 0); o.At != 100 {
 			return fmt.Errorf("offset %d is committed", o.At)
 		}
@@ -197,7 +190,7 @@ func TestTopicMadeAgainOnKafka(t *testing.T) {
 	t.Logf("stopped after %v; committed since: %v", time.Since(began), kafkatest.CommittedOffsets(t, addrs, "copying"))
 	next := start(t, &instance{cfg: i.cfg, top: copying(time.Time{}), fs: i.fs}, (*stream.App).RunUntilEnd)
 	if err := next.wait(); err != nil { // an offset of the former topic was committed again
-		require.ErrorContains(t, err, "it was deleted and made again since offset 100 was committed")
+		require.ErrorContains(t, err, "the topic was deleted and recreated after offset 100 was committed")
 		return
 	}
 	got, _ := history(ctx, t, r, "to")

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The times of the workload.
+// Event-time parameters of the workload.
 const (
 	bound = 2 * time.Second
 	size  = 10 * time.Second
@@ -35,8 +35,8 @@ var (
 	}
 )
 
-// job is the topology under test: a source that is passed on, and behind a
-// repartition topic an aggregate, windows and sessions.
+// job is the topology under test. It echoes its source, then repartitions it into an aggregate, tumbling windows and
+// sessions.
 func job() *stream.Topology {
 	top := stream.New("job")
 	events := top.Stream(in, stream.Watermarks(watermark.Bounded(bound)))
@@ -58,11 +58,11 @@ func withWindow(s stream.Stream[string, oracle.Chain]) stream.Stream[string, str
 	})
 }
 
-// closes says when the rows of job's stores are closed.
+// closes maps each windowed store to the function that computes its closing times.
 var closes = map[string]func(int64) int64{"views": views.ClosesAt, "visits": visits.ClosesAt}
 
-// input makes n records: users of one partition and users of all, most of them
-// within the bound, some of them far too late.
+// input generates n records. Some users stay on one partition and others span all. Most records are within the
+// out-of-order bound; some are late.
 func input(rng *rand.Rand, n int) []oracle.Record[oracle.Event] {
 	clock := make([]int64, partsIn)
 	for i := range clock {
@@ -74,7 +74,7 @@ func input(rng *rand.Rand, n int) []oracle.Record[oracle.Event] {
 		r := oracle.Record[oracle.Event]{Partition: p, Value: oracle.Event{User: fmt.Sprintf("p%d-%d", p, rng.IntN(8)), N: int64(i)}}
 		r.Key = fmt.Sprintf("k%d-%d", p, rng.IntN(4))
 		r.Time = clock[p] - rng.Int64N(bound.Milliseconds()+1)
-		switch { // what expected wants is not left to chance
+		switch { // guarantee the cases that expected requires
 		case i > n/2 && i%20 == 0:
 			r.Time -= (size + 4*bound).Milliseconds()
 		case i%10 == 5 && last[p].Time != 0: // a session grows
@@ -89,7 +89,7 @@ func input(rng *rand.Rand, n int) []oracle.Record[oracle.Event] {
 	return records
 }
 
-// kafka is the input as it is produced.
+// kafka encodes the input as Kafka records.
 func kafka(records []oracle.Record[oracle.Event]) []*kgo.Record {
 	list := make([]*kgo.Record, 0, len(records))
 	for _, r := range records {
@@ -104,8 +104,7 @@ func kafka(records []oracle.Record[oracle.Event]) []*kgo.Record {
 	return list
 }
 
-// expected is what must have become of the input, by output topic. Of updates
-// it is the history.
+// expected returns the oracle's results by output topic. For update streams it includes every intermediate value.
 func expected(records []oracle.Record[oracle.Event]) (map[string]oracle.History, error) {
 	oracle.Carry(records, bound.Milliseconds())
 	want := map[string]oracle.History{}
@@ -123,11 +122,11 @@ func expected(records []oracle.Record[oracle.Event]) (map[string]oracle.History,
 	want["visits"], lateVisits, err = oracle.Sessions(users, gap.Milliseconds(), grace.Milliseconds(), oracle.Chains)
 	want["visits-final"] = want["visits"].Last()
 	if late == 0 || lateVisits == 0 || len(want["visits"]) < len(want["visits-final"])*5/4 {
-		return nil, fmt.Errorf("the input is too tame: %d and %d late records, %d windows of %d sessions", late, lateVisits,
+		return nil, fmt.Errorf("the input covers too few cases: %d and %d late records, %d windows of %d sessions", late, lateVisits,
 			len(want["visits"]), len(want["visits-final"]))
 	}
 	return want, err
 }
 
-// chains is what job's stores encode their values with.
+// chains is the value serde of job's stores.
 var chains, _ = serde.Default[oracle.Chain]()

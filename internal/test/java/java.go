@@ -18,10 +18,10 @@ import (
 	"time"
 )
 
-// abandoned is the age from which on an unfinished directory is taken for that of a process that died.
-const abandoned = time.Hour
+// abandonedAfter is the age at which an incomplete cache directory is assumed to belong to a dead process.
+const abandonedAfter = time.Hour
 
-// Missing says which of the programs that [Build] needs are not installed; it is empty when there is nothing to say.
+// Missing describes the programs that [Build] needs and that are not installed, or returns "" if there are none.
 func Missing() string {
 	var missing []string
 	for _, program := range []string{Tool("java"), Tool("javac"), "mvn"} {
@@ -35,21 +35,21 @@ func Missing() string {
 	return "Kafka Streams needs " + strings.Join(missing, ", ") + ": install a JDK 17 or newer, and Maven"
 }
 
-// A Program is one that was compiled.
+// A Program is a compiled Java program.
 type Program struct{ classpath string }
 
-// Build fetches what the pom.xml at the root of source depends on, and compiles all .java files of source.
+// Build downloads the dependencies of the pom.xml at the root of source and compiles all its .java files.
 func Build(ctx context.Context, source fs.FS) (*Program, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("find a place for jars: %w", err)
+		return nil, fmt.Errorf("locate the jar cache: %w", err)
 	}
 	cache = filepath.Join(cache, "weir-java")
 	pom, err := fs.ReadFile(source, "pom.xml")
 	if err != nil {
 		return nil, err
 	}
-	jars, err := made(cache, "jars-"+digest(pom), func(dir string) error { return fetch(ctx, pom, dir) })
+	jars, err := cachedDir(cache, "jars-"+digest(pom), func(dir string) error { return fetch(ctx, pom, dir) })
 	if err != nil {
 		return nil, fmt.Errorf("fetch the jars from Maven Central: %w", err)
 	}
@@ -58,7 +58,7 @@ func Build(ctx context.Context, source fs.FS) (*Program, error) {
 		return nil, err
 	}
 	jars = filepath.Join(jars, "*")
-	classes, err := made(cache, "classes-"+digest(append(all, pom...)), func(dir string) error {
+	classes, err := cachedDir(cache, "classes-"+digest(append(all, pom...)), func(dir string) error {
 		if err := os.CopyFS(filepath.Join(dir, "source"), source); err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func Build(ctx context.Context, source fs.FS) (*Program, error) {
 	return &Program{classes + string(os.PathListSeparator) + jars}, nil
 }
 
-// Command runs a main class. Flags are for the virtual machine.
+// Command returns a command that runs a main class with the given JVM flags.
 func (p *Program) Command(flags []string, class string, args ...string) *exec.Cmd {
 	argv := append(append([]string{}, flags...), "-cp", p.classpath, class)
 	return exec.Command(Tool("java"), append(argv, args...)...)
@@ -86,7 +86,7 @@ func (p *Program) Methods(ctx context.Context, classes ...string) (map[string][]
 	}
 	texts := strings.Split(string(out), "Compiled from ")[1:]
 	if len(texts) != len(classes) {
-		return nil, fmt.Errorf("list methods: javap tells of %d classes and not %d", len(texts), len(classes))
+		return nil, fmt.Errorf("list methods: javap printed %d classes, want %d", len(texts), len(classes))
 	}
 	all := map[string][]string{}
 	for i, class := range classes {
@@ -108,9 +108,9 @@ func fetch(ctx context.Context, pom []byte, dir string) error {
 	return run(ctx, dir, "mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+dir)
 }
 
-// made returns a directory of the cache that do has filled, now or before. It gets its name when it is complete: of processes that
-// make the same at once, the first one's counts.
-func made(cache, name string, do func(dir string) error) (string, error) {
+// cachedDir returns the named cache directory, calling do to fill it if it does not exist. The directory is renamed
+// into place when complete, so the first of several concurrent processes wins.
+func cachedDir(cache, name string, do func(dir string) error) (string, error) {
 	dir := filepath.Join(cache, name)
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
@@ -118,7 +118,7 @@ func made(cache, name string, do func(dir string) error) (string, error) {
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		return "", err
 	}
-	clear(cache)
+	removeAbandoned(cache)
 	part, err := os.MkdirTemp(cache, "part-")
 	if err != nil {
 		return "", err
@@ -135,11 +135,11 @@ func made(cache, name string, do func(dir string) error) (string, error) {
 	return dir, nil
 }
 
-// clear removes what processes have left that died while they made it.
-func clear(cache string) {
+// removeAbandoned deletes incomplete directories left by dead processes.
+func removeAbandoned(cache string) {
 	parts, _ := filepath.Glob(filepath.Join(cache, "part-*"))
 	for _, part := range parts {
-		if info, err := os.Stat(part); err == nil && time.Since(info.ModTime()) > abandoned {
+		if info, err := os.Stat(part); err == nil && time.Since(info.ModTime()) > abandonedAfter {
 			os.RemoveAll(part)
 		}
 	}
@@ -174,7 +174,7 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// Tool returns where a program of the JDK is.
+// Tool returns the path of a JDK executable, using JAVA_HOME if set.
 func Tool(name string) string {
 	if home := os.Getenv("JAVA_HOME"); home != "" {
 		return filepath.Join(home, "bin", name)

@@ -8,23 +8,23 @@ import (
 	"testing"
 )
 
-// Broker is a real Kafka of one node, or a node of a [Cluster], in a temporary directory of its own. Its methods may be
-// called from several goroutines; those that change its state then take turns.
+// Broker is a real single-node Kafka, or one node of a [Cluster], in a temporary directory. It is safe for concurrent
+// use; methods that change its state are serialized.
 type Broker struct {
 	*site
-	node    string // its directory
-	addr    string
-	started []string // the arguments of the first start, for Restart
+	node      string // node directory
+	addr      string
+	startArgs []string // the arguments of the first start, for Restart
 }
 
 // Option configures a real broker.
 type Option func(*options)
 
 type options struct {
-	start    []string
-	version  string // of Kafka; empty for that of pom.xml
-	severing bool   // of a cluster: see Severable
-	from     []string
+	start     []string
+	version   string // Kafka version; empty selects the one in pom.xml
+	severable bool   // see Severable
+	from      []string
 }
 
 // Set adds a setting of the broker, written "key=value" as in Kafka's server.properties.
@@ -37,18 +37,18 @@ func Heap(size string) Option {
 	return func(o *options) { o.start = append(o.start, "--heap", size) }
 }
 
-// Version chooses another version of Kafka, as "4.2.2".
+// Version selects a Kafka version, such as "4.2.2".
 func Version(v string) Option {
 	return func(o *options) { o.version = v }
 }
 
-// From lets the nodes of a cluster go on from what Keep copied of each, in their order.
+// From starts a cluster from directories saved by [Broker.Keep], one per node in node order.
 func From(dirs ...string) Option {
 	return func(o *options) { o.from = dirs }
 }
 
-// Start starts a real broker that lives as long as the test, and skips the test where that is impossible (see [Skip]).
-// Tests that neither hurt nor configure their broker are cheaper with [Shared].
+// Start starts a real broker for the duration of the test, or calls [Skip] if prerequisites are missing. [Shared] is
+// cheaper for tests that neither disrupt nor configure the broker.
 func Start(t testing.TB, opts ...Option) *Broker {
 	t.Helper()
 	Require(t, Missing())
@@ -99,15 +99,15 @@ func Shared(t testing.TB) *Broker {
 	return shared.broker
 }
 
-// Launch is Start for programs that are not tests. The caller closes the broker; should it die before that, however it
-// dies, the broker is killed and its directory removed.
+// Launch is [Start] for programs other than tests. The caller must close the broker. If the calling process dies first,
+// the broker is killed and its directory removed.
 func Launch(opts ...Option) (*Broker, error) {
-	o := choose("512m", opts)
+	o := applyOptions("512m", opts)
 	s, err := newSite(o.version)
 	if err != nil {
 		return nil, err
 	}
-	b := &Broker{site: s, node: s.kafka(), started: o.start}
+	b := &Broker{site: s, node: s.kafka(), startArgs: o.start}
 	if b.addr, err = b.locked("start", b.node, o.start...); err != nil {
 		b.Close()
 		return nil, err
@@ -115,7 +115,7 @@ func Launch(opts ...Option) (*Broker, error) {
 	return b, nil
 }
 
-func choose(heap string, opts []Option) options {
+func applyOptions(heap string, opts []Option) options {
 	o := options{start: []string{"--heap", heap}}
 	for _, opt := range opts {
 		opt(&o)
@@ -126,7 +126,7 @@ func choose(heap string, opts []Option) options {
 // Addr returns the broker's HOST:PORT, which stays the same over restarts.
 func (b *Broker) Addr() string { return b.addr }
 
-// Addrs returns Addr in the form that clients and this package's helpers take.
+// Addrs returns Addr as a list of seed brokers.
 func (b *Broker) Addrs() []string { return []string{b.addr} }
 
 // Stop shuts the broker down cleanly. Restart starts it again with its data.
@@ -135,24 +135,24 @@ func (b *Broker) Stop() error { return b.verb("stop") }
 // Kill9 crashes the broker. Restart starts it again with its data.
 func (b *Broker) Kill9() error { return b.verb("kill9") }
 
-// Pause stops the broker's process: connections stay open and are not answered.
+// Pause suspends the broker's process. Connections stay open, but requests get no response.
 func (b *Broker) Pause() error { return b.verb("pause") }
 
-// Resume lets a paused broker go on.
+// Resume continues a paused broker.
 func (b *Broker) Resume() error { return b.verb("resume") }
 
-// Restart starts the broker after Stop or Kill9, and stops it cleanly first if it runs. It returns when the broker
-// takes connections.
+// Restart starts the broker with its existing data, stopping it first if it is running. It returns once the broker
+// accepts connections.
 func (b *Broker) Restart() error {
 	if err := b.verb("stop"); err != nil {
 		return err
 	}
 	// Settings are kept in the broker's directory, but adding one again does no harm: the last wins.
-	_, err := b.locked("start", b.node, b.started...)
+	_, err := b.locked("start", b.node, b.startArgs...)
 	return err
 }
 
-// Keep crashes the broker and copies its data, settings and log into a new directory, for somebody to look at.
+// Keep kills the broker and copies its data, configuration and log to a new directory for debugging.
 func (b *Broker) Keep(dir string) error {
 	if err := b.Kill9(); err != nil {
 		return err

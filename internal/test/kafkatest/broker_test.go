@@ -14,18 +14,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A broker and a cluster go through all that can happen to them, and no acknowledged record is lost.
+// A broker and a cluster survive every supported disruption without losing acknowledged records.
 func TestRealBroker(t *testing.T) {
-	type life struct {
+	type testCase struct {
 		name string
 		live func(t *testing.T)
 	}
-	for _, l := range Some([]life{{"one node", liveAlone}, {"cluster", liveInCluster}}) {
+	for _, l := range Some([]testCase{{"one node", testSingleNode}, {"cluster", testCluster}}) {
 		t.Run(l.name, l.live)
 	}
 }
 
-func liveAlone(t *testing.T) {
+func testSingleNode(t *testing.T) {
 	b := Start(t, Set("message.max.bytes=2000000"))
 	CreateTopic(t, b.Addrs(), "lives", 2, map[string]string{"cleanup.policy": "compact"})
 	settings, err := b.Tool("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", b.Addr(),
@@ -110,7 +110,7 @@ func TestBrokerDiesWithItsProcess(t *testing.T) {
 	})
 }
 
-func TestSharedBrokerIsOne(t *testing.T) {
+func TestSharedReturnsSameBroker(t *testing.T) {
 	require.Same(t, Shared(t), Shared(t))
 	CreateTopic(t, Shared(t).Addrs(), "shared", 1, nil)
 	transactions(t, Shared(t).Addrs(), "shared")

@@ -15,17 +15,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Cluster is a real Kafka of several nodes, each of them broker and controller. What is written has as many replicas, 3 at
-// most, and is acknowledged when all but one have it; so have committed offsets and the state of transactions.
+// Cluster is a real multi-node Kafka in which every node is both broker and controller. All topics, including the
+// offsets and transaction topics, have one replica per node up to 3, and min.insync.replicas is one less.
 type Cluster struct {
 	*site
 	Nodes []*Broker // node K of Kafka is Nodes[K-1]; closing one closes the cluster
 
-	wires *wires // nil unless it is Severable
+	proxies *proxySet // nil unless it is Severable
 }
 
-// StartCluster is [Start] for a cluster of several nodes. They take seconds to start and a heap of 384 MiB each, unless Heap
-// says otherwise: one node is enough for tests that do not hurt it.
+// StartCluster is [Start] for a multi-node cluster. Each node takes seconds to start and has a default heap of 384 MiB,
+// so prefer a single broker unless the test needs failover.
 func StartCluster(t testing.TB, nodes int, opts ...Option) *Cluster {
 	t.Helper()
 	Require(t, Missing())
@@ -46,7 +46,7 @@ func StartCluster(t testing.TB, nodes int, opts ...Option) *Cluster {
 
 // LaunchCluster is [Launch] for a cluster of several nodes.
 func LaunchCluster(nodes int, opts ...Option) (*Cluster, error) {
-	o := choose("384m", opts)
+	o := applyOptions("384m", opts)
 	s, err := newSite(o.version)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func LaunchCluster(nodes int, opts ...Option) (*Cluster, error) {
 func (c *Cluster) start(nodes int, o options) error {
 	for n, dir := range o.from {
 		if err := os.CopyFS(filepath.Join(c.kafka(), fmt.Sprint("node-", n+1)), os.DirFS(dir)); err != nil {
-			return fmt.Errorf("kafkatest: take over node %d: %w", n+1, err)
+			return fmt.Errorf("kafkatest: copy the saved data of node %d: %w", n+1, err)
 		}
 	}
 	args := append([]string{"--nodes", strconv.Itoa(nodes)}, o.start...)
@@ -70,12 +70,12 @@ func (c *Cluster) start(nodes int, o options) error {
 		return err
 	}
 	for n := range nodes {
-		c.Nodes = append(c.Nodes, &Broker{site: c.site, node: filepath.Join(c.kafka(), fmt.Sprint("node-", n+1)), started: o.start})
+		c.Nodes = append(c.Nodes, &Broker{site: c.site, node: filepath.Join(c.kafka(), fmt.Sprint("node-", n+1)), startArgs: o.start})
 	}
-	if o.severing {
+	if o.severable {
 		var err error
-		if c.wires, err = lay(c.Nodes); err != nil {
-			return fmt.Errorf("kafkatest: lay the wires between nodes: %w", err)
+		if c.proxies, err = startProxies(c.Nodes); err != nil {
+			return fmt.Errorf("kafkatest: start the proxies between nodes: %w", err)
 		}
 	}
 	addrs, err := c.locked("start", c.kafka(), args...)
@@ -96,15 +96,15 @@ func (c *Cluster) Addrs() (addrs []string) {
 	return addrs
 }
 
-// Close kills all nodes and removes what they wrote. It may be called more than once.
+// Close kills all nodes and removes their data. It may be called more than once.
 func (c *Cluster) Close() {
 	c.site.Close()
-	if c.wires != nil {
-		c.wires.close()
+	if c.proxies != nil {
+		c.proxies.close()
 	}
 }
 
-// InSync waits until every replica of every partition has all that its leader has, so that another node can be taken away.
+// InSync waits until all replicas of all partitions are in sync, so that a node can safely be stopped.
 func (c *Cluster) InSync(ctx context.Context) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.RetryTimeout(5*time.Second))
 	if err != nil {
@@ -127,14 +127,14 @@ func (c *Cluster) InSync(ctx context.Context) error {
 	}
 }
 
-// lagging says which partition has a replica that is not in sync, if any.
+// lagging returns an error if a node is missing or a partition is under-replicated.
 func (c *Cluster) lagging(ctx context.Context, admin *kadm.Client) error {
 	all, err := admin.Metadata(ctx)
 	if err != nil {
 		return err
 	}
 	if len(all.Brokers) < len(c.Nodes) {
-		return fmt.Errorf("%d of %d nodes are there", len(all.Brokers), len(c.Nodes))
+		return fmt.Errorf("%d of %d nodes are registered", len(all.Brokers), len(c.Nodes))
 	}
 	for _, topic := range all.Topics {
 		for _, p := range topic.Partitions {

@@ -11,18 +11,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// One node of three is killed and started again, and another is cut off: the others go on, and no acknowledged record is lost.
-func liveInCluster(t *testing.T) {
+// testCluster kills and restarts one of three nodes, then isolates another. The cluster must stay available and lose no
+// acknowledged record.
+func testCluster(t *testing.T) {
 	c := StartCluster(t, 3, Severable())
 	CreateTopic(t, c.Addrs(), "lives", 3, nil)
 	n := 0
-	goesOn := func() {
+	requireAvailable := func() {
 		t.Helper()
 		for p := range int32(3) {
 			Produce(t, c.Addrs(), &kgo.Record{Topic: "lives", Partition: p})
 		}
 		n++
-		// A node that is cut off takes itself for a leader still, and says that its log ends before the last record.
+		// An isolated node still acts as leader and reports a stale end offset.
 		Eventually(t, helperTimeout, func() error {
 			for p, records := range ReadAll(t, c.Addrs(), "lives", kgo.ReadCommitted()) {
 				if len(records) != n {
@@ -40,19 +41,19 @@ func liveInCluster(t *testing.T) {
 	}
 	inSync()
 	require.NoError(t, c.Nodes[1].Kill9())
-	goesOn()
+	requireAvailable()
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	require.Error(t, c.InSync(ctx), "a node is missing")
 	require.NoError(t, c.Nodes[1].Restart())
 	inSync()
 
-	mendFirst, mendSecond := c.Sever(3, 1), c.Sever(2, 3)
-	goesOn()
-	mendFirst()
-	mendSecond()
+	healFirst, healSecond := c.Sever(3, 1), c.Sever(2, 3)
+	requireAvailable()
+	healFirst()
+	healSecond()
 	inSync()
-	goesOn()
+	requireAvailable()
 
 	client := NewClient(t, c.Addrs(), kgo.Dialer(Through(5)))
 	answers := func(node int) error {
@@ -62,9 +63,9 @@ func liveInCluster(t *testing.T) {
 		return err
 	}
 	require.NoError(t, client.Ping(t.Context()))
-	mend := c.Sever(Client(5), 3)
+	heal := c.Sever(Client(5), 3)
 	require.ErrorIs(t, answers(3), context.DeadlineExceeded)
 	require.NoError(t, answers(2))
-	mend()
+	heal()
 	Eventually(t, helperTimeout, func() error { return answers(3) })
 }

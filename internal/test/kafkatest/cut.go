@@ -8,36 +8,36 @@ import (
 	"strings"
 )
 
-// CutTail removes the records from an offset on from a partition, as an unclean election does, or a disk that forgot what
-// it had acknowledged. It works on whole batches: from must be the first offset of one, or the log's end. The broker must
-// be stopped; it finds its indexes and snapshots missing and makes them anew.
+// CutTail truncates a partition's log at offset from, simulating an unclean leader election or lost disk writes. from
+// must be the base offset of a batch or the log end offset. The broker must be stopped; it rebuilds its indexes and
+// snapshots on restart.
 func (b *Broker) CutTail(topic string, partition int32, from int64) error {
 	dir := filepath.Join(b.node, "data", fmt.Sprintf("%s-%d", topic, partition))
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("kafkatest: cut the tail of a log: %w", err)
+		return fmt.Errorf("kafkatest: truncate log: %w", err)
 	}
 	for _, f := range files {
 		switch path := filepath.Join(dir, f.Name()); filepath.Ext(f.Name()) {
 		case ".log":
-			err = cutSegment(path, from)
+			err = truncateSegment(path, from)
 		case ".index", ".timeindex", ".txnindex", ".snapshot":
 			err = os.Remove(path)
 		}
 		if err != nil {
-			return fmt.Errorf("kafkatest: cut the tail of a log: %w", err)
+			return fmt.Errorf("kafkatest: truncate log: %w", err)
 		}
 	}
-	// Without this mark of a clean stop the broker reads its logs again.
+	// Removing the clean-shutdown marker forces log recovery.
 	if err := os.Remove(filepath.Join(b.node, "data", ".kafka_cleanshutdown")); err != nil && !os.IsNotExist(err) {
 		return err
 	}
 	return nil
 }
 
-// cutSegment truncates a segment before the batch that begins at an offset.
-func cutSegment(path string, from int64) error {
-	const head = 12 // the first offset, and the length of what follows
+// truncateSegment removes the batch with base offset from, and all later batches.
+func truncateSegment(path string, from int64) error {
+	const head = 12 // base offset and batch length
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func cutSegment(path string, from int64) error {
 			return os.Truncate(path, int64(at))
 		}
 		size := int(binary.BigEndian.Uint32(data[at+8:]))
-		if size == 0 { // a segment may be longer than what was written to it
+		if size == 0 { // preallocated space
 			break
 		}
 		last = first + int64(binary.BigEndian.Uint32(data[at+23:]))

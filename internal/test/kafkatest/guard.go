@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// guardScript waits until its standard input ends, which is when Close is called or when the process that started the
-// broker has died of whatever cause, and then removes the broker without a trace. The very first broker on a machine
-// is stopped cleanly instead of killed, since it then leaves the class archive that halves all later starts.
+// guardScript destroys the broker when its standard input closes, which happens on Close or when the parent process
+// dies. The first broker on a machine is stopped cleanly, so that the JVM writes the class archive that halves later
+// startup times.
 const guardScript = `
 home=$1
 cat >/dev/null
@@ -20,8 +20,8 @@ kafka destroy
 rm -rf "$home"
 `
 
-// startGuard starts the guard in a session of its own: what is sent to this process's group, as by Ctrl-C, must not
-// kill the guard before it has done its duty.
+// startGuard runs guardScript in its own session, so that signals to this process group, such as Ctrl-C, do not prevent
+// cleanup.
 func (s *site) startGuard() error {
 	bash, err := exec.LookPath("bash")
 	if err != nil {
@@ -36,14 +36,14 @@ func (s *site) startGuard() error {
 	if err := guard.Start(); err != nil {
 		return err
 	}
-	s.guard, s.lifeline = guard, stdin
+	s.guard, s.guardStdin = guard, stdin
 	return nil
 }
 
 // Close kills the broker, or all of its cluster, and removes the directory. It may be called more than once.
 func (s *site) Close() {
 	s.closeOnce.Do(func() {
-		s.lifeline.Close()
-		_ = s.guard.Wait() // it reports nothing: its exit status is that of its last command
+		s.guardStdin.Close()
+		_ = s.guard.Wait() // the exit status is not meaningful
 	})
 }

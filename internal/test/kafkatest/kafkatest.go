@@ -1,9 +1,8 @@
-// Package kafkatest gives tests a Kafka: a real broker ([Start], [Shared], [Launch]) or a cluster of several ([StartCluster],
-// [LaunchCluster]), run from the jars of Maven Central, or an embedded one ([Fake]), and the few helpers that nearly every
-// test of the engine needs to fill and read topics.
+// Package kafkatest provides Kafka for tests: a real broker ([Start], [Shared], [Launch]), a real cluster
+// ([StartCluster], [LaunchCluster]) or an embedded broker ([Fake]), plus helpers to write and read topics.
 //
-// Real brokers need bash, flock, Linux's /proc, Java 17 or newer and Maven. Tests that find them missing are skipped;
-// with CI=true in the environment they fail instead, so that no run of the checks passes because it tested nothing.
+// Real brokers run from Maven Central jars and need bash, flock, Linux's /proc, Java 17 or newer and Maven. If any is
+// missing, tests are skipped, or fail when CI=true.
 package kafkatest
 
 import (
@@ -18,7 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// Skip skips the test for the given reason, or fails it when CI=true: there, what was not tested has not passed.
+// Skip skips the test with the given reason. When CI=true it fails the test instead, so that CI cannot silently lose
+// coverage.
 func Skip(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := fmt.Sprintf(format, args...)
@@ -39,8 +39,7 @@ func Require(t testing.TB, missing string) {
 	}
 }
 
-// Missing says which of the programs that a real broker needs are not installed; it is empty when there is nothing to
-// say.
+// Missing describes the programs that a real broker needs and that are not installed, or returns "" if there are none.
 func Missing() string {
 	java := "java"
 	if home := os.Getenv("JAVA_HOME"); home != "" {
@@ -73,7 +72,7 @@ func Eventually(t testing.TB, deadline time.Duration, f func() error) {
 		}
 		select {
 		case <-timeout.C:
-			t.Fatalf("not so after %v: %v", deadline, err)
+			t.Fatalf("condition not met after %v: %v", deadline, err)
 			return
 		case <-tick.C:
 		}

@@ -7,14 +7,13 @@ import (
 	"strings"
 )
 
-// Thorough says that tests of many cases play all of them, as make chaos does: WEIR_TESTS=thorough is in the environment.
+// Thorough disables the sampling of test cases. It is set by WEIR_TESTS=thorough, as in make chaos.
 var Thorough = os.Getenv("WEIR_TESTS") == "thorough"
 
-// LeaveOut reports whether a test of many cases is to leave out the next one. It plays a quarter of them, others each
-// time, and under the race detector, which makes them several times as long, an eighth. It plays all of them if tests are
-// to be Thorough, or where -run asks for certain cases.
+// LeaveOut reports whether a table-driven test should skip its next case. A random quarter of the cases run, or an
+// eighth under the race detector. All cases run if [Thorough] is set or -run selects subtests.
 func LeaveOut() bool {
-	if all() {
+	if runsAllCases() {
 		return false
 	}
 	if Race {
@@ -23,17 +22,17 @@ func LeaveOut() bool {
 	return rand.IntN(4) > 0
 }
 
-// Some returns one of the cases, another each time, or all of them where LeaveOut would leave out none. It is for tests
-// whose every case takes long, and of which at least one is to be played.
+// Some returns one random case, or all cases if sampling is disabled (see [LeaveOut]). Use it when every case is slow
+// and at least one must run.
 func Some[T any](cases []T) []T {
-	if all() || len(cases) == 0 {
+	if runsAllCases() || len(cases) == 0 {
 		return cases
 	}
 	i := rand.IntN(len(cases))
 	return cases[i : i+1]
 }
 
-func all() bool {
-	asked := flag.Lookup("test.run").Value.String()
-	return Thorough || strings.Contains(asked, "/")
+func runsAllCases() bool {
+	pattern := flag.Lookup("test.run").Value.String()
+	return Thorough || strings.Contains(pattern, "/")
 }

@@ -2,5 +2,5 @@
 
 package kafkatest
 
-// Race says that the race detector watches.
+// Race reports whether the race detector is enabled.
 const Race = true

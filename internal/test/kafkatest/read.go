@@ -13,13 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ReadAll returns all records of a topic, by partition and in the order of their offsets, from the log's start up to
-// where it ends now: the high watermark, or for kgo.ReadCommitted the last stable offset, so that it does not wait for
-// open transactions, only for those whose end has been decided: a real broker tells the producer before it tells the
-// partitions. Control records are left out. It fails the test if that takes longer than a minute.
+// ReadAll returns a topic's records by partition, in offset order and without control records. It reads up to the high
+// watermark, or to the last stable offset for kgo.ReadCommitted. In that mode it first waits for the markers of ended
+// transactions, because a real broker acknowledges EndTxn before writing them. It fails the test after one minute.
 //
-// It fetches by hand instead of consuming: a consumer does not say how far it has got in a log whose tail holds nothing
-// but transaction markers, aborted records or compacted ones.
+// It sends raw fetch requests, because a consumer does not report its position in a log that ends with markers, aborted
+// records or compacted offsets.
 func ReadAll(t testing.TB, addrs []string, topic string, isolation kgo.IsolationLevel) [][]*kgo.Record {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
@@ -46,9 +45,9 @@ type reader struct {
 	committed bool
 }
 
-// awaitDecided returns when every transaction that was decided when it was called is known to its partitions.
+// awaitDecided waits for the markers of all transactions that are currently committing or aborting.
 func (r *reader) awaitDecided(ctx context.Context, t testing.TB) {
-	var waiting map[string]bool // nil before the first look
+	var waiting map[string]bool // nil before the first poll
 	Eventually(t, helperTimeout, func() error {
 		decided, err := r.admin.ListTransactions(ctx, nil, []string{"PrepareCommit", "PrepareAbort"})
 		if err != nil {
@@ -122,7 +121,7 @@ func (r *reader) partition(
 	return records, nil
 }
 
-// fetch asks the partition's leader once and returns the records from position on and the next position.
+// fetch sends one fetch request to the leader and returns the records and the next position.
 func (r *reader) fetch(
 	ctx context.Context, p kadm.PartitionDetail, id kadm.TopicID, position int64,
 ) ([]*kgo.Record, int64, error) {
@@ -151,7 +150,7 @@ func (r *reader) fetch(
 		return nil, 0, err
 	}
 	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, 0, fmt.Errorf("the broker's answer does not speak of the partition")
+		return nil, 0, fmt.Errorf("the fetch response does not include the partition")
 	}
 	got, next := kgo.ProcessFetchPartition(opts, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
 	return slices.Clip(got.Records), next, got.Err

@@ -22,13 +22,13 @@ var scripts embed.FS
 // scriptTimeout bounds one call of kafka.sh. A start takes seconds, but the first one ever also fetches the jars.
 const scriptTimeout = 5 * time.Minute
 
-// A site is where a broker or a cluster lives, with the guard that clears it away.
+// A site is the working directory of a broker or cluster, with the guard process that cleans it up.
 type site struct {
 	home string // holds kafka.sh, pom.xml, the lock file and Kafka's own directory
 
-	lifeline  io.Closer // closing it makes the guard destroy what lives here
-	guard     *exec.Cmd
-	closeOnce sync.Once
+	guardStdin io.Closer // closing it triggers the cleanup
+	guard      *exec.Cmd
+	closeOnce  sync.Once
 }
 
 func newSite(version string) (*site, error) {
@@ -44,7 +44,7 @@ func newSite(version string) (*site, error) {
 	return s, nil
 }
 
-// kafka is the directory that the guard destroys.
+// kafka returns the directory that holds the broker or cluster data.
 func (s *site) kafka() string { return filepath.Join(s.home, "broker") }
 
 var versionInPOM = regexp.MustCompile(`(<kafka\.version>)[^<]*`)
@@ -77,8 +77,8 @@ func (s *site) Tool(args ...string) (string, error) {
 	return run("bash", append([]string{filepath.Join(s.home, "kafka.sh"), "tool"}, args...)...)
 }
 
-// locked runs a verb of kafka.sh under the lock that the guard takes too: should this process die in the middle of a
-// start, the guard waits for its end and finds the broker it has to kill. flock -o keeps the lock out of the broker.
+// locked runs a kafka.sh command under the lock shared with the guard. If this process dies during a start, the guard
+// waits for the start to finish and then kills the broker. flock -o stops the broker from inheriting the lock.
 func (s *site) locked(verb, dir string, args ...string) (string, error) {
 	argv := append([]string{"-o", filepath.Join(s.home, "lock"),
 		"bash", filepath.Join(s.home, "kafka.sh"), verb, "--dir", dir}, args...)

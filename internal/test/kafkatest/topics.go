@@ -19,8 +19,8 @@ import (
 // a loaded machine.
 const helperTimeout = time.Minute
 
-// Fake starts an embedded broker that lives as long as the test: a cluster of one node, unless the options say
-// otherwise. It knows groups and transactions and injects faults, but has no disk and no replication.
+// Fake starts an embedded cluster, by default of one node, for the duration of the test. It supports groups,
+// transactions and fault injection, but has no disk or replication.
 func Fake(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
 	t.Helper()
 	cluster, err := embedded.Start(opts...)
@@ -31,21 +31,21 @@ func Fake(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
 	return cluster
 }
 
-// NewClient returns a client that is closed at the test's end. It learns of new topics within 100 ms, where clients
-// may otherwise take 5 s.
+// NewClient returns a client that is closed when the test ends. It discovers new topics within 100 ms instead of the
+// default 5 s.
 func NewClient(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	all := append([]kgo.Opt{kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(100 * time.Millisecond)}, opts...)
 	client, err := kgo.NewClient(all...)
 	if err != nil {
-		t.Fatalf("make a Kafka client: %v", err)
+		t.Fatalf("create a Kafka client: %v", err)
 	}
 	t.Cleanup(client.Close)
 	return client
 }
 
-// CreateTopic creates a topic with the given number of partitions, the given configuration (nil for none), and as many
-// replicas as the brokers' default: one, unless it is a cluster. It returns when every partition has a leader.
+// CreateTopic creates a topic with the default replication factor and waits until every partition has a leader. configs
+// may be nil.
 func CreateTopic(t testing.TB, addrs []string, name string, partitions int32, configs map[string]string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
@@ -64,7 +64,7 @@ func CreateTopic(t testing.TB, addrs []string, name string, partitions int32, co
 	})
 }
 
-// leaders returns the topic's metadata, or an error as long as it or the leader of a partition is not known.
+// leaders returns the topic's metadata, or an error if the topic or any partition leader is unknown.
 func leaders(ctx context.Context, admin *kadm.Client, topic string) (kadm.TopicDetail, error) {
 	topics, err := admin.ListTopics(ctx, topic)
 	if err != nil {
@@ -82,8 +82,8 @@ func leaders(ctx context.Context, admin *kadm.Client, topic string) (kadm.TopicD
 	return detail, nil
 }
 
-// Produce writes records outside any transaction and waits until all are acknowledged. Each record goes to the
-// partition it names, in the order given, with the timestamp it has; without one it gets the clock's.
+// Produce writes records in order, without a transaction, and waits for acknowledgement. It honors each record's
+// Partition and Timestamp; a zero timestamp becomes the current time.
 func Produce(t testing.TB, addrs []string, records ...*kgo.Record) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
@@ -95,8 +95,8 @@ func Produce(t testing.TB, addrs []string, records ...*kgo.Record) {
 	client.Close()
 }
 
-// CommittedOffsets returns what the group has committed, with metadata, by topic and partition. It waits for
-// transactions that have offsets of the group pending, and is empty if the group does not exist.
+// CommittedOffsets returns a group's committed offsets and metadata, after waiting for pending transactional commits.
+// The result is empty if the group does not exist.
 func CommittedOffsets(t testing.TB, addrs []string, group string) kadm.Offsets {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)

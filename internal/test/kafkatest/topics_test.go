@@ -30,7 +30,7 @@ func TestFakeBroker(t *testing.T) {
 	transactions(t, addrs, "transactions")
 }
 
-// transactions ends a log in every way that has no record at its end, and reads it after each step.
+// transactions checks ReadAll on logs that end with markers, aborted records or an open transaction.
 func transactions(t *testing.T, addrs []string, topic string) {
 	t.Helper()
 	producer := func(id string) *kgo.Client {
@@ -60,7 +60,7 @@ func transactions(t *testing.T, addrs []string, topic string) {
 	expect("a@1", "a@1 b@1 c@1")
 	write(first, "d")
 	write(second, "e")
-	end(first, kgo.TryAbort) // before the last stable offset stands nothing but an aborted record; e is open
+	end(first, kgo.TryAbort) // an aborted record precedes the last stable offset; e is open
 	expect("a@1", "a@1 b@1 c@1 d@1 e@1")
 	end(second, kgo.TryCommit)
 	expect("a@1 e@1", "a@1 b@1 c@1 d@1 e@1")
@@ -90,7 +90,7 @@ func TestCommittedOffsets(t *testing.T) {
 	require.Equal(t, "note", got.Metadata)
 }
 
-// An offset that a transaction has not yet committed is neither ignored nor taken for committed.
+// CommittedOffsets waits for the outcome of a pending transactional offset commit.
 func TestCommittedOffsetsWaitForTransactions(t *testing.T) {
 	cluster := Fake(t)
 	addrs := cluster.ListenAddrs()
@@ -153,7 +153,7 @@ func TestEventually(t *testing.T) {
 
 	f := &failing{TB: t}
 	Eventually(f, 0, func() error { return errors.New("never") })
-	require.Equal(t, "not so after 0s: never", f.message)
+	require.Equal(t, "condition not met after 0s: never", f.message)
 }
 
 func TestSkipFailsInCI(t *testing.T) {
@@ -174,7 +174,7 @@ func TestMissingNamesThePrograms(t *testing.T) {
 	require.Contains(t, Missing(), "needs bash, flock, java, mvn:")
 }
 
-// failing notes the first thing that was said instead of ending the test.
+// failing records the first failure or skip message instead of ending the test.
 type failing struct {
 	testing.TB
 	message string

@@ -12,42 +12,42 @@ import (
 	"sync"
 )
 
-// Severable lets the nodes of a cluster, and the clients that dial by [Through], reach each other by wires that
-// [Cluster.Sever] can cut. It takes Linux: each of them has a loopback address of its own, by which it reaches all others.
+// Severable routes traffic between nodes, and from clients that dial with [Through], over proxies that [Cluster.Sever]
+// can block. It requires Linux, because each node and client uses its own loopback address.
 func Severable() Option {
-	return func(o *options) { o.severing = true }
+	return func(o *options) { o.severable = true }
 }
 
-// Client is the number that [Cluster.Sever] knows the nth client by, where nodes have their own.
+// Client returns the ID of the nth client for [Cluster.Sever]. Nodes are identified by their node ID.
 func Client(n int) int { return 100 + n }
 
-// maxClients is how many clients can have a door.
+// maxClients is the number of clients for which proxies are started.
 const maxClients = 8
 
-// wires pass on what nodes and clients send each other.
-type wires struct {
+// A proxySet forwards TCP traffic between nodes and clients.
+type proxySet struct {
 	mu        sync.Mutex
-	cuts      map[wire]chan struct{} // closed when it is mended
+	cuts      map[link]chan struct{} // guarded by mu; closed when the link heals
 	listeners []net.Listener
 	running   sync.WaitGroup
-	ended     context.Context // which cuts all that is open
+	ended     context.Context // cancellation closes all connections
 	end       context.CancelFunc
 }
 
-// A wire is between two parties, the lesser number first.
-type wire [2]int
+// A link identifies a pair of nodes or clients, lower ID first.
+type link [2]int
 
-func between(a, b int) wire { return wire{min(a, b), max(a, b)} }
+func between(a, b int) link { return link{min(a, b), max(a, b)} }
 
-// door is the address by which a party reaches all nodes, each at its own ports.
-func door(party int) string { return fmt.Sprintf("127.0.%d.1", party) }
+// proxyHost returns the loopback address through which a node or client reaches all nodes.
+func proxyHost(party int) string { return fmt.Sprintf("127.0.%d.1", party) }
 
-// portsInListeners are a node's ports for clients, for other brokers and for other controllers.
+// portsInListeners extracts a node's client, inter-broker and controller ports.
 var portsInListeners = regexp.MustCompile(`(?m)^listeners=PLAINTEXT://.*:(\d+),PEERS://.*:(\d+),CONTROLLER://.*:(\d+)$`)
 
-// lay puts wires between nodes that have not started yet, and to them from clients.
-func lay(nodes []*Broker) (*wires, error) {
-	w := &wires{cuts: map[wire]chan struct{}{}}
+// startProxies starts the proxies for all links. The nodes must not be running yet.
+func startProxies(nodes []*Broker) (*proxySet, error) {
+	w := &proxySet{cuts: map[link]chan struct{}{}}
 	w.ended, w.end = context.WithCancel(context.Background())
 	for i, b := range nodes {
 		to := i + 1
@@ -63,7 +63,7 @@ func lay(nodes []*Broker) (*wires, error) {
 			err = w.listen(Client(n), to, string(ports[1]))
 		}
 		if err == nil {
-			err = os.WriteFile(filepath.Join(b.node, "hosts"), []byte(door(to)+" peers\n127.0.0.1 localhost\n"), 0o600)
+			err = os.WriteFile(filepath.Join(b.node, "hosts"), []byte(proxyHost(to)+" peers\n127.0.0.1 localhost\n"), 0o600)
 		}
 		if err != nil {
 			w.close()
@@ -73,9 +73,9 @@ func lay(nodes []*Broker) (*wires, error) {
 	return w, nil
 }
 
-// listen passes on what one party sends to a port of a node.
-func (w *wires) listen(from, to int, port string) error {
-	l, err := net.Listen("tcp", net.JoinHostPort(door(from), port))
+// listen starts a proxy from one node or client to a port of a node.
+func (w *proxySet) listen(from, to int, port string) error {
+	l, err := net.Listen("tcp", net.JoinHostPort(proxyHost(from), port))
 	if err != nil {
 		return err
 	}
@@ -92,10 +92,10 @@ func (w *wires) listen(from, to int, port string) error {
 	return nil
 }
 
-// connect passes on a connection until both sides have closed it.
-func (w *wires) connect(in net.Conn, on wire, addr string) {
+// connect proxies a connection until both sides have closed it.
+func (w *proxySet) connect(in net.Conn, on link, addr string) {
 	defer in.Close()
-	w.pass(on)
+	w.waitConnected(on)
 	out, err := net.Dial("tcp", addr)
 	if err != nil {
 		return
@@ -108,13 +108,13 @@ func (w *wires) connect(in net.Conn, on wire, addr string) {
 	back.Wait()
 }
 
-// copy passes on one direction, its end too. Nothing is lost on a wire that was cut: what was sent arrives when it is mended,
-// if somebody still waits for it.
-func (w *wires) copy(to, from net.Conn, on wire) {
+// copy forwards one direction of a connection, including EOF. Data on a severed link is delayed until it heals, not
+// dropped.
+func (w *proxySet) copy(to, from net.Conn, on link) {
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(buf)
-		w.pass(on)
+		w.waitConnected(on)
 		if n > 0 {
 			if _, err := to.Write(buf[:n]); err != nil {
 				from.Close()
@@ -132,8 +132,8 @@ func (w *wires) copy(to, from net.Conn, on wire) {
 	}
 }
 
-// pass waits until a wire is whole.
-func (w *wires) pass(on wire) {
+// waitConnected blocks while a link is severed.
+func (w *proxySet) waitConnected(on link) {
 	w.mu.Lock()
 	cut := w.cuts[on]
 	w.mu.Unlock()
@@ -145,7 +145,7 @@ func (w *wires) pass(on wire) {
 	}
 }
 
-func (w *wires) close() {
+func (w *proxySet) close() {
 	w.end()
 	for _, l := range w.listeners {
 		l.Close()
@@ -153,31 +153,31 @@ func (w *wires) close() {
 	w.running.Wait()
 }
 
-// Sever cuts the wire between two nodes, or a node and a [Client]: connections stay open, and nothing arrives any more. What
-// was sent meanwhile arrives once mend is called, as after a network's failure. The cluster must be Severable.
-func (c *Cluster) Sever(a, b int) (mend func()) {
+// Sever simulates a network partition between two nodes, or a node and a [Client]. Connections stay open, but data is
+// delayed until heal is called. The cluster must be [Severable].
+func (c *Cluster) Sever(a, b int) (heal func()) {
 	on, cut := between(a, b), make(chan struct{})
-	c.wires.mu.Lock()
-	defer c.wires.mu.Unlock()
-	if c.wires.cuts[on] != nil {
-		return func() {} // whoever cut it first mends it
+	c.proxies.mu.Lock()
+	defer c.proxies.mu.Unlock()
+	if c.proxies.cuts[on] != nil {
+		return func() {} // only the first caller can heal the link
 	}
-	c.wires.cuts[on] = cut
+	c.proxies.cuts[on] = cut
 	return sync.OnceFunc(func() {
-		c.wires.mu.Lock()
-		defer c.wires.mu.Unlock()
-		delete(c.wires.cuts, on)
+		c.proxies.mu.Lock()
+		defer c.proxies.mu.Unlock()
+		delete(c.proxies.cuts, on)
 		close(cut)
 	})
 }
 
-// Through returns a dialer for the nth client of a cluster that is [Severable]. It may be another process than the cluster's.
+// Through returns the dialer for the nth client of a [Severable] cluster. It also works from another process.
 func Through(n int) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		_, port, err := net.SplitHostPort(addr)
 		if err != nil {
 			return nil, err
 		}
-		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(door(Client(n)), port))
+		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(proxyHost(Client(n)), port))
 	}
 }

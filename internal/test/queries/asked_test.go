@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An instance of the app is this program again.
+// TestMain also serves as the entry point of the app's child processes.
 func TestMain(m *testing.M) {
 	if process.IsChild() {
 		os.Exit(process.Run(func(_ process.Config, cfg *stream.Config) (*stream.Topology, error) {
@@ -43,33 +43,33 @@ const partitions = 6
 
 var in, out = stream.NewTopic("asked-in", serde.String, serde.Int64), stream.NewTopic("asked-out", serde.String, serde.Int64)
 
-// latest keeps the latest value of each key, and says at each commit which have changed.
+// latest stores the latest value of each key and emits the changes at each commit.
 func latest() *stream.Topology {
 	top := stream.New("asked")
 	top.Stream(in).ToTable("latest").Updates().To(out)
 	return top
 }
 
-// A crowd asks an app, and writes what it is about.
-type crowd struct {
+// A loadDriver produces input, sends interactive queries and validates the results.
+type loadDriver struct {
 	*ledger
-	t     *testing.T
-	addrs []string
-	keys  []string
-	admin *kadm.Client
-	web   http.Client
-	at    atomic.Pointer[[]string] // the instances' addresses, as the group has them
+	t         *testing.T
+	addrs     []string
+	keys      []string
+	admin     *kadm.Client
+	web       http.Client
+	endpoints atomic.Pointer[[]string] // query addresses from the group metadata
 
-	mu      sync.Mutex
-	wrong   []error
-	took    []time.Duration // of answers
-	refused map[string]int  // answers that were errors, by what was said
+	mu          sync.Mutex
+	violations  []error
+	latencies   []time.Duration // of successful queries
+	errorCounts map[string]int  // by HTTP status and error code
 }
 
-// TestAskedAllTheTime asks three instances for rows that change all the time, while one is killed, another added, and the killed one
-// started again: each answer is right for some moment within the bound, each question that has none gets an error that says so, and
-// in the end all are answered.
-func TestAskedAllTheTime(t *testing.T) {
+// TestQueriesDuringFailover queries constantly changing rows on three instances while one is killed, one is added and
+// the killed one restarts. Every result must be within the staleness bound, every failure must be "503 moving", and all
+// keys must become available again.
+func TestQueriesDuringFailover(t *testing.T) {
 	b := kafkatest.Shared(t)
 	perSecond, steady := 300, 2*time.Second
 	if kafkatest.Thorough {
@@ -78,7 +78,7 @@ func TestAskedAllTheTime(t *testing.T) {
 	for _, topic := range []string{in.Name, out.Name} {
 		kafkatest.CreateTopic(t, b.Addrs(), topic, partitions, nil)
 	}
-	c := newCrowd(t, b.Addrs(), 60)
+	c := newLoadDriver(t, b.Addrs(), 60)
 	dir := t.TempDir()
 	instances := process.NewInstances(4, dir)
 	t.Cleanup(func() {
@@ -93,11 +93,11 @@ func TestAskedAllTheTime(t *testing.T) {
 	}
 	settled := func() {
 		kafkatest.Eventually(t, 2*time.Minute, func() error {
-			c.look()
-			if at := c.at.Load(); !instances.Settled(partitions) || len(*at) != len(instances.Living()) {
+			c.discover()
+			if at := c.endpoints.Load(); !instances.Settled(partitions) || len(*at) != len(instances.Living()) {
 				return fmt.Errorf("%d instances live, the group has %v", len(instances.Living()), *at)
 			}
-			return c.all()
+			return c.checkAllKeys()
 		})
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -110,13 +110,13 @@ func TestAskedAllTheTime(t *testing.T) {
 		start(i)
 	}
 	settled()
-	const askers = 16
-	for n := range askers {
+	const clients = 16
+	for n := range clients {
 		stale := time.Duration(0)
 		if n%4 == 0 {
 			stale = 10 * time.Second
 		}
-		working.Go(func() { c.ask(ctx, time.Second*askers/time.Duration(perSecond), stale) })
+		working.Go(func() { c.queryLoop(ctx, time.Second*clients/time.Duration(perSecond), stale) })
 	}
 	for what, do := range []func(){func() {}, func() { instances[0].Kill() }, func() { start(instances[3]) }, func() { start(instances[0]) }} {
 		do()
@@ -126,23 +126,23 @@ func TestAskedAllTheTime(t *testing.T) {
 	}
 	stop()
 	working.Wait()
-	require.NoError(t, errors.Join(c.wrong...))
-	require.Len(t, instances.Living(), len(instances), "none has ended by itself")
+	require.NoError(t, errors.Join(c.violations...))
+	require.Len(t, instances.Living(), len(instances), "no instance may exit unexpectedly")
 }
 
-func newCrowd(t *testing.T, addrs []string, keys int) *crowd {
-	c := &crowd{t: t, addrs: addrs, admin: kadm.NewClient(kafkatest.NewClient(t, addrs)), refused: map[string]int{}}
+func newLoadDriver(t *testing.T, addrs []string, keys int) *loadDriver {
+	c := &loadDriver{t: t, addrs: addrs, admin: kadm.NewClient(kafkatest.NewClient(t, addrs)), errorCounts: map[string]int{}}
 	for i := range keys {
 		c.keys = append(c.keys, fmt.Sprintf("key/%d %%", i))
 	}
 	c.ledger = newLedger(c.keys)
 	c.web = http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}
-	c.at.Store(&[]string{})
+	c.endpoints.Store(&[]string{})
 	return c
 }
 
-// look finds the instances as streamrun does.
-func (c *crowd) look() {
+// discover reads the instances' addresses from the group metadata, as streamrun does.
+func (c *loadDriver) discover() {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
 	defer cancel()
 	described, err := inspect.Group(ctx, c.admin, "asked")
@@ -151,45 +151,45 @@ func (c *crowd) look() {
 		for _, m := range group.Members() {
 			at = append(at, m.Address)
 		}
-		c.at.Store(&at)
+		c.endpoints.Store(&at)
 	}
 }
 
-// write changes one key after the other.
-func (c *crowd) write(ctx context.Context) {
+// write updates the keys in round-robin order.
+func (c *loadDriver) write(ctx context.Context) {
 	cl := kafkatest.NewClient(c.t, c.addrs)
 	for i := 0; sleep.For(ctx, 3*time.Millisecond) == nil; i++ {
 		key := c.keys[i%len(c.keys)]
 		value, err := serde.Int64.Append(nil, c.ledger.write(key))
 		if err != nil {
-			c.note(err)
+			c.recordViolation(err)
 		}
 		cl.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: in.Name, Key: []byte(key), Value: value}, nil)
 	}
 }
 
-// read notes what is committed.
-func (c *crowd) read(ctx context.Context) {
+// read records committed output in the ledger.
+func (c *loadDriver) read(ctx context.Context) {
 	cl := kafkatest.NewClient(c.t, c.addrs, kgo.ConsumeTopics(out.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	for ctx.Err() == nil {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			value, err := serde.Int64.Decode(r.Value)
 			if err != nil {
-				c.note(err)
+				c.recordViolation(err)
 			}
 			c.commit(string(r.Key), value)
 		})
 	}
 }
 
-func (c *crowd) note(err error) {
+func (c *loadDriver) recordViolation(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.wrong = append(c.wrong, err)
+	c.violations = append(c.violations, err)
 }
 
-// get asks an instance for a key.
-func (c *crowd) get(at, key string, stale time.Duration) (value int64, refusal string, err error) {
+// get queries one instance for a key.
+func (c *loadDriver) get(at, key string, stale time.Duration) (value int64, errorCode string, err error) {
 	resp, err := c.web.Get("http://" + at + "/stores/latest/row?key=" + url.QueryEscape(key) + "&stale=" + stale.String())
 	if err != nil {
 		return 0, "", err
@@ -208,56 +208,57 @@ func (c *crowd) get(at, key string, stale time.Duration) (value int64, refusal s
 	return got.Value, "", nil
 }
 
-// getAnywhere asks one instance after the other until it is connected to one: the brokers name one that was killed for a while.
-func (c *crowd) getAnywhere(key string, stale time.Duration) (value int64, refusal string, err error) {
-	at := *c.at.Load()
+// getAnywhere tries instances in random order until one responds. A killed instance stays listed until its session
+// expires.
+func (c *loadDriver) getAnywhere(key string, stale time.Duration) (value int64, errorCode string, err error) {
+	at := *c.endpoints.Load()
 	for _, i := range rand.Perm(len(at)) {
-		if value, refusal, err = c.get(at[i], key, stale); err == nil || refusal != "" {
+		if value, errorCode, err = c.get(at[i], key, stale); err == nil || errorCode != "" {
 			break
 		}
 	}
-	return value, refusal, err
+	return value, errorCode, err
 }
 
-// ask asks again and again.
-func (c *crowd) ask(ctx context.Context, every, stale time.Duration) {
+// queryLoop queries random keys at a fixed rate.
+func (c *loadDriver) queryLoop(ctx context.Context, every, stale time.Duration) {
 	for next := time.Now(); ctx.Err() == nil; next = next.Add(every) {
 		if sleep.For(ctx, time.Until(next)) != nil {
 			return
 		}
 		key := c.keys[rand.IntN(len(c.keys))]
-		q := c.ledger.ask(key, stale)
-		value, refusal, err := c.getAnywhere(key, stale)
-		took := time.Since(q.asked)
+		q := c.ledger.beginQuery(key, stale)
+		value, errorCode, err := c.getAnywhere(key, stale)
+		took := time.Since(q.sent)
 		if err == nil {
-			if err := c.answer(q, value, stale); err != nil {
-				c.note(err)
+			if err := c.checkResult(q, value, stale); err != nil {
+				c.recordViolation(err)
 			}
 		}
 		c.mu.Lock()
 		switch {
 		case err == nil:
-			c.took = append(c.took, took)
-		case refusal != "503 moving":
-			c.wrong = append(c.wrong, fmt.Errorf("%s: %w", refusal, err))
+			c.latencies = append(c.latencies, took)
+		case errorCode != "503 moving":
+			c.violations = append(c.violations, fmt.Errorf("%s: %w", errorCode, err))
 		default:
-			c.refused[refusal]++
+			c.errorCounts[errorCode]++
 		}
 		c.mu.Unlock()
 		if took > 5*time.Second {
-			c.note(fmt.Errorf("%s took %v: %w", key, took, err))
+			c.recordViolation(fmt.Errorf("%s took %v: %w", key, took, err))
 		}
 	}
 }
 
-// all asks for each key, one instance after the other, and returns an error unless it has what was committed.
-func (c *crowd) all() error {
-	at := *c.at.Load()
+// checkAllKeys queries every key, rotating through the instances, and fails on a missing or invalid value.
+func (c *loadDriver) checkAllKeys() error {
+	at := *c.endpoints.Load()
 	for i, key := range c.keys {
-		q := c.ledger.ask(key, 0)
+		q := c.ledger.beginQuery(key, 0)
 		value, _, err := c.get(at[i%len(at)], key, 0)
 		if err == nil {
-			err = c.answer(q, value, 0)
+			err = c.checkResult(q, value, 0)
 		}
 		if err != nil || value == 0 {
 			return fmt.Errorf("%s of %s is %d: %w", key, at[i%len(at)], value, err)
@@ -266,15 +267,15 @@ func (c *crowd) all() error {
 	return nil
 }
 
-// report says how questions ended since the last report.
-func (c *crowd) report(when string) {
+// report logs the latencies and errors since the previous report.
+func (c *loadDriver) report(when string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	slices.Sort(c.took)
+	slices.Sort(c.latencies)
 	at := func(share float64) time.Duration {
-		return c.took[int(share*float64(len(c.took)-1))].Round(10 * time.Microsecond)
+		return c.latencies[int(share*float64(len(c.latencies)-1))].Round(10 * time.Microsecond)
 	}
-	require.NotEmpty(c.t, c.took)
-	c.t.Logf("%s: %d answers, p50 %v, p99 %v, longest %v; errors: %v", when, len(c.took), at(.5), at(.99), at(1), c.refused)
-	c.took, c.refused = nil, map[string]int{}
+	require.NotEmpty(c.t, c.latencies)
+	c.t.Logf("%s: %d results, p50 %v, p99 %v, max %v; errors: %v", when, len(c.latencies), at(.5), at(.99), at(1), c.errorCounts)
+	c.latencies, c.errorCounts = nil, map[string]int{}
 }

@@ -1,2 +1,2 @@
-// Package queries tests what programs hear that ask an app for its state, while instances of it are killed, added and started again.
+// Package queries tests interactive queries while instances are killed, added and restarted.
 package queries

@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// bound is how old an answer may be: the state was committed then, and a later one was not, as far as a reader of committed records
-// knew. The owner of a task hears of its commit a little later than he.
-const bound = time.Second
+// maxStaleness is how far a query result may lag behind a read_committed consumer, which can see a commit slightly
+// before the task's owner does.
+const maxStaleness = time.Second
 
-// A ledger knows for each key what was written when. Values count up from 1.
+// A ledger records when each key's values were written and committed. Values count up from 1.
 type ledger struct {
 	mu   sync.Mutex
 	keys map[string]*entry
 }
 
 type entry struct {
-	written   int64    // the last that somebody has begun to write
-	committed []commit // as a reader of committed records saw them
-	answered  int64    // the highest of any answer that did not have to be old
+	written     int64    // latest value passed to the producer
+	committed   []commit // as seen by a read_committed consumer
+	maxReturned int64    // highest result of a query that disallowed stale reads
 }
 
 type commit struct {
@@ -50,38 +50,39 @@ func (l *ledger) commit(key string, value int64) {
 	l.keys[key].committed = append(l.keys[key].committed, commit{value, time.Now()})
 }
 
-// A question is one that waits for its answer.
-type question struct {
-	key   string
-	asked time.Time
-	least int64 // that the answer may be
+// A pendingQuery is a query in flight.
+type pendingQuery struct {
+	key      string
+	sent     time.Time
+	minValue int64 // lowest acceptable result
 }
 
-// ask notes a question to which an answer may be so much older than bound. Such an answer may also be older than one before it.
-func (l *ledger) ask(key string, stale time.Duration) question {
+// beginQuery computes the lowest acceptable result of a new query. A nonzero stale extends maxStaleness and waives
+// monotonic reads.
+func (l *ledger) beginQuery(key string, stale time.Duration) pendingQuery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e, q := l.keys[key], question{key: key, asked: time.Now()}
-	before := q.asked.Add(-bound - stale)
+	e, q := l.keys[key], pendingQuery{key: key, sent: time.Now()}
+	before := q.sent.Add(-maxStaleness - stale)
 	if i, _ := slices.BinarySearchFunc(e.committed, before, func(c commit, t time.Time) int { return c.at.Compare(t) }); i > 0 {
-		q.least = e.committed[i-1].value
+		q.minValue = e.committed[i-1].value
 	}
 	if stale == 0 {
-		q.least = max(q.least, e.answered)
+		q.minValue = max(q.minValue, e.maxReturned)
 	}
 	return q
 }
 
-// answer returns what is wrong with an answer. Zero is that of a key without a value.
-func (l *ledger) answer(q question, value int64, stale time.Duration) error {
+// checkResult validates a query result. A value of zero means that the key was not found.
+func (l *ledger) checkResult(q pendingQuery, value int64, stale time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.keys[q.key]
-	if value < q.least || value > e.written {
-		return fmt.Errorf("%s is %d, and must be from %d to %d (asked %v ago)", q.key, value, q.least, e.written, time.Since(q.asked))
+	if value < q.minValue || value > e.written {
+		return fmt.Errorf("%s is %d, want %d to %d (query sent %v ago)", q.key, value, q.minValue, e.written, time.Since(q.sent))
 	}
 	if stale == 0 {
-		e.answered = max(e.answered, value)
+		e.maxReturned = max(e.maxReturned, value)
 	}
 	return nil
 }

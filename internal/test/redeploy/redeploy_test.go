@@ -212,7 +212,7 @@ func TestRejectedRenameConsumesNoInput(t *testing.T) {
 	require.NoError(t, run("before"))
 	c.send("a", "y", 70)
 	logged := len(c.logged())
-	require.ErrorContains(t, run("after"), "was not read before")
+	require.ErrorContains(t, run("after"), "are new, but changelog")
 	require.NotContains(t, c.logged()[logged:], "msg=running", "no worker may start")
 	require.NoError(t, run("before"))
 	require.Equal(t, []string{"x", "y"}, c.output())

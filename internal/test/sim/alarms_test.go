@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// alarms count the records of every key until its alarm rings, which each of them
-// puts off. One that is set by the clock rings as often as it may.
+// alarms counts each key's records until an event-time timer fires; every record postpones the timer. It also sets a
+// wall-clock timer that has no output.
 type alarms struct {
 	after     time.Duration
 	seen      *state.Value[int64]
@@ -35,14 +35,14 @@ func (a *alarms) Process(ctx *stream.Context[string], r stream.Record[string, st
 	return nil
 }
 
-func (a *alarms) ring(ctx *stream.Context[string], _ string, at time.Time) error {
+func (a *alarms) fire(ctx *stream.Context[string], _ string, at time.Time) error {
 	n, _ := a.seen.Get()
 	a.seen.Clear()
 	ctx.Emit(fmt.Sprintf("%d until %d", n, at.UnixMilli()-epoch))
 	return nil
 }
 
-// wake changes nothing, and is committed all the same.
+// wake does nothing, but the firing must still be committed.
 func (a *alarms) wake(*stream.Context[string], string, time.Time) error { return nil }
 
 // alarmsJob is a processor with state and timers.
@@ -53,7 +53,7 @@ func alarmsJob(rng *rand.Rand, n int) job {
 		top.Stream(text("in"), stream.Watermarks(watermark.Bounded(millis(bound)))).
 			Process("alarms", func(op *stream.Operator) *alarms {
 				a := &alarms{after: millis(after), seen: op.Value[int64]("seen")}
-				a.due, a.wall = op.Timer("due", a.ring), op.WallTimer("wall", a.wake)
+				a.due, a.wall = op.Timer("due", a.fire), op.WallTimer("wall", a.wake)
 				return a
 			}).To(text("out"))
 		return top
@@ -65,19 +65,18 @@ func alarmsJob(rng *rand.Rand, n int) job {
 		clock[p] += rng.Int64N(400)
 		input = append(input, record("in", p, fmt.Sprintf("p%d-%d", p, rng.IntN(5)), fmt.Sprint(i), epoch+clock[p]-rng.Int64N(bound+1)))
 	}
-	want := rung(input, bound, after)
+	want := expectedAlarms(input, bound, after)
 	return job{
 		top: top, sources: map[string]int32{"in": int32(parts)}, sinks: map[string]int32{"out": 2}, input: input,
 		check: same(map[string]oracle.History{"out": want}),
 	}
 }
 
-// rung is what alarms come to: each partition's watermark rings its own, before
-// the next record.
-func rung(input []*kgo.Record, bound, after int64) oracle.History {
+// expectedAlarms models the output of alarms. Each partition's watermark fires its timers before the next record.
+func expectedAlarms(input []*kgo.Record, bound, after int64) oracle.History {
 	type alarm struct{ n, due int64 }
 	h, marks, open := oracle.History{}, map[int32]int64{}, map[int32]map[string]alarm{}
-	ring := func(p int32, mark int64) {
+	fire := func(p int32, mark int64) {
 		var due []string
 		for k, a := range open[p] {
 			if a.due <= mark {
@@ -99,10 +98,10 @@ func rung(input []*kgo.Record, bound, after int64) oracle.History {
 		open[p][k] = alarm{n, at + after}
 		h[k] = append(h[k], fmt.Sprintf("%s is %d", r.Value, n))
 		marks[p] = max(marks[p], at-bound)
-		ring(p, marks[p])
+		fire(p, marks[p])
 	}
 	for p := range open {
-		ring(p, math.MaxInt64)
+		fire(p, math.MaxInt64)
 	}
 	return h
 }

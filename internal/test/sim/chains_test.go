@@ -15,11 +15,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// chainTimes are the times of a job of chains, ms.
+// chainTimes holds the event-time parameters of chainsJob, in milliseconds.
 type chainTimes struct{ bound, size, windowGrace, gap, sessionGrace int64 }
 
-// chainsJob is a source that is passed on, and behind a repartition topic an
-// aggregate, windows and sessions.
+// chainsJob echoes its source, then repartitions it into an aggregate, tumbling windows and sessions.
 func chainsJob(rng *rand.Rand, n int) job {
 	t := chainTimes{
 		bound: pick[int64](rng, 0, 500, 2000), size: pick[int64](rng, 1000, 10_000), windowGrace: pick[int64](rng, 0, 1000),
@@ -60,8 +59,8 @@ func withWindow(s stream.Stream[string, oracle.Chain]) stream.Stream[string, str
 	})
 }
 
-// chainEvents are records of users of one partition and of users of all, most of
-// them within the bound, some of them far too late.
+// chainEvents generates n records. Some users stay on one partition and others span all. Most records are within the
+// out-of-order bound; some are late.
 func chainEvents(rng *rand.Rand, n, parts int, t chainTimes) []oracle.Record[oracle.Event] {
 	clock := make([]int64, parts)
 	for i := range clock {
@@ -110,7 +109,7 @@ func checkChains(records []oracle.Record[oracle.Event], t chainTimes, got map[st
 	if err != nil {
 		return err
 	}
-	alone := func(k string) bool { return !oracle.IsShared(k) } // which sessions there were on the way depends on the order between partitions
+	alone := func(k string) bool { return !oracle.IsShared(k) } // intermediate sessions depend on how partitions interleave
 	var errs []error
 	for _, c := range []struct {
 		topic string

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// check compares outputs, committed offsets and state with what the input comes to.
+// check compares outputs, committed offsets and state with the expected results.
 func (w *world) check() error {
 	ctx := context.Background()
 	r, err := verify.NewReader(kgo.SeedBrokers(w.broker.ListenAddrs()...), kgo.Dialer(w.net.DialContext))
@@ -33,7 +33,7 @@ func (w *world) check() error {
 	return errors.Join(w.job.check(got), w.consumed(ctx, r), w.audit(ctx, r))
 }
 
-// consumed requires that all of the sources is committed.
+// consumed checks that every source partition is committed up to its end offset.
 func (w *world) consumed(ctx context.Context, r *verify.Reader) error {
 	offsets, err := r.Offsets(ctx, "job")
 	if err != nil {
@@ -47,14 +47,14 @@ func (w *world) consumed(ctx context.Context, r *verify.Reader) error {
 		}
 		for p, e := range ends[topic] {
 			if o, ok := offsets[topic][p]; !ok || o.Offset != e.Offset {
-				errs = append(errs, fmt.Errorf("%s, partition %d: offset %d is committed, and it ends at %d", topic, p, o.Offset, e.Offset))
+				errs = append(errs, fmt.Errorf("%s, partition %d: committed offset is %d, end offset is %d", topic, p, o.Offset, e.Offset))
 			}
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// audit compares the state that processes have left with the changelogs.
+// audit compares all saved disks with the changelogs.
 func (w *world) audit(ctx context.Context, r *verify.Reader) error {
 	plan, err := hooks.PlanOf(w.job.top(), "")
 	if err != nil {
@@ -64,19 +64,19 @@ func (w *world) audit(ctx context.Context, r *verify.Reader) error {
 	if err != nil {
 		return err
 	}
-	// Rows of joins leave without a tombstone when their wait is over, which depends on their side.
+	// Join rows expire without tombstones, at a time that depends on their side.
 	a.Stores = slices.DeleteFunc(a.Stores, func(s verify.Store) bool { return s.Kind == state.JoinKind })
 	if w.job.unaudited != nil {
 		a.Stores = slices.DeleteFunc(a.Stores, w.job.unaudited)
 	}
 	var errs []error
-	for _, left := range w.left {
+	for _, left := range w.disks {
 		db, err := state.Open(state.Options{Dir: "state", FS: left.disk, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
 		if err != nil {
 			return err
 		}
 		if _, err := a.Check(db); err != nil {
-			errs = append(errs, fmt.Errorf("state that process %s has left: %w", left.process, err))
+			errs = append(errs, fmt.Errorf("state on the disk of process %s: %w", left.process, err))
 		}
 		if err := db.Close(); err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A numbered is a record's value, and which record it is.
+// numbered is a value tagged with the ID of its input record.
 type numbered struct {
 	ID    int
 	Value int64
@@ -23,7 +23,7 @@ type numbered struct {
 func (n numbered) value() int64 { return n.Value }
 func (n numbered) id() string   { return fmt.Sprint(n.ID) }
 
-// keyedJob has operators that remember something of each key.
+// keyedJob exercises Deduplicate, LatestVersion and Count.
 func keyedJob(rng *rand.Rand, n int) job {
 	in := stream.NewTopic("in", serde.String, serde.JSON[numbered]())
 	s := model.KeyedSetup{Partitions: 1 + rng.IntN(3), Bound: pick[int64](rng, 0, 100, 1000), Within: 200 + rng.Int64N(2000)}

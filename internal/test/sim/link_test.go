@@ -17,31 +17,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A link is the way of one process to the brokers. It can be cut for good, as
-// when the process dies, refuse connections for a while, or be held up, as when
-// the process is paused.
+// A link connects one process to the brokers. It can be cut permanently (a crash), refuse connections temporarily, or
+// block traffic (a process pause).
 type link struct {
 	net *kfake.VirtualNetwork
 
-	mu      sync.Mutex // never held while anybody waits
-	rng     *rand.Rand // of delays
+	mu      sync.Mutex // guards the fields below; never held while blocking
+	rng     *rand.Rand // generates delays
 	conns   map[*conn]bool
 	state   linkState
 	changed chan struct{} // closed when state changes
-	losing  int16         // the key of the request whose answer is lost next; -1: none
+	dropKey int16         // API key whose next response is dropped, or -1
 }
 
 type linkState int
 
 const (
-	up   linkState = iota
-	held           // nothing gets through, and nobody is told
-	down           // connections are refused
-	dead           // the process is
+	up      linkState = iota
+	blocked           // traffic stalls without errors
+	down              // connections are refused
+	dead              // the process has crashed
 )
 
 func newLink(n *kfake.VirtualNetwork, rng *rand.Rand) *link {
-	return &link{net: n, rng: rng, conns: map[*conn]bool{}, changed: make(chan struct{}), losing: -1}
+	return &link{net: n, rng: rng, conns: map[*conn]bool{}, changed: make(chan struct{}), dropKey: -1}
 }
 
 var (
@@ -49,7 +48,7 @@ var (
 	errDown = &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 )
 
-// set changes the state. Who is down or dead loses all connections.
+// set changes the state. Entering down or dead breaks all connections.
 func (l *link) set(s linkState) {
 	l.mu.Lock()
 	var lost []*conn
@@ -69,32 +68,32 @@ func (l *link) set(s linkState) {
 	}
 }
 
-// setFor changes the state for a while.
+// setFor enters state s and returns to up after d.
 func (l *link) setFor(s linkState, d time.Duration) {
 	l.set(s)
 	time.AfterFunc(d, func() { l.set(up) })
 }
 
-// loseAnswer lets the connection break when the next request of a kind is answered.
-func (l *link) loseAnswer(k kmsg.Key) {
+// dropResponse breaks the connection in place of the next response of type k.
+func (l *link) dropResponse(k kmsg.Key) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.losing = int16(k)
+	l.dropKey = int16(k)
 }
 
-// loses reports whether the answer to a request is to be lost.
-func (l *link) loses(request []byte) bool {
+// shouldDrop reports whether the response to request must be dropped.
+func (l *link) shouldDrop(request []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(request) < 6 || int16(binary.BigEndian.Uint16(request[4:])) != l.losing { // its length, then its key
+	if len(request) < 6 || int16(binary.BigEndian.Uint16(request[4:])) != l.dropKey { // the API key follows the length
 		return false
 	}
-	l.losing = -1
+	l.dropKey = -1
 	return true
 }
 
-// pass waits while the link is held up.
-func (l *link) pass(done <-chan struct{}) error {
+// waitUnblocked waits while the link is blocked.
+func (l *link) waitUnblocked(done <-chan struct{}) error {
 	for {
 		l.mu.Lock()
 		state, changed := l.state, l.changed
@@ -115,7 +114,7 @@ func (l *link) pass(done <-chan struct{}) error {
 	}
 }
 
-// delay is how long a message takes: mostly short, now and then long.
+// delay returns a random network latency, usually below 3 ms and occasionally up to 200 ms.
 func (l *link) delay() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,7 +126,7 @@ func (l *link) delay() time.Duration {
 
 // dial is the link's kgo.Dialer.
 func (l *link) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if err := l.pass(ctx.Done()); err != nil {
+	if err := l.waitUnblocked(ctx.Done()); err != nil {
 		return nil, err
 	}
 	under, err := l.net.DialContext(ctx, network, address)
@@ -150,13 +149,13 @@ func (l *link) dial(ctx context.Context, network, address string) (net.Conn, err
 // A conn is a connection through a link.
 type conn struct {
 	net.Conn
-	link   *link
-	once   sync.Once
-	closed chan struct{}
-	loses  atomic.Bool // the next answer
+	link     *link
+	once     sync.Once
+	closed   chan struct{}
+	dropNext atomic.Bool // drop the next response
 }
 
-// Read hands nothing on while the link is held up.
+// Read withholds received data while the link is blocked.
 func (c *conn) Read(b []byte) (int, error) {
 	select {
 	case <-c.closed:
@@ -164,17 +163,17 @@ func (c *conn) Read(b []byte) (int, error) {
 	default:
 	}
 	n, err := c.Conn.Read(b)
-	if perr := c.link.pass(c.closed); perr != nil {
+	if perr := c.link.waitUnblocked(c.closed); perr != nil {
 		return 0, perr
 	}
-	if c.loses.Load() {
+	if c.dropNext.Load() {
 		c.abandon()
 		return 0, syscall.ECONNRESET
 	}
 	return n, err
 }
 
-// Write takes as long as a message does.
+// Write sends b after a simulated latency.
 func (c *conn) Write(b []byte) (int, error) {
 	t := time.NewTimer(c.link.delay())
 	defer t.Stop()
@@ -183,25 +182,25 @@ func (c *conn) Write(b []byte) (int, error) {
 	case <-c.closed:
 		return 0, net.ErrClosed
 	}
-	if err := c.link.pass(c.closed); err != nil {
+	if err := c.link.waitUnblocked(c.closed); err != nil {
 		return 0, err
 	}
-	if c.link.loses(b) {
-		c.loses.Store(true)
+	if c.link.shouldDrop(b) {
+		c.dropNext.Store(true)
 	}
 	return c.Conn.Write(b)
 }
 
 // Close closes the connection, unless it was abandoned.
 func (c *conn) Close() error {
-	if !c.end() {
+	if !c.markClosed() {
 		return nil
 	}
 	return c.Conn.Close()
 }
 
-// end lets nobody use the connection any more. It reports whether that is news.
-func (c *conn) end() (first bool) {
+// markClosed makes the connection unusable and reports whether this was the first call.
+func (c *conn) markClosed() (first bool) {
 	c.once.Do(func() {
 		first = true
 		close(c.closed)
@@ -212,17 +211,17 @@ func (c *conn) end() (first bool) {
 	return first
 }
 
-// abandon breaks the connection without the broker's hearing of it, as when a machine is gone. It had better not: the embedded
-// one would forget to watch the session of a member that has lost its connection while it waited to join.
+// abandon breaks the connection without notifying the broker, as when a machine fails. A normal close would trigger a
+// bug in the embedded broker: it never expires a member that disconnects during JoinGroup.
 func (c *conn) abandon() {
-	if !c.end() {
+	if !c.markClosed() {
 		return
 	}
-	_ = c.Conn.SetDeadline(time.Unix(0, 0)) // ends what is under way
+	_ = c.Conn.SetDeadline(time.Unix(0, 0)) // interrupts pending I/O
 	go func() {
 		wait(time.Millisecond)
 		_ = c.Conn.SetDeadline(time.Time{})
-		_, _ = io.Copy(io.Discard, c.Conn) // until the broker ends
+		_, _ = io.Copy(io.Discard, c.Conn) // until the broker shuts down
 		c.Conn.Close()
 	}()
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lateMarkers lets a transaction that was committed look open for a while to those who ask for the last stable offset, or for
-// the group's offsets. Kafka answers its end before it has written its markers; the embedded broker does both at once.
+// lateMarkers makes a committed transaction appear open for a while in ListOffsets and OffsetFetch responses. Kafka
+// acknowledges EndTxn before writing the markers, whereas the embedded broker does both atomically.
 type lateMarkers struct {
 	broker *kfake.Cluster
 	topics []string
 	late   time.Duration
 
-	mu      sync.Mutex             // never held while the broker is asked
-	ended   []end                  // transactions whose markers are still to come, oldest first
-	pending map[string][]partition // of which offsets are in a transaction, by its id
-	former  map[partition]former   // offsets that have just been changed
+	mu      sync.Mutex                // never held during calls to the broker
+	ended   []endedTxn                // transactions whose markers are still to come, oldest first
+	pending map[string][]partition    // partitions with pending offsets, by transactional ID
+	stale   map[partition]staleOffset // recently replaced offsets
 }
 
-// An end is that of a transaction, and the last stable offsets before it, by partition.
-type end struct {
+// An endedTxn holds a transaction's commit time and the last stable offsets just before it.
+type endedTxn struct {
 	at     time.Time
 	stable map[string][]int64
 }
@@ -33,21 +33,21 @@ type partition struct {
 	number int32
 }
 
-// A former is the offset that was committed until a transaction ended, as others see it for a while.
-type former struct {
+// A staleOffset is a replaced group offset that stays visible until the marker arrives.
+type staleOffset struct {
 	kfake.GroupCommit
 	until time.Time
 }
 
 func (m *lateMarkers) install() {
-	m.pending, m.former = map[string][]partition{}, map[partition]former{}
-	m.on(kmsg.TxnOffsetCommit, func(r kmsg.Request) kmsg.Response { m.commits(r.(*kmsg.TxnOffsetCommitRequest)); return nil })
-	m.on(kmsg.EndTxn, func(r kmsg.Request) kmsg.Response { m.ends(r.(*kmsg.EndTxnRequest)); return nil })
-	m.on(kmsg.ListOffsets, func(r kmsg.Request) kmsg.Response { return m.answer(r.(*kmsg.ListOffsetsRequest)) })
-	m.on(kmsg.OffsetFetch, func(r kmsg.Request) kmsg.Response { return m.answerOffsets(r.(*kmsg.OffsetFetchRequest)) })
+	m.pending, m.stale = map[string][]partition{}, map[partition]staleOffset{}
+	m.on(kmsg.TxnOffsetCommit, func(r kmsg.Request) kmsg.Response { m.onOffsetCommit(r.(*kmsg.TxnOffsetCommitRequest)); return nil })
+	m.on(kmsg.EndTxn, func(r kmsg.Request) kmsg.Response { m.onEndTxn(r.(*kmsg.EndTxnRequest)); return nil })
+	m.on(kmsg.ListOffsets, func(r kmsg.Request) kmsg.Response { return m.onListOffsets(r.(*kmsg.ListOffsetsRequest)) })
+	m.on(kmsg.OffsetFetch, func(r kmsg.Request) kmsg.Response { return m.onOffsetFetch(r.(*kmsg.OffsetFetchRequest)) })
 }
 
-// on lets f see the requests of a kind, and answer those for which it does not return nil.
+// on intercepts requests of type k. If f returns nil, the broker handles the request.
 func (m *lateMarkers) on(k kmsg.Key, f func(kmsg.Request) kmsg.Response) {
 	m.broker.ControlKey(int16(k), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		m.broker.KeepControl()
@@ -56,7 +56,7 @@ func (m *lateMarkers) on(k kmsg.Key, f func(kmsg.Request) kmsg.Response) {
 	})
 }
 
-// name is that of a topic, which newer requests give the id of.
+// name resolves a topic name, because newer request versions carry only the topic ID.
 func (m *lateMarkers) name(topic string, id [16]byte) string {
 	if info := m.broker.TopicIDInfo(id); topic == "" && info != nil {
 		return info.Topic
@@ -64,8 +64,8 @@ func (m *lateMarkers) name(topic string, id [16]byte) string {
 	return topic
 }
 
-// commits notes which partitions a transaction has offsets of.
-func (m *lateMarkers) commits(r *kmsg.TxnOffsetCommitRequest) {
+// onOffsetCommit records the partitions whose offsets a transaction commits.
+func (m *lateMarkers) onOffsetCommit(r *kmsg.TxnOffsetCommitRequest) {
 	for _, t := range r.Topics {
 		name := m.name(t.Topic, t.TopicID)
 		m.mu.Lock()
@@ -76,8 +76,8 @@ func (m *lateMarkers) commits(r *kmsg.TxnOffsetCommitRequest) {
 	}
 }
 
-// ends remembers what others see before a transaction ends.
-func (m *lateMarkers) ends(r *kmsg.EndTxnRequest) {
+// onEndTxn saves the offsets that are visible before a transaction commits.
+func (m *lateMarkers) onEndTxn(r *kmsg.EndTxnRequest) {
 	stable := map[string][]int64{}
 	for _, topic := range m.topics {
 		for _, p := range m.broker.PartitionInfos(topic) {
@@ -88,18 +88,18 @@ func (m *lateMarkers) ends(r *kmsg.EndTxnRequest) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := time.Now(); r.Commit {
-		m.ended = append(m.ended, end{now, stable})
+		m.ended = append(m.ended, endedTxn{now, stable})
 		for _, p := range m.pending[r.TransactionalID] {
 			if was, ok := group.Commits[p.topic][p.number]; ok {
-				m.former[p] = former{was, now.Add(m.late / 2)} // markers come in any order; this one tempts others to go on
+				m.stale[p] = staleOffset{was, now.Add(m.late / 2)} // worst case: offsets become visible before data
 			}
 		}
 	}
 	delete(m.pending, r.TransactionalID)
 }
 
-// answer is what those are told who ask for nothing but last stable offsets meanwhile; nil for others.
-func (m *lateMarkers) answer(r *kmsg.ListOffsetsRequest) kmsg.Response {
+// onListOffsets returns outdated last stable offsets while markers are pending, and nil for any other request.
+func (m *lateMarkers) onListOffsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for len(m.ended) > 0 && time.Since(m.ended[0].at) >= m.late {
@@ -126,9 +126,9 @@ func (m *lateMarkers) answer(r *kmsg.ListOffsetsRequest) kmsg.Response {
 	return resp
 }
 
-// answerOffsets is what those are told who ask for offsets that have just been changed; nil for others. Who asks for stable ones
-// is to ask again.
-func (m *lateMarkers) answerOffsets(r *kmsg.OffsetFetchRequest) kmsg.Response {
+// onOffsetFetch returns stale offsets while markers are pending, or UNSTABLE_OFFSET_COMMIT if the request requires
+// stable ones. It returns nil if no requested partition is affected.
+func (m *lateMarkers) onOffsetFetch(r *kmsg.OffsetFetchRequest) kmsg.Response {
 	resp := r.ResponseKind().(*kmsg.OffsetFetchResponse)
 	late := false
 	for _, g := range r.Groups {
@@ -144,7 +144,7 @@ func (m *lateMarkers) answerOffsets(r *kmsg.OffsetFetchRequest) kmsg.Response {
 			for _, p := range t.Partitions {
 				rp := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 				c, ok := info.Commits[name][p]
-				if was := m.formerOf(partition{name, p}); was != nil {
+				if was := m.staleOffsetOf(partition{name, p}); was != nil {
 					late, c = true, was.GroupCommit
 					if r.RequireStable {
 						rp.ErrorCode = kerr.UnstableOffsetCommit.Code
@@ -165,11 +165,11 @@ func (m *lateMarkers) answerOffsets(r *kmsg.OffsetFetchRequest) kmsg.Response {
 	return resp
 }
 
-// formerOf is what is still seen of a partition; nil if that is as it is.
-func (m *lateMarkers) formerOf(p partition) *former {
+// staleOffsetOf returns the stale offset that is still visible for p, or nil.
+func (m *lateMarkers) staleOffsetOf(p partition) *staleOffset {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if was, ok := m.former[p]; ok && time.Now().Before(was.until) {
+	if was, ok := m.stale[p]; ok && time.Now().Before(was.until) {
 		return &was
 	}
 	return nil

@@ -13,8 +13,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// pairsJob joins two streams. No record breaks its bound: what comes out is a
-// function of the input.
+// pairsJob joins two streams. No record is late, so the output is deterministic.
 func pairsJob(rng *rand.Rand, n int) job {
 	s := model.JoinSetup{
 		Before: rng.Int64N(300), After: rng.Int64N(1000), Grace: pick[int64](rng, 0, 100), Partitions: 1 + rng.IntN(3),

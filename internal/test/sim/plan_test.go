@@ -13,27 +13,27 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 )
 
-// A plan is what a seed draws: everything that happens, and when.
+// A plan is the complete schedule of a simulation, generated from a seed.
 type plan struct {
 	seed     uint64
-	kind     string // of the job
+	kind     string // key in jobs
 	records  int
-	lasts    time.Duration // how long the input takes to come
-	lives    [][]life      // of each process, one after the other
-	troubles []trouble
-	markers  time.Duration // how late those of transactions are
-	standbys int           // copies of state
+	duration time.Duration // time over which the input is produced
+	runs     [][]runSpec   // consecutive runs of each process
+	faults   []fault
+	markers  time.Duration // delay of transaction markers
+	standbys int           // standby replicas per task
 }
 
-// A life is how an instance runs until it ends.
-type life struct {
-	after      time.Duration // the last one ended
-	lasts      time.Duration // at most
-	end        ending
-	at         checkpoint.Point // where it crashes
-	nth        int              // the time that it comes there
-	unsynced   int              // what stays of what was not synced when it dies, percent
-	newDisk    bool             // the next life has an empty disk
+// A runSpec describes one run of a process, from start to exit.
+type runSpec struct {
+	after      time.Duration // delay after the previous run
+	duration   time.Duration // upper limit
+	end        exitMode
+	at         checkpoint.Point // crash point
+	nth        int              // crash on the nth visit
+	unsynced   int              // percentage of unsynced data that survives a crash
+	newDisk    bool             // the next run starts with an empty disk
 	workers    int
 	commits    time.Duration
 	checkpoint time.Duration
@@ -42,64 +42,64 @@ type life struct {
 	bulk       bool  // state is restored in bulk
 }
 
-// An ending is how a life ends.
-type ending string
+// An exitMode is the way a run ends.
+type exitMode string
 
 const (
-	crashes ending = "crashes" // at a crash point, or when its time is over
-	stops   ending = "stops"   // and comes back
-	leaves  ending = "leaves"
+	crashes exitMode = "crashes" // at the crash point, or when the duration has elapsed
+	stops   exitMode = "stops"   // keeps its group membership
+	leaves  exitMode = "leaves"
 )
 
-// A trouble is something that goes wrong around the processes.
-type trouble struct {
-	at      time.Duration
-	what    string
-	process int
-	lasts   time.Duration
-	request kmsg.Key
-	code    *kerr.Error
+// A fault is a scheduled network or broker failure.
+type fault struct {
+	at       time.Duration
+	kind     string
+	process  int
+	duration time.Duration
+	request  kmsg.Key
+	code     *kerr.Error
 }
 
 const (
-	pause  = "is paused"
-	cutOff = "has no connection"
-	refuse = "the broker refuses"
-	lose   = "an answer is lost"
+	pause         = "is paused"
+	cutOff        = "has no connection"
+	rejectRequest = "the broker refuses"
+	loseResponse  = "an answer is lost"
 )
 
-func (l life) String() string {
+func (l runSpec) String() string {
 	how := string(l.end)
 	if l.end == crashes {
-		how = fmt.Sprintf("crashes %s, time %d, or at the end; of what was not synced %d%% stay", l.at, l.nth, l.unsynced)
+		how = fmt.Sprintf("crashes at %s (visit %d) or at the end, keeping %d%% of unsynced data", l.at, l.nth, l.unsynced)
 	}
 	if l.newDisk {
 		how += "; its disk is lost"
 	}
 	return fmt.Sprintf("after %v runs for %v and %s (workers %d, commits %v, checkpoints %v, purges %v, fetches %d, bulk %t)",
-		l.after, l.lasts, how, l.workers, l.commits, l.checkpoint, l.purges, l.fetch, l.bulk)
+		l.after, l.duration, how, l.workers, l.commits, l.checkpoint, l.purges, l.fetch, l.bulk)
 }
 
-func (t trouble) String() string {
-	switch t.what {
-	case refuse:
-		return fmt.Sprintf("at %v the broker refuses a %s: %s", t.at, t.request.Name(), t.code.Message)
-	case lose:
-		return fmt.Sprintf("at %v process %d loses its connection instead of getting the answer to a %s", t.at, t.process, t.request.Name())
+func (t fault) String() string {
+	switch t.kind {
+	case rejectRequest:
+		return fmt.Sprintf("at %v the broker rejects a %s request: %s", t.at, t.request.Name(), t.code.Message)
+	case loseResponse:
+		return fmt.Sprintf("at %v process %d loses its connection before a %s response", t.at, t.process, t.request.Name())
 	}
-	return fmt.Sprintf("at %v process %d %s for %v", t.at, t.process, t.what, t.lasts)
+	return fmt.Sprintf("at %v process %d %s for %v", t.at, t.process, t.kind, t.duration)
 }
 
 func (p plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %s, %d records in %v, markers of transactions come %v late, %d standbys\n",
-		p.seed, p.kind, p.records, p.lasts, p.markers, p.standbys)
-	for i, lives := range p.lives {
-		for _, l := range lives {
+	fmt.Fprintf(&b, "seed %d: %s, %d records in %v, transaction markers delayed by %v, %d standbys\n",
+		p.seed, p.kind, p.records, p.duration, p.markers, p.standbys)
+	for i, runs := range p.runs {
+		for _, l := range runs {
 			fmt.Fprintf(&b, "  process %d %v\n", i, l)
 		}
 	}
-	for _, t := range p.troubles {
+	for _, t := range p.faults {
 		fmt.Fprintf(&b, "  %v\n", t)
 	}
 	return b.String()
@@ -111,31 +111,31 @@ var points = []checkpoint.Point{
 	checkpoint.BeforeEnd, checkpoint.AfterEnd, checkpoint.BeforeWrite, checkpoint.DuringWrite,
 }
 
-// draw makes the plan of a seed.
-func draw(seed uint64) plan {
+// generatePlan derives a plan from a seed.
+func generatePlan(seed uint64) plan {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	p := plan{seed: seed, kind: pick(rng, slices.Sorted(keys(jobs))...), records: 40 + rng.IntN(200)}
-	p.lasts = time.Duration(2+rng.IntN(20)) * time.Second
+	p.duration = time.Duration(2+rng.IntN(20)) * time.Second
 	processes := pick(rng, 1, 1, 2, 2, 3)
 	for range processes {
-		var lives []life
+		var runs []runSpec
 		for range 1 + rng.IntN(3) {
-			lives = append(lives, drawLife(rng, p.lasts))
+			runs = append(runs, generateRun(rng, p.duration))
 		}
-		p.lives = append(p.lives, lives)
+		p.runs = append(p.runs, runs)
 	}
 	for range rng.IntN(4) {
-		p.troubles = append(p.troubles, drawTrouble(rng, p.lasts, processes))
+		p.faults = append(p.faults, generateFault(rng, p.duration, processes))
 	}
-	slices.SortFunc(p.troubles, func(a, b trouble) int { return int(a.at - b.at) })
+	slices.SortFunc(p.faults, func(a, b fault) int { return int(a.at - b.at) })
 	p.markers = pick(rng, 0, 0, 30*time.Millisecond, 300*time.Millisecond)
 	p.standbys = pick(rng, 0, 0, 1, 2)
 	return p
 }
 
-func drawLife(rng *rand.Rand, lasts time.Duration) life {
-	l := life{
-		lasts: time.Duration(1 + rng.Int64N(int64(lasts))), end: pick(rng, crashes, crashes, crashes, stops, leaves),
+func generateRun(rng *rand.Rand, lasts time.Duration) runSpec {
+	l := runSpec{
+		duration: time.Duration(1 + rng.Int64N(int64(lasts))), end: pick(rng, crashes, crashes, crashes, stops, leaves),
 		at: pick(rng, points...), nth: 1 + rng.IntN(20), unsynced: pick(rng, 0, 50, 100, 100), newDisk: rng.IntN(8) == 0,
 		workers: 1 + rng.IntN(2), commits: pick(rng, 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond, time.Second),
 		checkpoint: pick(rng, 20*time.Millisecond, 500*time.Millisecond, 5*time.Second), purges: pick(rng, 50*time.Millisecond, time.Second),
@@ -147,33 +147,32 @@ func drawLife(rng *rand.Rand, lasts time.Duration) life {
 	return l
 }
 
-func drawTrouble(rng *rand.Rand, lasts time.Duration, processes int) trouble {
-	t := trouble{
-		at: time.Duration(rng.Int64N(int64(lasts))), what: pick(rng, pause, cutOff, refuse, refuse, lose, lose), process: rng.IntN(processes),
-		lasts: time.Duration(rng.Int64N(int64(time.Second))),
+func generateFault(rng *rand.Rand, lasts time.Duration, processes int) fault {
+	t := fault{
+		at: time.Duration(rng.Int64N(int64(lasts))), kind: pick(rng, pause, cutOff, rejectRequest, rejectRequest, loseResponse, loseResponse), process: rng.IntN(processes),
+		duration: time.Duration(rng.Int64N(int64(time.Second))),
 	}
-	if rng.IntN(3) > 0 { // for longer than the group waits
-		t.lasts += 6 * time.Second
+	if rng.IntN(3) > 0 { // exceed the session timeout
+		t.duration += 6 * time.Second
 	}
-	switch t.what {
-	case refuse:
-		r := pick(rng, refusals...)
+	switch t.kind {
+	case rejectRequest:
+		r := pick(rng, brokerErrors...)
 		t.request, t.code = r.request, pick(rng, r.codes...)
-	case lose:
+	case loseResponse:
 		t.request = pick(rng, kmsg.EndTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.Produce, kmsg.Fetch, kmsg.JoinGroup, kmsg.InitProducerID)
 	}
 	return t
 }
 
-// A refusal is what a broker may answer to a request instead of doing what it asks.
-type refusal struct {
+// A brokerError lists the error codes to inject for one request type.
+type brokerError struct {
 	request kmsg.Key
 	codes   []*kerr.Error
 }
 
-// refusals are errors that the requests' own documentation names, and that an app
-// must get over.
-var refusals = []refusal{
+// brokerErrors lists documented error codes from which an app must recover.
+var brokerErrors = []brokerError{
 	{kmsg.Produce, []*kerr.Error{
 		kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.NotEnoughReplicas, kerr.KafkaStorageError, kerr.OutOfOrderSequenceNumber,
 		kerr.InvalidProducerEpoch, kerr.TransactionAbortable, kerr.InvalidTxnState, kerr.ProducerFenced, kerr.ConcurrentTransactions,

@@ -16,32 +16,31 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A process is what runs an instance of the job, one life after the other, on
-// one disk.
+// A process runs consecutive instances of the job on one disk.
 type process struct {
-	w     *world
-	name  string
-	rng   *rand.Rand
-	lives []life
-	disk  *vfs.MemFS
+	w    *world
+	name string
+	rng  *rand.Rand
+	runs []runSpec
+	disk *vfs.MemFS
 
 	mu   sync.Mutex
-	link *link // of the present life; nil between lives
+	link *link // guarded by mu; nil between runs
 }
 
-// run lives all lives.
+// run executes all planned runs in order.
 func (p *process) run() error {
-	for n, l := range p.lives {
+	for n, l := range p.runs {
 		wait(l.after)
-		if err := p.live(l); err != nil {
-			return fmt.Errorf("process %s, life %d: %w", p.name, n+1, err)
+		if err := p.runOnce(l); err != nil {
+			return fmt.Errorf("process %s, run %d: %w", p.name, n+1, err)
 		}
 	}
 	return nil
 }
 
-// live lives one life.
-func (p *process) live(l life) error {
+// runOnce starts an instance and ends it as l specifies.
+func (p *process) runOnce(l runSpec) error {
 	i := &instance{
 		disk: p.disk, link: newLink(&p.w.net, rand.New(rand.NewPCG(p.rng.Uint64(), *delay))), ended: make(chan struct{}),
 		unsynced: l.unsynced, seed: p.rng.Uint64(),
@@ -51,12 +50,12 @@ func (p *process) live(l life) error {
 	if l.end == crashes {
 		i.at, i.nth = l.at, l.nth
 	}
-	if err := i.start(p.w.job.top(), p.w.config(p.name, l), p.w.replaced(l), (*stream.App).Run); err != nil {
+	if err := i.start(p.w.job.top(), p.w.config(p.name, l), p.w.replacements(l), (*stream.App).Run); err != nil {
 		return err
 	}
 	select {
 	case <-i.ended:
-	case <-time.After(l.lasts):
+	case <-time.After(l.duration):
 		switch l.end {
 		case crashes:
 			i.kill()
@@ -66,9 +65,9 @@ func (p *process) live(l life) error {
 		i.cancel()
 		<-i.ended
 	}
-	disk, err := i.remains()
-	if i.left != nil {
-		p.w.keep(p.name, disk)
+	disk, err := i.outcome()
+	if i.crashedDisk != nil {
+		p.w.saveDisk(p.name, disk)
 	}
 	if p.disk = disk; l.newDisk {
 		p.disk = vfs.NewCrashableMem()
@@ -76,15 +75,15 @@ func (p *process) live(l life) error {
 	return err
 }
 
-// connect says which link troubles concern.
+// connect sets the link into which faults are injected.
 func (p *process) connect(l *link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.link = l
 }
 
-// do does something to the present link, if there is one.
-func (p *process) do(f func(*link)) {
+// withLink calls f with the current link, if any.
+func (p *process) withLink(f func(*link)) {
 	p.mu.Lock()
 	l := p.link
 	p.mu.Unlock()
@@ -93,10 +92,10 @@ func (p *process) do(f func(*link)) {
 	}
 }
 
-func (w *world) replaced(l life) hooks.Replacements {
+func (w *world) replacements(l runSpec) hooks.Replacements {
 	r := hooks.Replacements{PurgeEvery: l.purges, BulkFrom: 1 << 40}
 	if w.plan.seed%2 == 0 {
-		r.CacheBytes = 1 << 10 // so few rows that they come and go
+		r.CacheBytes = 1 << 10 // force frequent evictions
 	}
 	if l.bulk {
 		r.BulkFrom = 1
@@ -104,8 +103,7 @@ func (w *world) replaced(l life) hooks.Replacements {
 	return r
 }
 
-// An instance is one life of a process. What survives it is its disk, and what
-// it wrote to Kafka.
+// An instance is one run of a process. Only its disk and its writes to Kafka outlive it.
 type instance struct {
 	disk     *vfs.MemFS
 	link     *link
@@ -117,16 +115,15 @@ type instance struct {
 	app    *stream.App
 	cancel context.CancelFunc
 	ended  chan struct{}
-	err    error // of the run, once ended
+	err    error // valid once ended is closed
 
-	mu   sync.Mutex
-	left *vfs.MemFS // what a crash has left of the disk; nil if there was none
+	mu          sync.Mutex
+	crashedDisk *vfs.MemFS // guarded by mu; nil unless the instance crashed
 }
 
-// start starts the instance.
 func (i *instance) start(top *stream.Topology, cfg stream.Config, r hooks.Replacements, run func(*stream.App, context.Context) error) error {
 	var hits int
-	var mu sync.Mutex // of workers
+	var mu sync.Mutex // guards hits across workers
 	r.FS, r.Client = disk.FS{MemFS: i.disk}, []kgo.Opt{kgo.Dialer(i.link.dial)}
 	r.Hook = func(p checkpoint.Point) error {
 		mu.Lock()
@@ -152,30 +149,29 @@ func (i *instance) start(top *stream.Topology, cfg stream.Config, r hooks.Replac
 	return nil
 }
 
-// kill ends the process as it stands. What it still does can reach nobody: its
-// disk is another's by now, and its connections are cut.
+// kill simulates a crash by copying the disk and cutting the link. The instance's remaining goroutines have no visible
+// effect.
 func (i *instance) kill() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.left == nil {
-		i.left = disk.Crashed(i.disk, i.unsynced, i.seed)
+	if i.crashedDisk == nil {
+		i.crashedDisk = disk.Crashed(i.disk, i.unsynced, i.seed)
 		i.link.set(dead)
 		i.cancel()
 	}
 }
 
-// remains is what is left of the disk of an instance that has ended, and how it
-// ended unless it died.
-func (i *instance) remains() (*vfs.MemFS, error) {
+// outcome returns the disk of an exited instance, and its error unless it crashed.
+func (i *instance) outcome() (*vfs.MemFS, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.left != nil {
-		return i.left, nil
+	if i.crashedDisk != nil {
+		return i.crashedDisk, nil
 	}
 	return i.disk, i.err
 }
 
-// wait lets simulated time pass.
+// wait sleeps in simulated time.
 func wait(d time.Duration) {
 	if d > 0 {
 		<-time.After(d)

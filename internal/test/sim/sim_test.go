@@ -20,32 +20,32 @@ import (
 )
 
 var (
-	seed  = flag.Uint64("sim.seed", 0, "play this seed")
-	seeds = flag.Int("sim.seeds", 0, "play so many seeds, from sim.seed on")
-	delay = flag.Uint64("sim.delays", 0, "draw other delays of messages, and leave all else as it is")
-	log   = flag.Bool("sim.log", false, "show also what happens where nothing is wrong")
+	seed  = flag.Uint64("sim.seed", 0, "seed to run")
+	seeds = flag.Int("sim.seeds", 0, "number of seeds to run, starting at sim.seed")
+	delay = flag.Uint64("sim.delays", 0, "seed for network delays; does not affect the plan")
+	log   = flag.Bool("sim.log", false, "also print the plans and logs of passing seeds")
 )
 
-// player is set in the environment of processes that play seeds themselves.
-const player = "WEIR_SIM_PLAYER"
+// childEnv is set in the child processes that run the simulations.
+const childEnv = "WEIR_SIM_PLAYER"
 
-// TestSeeds plays what seeds draw. A seed says what happens, and when; in which order the runtime lets goroutines run that
-// could all run, it does not: what failed once may take some attempts (-count) to fail again.
+// TestSeeds simulates a range of seeds. A seed fixes the plan but not goroutine scheduling, so reproducing a failure
+// may take several attempts (-count).
 func TestSeeds(t *testing.T) {
 	next, n := max(*seed, 1), *seeds
 	if n == 0 && *seed == 0 {
 		n = tier.Size(30, 200)
 	}
 	end := next + uint64(max(n, 1))
-	if os.Getenv(player) != "" {
+	if os.Getenv(childEnv) != "" {
 		debug.SetGCPercent(400)
 		for ; next < end; next++ {
-			t.Run(fmt.Sprint(next), func(t *testing.T) { play(t, draw(next)) })
+			t.Run(fmt.Sprint(next), func(t *testing.T) { runPlan(t, generatePlan(next)) })
 		}
 		return
 	}
 	for stalls := 0; next < end && !(t.Failed() && isSet("test.failfast")); {
-		out, reached, err := playApart(t, next, end, *delay+uint64(stalls))
+		out, reached, err := runInChild(t, next, end, *delay+uint64(stalls))
 		if reached > next {
 			next, stalls = reached, 0
 		}
@@ -61,7 +61,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// isSet reports whether a flag of package testing is.
+// isSet reports whether a boolean flag is true.
 func isSet(name string) bool { return flag.Lookup(name).Value.String() == "true" }
 
 var (
@@ -69,19 +69,19 @@ var (
 	passed = regexp.MustCompile(`(?m)^(=== RUN| *--- PASS).*\n`)
 )
 
-// playApart plays seeds in a process of their own: some faults would end this one. It returns what that said of those that
-// failed, and the last seed that it came to.
-func playApart(t *testing.T, from, end, delays uint64) (out string, reached uint64, err error) {
+// runInChild runs seeds in a child process, because some failures are fatal. It returns the output of failed seeds and
+// the last seed started.
+func runInChild(t *testing.T, from, end, delays uint64) (out string, reached uint64, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Without a timeout, the runtime sees when nothing can go on. One processor leaves the least to chance.
+	// Disabling the timeout lets the runtime detect deadlocks. GOMAXPROCS=1 minimizes nondeterminism.
 	c := exec.CommandContext(t.Context(), self, "-test.run=^TestSeeds$", "-test.v", "-test.timeout=0",
 		fmt.Sprint("-test.failfast=", isSet("test.failfast")),
 		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.seeds=", end-from), fmt.Sprint("-sim.log=", *log),
 		fmt.Sprint("-sim.delays=", delays))
-	c.Env = append(os.Environ(), player+"=1", "GOMAXPROCS=1")
+	c.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1")
 	text, err := c.CombinedOutput()
 	reached = from
 	if all := begun.FindAllSubmatch(text, -1); len(all) > 0 {
@@ -90,16 +90,19 @@ func playApart(t *testing.T, from, end, delays uint64) (out string, reached uint
 	return passed.ReplaceAllString(string(text), ""), reached, err
 }
 
-const asleep = "fatal error: all goroutines are asleep"
+const deadlockMessage = "fatal error: all goroutines are asleep"
 
 var locked = regexp.MustCompile(`\nsync\.\(\*(RW)?Mutex\)\.R?Lock\(`)
 
-// isStalled reports whether time stood still because a goroutine waited for a lock whose owner waited for time to pass: a bubble
-// of synctest does not take the first for blocked. With other delays that seldom comes again; a deadlock does.
-func isStalled(out string) bool { return strings.Contains(out, asleep) && locked.MatchString(out) }
+// isStalled reports whether simulated time stopped because a goroutine waited for a mutex whose holder was sleeping;
+// synctest does not consider such a goroutine durably blocked. Unlike a real deadlock, this rarely recurs with
+// different network delays.
+func isStalled(out string) bool {
+	return strings.Contains(out, deadlockMessage) && locked.MatchString(out)
+}
 
-// play simulates a plan.
-func play(t *testing.T, p plan) {
+// runPlan simulates a plan and reports any failure.
+func runPlan(t *testing.T, p plan) {
 	var w *world
 	var err error
 	defer func() {
@@ -116,11 +119,11 @@ func play(t *testing.T, p plan) {
 	}()
 	synctest.Test(t, func(*testing.T) {
 		w, err = simulate(p)
-		wait(time.Minute) // for what clients do behind their Close; who is left then waits for ever
+		wait(time.Minute) // let closed clients finish; remaining goroutines are leaks
 	})
 }
 
-// stacks are those of the goroutines that are left in bubbles.
+// stacks returns the stacks of the goroutines remaining in synctest bubbles.
 func stacks() string {
 	text := make([]byte, 1<<20)
 	var left []string

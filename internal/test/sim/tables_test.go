@@ -14,14 +14,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// letter is the key of the right row that a left one refers to, if any.
+// letter returns the foreign key of a left row, if it has one.
 func letter(n int64) (string, bool) { return string(rune('a' + n%7)), n%7 < 5 }
 
-// digit is the group that a row is in.
+// digit returns the grouping key of a row.
 func digit(n int64) string { return fmt.Sprintf("g%d", n%3) }
 
-// put and take change a list of a group's rows. One that is taken and was never
-// put stays in it as a negative number.
+// put and take are the adder and subtractor of a list aggregate. Subtracting a row that was never added leaves a
+// negative entry, which fails the check.
 func put(ns []int64, n int64) []int64 {
 	return slices.Sorted(slices.Values(append(slices.Clone(ns), n)))
 }
@@ -33,8 +33,8 @@ func take(ns []int64, n int64) []int64 {
 	return put(ns, -1000-n)
 }
 
-// tablesJob joins two tables by a foreign key, and lists one by groups. Which
-// changes are seen on the way depends on the order between topics.
+// tablesJob runs a foreign-key join and a table aggregation. Only final rows are checked, because intermediate updates
+// depend on how the topics interleave.
 func tablesJob(rng *rand.Rand, n int) job {
 	numbers := func(name string) stream.Topic[string, int64] { return stream.NewTopic(name, serde.String, serde.Int64) }
 	sides, parts := []string{"left", "right"}, []int32{int32(1 + rng.IntN(3)), int32(1 + rng.IntN(2))}
@@ -85,7 +85,7 @@ func tablesJob(rng *rand.Rand, n int) job {
 	}
 }
 
-// lastRows are the rows of a table in the end.
+// lastRows returns the expected final rows of a table.
 func lastRows(events []model.TableEvent, of func(l, r model.Rows) map[string]string) oracle.History {
 	_, end := model.Tables(model.TableSetup{Apart: true}, events, of)
 	h := oracle.History{}

@@ -22,28 +22,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A world is one simulation: a broker, processes, and what they said.
+// A world is one simulation: a broker, the processes and their logs.
 type world struct {
 	plan      plan
 	job       job
 	net       kfake.VirtualNetwork
 	broker    *kfake.Cluster
 	processes []*process
-	log       transcript
+	log       logBuffer
 	began     time.Time
 
-	mu   sync.Mutex
-	left []remains
+	mu    sync.Mutex
+	disks []savedDisk
 }
 
-// remains are the disk that a crash has left.
-type remains struct {
+// A savedDisk is a copy of a process's disk for the final audit.
+type savedDisk struct {
 	process string
 	disk    *vfs.MemFS
 }
 
-// simulate carries a plan out and returns what is wrong with the result. It must
-// run in a bubble of synctest.
+// simulate executes a plan and verifies the result. It must run in a synctest bubble.
 func simulate(p plan) (w *world, err error) {
 	w = &world{plan: p, job: jobs[p.kind](rand.New(rand.NewPCG(p.seed, 2)), p.records), began: time.Now()}
 	w.log.h = slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelInfo})
@@ -63,11 +62,11 @@ func simulate(p plan) (w *world, err error) {
 			return w, err
 		}
 	}
-	for i, lives := range p.lives {
+	for i, runs := range p.runs {
 		rng := rand.New(rand.NewPCG(p.seed, uint64(100+i)))
-		w.processes = append(w.processes, &process{w: w, name: fmt.Sprint("p", i), rng: rng, lives: lives, disk: vfs.NewCrashableMem()})
+		w.processes = append(w.processes, &process{w: w, name: fmt.Sprint("p", i), rng: rng, runs: runs, disk: vfs.NewCrashableMem()})
 	}
-	if err := w.act(); err != nil {
+	if err := w.execute(); err != nil {
 		return w, err
 	}
 	if err := w.finish(); err != nil {
@@ -77,7 +76,7 @@ func simulate(p plan) (w *world, err error) {
 	return w, w.check()
 }
 
-// delayMarkers delays those of the transactions of the job.
+// delayMarkers delays the transaction markers of the job's source and changelog topics.
 func (w *world) delayMarkers() error {
 	plan, err := hooks.PlanOf(w.job.top(), "")
 	if err != nil {
@@ -96,9 +95,9 @@ func (w *world) delayMarkers() error {
 	return nil
 }
 
-// act lets everything happen that is planned.
-func (w *world) act() error {
-	acts := []func() error{w.feed, w.trouble}
+// execute runs the input producer, the fault schedule and all processes concurrently.
+func (w *world) execute() error {
+	acts := []func() error{w.feed, w.injectFaults}
 	for _, p := range w.processes {
 		acts = append(acts, p.run)
 	}
@@ -111,7 +110,7 @@ func (w *world) act() error {
 	return errors.Join(errs...)
 }
 
-// feed writes the input, some at a time.
+// feed produces the input in batches of random size.
 func (w *world) feed() error {
 	cl, err := w.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	if err != nil {
@@ -123,35 +122,35 @@ func (w *world) feed() error {
 	for len(input) > 0 {
 		some := min(len(input), 1+rng.IntN(1+n/5))
 		if err := cl.ProduceSync(context.Background(), input[:some]...).FirstErr(); err != nil {
-			return fmt.Errorf("feeding: %w", err)
+			return fmt.Errorf("produce input: %w", err)
 		}
 		input = input[some:]
-		wait(w.plan.lasts * time.Duration(some) / time.Duration(n))
+		wait(w.plan.duration * time.Duration(some) / time.Duration(n))
 	}
 	return nil
 }
 
-// trouble lets everything go wrong that is planned to.
-func (w *world) trouble() error {
-	for _, t := range w.plan.troubles {
+// injectFaults applies each planned fault at its scheduled time.
+func (w *world) injectFaults() error {
+	for _, t := range w.plan.faults {
 		wait(time.Until(w.began.Add(t.at)))
 		p := w.processes[t.process]
-		switch t.what {
-		case refuse:
-			w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{t.request}, Err: t.code, When: ofApp})
-		case lose:
-			p.do(func(l *link) { l.loseAnswer(t.request) })
+		switch t.kind {
+		case rejectRequest:
+			w.broker.Fault(kfake.Fault{Keys: []kmsg.Key{t.request}, Err: t.code, When: isFromApp})
+		case loseResponse:
+			p.withLink(func(l *link) { l.dropResponse(t.request) })
 		case pause:
-			p.do(func(l *link) { l.setFor(held, t.lasts) })
+			p.withLink(func(l *link) { l.setFor(blocked, t.duration) })
 		case cutOff:
-			p.do(func(l *link) { l.setFor(down, t.lasts) })
+			p.withLink(func(l *link) { l.setFor(down, t.duration) })
 		}
 	}
 	return nil
 }
 
-// ofApp reports whether a request is not of those who write the input.
-func ofApp(r kmsg.Request) bool {
+// isFromApp excludes the non-transactional produce requests that write the input.
+func isFromApp(r kmsg.Request) bool {
 	p, ok := r.(*kmsg.ProduceRequest)
 	return !ok || p.TransactionID != nil
 }
@@ -160,27 +159,26 @@ func ofApp(r kmsg.Request) bool {
 func (w *world) finish() error {
 	p := w.processes[w.plan.seed%uint64(len(w.processes))]
 	i := &instance{disk: p.disk, link: newLink(&w.net, rand.New(rand.NewPCG(w.plan.seed, 4+*delay))), ended: make(chan struct{})}
-	l := life{workers: 1 + int(w.plan.seed%2), commits: 100 * time.Millisecond, checkpoint: time.Second, purges: time.Second, fetch: 1 << 20}
-	if err := i.start(w.job.top(), w.config(p.name, l), w.replaced(l), (*stream.App).RunUntilEnd); err != nil {
+	l := runSpec{workers: 1 + int(w.plan.seed%2), commits: 100 * time.Millisecond, checkpoint: time.Second, purges: time.Second, fetch: 1 << 20}
+	if err := i.start(w.job.top(), w.config(p.name, l), w.replacements(l), (*stream.App).RunUntilEnd); err != nil {
 		return err
 	}
 	select {
 	case <-i.ended:
-	case <-time.After(patience):
+	case <-time.After(finalRunTimeout):
 		ready := i.app.Ready()
 		i.cancel()
 		<-i.ended
-		return fmt.Errorf("the last run has not come to its end within %v: %v", patience, ready)
+		return fmt.Errorf("the final run did not finish within %v: %v", finalRunTimeout, ready)
 	}
-	w.keep("last", i.disk)
+	w.saveDisk("last", i.disk)
 	return i.err
 }
 
-// patience is how long the last run may take: timeouts of sessions and transactions
-// are far below that.
-const patience = 3 * time.Minute
+// finalRunTimeout bounds the final run. It far exceeds the session and transaction timeouts.
+const finalRunTimeout = 3 * time.Minute
 
-func (w *world) config(instance string, l life) stream.Config {
+func (w *world) config(instance string, l runSpec) stream.Config {
 	return stream.Config{
 		Brokers: w.broker.ListenAddrs(), Instance: instance, StateDir: "state", Workers: l.workers, MemoryLimit: 16 << 20,
 		CommitInterval: l.commits, CheckpointAge: l.checkpoint, FetchMaxBytes: l.fetch,
@@ -189,29 +187,29 @@ func (w *world) config(instance string, l life) stream.Config {
 	}
 }
 
-// client returns a client whose connections nothing happens to.
+// client returns a client that is exempt from network faults.
 func (w *world) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(w.broker.ListenAddrs()...), kgo.Dialer(w.net.DialContext)}, opts...)...)
 }
 
-// keep keeps a copy of a disk, to be looked at in the end.
-func (w *world) keep(process string, left *vfs.MemFS) {
+// saveDisk copies a disk for the final audit.
+func (w *world) saveDisk(process string, left *vfs.MemFS) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.left = append(w.left, remains{process, disk.Crashed(left, 100, 0)})
+	w.disks = append(w.disks, savedDisk{process, disk.Crashed(left, 100, 0)})
 }
 
-// A transcript is what processes have logged.
-type transcript struct {
+// A logBuffer captures the logs of all processes.
+type logBuffer struct {
 	h   slog.Handler
 	mu  sync.Mutex
 	buf bytes.Buffer
 }
 
-func (t *transcript) Write(b []byte) (int, error) {
+func (t *logBuffer) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.buf.Write(b)
 }
 
-var _ io.Writer = (*transcript)(nil)
+var _ io.Writer = (*logBuffer)(nil)

@@ -1,4 +1,4 @@
-// Package streamruntest runs streamrun as its users do, in tests.
+// Package streamruntest builds and runs the streamrun binary for end-to-end tests.
 package streamruntest
 
 import (
@@ -13,11 +13,11 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// built is the directory of what tests have built.
+// built is the output directory for binaries and job packages.
 var built string
 
-// Main runs the tests of a package. What they build, they build like packages of
-// jobs: whoever comes second finds the parts in Go's cache.
+// Main is a TestMain that sets up the build directory. It applies the same build flags as streamrun build, so that all
+// builds share Go's build cache.
 func Main(m *testing.M) {
 	os.Setenv("CGO_ENABLED", "0")
 	os.Setenv("GOFLAGS", "-trimpath")
@@ -42,8 +42,7 @@ var Build = sync.OnceValues(func() (string, error) {
 	})
 })
 
-// Words builds a package of the word count, once for all tests, and returns its
-// path.
+// Words builds the word count example as a job package, once for all tests, and returns its path.
 var Words = sync.OnceValues(func() (string, error) {
 	streamrun, err := Build()
 	if err != nil {
@@ -71,7 +70,7 @@ func buildOnce(name string, build func(path string) error) (string, error) {
 	return path, build(path)
 }
 
-// Root returns the directory of the module that the tests are of.
+// Root returns the root directory of the module under test.
 func Root(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()

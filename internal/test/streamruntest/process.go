@@ -17,19 +17,18 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// Patience is how long a program may take for what a test waits for, on a
-// machine that is busy with other things.
+// Timeout bounds each wait for a process. It allows for a heavily loaded machine.
 const Patience = 3 * time.Minute
 
-// A Process is the program while it runs, as a user started it.
+// A Process is a running command with captured output.
 type Process struct {
 	Cmd      *exec.Cmd
 	Out, Err Output
-	Ended    chan struct{} // closed when it has ended, with Status
+	Ended    chan struct{} // closed on exit, after Status is set
 	Status   error
 }
 
-// Start starts the program in a directory of its own.
+// Start runs streamrun with args in a temporary directory.
 func Start(t *testing.T, args ...string) *Process {
 	t.Helper()
 	name, err := Build()
@@ -37,14 +36,14 @@ func Start(t *testing.T, args ...string) *Process {
 	return Launch(t, exec.Command(name, args...))
 }
 
-// Launch starts a command in a directory of its own.
+// Launch starts cmd in a temporary directory and kills it when the test ends.
 func Launch(t *testing.T, cmd *exec.Cmd) *Process {
 	t.Helper()
 	p := &Process{Cmd: cmd, Ended: make(chan struct{})}
 	p.Cmd.Dir = t.TempDir()
 	p.Cmd.Env = append(os.Environ(), "TMPDIR="+p.Cmd.Dir)
 	p.Cmd.Stdout, p.Cmd.Stderr = &p.Out, &p.Err
-	p.Cmd.WaitDelay = 10 * time.Second // for a process of its own that holds its output open
+	p.Cmd.WaitDelay = 10 * time.Second // in case a child process keeps the output open
 	require.NoError(t, p.Cmd.Start())
 	go func() {
 		p.Status = p.Cmd.Wait()
@@ -60,27 +59,26 @@ func Launch(t *testing.T, cmd *exec.Cmd) *Process {
 	return p
 }
 
-// Wait returns how the program ended.
+// Wait waits for the process to exit and returns its status.
 func (p *Process) Wait(t *testing.T) error {
 	t.Helper()
 	select {
 	case <-p.Ended:
 		return p.Status
 	case <-time.After(Patience):
-		t.Fatalf("%v still runs after %v", p.Cmd, Patience)
+		t.Fatalf("%v is still running after %v", p.Cmd, Patience)
 		return nil
 	}
 }
 
-// Stop asks the program to end, and returns how it did.
+// Stop sends a signal, waits for the process to exit and returns its status.
 func (p *Process) Stop(t *testing.T, s syscall.Signal) error {
 	t.Helper()
 	require.NoError(t, p.Cmd.Process.Signal(s))
 	return p.Wait(t)
 }
 
-// Says waits until the program's output has pattern, and returns the last
-// submatch.
+// AwaitOutput waits until o matches the regular expression and returns the last submatch.
 func (p *Process) Says(t *testing.T, o *Output, pattern string) string {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -92,19 +90,19 @@ func (p *Process) Says(t *testing.T, o *Output, pattern string) string {
 			return found[len(found)-1]
 		}
 		if over {
-			t.Fatalf("%v ended (%v) and has not said %q", p.Cmd, p.Status, pattern)
+			t.Fatalf("%v exited (%v) without printing %q", p.Cmd, p.Status, pattern)
 		}
 		select {
 		case <-p.Ended:
-			over = true // and what it said last is to be looked at
+			over = true // check the final output once more
 		case <-late:
-			t.Fatalf("%v has not said %q after %v", p.Cmd, pattern, Patience)
+			t.Fatalf("%v did not print %q within %v", p.Cmd, pattern, Patience)
 		case <-tick.C:
 		}
 	}
 }
 
-// An Output may be read while the process writes it.
+// An Output buffers a process's output. It is safe for concurrent use.
 type Output struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -131,7 +129,7 @@ func (o *Output) Take() string {
 	return o.buf.String()
 }
 
-// AwaitCommitted waits until a group has committed so many offsets of a topic.
+// AwaitCommitted waits until a group's committed offsets for a topic sum to at least n.
 func AwaitCommitted(t *testing.T, addrs []string, group, topic string, n int64) {
 	t.Helper()
 	kafkatest.Eventually(t, Patience, func() error {

@@ -19,12 +19,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Transcript runs the commands of testdata/name as a user would, in a directory
-// of their own, and compares what they say. A command is a line that begins with
-// "$ "; its output follows, and its exit code if that is not 0. Lines that begin
-// with "#" are comments. In the environment are $EXAMPLES, the directory of the
-// examples, and what env adds; in outputs, their values are written as they are
-// in commands.
+// Transcript runs the shell commands in testdata/name in a temporary directory and compares their output with the file.
+// A command is a line that starts with "$ ", followed by its output and any nonzero exit code. Lines that start with
+// "#" are comments.
+//
+// The environment contains $EXAMPLES (the examples directory), $WORK and the entries of env. In output, their values
+// are replaced by the variable names.
 func Transcript(t *testing.T, name string, env map[string]string, files ...string) {
 	t.Helper()
 	streamrun, err := Build()
@@ -66,15 +66,15 @@ func Transcript(t *testing.T, name string, env map[string]string, files ...strin
 	require.Equal(t, string(text), got.String(), "%s; if this is right, run the test with -rewrite", file)
 }
 
-// variable is what differs from run to run.
-var variable = []struct {
+// normalizers replace output that varies between runs.
+var normalizers = []struct {
 	pattern *regexp.Regexp
 	shown   string
 }{
-	{regexp.MustCompile(`time=(\d{4}-\d\d-\d\dT\S+|\d\d:\d\d:\d\d)`), "time=..."}, // of a log, not of an example
+	{regexp.MustCompile(`time=(\d{4}-\d\d-\d\dT\S+|\d\d:\d\d:\d\d)`), "time=..."}, // log timestamps only
 	{regexp.MustCompile(`\S+/bin/go\b`), "$GO"},
 	{regexp.MustCompile(`\(\S+/src/\S+\)`), "(...)"},
-	{regexp.MustCompile(`(?m)^time=.*the disk of the state directory is nearly full.*\n`), ""}, // of the machine, not of the app
+	{regexp.MustCompile(`(?m)^time=.*state directory disk is nearly full.*\n`), ""}, // depends on the machine
 	{regexp.MustCompile(`pid=\d+`), "pid=..."},
 	{regexp.MustCompile(`in=[\d.]+m?s`), "in=..."},
 	{regexp.MustCompile(`\d+\.\d MB`), "... MB"},
@@ -90,7 +90,7 @@ var variable = []struct {
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?Z?`), "TIME"},
 }
 
-// Command runs a program to its end.
+// Command runs a program to completion. The error includes its output.
 func Command(name string, args ...string) error {
 	out, err := exec.Command(name, args...).CombinedOutput()
 	if err != nil {
@@ -108,25 +108,25 @@ func execute(t *testing.T, dir string, environ []string, known map[string]string
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, environ, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that all that the shell has started ends with it
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that cancellation also kills the shell's children
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	out, err := cmd.CombinedOutput()
-	said := string(out)
-	require.NoError(t, ctx.Err(), "%s: still running after %v; it said:\n%s", command, commandTimeout, said)
+	output := string(out)
+	require.NoError(t, ctx.Err(), "%s: still running after %v; output:\n%s", command, commandTimeout, output)
 	for k, v := range known {
-		said = strings.ReplaceAll(said, v, "$"+k)
+		output = strings.ReplaceAll(output, v, "$"+k)
 	}
-	for _, v := range variable {
-		said = v.pattern.ReplaceAllLiteralString(said, v.shown)
+	for _, v := range normalizers {
+		output = v.pattern.ReplaceAllLiteralString(output, v.shown)
 	}
-	if said != "" && !strings.HasSuffix(said, "\n") {
-		said += "\n"
+	if output != "" && !strings.HasSuffix(output, "\n") {
+		output += "\n"
 	}
-	said = regexp.MustCompile(`(?m)^(\$ |#)`).ReplaceAllString(said, " $1") // else it would be read as a command
+	output = regexp.MustCompile(`(?m)^(\$ |#)`).ReplaceAllString(output, " $1") // else it would be read as a command
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
-		return said + fmt.Sprintf("[exit %d]\n\n", exit.ExitCode())
+		return output + fmt.Sprintf("[exit %d]\n\n", exit.ExitCode())
 	}
-	require.NoError(t, err, said)
-	return said + "\n"
+	require.NoError(t, err, output)
+	return output + "\n"
 }

@@ -1,3 +1,3 @@
-// Package upgrade tests what may change in a job that has run, as docs/changing.md
-// tells it: the topology, and the version of Weir.
+// Package upgrade tests topology changes and Weir version upgrades on existing state, as described in
+// docs/operations/upgrading.md.
 package upgrade

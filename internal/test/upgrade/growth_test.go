@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// totals counts orders by customer, behind a repartition topic.
+// totals counts orders by customer, downstream of a repartition topic.
 func totals(opts ...stream.TopicOption) *stream.Topology {
 	top := stream.New("totals")
 	top.Stream(orders).SelectKeyRecord(func(r stream.Record[string, int64]) string { return r.Key }).Repartition("by-customer", opts...).
@@ -19,8 +19,8 @@ func totals(opts ...stream.TopicOption) *stream.Topology {
 	return top
 }
 
-// An app with state whose source grows goes on, if a version before has said how many partitions the repartition topic has.
-// Otherwise it is refused, and what it holds stays whole.
+// A stateful app survives source expansion if the repartition topic has a fixed partition count. Otherwise it fails to
+// start and leaves its state intact.
 func TestSourceGrowsStepByStep(t *testing.T) {
 	addrs, dir := kafkatest.Fake(t).ListenAddrs(), t.TempDir()
 	kafkatest.CreateTopic(t, addrs, orders.Name, 2, nil)
@@ -40,13 +40,13 @@ func TestSourceGrowsStepByStep(t *testing.T) {
 	order(0)
 	counted("1")
 	order(1)
-	counted("2", stream.Partitions(2)) // as many as there are
+	counted("2", stream.Partitions(2)) // the current partition count
 
 	_, err := kadm.NewClient(kafkatest.NewClient(t, addrs)).CreatePartitions(t.Context(), 2, orders.Name)
 	require.NoError(t, err)
 	order(3)
 	_, err = run(t, addrs, totals(), dir)
-	require.ErrorContains(t, err, "the number of partitions of a source has changed")
+	require.ErrorContains(t, err, "a source's partition count has changed")
 	counted("3", stream.Partitions(2))
 	order(2)
 	counted("4", stream.Partitions(2))

@@ -15,25 +15,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// produce writes records to the partitions that their keys say.
+// produce writes records, partitioned by key.
 func produce(t *testing.T, addrs []string, records []*kgo.Record) {
 	t.Helper()
 	require.NoError(t, kafkatest.NewClient(t, addrs).ProduceSync(t.Context(), records...).FirstErr())
 }
 
-// A logged is what an app has logged.
-type logged struct {
+// A logBuffer captures an app's log output.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *logged) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
-func (l *logged) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
@@ -42,7 +42,7 @@ func (l *logged) String() string {
 // run runs a topology until its input ends, and returns what it logged.
 func run(t *testing.T, addrs []string, top *stream.Topology, dir string, more ...func(*stream.Config)) (string, error) {
 	t.Helper()
-	log := &logged{}
+	log := &logBuffer{}
 	cfg := stream.Config{Brokers: addrs, StateDir: dir, Workers: 1, Logger: slog.New(slog.NewTextHandler(log, nil))}
 	for _, set := range more {
 		set(&cfg)

@@ -56,7 +56,7 @@ func TestRollbackAfterRejectedRenameLosesNoInput(t *testing.T) {
 	renamed := first()
 	renamed.group = "renamed"
 	_, err := run(t, addrs, renamed.topology(), t.TempDir())
-	require.ErrorContains(t, err, "was not read before")
+	require.ErrorContains(t, err, "are new, but changelog")
 	_, err = run(t, addrs, first().topology(), t.TempDir())
 	require.NoError(t, err)
 	require.Equal(t, "16", last(t, addrs)["ann"])
@@ -68,7 +68,7 @@ func TestUnusedChangelogWarningSurvivesShutdown(t *testing.T) {
 	cluster, addrs := deployedShop(t)
 	ctx, shutdown := context.WithTimeout(t.Context(), time.Minute)
 	defer shutdown()
-	log, topic := &logged{}, cluster.TopicInfo(inventory.TopicOf("shop"))
+	log, topic := &logBuffer{}, cluster.TopicInfo(inventory.TopicOf("shop"))
 	cluster.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		if r.(*kmsg.ProduceRequest).Topics[0].TopicID == topic.TopicID && strings.Contains(log.String(), "msg=running") {
 			shutdown()

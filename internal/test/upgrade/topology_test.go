@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// An order is what customers pay; a later version of it has a note.
+// order is the stored value type. noted is a later version with an added field.
 type (
 	order struct{ Amount int64 }
 	noted struct {
@@ -43,11 +43,11 @@ func (n noted) Add(p noted) noted { return noted{n.Amount + p.Amount, "noted"} }
 func priced(n int64) order    { return order{n} }
 func annotated(n int64) noted { return noted{Amount: n} }
 
-// A shop is the topology that changes: amounts per customer, in all and by window.
+// A shop describes one version of the topology under test: per-customer totals and windowed counts.
 type shop struct {
-	group  string // of the repartition topic
+	group  string // name of the repartition topic
 	store  string
-	hourly string // the store of windows
+	hourly string // name of the window store
 	window window.Fixed
 	opts   []state.Option
 	reads  []stream.Topic[string, int64]
@@ -89,19 +89,19 @@ func (s shop) topology() *stream.Topology {
 	return top
 }
 
-// first is the version of the shop that has run before all others.
+// first returns the initially deployed version.
 func first() shop {
 	return shop{group: "by-customer", store: "amounts", hourly: "hourly", window: window.Tumbling(time.Hour),
 		reads: []stream.Topic[string, int64]{orders}}
 }
 
-// amount is an order at a minute of 1970.
+// amount returns an order record timestamped the given number of minutes after the epoch.
 func amount(topic string, n int64, minute int) *kgo.Record {
 	value, _ := serde.Int64.Append(nil, n)
 	return &kgo.Record{Topic: topic, Key: []byte("ann"), Value: value, Timestamp: time.Unix(int64(minute)*60, 0)}
 }
 
-// last are the last values of sums, by key.
+// last returns the latest value of each key in the sums topic.
 func last(t *testing.T, addrs []string) map[string]string {
 	t.Helper()
 	got := map[string]string{}
@@ -111,15 +111,15 @@ func last(t *testing.T, addrs []string) map[string]string {
 	return got
 }
 
-// Every change that a topology may go through is accepted or refused as docs/changing.md
-// says, with the state directory of the version before and on a new machine.
-func TestChanges(t *testing.T) {
-	const refused = "store hourly does not fit its changelog shop-hourly-changelog: its window is "
+// Each topology change is accepted or rejected as documented in docs/operations/upgrading.md, both with the previous
+// state directory and with an empty one.
+func TestTopologyChanges(t *testing.T) {
+	const refused = "store hourly is incompatible with its changelog shop-hourly-changelog: window is now "
 	for name, test := range map[string]struct {
 		change func(*shop)
-		want   map[string]string // last results, of orders 5, 7 and then 11
+		want   map[string]string // final results after orders of 5, 7 and 11
 		err    string
-		warns  []string // of topics; nothing else is warned of
+		warns  []string // topics expected in warnings
 	}{
 		"nothing":     {change: func(*shop) {}, want: map[string]string{"ann": "23"}},
 		"an operator": {change: func(s *shop) { s.steps = doubled }, want: map[string]string{"ann": "34"}},
@@ -131,12 +131,12 @@ func TestChanges(t *testing.T) {
 		"a store's name": {change: func(s *shop) { s.store = "renamed" }, want: map[string]string{"ann": "11"},
 			warns: []string{"shop-amounts-changelog"}},
 		"a repartition topic's name": {change: func(s *shop) { s.group = "renamed" },
-			err: "was not read before, nor was any other that leads to the same stores"},
+			err: "are new, but changelog"},
 		"a repartition topic's name and all that follows": {change: func(s *shop) { s.group, s.store, s.hourly = "b", "c", "d" },
 			want: map[string]string{"ann": "11"}, warns: []string{"[shop-amounts-changelog shop-hourly-changelog"}},
 		"a window": {change: func(s *shop) { s.window = window.Tumbling(20 * time.Minute) }, err: refused},
 		"a serde": {change: func(s *shop) { s.asJSON = true },
-			err: `store amounts does not fit its changelog shop-amounts-changelog: its value encoding is "json" here and "msgpack-map" there`},
+			err: `store amounts is incompatible with its changelog shop-amounts-changelog: value encoding is now "json" but was "msgpack-map"`},
 		"one more source": {change: func(s *shop) { s.reads = append(s.reads, more) }, want: map[string]string{"ann": "123"}},
 		"another source":  {change: func(s *shop) { s.reads = []stream.Topic[string, int64]{more} }, want: map[string]string{"ann": "112"}},
 	} {
@@ -163,7 +163,7 @@ func TestChanges(t *testing.T) {
 				require.ErrorContains(t, err, test.err)
 				require.Equal(t, before.Topics["shop-hourly-changelog"], inventoryOf(t, addrs, "shop").Topics["shop-hourly-changelog"])
 				_, err = run(t, addrs, first().topology(), dir)
-				require.NoError(t, err, "the former version does not go on")
+				require.NoError(t, err, "rollback failed")
 				require.Equal(t, "23", last(t, addrs)["ann"])
 				return
 			}
@@ -177,7 +177,7 @@ func TestChanges(t *testing.T) {
 			}
 			log, err = run(t, addrs, next.topology(), dir)
 			require.NoError(t, err)
-			require.NotContains(t, log, "level=WARN", "it is told again")
+			require.NotContains(t, log, "level=WARN", "the warning was repeated")
 		})
 	}
 }
@@ -186,7 +186,7 @@ func doubled(s stream.Stream[string, int64]) stream.Stream[string, int64] {
 	return s.Map(func(n int64) int64 { return 2 * n })
 }
 
-// A reset finds what all versions of an app have made, and the app begins anew.
+// An application reset finds the internal topics of all versions, and the app then starts from scratch.
 func TestResetAfterRenaming(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	for _, topic := range []string{orders.Name, sums.Name, "shop-of-others-changelog"} {
@@ -225,7 +225,7 @@ func TestResetAfterRenaming(t *testing.T) {
 	require.Equal(t, "12", last(t, addrs)["ann"])
 }
 
-// An app that may not have an inventory runs without one, and says what that means.
+// Without ACLs for the inventory topic, the app runs and warns about the consequences.
 func TestWithoutInventory(t *testing.T) {
 	var acls []kfake.ACL
 	for _, resource := range []kmsg.ACLResourceType{
@@ -247,14 +247,14 @@ func TestWithoutInventory(t *testing.T) {
 	for range 2 {
 		log, err := run(t, c.ListenAddrs(), first().topology(), t.TempDir(), func(c *stream.Config) { c.Client = append(c.Client, as("shop")) })
 		require.NoError(t, err)
-		require.Equal(t, 1, strings.Count(log, "it cannot be kept what the internal topics hold"), log)
+		require.Equal(t, 1, strings.Count(log, "cannot maintain the inventory topic"), log)
 		require.Contains(t, log, "topic=shop-weir-inventory")
 	}
 }
 
-// Who gives a store its former name back is told that it lacks what was processed
-// without it, and who renames a repartition topic, that records are left there.
-func TestWhatIsLeftBehind(t *testing.T) {
+// Restoring a store's old name warns about the records it missed. Renaming a repartition topic warns about unprocessed
+// records in the old topic.
+func TestRenamingWarnsOfMissedRecords(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, orders.Name, 1, nil)
 	kafkatest.CreateTopic(t, addrs, sums.Name, 1, nil)
@@ -271,22 +271,21 @@ func TestWhatIsLeftBehind(t *testing.T) {
 	renamed.store = "renamed"
 	again(renamed, 10)
 	log := again(first(), 100)
-	require.Contains(t, log, "what that has processed is not in it")
+	require.Contains(t, log, "lacks the records processed while it was removed")
 	require.Contains(t, log, "store=amounts topic=shop-amounts-changelog")
 	require.Equal(t, "101", last(t, addrs)["ann"])
 
 	renamed.group, renamed.store, renamed.hourly = "b", "c", "d"
-	require.NotContains(t, again(renamed, 1000), "holds records that were not processed")
+	require.NotContains(t, again(renamed, 1000), "is no longer used but has unprocessed records")
 	again(first(), 1)
 	produce(t, addrs, []*kgo.Record{amount("shop-by-customer-repartition", 1, 1)})
 	log = again(renamed, 1000)
-	require.Contains(t, log, "holds records that were not processed")
+	require.Contains(t, log, "is no longer used but has unprocessed records")
 	require.Contains(t, log, "topic=shop-by-customer-repartition")
 }
 
-// Under another name, an app is another: it reads everything again, and has a state
-// directory of its own.
-func TestAnotherName(t *testing.T) {
+// With a new ID, an app reprocesses all input and needs a separate state directory.
+func TestNewApplicationIDStartsFresh(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, orders.Name, 1, nil)
 	kafkatest.CreateTopic(t, addrs, sums.Name, 1, nil)
@@ -295,7 +294,7 @@ func TestAnotherName(t *testing.T) {
 	_, err := run(t, addrs, first().topology(), dir)
 	require.NoError(t, err)
 	_, err = run(t, addrs, first().topology(), dir, id)
-	require.ErrorContains(t, err, "it holds the state of app shop, and this is other")
+	require.ErrorContains(t, err, "it contains the state of app shop, but this app is other")
 	produce(t, addrs, []*kgo.Record{amount("orders", 7, 2)})
 	_, err = run(t, addrs, first().topology(), t.TempDir(), id)
 	require.NoError(t, err)

@@ -17,9 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/test/upgrade/job"
 )
 
-// What an earlier version of Weir has stored, in Kafka and in a state directory, this
-// one opens whole, with the directory and without it: the results are those of a run
-// that has seen all of the input. From then on it is known what the topics hold.
+// This version must resume from the topics of earlier Weir versions, with or without their state directory, and match
+// an uninterrupted run. Afterwards the inventory describes all internal topics.
 func TestEarlierVersions(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { testUpgrade(t, "numbers", 20) })
 	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
@@ -43,8 +42,8 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 		for _, has := range []string{"with", "without"} {
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.gz")+" "+has+" its state directory", func(t *testing.T) {
 				dir := t.TempDir()
-				said, err := exec.Command("tar", "-xzf", file, "-C", dir).CombinedOutput()
-				require.NoError(t, err, string(said))
+				output, err := exec.Command("tar", "-xzf", file, "-C", dir).CombinedOutput()
+				require.NoError(t, err, string(output))
 				addrs := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker"))).ListenAddrs()
 				produce(t, addrs, j.Input(job.Half, job.All))
 				state := filepath.Join(dir, "state")
@@ -53,7 +52,7 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 				}
 				log, err := run(t, addrs, j.Topology(), state)
 				require.NoError(t, err)
-				require.NotContains(t, log, "level=WARN msg=\"local state", "the state directory is of no use")
+				require.NotContains(t, log, "level=WARN msg=\"local state", "the state directory was not reused")
 				got := results(t, addrs)
 				for _, key := range slices.Sorted(maps.Keys(want)) {
 					require.Equal(t, want[key], got[key], key)
@@ -67,8 +66,7 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 	}
 }
 
-// results are what was written last under each key; of joins and the like, which say
-// several things of a key, all.
+// results returns the last value of each key, or all values for operators such as joins that emit independent results.
 func results(t *testing.T, addrs []string) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}

@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-// chosen is the environment variable that holds the name of the mistake which the engine is to make.
-const chosen = "WEIR_MISTAKE"
+// mistakeEnv names the environment variable that selects the active mistake.
+const mistakeEnv = "WEIR_MISTAKE"
 
 var packageClause = regexp.MustCompile(`(?m)^package (\w+)`)
 
-// sources returns the changed files, by their paths: each makes all its mistakes, if it is told to.
+// sources returns the patched files by path. They contain all mistakes, each enabled at run time by mistakeEnv.
 func sources(root string, all []mistake) (map[string]string, error) {
 	changed := map[string]string{}
 	for _, m := range all {
@@ -35,13 +35,13 @@ func sources(root string, all []mistake) (map[string]string, error) {
 				return nil, err
 			}
 			changed[path.Join(path.Dir(c.file), "chosen_mistake.go")] = fmt.Sprintf(
-				"%s\n\nimport \"os\"\n\nvar chosenMistake = os.Getenv(%q)\n", packageClause.FindString(src), chosen)
+				"%s\n\nimport \"os\"\n\nvar chosenMistake = os.Getenv(%q)\n", packageClause.FindString(src), mistakeEnv)
 		}
 	}
 	return changed, nil
 }
 
-// build builds the tests of a package with an engine that can make all mistakes.
+// build compiles a package's test binary against the patched sources.
 func build(ctx context.Context, root, scratch, pkg string, all []mistake) (string, error) {
 	changed, err := sources(root, all)
 	if err != nil {

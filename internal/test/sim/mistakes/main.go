@@ -1,11 +1,11 @@
-// Command mistakes measures what the simulator notices. It puts mistakes into the engine that would cost records or state, one at
-// a time, and says after how many seeds each was found.
+// Command mistakes runs mutation tests of the simulator. It injects bugs ("mistakes") that lose or corrupt data into
+// the engine, one at a time, and reports how many seeds it took to detect each.
 //
 //	go run ./internal/test/sim/mistakes [-seeds N] [-only NAME,...] [-at-once N]
 //	go run ./internal/test/sim/mistakes -matrix [-only NAME,...]
 //
-// The mistakes are in mistakes.txt, and those for the fault matrix in matrix.txt. No file of the module is touched.
-// It ends with status 1 if one was not found.
+// The patches are in mistakes.txt, and in matrix.txt for the fault matrix. They are applied as a build overlay, so no
+// source file changes. The exit status is 1 if any bug goes undetected.
 package main
 
 import (
@@ -26,9 +26,9 @@ import (
 var text string
 
 func main() {
-	seeds := flag.Int("seeds", 2000, "how many seeds are played until a mistake counts as not found")
-	only := flag.String("only", "", "names of mistakes, comma-separated; all unless set")
-	atOnce := flag.Int("at-once", runtime.NumCPU(), "how many are looked for at a time")
+	seeds := flag.Int("seeds", 2000, "maximum number of seeds to run per injected bug")
+	only := flag.String("only", "", "comma-separated names of the bugs to inject (default: all)")
+	atOnce := flag.Int("at-once", runtime.NumCPU(), "number of bugs to test in parallel")
 	matrix := flag.Bool("matrix", false, "test the fault matrix, with the mistakes of matrix.txt, instead of the simulator")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -48,7 +48,7 @@ func main() {
 	}
 }
 
-// run looks for mistakes, and reports whether all were found.
+// run simulates each selected mistake and reports whether all were detected.
 func run(ctx context.Context, seeds int, only string, atOnce int) (bool, error) {
 	all, err := parse(text)
 	if err != nil {
@@ -71,7 +71,7 @@ func run(ctx context.Context, seeds int, only string, atOnce int) (bool, error) 
 	g.SetLimit(atOnce)
 	for i, m := range all {
 		g.Go(func() (err error) {
-			if results[i], err = play(ctx, binary, m, seeds); err == nil {
+			if results[i], err = runSeeds(ctx, binary, m, seeds); err == nil {
 				fmt.Println(results[i])
 			}
 			return err

@@ -33,7 +33,7 @@ func runMatrix(ctx context.Context, only string) (bool, error) {
 	}
 	test := func(mistake string) ([]byte, error) {
 		c := exec.CommandContext(ctx, binary, "-test.run=Embedded$", "-test.failfast")
-		c.Env = append(os.Environ(), "WEIR_TESTS=quick", chosen+"="+mistake)
+		c.Env = append(os.Environ(), "WEIR_TESTS=quick", mistakeEnv+"="+mistake)
 		return c.CombinedOutput()
 	}
 	if out, err := test(""); err != nil {
@@ -45,14 +45,14 @@ func runMatrix(ctx context.Context, only string) (bool, error) {
 			continue
 		}
 		out, err := test(m.name)
-		switch cell, reason := failedCell.FindSubmatch(out), wrong.FindSubmatch(out); {
+		switch cell, reason := failedCell.FindSubmatch(out), failureReason.FindSubmatch(out); {
 		case err == nil:
 			foundAll = false
-			fmt.Printf("NOT FOUND %s (%s)\n", m.name, m.what)
+			fmt.Printf("NOT FOUND %s (%s)\n", m.name, m.description)
 		case cell == nil || reason == nil:
 			return false, fmt.Errorf("mistake %s: the test failed outside a cell: %w\n%s", m.name, err, out)
 		default:
-			fmt.Printf("found %s (%s)\n  in %s: %s\n", m.name, m.what, cell[1], reason[1])
+			fmt.Printf("found %s (%s)\n  in %s: %s\n", m.name, m.description, cell[1], reason[1])
 		}
 	}
 	return foundAll, nil

@@ -5,20 +5,21 @@ import (
 	"strings"
 )
 
-// A mistake is a set of changes of the sources that would be wrong.
+// A mistake is a set of source changes that introduces one bug.
 type mistake struct {
-	name, what string
-	changes    []change
+	name, description string
+	changes           []change
 }
 
-// A change replaces lines of a file. In new ones, MISTAKE says whether the mistake is to be made.
+// A change replaces lines of a file. In the new lines, MISTAKE expands to a condition that is true when the bug is
+// enabled.
 type change struct {
 	file     string
 	old, new []string
 }
 
-// parse reads mistakes: "# name: what", and for each change a line with the file, the old lines behind "-", and the new ones
-// behind "+".
+// parse reads a patch file. A mistake starts with "# name: description". Each change is a file path, followed by old
+// lines prefixed with "-" and new lines prefixed with "+".
 func parse(text string) (all []mistake, err error) {
 	for number, line := range strings.Split(text, "\n") {
 		var m *mistake
@@ -33,7 +34,7 @@ func parse(text string) (all []mistake, err error) {
 		switch {
 		case line == "":
 		case strings.HasPrefix(line, "# ") && isName:
-			all = append(all, mistake{name: name, what: what})
+			all = append(all, mistake{name: name, description: what})
 		case c != nil && line[0] == '-':
 			c.old = append(c.old, line[1:])
 		case c != nil && line[0] == '+':
@@ -41,17 +42,17 @@ func parse(text string) (all []mistake, err error) {
 		case m != nil && strings.HasSuffix(line, ".go"):
 			m.changes = append(m.changes, change{file: line})
 		default:
-			return nil, fmt.Errorf("mistakes.txt:%d: cannot make out %q", number+1, line)
+			return nil, fmt.Errorf("mistakes.txt:%d: cannot parse %q", number+1, line)
 		}
 	}
 	return all, nil
 }
 
-// apply makes the change in a source, in which the old lines must be once.
+// apply patches src, which must contain the old lines exactly once.
 func (c change) apply(src, name string) (string, error) {
 	old := strings.Join(c.old, "\n") + "\n"
 	if n := strings.Count("\n"+src, "\n"+old); n != 1 {
-		return "", fmt.Errorf("mistake %s: %s has these lines %d times, and not once: change mistakes.txt as the source was changed\n%s",
+		return "", fmt.Errorf("mistake %s: %s contains these lines %d times, want once; update the patch to match the source\n%s",
 			name, c.file, n, old)
 	}
 	with := strings.ReplaceAll(strings.Join(c.new, "\n")+"\n", "MISTAKE", fmt.Sprintf("(chosenMistake == %q)", name))

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Every mistake can still be made.
-func TestMistakesFitTheSources(t *testing.T) {
+// Every patch must apply to the current sources.
+func TestPatchesApply(t *testing.T) {
 	all, err := parse(text + matrixText)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(all), 10)

@@ -12,32 +12,32 @@ import (
 	"time"
 )
 
-// A result says after how many seeds a mistake was found; 0: it was not.
+// A result records how many seeds it took to detect a mistake; 0 means undetected.
 type result struct {
 	mistake
-	seeds int
-	took  time.Duration
-	by    string // what was wrong
+	seeds  int
+	took   time.Duration
+	reason string // failure message
 }
 
 func (r result) String() string {
 	if r.seeds == 0 {
-		return fmt.Sprintf("NOT FOUND %s (%s), in %v", r.name, r.what, r.took)
+		return fmt.Sprintf("NOT FOUND %s (%s), in %v", r.name, r.description, r.took)
 	}
-	return fmt.Sprintf("found after %d seeds: %s (%s), in %v, by: %s", r.seeds, r.name, r.what, r.took, r.by)
+	return fmt.Sprintf("found after %d seeds: %s (%s), in %v, by: %s", r.seeds, r.name, r.description, r.took, r.reason)
 }
 
 var (
-	played = regexp.MustCompile(`: seed (\d+): exit status`)
-	wrong  = regexp.MustCompile(`(?m)^ *(?:wrong: |panic: |fatal error: )(.{0,200})`)
+	failedSeed    = regexp.MustCompile(`: seed (\d+): exit status`)
+	failureReason = regexp.MustCompile(`(?m)^ *(?:wrong: |panic: |fatal error: )(.{0,200})`)
 )
 
-// play plays seeds until one shows that something is wrong. A mistake may also end the process, or keep it from ending.
-func play(ctx context.Context, binary string, m mistake, seeds int) (result, error) {
+// runSeeds runs seeds until one fails. A crash or deadlock also counts as detection.
+func runSeeds(ctx context.Context, binary string, m mistake, seeds int) (result, error) {
 	began := time.Now()
 	c := exec.CommandContext(ctx, binary, "-test.run=^TestSeeds$", "-test.failfast", "-test.timeout=1h",
 		fmt.Sprint("-sim.seeds=", seeds))
-	c.Env = append(os.Environ(), chosen+"="+m.name)
+	c.Env = append(os.Environ(), mistakeEnv+"="+m.name)
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
 	err := c.Run()
@@ -51,13 +51,13 @@ func play(ctx context.Context, binary string, m mistake, seeds int) (result, err
 	case !errors.As(err, &exit):
 		return r, err
 	}
-	last := played.FindSubmatch(out.Bytes())
+	last := failedSeed.FindSubmatch(out.Bytes())
 	if last == nil {
-		return r, fmt.Errorf("mistake %s: cannot make out at which seed it was found:\n%s", m.name, out.Bytes())
+		return r, fmt.Errorf("mistake %s: cannot find the failing seed in the output:\n%s", m.name, out.Bytes())
 	}
 	r.seeds, _ = strconv.Atoi(string(last[1]))
-	if by := wrong.FindSubmatch(out.Bytes()); by != nil {
-		r.by = string(by[1])
+	if by := failureReason.FindSubmatch(out.Bytes()); by != nil {
+		r.reason = string(by[1])
 	}
 	return r, nil
 }

@@ -1,6 +1,5 @@
-// Program fill makes what a version of Weir stores: the log of an embedded broker
-// and a state directory, with half of the input of package job processed. It was run
-// once with each version whose data is kept in ../testdata, as with 535911c:
+// Command fill generates upgrade fixtures: an embedded broker's data and a state directory, after half of a job's input
+// has been processed. Run it with the Weir version to be archived in ../testdata, for example 535911c:
 //
 //	git worktree add /tmp/old 535911c
 //	mkdir -p /tmp/old/internal/test && cp -r internal/test/upgrade /tmp/old/internal/test/
@@ -75,8 +74,7 @@ func fill(j job.Job, dir string) error {
 	return <-ended
 }
 
-// processed waits until all of the input is committed, and rows had the time to be
-// written.
+// processed waits until all input is committed, plus one tick for rows to reach disk.
 func processed(ctx context.Context, admin *kadm.Client, topic string) error {
 	tick := time.NewTicker(3 * time.Second)
 	defer tick.Stop()

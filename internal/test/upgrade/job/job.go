@@ -1,6 +1,5 @@
-// Package job is an application that keeps state of every kind. It uses nothing
-// but what users of Weir can, so that earlier versions can run it too: see
-// program fill.
+// Package job defines applications that use every kind of state store. It uses only the public API, so that command
+// fill can run it with earlier Weir versions. Its field names and strings are stored in fixtures and must not change.
 package job
 
 import (
@@ -18,11 +17,11 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// App is its name, and Partitions how many its topics have.
+// App is the application name, and Partitions the partition count of its topics.
 const (
 	App        = "formats"
 	Partitions = 2
-	Half       = 300 // of the records of each topic that it reads
+	Half       = 300 // records per source topic in a fixture
 	All        = 2 * Half
 )
 
@@ -42,7 +41,7 @@ type Job struct {
 // Jobs are all jobs by name. A job that needs a later release than 877448d registers itself from its own file.
 var Jobs = map[string]Job{"numbers": {Topology, Input, []string{numbers.Name, rows.Name, results.Name}}}
 
-// A spread is kept in MessagePack.
+// A spread is a minimum and maximum, stored as MessagePack.
 type spread struct{ Least, Greatest int64 }
 
 func (s spread) with(n int64) spread {
@@ -52,8 +51,7 @@ func (s spread) with(n int64) spread {
 	return spread{min(s.Least, n), max(s.Greatest, n)}
 }
 
-// Topology has stores of every kind. The key of a result says which store it is of,
-// and for what; the last one with a key counts.
+// Topology returns the "numbers" topology. Each output key is the store name followed by the record key.
 func Topology() *stream.Topology {
 	top := stream.New(App)
 	s, table := top.Stream(numbers, stream.Watermarks(watermark.Bounded(5*time.Second))), top.Table(rows)
@@ -90,7 +88,7 @@ func windows[V any](store string, t stream.WindowedTable[string, V]) {
 	}).Map(func(v V) string { return fmt.Sprint(v) }).To(results)
 }
 
-// A process keeps what a processor can.
+// A process is a processor with value, list and map state and a timer.
 type process struct {
 	sum  *state.Value[int64]
 	last *state.List[int64]
@@ -100,11 +98,11 @@ type process struct {
 
 func newProcess(op *stream.Operator) *process {
 	p := &process{sum: op.Value[int64]("sum"), last: op.List[int64]("last"), seen: op.Map[int64, string]("seen")}
-	p.due = op.Timer("due", p.ring)
+	p.due = op.Timer("due", p.fire)
 	return p
 }
 
-// Process keeps a number in each piece of state.
+// Process adds the record to each state variable and sets the timer.
 func (p *process) Process(_ *stream.Context[string], r stream.Record[string, int64]) error {
 	sum, _ := p.sum.Get()
 	p.sum.Set(sum + r.Value)
@@ -114,7 +112,7 @@ func (p *process) Process(_ *stream.Context[string], r stream.Record[string, int
 	return nil
 }
 
-func (p *process) ring(ctx *stream.Context[string], _ string, at time.Time) error {
+func (p *process) fire(ctx *stream.Context[string], _ string, at time.Time) error {
 	sum, _ := p.sum.Get()
 	n := int64(0)
 	for v := range p.last.All() {
@@ -128,10 +126,10 @@ func (p *process) ring(ctx *stream.Context[string], _ string, at time.Time) erro
 	return nil
 }
 
-// Input are the records from number i on up to number j.
+// Input returns the input records with indexes in [i, j).
 func Input(i, j int) (list []*kgo.Record) {
 	for ; i < j; i++ {
-		value, _ := serde.Int64.Append(nil, int64(i)+1) // 0 is what a spread begins with
+		value, _ := serde.Int64.Append(nil, int64(i)+1) // 0 denotes an empty spread
 		at := time.UnixMilli(int64(i) * 700).Add(-time.Duration(i%4) * time.Second)
 		for _, topic := range []string{numbers.Name, rows.Name} {
 			list = append(list, &kgo.Record{Topic: topic, Key: []byte(key(i)), Value: value, Timestamp: at})
