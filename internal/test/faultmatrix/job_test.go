@@ -119,7 +119,8 @@ func (r *run) highWatermarks(topic string) map[int32]int64 {
 
 // read returns the committed values of a topic by key. It fails if a transaction stays open.
 func (r *run) read(topic string) map[string][]string {
-	reader, err := r.newClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), fetchwakeup.Opt())
+	reader, err := r.newClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.KeepControlRecords(), fetchwakeup.Opt())
 	r.must(err)
 	defer reader.Close()
 	ctx, cancel := context.WithTimeout(r.ctx, stepTimeout)

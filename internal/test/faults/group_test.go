@@ -99,9 +99,9 @@ func TestZombieAtLeastOnce(t *testing.T) {
 
 // startZombie pauses one instance at a crash point until a second instance has processed all records. revive resumes
 // the first and waits until both are ready.
-func startZombie(t *testing.T, at checkpoint.Point, g stream.Guarantee, top func() *stream.Topology, records []oracle.Record[oracle.Event]) (
-	addrs []string, zombie, successor *instance, revive func(),
-) {
+func startZombie(
+	t *testing.T, at checkpoint.Point, g stream.Guarantee, top func() *stream.Topology, records []oracle.Record[oracle.Event],
+) (addrs []string, zombie, successor *instance, revive func()) {
 	addrs = shortSessions(t).ListenAddrs()
 	cluster(t, addrs, records[:300])
 	cfg, other := configFor(addrs, "zombie"), configFor(addrs, "heir")

@@ -258,7 +258,8 @@ func leakedGoroutines(crash bool) error {
 	}
 	var errs []error
 	for _, s := range strings.Split(stacks.String(), "\n\n") {
-		ours := strings.Contains(s, "weirstream/weir/internal/runtime/worker") || strings.Contains(s, "weirstream/weir/internal/runtime/engine") ||
+		ours := strings.Contains(s, "weirstream/weir/internal/runtime/worker") ||
+			strings.Contains(s, "weirstream/weir/internal/runtime/engine") ||
 			strings.Contains(s, "weirstream/weir/internal/runtime/queryservice") ||
 			strings.Contains(s, "weirstream/weir/internal/storage/restore") || !crash && strings.Contains(s, "cockroachdb/pebble/v2.") ||
 			strings.Contains(s, "weirstream/weir/state") && !(crash && strings.Contains(s, "compaction.(*Scheduler)"))

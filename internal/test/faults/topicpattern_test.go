@@ -81,7 +81,10 @@ func newPatternApp(t *testing.T) *patternApp {
 }
 
 func newPatternAppOn(t *testing.T, addrs []string, name string, session time.Duration) *patternApp {
-	p := &patternApp{t: t, addrs: addrs, name: name, of: countRepartitioned, session: session, parts: map[string]int{}, metrics: prometheus.NewRegistry()}
+	p := &patternApp{
+		t: t, addrs: addrs, name: name, of: countRepartitioned, session: session,
+		parts: map[string]int{}, metrics: prometheus.NewRegistry(),
+	}
 	kafkatest.CreateTopic(t, addrs, name+"-to", 1, nil)
 	return p
 }

@@ -149,7 +149,9 @@ func generateRun(rng *rand.Rand, lasts time.Duration) runSpec {
 
 func generateFault(rng *rand.Rand, lasts time.Duration, processes int) fault {
 	t := fault{
-		at: time.Duration(rng.Int64N(int64(lasts))), kind: pick(rng, pause, cutOff, rejectRequest, rejectRequest, loseResponse, loseResponse), process: rng.IntN(processes),
+		at:       time.Duration(rng.Int64N(int64(lasts))),
+		kind:     pick(rng, pause, cutOff, rejectRequest, rejectRequest, loseResponse, loseResponse),
+		process:  rng.IntN(processes),
 		duration: time.Duration(rng.Int64N(int64(time.Second))),
 	}
 	if rng.IntN(3) > 0 { // exceed the session timeout

@@ -121,7 +121,9 @@ type instance struct {
 	crashedDisk *vfs.MemFS // guarded by mu; nil unless the instance crashed
 }
 
-func (i *instance) start(top *stream.Topology, cfg stream.Config, r hooks.Replacements, run func(*stream.App, context.Context) error) error {
+func (i *instance) start(
+	top *stream.Topology, cfg stream.Config, r hooks.Replacements, run func(*stream.App, context.Context) error,
+) error {
 	var hits int
 	var mu sync.Mutex // guards hits across workers
 	r.FS, r.Client = disk.FS{MemFS: i.disk}, []kgo.Opt{kgo.Dialer(i.link.dial)}

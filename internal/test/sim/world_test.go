@@ -159,7 +159,9 @@ func isFromApp(r kmsg.Request) bool {
 func (w *world) finish() error {
 	p := w.processes[w.plan.seed%uint64(len(w.processes))]
 	i := &instance{disk: p.disk, link: newLink(&w.net, rand.New(rand.NewPCG(w.plan.seed, 4+*delay))), ended: make(chan struct{})}
-	l := runSpec{workers: 1 + int(w.plan.seed%2), commits: 100 * time.Millisecond, checkpoint: time.Second, purges: time.Second, fetch: 1 << 20}
+	l := runSpec{
+		workers: 1 + int(w.plan.seed%2), commits: 100 * time.Millisecond, checkpoint: time.Second, purges: time.Second, fetch: 1 << 20,
+	}
 	if err := i.start(w.job.top(), w.config(p.name, l), w.replacements(l), (*stream.App).RunUntilEnd); err != nil {
 		return err
 	}
