@@ -16,16 +16,16 @@ import (
 	"github.com/weirstream/weir/internal/test/verify"
 )
 
-// jobs are all that can be put under fire, by name.
+// jobs holds the available chaos jobs by name.
 var jobs = map[string]job.Job{
 	views.Job.Name: views.Job, smoke.Job.Name: smoke.Job, smoke.Slow.Name: smoke.Slow, relational.Job.Name: relational.Job,
 	wallets.Job.Name: wallets.Job,
 }
 
-// workers is how many an instance has.
+// workers is the number of workers per instance.
 const workers = 2
 
-// An app is the job of a run, with what its topology says of it.
+// An app is a job together with the plan, stores and topics derived from its topology.
 type app struct {
 	job.Job
 	plan     *graph.Plan
@@ -36,7 +36,7 @@ type app struct {
 func newApp(name string) (*app, error) {
 	j, ok := jobs[name]
 	if !ok {
-		return nil, fmt.Errorf("there is no job %q; there are %s", name, strings.Join(slices.Sorted(maps.Keys(jobs)), ", "))
+		return nil, fmt.Errorf("unknown job %q; available jobs: %s", name, strings.Join(slices.Sorted(maps.Keys(jobs)), ", "))
 	}
 	plan, err := hooks.PlanOf(j.Topology(), "")
 	if err != nil {
@@ -62,7 +62,7 @@ func (a *app) inputs() (names []string) {
 	return names
 }
 
-// changelogs are the topics behind the stores.
+// changelogs returns the names of the changelog topics.
 func (a *app) changelogs() (names []string) {
 	for _, s := range a.stores {
 		names = append(names, s.Changelog)

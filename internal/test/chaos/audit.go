@@ -13,22 +13,22 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// verify compares everything that the application has left behind with the oracle. It returns an error when it could
-// not; differences are violations.
-func (g *rig) verify(ctx context.Context, r *verify.Reader, h *healing) error {
-	g.report.say("verifying against %d records of input", h.records)
+// verify compares offsets, outputs and state with the oracle. Differences are reported as violations; an error means
+// that the comparison could not run.
+func (g *harness) verify(ctx context.Context, r *verify.Reader, h *recovery) error {
+	g.report.logf("verifying against %d records of input", h.records)
 	g.report.checked("input", h.records)
-	if err := g.committed(ctx, r, h); err != nil {
+	if err := g.checkOffsets(ctx, r, h); err != nil {
 		g.report.violation("%v", err)
 	}
-	if err := g.outputs(ctx, r, h.oracle); err != nil {
+	if err := g.checkOutputs(ctx, r, h.oracle); err != nil {
 		return err
 	}
 	return g.audit(ctx, r, h)
 }
 
-// committed checks the committed offsets: all input, no more.
-func (g *rig) committed(ctx context.Context, r *verify.Reader, h *healing) error {
+// checkOffsets checks that the committed offsets equal the end offsets of the input.
+func (g *harness) checkOffsets(ctx context.Context, r *verify.Reader, h *recovery) error {
 	offsets, err := r.Offsets(ctx, g.app.Name)
 	if err != nil {
 		return err
@@ -41,18 +41,18 @@ func (g *rig) committed(ctx context.Context, r *verify.Reader, h *healing) error
 	ends.Each(func(end kadm.ListedOffset) {
 		o := offsets[end.Topic][end.Partition]
 		if o.Offset != end.Offset {
-			g.report.violation("%s, partition %d: committed is offset %d, want %d", end.Topic, end.Partition, o.Offset, end.Offset)
+			g.report.violation("%s, partition %d: committed offset is %d, want %d", end.Topic, end.Partition, o.Offset, end.Offset)
 		}
 		if clock != nil && o.Meta.Partition != clock.Watermark(end.Partition) {
-			g.report.violation("%s, partition %d: committed is watermark %d, want %d", end.Topic, end.Partition, o.Meta.Partition,
+			g.report.violation("%s, partition %d: committed watermark is %d, want %d", end.Topic, end.Partition, o.Meta.Partition,
 				clock.Watermark(end.Partition))
 		}
 	})
 	return nil
 }
 
-// outputs checks all output topics.
-func (g *rig) outputs(ctx context.Context, r *verify.Reader, o job.Oracle) error {
+// checkOutputs compares all output topics with the oracle.
+func (g *harness) checkOutputs(ctx context.Context, r *verify.Reader, o job.Oracle) error {
 	aborted := 0
 	all := o.Checks(g.report.violation)
 	for _, topic := range g.app.Outputs {
@@ -83,33 +83,33 @@ func (g *rig) outputs(ctx context.Context, r *verify.Reader, o job.Oracle) error
 	return nil
 }
 
-// audit checks the changelogs against the oracle, and against them the state of the last instance, and the states that
-// kills left behind.
-func (g *rig) audit(ctx context.Context, r *verify.Reader, h *healing) error {
+// audit compares the changelogs with the oracle, then compares the last instance's state and the clones with the
+// changelogs.
+func (g *harness) audit(ctx context.Context, r *verify.Reader, h *recovery) error {
 	a, err := verify.NewAudit(ctx, r, g.app.plan, g.app.Closes)
 	if err != nil {
 		return err
 	}
-	g.folded(a, h.oracle)
-	if err := g.final(a, h.last); err != nil {
+	g.checkChangelogs(a, h.oracle)
+	if err := g.checkFinalState(a, h.last); err != nil {
 		return err
 	}
 	for _, c := range g.audits {
-		g.clone(a, c)
+		g.checkClone(a, c)
 	}
 	g.report.checked("states after kills", int64(len(g.audits)))
 	return nil
 }
 
-// folded compares what the changelogs amount to with the oracle, if that knows.
-func (g *rig) folded(a *verify.Audit, o job.Oracle) {
+// checkChangelogs replays the changelogs and compares the rows with the oracle, if it models state stores.
+func (g *harness) checkChangelogs(a *verify.Audit, o job.Oracle) {
 	keeper, _ := o.(job.Keeper)
 	for _, s := range a.Stores {
 		got := 0
 		for p := range int32(len(a.Logs[s.Changelog])) {
 			for key, row := range a.Rows(s, p) {
 				if r, err := verify.DecodeRow(s.Kind, key, row); err == nil && r.Marker {
-					continue // it is no session, but says when the key's last one closed
+					continue // a marker only records when the key's last session closed
 				}
 				got++
 				if keeper == nil {
@@ -121,15 +121,15 @@ func (g *rig) folded(a *verify.Audit, o job.Oracle) {
 			}
 		}
 		if keeper != nil && got != keeper.Rows(s.Name) {
-			g.report.violation("%s amounts to %d rows, want %d", s.Changelog, got, keeper.Rows(s.Name))
+			g.report.violation("replaying %s yields %d rows, want %d", s.Changelog, got, keeper.Rows(s.Name))
 		}
 		g.report.checked(s.Changelog, int64(got))
 		g.report.live(int64(got))
 	}
 }
 
-// final checks the state of the instance that was stopped gracefully: nothing is left to be replayed.
-func (g *rig) final(a *verify.Audit, s *process.Instance) error {
+// checkFinalState audits the state of a gracefully stopped instance, which must need no changelog replay.
+func (g *harness) checkFinalState(a *verify.Audit, s *process.Instance) error {
 	db, err := openState(s.Dir)
 	if err != nil {
 		return err
@@ -163,13 +163,13 @@ func (g *rig) final(a *verify.Audit, s *process.Instance) error {
 	return nil
 }
 
-// clone checks the state that a kill left behind against what was committed at that moment: nothing in it may be
-// uncommitted, nothing older than its position. Of windows, sessions and joins the changelogs do not tell that any more:
-// their heads have been deleted since.
-func (g *rig) clone(a *verify.Audit, c clone) {
+// checkClone compares a killed instance's state with the changelogs as of the kill. No row may be uncommitted or older
+// than the recorded position. Window, session and join stores are skipped because their old changelog records have been
+// purged.
+func (g *harness) checkClone(a *verify.Audit, c clone) {
 	db, err := openState(c.dir)
 	if err != nil {
-		g.report.violation("the state that the kill of %s left behind: %v", c.process, err)
+		g.report.violation("cannot open the state of killed process %s: %v", c.process, err)
 		return
 	}
 	defer os.RemoveAll(c.dir)
@@ -187,7 +187,7 @@ func (g *rig) clone(a *verify.Audit, c clone) {
 		}
 	}
 	if _, err := then.Check(db); err != nil {
-		g.report.violation("the state that the kill of %s left behind: %v", c.process, err)
+		g.report.violation("inconsistent state of killed process %s: %v", c.process, err)
 	}
 }
 

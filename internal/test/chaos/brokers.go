@@ -16,15 +16,15 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// kafkaVersion is the latest that keeps its own promises under these faults: 4.3.0 and 4.4.0 can lose the markers of a transaction
-// when a broker is killed or paused, since its partitions have no leader for a moment (KAFKA-20734). All other tests run on 4.4.
+// kafkaVersion is the latest release whose guarantees hold under these faults. 4.3.0 and 4.4.0 can lose transaction
+// markers when a killed or paused broker leaves partitions briefly leaderless (KAFKA-20734). All other tests run on
+// 4.4.
 const kafkaVersion = "4.2.2"
 
-// lagLimit is how long a replica may lag before the others go on without it. Brokers wait three times as long unless told
-// otherwise: longer than transactions live here.
+// lagLimit is replica.lag.time.max.ms. The default of 30 s would exceed the transaction timeout used here.
 const lagLimit = 10 * time.Second
 
-// launchKafka starts the brokers, anew or from what keepKafka copied.
+// launchKafka starts the brokers. If from is set, they start with the data that keepKafka saved there.
 func launchKafka(nodes int, from string) (*kafkatest.Cluster, error) {
 	opts := []kafkatest.Option{kafkatest.Version(kafkaVersion)}
 	if from != "" {
@@ -43,33 +43,34 @@ func launchKafka(nodes int, from string) (*kafkatest.Cluster, error) {
 
 func keptBroker(dir string, n int) string { return filepath.Join(dir, fmt.Sprint("broker-", n+1)) }
 
-// keepKafka copies what the brokers wrote.
+// keepKafka copies the brokers' files to dir.
 func keepKafka(kafka *kafkatest.Cluster, dir string, r *reporter) {
 	for i, b := range kafka.Nodes {
 		if err := b.Keep(keptBroker(dir, i)); err != nil {
-			r.say("cannot keep the files of broker %d: %v", i+1, err)
+			r.logf("cannot keep the files of broker %d: %v", i+1, err)
 		}
 	}
 }
 
-// client is the number by which the cluster knows an instance that it can cut off; 0 if it cannot.
-func (g *rig) client(s *process.Instance) int {
+// client returns the number that identifies an instance in network partitions, or 0 with a single broker.
+func (g *harness) client(s *process.Instance) int {
 	if g.nodes == 1 {
 		return 0
 	}
 	return slices.Index(g.slots, s) + 1
 }
 
-// syncLimit is how long a broker may take to get what it has missed.
+// syncLimit is the timeout for all replicas to rejoin the ISR.
 const syncLimit = 3 * time.Minute
 
-// hurt does something to one of the brokers, and waits until it is well: until then, no other can be hurt.
-func (g *rig) hurt(ctx context.Context, l *faultLine, do func(b *kafkatest.Broker) error) error {
+// injectBrokerFault applies do to a random broker and waits until all replicas are in sync, so broker faults never
+// overlap.
+func (g *harness) injectBrokerFault(ctx context.Context, l *faultLine, do func(b *kafkatest.Broker) error) error {
 	node := g.rng.IntN(len(g.kafka.Nodes))
 	if g.nodes > 1 {
 		l.Broker = node + 1
 	}
-	g.ledger.note(time.Now(), troubled, "", "")
+	g.ledger.note(time.Now(), brokerFaultStarted, "", "")
 	down := time.Now()
 	err := do(g.kafka.Nodes[node])
 	l.DownMs = time.Since(down).Milliseconds()
@@ -79,15 +80,15 @@ func (g *rig) hurt(ctx context.Context, l *faultLine, do func(b *kafkatest.Broke
 	return g.inSync(ctx)
 }
 
-func (g *rig) inSync(ctx context.Context) error {
+func (g *harness) inSync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()
 	return g.kafka.InSync(ctx)
 }
 
-// killBroker kills a broker and starts it again; sometimes an instance dies with it, as on a machine that both are on.
-func (g *rig) killBroker(ctx context.Context, l *faultLine) error {
-	return g.hurt(ctx, l, func(b *kafkatest.Broker) error {
+// killBroker kills and restarts a broker. It sometimes kills an instance too, to simulate the failure of a shared host.
+func (g *harness) killBroker(ctx context.Context, l *faultLine) error {
+	return g.injectBrokerFault(ctx, l, func(b *kafkatest.Broker) error {
 		if err := b.Kill9(); err != nil {
 			return err
 		}
@@ -106,14 +107,14 @@ func (g *rig) killBroker(ctx context.Context, l *faultLine) error {
 	})
 }
 
-// stopBroker restarts a broker as a release does: it hands over what it leads before it goes.
-func (g *rig) stopBroker(ctx context.Context, l *faultLine) error {
-	return g.hurt(ctx, l, (*kafkatest.Broker).Restart)
+// stopBroker restarts a broker with a controlled shutdown, as in a rolling upgrade.
+func (g *harness) stopBroker(ctx context.Context, l *faultLine) error {
+	return g.injectBrokerFault(ctx, l, (*kafkatest.Broker).Restart)
 }
 
-// pauseBroker lets a broker hang: sometimes for longer than sessions and transactions live.
-func (g *rig) pauseBroker(ctx context.Context, l *faultLine) error {
-	return g.hurt(ctx, l, func(b *kafkatest.Broker) error {
+// pauseBroker suspends a broker for up to the transaction timeout, which can expire sessions and transactions.
+func (g *harness) pauseBroker(ctx context.Context, l *faultLine) error {
+	return g.injectBrokerFault(ctx, l, func(b *kafkatest.Broker) error {
 		if err := b.Pause(); err != nil {
 			return err
 		}
@@ -121,9 +122,9 @@ func (g *rig) pauseBroker(ctx context.Context, l *faultLine) error {
 	})
 }
 
-// cutBroker cuts what is between a broker and one of the others, or all.
-func (g *rig) cutBroker(ctx context.Context, l *faultLine) error {
-	return g.hurt(ctx, l, func(b *kafkatest.Broker) error {
+// cutBroker disconnects a broker from one or all of the other brokers.
+func (g *harness) cutBroker(ctx context.Context, l *faultLine) error {
+	return g.injectBrokerFault(ctx, l, func(b *kafkatest.Broker) error {
 		others := slices.DeleteFunc(slices.Clone(g.kafka.Nodes), func(o *kafkatest.Broker) bool { return o == b })
 		if g.rng.IntN(2) == 0 {
 			others = others[:1]
@@ -135,12 +136,12 @@ func (g *rig) cutBroker(ctx context.Context, l *faultLine) error {
 	})
 }
 
-// cutInstance cuts what is between an instance and one of the brokers, or all, sometimes for longer than its session lives.
-func (g *rig) cutInstance(ctx context.Context, l *faultLine) error {
+// cutInstance disconnects an instance from one or all brokers, sometimes for longer than the session timeout.
+func (g *harness) cutInstance(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	if l.Broker = 1 + g.rng.IntN(g.nodes); g.rng.IntN(3) == 0 {
-		l.Broker = 0 // from all
+		l.Broker = 0 // all brokers
 	}
 	g.ledger.note(time.Now(), process.Doubtful, s.Process.Name, "")
 	for node := 1; node <= g.nodes; node++ {
@@ -154,8 +155,8 @@ func (g *rig) cutInstance(ctx context.Context, l *faultLine) error {
 	return err
 }
 
-// moveLeaders makes other replicas the leaders of half of all partitions, those of groups and transactions included.
-func (g *rig) moveLeaders(ctx context.Context, _ *faultLine) error {
+// moveLeaders changes the leader of about half of all partitions, which also moves group and transaction coordinators.
+func (g *harness) moveLeaders(ctx context.Context, _ *faultLine) error {
 	all, err := g.view.admin.Metadata(ctx)
 	if err != nil {
 		return err
@@ -172,7 +173,7 @@ func (g *rig) moveLeaders(ctx context.Context, _ *faultLine) error {
 	}
 	altered, err := g.view.admin.AlterPartitionAssignments(ctx, turned)
 	if err := errors.Join(err, altered.Error()); err != nil {
-		return fmt.Errorf("cannot turn replicas round: %w", err)
+		return fmt.Errorf("cannot reorder replicas: %w", err)
 	}
 	if _, err := g.view.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, moved); err != nil {
 		return fmt.Errorf("cannot elect leaders: %w", err)

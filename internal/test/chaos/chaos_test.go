@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// The children of a run are this program again, be it a test.
+// The harness starts instances by re-executing the test binary.
 func TestMain(m *testing.M) {
 	if process.IsChild() {
 		os.Exit(process.Run(prepare))
@@ -23,8 +23,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A short run: a few kills, into open transactions, a restore and a rebalance, on a small input. The other jobs take
-// longer: make chaos runs all, and their own packages play them without a broker.
+// TestChaos is a short run of one job, with kills during transactions, a restore and a rebalance. make chaos runs all
+// jobs.
 func TestChaos(t *testing.T) {
 	kafkatest.Require(t, kafkatest.Missing())
 	seed := uint64(time.Now().UnixNano() % 1_000_000)

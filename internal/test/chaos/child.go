@@ -11,24 +11,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// fewBytes are what caches of every other run may take: rows come and go between them, their packed form and Pebble.
-const fewBytes = 128 << 10
+// smallCacheBytes is the cache size of half of the processes. It forces frequent packing and eviction of rows.
+const smallCacheBytes = 128 << 10
 
-// prepare gives a child its job, the means to end itself in the middle of what that must be hit at, and a disk that can be full.
+// prepare returns the topology of a child process and installs the hooks for self-kill and disk-full faults.
 func prepare(c process.Config, cfg *stream.Config) (*stream.Topology, error) {
 	if die := jobs[c.Job].KillAtWork; die != nil {
-		go obey(die)
+		go killOnSignal(die)
 	}
-	r := hooks.Replacements{FS: full()}
+	r := hooks.Replacements{FS: fillableFS()}
 	if rand.IntN(2) == 0 {
-		r.CacheBytes = fewBytes
+		r.CacheBytes = smallCacheBytes
 	}
 	hooks.Override(cfg, r)
 	return jobs[c.Job].Topology(), nil
 }
 
-// obey lets the process end itself at the moment that its job must be hit at, once it is told to.
-func obey(die func()) {
+// killOnSignal calls die, the job's KillAtWork function, on every SIGUSR1.
+func killOnSignal(die func()) {
 	told := make(chan os.Signal, 1)
 	signal.Notify(told, syscall.SIGUSR1)
 	for range told {

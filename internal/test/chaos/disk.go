@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// full is what a child does to its disk when it is told: from then on, nothing can be written for want of space.
-func full() vfs.FS {
+// fillableFS returns a file system whose writes fail with ENOSPC once the process has received SIGUSR2.
+func fillableFS() vfs.FS {
 	toggle := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpCreate, errorfs.OpFileWrite, errorfs.OpFileWriteAt, errorfs.OpFilePreallocate:
@@ -35,47 +35,46 @@ func full() vfs.FS {
 	return errorfs.Wrap(vfs.Default, toggle)
 }
 
-// fullLimit is how long an instance may go on whose disk is full: it writes some seconds after a commit only.
+// fullLimit is how long an instance may keep running with a full disk. State is written several seconds after a commit.
 const fullLimit = 60 * time.Second
 
-// fillDisk fills up an instance's disk. It must end by itself, with an error, and once there is space again, go on with what it had.
-func (g *rig) fillDisk(ctx context.Context, l *faultLine) error {
+// fillDisk simulates a full disk. The instance must exit with an error and resume from its local state after a restart.
+func (g *harness) fillDisk(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance, l.Full = s.Process.Name, true
 	s.Expect()
 	before := killed{tasks: s.Running()}
 	began := time.Now()
-	// A process that has just started does not hear signals, and Go ignores this one as long as nobody waits for it: it is sent
-	// for as long as the process lives.
+	// Go ignores SIGUSR2 until a handler is installed, so resend it until the process exits.
 	gone := func() bool {
-		_ = s.Signal(syscall.SIGUSR2) // it may have ended just now
+		_ = s.Signal(syscall.SIGUSR2) // the process may have just exited
 		return !s.Alive()
 	}
 	switch ended := process.Await(ctx, fullLimit, gone); {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !ended:
-		g.report.violation("instance %s went on for %v with a full disk (log: %s)", s.Process.Name, fullLimit, s.LogPath)
+		g.report.violation("instance %s kept running for %v with a full disk (log: %s)", s.Process.Name, fullLimit, s.LogPath)
 		s.Kill()
 	case s.ExitCode() == 0:
-		g.report.violation("instance %s ended with status 0 for want of space (log: %s)", s.Process.Name, s.LogPath)
+		g.report.violation("instance %s exited with status 0 although its disk was full (log: %s)", s.Process.Name, s.LogPath)
 	}
 	l.TookMs = time.Since(began).Milliseconds()
 	before.at = time.Now()
-	g.look(s, &before)
+	g.recordKilledState(s, &before)
 	if err := g.start(s); err != nil {
 		return err
 	}
-	return g.comeBack(ctx, s, before, l)
+	return g.awaitRestart(ctx, s, before, l)
 }
 
-// damageState kills an instance, damages one of its state's files, and starts it again.
-func (g *rig) damageState(ctx context.Context, l *faultLine) error {
+// corruptState kills an instance, corrupts one of its sstables and restarts it.
+func (g *harness) corruptState(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	k := g.kill(ctx, s, l)
-	k.wiped = true // for what is lost is restored
-	damaged, err := damage(s.Dir, g.rng.IntN)
+	k.wiped = true // corrupt state is restored like deleted state
+	damaged, err := corruptSSTable(s.Dir, g.rng.IntN)
 	if err != nil {
 		return err
 	}
@@ -83,11 +82,11 @@ func (g *rig) damageState(ctx context.Context, l *faultLine) error {
 	if err := g.start(s); err != nil {
 		return err
 	}
-	return g.comeBack(ctx, s, k, l)
+	return g.awaitRestart(ctx, s, k, l)
 }
 
-// damage overwrites the middle of one sorted table below a directory. It reports whether there was one.
-func damage(dir string, draw func(int) int) (bool, error) {
+// corruptSSTable overwrites part of a random sstable under dir. It reports whether it found one.
+func corruptSSTable(dir string, draw func(int) int) (bool, error) {
 	var tables []string
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && strings.HasSuffix(path, ".sst") {

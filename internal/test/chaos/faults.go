@@ -11,51 +11,50 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// A fault is one kind of thing that goes wrong.
+// A fault is a kind of failure that the harness can inject.
 type fault struct {
 	name   string
-	weight int // how often it comes, beside the others
-	// can says whether it can be done now; do does it, restores what is needed to go on, and fills in the line. Faults
-	// that leave the group unsettled may be followed by the next at once.
-	can func(g *rig) bool
-	do  func(g *rig, ctx context.Context, l *faultLine) error
+	weight int // relative frequency
+	// can reports whether the fault is applicable now. do injects it, restarts processes as needed and fills in the
+	// report line. The next fault may start before the group is stable again.
+	can func(g *harness) bool
+	do  func(g *harness, ctx context.Context, l *faultLine) error
 }
 
-func always(*rig) bool { return true }
+func always(*harness) bool { return true }
 
-// clustered is for what only a cluster survives, or what takes long.
-func clustered(g *rig) bool { return g.nodes > 1 }
+// clustered restricts a fault to multi-broker runs, because it needs replication or is slow.
+func clustered(g *harness) bool { return g.nodes > 1 }
 
-// faults are all kinds.
 var faults = []fault{
-	{"kill", 11, always, (*rig).killAndRestart},
-	{"kill, state deleted", 2, always, (*rig).killAndWipe},
-	{"kill in restore", 3, always, (*rig).killInRestore},
-	{"kill in rebalance", 4, always, (*rig).killInRebalance},
-	{"kill at work", 4, func(g *rig) bool { return g.app.KillAtWork != nil }, (*rig).killAtWork},
-	{"start", 5, func(g *rig) bool { return len(g.idle()) > 0 }, (*rig).grow},
-	{"stop", 4, func(g *rig) bool { return len(g.living()) > 1 }, (*rig).shrink},
-	{"pause", 3, always, (*rig).pauseInstance},
-	{"broker kill", 2, always, (*rig).killBroker},
-	{"broker pause", 2, always, (*rig).pauseBroker},
-	{"disk full", 1, always, (*rig).fillDisk},
-	{"state damaged", 1, always, (*rig).damageState},
-	{"broker stop", 2, clustered, (*rig).stopBroker},
-	{"instance cut off", 2, clustered, (*rig).cutInstance},
-	{"broker cut off", 2, clustered, (*rig).cutBroker},
-	{"leaders move", 2, clustered, (*rig).moveLeaders},
-	{"1 to 4 to 2", 1, clustered, (*rig).rescale},
+	{"kill", 11, always, (*harness).killAndRestart},
+	{"kill, state deleted", 2, always, (*harness).killAndWipe},
+	{"kill in restore", 3, always, (*harness).killInRestore},
+	{"kill in rebalance", 4, always, (*harness).killInRebalance},
+	{"kill at work", 4, func(g *harness) bool { return g.app.KillAtWork != nil }, (*harness).killAtWork},
+	{"start", 5, func(g *harness) bool { return len(g.idle()) > 0 }, (*harness).grow},
+	{"stop", 4, func(g *harness) bool { return len(g.living()) > 1 }, (*harness).shrink},
+	{"pause", 3, always, (*harness).pauseInstance},
+	{"broker kill", 2, always, (*harness).killBroker},
+	{"broker pause", 2, always, (*harness).pauseBroker},
+	{"disk full", 1, always, (*harness).fillDisk},
+	{"state damaged", 1, always, (*harness).corruptState},
+	{"broker stop", 2, clustered, (*harness).stopBroker},
+	{"instance cut off", 2, clustered, (*harness).cutInstance},
+	{"broker cut off", 2, clustered, (*harness).cutBroker},
+	{"leaders move", 2, clustered, (*harness).moveLeaders},
+	{"1 to 4 to 2", 1, clustered, (*harness).rescale},
 }
 
-// killAndRestart kills an instance at a random moment and starts it again: at once, or so late that others have its tasks.
-func (g *rig) killAndRestart(ctx context.Context, l *faultLine) error {
+// killAndRestart kills an instance at a random time and restarts it, either immediately or after the session timeout.
+func (g *harness) killAndRestart(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	if err := sleep.For(ctx, g.between(200*time.Millisecond, 2*time.Second)); err != nil {
 		return err
 	}
 	k := g.kill(ctx, s, l)
-	g.look(s, &k)
+	g.recordKilledState(s, &k)
 	down := g.between(0, 500*time.Millisecond)
 	if g.rng.IntN(8) == 0 {
 		down = sessionTimeout + g.between(0, 3*time.Second)
@@ -67,11 +66,11 @@ func (g *rig) killAndRestart(ctx context.Context, l *faultLine) error {
 	if err := g.start(s); err != nil || down > sessionTimeout {
 		return err
 	}
-	return g.comeBack(ctx, s, k, l)
+	return g.awaitRestart(ctx, s, k, l)
 }
 
-// killAndWipe does so with the state directory deleted.
-func (g *rig) killAndWipe(ctx context.Context, l *faultLine) error {
+// killAndWipe kills an instance, deletes its state directory and restarts it.
+func (g *harness) killAndWipe(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance, l.Wiped = s.Process.Name, true
 	if err := sleep.For(ctx, g.between(200*time.Millisecond, time.Second)); err != nil {
@@ -83,11 +82,11 @@ func (g *rig) killAndWipe(ctx context.Context, l *faultLine) error {
 	if err := errors.Join(s.Wipe(), g.start(s)); err != nil {
 		return err
 	}
-	return g.comeBack(ctx, s, k, l)
+	return g.awaitRestart(ctx, s, k, l)
 }
 
-// killInRestore takes an instance's state away and kills it again while it restores.
-func (g *rig) killInRestore(ctx context.Context, l *faultLine) error {
+// killInRestore kills an instance, deletes its state, and kills it again during the restore.
+func (g *harness) killInRestore(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance, l.Wiped = s.Process.Name, true
 	k := g.kill(ctx, s, l)
@@ -96,7 +95,7 @@ func (g *rig) killInRestore(ctx context.Context, l *faultLine) error {
 		return err
 	}
 	process.Await(ctx, 20*time.Second, func() bool { return s.Now().Remaining > 0 || s.Now().Ready && len(s.Running()) > 0 })
-	if g.rng.IntN(2) == 0 { // small states are restored at once
+	if g.rng.IntN(2) == 0 { // not always: a small restore would finish during the delay
 		if err := sleep.For(ctx, g.between(0, 300*time.Millisecond)); err != nil {
 			return err
 		}
@@ -106,12 +105,11 @@ func (g *rig) killInRestore(ctx context.Context, l *faultLine) error {
 	if err := g.start(s); err != nil {
 		return err
 	}
-	return g.comeBack(ctx, s, k, l)
+	return g.awaitRestart(ctx, s, k, l)
 }
 
-// killAtWork has an instance end itself, by SIGKILL, in the very middle of what its job says must be hit, and again as soon
-// as it is back.
-func (g *rig) killAtWork(ctx context.Context, l *faultLine) error {
+// killAtWork makes an instance kill itself at the point chosen by Job.KillAtWork, four times in a row.
+func (g *harness) killAtWork(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	for range 4 {
@@ -128,12 +126,12 @@ func (g *rig) killAtWork(ctx context.Context, l *faultLine) error {
 			l.AtWork++
 		}
 		k := g.kill(ctx, s, l)
-		g.look(s, &k)
+		g.recordKilledState(s, &k)
 		l.DownMs = time.Since(k.at).Milliseconds()
 		if err := g.start(s); err != nil {
 			return err
 		}
-		if err := g.comeBack(ctx, s, k, l); err != nil {
+		if err := g.awaitRestart(ctx, s, k, l); err != nil {
 			return err
 		}
 	}
@@ -141,7 +139,7 @@ func (g *rig) killAtWork(ctx context.Context, l *faultLine) error {
 }
 
 // killInRebalance makes the group rebalance and kills one of its members meanwhile.
-func (g *rig) killInRebalance(ctx context.Context, l *faultLine) error {
+func (g *harness) killInRebalance(ctx context.Context, l *faultLine) error {
 	var leaving *process.Instance
 	if idle := g.idle(); len(idle) > 0 && (len(g.living()) == 1 || g.rng.IntN(2) == 0) {
 		if err := g.start(g.pick(idle)); err != nil {
@@ -178,7 +176,7 @@ func (g *rig) killInRebalance(ctx context.Context, l *faultLine) error {
 }
 
 // grow starts another instance.
-func (g *rig) grow(_ context.Context, l *faultLine) error {
+func (g *harness) grow(_ context.Context, l *faultLine) error {
 	s := g.pick(g.idle())
 	if err := g.start(s); err != nil {
 		return err
@@ -188,7 +186,7 @@ func (g *rig) grow(_ context.Context, l *faultLine) error {
 }
 
 // shrink stops an instance gracefully, while data flows.
-func (g *rig) shrink(ctx context.Context, l *faultLine) error {
+func (g *harness) shrink(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	took, err := s.Process.Stop(ctx, stopLimit)
@@ -198,8 +196,8 @@ func (g *rig) shrink(ctx context.Context, l *faultLine) error {
 	return ctx.Err()
 }
 
-// rescale goes from whatever there is to one instance, from there to four, and on to two.
-func (g *rig) rescale(ctx context.Context, l *faultLine) error {
+// rescale scales the application to one instance, then to four, then to two.
+func (g *harness) rescale(ctx context.Context, l *faultLine) error {
 	for _, n := range []int{1, 4, 2} {
 		for len(g.living()) != n {
 			do := g.grow
@@ -217,8 +215,8 @@ func (g *rig) rescale(ctx context.Context, l *faultLine) error {
 	return nil
 }
 
-// pauseInstance stops an instance's process for longer than its session lives.
-func (g *rig) pauseInstance(ctx context.Context, l *faultLine) error {
+// pauseInstance suspends an instance for longer than the session timeout.
+func (g *harness) pauseInstance(ctx context.Context, l *faultLine) error {
 	s := g.pick(g.living())
 	l.Instance = s.Process.Name
 	if err := s.Freeze(); err != nil {

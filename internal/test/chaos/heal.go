@@ -19,24 +19,25 @@ import (
 	"github.com/weirstream/weir/internal/test/verify"
 )
 
-// The wait for lag 0 is bounded by how long it sees no progress: a loaded machine processes slowly.
+// The wait for zero lag times out after stallLimit without progress. The overall limit is generous, for overloaded
+// machines.
 const (
 	stallLimit = 90 * time.Second
 	healLimit  = time.Hour
 )
 
-// A healing is how the application came to rest.
-type healing struct {
+// A recovery holds the final offsets and expected results after the application has caught up.
+type recovery struct {
 	offsets map[string]map[int32]checkpoint.Offset
 	oracle  job.Oracle
-	records int64 // of input
+	records int64 // number of input records
 	last    *process.Instance
 }
 
-// alone leaves one instance with a broker that is well: the last, from then on. The others die at that moment, with data
-// still flowing, so that their sessions and transactions must time out.
-func (g *rig) alone(ctx context.Context) (last *process.Instance, since time.Time, err error) {
-	for len(g.living()) < 2 { // someone must die
+// killAllButOne returns the surviving instance and the time of the kills. Input is still flowing, so the killed
+// instances leave sessions and transactions open.
+func (g *harness) killAllButOne(ctx context.Context) (last *process.Instance, since time.Time, err error) {
+	for len(g.living()) < 2 { // at least one instance must be killed
 		if err := g.start(g.idle()[0]); err != nil {
 			return nil, since, err
 		}
@@ -44,12 +45,12 @@ func (g *rig) alone(ctx context.Context) (last *process.Instance, since time.Tim
 			return nil, since, err
 		}
 	}
-	if err := sleep.For(ctx, time.Second); err != nil { // into transactions, most likely
+	if err := sleep.For(ctx, time.Second); err != nil { // let the instances open transactions
 		return nil, since, err
 	}
 	living := g.living()
 	if len(living) == 0 {
-		return nil, since, fmt.Errorf("no instance lives; logs are in %s", g.dir)
+		return nil, since, fmt.Errorf("no instance is running; logs are in %s", g.dir)
 	}
 	last = g.pick(living)
 	var l faultLine
@@ -59,12 +60,12 @@ func (g *rig) alone(ctx context.Context) (last *process.Instance, since time.Tim
 			g.kill(ctx, s, &l)
 		}
 	}
-	g.report.say("healed: %s is left to finish; %d others died, %d of them in transactions", last.Process.Name, l.Kills, l.Open)
+	g.report.logf("faults finished: %s processes the remaining input; %d other instances were killed, %d with open transactions", last.Process.Name, l.Kills, l.Open)
 	return last, since, nil
 }
 
-// takeOver goes on with a run that was kept, with one of its instances.
-func (g *rig) takeOver(ctx context.Context, reader *verify.Reader) (*healing, error) {
+// resumeSavedRun finishes the run saved in the -from directory, using one instance.
+func (g *harness) resumeSavedRun(ctx context.Context, reader *verify.Reader) (*recovery, error) {
 	for _, s := range g.slots {
 		kept := filepath.Join(g.from, filepath.Base(s.Dir))
 		if _, err := os.Stat(kept); errors.Is(err, fs.ErrNotExist) {
@@ -74,7 +75,7 @@ func (g *rig) takeOver(ctx context.Context, reader *verify.Reader) (*healing, er
 			return nil, fmt.Errorf("cannot take over the state of %s: %w", s.Name, err)
 		}
 	}
-	if err := errors.Join(g.inSync(ctx), g.disband(ctx)); err != nil {
+	if err := errors.Join(g.inSync(ctx), g.removeMembers(ctx)); err != nil {
 		return nil, err
 	}
 	last := g.slots[0]
@@ -84,14 +85,14 @@ func (g *rig) takeOver(ctx context.Context, reader *verify.Reader) (*healing, er
 	return g.heal(ctx, reader, last, time.Now())
 }
 
-// disband removes the members that died with the brokers from the group: brokers that are overloaded while they start can miss
-// that such a member does not come back (Kafka 4.2.2: "Ignored load completion").
-func (g *rig) disband(ctx context.Context) error {
+// removeMembers removes the saved run's dead members from the group. A broker that is overloaded at startup can fail to
+// expire them (Kafka 4.2.2: "Ignored load completion").
+func (g *harness) removeMembers(ctx context.Context) error {
 	groups, err := g.view.admin.DescribeGroups(ctx, g.app.Name)
 	if err != nil {
 		return err
 	}
-	leave := kadm.LeaveGroup(g.app.Name).Reason("they are dead")
+	leave := kadm.LeaveGroup(g.app.Name).Reason("member process is dead")
 	for _, m := range groups[g.app.Name].Members {
 		if m.InstanceID != nil {
 			leave = leave.InstanceIDs(*m.InstanceID)
@@ -101,15 +102,15 @@ func (g *rig) disband(ctx context.Context) error {
 	return err
 }
 
-// heal waits until the last instance has done everything there is to do.
-func (g *rig) heal(ctx context.Context, r *verify.Reader, last *process.Instance, began time.Time) (*healing, error) {
+// heal waits until the last instance has processed all input, checks the recovery time and stops the instance.
+func (g *harness) heal(ctx context.Context, r *verify.Reader, last *process.Instance, began time.Time) (*recovery, error) {
 	replayed := last.Now().Replayed
 	m := g.resumed(ctx, began)
 	restoring := g.restoring(ctx, last)
 	h, err := g.drain(ctx, r)
 	if err != nil {
 		last.Dump()
-		return nil, fmt.Errorf("after %v alone with a healthy broker, %s: %w", time.Since(began).Round(time.Second), last.Process.Name, err)
+		return nil, fmt.Errorf("recovery failed %v after the last fault, instance %s: %w", time.Since(began).Round(time.Second), last.Process.Name, err)
 	}
 	h.last = last
 	resumed, restored := m(), restoring()
@@ -119,21 +120,22 @@ func (g *rig) heal(ctx context.Context, r *verify.Reader, last *process.Instance
 		"rows_replayed": int64(last.Now().Replayed - replayed),
 	})
 	if resumed > promised+restored {
-		g.report.violation("progress resumed %.1f s after all was healed; promised are %.0f s, and %.1f s of replay", resumed, promised, restored)
+		g.report.violation("progress resumed %.1f s after the last fault; the limit is %.0f s plus %.1f s of changelog replay", resumed, promised, restored)
 	}
 	took, err := last.Process.Stop(ctx, stopLimit)
 	if err != nil {
 		g.report.violation("%v", err)
 	}
-	g.report.say("stopped within %v", took.Round(time.Millisecond))
+	g.report.logf("stopped within %v", took.Round(time.Millisecond))
 	if err := g.revive(); err != nil || !g.app.Bounded {
 		return h, err
 	}
 	return h, g.finish(ctx, last)
 }
 
-// resumed measures until every source partition has moved, or had nothing left.
-func (g *rig) resumed(ctx context.Context, began time.Time) func() float64 {
+// resumed measures the seconds until every source partition has advanced or has no lag. The returned function waits for
+// the result.
+func (g *harness) resumed(ctx context.Context, began time.Time) func() float64 {
 	done := make(chan float64, 1)
 	go func() {
 		first := map[place]int64{}
@@ -158,8 +160,8 @@ func (g *rig) resumed(ctx context.Context, began time.Time) func() float64 {
 	return func() float64 { return <-done }
 }
 
-// sources returns the committed offsets and the ends of the input.
-func (g *rig) sources(ctx context.Context) (at, ends map[place]int64, err error) {
+// sources returns the committed offsets and end offsets of the input topics.
+func (g *harness) sources(ctx context.Context) (at, ends map[place]int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	fetched, err1 := g.view.admin.FetchOffsets(kadm.RequireStable(ctx), g.app.Name)
@@ -178,7 +180,7 @@ func (g *rig) sources(ctx context.Context) (at, ends map[place]int64, err error)
 }
 
 // restoring measures for how long an instance restores.
-func (g *rig) restoring(ctx context.Context, s *process.Instance) func() float64 {
+func (g *harness) restoring(ctx context.Context, s *process.Instance) func() float64 {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan time.Duration, 1)
 	go func() {
@@ -196,8 +198,8 @@ func (g *rig) restoring(ctx context.Context, s *process.Instance) func() float64
 	return func() float64 { cancel(); return (<-done).Seconds() }
 }
 
-// finish runs an instance once more, until nothing is left and event time has come to its end, which closes all windows.
-func (g *rig) finish(ctx context.Context, s *process.Instance) error {
+// finish runs an instance with RunUntilEnd, which closes all windows.
+func (g *harness) finish(ctx context.Context, s *process.Instance) error {
 	began := time.Now()
 	if err := g.launch(s, true); err != nil {
 		return err
@@ -205,25 +207,25 @@ func (g *rig) finish(ctx context.Context, s *process.Instance) error {
 	if err := s.Process.End(ctx, healLimit); err != nil {
 		g.report.violation("%v", err)
 	}
-	g.report.say("ran to the end within %v", time.Since(began).Round(time.Millisecond))
+	g.report.logf("ran to the end within %v", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
-// drain waits until all input is processed and, where the oracle knows about event time, until that stands where the
-// input says behind all repartition topics.
-func (g *rig) drain(ctx context.Context, r *verify.Reader) (*healing, error) {
+// drain waits until all input is processed. If the oracle models event time, it also waits for the expected watermark
+// on all repartition topics.
+func (g *harness) drain(ctx context.Context, r *verify.Reader) (*recovery, error) {
 	ctx, cancel := context.WithTimeout(ctx, healLimit)
 	defer cancel()
-	h := &healing{oracle: g.app.Oracle()}
+	h := &recovery{oracle: g.app.Oracle()}
 	ends, err := r.Admin().ListEndOffsets(ctx, g.app.inputs()...)
 	if err != nil {
 		return nil, err
 	}
-	if err := g.until(ctx, r, h, func() (int64, string) { return h.behind(ends) }); err != nil {
+	if err := g.pollOffsets(ctx, r, h, func() (int64, string) { return h.lag(ends) }); err != nil {
 		return nil, err
 	}
 	clock, ok := h.oracle.(job.Clock)
-	if ok { // what the first sub-topology wrote is all there now
+	if ok { // the repartition topics are complete now
 		if ends, err = r.Admin().ListCommittedOffsets(ctx, g.app.internal...); err != nil {
 			return nil, err
 		}
@@ -231,8 +233,8 @@ func (g *rig) drain(ctx context.Context, r *verify.Reader) (*healing, error) {
 	if err := h.read(ctx, r, g.app.inputs()); err != nil || !ok {
 		return h, err
 	}
-	return h, g.until(ctx, r, h, func() (int64, string) {
-		if left, behind := h.behind(ends); left > 0 {
+	return h, g.pollOffsets(ctx, r, h, func() (int64, string) {
+		if left, behind := h.lag(ends); left > 0 {
 			return left, behind
 		}
 		for _, topic := range g.app.internal {
@@ -247,7 +249,7 @@ func (g *rig) drain(ctx context.Context, r *verify.Reader) (*healing, error) {
 }
 
 // read gives the input to the oracle.
-func (h *healing) read(ctx context.Context, r *verify.Reader, topics []string) error {
+func (h *recovery) read(ctx context.Context, r *verify.Reader, topics []string) error {
 	for _, topic := range topics {
 		logs, err := r.Topic(ctx, topic)
 		if err != nil {
@@ -265,9 +267,9 @@ func (h *healing) read(ctx context.Context, r *verify.Reader, topics []string) e
 	return nil
 }
 
-// until asks for the committed offsets until nothing is left to wait for, or nothing moves. waits says how much is left, and
-// what of it.
-func (g *rig) until(ctx context.Context, r *verify.Reader, h *healing, waits func() (int64, string)) (err error) {
+// pollOffsets polls the committed offsets until waits returns 0 or progress stalls. waits returns the remaining lag and
+// a description of it.
+func (g *harness) pollOffsets(ctx context.Context, r *verify.Reader, h *recovery, waits func() (int64, string)) (err error) {
 	why, left, least, moved, told := "no offsets", int64(0), int64(math.MaxInt64), time.Now(), time.Now()
 	for {
 		h.offsets, err = r.Offsets(ctx, g.app.Name)
@@ -283,7 +285,7 @@ func (g *rig) until(ctx context.Context, r *verify.Reader, h *healing, waits fun
 			return errors.Join(fmt.Errorf("no progress for %v: %s", time.Since(moved).Round(time.Second), why), err)
 		}
 		if time.Since(told) > 10*time.Second {
-			g.report.say("%d left: %s", left, why)
+			g.report.logf("lag %d: %s", left, why)
 			told = time.Now()
 		}
 		if err := g.revive(); err != nil {
@@ -292,12 +294,12 @@ func (g *rig) until(ctx context.Context, r *verify.Reader, h *healing, waits fun
 	}
 }
 
-// behind says how far the committed offsets are from their ends, and which partition's is.
-func (h *healing) behind(ends kadm.ListedOffsets) (left int64, why string) {
+// lag returns the total lag and a description of one lagging partition.
+func (h *recovery) lag(ends kadm.ListedOffsets) (left int64, why string) {
 	ends.Each(func(end kadm.ListedOffset) {
 		if o := h.offsets[end.Topic][end.Partition]; o.Offset < end.Offset {
 			left += end.Offset - o.Offset
-			why = fmt.Sprintf("%s, partition %d: committed is %d of %d", end.Topic, end.Partition, o.Offset, end.Offset)
+			why = fmt.Sprintf("%s, partition %d: committed offset %d, end offset %d", end.Topic, end.Partition, o.Offset, end.Offset)
 		}
 	})
 	return left, why

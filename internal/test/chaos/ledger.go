@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// A ledger keeps who ran which task when, to check that no task ran in two places at a time. Children's logs are read one
-// beside the other: only their times say what came first.
+// A ledger records task ownership, to check that no task ran in two processes at once. Child logs are read
+// concurrently, so events must be ordered by timestamp.
 type ledger struct {
 	mu     sync.Mutex
 	events []event
@@ -23,39 +23,39 @@ type event struct {
 	task    string
 }
 
-// What happens to the brokers, besides what can happen to a process.
+// Broker events, which are recorded along with the process events.
 const (
-	troubled   process.Happening = "troubled"   // they may throw members out that do nothing wrong
-	untroubled process.Happening = "untroubled" // they do not any more; who was thrown out learns of it within a session
+	brokerFaultStarted process.Happening = "troubled"   // healthy members may be evicted from now on
+	brokerFaultEnded   process.Happening = "untroubled" // evicted members notice within a session timeout
 )
 
-// note takes down what happened.
+// note records an event.
 func (l *ledger) note(at time.Time, what process.Happening, name, task string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, event{at, what, name, task})
 }
 
-// A verdict is what the ledger says in the end.
+// A verdict is the result of checking the ledger.
 type verdict struct {
-	begun     int      // how often a task began to run
-	excused   int      // overlaps with a process that may have been thrown out and not know it
-	displaced int      // members that the group took for others
-	lost      int      // partitions found without records that had been processed
-	expelled  []string // processes that the group threw out, and that had been neither paused nor cut off
+	begun     int      // task starts
+	excused   int      // overlaps with a process that may have been evicted without noticing
+	displaced int      // fenced static members
+	lost      int      // log truncations that removed processed records
+	expelled  []string // processes evicted although neither paused nor disconnected
 	overlaps  []string
 }
 
 const clockFormat = "15:04:05.000"
 
-// judge goes through all that happened in its order.
+// judge replays the events in time order and finds overlapping task ownership.
 func (l *ledger) judge() verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	slices.SortStableFunc(l.events, func(a, b event) int { return a.at.Compare(b.at) })
 	var v verdict
-	running := map[string][]tenure{}  // by task
-	doubted := map[string]time.Time{} // when that was last so
+	running := map[string][]ownership{} // by task
+	doubted := map[string]time.Time{}   // by process: time of the last possible eviction
 	trouble, unaware := false, time.Time{}
 	for _, e := range l.events {
 		switch e.what {
@@ -66,10 +66,10 @@ func (l *ledger) judge() verdict {
 					v.excused++
 					continue
 				}
-				v.overlaps = append(v.overlaps, fmt.Sprintf("task %s: %s began to run it at %s while %s did, since %s",
+				v.overlaps = append(v.overlaps, fmt.Sprintf("task %s: %s started it at %s while %s had been running it since %s",
 					e.task, e.process, e.at.Format(clockFormat), t.process, t.from.Format(clockFormat)))
 			}
-			running[e.task] = append(running[e.task], tenure{process: e.process, from: e.at})
+			running[e.task] = append(running[e.task], ownership{process: e.process, from: e.at})
 		case process.Stops:
 			running[e.task] = without(running[e.task], e.process)
 		case process.Gone:
@@ -91,8 +91,8 @@ func (l *ledger) judge() verdict {
 					ts[i].doubtful = ts[i].doubtful || ts[i].process == e.process
 				}
 			}
-		case troubled, untroubled:
-			if trouble = e.what == troubled; !trouble {
+		case brokerFaultStarted, brokerFaultEnded:
+			if trouble = e.what == brokerFaultStarted; !trouble {
 				unaware = e.at.Add(sessionTimeout)
 			}
 		}
@@ -100,13 +100,13 @@ func (l *ledger) judge() verdict {
 	return v
 }
 
-// A tenure is the time for which one process runs one task.
-type tenure struct {
+// An ownership is a period in which one process runs one task.
+type ownership struct {
 	process  string
 	from     time.Time
 	doubtful bool
 }
 
-func without(ts []tenure, process string) []tenure {
-	return slices.DeleteFunc(ts, func(t tenure) bool { return t.process == process })
+func without(ts []ownership, process string) []ownership {
+	return slices.DeleteFunc(ts, func(t ownership) bool { return t.process == process })
 }

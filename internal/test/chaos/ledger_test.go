@@ -20,17 +20,17 @@ func TestLedger(t *testing.T) {
 		overlaps int
 		excused  int
 	}{
-		"given up first":     {func(l *ledger) { l.note(at(4), process.Stops, "a1", "1_0") }, 0, 0},
-		"killed first":       {func(l *ledger) { l.note(at(4), process.Gone, "a1", "") }, 0, 0},
-		"given up too late":  {func(l *ledger) { l.note(at(6), process.Stops, "a1", "1_0") }, 1, 0},
-		"another task":       {func(l *ledger) { l.note(at(4), process.Stops, "a1", "1_1") }, 1, 0},
-		"paused":             {func(l *ledger) { l.note(at(2), process.Doubtful, "a1", "") }, 0, 1},
-		"the other wakes up": {func(l *ledger) { l.note(at(4), process.Doubtful, "b1", "") }, 0, 1},
-		"and has for long":   {func(l *ledger) { l.note(at(-4), process.Doubtful, "b1", "") }, 1, 0},
-		"another is paused":  {func(l *ledger) { l.note(at(2), process.Doubtful, "c1", "") }, 1, 0},
-		"broker down":        {func(l *ledger) { l.note(at(2), troubled, "", "") }, 0, 1},
-		"broker just back":   {func(l *ledger) { l.note(at(2), troubled, "", ""); l.note(at(3), untroubled, "", "") }, 0, 1},
-		"broker well again":  {func(l *ledger) { l.note(at(-9), troubled, "", ""); l.note(at(-3), untroubled, "", "") }, 1, 0},
+		"given up first":             {func(l *ledger) { l.note(at(4), process.Stops, "a1", "1_0") }, 0, 0},
+		"killed first":               {func(l *ledger) { l.note(at(4), process.Gone, "a1", "") }, 0, 0},
+		"given up too late":          {func(l *ledger) { l.note(at(6), process.Stops, "a1", "1_0") }, 1, 0},
+		"another task":               {func(l *ledger) { l.note(at(4), process.Stops, "a1", "1_1") }, 1, 0},
+		"paused":                     {func(l *ledger) { l.note(at(2), process.Doubtful, "a1", "") }, 0, 1},
+		"new owner just resumed":     {func(l *ledger) { l.note(at(4), process.Doubtful, "b1", "") }, 0, 1},
+		"new owner resumed long ago": {func(l *ledger) { l.note(at(-4), process.Doubtful, "b1", "") }, 1, 0},
+		"another is paused":          {func(l *ledger) { l.note(at(2), process.Doubtful, "c1", "") }, 1, 0},
+		"broker down":                {func(l *ledger) { l.note(at(2), brokerFaultStarted, "", "") }, 0, 1},
+		"broker just back":           {func(l *ledger) { l.note(at(2), brokerFaultStarted, "", ""); l.note(at(3), brokerFaultEnded, "", "") }, 0, 1},
+		"broker well again":          {func(l *ledger) { l.note(at(-9), brokerFaultStarted, "", ""); l.note(at(-3), brokerFaultEnded, "", "") }, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := &ledger{}
@@ -44,7 +44,7 @@ func TestLedger(t *testing.T) {
 	}
 }
 
-// Who was not away, and is thrown out, has lost its place for nothing.
+// An eviction is reported only if the process had not been paused or disconnected.
 func TestExpelled(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
 	l := &ledger{}

@@ -24,18 +24,18 @@ import (
 	"github.com/weirstream/weir/internal/test/verify"
 )
 
-// options are what the command line says.
+// options holds the command-line flags.
 type options struct {
 	jobs    []string
-	seconds float64 // of faults
+	seconds float64 // duration of fault injection
 	seed    uint64
-	records int64         // of input: half of it before the faults begin
+	records int64         // input records; half are loaded before the first fault
 	age     time.Duration // the children's checkpoint age
-	keep    bool          // the directory with logs and state
-	from    string        // one that was kept
+	keep    bool          // keep logs and state after the run
+	from    string        // directory of a saved run to resume
 	nodes   int           // brokers
 
-	standbys int             // of each task
+	standbys int             // standby replicas per task
 	seen     map[string]bool // kinds of faults that have happened in any of the jobs
 
 	transaction time.Duration // the children's transaction timeout
@@ -48,17 +48,17 @@ func main() {
 	var o options
 	var names string
 	f := flag.NewFlagSet("chaos", flag.ExitOnError)
-	f.StringVar(&names, "job", "views", "what is put under fire: "+strings.Join(slices.Sorted(maps.Keys(jobs)), ", ")+
-		"; several, comma-separated, share the time")
+	f.StringVar(&names, "job", "views", "job to test: "+strings.Join(slices.Sorted(maps.Keys(jobs)), ", ")+
+		"; a comma-separated list divides the time between jobs")
 	f.Float64Var(&o.seconds, "seconds", fullSeconds, "how long faults are injected")
 	f.Uint64Var(&o.seed, "seed", uint64(time.Now().UnixNano()%1_000_000), "seed of the input and of the faults")
-	f.Int64Var(&o.records, "records", 0, "records of input of each job; unless set, what the job has in a full run, less in a short one")
+	f.Int64Var(&o.records, "records", 0, "input records per job (default: job-specific, scaled down for short runs)")
 	f.DurationVar(&o.age, "age", 10*time.Second, "the application's checkpoint age")
 	f.DurationVar(&o.transaction, "transaction", 15*time.Second, "the application's transaction timeout")
-	f.IntVar(&o.nodes, "nodes", 1, "how many brokers there are; with 3 of them, one at a time is killed, stopped, paused and cut off")
-	f.IntVar(&o.standbys, "standbys", -1, "standbys of each task; unless set, one where the seed is odd, else none")
+	f.IntVar(&o.nodes, "nodes", 1, "number of brokers; 3 adds controlled shutdowns, network partitions and leader changes")
+	f.IntVar(&o.standbys, "standbys", -1, "standby replicas per task; -1 means 1 for odd seeds and 0 for even seeds")
 	f.BoolVar(&o.keep, "keep", false, "keep the directory with logs and state")
-	f.StringVar(&o.from, "from", "", "go on with a run that was kept in this directory: one instance finishes it, and everything is verified")
+	f.StringVar(&o.from, "from", "", "finish and verify the run saved in this directory, using one instance")
 	_ = f.Parse(os.Args[1:])
 	o.jobs = strings.Split(names, ",")
 	if o.standbys < 0 {
@@ -66,7 +66,7 @@ func main() {
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
-	ok, err := all(ctx, o, os.Stdout, os.Stderr)
+	ok, err := runAll(ctx, o, os.Stdout, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "chaos:", err)
 	}
@@ -75,11 +75,11 @@ func main() {
 	}
 }
 
-// setupLimit bounds what comes before and after the faults and the healing: the load, and the verification.
+// setupLimit is the time allowed for loading the input and verifying the results.
 const setupLimit = 10 * time.Minute
 
-// all is the whole program: a run of each job. It reports whether all was well; an error says why it could not find out.
-func all(ctx context.Context, o options, stdout, stderr io.Writer) (ok bool, err error) {
+// runAll runs each job and reports whether all passed. An error means that a run could not be completed.
+func runAll(ctx context.Context, o options, stdout, stderr io.Writer) (ok bool, err error) {
 	sum := total{Total: true, Jobs: map[string]bool{}}
 	o.seconds /= float64(len(o.jobs))
 	o.seen = map[string]bool{}
@@ -105,7 +105,7 @@ func all(ctx context.Context, o options, stdout, stderr io.Writer) (ok bool, err
 	return sum.OK, json.NewEncoder(stdout).Encode(sum)
 }
 
-// run puts one job under fire, and returns the summary; an error says why there is none.
+// run tests one job and returns its summary.
 func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s summary, err error) {
 	if why := kafkatest.Missing(); why != "" {
 		return s, errors.New(why)
@@ -120,23 +120,23 @@ func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s su
 	kept := func() bool { return o.keep || !s.OK && ctx.Err() == nil }
 	defer func() {
 		if kept() {
-			r.say("logs and state are in %s", dir)
+			r.logf("logs and state are in %s", dir)
 			return
 		}
 		_ = os.RemoveAll(dir)
 	}()
-	r.say("%s: seed %d, %.0f s of faults, %d records, %d standbys", a.Name, o.seed, o.seconds, o.records, o.standbys)
+	r.logf("%s: seed %d, %.0f s of faults, %d records, %d standbys", a.Name, o.seed, o.seconds, o.records, o.standbys)
 	kafka, err := launchKafka(o.nodes, o.from)
 	if err != nil {
 		return s, err
 	}
 	defer func() {
-		if kept() { // what it wrote last may tell whose fault it was
+		if kept() { // broker files help to tell broker bugs from Weir bugs
 			keepKafka(kafka, dir, r)
 		}
 		kafka.Close()
 	}()
-	v, err := newView(a, kafka.Addrs(), o.age)
+	v, err := newMonitor(a, kafka.Addrs(), o.age)
 	if err != nil {
 		return s, err
 	}
@@ -146,9 +146,9 @@ func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s su
 		return s, err
 	}
 	defer reader.Close()
-	g := newRig(o, a, kafka, v, r, dir)
+	g := newHarness(o, a, kafka, v, r, dir)
 	defer g.close()
-	if err := g.through(ctx, reader); ctx.Err() != nil {
+	if err := g.runAndVerify(ctx, reader); ctx.Err() != nil {
 		return s, errors.Join(err, context.Cause(ctx))
 	} else if err != nil {
 		r.violation("%v", err)
@@ -156,13 +156,13 @@ func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s su
 	return r.finish(o, a, g.ledger.judge()), nil
 }
 
-// through is a run from its load to the verification.
-func (g *rig) through(ctx context.Context, reader *verify.Reader) error {
-	weather := g.storm
+// runAndVerify executes or resumes a run and verifies its results.
+func (g *harness) runAndVerify(ctx context.Context, reader *verify.Reader) error {
+	execute := g.runWithFaults
 	if g.from != "" {
-		weather = g.takeOver
+		execute = g.resumeSavedRun
 	}
-	h, err := weather(ctx, reader)
+	h, err := execute(ctx, reader)
 	if err != nil {
 		return err
 	}
@@ -172,8 +172,8 @@ func (g *rig) through(ctx context.Context, reader *verify.Reader) error {
 	return nil
 }
 
-// storm loads the input, runs the application, injects the faults, and heals.
-func (g *rig) storm(ctx context.Context, reader *verify.Reader) (*healing, error) {
+// runWithFaults loads the input, starts the application, injects faults and waits for recovery.
+func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*recovery, error) {
 	if err := g.view.createTopics(ctx); err != nil {
 		return nil, err
 	}
@@ -186,7 +186,7 @@ func (g *rig) storm(ctx context.Context, reader *verify.Reader) (*healing, error
 	if err := errors.Join(input.Write(ctx, first), input.Settle(ctx)); err != nil {
 		return nil, err
 	}
-	g.report.say("%d records are loaded", first)
+	g.report.logf("%d records are loaded", first)
 	if err := g.start(g.slots[0]); err != nil {
 		return nil, err
 	}
@@ -201,12 +201,12 @@ func (g *rig) storm(ctx context.Context, reader *verify.Reader) (*healing, error
 	if err := g.script(ctx); err != nil {
 		return nil, err
 	}
-	last, began, err := g.alone(ctx)
+	last, began, err := g.killAllButOne(ctx)
 	cancel()
 	if err := errors.Join(err, group.Wait(), input.Finish(ctx)); err != nil {
 		return nil, err
 	}
-	g.report.say("%d records were written in all", input.Written.Load())
+	g.report.logf("%d records were written in all", input.Written.Load())
 	g.report.set(func(s *summary) { s.Records = input.Written.Load() })
 	return g.heal(ctx, reader, last, began)
 }

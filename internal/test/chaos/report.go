@@ -10,46 +10,46 @@ import (
 	"time"
 )
 
-// A faultLine is what is written about one fault.
+// A faultLine is the JSON report of one fault.
 type faultLine struct {
 	N        int     `json:"n"`
 	At       float64 `json:"at_s"`
 	Fault    string  `json:"fault"`
 	Instance string  `json:"instance,omitempty"`
 	Broker   int     `json:"broker,omitempty"`
-	Live     int     `json:"live"` // instances, before it
+	Live     int     `json:"live"` // live instances before the fault
 
-	Kills       int     `json:"kills,omitempty"`
-	Open        int     `json:"open_transactions,omitempty"` // that a kill left behind, holding records
-	InRestore   int     `json:"kills_in_restore,omitempty"`
-	InRebalance int     `json:"kills_in_rebalance,omitempty"`
-	AtWork      int     `json:"kills_at_work,omitempty"` // in the middle of what the job says must be hit
-	Wiped       bool    `json:"state_deleted,omitempty"`
-	Damaged     bool    `json:"state_damaged,omitempty"`
-	Full        bool    `json:"disk_full,omitempty"`
-	DownMs      int64   `json:"down_ms,omitempty"` // how long the process or the broker was away
-	TookMs      int64   `json:"took_ms,omitempty"` // a graceful stop
-	Back        *back   `json:"back,omitempty"`
-	Steady      float64 `json:"steady_s,omitempty"` // from the end of the fault until all tasks ran; 0 if that was not waited for
+	Kills       int           `json:"kills,omitempty"`
+	Open        int           `json:"open_transactions,omitempty"` // non-empty transactions left open by kills
+	InRestore   int           `json:"kills_in_restore,omitempty"`
+	InRebalance int           `json:"kills_in_rebalance,omitempty"`
+	AtWork      int           `json:"kills_at_work,omitempty"` // see job.Job.KillAtWork
+	Wiped       bool          `json:"state_deleted,omitempty"`
+	Damaged     bool          `json:"state_damaged,omitempty"`
+	Full        bool          `json:"disk_full,omitempty"`
+	DownMs      int64         `json:"down_ms,omitempty"` // downtime of the process or broker
+	TookMs      int64         `json:"took_ms,omitempty"` // shutdown time
+	Back        *restartStats `json:"back,omitempty"`
+	Steady      float64       `json:"steady_s,omitempty"` // from the end of the fault until all tasks ran; 0 if that was not waited for
 }
 
-// back says how an instance came back after a kill.
-type back struct {
+// restartStats describes the recovery of a killed instance.
+type restartStats struct {
 	TasksMs   int64    `json:"tasks_ms"`           // from its start until it ran as many tasks as before
-	Replayed  int64    `json:"rows_replayed"`      // of changelogs
+	Replayed  int64    `json:"rows_replayed"`      // changelog records
 	Recent    int64    `json:"rows_within_age"`    // committed within the checkpoint age before the kill
-	OldShare  *float64 `json:"old_rows_in_pebble"` // of the rows committed before, how many Pebble held at the kill
-	oldRows   int64    // committed before
-	oldMissed int64    // of them, those that Pebble did not hold
+	OldShare  *float64 `json:"old_rows_in_pebble"` // fraction of the older rows that were in Pebble at the kill
+	oldRows   int64    // rows older than the checkpoint age
+	oldMissed int64    // old rows missing from Pebble
 }
 
-// A summary is the last line about a job.
+// A summary is the final JSON report of a job.
 type summary struct {
 	Job          string            `json:"job"`
 	Summary      bool              `json:"summary"`
 	OK           bool              `json:"ok"`
 	Seed         uint64            `json:"seed"`
-	Seconds      float64           `json:"seconds"` // of faults
+	Seconds      float64           `json:"seconds"` // duration of fault injection
 	Records      int64             `json:"records"`
 	LiveRows     int64             `json:"live_rows"`
 	Recent       int64             `json:"rows_within_age"`
@@ -58,8 +58,8 @@ type summary struct {
 	BackMs       []int64           `json:"back_ms"` // quartiles of the time until a killed instance ran its tasks again
 	TaskStarts   int               `json:"task_starts"`
 	Excused      int               `json:"overlaps_fenced"`
-	Expelled     []string          `json:"thrown_out"`               // processes that had been neither paused nor cut off
-	Displaced    int               `json:"members_taken_for_others"` // since a coordinator forgot who had joined last
+	Expelled     []string          `json:"thrown_out"`               // processes evicted although neither paused nor disconnected
+	Displaced    int               `json:"members_taken_for_others"` // static members fenced because a coordinator lost their latest join
 	LostTails    int               `json:"lost_tails"`               // partitions that lost records that had been processed
 	Heal         map[string]any    `json:"heal"`
 	Checked      map[string]int64  `json:"checked"`
@@ -70,14 +70,14 @@ type summary struct {
 	witnessed     map[string]int64
 }
 
-// A reporter writes the lines, and keeps what the summary needs. It is safe for concurrent use.
+// A reporter writes the report and accumulates the summary. It is safe for concurrent use.
 type reporter struct {
 	mu       sync.Mutex
 	out      *json.Encoder
 	progress io.Writer
 	began    time.Time
 	sum      summary
-	backs    []back
+	backs    []restartStats
 }
 
 func newReporter(stdout, stderr io.Writer, job string, seed uint64) *reporter {
@@ -86,8 +86,8 @@ func newReporter(stdout, stderr io.Writer, job string, seed uint64) *reporter {
 	}}
 }
 
-// say tells people how it goes.
-func (r *reporter) say(format string, args ...any) {
+// logf writes a progress message.
+func (r *reporter) logf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintf(r.progress, "%7.1fs  %s\n", time.Since(r.began).Seconds(), fmt.Sprintf(format, args...))
@@ -96,7 +96,7 @@ func (r *reporter) say(format string, args ...any) {
 // keptViolations are listed in the summary; the rest is counted.
 const keptViolations = 20
 
-// violation notes that something is wrong.
+// violation records a failed check.
 func (r *reporter) violation(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	r.mu.Lock()
@@ -107,7 +107,7 @@ func (r *reporter) violation(format string, args ...any) {
 	n := r.sum.Violations
 	r.mu.Unlock()
 	if n <= keptViolations {
-		r.say("VIOLATION: %s", text)
+		r.logf("VIOLATION: %s", text)
 	}
 }
 
@@ -125,7 +125,7 @@ func (r *reporter) fault(l faultLine) {
 		fmt.Fprintf(&b, ", tasks back after %d ms, %d rows replayed (%d within the checkpoint age)", l.Back.TasksMs,
 			l.Back.Replayed, l.Back.Recent)
 	}
-	r.say("%s", b.String())
+	r.logf("%s", b.String())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_ = r.out.Encode(l)
@@ -177,23 +177,23 @@ func (r *reporter) fault(l faultLine) {
 	}
 }
 
-// healed notes how the application came to rest.
+// healed records the statistics of the final recovery.
 func (r *reporter) healed(how map[string]any) {
 	r.mu.Lock()
 	r.sum.Heal = how
 	r.mu.Unlock()
-	r.say("at rest: %v", how)
+	r.logf("recovered: %v", how)
 }
 
-// checked notes how many of something were compared.
+// checked records that n items of a category were verified.
 func (r *reporter) checked(what string, n int64) {
 	r.mu.Lock()
 	r.sum.Checked[what] += n
 	r.mu.Unlock()
-	r.say("checked %s: %d", what, n)
+	r.logf("checked %s: %d", what, n)
 }
 
-// aborted notes how many records of aborted transactions the outputs hold, live how many rows a store does.
+// aborted records the number of aborted output records; live adds a store's row count.
 func (r *reporter) aborted(n int) { r.set(func(s *summary) { s.Aborted = n }) }
 func (r *reporter) live(n int64)  { r.set(func(s *summary) { s.LiveRows += n }) }
 
@@ -203,7 +203,7 @@ func (r *reporter) set(f func(*summary)) {
 	f(&r.sum)
 }
 
-// witnessed notes what the checks have seen of the faults themselves.
+// witnessed records the counts of a job.Witness.
 func (r *reporter) witnessed(counts map[string]int64) {
 	r.set(func(s *summary) { s.witnessed = counts })
 }
@@ -215,5 +215,5 @@ func (r *reporter) tally() tally {
 	return r.sum.tally
 }
 
-// round keeps two digits behind the point.
+// round rounds to two decimal places.
 func round(f float64) float64 { return math.Round(f*100) / 100 }

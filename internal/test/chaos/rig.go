@@ -17,29 +17,29 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A rig is what the faults act on: the brokers, and the instances. The script's goroutine alone uses it.
-type rig struct {
+// A harness controls the brokers and instances of a run. Only the goroutine that injects faults uses it.
+type harness struct {
 	options
 	app    *app
 	kafka  *kafkatest.Cluster
-	view   *view
+	view   *monitor
 	ledger *ledger
 	report *reporter
 	rng    *rand.Rand
 	dir    string
 	slots  process.Instances
-	done   map[string]bool // kinds of faults
-	audits []clone         // copies of state that kills left behind, to be audited in the end
+	done   map[string]bool // kinds of faults injected in this job
+	audits []clone         // state copies of killed instances, audited after the run
 }
 
-// How long things may take. The timeouts of the children are short, so that much happens in a run.
+// Timeouts. The session timeout is short so that more faults fit into a run.
 const (
 	sessionTimeout = 6 * time.Second // the least that brokers allow
 	stopLimit      = 60 * time.Second
 	steadyLimit    = 90 * time.Second
 )
 
-// instances is how many there may be at a time: one more where that is a fault of its own.
+// instances returns the maximum number of instances. The rescale fault of multi-broker runs needs four.
 func instances(nodes int) int {
 	if nodes > 1 {
 		return 4
@@ -47,27 +47,27 @@ func instances(nodes int) int {
 	return 3
 }
 
-func newRig(o options, a *app, kafka *kafkatest.Cluster, v *view, r *reporter, dir string) *rig {
-	return &rig{options: o, app: a, kafka: kafka, view: v, ledger: &ledger{}, report: r, rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
+func newHarness(o options, a *app, kafka *kafkatest.Cluster, v *monitor, r *reporter, dir string) *harness {
+	return &harness{options: o, app: a, kafka: kafka, view: v, ledger: &ledger{}, report: r, rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
 		slots: process.NewInstances(instances(o.nodes), dir), done: map[string]bool{}}
 }
 
 // living and idle return the instances with and without a process.
-func (g *rig) living() process.Instances { return g.slots.Living() }
-func (g *rig) idle() process.Instances   { return g.slots.Idle() }
+func (g *harness) living() process.Instances { return g.slots.Living() }
+func (g *harness) idle() process.Instances   { return g.slots.Idle() }
 
-func (g *rig) pick(from process.Instances) *process.Instance { return from[g.rng.IntN(len(from))] }
+func (g *harness) pick(from process.Instances) *process.Instance { return from[g.rng.IntN(len(from))] }
 
-// between returns a random time.
-func (g *rig) between(lo, hi time.Duration) time.Duration {
+// between returns a random duration in [lo, hi).
+func (g *harness) between(lo, hi time.Duration) time.Duration {
 	return lo + time.Duration(g.rng.Int64N(int64(hi-lo)))
 }
 
 // start starts an instance's next process.
-func (g *rig) start(s *process.Instance) error { return g.launch(s, false) }
+func (g *harness) start(s *process.Instance) error { return g.launch(s, false) }
 
-// launch does so, for a process that ends by itself when nothing is left if it is once.
-func (g *rig) launch(s *process.Instance, once bool) error {
+// launch starts an instance. If once is set, the process exits at the end of the input.
+func (g *harness) launch(s *process.Instance, once bool) error {
 	commits := []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}
 	return s.Start(g.dir, process.Config{
 		Job: g.app.Name, Brokers: strings.Join(g.kafka.Addrs(), ","), Client: g.client(s), Workers: workers, Standbys: g.standbys, Once: once,
@@ -75,8 +75,8 @@ func (g *rig) launch(s *process.Instance, once bool) error {
 	}, g.ledger.note)
 }
 
-// revive starts again what ended by itself, which must not happen.
-func (g *rig) revive() error {
+// revive reports a violation for each instance that exited unexpectedly, and restarts it.
+func (g *harness) revive() error {
 	for _, s := range g.slots {
 		if s.Process == nil || s.Alive() {
 			continue
@@ -93,7 +93,7 @@ func (g *rig) revive() error {
 }
 
 // steady waits until all tasks run in the living instances, and returns how long that took.
-func (g *rig) steady(ctx context.Context) (time.Duration, error) {
+func (g *harness) steady(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
 	ok := process.Await(ctx, steadyLimit, g.settled)
 	if err := ctx.Err(); err != nil {
@@ -107,8 +107,8 @@ func (g *rig) steady(ctx context.Context) (time.Duration, error) {
 	return time.Since(began), g.revive()
 }
 
-// stuck reports that tasks do not come to run. The stacks of those who wait are evidence; they start again.
-func (g *rig) stuck() error {
+// stuck reports that some tasks did not start. It dumps the stacks of unready instances and restarts them.
+func (g *harness) stuck() error {
 	state := ""
 	for _, s := range g.living() {
 		state += fmt.Sprintf(" %s: ready %v, tasks %v;", s.Process.Name, s.Now().Ready, slices.Sorted(maps.Keys(s.Running())))
@@ -127,10 +127,10 @@ func (g *rig) stuck() error {
 }
 
 // settled reports whether all tasks run.
-func (g *rig) settled() bool { return g.slots.Settled(g.app.Tasks) }
+func (g *harness) settled() bool { return g.slots.Settled(g.app.Tasks) }
 
 // close ends all instances.
-func (g *rig) close() {
+func (g *harness) close() {
 	for _, s := range g.living() {
 		s.Kill()
 	}
@@ -141,12 +141,12 @@ type killed struct {
 	at    time.Time
 	tasks map[string]bool
 	wiped bool
-	ends  kadm.ListedOffsets // of committed records in the changelogs; nil if they are not known
+	ends  kadm.ListedOffsets // last stable offsets of the changelogs; nil if unknown
 	tail  *tail              // nil if it is not known
 }
 
-// kill kills an instance, and notes in the line of the fault what that hit.
-func (g *rig) kill(ctx context.Context, s *process.Instance, l *faultLine) killed {
+// kill kills an instance and records in l whether it interrupted a restore or a transaction.
+func (g *harness) kill(ctx context.Context, s *process.Instance, l *faultLine) killed {
 	k := killed{at: time.Now(), tasks: s.Running()}
 	restoring := s.Now().Remaining > 0
 	s.Kill()
@@ -160,17 +160,17 @@ func (g *rig) kill(ctx context.Context, s *process.Instance, l *faultLine) kille
 	return k
 }
 
-// look finds out what state a kill left behind, before a restart changes it. Where that cannot be known, as while the
-// broker is down, nothing is noted.
-func (g *rig) look(s *process.Instance, k *killed) {
+// recordKilledState inspects a killed instance's state before a restart changes it. It records nothing if the changelog
+// offsets are unknown, for example during a broker outage.
+func (g *harness) recordKilledState(s *process.Instance, k *killed) {
 	t, c, err := g.inspect(s, *k)
 	if err != nil {
 		if !errors.Is(err, errNoState) {
-			g.report.violation("the state that the kill of %s left behind cannot be read: %v", s.Process.Name, err)
+			g.report.violation("cannot read the state of killed process %s: %v", s.Process.Name, err)
 		}
 		return
 	}
-	if k.at.Sub(s.Began) > g.age { // else it had no time to write what it found
+	if k.at.Sub(s.Began) > g.age { // a younger process may not have checkpointed yet
 		k.tail = t
 	}
 	if c.ends != nil && len(g.audits) < maxAudits && g.rng.IntN(3) == 0 {
@@ -180,9 +180,9 @@ func (g *rig) look(s *process.Instance, k *killed) {
 	_ = os.RemoveAll(c.dir)
 }
 
-// comeBack waits until the restarted instance runs as many tasks as before, and notes how that went. A rebalance that was
-// under way, or came meanwhile, may have left it with fewer: then all tasks of the app run, and there is nothing to note.
-func (g *rig) comeBack(ctx context.Context, s *process.Instance, k killed, l *faultLine) error {
+// awaitRestart waits until the restarted instance runs as many tasks as before, and records statistics in l. If a
+// rebalance leaves it with fewer tasks, nothing is recorded.
+func (g *harness) awaitRestart(ctx context.Context, s *process.Instance, k killed, l *faultLine) error {
 	p := s.Process
 	isBack := func() bool {
 		n, _ := p.Tasks()
@@ -193,7 +193,7 @@ func (g *rig) comeBack(ctx context.Context, s *process.Instance, k killed, l *fa
 		return errors.Join(ctx.Err(), g.revive())
 	}
 	_, last := p.Tasks()
-	b := &back{TasksMs: max(last.Sub(p.Began).Milliseconds(), 0), Replayed: int64(p.Now().Replayed)}
+	b := &restartStats{TasksMs: max(last.Sub(p.Began).Milliseconds(), 0), Replayed: int64(p.Now().Replayed)}
 	if t := k.tail; t != nil && !k.wiped {
 		b.Recent, b.oldRows, b.oldMissed = t.recent, t.old, t.missed
 		if t.old > 0 {

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// A quota is how often a fault must have hit, in a run of 300 s; shorter runs need less, but never nothing.
+// A quota is the minimum count of an event in a 300 s run. It is scaled down for shorter runs, rounding up.
 type quota struct {
 	name  string
 	full  int
-	fault string // what helps
+	fault string // the fault that produces the event
 	got   int
 }
 
-// quotas says what an app needs, and what it got of that. On a cluster, faults of brokers take up most of the time.
+// quotas returns the required and actual counts. Multi-broker runs require a third, because broker faults take most of
+// the time.
 func (a *app) quotas(t tally, nodes int) []quota {
 	all := []quota{
 		{"kills", 30, "kill", t.Kills},
@@ -39,8 +40,7 @@ func (q quota) needed(seconds float64) int {
 	return int(math.Ceil(float64(q.full) * min(1, seconds/fullSeconds)))
 }
 
-// overtime is how much longer a run may take whose faults have not hit often enough. On a cluster there are more kinds, and
-// brokers take their time to come back.
+// overtime returns the extra seconds allowed for meeting the quotas. Multi-broker runs have more and slower faults.
 func overtime(seconds float64, nodes int) float64 {
 	if nodes > 1 {
 		return max(seconds, 180)
@@ -49,7 +49,7 @@ func overtime(seconds float64, nodes int) float64 {
 }
 
 // script injects faults until the time is over, every quota is met and, in a long run, every kind has happened; or overtime is over.
-func (g *rig) script(ctx context.Context) error {
+func (g *harness) script(ctx context.Context) error {
 	began := time.Now()
 	for n := 1; ; n++ {
 		if len(g.living()) == 0 {
@@ -68,14 +68,14 @@ func (g *rig) script(ctx context.Context) error {
 			return err
 		}
 		g.done[f.name], g.seen[f.name] = true, true
-		// Now and then the next fault does not wait for the last one's end.
+		// One time in five, inject the next fault without waiting for recovery.
 		if g.rng.IntN(5) > 0 {
 			took, err := g.steady(ctx)
 			if err != nil {
 				return err
 			}
 			l.Steady = round(took.Seconds())
-			g.ledger.note(time.Now(), untroubled, "", "")
+			g.ledger.note(time.Now(), brokerFaultEnded, "", "")
 		} else if err := g.revive(); err != nil {
 			return err
 		}
@@ -83,11 +83,11 @@ func (g *rig) script(ctx context.Context) error {
 	}
 }
 
-// behind names a fault that has not hit as often as it should have by now, and is empty if there is none.
-func (g *rig) behind(elapsed float64) string {
+// behind returns the fault that is furthest behind its quota, or "" if all are on schedule.
+func (g *harness) behind(elapsed float64) string {
 	worst, name := 1.0, ""
 	for _, q := range slices.Backward(g.app.quotas(g.report.tally(), g.nodes)) {
-		// A little more than needed, a little earlier: nothing is left for the end.
+		// Aim for 110% of the quota at 90% of the run.
 		due := 1.1 * float64(q.needed(g.seconds)) * min(1, elapsed/(0.9*g.seconds))
 		if due > 0 && float64(q.got)/due < worst {
 			worst, name = float64(q.got)/due, q.fault
@@ -96,11 +96,11 @@ func (g *rig) behind(elapsed float64) string {
 	return name
 }
 
-// raresAfter is how long a run must be for faults that have not happened by chance to be made to, in its second half.
+// raresAfter is the run length above which the second half forces every kind of fault that has not occurred yet.
 const raresAfter = 60 // s
 
 // rare returns a fault that can be done now and is not among those that have happened; nil in a short run.
-func (g *rig) rare(happened map[string]bool) *fault {
+func (g *harness) rare(happened map[string]bool) *fault {
 	for i, f := range faults {
 		if g.seconds > raresAfter && !happened[f.name] && f.can(g) {
 			return &faults[i]
@@ -109,8 +109,8 @@ func (g *rig) rare(happened map[string]bool) *fault {
 	return nil
 }
 
-// next draws the next fault, from those that the quotas lack as often as from all.
-func (g *rig) next(behind string, elapsed float64) fault {
+// next picks a weighted random fault. Half of the time it prefers the fault that is behind its quota.
+func (g *harness) next(behind string, elapsed float64) fault {
 	late := elapsed >= g.seconds
 	if elapsed > g.seconds/2 && (behind == "" || g.rng.IntN(2) == 0) {
 		if f := cmp.Or(g.rare(g.seen), g.rare(g.done)); f != nil {

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// minOldShare is how much of what is older than the checkpoint age Pebble must hold at a kill, over a whole run.
+// minOldShare is the minimum fraction of rows older than the checkpoint age that must be in Pebble, over all kills.
 const minOldShare = 0.9
 
-// finish judges the run, and writes the last line. It returns that line.
+// finish evaluates the run, then writes and returns its summary.
 func (r *reporter) finish(o options, a *app, v verdict) summary {
 	for _, overlap := range v.overlaps {
 		r.violation("%s", overlap)
@@ -20,7 +20,7 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 	s.Expelled = v.expelled
 	if o.nodes > 1 && v.lost > 0 {
 		s.Violations++
-		s.ViolationList = append(s.ViolationList, fmt.Sprintf("%d times, a partition had lost records that all replicas in sync had", v.lost))
+		s.ViolationList = append(s.ViolationList, fmt.Sprintf("%d log truncations removed fully replicated records", v.lost))
 	}
 	var old, missed int64
 	for _, b := range r.backs {
@@ -37,7 +37,7 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 		}
 		s.Guards[name] = fmt.Sprintf("%d of %d", got, needed)
 		if got < needed {
-			s.Void = append(s.Void, fmt.Sprintf("%s: %d, needed are %d", name, got, needed))
+			s.Void = append(s.Void, fmt.Sprintf("%s: got %d, want at least %d", name, got, needed))
 		}
 	}
 	for _, q := range a.quotas(s.tally, o.nodes) {

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A tail is what an instance's state lacked at a kill, in offsets of changelogs.
+// A tail measures how far a killed instance's state lagged behind its changelogs, in offsets.
 type tail struct {
 	recent int64 // committed within the checkpoint age before the kill
 	old    int64 // committed before
@@ -28,7 +28,7 @@ type tail struct {
 type clone struct {
 	dir     string
 	process string
-	ends    kadm.ListedOffsets // of committed records in the changelogs, at the kill
+	ends    kadm.ListedOffsets // last stable offsets of the changelogs at the kill
 }
 
 // maxAudits is how many clones are kept for the audit.
@@ -36,11 +36,11 @@ const maxAudits = 6
 
 var errNoState = errors.New("there is no state")
 
-// slack is what a kill may be later than the parent's clock says, and a flush than its ticker.
+// slack allows for scheduling delays of kills and flushes.
 const slack = time.Second
 
 // inspect copies the state of a dead instance and compares its positions with where the changelogs ended.
-func (g *rig) inspect(s *process.Instance, k killed) (*tail, clone, error) {
+func (g *harness) inspect(s *process.Instance, k killed) (*tail, clone, error) {
 	c := clone{dir: filepath.Join(g.dir, "clone-"+s.Process.Name), process: s.Process.Name, ends: k.ends}
 	if err := copyState(s.Dir, c.dir); err != nil {
 		return nil, c, err
@@ -81,7 +81,7 @@ type place struct {
 	partition int32
 }
 
-// copyState copies a state directory as a crash left it: tables, which never change, as links.
+// copyState copies a state directory. Sstables are immutable, so they are hard-linked.
 func copyState(from, to string) error {
 	source := filepath.Join(from, "pebble")
 	files, err := os.ReadDir(source)

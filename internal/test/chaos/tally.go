@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// A tally is what runs count, and what can be added up over several.
+// A tally holds counters that can be summed over runs.
 type tally struct {
 	Kills        int   `json:"kills"`
 	Aborts       int   `json:"aborts"` // kills that left an open transaction behind, holding records
 	Rebalances   int   `json:"rebalances"`
 	Restores     int   `json:"restores"`
-	AtWork       int   `json:"kills_at_work"` // in the middle of what a job says must be hit
+	AtWork       int   `json:"kills_at_work"` // see job.Job.KillAtWork
 	Pauses       int   `json:"pauses"`
 	Starts       int   `json:"starts"`
 	Stops        int   `json:"stops"`
@@ -25,7 +25,7 @@ type tally struct {
 	InstanceCuts int   `json:"instance_cuts" of:"cluster"`
 	LeaderMoves  int   `json:"leader_moves" of:"cluster"`
 	Rescales     int   `json:"rescales" of:"cluster"`
-	Aborted      int   `json:"aborted_records"` // that the outputs hold in the end
+	Aborted      int   `json:"aborted_records"` // in the output topics
 	Replayed     int64 `json:"rows_replayed"`   // after all restarts, deleted state included
 	Violations   int   `json:"violations"`
 }
@@ -38,7 +38,7 @@ func (t *tally) add(other tally) {
 	}
 }
 
-// zeros names the faults, and what must come of them, that have not happened, though there were as many brokers as it takes.
+// zeros returns the names of the fault counters that are zero. Cluster-only faults are ignored with a single broker.
 func (t *tally) zeros(nodes int) (names []string) {
 	all := reflect.ValueOf(t).Elem()
 	for i := range all.NumField() {
@@ -57,7 +57,7 @@ func (t *tally) zeros(nodes int) (names []string) {
 type total struct {
 	Total bool            `json:"total"`
 	OK    bool            `json:"ok"`
-	Jobs  map[string]bool `json:"jobs"` // whether all was well
+	Jobs  map[string]bool `json:"jobs"` // whether each job passed
 	tally
 	Void []string `json:"void,omitempty"` // faults that did not happen in any of them
 }
@@ -68,7 +68,7 @@ func (t *total) add(s summary) {
 	t.tally.add(s.tally)
 }
 
-// judge decides whether all was well.
+// judge sets OK if every job passed and every kind of fault occurred.
 func (t *total) judge(nodes int) {
 	t.Void = t.zeros(nodes)
 	t.OK = len(t.Void) == 0

@@ -6,8 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Faults that take a cluster are missed only where there was one.
-func TestVoid(t *testing.T) {
+func TestClusterFaultsRequiredOnlyOnCluster(t *testing.T) {
 	alone, cluster := total{}, total{}
 	alone.judge(1)
 	cluster.judge(3)

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// A view is what the brokers say from the outside.
-type view struct {
+// A monitor observes the application through the Kafka admin API.
+type monitor struct {
 	app   *app
 	admin *kadm.Client
 	age   time.Duration // how long samples are kept
@@ -25,25 +25,25 @@ type view struct {
 	samples []sample // oldest first
 }
 
-// A sample is where the changelogs' committed records ended at a moment.
+// A sample holds the last stable offsets of the changelogs at one time.
 type sample struct {
 	at   time.Time
 	ends kadm.ListedOffsets
 }
 
-func newView(app *app, addrs []string, age time.Duration) (*view, error) {
-	// Brokers are going to be killed: what is asked of it must fail soon, and be asked again.
+func newMonitor(app *app, addrs []string, age time.Duration) (*monitor, error) {
+	// Brokers get killed, so requests must fail quickly; callers retry.
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryTimeout(5*time.Second))
 	if err != nil {
 		return nil, err
 	}
-	return &view{app: app, admin: kadm.NewClient(cl), age: age}, nil
+	return &monitor{app: app, admin: kadm.NewClient(cl), age: age}, nil
 }
 
-func (v *view) close() { v.admin.Close() }
+func (v *monitor) close() { v.admin.Close() }
 
 // createTopics makes the topics that the topology does not make itself.
-func (v *view) createTopics(ctx context.Context) error {
+func (v *monitor) createTopics(ctx context.Context) error {
 	forever := "-1"
 	for _, t := range slices.Concat(v.app.Inputs, v.app.Outputs) {
 		if _, err := v.admin.CreateTopic(ctx, t.Partitions, -1, map[string]*string{"retention.ms": &forever}, t.Name); err != nil {
@@ -53,9 +53,9 @@ func (v *view) createTopics(ctx context.Context) error {
 	return nil
 }
 
-// aftermath is what a killed instance left behind: how many of its transactions are open and hold records, and where the
-// committed records of the changelogs end, once all that it committed is visible; nil if that is not known.
-func (v *view) aftermath(ctx context.Context, instance string) (open int, ends kadm.ListedOffsets) {
+// aftermath waits for a killed instance's pending transaction markers. It returns the number of its non-empty open
+// transactions and the last stable offsets of the changelogs (nil if unknown).
+func (v *monitor) aftermath(ctx context.Context, instance string) (open int, ends kadm.ListedOffsets) {
 	var ids []string
 	for i := range workers {
 		ids = append(ids, fmt.Sprintf("%s.%s.%d", v.app.Name, instance, i))
@@ -90,7 +90,7 @@ func (v *view) aftermath(ctx context.Context, instance string) (open int, ends k
 }
 
 // rebalancing says whether the group is between two generations.
-func (v *view) rebalancing(ctx context.Context) bool {
+func (v *monitor) rebalancing(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	got, err := v.admin.DescribeGroups(ctx, v.app.Name)
@@ -104,7 +104,7 @@ func (v *view) rebalancing(ctx context.Context) bool {
 const sampleEvery = 250 * time.Millisecond
 
 // sampling takes samples until ctx ends.
-func (v *view) sampling(ctx context.Context) {
+func (v *monitor) sampling(ctx context.Context) {
 	t := time.NewTicker(sampleEvery)
 	defer t.Stop()
 	for {
@@ -130,8 +130,8 @@ func (v *view) sampling(ctx context.Context) {
 	}
 }
 
-// measure finds out how much of the input is not processed.
-func (v *view) measure(ctx context.Context) {
+// measure updates the input lag.
+func (v *monitor) measure(ctx context.Context) {
 	ends, err := v.admin.ListEndOffsets(ctx, v.app.inputs()...)
 	if err != nil {
 		return
@@ -148,11 +148,11 @@ func (v *view) measure(ctx context.Context) {
 	v.behind.Store(n)
 }
 
-// backlog is how many records of input were not processed when that was last measured.
-func (v *view) backlog() int64 { return v.behind.Load() }
+// backlog returns the most recently measured input lag.
+func (v *monitor) backlog() int64 { return v.behind.Load() }
 
-// endsAt returns where the changelogs ended at a moment: not before it, as far as the samples go.
-func (v *view) endsAt(at time.Time) (kadm.ListedOffsets, bool) {
+// endsAt returns the offsets of the first sample at or after a time, or else of the latest sample.
+func (v *monitor) endsAt(at time.Time) (kadm.ListedOffsets, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, s := range v.samples {

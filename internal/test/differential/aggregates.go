@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// aggregates are tables made of streams.
+// aggregates holds the topologies that aggregate streams into tables.
 var aggregates = builds{
 	"count":  func(top *stream.Topology) { putCounts(top.Stream(in).GroupByKey().Count("t")) },
 	"reduce": func(top *stream.Topology) { put(top.Stream(in).GroupByKey().Reduce("t", concat)) },

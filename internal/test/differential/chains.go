@@ -2,7 +2,7 @@ package main
 
 import "github.com/weirstream/weir/stream"
 
-// chains have several operators with state in a row.
+// chains holds the topologies with several consecutive stateful operators.
 var chains = builds{
 	"join-then-window": func(top *stream.Topology) {
 		withWindow(top.Stream(in).Join("j", top.Stream(other), within, pair).GroupByKey().Windowed(tumbling).Reduce("t", concat).Final()).To(out)

@@ -7,40 +7,40 @@ import (
 	"strings"
 )
 
-// A way is a set of kinds, by their bits, in which two outputs differ.
-type way int
+// A diffSet is a bit set of the kinds of difference between two outputs.
+type diffSet int
 
-// What kinds do not explain is of three sorts.
+// Differences that no normalization removes.
 const (
-	fewer   way = 1 << 10 // Weir puts out less, and nothing else
-	more    way = 1 << 11 // Weir puts out more, and nothing else
-	content way = 1 << 12
+	fewer   diffSet = 1 << 10 // Weir's output is a subset of Kafka Streams' output
+	more    diffSet = 1 << 11 // Weir's output is a superset
+	content diffSet = 1 << 12
 )
 
-// A kind is one thing in which outputs may differ, and what makes them equal again. They are applied in this order.
+// A kind is a category of difference and the normalization that removes it. Normalizations apply in the order of kinds.
 type kind struct {
-	name string
-	even func([]Record) []Record
+	name      string
+	normalize func([]Record) []Record
 }
 
 var kinds = []kind{
-	{"between", lastOfAll},  // what a key's rows were before the last: only where nothing else explains it
-	{"empty", withoutEmpty}, // a group without rows: its aggregate is empty there, and gone here
-	{"last", lastOfStep},    // of several updates of a key that follow from one input, the last
-	{"same", changes},       // updates that change nothing, and tombstones of what was never there
+	{"between", lastOfAll},  // intermediate updates of a key; tried last
+	{"empty", withoutEmpty}, // an empty group has an empty aggregate in Kafka Streams and is deleted in Weir
+	{"last", lastOfStep},    // keep only a key's last update per input record
+	{"same", changes},       // no-op updates and tombstones of nonexistent rows
 	{"time", func(rs []Record) []Record { // the records' timestamps
 		for i := range rs {
 			rs[i].Ts = 0
 		}
 		return rs
 	}},
-	{"step", func(rs []Record) []Record { // after which input it left
+	{"step", func(rs []Record) []Record { // which input record triggered the output
 		for i := range rs {
 			rs[i].Step = 0
 		}
 		return rs
 	}},
-	{"order", func(rs []Record) []Record { // of what follows from one input
+	{"order", func(rs []Record) []Record { // order of the outputs of one input record
 		slices.SortStableFunc(rs, func(a, b Record) int {
 			if a.Step != b.Step {
 				return a.Step - b.Step
@@ -94,38 +94,38 @@ func changes(rs []Record) []Record {
 	last := map[string]string{}
 	return slices.DeleteFunc(rs, func(r Record) bool {
 		before, ok := last[r.place()]
-		last[r.place()] = written(r.Value)
-		return ok && before == written(r.Value) || !ok && r.Value == nil
+		last[r.place()] = formatNullable(r.Value)
+		return ok && before == formatNullable(r.Value) || !ok && r.Value == nil
 	})
 }
 
-func equal(a, b []Record, w way) bool {
+func equal(a, b []Record, w diffSet) bool {
 	a, b = slices.Clone(a), slices.Clone(b)
 	for i, k := range kinds {
 		if w&(1<<i) != 0 {
-			a, b = k.even(a), k.even(b)
+			a, b = k.normalize(a), k.normalize(b)
 		}
 	}
 	return slices.EqualFunc(a, b, func(a, b Record) bool { return a.Step == b.Step && a.String() == b.String() })
 }
 
 // classify returns the smallest set of kinds that explains how Kafka Streams' answer a and Weir's answer b differ.
-func classify(a, b Answer) way {
+func classify(a, b Answer) diffSet {
 	if a.Error != "" || b.Error != "" {
 		return content
 	}
-	const between = 1 // alone: it hides all that the others do
+	const between = 1 // never combined, because it masks all other kinds
 	for size := range len(kinds) {
-		for w := way(1<<len(kinds) - 1); w >= 0; w-- { // what comes late in kinds hides the least
+		for w := diffSet(1<<len(kinds) - 1); w >= 0; w-- { // prefer later kinds, which mask less
 			if w&between == 0 && bits.OnesCount(uint(w)) == size && equal(a.Out, b.Out, w) {
 				return w
 			}
 		}
 	}
 	switch {
-	case part(b.Out, a.Out):
+	case isSubset(b.Out, a.Out):
 		return fewer
-	case part(a.Out, b.Out):
+	case isSubset(a.Out, b.Out):
 		return more
 	case equal(a.Out, b.Out, between):
 		return between
@@ -133,14 +133,14 @@ func classify(a, b Answer) way {
 	return content
 }
 
-// part reports whether all of some is in all, after whichever inputs and with whichever times.
-func part(some, all []Record) bool {
+// isSubset reports whether every record of some occurs in all, ignoring steps and timestamps.
+func isSubset(some, all []Record) bool {
 	left := map[string]int{}
 	for _, r := range all {
-		left[r.place()+"="+written(r.Value)]++
+		left[r.place()+"="+formatNullable(r.Value)]++
 	}
 	for _, r := range some {
-		l := r.place() + "=" + written(r.Value)
+		l := r.place() + "=" + formatNullable(r.Value)
 		if left[l]--; left[l] < 0 {
 			return false
 		}
@@ -148,25 +148,25 @@ func part(some, all []Record) bool {
 	return true
 }
 
-// names returns the kinds of a way by name; none if outputs are equal.
-func (w way) names() (names []string) {
+// names returns the names of the kinds in the set.
+func (w diffSet) names() (names []string) {
 	for i, k := range kinds {
 		if w&(1<<i) != 0 {
 			names = append(names, k.name)
 		}
 	}
 	for _, sort := range []struct {
-		way
+		diffSet
 		name string
 	}{{fewer, "fewer"}, {more, "more"}, {content, "CONTENT"}} {
-		if w&sort.way != 0 {
+		if w&sort.diffSet != 0 {
 			names = append(names, sort.name)
 		}
 	}
 	return names
 }
 
-func (w way) String() string {
+func (w diffSet) String() string {
 	if w == 0 {
 		return "equal"
 	}

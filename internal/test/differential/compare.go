@@ -9,30 +9,30 @@ import (
 	"strings"
 )
 
-// A finding is a way in which the outputs of a topology differ for inputs of a profile.
+// A finding groups the inputs of one profile whose outputs differ in the same way.
 type finding struct {
 	profile    string
-	way        way
-	inputs     int      // how many
-	first      Scenario // of them
+	way        diffSet
+	inputs     int      // number of such inputs
+	first      Scenario // first such input
 	undeclared []string // kinds
 }
 
-// A verdict is what came of a topology's inputs.
+// A verdict is the result of comparing one topology.
 type verdict struct {
 	topology      string
 	inputs, equal int
 	findings      []finding
-	docs          []string // where what differs is declared
+	docs          []string // documentation sections that declare the differences
 }
 
-// undeclared returns what nobody has declared.
+// undeclared returns the findings that the documentation does not cover.
 func (v verdict) undeclared() []finding {
 	return slices.DeleteFunc(slices.Clone(v.findings), func(f finding) bool { return len(f.undeclared) == 0 })
 }
 
-// both plays a scenario on both sides at once.
-func (k *kafka) both(s Scenario) (theirs, ours Answer) {
+// runBoth runs a scenario in Kafka Streams and Weir concurrently.
+func (k *kafka) runBoth(s Scenario) (theirs, ours Answer) {
 	done := make(chan struct{})
 	go func() { defer close(done); theirs = k.play(s) }()
 	ours = weir(s)
@@ -40,18 +40,18 @@ func (k *kafka) both(s Scenario) (theirs, ours Answer) {
 	return theirs, ours
 }
 
-// compare plays as many random inputs of a topology.
+// compare runs a topology on the given number of random inputs and classifies the differences.
 func (k *kafka) compare(topology string, inputs int, seed uint64, memory bool) verdict {
 	type place struct {
 		profile string
-		way     way
+		way     diffSet
 	}
 	v, found := verdict{topology: topology, inputs: inputs}, map[place]*finding{}
 	for i := range inputs {
 		profile := profiles[i%len(profiles)]
 		s := generate(topology, profile, seed+uint64(i))
 		s.Memory = memory
-		w := classify(k.both(s))
+		w := classify(k.runBoth(s))
 		if k.err != nil {
 			break
 		}
@@ -102,23 +102,23 @@ func (v verdict) String() string {
 	return t.String()
 }
 
-// mostPlays bounds how often an input is played to find a smaller one.
-const mostPlays = 300
+// maxShrinkRuns limits the number of runs spent on minimizing an input.
+const maxShrinkRuns = 300
 
-// show returns the smallest input that differs as those of a finding do, with both outputs.
+// show minimizes a finding's input and formats it with both outputs.
 func (k *kafka) show(f finding) string {
 	plays := 0
-	s := shrink(f.first, func(s Scenario) bool { plays++; return plays <= mostPlays && classify(k.both(s)) == f.way })
+	s := shrink(f.first, func(s Scenario) bool { plays++; return plays <= maxShrinkRuns && classify(k.runBoth(s)) == f.way })
 	title := fmt.Sprintf("  %s, %d inputs: %v", f.profile, f.inputs, f.way)
 	if len(f.undeclared) > 0 {
 		title += ", UNDECLARED: " + strings.Join(f.undeclared, ", ")
 	}
-	theirs, ours := k.both(s)
-	return title + "\n" + beside(s, theirs, ours)
+	theirs, ours := k.runBoth(s)
+	return title + "\n" + sideBySide(s, theirs, ours)
 }
 
-// beside writes inputs with what followed from each on both sides.
-func beside(s Scenario, theirs, ours Answer) string {
+// sideBySide formats each input record with the output of both engines.
+func sideBySide(s Scenario, theirs, ours Answer) string {
 	var t strings.Builder
 	for i, r := range s.Records {
 		x, y := after(theirs, i), after(ours, i)
@@ -137,7 +137,7 @@ func beside(s Scenario, theirs, ours Answer) string {
 	return t.String()
 }
 
-// after returns what followed from an input.
+// after formats the output that one input record triggered.
 func after(a Answer, step int) string {
 	var all []string
 	for _, r := range a.Out {

@@ -5,11 +5,11 @@ import (
 	"math/rand/v2"
 )
 
-// profiles are the sorts of inputs, which take turns.
+// profiles lists the kinds of random input, which are used in rotation.
 var profiles = []string{
-	"plain", // a fifth of the records is out of order, by no more than most graces
-	"late",  // or by much more
-	"nulls", // as plain, and some keys and values lack
+	"plain", // a fifth of the records are out of order, within most grace periods
+	"late",  // out of order by more than the grace periods
+	"nulls", // like plain, with some null keys and values
 }
 
 // generate makes a random input: few keys, small steps of time, many equal times, and last records that close all windows.
@@ -38,7 +38,7 @@ func generate(topology, profile string, seed uint64) Scenario {
 			if r.IntN(6) == 0 && !valued[topology] {
 				x.Value = nil
 			}
-			if x.Key == nil || x.Value == nil { // event time goes by them here, and does not there where an operator leaves them out
+			if x.Key == nil || x.Value == nil { // keep time unchanged: dropped records advance it in Weir but not in Kafka Streams
 				now, x.Ts = before, seen
 			}
 		}
@@ -63,8 +63,8 @@ func step(r *rand.Rand) int64 {
 	return int64(r.IntN(4))
 }
 
-// closing returns the last records. There are two for each topic: what the first closes may have to close something else. Those of
-// tables come first, so that a join lets them pass.
+// closing returns records that close all windows. Each topic gets two, because closing one window can feed another
+// downstream. Table records come first so that the stream records match in joins.
 func closing(topics []string, now int64) (rs []Record) {
 	k, v := "z", "10"
 	for round := range int64(2) {

@@ -5,7 +5,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// joins are those of streams.
+// joins holds the stream-stream join topologies.
 var joins = builds{
 	"join":      func(top *stream.Topology) { top.Stream(in).Join("j", top.Stream(other), within, pair).To(out) },
 	"left-join": func(top *stream.Topology) { top.Stream(in).LeftJoin("j", top.Stream(other), within, leftPair).To(out) },

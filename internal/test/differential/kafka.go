@@ -17,12 +17,12 @@ import (
 //go:embed kstreams
 var source embed.FS
 
-// kafka is the Java program, which answers a scenario a line.
+// kafka is the Kafka Streams child process. It reads one scenario per line and writes one result per line.
 type kafka struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
 	out *bufio.Reader
-	err error // why it answers no more
+	err error // first communication error
 }
 
 func buildKafka(ctx context.Context) (*java.Program, error) {
@@ -51,7 +51,7 @@ func startKafka(ctx context.Context) (*kafka, error) {
 	return k, k.cmd.Start()
 }
 
-// play returns an empty answer once the program has failed.
+// play runs a scenario. After a failure it returns an empty result; see k.err.
 func (k *kafka) play(s Scenario) (a Answer) {
 	if k.err != nil {
 		return a
@@ -67,12 +67,12 @@ func (k *kafka) play(s Scenario) (a Answer) {
 		err = json.Unmarshal(line, &a)
 	}
 	if err != nil {
-		k.err = fmt.Errorf("no answer from Kafka Streams: %w", err)
+		k.err = fmt.Errorf("no response from the Kafka Streams process: %w", err)
 	}
 	return a
 }
 
-// close lets the program end, which it does with its input.
+// close closes the process's standard input and waits for it to exit.
 func (k *kafka) close() error {
 	k.in.Close()
 	return k.cmd.Wait()

@@ -28,16 +28,16 @@ var errDiffers = errors.New("outputs differ in ways that are not declared")
 func main() {
 	var s settings
 	flag.IntVar(&s.inputs, "n", 50, "random `inputs` per topology")
-	flag.StringVar(&s.only, "t", "*", "`topologies` to play: patterns, with commas between them")
+	flag.StringVar(&s.only, "t", "*", "`topologies` to run, as comma-separated glob patterns")
 	flag.Uint64Var(&s.seed, "seed", 1, "the first seed")
-	flag.BoolVar(&s.memory, "memory", false, "let Kafka Streams keep its state in memory, which forgets what is old sooner than RocksDB")
+	flag.BoolVar(&s.memory, "memory", false, "use in-memory stores in Kafka Streams; they expire old records sooner than RocksDB")
 	flag.BoolVar(&s.all, "v", false, "show an input for declared differences too")
-	flag.BoolVar(&s.play, "play", false, "play scenarios from standard input, a JSON object per line, and show both outputs")
+	flag.BoolVar(&s.play, "play", false, "run scenarios from standard input, one JSON object per line, and show both outputs")
 	flag.Parse()
 	if err := run(s); errors.Is(err, errDiffers) {
 		os.Exit(1)
 	} else if err != nil {
-		fmt.Fprintln(os.Stderr, "peers:", err)
+		fmt.Fprintln(os.Stderr, "differential:", err)
 		os.Exit(2)
 	}
 }
@@ -71,7 +71,7 @@ func run(s settings) error {
 			return k.err
 		}
 	}
-	fmt.Printf("%d topologies, %d inputs each from seed %d on: %d differ in ways that are not declared\n",
+	fmt.Printf("%d topologies, %d inputs each, first seed %d: %d have undeclared differences\n",
 		len(names), s.inputs, s.seed, undeclared)
 	if undeclared > 0 {
 		return errDiffers
@@ -79,7 +79,7 @@ func run(s settings) error {
 	return nil
 }
 
-// matching returns the topologies of patterns, between which are commas, in their order.
+// matching returns the sorted names of the topologies that match any of the comma-separated patterns.
 func matching(patterns string) (names []string, err error) {
 	for pattern := range strings.SplitSeq(patterns, ",") {
 		for name := range topologies {
@@ -100,7 +100,7 @@ func matching(patterns string) (names []string, err error) {
 	return names, nil
 }
 
-// playAll plays one scenario a line.
+// playAll runs one scenario per input line and prints both outputs.
 func (k *kafka) playAll(r io.Reader) error {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<24)
@@ -112,11 +112,11 @@ func (k *kafka) playAll(r io.Reader) error {
 		if topologies[s.Topology] == nil {
 			return fmt.Errorf("line %d of the scenarios: there is no topology %q", n, s.Topology)
 		}
-		theirs, ours := k.both(s)
+		theirs, ours := k.runBoth(s)
 		if k.err != nil {
 			return k.err
 		}
-		fmt.Printf("%s: %v\n%s", s.Topology, classify(theirs, ours), beside(s, theirs, ours))
+		fmt.Printf("%s: %v\n%s", s.Topology, classify(theirs, ours), sideBySide(s, theirs, ours))
 	}
 	return lines.Err()
 }

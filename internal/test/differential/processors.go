@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// processors are topologies with code of their own.
+// processors holds the topologies with custom processors.
 var processors = builds{
 	"process": func(top *stream.Topology) {
 		top.Stream(in).Process("p", func(op *stream.Operator) running { return running{op.Value[string]("list")} }).To(out)
@@ -21,7 +21,7 @@ var processors = builds{
 	"process-series":   func(top *stream.Topology) { top.Stream(in).Process("p", newEarlier).To(out) },
 }
 
-// running is a processor with state: a list that grows, per key.
+// running appends each value to a per-key list and emits the list.
 type running struct{ list *state.Value[string] }
 
 func (p running) Process(ctx *stream.Context[string], r record) error {
@@ -37,7 +37,7 @@ func (p running) Process(ctx *stream.Context[string], r record) error {
 	return nil
 }
 
-// ranges shows which of a key's values so far are not less than the present one.
+// ranges emits the key's values that are greater than or equal to the current one.
 type ranges struct{ seen *state.Map[string, string] }
 
 func (p ranges) Process(ctx *stream.Context[string], r record) error {
@@ -53,7 +53,7 @@ func (p ranges) Process(ctx *stream.Context[string], r record) error {
 	return nil
 }
 
-// idle tells of keys without a record for 10 ms.
+// idle emits a record when a key has had no input for 10 ms.
 type idle struct{ timer *stream.Timer }
 
 func newIdle(op *stream.Operator) idle {

@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// A Record is one record of an input or an output. Step is the input that an output followed from.
+// A Record is an input or output record. For an output, Step is the index of the input record that triggered it.
 type Record struct {
 	Step  int     `json:"step"`
 	Topic string  `json:"topic"`
@@ -11,24 +11,26 @@ type Record struct {
 	Ts    int64   `json:"ts"`
 }
 
-// A Scenario is a topology's name and what it is sent.
+// A Scenario is a topology name and the input records to send to it.
 type Scenario struct {
 	Topology string   `json:"topology"`
 	Records  []Record `json:"records"`
 	Memory   bool     `json:"memory,omitempty"` // Kafka Streams keeps its state in memory, and not in RocksDB
 }
 
-// An Answer is what came out.
+// A Result is the output of one engine for a scenario.
 type Answer struct {
 	Out   []Record `json:"out"`
 	Error string   `json:"error,omitempty"`
 }
 
-// place is where a record belongs: its topic and key.
-func (r Record) place() string  { return r.Topic + " " + written(r.Key) }
-func (r Record) String() string { return fmt.Sprintf("%s=%s @%d", r.place(), written(r.Value), r.Ts) }
+// place returns the record's topic and key.
+func (r Record) place() string { return r.Topic + " " + formatNullable(r.Key) }
+func (r Record) String() string {
+	return fmt.Sprintf("%s=%s @%d", r.place(), formatNullable(r.Value), r.Ts)
+}
 
-func written(s *string) string {
+func formatNullable(s *string) string {
 	if s == nil {
 		return "(null)"
 	}

@@ -62,7 +62,7 @@ var streams = builds{
 	"merge-itself": func(top *stream.Topology) { s := top.Stream(in); s.Merge(s.Filter(even)).To(out) },
 }
 
-// withKey puts the key beside the value: no function of Weir sees both and changes both.
+// withKey copies the key into the value, because no Weir operator maps both at once.
 func withKey(top *stream.Topology) stream.Stream[string, [2]string] {
 	return top.Stream(in).MapRecord(func(r record) [2]string { return [2]string{r.Key, r.Value} })
 }

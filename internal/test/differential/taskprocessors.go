@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// neighbours shows the value of the record before, whatever its key.
+// neighbours pairs each value with the previous value of any key.
 type neighbours struct{ last *state.Map[string, string] }
 
 func newNeighbours(op *stream.Operator) neighbours {
@@ -24,7 +24,7 @@ func (p neighbours) Process(ctx *stream.Context[string], r record) error {
 	return nil
 }
 
-// report tells every 10 ms what all keys have.
+// report emits the latest value of every key every 10 ms.
 type report struct{ values *state.Map[string, string] }
 
 func newReport(op *stream.Operator) report {
@@ -45,7 +45,7 @@ func (p report) Process(_ *stream.Context[string], r record) error {
 	return nil
 }
 
-// earlier shows the key's latest value of an earlier time.
+// earlier pairs each value with the key's previous value in event time.
 type earlier struct{ values *state.Series[string] }
 
 func newEarlier(op *stream.Operator) earlier {

@@ -16,7 +16,7 @@ import (
 // builds are topologies by name.
 type builds map[string]func(top *stream.Topology)
 
-// topologies are those of kstreams/Topologies.java, by the same names.
+// topologies holds all topologies, under the same names as in kstreams/Topologies.java.
 var topologies = union(streams, aggregates, tables, windows, windowTables, joins, lookups, chains, processors, programs)
 
 func union(sets ...builds) builds {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// tb is the test that streamtest believes to run in.
+// tb is a minimal testing.TB for using streamtest outside of go test.
 type tb struct {
 	testing.TB
 	failed  string
@@ -28,7 +28,7 @@ func (t *tb) Log(...any)                {}
 func (t *tb) Errorf(s string, a ...any) { t.failed += fmt.Sprintf(s, a...) }
 func (t *tb) Fatalf(s string, a ...any) { t.Errorf(s, a...); runtime.Goexit() }
 
-// play runs f as a test, and returns how it failed.
+// play runs f as a test and returns its failure messages.
 func (t *tb) play(f func()) string {
 	done := make(chan struct{})
 	go func() {
@@ -53,7 +53,7 @@ func (t *tb) play(f func()) string {
 func weir(s Scenario) (a Answer) {
 	build := topologies[s.Topology]
 	if build == nil {
-		return Answer{Error: "no topology " + s.Topology}
+		return Answer{Error: "unknown topology " + s.Topology}
 	}
 	t := &tb{TB: &testing.T{}}
 	several := len(inputs(s.Topology)) > 1
@@ -68,7 +68,7 @@ func weir(s Scenario) (a Answer) {
 			}
 			d.SendBytes(r.Topic, 0, raw(r.Key), raw(r.Value), time.UnixMilli(r.Ts))
 			if several {
-				d.Advance(time.UnixMilli(now)) // a task's event time is the latest of all inputs in Kafka Streams, and the least here
+				d.Advance(time.UnixMilli(now)) // Kafka Streams uses the maximum event time of all inputs, Weir the minimum
 			}
 			for _, topic := range []string{out.Name, out2.Name} {
 				for _, got := range d.ReceivedBytes(topic) {
@@ -101,7 +101,7 @@ func inputs(topology string) (topics []string) {
 	topologies[topology](top)
 	plan, err := hooks.PlanOf(top, "")
 	if err != nil {
-		return []string{in.Name} // weir says what is wrong
+		return []string{in.Name} // running the topology reports the error
 	}
 	read := map[string]bool{}
 	for _, s := range plan.Subs {

@@ -102,7 +102,7 @@ func withWindow[V any](s stream.Stream[string, V]) stream.Stream[string, V] {
 	})
 }
 
-// noWindow tells Build that the window is not forgotten, but not wanted.
+// noWindow discards the window explicitly, so that Build does not report it as lost.
 func noWindow(s stream.Stream[string, int64]) stream.Stream[string, int64] {
 	return s.MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value })
 }
@@ -129,7 +129,8 @@ func slid(top *stream.Topology) stream.Sliding[string, string] {
 	return top.Stream(in).GroupByKey().Sliding(window.Sliding(ms(10)).Grace(ms(5)))
 }
 
-// sorted adds a value to a list in order: the values of a window that slides are combined in the order of time.
+// sorted inserts a value into a sorted list. Sliding windows combine values in timestamp order, so the aggregate must
+// be order-independent.
 func sorted(list, v string) string {
 	l := append(strings.Split(list, ","), v)
 	slices.Sort(l)

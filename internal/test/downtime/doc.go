@@ -1,11 +1,11 @@
-// Command downtime measures for how long the tasks of a job make no progress when an instance is stopped, killed or added, and how
-// many records are then done again. Three instances of a job that counts by key run as processes on a cluster of three brokers,
-// with steady input; a reader of committed results measures the longest time without one, in each partition.
+// Command downtime measures how long tasks stall, and how many records are reprocessed, when an instance is stopped,
+// killed or added. Three instances of a count-by-key job run on three brokers under constant load. A read_committed
+// consumer measures the longest gap between results in each partition.
 //
 //	go run ./internal/test/downtime -state 1g -standbys 0,1
 //
-// With -steady 1h there are no such events: one more instance comes and goes under steady load, and the table says by how much the
-// memory, goroutines, open files and disk of the others grow.
+// With -steady 1h it runs a soak test instead: a fourth instance repeatedly joins and leaves, and the report shows the
+// growth of the other instances' memory, goroutines, open files and disk usage.
 //
-// Standard output is a table in Markdown, or with -json a line for each event and the table on standard error.
+// Standard output is a Markdown table. With -json it is one JSON line per event, and the table goes to standard error.
 package main

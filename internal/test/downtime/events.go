@@ -12,27 +12,26 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// An event is what happens to the instances.
+// An event is a failure or deployment step whose downtime is measured.
 type event struct {
 	name string
-	do   func(g *rig, ctx context.Context) error
+	do   func(g *harness, ctx context.Context) error
 }
 
-// events are all, in their order: whoever is killed for good leaves tasks to instances that do not have their state, and so does
-// the start of a new one.
+// events lists the events in execution order. The last two move tasks to instances that may lack their state.
 var events = []event{
-	{"nothing", func(*rig, context.Context) error { return nil }},
-	{"SIGTERM and restart, one after the other", (*rig).roll},
-	{"kill -9, restarted at once", (*rig).crash},
-	{"kill -9 for good", (*rig).lose},
-	{"new instance", (*rig).grow},
+	{"nothing", func(*harness, context.Context) error { return nil }},
+	{"SIGTERM and restart, one after the other", (*harness).rollingRestart},
+	{"kill -9, restarted at once", (*harness).crash},
+	{"kill -9 for good", (*harness).killPermanently},
+	{"new instance", (*harness).grow},
 }
 
 // stopLimit is how long an instance may take to stop.
 const stopLimit = time.Minute
 
-// roll is what a rolling release does.
-func (g *rig) roll(ctx context.Context) error {
+// rollingRestart restarts the instances one at a time.
+func (g *harness) rollingRestart(ctx context.Context) error {
 	for _, s := range g.slots.Living() {
 		if _, err := s.Stop(ctx, stopLimit); err != nil {
 			return err
@@ -44,22 +43,22 @@ func (g *rig) roll(ctx context.Context) error {
 	return nil
 }
 
-func (g *rig) crash(context.Context) error {
+func (g *harness) crash(context.Context) error {
 	s := g.slots[0]
 	s.Kill()
 	return g.start(s)
 }
 
-func (g *rig) lose(context.Context) error {
+func (g *harness) killPermanently(context.Context) error {
 	g.slots[instances-1].Kill()
 	return nil
 }
 
-// moveLimit is how long a new instance may be without a task: its state may be fetched first.
+// moveLimit is the timeout for a new instance to receive a task, including the warm-up of its state.
 const moveLimit = 10 * time.Minute
 
 // grow starts one more instance, and waits until tasks move there.
-func (g *rig) grow(ctx context.Context) error {
+func (g *harness) grow(ctx context.Context) error {
 	s := g.slots[instances]
 	if err := g.start(s); err != nil {
 		return err
@@ -70,20 +69,20 @@ func (g *rig) grow(ctx context.Context) error {
 	return nil
 }
 
-// measure lets an event happen while data flows, and reports what that did to the results.
-func (g *rig) measure(ctx context.Context, e event) error {
+// measure triggers an event under load and reports the downtime and latency.
+func (g *harness) measure(ctx context.Context, e event) error {
 	flow, stop := context.WithCancel(ctx)
 	defer stop()
 	var group errgroup.Group
 	group.Go(func() error { return g.input.Pace(flow, g.rate, func() int64 { return 0 }) })
-	if err := g.copied(ctx); err != nil {
+	if err := g.awaitStandbys(ctx); err != nil {
 		return err
 	}
 	resumed := time.Now()
 	if !process.Await(ctx, settleLimit, func() bool { return g.watch.flows(g.tasks, resumed) }) {
 		return fmt.Errorf("not every task has had a result within %v", settleLimit)
 	}
-	from, before, commits := time.Now(), g.again, g.commits()
+	from, before, commits := time.Now(), g.reprocessed, g.commits()
 	if err := sleep.For(ctx, g.quiet); err != nil {
 		return err
 	}
@@ -105,7 +104,7 @@ func (g *rig) measure(ctx context.Context, e event) error {
 	if err := errors.Join(group.Wait(), g.drain(ctx)); err != nil {
 		return err
 	}
-	r.Again = g.again - before
+	r.Again = g.reprocessed - before
 	g.report.add(r)
 	return nil
 }

@@ -23,7 +23,7 @@ var (
 	counts = stream.NewTopic("pauses-counts", serde.Int64, serde.Int64)
 )
 
-// rowSize is about what a key takes in the state: a count, and a body that nothing can compress.
+// rowSize is the approximate state size per key in bytes: a count and an incompressible body.
 const rowSize = 1000
 
 // A row is the state of a key.
@@ -45,9 +45,9 @@ func (r row) count(key int64) row {
 
 func (r row) n() int64 { return r.N }
 
-// prepare makes the job: each partition of the input is counted by a task, whose counts are in the same partition of the output.
+// prepare builds the job. Each task writes its counts to the output partition with the same number as its input.
 func prepare(c process.Config, _ *stream.Config) (*stream.Topology, error) {
-	processed, err := tally(c.Dir + ".processed")
+	processed, err := mappedCounter(c.Dir + ".processed")
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +57,8 @@ func prepare(c process.Config, _ *stream.Config) (*stream.Topology, error) {
 	return top, nil
 }
 
-// tally returns a number that is kept in a file, where it stays whatever happens to the process.
-func tally(path string) (*atomic.Int64, error) {
+// mappedCounter returns a counter in a memory-mapped file, so that its value survives SIGKILL.
+func mappedCounter(path string) (*atomic.Int64, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
@@ -74,8 +74,8 @@ func tally(path string) (*atomic.Int64, error) {
 	return (*atomic.Int64)(unsafe.Pointer(&b[0])), nil
 }
 
-// A source makes the input: every key once, and then any of them. A key's partition is the one that its count goes to, so that
-// each partition of the output tells of one task.
+// A source generates every key once, then random keys. It uses the output's partitioner, so each output partition
+// reflects one task.
 type source struct {
 	partitions int
 	home       kgo.TopicPartitioner

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-func TestLongest(t *testing.T) {
+func TestLongestGap(t *testing.T) {
 	at := func(seconds ...int) (list []time.Time) {
 		for _, s := range seconds {
 			list = append(list, time.Unix(int64(s), 0))
@@ -32,7 +32,7 @@ func TestLongest(t *testing.T) {
 		"longer, but long before or after": {at(0, 9, 11, 13, 15, 17, 19, 21, 40), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, time.Duration(test.want)*time.Second, longest(test.arrivals, time.Unix(10, 0), time.Unix(20, 0)))
+			require.Equal(t, time.Duration(test.want)*time.Second, longestGap(test.arrivals, time.Unix(10, 0), time.Unix(20, 0)))
 		})
 	}
 }
@@ -57,28 +57,27 @@ func TestSlope(t *testing.T) {
 
 func TestSize(t *testing.T) {
 	for text, want := range map[string]int64{"45m": 45e6, "1G": 1e9, "2000": 2000} {
-		got, err := size(text)
+		got, err := parseSize(text)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
 	for _, text := range []string{"", "m", "1", "1t"} {
-		_, err := size(text)
+		_, err := parseSize(text)
 		require.Error(t, err, text)
 	}
 }
 
-// What an instance has counted is there when the next one goes on.
-func TestTally(t *testing.T) {
+func TestMappedCounterPersists(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.processed")
 	for want := range int64(3) {
-		n, err := tally(path)
+		n, err := mappedCounter(path)
 		require.NoError(t, err)
 		require.Equal(t, want, n.Load())
 		n.Add(1)
 	}
 }
 
-// The counts of a task's keys go to the partition that has its number: else nobody can tell which task pauses.
+// Each task must write to its own partition, or gaps in the output could not be attributed to a task.
 func TestCountsStayInTheirPartition(t *testing.T) {
 	const partitions, keys = 3, 50
 	dir := filepath.Join(t.TempDir(), "a")
@@ -104,7 +103,7 @@ func TestCountsStayInTheirPartition(t *testing.T) {
 		sum += n
 	}
 	require.EqualValues(t, 2*keys, sum)
-	processed, err := tally(dir + ".processed")
+	processed, err := mappedCounter(dir + ".processed")
 	require.NoError(t, err)
 	require.EqualValues(t, 2*keys, processed.Load())
 }

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// A result is what an event did.
+// A result holds the measurements of one event.
 type result struct {
 	Event      string  `json:"event"`
 	Standbys   int     `json:"standbys"`
 	StateBytes int64   `json:"state_bytes"` // of each task
 	Rate       float64 `json:"rate"`        // records of input in a second
-	BeforeMs   int64   `json:"before_ms"`   // the longest time without a committed result, of any task, in the time before
-	PausesMs   []int64 `json:"pauses_ms"`   // the same from the event on, of each task, the shortest first
-	AllRanMs   int64   `json:"all_ran_ms"`  // from the event's begin until all tasks ran
-	Again      int64   `json:"done_again"`  // records
-	CommitMs   []int64 `json:"commit_ms"`   // half of the commits took at most so long, and 99 %
-	ResultMs   []int64 `json:"result_ms"`   // the same from the writing of a record until its result was read
+	BeforeMs   int64   `json:"before_ms"`   // longest gap between committed results before the event
+	PausesMs   []int64 `json:"pauses_ms"`   // longest gap per task after the event, ascending
+	AllRanMs   int64   `json:"all_ran_ms"`  // from the start of the event until all tasks ran
+	Again      int64   `json:"done_again"`  // reprocessed records
+	CommitMs   []int64 `json:"commit_ms"`   // commit latency, p50 and p99
+	ResultMs   []int64 `json:"result_ms"`   // end-to-end latency, p50 and p99
 }
 
 // A reporter writes what was measured.
 type reporter struct {
 	options
-	lines    *json.Encoder // nil if nobody wants them
+	lines    *json.Encoder // nil without -json
 	tables   io.Writer
 	progress io.Writer
 	began    time.Time
@@ -40,14 +40,14 @@ func newReporter(o options, stdout, stderr io.Writer) *reporter {
 	return r
 }
 
-// say tells people how it goes.
-func (r *reporter) say(format string, args ...any) {
+// logf writes a progress message.
+func (r *reporter) logf(format string, args ...any) {
 	fmt.Fprintf(r.progress, "%7.1fs  %s\n", time.Since(r.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
 func (r *reporter) add(one result) {
 	r.results = append(r.results, one)
-	r.say("%s: the longest pause was %d ms, %d records were done again", one.Event, last(one.PausesMs), one.Again)
+	r.logf("%s: longest pause %d ms, %d records reprocessed", one.Event, last(one.PausesMs), one.Again)
 	if r.lines != nil {
 		_ = r.lines.Encode(one)
 	}
@@ -61,16 +61,16 @@ func (r *reporter) table() {
 	w := r.tables
 	fmt.Fprintf(w, "%d tasks with %d MB of state each, %.0f records a second, %d instances, brokers: %d\n\n",
 		r.tasks, r.state/1e6, r.rate, instances, r.nodes)
-	fmt.Fprintln(w, "| event | standbys | longest pause, ms | of half of the tasks at most | before the event | all tasks run after, ms | "+
-		"records done again |\n|---|--:|--:|--:|--:|--:|--:|")
+	fmt.Fprintln(w, "| event | standbys | longest pause, ms | median over tasks | before the event | recovery time, ms | "+
+		"records reprocessed |\n|---|--:|--:|--:|--:|--:|--:|")
 	for _, one := range r.results {
 		fmt.Fprintf(w, "| %s | %d | %d | %d | %d | %d | %d |\n", one.Event, one.Standbys, last(one.PausesMs),
 			one.PausesMs[(len(one.PausesMs)-1)/2], one.BeforeMs, one.AllRanMs, one.Again)
 	}
 	for _, one := range r.results {
 		if one.Event == events[0].name {
-			fmt.Fprintf(w, "\nWith %d standbys and all instances well, half of the commits took at most %d ms, and 99 %% at most %d ms. Results "+
-				"were read at most %d and %d ms after their records had been written.\n",
+			fmt.Fprintf(w, "\nWith %d standbys and no failures: commit latency p50 %d ms, p99 %d ms; end-to-end latency p50 %d "+
+				"ms, p99 %d ms.\n",
 				one.Standbys, one.CommitMs[0], one.CommitMs[1], one.ResultMs[0], one.ResultMs[1])
 		}
 	}
@@ -86,7 +86,7 @@ func milliseconds(list []time.Duration) (ms []int64) {
 	return ms
 }
 
-// shares are those of the quantiles that are reported.
+// shares lists the reported quantiles.
 var shares = []float64{0.5, 0.99}
 
 // percentiles returns the quantiles of a sorted list, in ms.
@@ -100,7 +100,7 @@ func percentiles(list []time.Duration) (ms []int64) {
 	return ms
 }
 
-// quantiles estimates them from how many were at most 1 ms, 2 ms, 4 ms and so on, as Prometheus does.
+// quantiles estimates quantiles from a cumulative histogram with bounds 1 ms, 2 ms, 4 ms and so on, as Prometheus does.
 func quantiles(counts []uint64) (ms []int64) {
 	for _, share := range shares {
 		ms = append(ms, int64(math.Ceil(quantile(counts, share))))
@@ -122,8 +122,8 @@ func quantile(counts []uint64, share float64) float64 {
 	return least
 }
 
-// commits counts the commits of the living instances by how long they took.
-func (g *rig) commits() map[string][]uint64 {
+// commits returns the commit latency histogram of each live process.
+func (g *harness) commits() map[string][]uint64 {
 	all := map[string][]uint64{}
 	for _, s := range g.slots.Living() {
 		all[s.Process.Name] = s.Now().Commits
@@ -131,7 +131,7 @@ func (g *rig) commits() map[string][]uint64 {
 	return all
 }
 
-// since adds up what was counted after a moment.
+// since sums the increase of the histograms between two snapshots.
 func since(now, then map[string][]uint64) (sum []uint64) {
 	for name, counts := range now {
 		sum = append(sum, make([]uint64, max(0, len(counts)-len(sum)))...)

@@ -19,25 +19,25 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// A rig is what the events act on.
-type rig struct {
+// A harness controls the brokers, instances and input of a run.
+type harness struct {
 	options
-	standbys int
-	cluster  *kafkatest.Cluster
-	admin    *kadm.Client
-	slots    process.Instances
-	input    *load.Loader
-	watch    *watch
-	report   *reporter
-	dir      string
-	again    int64 // records that have been done again so far
+	standbys    int
+	cluster     *kafkatest.Cluster
+	admin       *kadm.Client
+	slots       process.Instances
+	input       *load.Loader
+	watch       *outputWatcher
+	report      *reporter
+	dir         string
+	reprocessed int64 // records reprocessed so far
 }
 
-// instances is how many there are at first; there is one more for the event that adds it.
+// instances is the initial number of instances. One event adds another.
 const instances = 3
 
-func newRig(o options, standbys int, cluster *kafkatest.Cluster, r *reporter, dir string) (*rig, error) {
-	g := &rig{options: o, standbys: standbys, cluster: cluster, slots: process.NewInstances(instances+1, dir), report: r, dir: dir}
+func newHarness(o options, standbys int, cluster *kafkatest.Cluster, r *reporter, dir string) (*harness, error) {
+	g := &harness{options: o, standbys: standbys, cluster: cluster, slots: process.NewInstances(instances+1, dir), report: r, dir: dir}
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...))
 	if err != nil {
 		return nil, err
@@ -54,14 +54,14 @@ func newRig(o options, standbys int, cluster *kafkatest.Cluster, r *reporter, di
 	if err != nil {
 		return nil, err
 	}
-	g.watch, err = newWatch(cluster.Addrs())
+	g.watch, err = newOutputWatcher(cluster.Addrs())
 	return g, err
 }
 
-// keys is how many make up the state.
-func (g *rig) keys() int64 { return g.state / rowSize * int64(g.tasks) }
+// keys returns the number of keys needed for the requested state size.
+func (g *harness) keys() int64 { return g.state / rowSize * int64(g.tasks) }
 
-func (g *rig) close() {
+func (g *harness) close() {
 	for _, s := range g.slots.Living() {
 		s.Kill()
 	}
@@ -70,13 +70,13 @@ func (g *rig) close() {
 	g.admin.Close()
 }
 
-func (g *rig) start(s *process.Instance) error {
+func (g *harness) start(s *process.Instance) error {
 	return s.Start(g.dir, process.Config{Job: appName, Brokers: strings.Join(g.cluster.Addrs(), ","), Standbys: g.standbys},
 		func(time.Time, process.Happening, string, string) {})
 }
 
-// through is a run: the state is made, and then everything happens.
-func (g *rig) through(ctx context.Context) error {
+// run loads the state, then measures the events or runs the soak test.
+func (g *harness) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go g.watch.read(ctx)
@@ -89,14 +89,14 @@ func (g *rig) through(ctx context.Context) error {
 	if err := errors.Join(g.input.Write(ctx, g.keys()), g.drain(ctx)); err != nil {
 		return err
 	}
-	// Brokers and instances share a disk: a stop, which waits for it, would wait for all that was loaded.
+	// Brokers and instances share a disk. Sync now, or the first shutdown would wait for the whole initial load.
 	syscall.Sync()
-	g.report.say("%d tasks have %d MB of state each, after %v", g.tasks, g.state/1e6, time.Since(began).Round(time.Second))
+	g.report.logf("%d tasks have %d MB of state each, after %v", g.tasks, g.state/1e6, time.Since(began).Round(time.Second))
 	if err := g.settle(ctx); err != nil {
 		return err
 	}
 	if g.steady > 0 {
-		return g.steadily(ctx)
+		return g.soak(ctx)
 	}
 	for _, e := range events {
 		if err := g.measure(ctx, e); err != nil {
@@ -106,16 +106,16 @@ func (g *rig) through(ctx context.Context) error {
 	return nil
 }
 
-// settleLimit is for how long nothing may change while something is waited for: large states take long to copy.
+// settleLimit is how long a wait may go without progress. Large state takes long to restore.
 const settleLimit = 10 * time.Minute
 
 // settle waits until all tasks run.
-func (g *rig) settle(ctx context.Context) error {
+func (g *harness) settle(ctx context.Context) error {
 	return g.await(ctx, "all tasks run", func() bool { return g.slots.Settled(g.tasks) })
 }
 
-// copied waits until each task has as many standbys as it should.
-func (g *rig) copied(ctx context.Context) error {
+// awaitStandbys waits until all standby replicas are ready.
+func (g *harness) awaitStandbys(ctx context.Context) error {
 	return g.await(ctx, "all standbys are ready", func() bool {
 		living := g.slots.Living()
 		copies := 0.0
@@ -126,8 +126,8 @@ func (g *rig) copied(ctx context.Context) error {
 	})
 }
 
-// await waits for something that restores may hold up.
-func (g *rig) await(ctx context.Context, what string, done func() bool) error {
+// await polls done. Restore progress resets its timeout.
+func (g *harness) await(ctx context.Context, what string, done func() bool) error {
 	moved, left := time.Now(), -1.0
 	for !done() {
 		remaining := 0.0
@@ -138,7 +138,7 @@ func (g *rig) await(ctx context.Context, what string, done func() bool) error {
 			moved, left = time.Now(), remaining
 		}
 		if time.Since(moved) > settleLimit {
-			return fmt.Errorf("it is not so that %s, and nothing has changed for %v", what, settleLimit)
+			return fmt.Errorf("timed out waiting until %s: no progress for %v", what, settleLimit)
 		}
 		if err := sleep.For(ctx, 5*time.Millisecond); err != nil {
 			return err
@@ -152,8 +152,8 @@ func (g *rig) await(ctx context.Context, what string, done func() bool) error {
 	return nil
 }
 
-// drain waits until all input is counted, and finds out how many records were done again so far.
-func (g *rig) drain(ctx context.Context) error {
+// drain waits until all input is processed and updates the count of reprocessed records.
+func (g *harness) drain(ctx context.Context) error {
 	if err := g.input.Settle(ctx); err != nil {
 		return err
 	}
@@ -172,6 +172,6 @@ func (g *rig) drain(ctx context.Context) error {
 			processed += int64(binary.NativeEndian.Uint64(count))
 		}
 	}
-	g.again = processed - g.input.Written.Load()
+	g.reprocessed = processed - g.input.Written.Load()
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// slope is by how much values grow in an hour, by least squares, and mean is what they are on average.
+// slope returns the least-squares growth per hour and the mean of values.
 func slope(at []time.Duration, values []float64) (perHour, mean float64) {
 	n := float64(len(at))
 	if n == 0 {
@@ -28,12 +28,12 @@ func slope(at []time.Duration, values []float64) (perHour, mean float64) {
 	return both / spread, mean
 }
 
-// slopes writes by how much what each instance took has grown.
+// slopes writes a table of each instance's resource growth.
 func (r *reporter) slopes(all []series) {
 	w := r.tables
-	fmt.Fprintf(w, "%d tasks with %d MB of state each, %.0f records a second; for %v, a fourth instance came and went every %v\n\n",
-		r.tasks, r.state/1e6, r.rate, r.steady, 2*comeEvery)
-	fmt.Fprint(w, "| of an instance | on average | growth in an hour |\n|---|--:|--:|\n")
+	fmt.Fprintf(w, "%d tasks with %d MB of state each, %.0f records/s; for %v, a fourth instance joined and left every %v\n\n",
+		r.tasks, r.state/1e6, r.rate, r.steady, 2*toggleEvery)
+	fmt.Fprint(w, "| resource, instance | mean | growth per hour |\n|---|--:|--:|\n")
 	for i, name := range measures {
 		for _, s := range all {
 			rest := s.settled()

@@ -17,24 +17,24 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/process"
 )
 
-// sampleEvery is how often instances are looked at while one comes and goes, and comeEvery how often that one does either.
+// The soak test samples resource usage every sampleEvery, and starts or stops the extra instance every toggleEvery.
 const (
 	sampleEvery = 10 * time.Second
-	comeEvery   = time.Minute
+	toggleEvery = time.Minute
 )
 
-// What is looked at, in the order of the table.
+// measures names the sampled resources, in report order.
 var measures = []string{"memory, MB", "heap, MB", "goroutines", "open files", "state on disk, MB"}
 
-// A series is what an instance took over time.
+// A series is the resource usage of an instance over time.
 type series struct {
 	instance string
 	at       []time.Duration
 	values   [][]float64 // by measure
 }
 
-// steady lets one instance come and go under steady load, and looks at what the others take: nothing of it may grow.
-func (g *rig) steadily(ctx context.Context) error {
+// soak repeatedly starts and stops one instance under constant load, and samples the other instances to reveal leaks.
+func (g *harness) soak(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, g.steady+settleLimit)
 	defer cancel()
 	flow, stop := context.WithCancel(ctx)
@@ -47,14 +47,14 @@ func (g *rig) steadily(ctx context.Context) error {
 	}
 	began, turn := time.Now(), time.Now()
 	for time.Since(began) < g.steady {
-		if time.Since(turn) > comeEvery {
-			if err := g.comeOrGo(ctx); err != nil {
+		if time.Since(turn) > toggleEvery {
+			if err := g.toggleExtraInstance(ctx); err != nil {
 				return err
 			}
 			turn = time.Now()
 		}
 		for i, s := range g.slots[:instances] {
-			values, err := takes(s)
+			values, err := resourceUsage(s)
 			if err != nil {
 				return err
 			}
@@ -69,13 +69,12 @@ func (g *rig) steadily(ctx context.Context) error {
 	if err := errors.Join(group.Wait(), g.drain(ctx)); err != nil {
 		return err
 	}
-	g.report.say("%d records were written, and %d of them were done again", g.input.Written.Load(), g.again)
+	g.report.logf("%d records written, %d reprocessed", g.input.Written.Load(), g.reprocessed)
 	g.report.slopes(all)
 	return nil
 }
 
-// comeOrGo starts the instance that does not stay, or stops it.
-func (g *rig) comeOrGo(ctx context.Context) error {
+func (g *harness) toggleExtraInstance(ctx context.Context) error {
 	guest := g.slots[instances]
 	if guest.Live() {
 		_, err := guest.Stop(ctx, stopLimit)
@@ -84,10 +83,10 @@ func (g *rig) comeOrGo(ctx context.Context) error {
 	return g.start(guest)
 }
 
-// takes returns what a living instance takes of each measure.
-func takes(s *process.Instance) ([]float64, error) {
+// resourceUsage returns an instance's current value of each of the measures.
+func resourceUsage(s *process.Instance) ([]float64, error) {
 	if !s.Live() {
-		return nil, errors.New("an instance has ended: " + s.Unexpected())
+		return nil, errors.New("an instance has exited: " + s.Unexpected())
 	}
 	proc := filepath.Join("/proc", strconv.Itoa(s.Pid()))
 	resident, err := residentBytes(filepath.Join(proc, "status"))
@@ -113,14 +112,14 @@ func residentBytes(status string) (float64, error) {
 			return kib * 1024, err
 		}
 	}
-	return 0, fmt.Errorf("%s says nothing of resident memory", status)
+	return 0, fmt.Errorf("%s has no VmRSS line", status)
 }
 
-// diskBytes adds up the files below a directory, as far as they stay there meanwhile.
+// diskBytes returns the total size of the files under dir, ignoring files that are deleted during the walk.
 func diskBytes(dir string) (sum int64) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil {
-			return nil // it is gone
+			return nil
 		}
 		if info, err := d.Info(); err == nil && info.Mode().IsRegular() {
 			sum += info.Size()

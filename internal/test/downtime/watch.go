@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A watch reads the committed results, and remembers when they arrived.
-type watch struct {
+// An outputWatcher consumes committed results and records their arrival times.
+type outputWatcher struct {
 	client *kgo.Client
 
 	mu       sync.Mutex
@@ -18,23 +18,23 @@ type watch struct {
 	ages     []age
 }
 
-// An age is how old the input of a result was when that arrived.
+// An age is the end-to-end latency of one result.
 type age struct {
 	at  time.Time
 	old time.Duration
 }
 
-func newWatch(addrs []string) (*watch, error) {
+func newOutputWatcher(addrs []string) (*outputWatcher, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.ConsumeTopics(counts.Name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return nil, err
 	}
-	return &watch{client: client, arrivals: map[int32][]time.Time{}}, nil
+	return &outputWatcher{client: client, arrivals: map[int32][]time.Time{}}, nil
 }
 
-// read goes on until ctx ends.
-func (w *watch) read(ctx context.Context) {
+// read consumes results until ctx is canceled.
+func (w *outputWatcher) read(ctx context.Context) {
 	for ctx.Err() == nil {
 		fetched := w.client.PollFetches(ctx)
 		now := time.Now()
@@ -52,19 +52,19 @@ func (w *watch) read(ctx context.Context) {
 	}
 }
 
-// pauses returns the longest time without a result, of each task, that was not over when an interval began.
-func (w *watch) pauses(tasks int, from, to time.Time) (list []time.Duration) {
+// pauses returns each task's longest gap between results that overlaps the interval, in ascending order.
+func (w *outputWatcher) pauses(tasks int, from, to time.Time) (list []time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range int32(tasks) {
-		list = append(list, longest(w.arrivals[p], from, to))
+		list = append(list, longestGap(w.arrivals[p], from, to))
 	}
 	slices.Sort(list)
 	return list
 }
 
 // flows reports whether each task has had a result since a moment.
-func (w *watch) flows(tasks int, since time.Time) bool {
+func (w *outputWatcher) flows(tasks int, since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range int32(tasks) {
@@ -75,9 +75,8 @@ func (w *watch) flows(tasks int, since time.Time) bool {
 	return true
 }
 
-// longest returns the longest time between two arrivals, of which the later one is in an interval. One that is still missing at
-// the end counts as if it came then.
-func longest(arrivals []time.Time, from, to time.Time) (most time.Duration) {
+// longestGap returns the longest gap between arrivals that ends in (from, to]. A gap that is still open ends at to.
+func longestGap(arrivals []time.Time, from, to time.Time) (most time.Duration) {
 	last := from
 	for _, at := range arrivals {
 		if at.After(to) {
@@ -91,8 +90,8 @@ func longest(arrivals []time.Time, from, to time.Time) (most time.Duration) {
 	return max(most, to.Sub(last))
 }
 
-// agesWithin returns how old the results were that arrived in an interval, the youngest first.
-func (w *watch) agesWithin(from, to time.Time) (list []time.Duration) {
+// agesWithin returns the latencies of the results that arrived in the interval, in ascending order.
+func (w *outputWatcher) agesWithin(from, to time.Time) (list []time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, a := range w.ages {
@@ -104,8 +103,8 @@ func (w *watch) agesWithin(from, to time.Time) (list []time.Duration) {
 	return list
 }
 
-// forget drops what was before a moment.
-func (w *watch) forget(before time.Time) {
+// forget discards older latency samples.
+func (w *outputWatcher) forget(before time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ages = slices.DeleteFunc(w.ages, func(a age) bool { return a.at.Before(before) })

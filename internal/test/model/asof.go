@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// AsOf returns what it comes to when left records look right ones up as of their
-// own times. A right record is a row of a table whose history reaches retention ms
-// back; of s, Grace, KeepLeft, Partitions, Bounds and Regrouped count.
+// AsOf returns the expected outcome of an as-of join. Each left record looks up the right row that was valid at its
+// timestamp, in a table that keeps retention ms of history. It uses the fields Grace, KeepLeft, Partitions, Bounds and
+// Regrouped of s.
 func AsOf(s JoinSetup, retention int64, events []JoinEvent, end bool) AsOfOutcome {
 	r := &asOfRun{JoinSetup: s, retention: retention, inputs: newInputs(s)}
 	for _, e := range events {
@@ -15,20 +15,20 @@ func AsOf(s JoinSetup, retention int64, events []JoinEvent, end bool) AsOfOutcom
 			r.take(e)
 		}
 		r.step(s, e)
-		r.leave()
+		r.emitDue()
 	}
 	if end {
 		r.end()
-		r.leave()
+		r.emitDue()
 	}
 	return r.AsOfOutcome
 }
 
-// An AsOfOutcome is what lookups come to.
+// An AsOfOutcome is the expected outcome of an as-of join.
 type AsOfOutcome struct {
 	Results []Joined
 	Late    int64 // left records
-	TooOld  int64 // rows
+	TooOld  int64 // right rows older than the retention
 }
 
 type asOfRun struct {
@@ -36,12 +36,12 @@ type asOfRun struct {
 	AsOfOutcome
 	inputs
 	retention int64
-	rows      []*waiter
-	waiting   []*waiter
+	rows      []*bufferedRecord
+	waiting   []*bufferedRecord
 }
 
 func (r *asOfRun) take(e JoinEvent) {
-	w := &waiter{e: e, partition: e.Partition, side: e.Side, carried: r.watermarks[e.Side][e.Partition]}
+	w := &bufferedRecord{e: e, partition: e.Partition, side: e.Side, carried: r.watermarks[e.Side][e.Partition]}
 	if r.Regrouped {
 		w.partition = -1
 	}
@@ -57,9 +57,9 @@ func (r *asOfRun) take(e JoinEvent) {
 	}
 }
 
-// leave lets those leave who have waited long enough.
-func (r *asOfRun) leave() {
-	var leaving, rest []*waiter
+// emitDue joins the buffered left records whose grace period has expired.
+func (r *asOfRun) emitDue() {
+	var leaving, rest []*bufferedRecord
 	for _, w := range r.waiting {
 		if w.e.Time+r.Grace < r.reached[max(w.partition, 0)] {
 			leaving = append(leaving, w)
@@ -68,7 +68,9 @@ func (r *asOfRun) leave() {
 		}
 	}
 	r.waiting = rest
-	slices.SortStableFunc(leaving, func(a, b *waiter) int { return cmp.Or(cmp.Compare(a.e.Time, b.e.Time), cmp.Compare(a.e.Key, b.e.Key)) })
+	slices.SortStableFunc(leaving, func(a, b *bufferedRecord) int {
+		return cmp.Or(cmp.Compare(a.e.Time, b.e.Time), cmp.Compare(a.e.Key, b.e.Key))
+	})
 	for _, w := range leaving {
 		j := Joined{Partition: w.partition, Key: w.e.Key, Left: w.e.ID, Right: r.lookUp(w), Time: w.e.Time}
 		if j.Right >= 0 || r.KeepLeft {
@@ -77,10 +79,10 @@ func (r *asOfRun) leave() {
 	}
 }
 
-// lookUp returns the row that a record finds: of those that are not newer than it,
-// and were known in time, the newest, and of equals the last; -1 if there is none.
-func (r *asOfRun) lookUp(w *waiter) int {
-	var found *waiter
+// lookUp returns the ID of the newest row that is not newer than the record and arrived within its grace period, or -1.
+// The last row wins a tie.
+func (r *asOfRun) lookUp(w *bufferedRecord) int {
+	var found *bufferedRecord
 	for _, row := range r.rows {
 		fits := row.partition == w.partition && row.e.Key == w.e.Key && row.e.Time <= w.e.Time && row.carried <= w.e.Time+r.Grace
 		if fits && (found == nil || row.e.Time >= found.e.Time) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// A Pair is a window of windows.
+// A Pair is a second-stage window that contains final results of first-stage windows.
 type Pair struct {
-	Partition  int // as of a Window
+	Partition  int // see Window.Partition
 	Key        string
 	Start, End int64
 	Windows    []Window

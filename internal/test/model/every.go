@@ -2,19 +2,18 @@ package model
 
 import "fmt"
 
-// A limit is what a key's updates come to.
+// A limit is the rate-limiting state of one key.
 type limit struct {
 	value, waiting string
 	until          int64
 	open           bool
 }
 
-// Every returns the updates of the left table that leave when they may once in d ms
-// only, as "KEY VALUE @TIME", to the end of time. It is made for one partition
-// whose watermark is its latest time.
+// Every returns the left table's updates, rate-limited to one per key every d ms, as "KEY VALUE @TIME". Pending updates
+// are flushed at the end. It assumes one partition whose watermark is its highest timestamp.
 func Every(events []TableEvent, d int64) (list []string) {
 	keys, mark := map[string]*limit{}, int64(never)
-	ring := func(mark int64, again bool) {
+	fire := func(mark int64, again bool) {
 		for {
 			next, l := "", (*limit)(nil)
 			for k, n := range keys {
@@ -44,7 +43,7 @@ func Every(events []TableEvent, d int64) (list []string) {
 		if e.Deleted {
 			value = "deleted"
 		}
-		// Where time has come for some to leave, updates are sent on first.
+		// If a timer is due, the update is forwarded before the watermark advances.
 		before := mark
 		mark = max(mark, e.Time)
 		from := mark
@@ -63,8 +62,8 @@ func Every(events []TableEvent, d int64) (list []string) {
 			l.open, l.until = true, from+d
 		}
 		l.value = value
-		ring(mark, true)
+		fire(mark, true)
 	}
-	ring(-never, false)
+	fire(-never, false)
 	return list
 }

@@ -5,36 +5,34 @@ import (
 	"slices"
 )
 
-// A Forever is one window for each key that never closes, in a task of its own, with
-// results on the way.
+// A Forever models a global window in a single task: one window per key that never closes and emits early results.
 type Forever struct {
 	Inputs  int   // partitions that the task reads
-	Bound   int64 // of their watermarks, ms
-	Records int   // every so many records of a key it has a result; 0: never for that
-	Period  int64 // when a period of event time is over, keys that have changed have one; 0: there is none
-	Afresh  bool  // keys begin anew after each
+	Bound   int64 // out-of-orderness bound, ms
+	Records int   // emit after this many records of a key; 0 disables
+	Period  int64 // emit changed keys at this event-time interval; 0 disables
+	Afresh  bool  // reset the window after each result
 }
 
-// An Early is a result of a Forever.
+// An Early is an early result of a global window.
 type Early struct {
 	Key  string
 	Time int64
 	IDs  []int // of the records in it
 }
 
-// An endless is the window of a key.
-type endless struct {
+// A globalWindow is the state of one key.
+type globalWindow struct {
 	ids     []int
-	counted int   // records since the last result that came of their number
-	latest  int64 // time of a record
+	counted int   // records since the last count-triggered result
+	latest  int64 // highest timestamp
 	changed bool
-	rings   int64 // when its period is over; never if none is under way
+	firesAt int64 // end of the current period, or never
 }
 
-// Results returns what the events lead to, by key and then in order, up to the end of a
-// bounded run.
+// Results returns the expected results of a bounded run, ordered by key and then by emission.
 func (f Forever) Results(events []Event) (all []Early) {
-	keys, reached := map[string]*endless{}, int64(never)
+	keys, reached := map[string]*globalWindow{}, int64(never)
 	watermarks := slices.Repeat([]int64{never}, f.Inputs)
 	result := func(key string, time int64) {
 		k := keys[key]
@@ -48,15 +46,15 @@ func (f Forever) Results(events []Event) (all []Early) {
 		case Record:
 			k := keys[e.Key]
 			if k == nil {
-				k = &endless{latest: never, rings: never}
+				k = &globalWindow{latest: never, firesAt: never}
 				keys[e.Key] = k
 			}
 			k.ids, k.latest, k.changed = append(k.ids, e.ID), max(k.latest, e.Time), true
 			if k.counted++; k.counted == f.Records {
 				k.counted = 0
 				result(e.Key, e.Time)
-			} else if f.Period > 0 && k.rings == never {
-				k.rings = f.over(max(e.Time, reached))
+			} else if f.Period > 0 && k.firesAt == never {
+				k.firesAt = f.nextPeriodEnd(max(e.Time, reached))
 			}
 			watermarks[e.Partition] = max(watermarks[e.Partition], e.Time-f.Bound)
 		case Advance:
@@ -66,8 +64,8 @@ func (f Forever) Results(events []Event) (all []Early) {
 		}
 		reached = max(reached, slices.Min(watermarks))
 		for key, k := range keys {
-			if at := k.rings; at != never && at <= reached {
-				if k.rings = never; k.changed {
+			if at := k.firesAt; at != never && at <= reached {
+				if k.firesAt = never; k.changed {
 					result(key, at)
 				}
 			}
@@ -82,8 +80,8 @@ func (f Forever) Results(events []Event) (all []Early) {
 	return all
 }
 
-// over is the first end of a period behind a time.
-func (f Forever) over(time int64) int64 {
+// nextPeriodEnd returns the first period boundary after time.
+func (f Forever) nextPeriodEnd(time int64) int64 {
 	at := time + 1
 	for at%f.Period != 0 {
 		at++

@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// grow puts a record into the cumulative windows that hold its time.
-func (r *run) grow(e Event) {
+// cumulative adds a record to the cumulative windows that contain its timestamp.
+func (r *run) cumulative(e Event) {
 	missed, took := false, false
 	for start := e.Time - r.Size + 1; start <= e.Time; start++ {
 		if (start-r.Offset)%r.Size != 0 {
@@ -14,7 +14,7 @@ func (r *run) grow(e Event) {
 				continue
 			}
 			w := Window{r.group(e), e.Key, start, end, []int{e.ID}}
-			if r.passed(w, e) {
+			if r.isClosedFor(w, e) {
 				missed = true
 				continue
 			}
@@ -28,11 +28,11 @@ func (r *run) grow(e Event) {
 	if !took {
 		r.Late = append(r.Late, e.ID)
 	}
-	r.unite()
+	r.mergeDuplicates()
 }
 
-// unite makes one of those open windows that are the same.
-func (r *run) unite() {
+// mergeDuplicates merges open windows with the same partition, key and bounds.
+func (r *run) mergeDuplicates() {
 	var open []Window
 	for _, w := range r.Open {
 		i := slices.IndexFunc(open, func(o Window) bool {

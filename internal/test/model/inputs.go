@@ -1,9 +1,9 @@
 package model
 
-// inputs are how far the two streams of a join have come.
+// inputs tracks the watermarks of both sides of a join.
 type inputs struct {
 	watermarks [2][]int64 // by side and partition
-	reached    []int64    // the watermark that the join goes by, by partition; one if regrouped
+	reached    []int64    // the join's watermark by partition; all equal if Regrouped
 }
 
 func newInputs(s JoinSetup) (in inputs) {
@@ -14,7 +14,7 @@ func newInputs(s JoinSetup) (in inputs) {
 	return in
 }
 
-// step moves the watermarks on behind an event.
+// step advances the watermarks after an event.
 func (in *inputs) step(s JoinSetup, e JoinEvent) {
 	switch e.Kind {
 	case Record:
@@ -45,7 +45,7 @@ func (in *inputs) step(s JoinSetup, e JoinEvent) {
 	}
 }
 
-// end lets time go on for ever.
+// end advances the join's watermark to infinity.
 func (in *inputs) end() {
 	for i := range in.reached {
 		in.reached[i] = -never

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// A JoinSetup is how two streams are joined. All times are in ms.
+// A JoinSetup configures the model of a stream-stream join. All times are in ms.
 type JoinSetup struct {
 	Before, After, Grace int64
-	KeepLeft, KeepRight  bool // a record of the side that met none leaves alone
-	// Self joins the left stream with itself: each record is one of both sides.
+	KeepLeft, KeepRight  bool // emit unmatched records of that side
+	// Self joins the left stream with itself: each record enters both sides.
 	Self       bool
 	Partitions int
-	Bounds     [2]int64 // of the watermarks, by side
-	// Regrouped puts repartition topics in between: all partitions of both streams
-	// then make up one watermark. Without it every partition is on its own.
+	Bounds     [2]int64 // out-of-orderness bound by side
+	// Regrouped repartitions both inputs, so that all partitions share one watermark. Otherwise partitions are
+	// independent.
 	Regrouped bool
 	Second    int64 // size of the windows that results go into; 0: none
 }
@@ -26,42 +26,42 @@ type JoinEvent struct {
 	Deleted bool // the record is a tombstone
 }
 
-// A Joined is a result: a pair, or a record that left alone.
+// A Joined is a join result: a matched pair or an unmatched record.
 type Joined struct {
-	Partition   int // as of a Window
+	Partition   int // see Window.Partition
 	Key         string
 	Left, Right int // ids; -1: none
 	Time        int64
 	carried     int64
 }
 
-// A JoinOutcome is what a run comes to.
+// A JoinOutcome is the expected outcome of a stream-stream join.
 type JoinOutcome struct {
-	Results []Joined // in the order in which they came
-	Late    int64    // records, once for each side that they are of
-	Lost    int64    // records that were late on all sides that they are of
-	Finals  []Window // windows of results, with their places in Results
+	Results []Joined // in emission order
+	Late    int64    // late records, counted once per side
+	Lost    int64    // records that were late on every side they entered
+	Finals  []Window // closed downstream windows; IDs index Results
 	Missed  int64    // results that were too late for their window
 }
 
-// A waiter is a record that was not late.
-type waiter struct {
-	e         JoinEvent
-	partition int
-	side      int
-	carried   int64
-	met, gone bool
+// A bufferedRecord is an on-time record in the join buffer.
+type bufferedRecord struct {
+	e                JoinEvent
+	partition        int
+	side             int
+	carried          int64
+	matched, expired bool
 }
 
 type joinRun struct {
 	JoinSetup
 	JoinOutcome
 	inputs
-	all  []*waiter
+	all  []*bufferedRecord
 	open []Window
 }
 
-// Join returns what the events come to. With end, time then goes on for ever.
+// Join returns the expected outcome of joining the events. If end is set, the watermark finally advances to infinity.
 func Join(s JoinSetup, events []JoinEvent, end bool) JoinOutcome {
 	r := &joinRun{JoinSetup: s, inputs: newInputs(s)}
 	for _, e := range events {
@@ -75,24 +75,24 @@ func Join(s JoinSetup, events []JoinEvent, end bool) JoinOutcome {
 			}
 		}
 		r.step(s, e)
-		r.leave()
+		r.expire()
 	}
 	if end {
 		r.end()
-		r.leave()
+		r.expire()
 	}
 	return r.JoinOutcome
 }
 
-// over is the watermark at which a record's wait is over.
-func (r *joinRun) over(side int, time int64) int64 {
+// expiresAt returns the watermark at which a record can no longer match.
+func (r *joinRun) expiresAt(side int, time int64) int64 {
 	if side == 0 {
 		return time + max(r.After, 0) + r.Grace + 1
 	}
 	return time + max(r.Before, 0) + r.Grace + 1
 }
 
-// hold is how far the results are behind.
+// hold returns how far the output watermark lags behind the input watermark.
 func (r *joinRun) hold() int64 {
 	h := r.Grace
 	if r.KeepLeft {
@@ -104,58 +104,59 @@ func (r *joinRun) hold() int64 {
 	return h
 }
 
-// take lets a record meet all that came before it, unless it is late.
+// take joins a record with the buffered records of the other side and buffers it. It returns false if the record is
+// late.
 func (r *joinRun) take(e JoinEvent, side int) bool {
-	me := &waiter{e: e, partition: e.Partition, side: side, carried: r.watermarks[e.Side][e.Partition]}
+	me := &bufferedRecord{e: e, partition: e.Partition, side: side, carried: r.watermarks[e.Side][e.Partition]}
 	if r.Regrouped {
 		me.partition = -1
 	}
-	if r.over(side, e.Time) <= me.carried {
+	if r.expiresAt(side, e.Time) <= me.carried {
 		r.Late++
 		return false
 	}
-	var others []*waiter
+	var others []*bufferedRecord
 	for _, o := range r.all {
 		if o.side != side && o.partition == me.partition && o.e.Key == e.Key {
 			others = append(others, o)
 		}
 	}
-	slices.SortStableFunc(others, func(a, b *waiter) int { return cmp.Compare(a.e.Time, b.e.Time) })
+	slices.SortStableFunc(others, func(a, b *bufferedRecord) int { return cmp.Compare(a.e.Time, b.e.Time) })
 	for _, o := range others {
 		left, right := me, o
 		if side == 1 {
 			left, right = o, me
 		}
 		apart := right.e.Time - left.e.Time
-		if apart < -r.Before || apart > r.After || r.over(o.side, o.e.Time) <= me.carried || r.over(side, e.Time) <= o.carried {
+		if apart < -r.Before || apart > r.After || r.expiresAt(o.side, o.e.Time) <= me.carried || r.expiresAt(side, e.Time) <= o.carried {
 			continue
 		}
-		me.met, o.met = true, true
+		me.matched, o.matched = true, true
 		r.result(Joined{me.partition, e.Key, left.e.ID, right.e.ID, max(e.Time, o.e.Time), max(me.carried, o.carried) - r.hold()})
 	}
 	r.all = append(r.all, me)
 	return true
 }
 
-// leave lets records leave whose wait is over, and then closes windows.
-func (r *joinRun) leave() {
-	var leaving []*waiter
+// expire expires buffered records, emits the unmatched ones of outer joins, and closes downstream windows.
+func (r *joinRun) expire() {
+	var leaving []*bufferedRecord
 	for _, w := range r.all {
-		if !w.gone && r.over(w.side, w.e.Time) <= r.reached[max(w.partition, 0)] {
-			w.gone = true
+		if !w.expired && r.expiresAt(w.side, w.e.Time) <= r.reached[max(w.partition, 0)] {
+			w.expired = true
 			leaving = append(leaving, w)
 		}
 	}
-	slices.SortStableFunc(leaving, func(a, b *waiter) int {
-		return cmp.Or(cmp.Compare(r.over(a.side, a.e.Time), r.over(b.side, b.e.Time)), cmp.Compare(a.e.Key, b.e.Key),
+	slices.SortStableFunc(leaving, func(a, b *bufferedRecord) int {
+		return cmp.Or(cmp.Compare(r.expiresAt(a.side, a.e.Time), r.expiresAt(b.side, b.e.Time)), cmp.Compare(a.e.Key, b.e.Key),
 			cmp.Compare(a.side, b.side), cmp.Compare(a.e.Time, b.e.Time))
 	})
 	for _, w := range leaving {
-		j := Joined{w.partition, w.e.Key, w.e.ID, -1, w.e.Time, r.over(w.side, w.e.Time) - 1 - r.hold()}
+		j := Joined{w.partition, w.e.Key, w.e.ID, -1, w.e.Time, r.expiresAt(w.side, w.e.Time) - 1 - r.hold()}
 		if w.side == 1 {
 			j.Left, j.Right = -1, w.e.ID
 		}
-		if !w.met && (w.side == 0 && r.KeepLeft || w.side == 1 && r.KeepRight) {
+		if !w.matched && (w.side == 0 && r.KeepLeft || w.side == 1 && r.KeepRight) {
 			r.result(j)
 		}
 	}

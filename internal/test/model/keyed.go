@@ -5,29 +5,28 @@ import (
 	"slices"
 )
 
-// A KeyedSetup is how operators run that remember something of each key. Each
-// partition is on its own.
+// A KeyedSetup configures the model of Deduplicate, LatestVersion and a count with TTL. Partitions are independent.
 type KeyedSetup struct {
 	Partitions int
-	Bound      int64 // of the watermarks, ms
-	Within     int64 // of duplicates, ms
+	Bound      int64 // out-of-orderness bound, ms
+	Within     int64 // deduplication interval, ms
 	TTL        int64 // of versions and counts, ms; 0: for ever
 }
 
-// A KeyedEvent is an event; a record has a value, which is its id and its version.
+// A KeyedEvent is an event whose Value serves as both deduplication ID and version.
 type KeyedEvent struct {
 	Event
 	Value int64
 }
 
-// A KeyedOutcome are the IDs of records, and what is counted in the end.
+// A KeyedOutcome lists record IDs by how each operator classified them, and the final counts.
 type KeyedOutcome struct {
 	Unique, Duplicate, Late []int // Deduplicate
 	Newer, Stale            []int // LatestVersion
 	Counts                  []string
 }
 
-// Keyed returns what the events come to. It looks at all records before one.
+// Keyed returns the expected outcome of Deduplicate, LatestVersion and a count with TTL for the events.
 func Keyed(s KeyedSetup, events []KeyedEvent) (o KeyedOutcome) {
 	watermarks := make([]int64, s.Partitions)
 	for p := range watermarks {
@@ -88,5 +87,5 @@ func Keyed(s KeyedSetup, events []KeyedEvent) (o KeyedOutcome) {
 	return o
 }
 
-// partitionOf is the partition that a key of a run begins with.
+// partitionOf returns the partition encoded in the first digit of key.
 func partitionOf(key string) int { return int(key[0] - '0') }

@@ -1,7 +1,5 @@
-// Package model says what windows must come out of a sequence of records, in the
-// plainest way there is: every window and every record is looked at each time.
-// It shares no code with the engine, so that a mistake in one is not repeated in
-// the other, and is what the engine is compared with.
+// Package model contains brute-force reference implementations of windows, joins, tables and processors. Tests compare
+// the engine with them. The package shares no code with the engine, so that the two cannot share a bug.
 package model
 
 import (
@@ -9,34 +7,33 @@ import (
 	"slices"
 )
 
-// Windows are fixed windows, sessions if Gap is positive, such as slide if Slide is,
-// or such as grow if Step is. All are in ms.
+// Windows defines session windows if Gap is positive, sliding windows if Slide is, cumulative windows if Step is, and
+// tumbling or hopping windows otherwise. All fields are in ms.
 type Windows struct {
 	Size, Advance, Offset int64
 	Gap                   int64
-	Slide                 int64 // two records are together if they are at most that far apart
+	Slide                 int64 // maximum time difference within a sliding window
 	Step                  int64 // by which windows grow up to Size
 	Grace                 int64
 }
 
-// A Setup is how a topology reads its records.
+// A Setup configures the windows, partitions and watermarks of the model.
 type Setup struct {
 	Windows
 	Partitions int
-	Bound      int64 // of the watermarks, ms
-	// Idle is the idle timeout on the clock, ms; 0: none. The engine looks at the
-	// clock every tenth of it, and silence begins at the first look after a record.
+	Bound      int64 // out-of-orderness bound, ms
+	// Idle is the wall-clock idle timeout in ms; 0 disables it. The engine checks every Idle/10, and the timeout starts
+	// at the first check after a record.
 	Idle int64
-	// Found says that partitions are topics which a pattern matches: event time waits for
-	// one only once something was written to it.
+	// Found treats partitions as topics discovered by a pattern. Each holds back the watermark only after its first
+	// record.
 	Found bool
-	// Regrouped puts a repartition topic in between: all partitions then make up
-	// one watermark, and a key is one wherever its records come from. Without it
-	// every partition is on its own.
+	// Regrouped repartitions the input, so that all partitions share one watermark and key space. Otherwise partitions
+	// are independent.
 	Regrouped bool
 }
 
-// A Kind is what happens in an Event.
+// A Kind is the type of an Event.
 type Kind int
 
 // The kinds of events.
@@ -44,7 +41,7 @@ const (
 	Record  Kind = iota // a record is written
 	Advance             // event time moves on to Time in all partitions
 	Sleep               // the clock moves by Time
-	Restart             // the process starts again: it has to find out anew what is idle
+	Restart             // the process restarts, which resets idle detection
 )
 
 // An Event is one step of a run.
@@ -61,19 +58,18 @@ type Window struct {
 	Partition  int // -1 if regrouped
 	Key        string
 	Start, End int64 // [Start, End)
-	IDs        []int // in the order in which they came
+	IDs        []int // in arrival order
 }
 
-// An Outcome is what a run comes to.
+// An Outcome is the expected result of a windowed aggregation.
 type Outcome struct {
 	Finals []Window // closed ones, by end, key and start
 	Open   []Window // the others, likewise
 	Late   []int    // records that went into no window
 	Missed int64    // windows that records were too late for
-	// Undefined says that the outcome is not a function of the records, and means
-	// nothing: all partitions were idle at once, and where time then stands depends
-	// on which was the last; or a late record was saved by an open session, in
-	// reach of one that closed more than two gaps ago and may be forgotten.
+	// Undefined means that the outcome is nondeterministic and must not be compared. Either all partitions were idle at
+	// once, so the watermark depends on which became idle last; or a late record touched both an open session and one
+	// that closed more than two gaps ago, which the engine may have deleted.
 	Undefined bool
 }
 
@@ -83,22 +79,21 @@ const never = -1 << 60
 type run struct {
 	Setup
 	Outcome
-	now        int64
-	watermarks []int64 // of partitions
-	silent     []int64 // since when, on the clock
-	idle       []bool
-	found      []bool
-	reached    []int64 // the watermark that windows close at, by partition; one if regrouped
-	slid       []slid
+	now            int64
+	watermarks     []int64 // of partitions
+	idleSince      []int64 // wall-clock time
+	idle           []bool
+	found          []bool
+	reached        []int64 // operator watermark by partition; all equal if Regrouped
+	slidingRecords []slidingRecord
 }
 
-// Run returns what the events come to. With end, time then goes on for ever and
-// everything closes.
+// Run returns the expected windows for the events. If end is set, all windows are closed after the last event.
 func Run(s Setup, events []Event, end bool) Outcome {
 	r := &run{Setup: s}
 	for range s.Partitions {
 		r.watermarks, r.reached = append(r.watermarks, never), append(r.reached, never)
-		r.silent, r.idle, r.found = append(r.silent, 0), append(r.idle, false), append(r.found, !s.Found)
+		r.idleSince, r.idle, r.found = append(r.idleSince, 0), append(r.idle, false), append(r.found, !s.Found)
 	}
 	for _, e := range events {
 		r.step(e)
@@ -128,12 +123,12 @@ func (r *run) step(e Event) {
 		case r.Slide > 0:
 			r.slide(e)
 		case r.Step > 0:
-			r.grow(e)
+			r.cumulative(e)
 		default:
 			r.fixed(e)
 		}
 		r.watermarks[e.Partition] = max(r.watermarks[e.Partition], e.Time-r.Bound)
-		r.silent[e.Partition], r.idle[e.Partition] = r.now+r.Idle/10, false
+		r.idleSince[e.Partition], r.idle[e.Partition] = r.now+r.Idle/10, false
 	case Advance:
 		for i := range r.watermarks {
 			r.watermarks[i] = max(r.watermarks[i], e.Time)
@@ -141,18 +136,18 @@ func (r *run) step(e Event) {
 	case Sleep:
 		r.now += e.Time
 		for i := range r.idle {
-			r.idle[i] = r.Idle > 0 && r.now-r.silent[i] >= r.Idle
+			r.idle[i] = r.Idle > 0 && r.now-r.idleSince[i] >= r.Idle
 		}
 	case Restart:
 		for i := range r.idle {
-			r.idle[i], r.silent[i] = false, r.now
+			r.idle[i], r.idleSince[i] = false, r.now
 		}
 	}
-	r.reach()
+	r.advanceWatermarks()
 }
 
-// reach moves the watermarks at which windows close.
-func (r *run) reach() {
+// advanceWatermarks derives the operator watermarks from the partition watermarks.
+func (r *run) advanceWatermarks() {
 	if !r.Regrouped {
 		copy(r.reached, r.watermarks)
 		return
@@ -186,8 +181,8 @@ func (r *run) deadline(w Window) int64 {
 	return w.End + r.Grace
 }
 
-// passed reports whether a window is closed for a record, or altogether.
-func (r *run) passed(w Window, e Event) bool {
+// isClosedFor reports whether the record's partition watermark or the operator watermark has closed the window.
+func (r *run) isClosedFor(w Window, e Event) bool {
 	return r.deadline(w) <= max(r.watermarks[e.Partition], r.reached[e.Partition])
 }
 
@@ -200,7 +195,7 @@ func (r *run) fixed(e Event) {
 			continue
 		}
 		w := Window{r.group(e), e.Key, start, start + r.Size, []int{e.ID}}
-		if r.passed(w, e) {
+		if r.isClosedFor(w, e) {
 			r.Missed++
 			continue
 		}
@@ -219,9 +214,8 @@ func (r *run) fixed(e Event) {
 	}
 }
 
-// session makes one session of a record and those that it touches. A record is
-// late if one of those is closed for it, and if it touches none, when a session of
-// its own would be.
+// session merges a record with all sessions within the gap. The record is late if any of them is closed or, if there
+// are none, if its own session would be.
 func (r *run) session(e Event) {
 	w := Window{r.group(e), e.Key, e.Time, e.Time + 1, nil}
 	touches := func(o Window) bool {
@@ -235,10 +229,10 @@ func (r *run) session(e Event) {
 			others = append(others, o)
 			continue
 		}
-		late = late || r.passed(o, e)
+		late = late || r.isClosedFor(o, e)
 		w.Start, w.End, w.IDs = min(w.Start, o.Start), max(w.End, o.End), append(w.IDs, o.IDs...)
 	}
-	late = late || w.IDs == nil && r.passed(w, e)
+	late = late || w.IDs == nil && r.isClosedFor(w, e)
 	if !late && slices.ContainsFunc(r.Finals, touches) {
 		late = true
 		r.Undefined = r.Undefined || r.forgotten(r.Finals, touches)
@@ -252,8 +246,8 @@ func (r *run) session(e Event) {
 	r.Open = append(others, w)
 }
 
-// forgotten reports whether all of those sessions closed so long ago that a
-// record in their reach is late by itself.
+// forgotten reports whether all selected sessions closed at least two gaps ago, so that the engine may have deleted
+// them.
 func (r *run) forgotten(closed []Window, which func(Window) bool) bool {
 	return !slices.ContainsFunc(closed, func(w Window) bool {
 		recent := Window{End: w.End + 2*r.Gap}
@@ -261,10 +255,10 @@ func (r *run) forgotten(closed []Window, which func(Window) bool) bool {
 	})
 }
 
-// close closes what is due.
+// close moves the windows whose deadline has passed to Finals.
 func (r *run) close() {
 	if r.Slide > 0 {
-		r.findSlid()
+		r.rebuildSliding()
 	}
 	var open []Window
 	for _, w := range r.Open {

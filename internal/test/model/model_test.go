@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/test/model"
 )
 
-// What checks the engine must not be made of it.
-func TestImportsNothingOfOurs(t *testing.T) {
+// The model must stay independent of the engine.
+func TestImportsOnlyStandardLibrary(t *testing.T) {
 	files, err := os.ReadDir(".")
 	require.NoError(t, err)
 	for _, f := range files {
@@ -32,8 +32,7 @@ func record(p int, key string, time int64, id int) model.Event {
 	return model.Event{Partition: p, Key: key, Time: time, ID: id}
 }
 
-// The model itself is held against windows worked out by hand.
-func TestByHand(t *testing.T) {
+func TestRunMatchesKnownResults(t *testing.T) {
 	tumbling := model.Windows{Size: 10, Advance: 10, Grace: 5}
 	for name, c := range map[string]struct {
 		setup  model.Setup
@@ -61,7 +60,7 @@ func TestByHand(t *testing.T) {
 			[]model.Event{record(0, "k", 0, 1), record(0, "k", 5, 2), record(0, "k", 11, 3)},
 			model.Outcome{Finals: []model.Window{{0, "k", 0, 6, []int{1, 2}}}, Open: []model.Window{{0, "k", 11, 12, []int{3}}}},
 		},
-		"the slowest partition closes, its own partition judges": {
+		"the slowest partition closes windows; a record's own partition decides lateness": {
 			model.Setup{Windows: model.Windows{Size: 10, Advance: 10}, Partitions: 2, Regrouped: true},
 			[]model.Event{record(0, "k", 20, 1), record(0, "k", 3, 2), record(1, "k", 3, 3), record(1, "k", 15, 4)},
 			model.Outcome{
@@ -69,7 +68,7 @@ func TestByHand(t *testing.T) {
 				Late: []int{2}, Missed: 1,
 			},
 		},
-		"what was closed for want of an idle partition is late for it": {
+		"a record is late if its window closed while its partition was idle": {
 			model.Setup{Windows: model.Windows{Size: 10, Advance: 10}, Partitions: 2, Regrouped: true, Idle: 100},
 			[]model.Event{{Kind: model.Sleep, Time: 60}, record(0, "k", 20, 1), {Kind: model.Sleep, Time: 40}, record(1, "k", 3, 2)},
 			model.Outcome{Open: []model.Window{{-1, "k", 20, 30, []int{1}}}, Late: []int{2}, Missed: 1},

@@ -10,39 +10,45 @@ import (
 	"strings"
 )
 
-// A ScriptSetup is how a processor runs that does what its records say. Each
-// partition is on its own.
+// A ScriptSetup configures the model of a processor that executes the commands in its records. Partitions are
+// independent.
 type ScriptSetup struct {
 	Partitions int
-	Bound      int64 // of the watermarks, ms
+	Bound      int64 // out-of-orderness bound, ms
 	TTL        int64 // of value, list and map, ms; 0: for ever
 }
 
-// A ScriptEvent is an event; a record's steps are parted by semicolons, those
-// that timers are to take by bars:
+// A ScriptEvent is an event with commands for the processor, separated by semicolons:
 //
-//	v=X v? v-  l+X l? l-  mK=X mK? mK- m? m-  rAB RAB  tN uN t- u-  wN w-  eN e-  on=X  !X  ~  wm?  fail
+//	v=X v? v-           set, emit or clear the value
+//	l+X l? l-           append to, emit or clear the list
+//	mK=X mK? mK- m? m-  put, emit or delete map entry K; emit or clear the map
+//	rAB RAB             emit map entries A to B; R reverses and deletes them
+//	tN uN t- u-         set or cancel an event-time timer
+//	wN w- eN e-         set or cancel the wall-clock or periodic timer
+//	on=X                run commands X, separated by |, when a timer fires
+//	!X ~ wm?            emit X, a tombstone or the watermark
+//	fail                fail the call
 type ScriptEvent struct {
 	Event
 	Steps string
 }
 
-// A ScriptOutcome is what came out, in order, as "KEY TEXT @TIME", what is kept,
-// and how many calls have failed.
+// A ScriptOutcome holds the expected output as "KEY TEXT @TIME", the final state, and the number of failed calls.
 type ScriptOutcome struct {
 	Out    []string
 	Kept   []string
 	Failed int64
 }
 
-// An item is a piece of state that was written at a time.
+// An item is a state value and its write timestamp.
 type item struct {
 	value string
 	at    int64
 }
 
-// An alarm is a timer that is set.
-type alarm struct {
+// A timer is a pending timer of one key.
+type timer struct {
 	at, period, set int64
 	ended           bool
 }
@@ -52,13 +58,13 @@ type script struct {
 	value, on []item // one or none
 	list      []item
 	table     map[string]item
-	alarms    map[string]alarm
+	timers    map[string]timer
 }
 
 func (s *script) clone() *script {
 	return &script{
 		value: slices.Clone(s.value), on: slices.Clone(s.on), list: slices.Clone(s.list),
-		table: maps.Clone(s.table), alarms: maps.Clone(s.alarms),
+		table: maps.Clone(s.table), timers: maps.Clone(s.timers),
 	}
 }
 
@@ -67,14 +73,14 @@ type scriptRun struct {
 	*scripts
 	keys      map[string]*script
 	watermark int64
-	fired     int64 // the watermark at which all that was due had rung
+	fired     int64 // watermark up to which all timers have fired
 }
 
 // scripts is a whole run.
 type scripts struct {
 	ScriptSetup
 	ScriptOutcome
-	now    int64 // on the clock
+	now    int64 // wall-clock time
 	ending bool
 }
 
@@ -84,15 +90,15 @@ type call struct {
 	*script
 	key       string
 	time      int64
-	expired   int64 // what was to live until then is gone
+	expired   int64 // items that expire at or before this time are invisible
 	watermark int64
-	rings     string // the timer that rings
-	rangAt    int64
+	firing    string // name of the firing timer
+	firedAt   int64
 	out       []string
 	failed    bool
 }
 
-// Scripts returns what the events come to. With end, time then is at its end.
+// Scripts returns the expected outcome of the events. If end is set, the watermark finally advances to infinity.
 func Scripts(s ScriptSetup, events []ScriptEvent, end bool) ScriptOutcome {
 	all := &scripts{ScriptSetup: s}
 	runs := make([]*scriptRun, s.Partitions)
@@ -113,7 +119,7 @@ func Scripts(s ScriptSetup, events []ScriptEvent, end bool) ScriptOutcome {
 			all.now += e.Time
 		}
 		for _, r := range runs {
-			r.ring()
+			r.fireDue()
 		}
 	}
 	for _, r := range runs {
@@ -123,35 +129,35 @@ func Scripts(s ScriptSetup, events []ScriptEvent, end bool) ScriptOutcome {
 	if all.ending = end; end {
 		for _, r := range runs {
 			r.watermark = math.MaxInt64
-			r.ring()
+			r.fireDue()
 		}
 	}
 	return all.ScriptOutcome
 }
 
-// ring rings what is due, by event time and then by the clock, until nothing is.
-func (r *scriptRun) ring() {
+// fireDue fires event-time timers, then wall-clock timers, until none is due.
+func (r *scriptRun) fireDue() {
 	for again := true; again; {
 		again = false
-		for r.ringFirst("teu", r.watermark) {
+		for r.fireNext("teu", r.watermark) {
 			again = true
 		}
 		if !r.ending {
 			r.fired = r.watermark
 		}
-		for r.ringFirst("w", r.now) {
+		for r.fireNext("w", r.now) {
 			again = true
 		}
 	}
 }
 
-// ringFirst rings the first of some timers that is due, if one is.
-func (r *scriptRun) ringFirst(names string, to int64) bool {
+// fireNext fires the earliest due timer among names and reports whether there was one.
+func (r *scriptRun) fireNext(names string, to int64) bool {
 	key, name := "", ""
-	var first alarm
+	var first timer
 	for _, n := range names {
 		for _, k := range slices.Sorted(maps.Keys(r.keys)) {
-			a, set := r.keys[k].alarms[string(n)]
+			a, set := r.keys[k].timers[string(n)]
 			if !set || a.at > to || r.ending && (a.ended || n == 'w') {
 				continue
 			}
@@ -167,16 +173,16 @@ func (r *scriptRun) ringFirst(names string, to int64) bool {
 	if key == "" {
 		return false
 	}
-	r.rung(key, name, first, to)
+	r.fire(key, name, first, to)
 	return true
 }
 
-func (r *scriptRun) rung(key, name string, a alarm, to int64) {
+func (r *scriptRun) fire(key, name string, a timer, to int64) {
 	s := r.keys[key]
-	if delete(s.alarms, name); a.period > 0 {
-		s.alarms[name] = alarm{at: a.at + a.period, period: a.period, set: a.set, ended: r.ending}
+	if delete(s.timers, name); a.period > 0 {
+		s.timers[name] = timer{at: a.at + a.period, period: a.period, set: a.set, ended: r.ending}
 	}
-	c := &call{key: key, time: a.at, expired: max(a.at, r.fired), watermark: to, rings: name, rangAt: a.at}
+	c := &call{key: key, time: a.at, expired: max(a.at, r.fired), watermark: to, firing: name, firedAt: a.at}
 	when := strconv.FormatInt(a.at, 10)
 	if name == "w" {
 		c.time, c.expired, c.watermark, when = max(a.set, r.fired), r.fired, r.fired, ""
@@ -195,7 +201,7 @@ func (r *scriptRun) rung(key, name string, a alarm, to int64) {
 	r.call(c, steps)
 }
 
-// forget forgets for good what was to live until then.
+// forget deletes the items that expire at or before until.
 func (r *scriptRun) forget(until int64) {
 	for _, s := range r.keys {
 		c := call{scriptRun: r, expired: until}
@@ -218,11 +224,11 @@ func (c *call) live(items []item) (live []item) {
 	return live
 }
 
-// call takes the steps of a call, all or none.
+// call executes the commands atomically.
 func (r *scriptRun) call(c *call, steps string) {
 	before := r.keys[c.key]
 	if before == nil {
-		before = &script{table: map[string]item{}, alarms: map[string]alarm{}}
+		before = &script{table: map[string]item{}, timers: map[string]timer{}}
 	}
 	c.scriptRun, c.script = r, before.clone()
 	for step := range strings.SplitSeq(steps, ";") {
@@ -243,7 +249,7 @@ func (c *call) emit(text string) {
 	c.out = append(c.out, fmt.Sprintf("%s %s @%d", c.key, text, c.time))
 }
 
-// put writes an item anew, or over one that is there.
+// put returns the item that replaces old, with the later of the two timestamps.
 func (c *call) put(old []item, value string) []item {
 	i := item{value, c.time}
 	if live := c.live(old); len(live) > 0 {
@@ -283,7 +289,7 @@ func (c *call) step(step string) {
 	case step[0] == 'r', step[0] == 'R':
 		c.rangeStep(step[0] == 'R', rest[:1], rest[1:])
 	default:
-		c.alarmStep(step[:1], rest)
+		c.timerStep(step[:1], rest)
 	}
 }
 
@@ -333,7 +339,7 @@ func (c *call) tableStep(step string) {
 	}
 }
 
-// rangeStep shows entries of the table, or takes them out, the last first.
+// rangeStep emits a range of map entries. If take is set, it deletes them and emits them in reverse order.
 func (c *call) rangeStep(take bool, from, to string) {
 	var all []string
 	for _, k := range slices.Sorted(maps.Keys(c.table)) {
@@ -350,13 +356,13 @@ func (c *call) rangeStep(take bool, from, to string) {
 	c.emit("r=" + strings.Join(all, "+"))
 }
 
-func (c *call) alarmStep(name, step string) {
+func (c *call) timerStep(name, step string) {
 	if step == "-" {
-		delete(c.alarms, name)
+		delete(c.timers, name)
 		return
 	}
 	n, _ := strconv.ParseInt(step, 10, 64)
-	a := alarm{at: n, set: c.time, ended: c.ending}
+	a := timer{at: n, set: c.time, ended: c.ending}
 	switch name {
 	case "w":
 		a.at = c.now + n
@@ -366,17 +372,17 @@ func (c *call) alarmStep(name, step string) {
 			a.at++
 		}
 	}
-	if old, set := c.alarms[name]; set {
+	if old, set := c.timers[name]; set {
 		a.set = max(a.set, old.set)
 	}
-	if c.rings == name && a.at <= c.rangAt {
+	if c.firing == name && a.at <= c.firedAt {
 		c.failed = true
 		return
 	}
-	c.alarms[name] = a
+	c.timers[name] = a
 }
 
-// kept describes what is kept, once all is forgotten that has expired.
+// kept describes the unexpired state and the pending timers.
 func (r *scriptRun) kept() (list []string) {
 	c := call{scriptRun: r, expired: r.watermark}
 	for k, s := range r.keys {
@@ -391,7 +397,7 @@ func (r *scriptRun) kept() (list []string) {
 				list = append(list, "table "+k+" "+i.value)
 			}
 		}
-		for name, a := range s.alarms {
+		for name, a := range s.timers {
 			list = append(list, fmt.Sprintf("%s %s %d", name, k, a.at))
 		}
 	}

@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// A slid is a record that some window may hold which slides.
-type slid struct {
+// A slidingRecord is a record that may belong to sliding windows.
+type slidingRecord struct {
 	Event
 	group  int
 	missed func(w Window) bool // windows that it came too late for
@@ -13,43 +13,41 @@ type slid struct {
 func (r *run) slide(e Event) {
 	judged := []int64{r.watermarks[e.Partition], r.reached[e.Partition]}
 	missed := func(w Window) bool { return r.deadline(w) <= max(judged[0], judged[1]) }
-	if missed(Window{Start: e.Time - r.Slide, End: e.Time + 1}) { // the first of those
+	if missed(Window{Start: e.Time - r.Slide, End: e.Time + 1}) { // earliest possible window
 		r.Missed++
 	}
-	if missed(Window{Start: e.Time, End: e.Time + r.Slide + 1}) { // the last
+	if missed(Window{Start: e.Time, End: e.Time + r.Slide + 1}) { // latest possible window
 		r.Late = append(r.Late, e.ID)
 		return
 	}
-	r.slid = append(r.slid, slid{e, r.group(e), missed})
+	r.slidingRecords = append(r.slidingRecords, slidingRecord{e, r.group(e), missed})
 }
 
-// findSlid makes all windows anew that are not closed: those from every start at
-// which a record comes in or has gone out.
-func (r *run) findSlid() {
+// rebuildSliding recomputes the open sliding windows. A window exists wherever a record enters or has just left.
+func (r *run) rebuildSliding() {
 	r.Open = nil
-	for i, first := range r.slid {
-		same := func(o slid) bool { return o.group == first.group && o.Key == first.Key }
-		if slices.IndexFunc(r.slid, same) != i {
-			continue // the key was seen to
+	for i, first := range r.slidingRecords {
+		same := func(o slidingRecord) bool { return o.group == first.group && o.Key == first.Key }
+		if slices.IndexFunc(r.slidingRecords, same) != i {
+			continue // key already handled
 		}
 		from, to := first.Time, first.Time
-		for _, o := range r.slid {
+		for _, o := range r.slidingRecords {
 			from, to = min(from, o.Time), max(to, o.Time)
 		}
 		for start := from - r.Slide; start <= to+1; start++ {
-			if w, some := r.slidFrom(start, first); some && !r.isFinal(w) {
+			if w, some := r.slidingWindowAt(start, first); some && !r.isFinal(w) {
 				r.Open = append(r.Open, w)
 			}
 		}
 	}
 }
 
-// slidFrom returns the window of a record's key that begins at start, if there is
-// one.
-func (r *run) slidFrom(start int64, of slid) (Window, bool) {
+// slidingWindowAt returns the window of a record's key that begins at start, if there is one.
+func (r *run) slidingWindowAt(start int64, of slidingRecord) (Window, bool) {
 	w := Window{Partition: of.group, Key: of.Key, Start: start, End: start + r.Slide + 1}
 	changes := false
-	for _, o := range r.slid {
+	for _, o := range r.slidingRecords {
 		if o.group != of.group || o.Key != of.Key {
 			continue
 		}

@@ -7,18 +7,15 @@ import (
 	"strings"
 )
 
-// A TableSetup is how two topics are read as tables, the left one being side 0; or,
-// for Lookups, as a stream and a table.
+// A TableSetup configures two input tables, or a stream and a table for Lookups. The left input is side 0.
 type TableSetup struct {
 	TTL    [2]int64 // of rows, ms; 0: for ever
-	Bounds [2]int64 // of the watermarks, ms
-	// Apart says that each topic has tasks of its own, whose watermarks know nothing
-	// of the other's.
+	Bounds [2]int64 // out-of-orderness bounds, ms
+	// Apart means that the topics are read by separate tasks with independent watermarks.
 	Apart bool
 }
 
-// A TableEvent is an event of one of two topics. Its partition is the one that its
-// key is always in.
+// A TableEvent is an event on one of two topics. All events of a key must use the same partition.
 type TableEvent struct {
 	Event
 	Side    int
@@ -26,7 +23,7 @@ type TableEvent struct {
 	Deleted bool
 }
 
-// String is the event as a line.
+// String formats the event as one line.
 func (e TableEvent) String() string {
 	switch side := []string{"left", "right"}[e.Side]; {
 	case e.Kind == Restart:
@@ -43,9 +40,8 @@ func (e TableEvent) String() string {
 // Rows are the rows of a table.
 type Rows map[string]int64
 
-// Tables returns what becomes of the table that two others make, after each event:
-// the values of every key one after the other, "deleted" where it has none, and
-// what there is in the end.
+// Tables derives a table from the two inputs by calling make after each event. It returns the successive values of each
+// key, with "deleted" for a deletion, and the final table.
 func Tables(
 	s TableSetup, events []TableEvent, make func(l, r Rows) map[string]string,
 ) (changes map[string][]string, end map[string]string) {
@@ -67,8 +63,7 @@ func Tables(
 	return changes, end
 }
 
-// rows are those of one side after events: the last of each key, unless that is a
-// deletion or its time is over for the task.
+// rows returns the latest value of each key on one side, excluding deleted and expired rows.
 func (s TableSetup) rows(side int, events []TableEvent) Rows {
 	rows := Rows{}
 	for _, e := range events {
@@ -95,7 +90,7 @@ func (s TableSetup) taskWatermark(side, partition int, events []TableEvent) int6
 	return min(own, s.watermark(1-side, partition, events))
 }
 
-// watermark is what a partition promises after events.
+// watermark returns a partition's watermark after the events.
 func (s TableSetup) watermark(side, partition int, events []TableEvent) int64 {
 	w := int64(never)
 	for _, e := range events {
@@ -109,10 +104,9 @@ func (s TableSetup) watermark(side, partition int, events []TableEvent) int64 {
 	return w
 }
 
-// Lookups returns what comes out when each left record looks its key up in the
-// right table, as "KEY=VALUE+ROW @TIME". With alone, one that finds no row comes
-// out with "-".
-func Lookups(s TableSetup, events []TableEvent, alone bool) (list []string) {
+// Lookups returns the results of a stream-table join as "KEY=VALUE+ROW @TIME". If leftJoin is set, unmatched records
+// have the row "-".
+func Lookups(s TableSetup, events []TableEvent, leftJoin bool) (list []string) {
 	for i, e := range events {
 		if e.Kind != Record || e.Side != 0 || e.Deleted {
 			continue
@@ -126,7 +120,7 @@ func Lookups(s TableSetup, events []TableEvent, alone bool) (list []string) {
 				row = fmt.Sprint(r.Value)
 			}
 		}
-		if row == "" && alone {
+		if row == "" && leftJoin {
 			row = "-"
 		}
 		if row != "" {
@@ -136,9 +130,9 @@ func Lookups(s TableSetup, events []TableEvent, alone bool) (list []string) {
 	return list
 }
 
-// Newest returns which left records pass that drops those which are older than one
-// before them under their key, as places in events, and how many it drops as older
-// and as late: those more than keep behind the watermark that they carry.
+// Newest models the Newest operator on the left input. It returns the indexes of the forwarded events and two drop
+// counts: records older than an earlier record of their key, and records more than keep ms behind their partition's
+// watermark.
 func Newest(s TableSetup, events []TableEvent, keep int64) (passed []int, older, late int64) {
 	latest := Rows{}
 	for i, e := range events {
@@ -159,7 +153,7 @@ func Newest(s TableSetup, events []TableEvent, keep int64) (passed []int, older,
 	return passed, older, late
 }
 
-// Mapped is what f makes of the left rows, of those for which it returns true.
+// Mapped returns a function for Tables that maps the left rows with f and drops those for which f returns false.
 func Mapped(f func(int64) (int64, bool)) func(l, _ Rows) map[string]string {
 	return func(l, _ Rows) map[string]string {
 		m := map[string]string{}
@@ -172,8 +166,7 @@ func Mapped(f func(int64) (int64, bool)) func(l, _ Rows) map[string]string {
 	}
 }
 
-// Joined rows have equal keys. With left and right, those of that side that meet
-// none stay alone.
+// JoinedRows returns a function for Tables that joins rows by key. left and right keep the unmatched rows of that side.
 func JoinedRows(left, right bool) func(l, r Rows) map[string]string {
 	return func(l, r Rows) map[string]string {
 		m := map[string]string{}
@@ -193,7 +186,7 @@ func JoinedRows(left, right bool) func(l, r Rows) map[string]string {
 	}
 }
 
-// Referring rows find the right row whose key refers returns, if it returns one.
+// Referring returns a function for Tables that performs a foreign-key join. refers extracts the foreign key, if any.
 func Referring(refers func(int64) (string, bool), left bool) func(l, r Rows) map[string]string {
 	return func(l, r Rows) map[string]string {
 		m := map[string]string{}
@@ -209,30 +202,30 @@ func Referring(refers func(int64) (string, bool), left bool) func(l, r Rows) map
 	}
 }
 
-// Grouped rows are what comes to makes of the sorted values of each group.
-func Grouped(group func(int64) string, comesTo func([]int64) string) func(l, r Rows) map[string]string {
+// Grouped returns a function for Tables that groups the left rows and aggregates the sorted values of each group.
+func Grouped(group func(int64) string, aggregate func([]int64) string) func(l, r Rows) map[string]string {
 	return func(l, _ Rows) map[string]string {
 		values, m := map[string][]int64{}, map[string]string{}
 		for _, n := range l {
 			values[group(n)] = append(values[group(n)], n)
 		}
 		for k, ns := range values {
-			m[k] = comesTo(slices.Sorted(slices.Values(ns)))
+			m[k] = aggregate(slices.Sorted(slices.Values(ns)))
 		}
 		return m
 	}
 }
 
-// GroupedSums are the sums of rows with equal keys, a missing one being 0, grouped.
-func GroupedSums(group func(int64) string, comesTo func([]int64) string) func(l, r Rows) map[string]string {
+// GroupedSums is like Grouped, but first adds the left and right value of each key. A missing value counts as 0.
+func GroupedSums(group func(int64) string, aggregate func([]int64) string) func(l, r Rows) map[string]string {
 	return func(l, r Rows) map[string]string {
 		sums := maps.Clone(l)
 		for k, n := range r {
 			sums[k] += n
 		}
-		return Grouped(group, comesTo)(sums, nil)
+		return Grouped(group, aggregate)(sums, nil)
 	}
 }
 
-// ListOf is a list as text.
+// ListOf formats numbers separated by spaces.
 func ListOf(ns []int64) string { return strings.Trim(fmt.Sprint(ns), "[]") }

@@ -16,13 +16,12 @@ import (
 	"strings"
 )
 
-// chosen is the environment variable that holds the id of the mutant which a
-// test binary is to be.
-const chosen = "MUTANT"
+// mutantEnv is the environment variable that selects the active mutant of a test binary by ID.
+const mutantEnv = "MUTANT"
 
-// together returns a source that is all of the mutants, which are of one file:
-// each function begins with a copy of its body for each of its mutants.
-func together(src []byte, mutants []mutant) []byte {
+// combineMutants returns one source that contains all mutants of a file. Each function starts with a guarded copy of
+// its body per mutant.
+func combineMutants(src []byte, mutants []mutant) []byte {
 	copies := map[function]string{}
 	for _, m := range mutants {
 		end := m.in.end - (m.end - m.start) + len(m.with)
@@ -43,14 +42,14 @@ func together(src []byte, mutants []mutant) []byte {
 	return []byte(all.String())
 }
 
-// chooser is the source of what together refers to.
+// chooser returns a source file that declares the chosenMutant variable.
 func chooser(src []byte) ([]byte, error) {
 	f, err := parser.ParseFile(token.NewFileSet(), "", src, parser.PackageClauseOnly)
 	if err != nil {
 		return nil, err
 	}
 	return fmt.Appendf(nil, "package %s\n\nimport (\n\t\"os\"\n\t\"strconv\"\n)\n\nvar chosenMutant, _ = strconv.Atoi(os.Getenv(%q))\n",
-		f.Name.Name, chosen), nil
+		f.Name.Name, mutantEnv), nil
 }
 
 // A builder makes test binaries out of changed sources, without touching a file
@@ -61,8 +60,7 @@ type builder struct {
 	files   int
 }
 
-// overlay writes changed sources, and what tells the go command to take them
-// for those of the module.
+// overlay writes the changed sources to the scratch directory and returns the path of a file for go build -overlay.
 func (b *builder) overlay(changed map[string][]byte) (string, error) {
 	replace := map[string]string{}
 	for path, src := range changed {

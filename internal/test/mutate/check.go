@@ -17,7 +17,7 @@ import (
 	"path/filepath"
 )
 
-// A checker says which mutants compile, without compiling them.
+// A checker type-checks mutants to exclude those that would not compile.
 type checker struct {
 	fset     *token.FileSet
 	importer types.Importer

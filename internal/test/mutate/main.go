@@ -1,12 +1,11 @@
-// Command mutate measures how much the tests notice. It changes the sources, one
-// small mistake at a time, and counts how many of the mistakes a test finds.
+// Command mutate performs mutation testing: it makes one small source change at a time and counts the changes that
+// tests detect.
 //
 //	go run ./internal/test/mutate [-seed N] [-n N] [-packages DIR,...] [-at FILE:LINE,...] [-own]
 //
-// Mutants are chosen at random; a seed chooses the same ones for as long as the
-// sources stay the same. Standard output is JSON lines: one for each mutant, and
-// a summary. A mutant that no test finds means the same as the original, or
-// shows what tests are missing: look at each.
+// Mutants are sampled at random; the same seed and sources give the same sample. Standard output has one JSON line per
+// mutant and a summary. Review each surviving mutant: it is either equivalent to the original or reveals a missing
+// test.
 package main
 
 import (
@@ -22,11 +21,11 @@ import (
 func main() {
 	var c config
 	packages := flag.String("packages", "window,watermark,join,internal/dataflow/operator", "directories of the sources to change")
-	cases := flag.Int("cases", 300, "random cases of windows that streamtest compares with the model; of all else, a sixth of that")
+	cases := flag.Int("cases", 300, "number of random window cases in streamtest's model tests; other random tests run a sixth as many")
 	flag.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()%1_000_000), "seed of the choice of mutants")
 	flag.IntVar(&c.n, "n", 200, "mutants to try")
 	at := flag.String("at", "", "choose from the mutants at FILE:LINE,..., or of FILE,...")
-	own := flag.Bool("own", false, "run the tests of the changed packages only, for a quick look")
+	own := flag.Bool("own", false, "run only the tests of the mutated packages (faster)")
 	flag.Parse()
 	c.root, c.dirs = ".", strings.Split(*packages, ",")
 	if *at != "" {
@@ -34,7 +33,7 @@ func main() {
 	}
 	if !*own {
 		c.others = []suite{{"streamtest", []string{
-			"-test.skip=^TestExamplesOfSemantics$", // it reads documents, of which the copy of the directory has none
+			"-test.skip=^TestExamplesOfSemantics$", // it reads docs/, which is outside the copied directory
 			fmt.Sprintf("-model.cases=%d", *cases), fmt.Sprintf("-random.cases=%d", max(*cases/6, 1)),
 		}}}
 	}

@@ -101,41 +101,41 @@ func writeTiny(t *testing.T, old, new string) config {
 	return config{root: root, dirs: []string{"lib"}, others: []suite{{"user", []string{"-factor=3"}}}, seed: 1, n: 100}
 }
 
-// run runs the command, and returns what it says of each mutation, and in the end.
+// run runs the command and returns the test that killed each mutant, and the summary.
 func run(t *testing.T, c config) (map[string]string, summary) {
 	var out bytes.Buffer
 	require.NoError(t, c.run(t.Context(), &out))
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	said := map[string]string{}
+	killedBy := map[string]string{}
 	for _, line := range lines[:len(lines)-1] {
 		var r report
 		require.NoError(t, json.Unmarshal([]byte(line), &r))
 		require.Equal(t, r.Killed, r.By != "")
-		said[r.At+" "+r.Mutation] = r.By
+		killedBy[r.At+" "+r.Mutation] = r.By
 	}
 	var s summary
 	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &s))
-	return said, s
+	return killedBy, s
 }
 
 func TestTinyModule(t *testing.T) {
 	tier.Integration(t, "compiles every mutant")
 	c := writeTiny(t, "", "")
-	said, s := run(t, c)
+	killedBy, s := run(t, c)
 	require.Equal(t, map[string]string{
-		"lib/lib.go:3:13 1 becomes 0":        "lib TestLess", // built for itself
+		"lib/lib.go:3:13 1 becomes 0":        "lib TestLess", // built separately
 		"lib/lib.go:5:13 2 becomes 3":        "lib does not build",
-		"lib/lib.go:7:37 < becomes <=":       "", // nobody compares a number with itself
+		"lib/lib.go:7:37 < becomes <=":       "", // no test compares equal numbers
 		"lib/lib.go:7:37 < becomes >=":       "lib TestLess",
 		"lib/lib.go:9:37 + becomes -":        "",
 		"lib/lib.go:11:38 * becomes /":       "user TestSquare",
 		"lib/lib.go:14:10 != becomes ==":     "lib TestLess",
 		"lib/lib.go:15:3 assignment removed": "timeout",
-		"lib/lib.go:23:12 0 becomes 1":       "", // built for itself
+		"lib/lib.go:23:12 0 becomes 1":       "", // built separately
 		"lib/lib.go:31:2 assignment removed": "lib TestLess",
 		"lib/lib.go:32:2 assignment removed": "lib TestLess",
 		"lib/lib.go:32:10 2 becomes 3":       "lib TestLess",
-	}, said)
+	}, killedBy)
 	require.Equal(t, summary{Seed: 1, Possible: 14, Mutants: 12, Killed: 9, Timeouts: 1, Percent: 75}, s)
 
 	src, err := os.ReadFile(filepath.Join(c.root, "lib/lib.go"))
@@ -158,5 +158,5 @@ func TestTestsMustPassFirst(t *testing.T) {
 	require.ErrorContains(t, c.run(t.Context(), &bytes.Buffer{}), "user_test.go:")
 
 	c.at = []string{"lib/lib.go:1"}
-	require.ErrorContains(t, c.run(t.Context(), &bytes.Buffer{}), "there is nothing to change in lib lib/lib.go:1")
+	require.ErrorContains(t, c.run(t.Context(), &bytes.Buffer{}), "no mutants found in lib lib/lib.go:1")
 }

@@ -19,10 +19,10 @@ type mutant struct {
 	text       string // the line that it is in
 	start, end int    // offsets of the bytes that are replaced
 	with       string
-	in         *function // nil: a mutant that has to be built for itself
+	in         *function // nil if the mutant needs a separate build
 }
 
-// A function is a body that is there once more for each of its mutants.
+// A function locates a function body, which is duplicated for each of its mutants.
 type function struct {
 	start, end int // offsets of its braces
 	results    bool
@@ -61,7 +61,7 @@ func mutantsOf(file string, src []byte) ([]mutant, error) {
 			continue
 		}
 		f.last, f.in = map[ast.Node]bool{}, nil
-		if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil && !isBound(d) {
+		if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil && !needsSeparateBuild(d) {
 			f.in = &function{f.offset(d.Body.Lbrace), f.offset(d.Body.Rbrace), d.Type.Results != nil}
 		}
 		ast.Inspect(d, f.visit)
@@ -69,9 +69,9 @@ func mutantsOf(file string, src []byte) ([]mutant, error) {
 	return f.found, nil
 }
 
-// isBound reports whether a body would mean something else inside a block: if it
-// has labels, or declares a parameter or result again, which then is another.
-func isBound(d *ast.FuncDecl) (bound bool) {
+// needsSeparateBuild reports whether copying a function body into a nested block would change its meaning. That is the
+// case if it has labels, or if := would shadow a parameter or result.
+func needsSeparateBuild(d *ast.FuncDecl) (bound bool) {
 	fields := map[string]bool{}
 	for _, list := range []*ast.FieldList{d.Recv, d.Type.Params, d.Type.Results} {
 		if list == nil {
@@ -106,7 +106,7 @@ type finder struct {
 	src   []byte
 	lines []string
 	in    *function
-	last  map[ast.Node]bool // the last statements of functions: that they return is no choice
+	last  map[ast.Node]bool // final statements of functions; a final return cannot be removed
 	found []mutant
 }
 
@@ -148,7 +148,7 @@ func (f *finder) function(body *ast.BlockStmt) {
 	}
 }
 
-// condition negates a condition, unless that is what another operator would do.
+// condition adds a mutant that negates a condition, unless an operator replacement already does.
 func (f *finder) condition(c ast.Expr) {
 	b, ok := c.(*ast.BinaryExpr)
 	if c == nil || ok && b.Op != token.LAND && b.Op != token.LOR {
@@ -157,7 +157,7 @@ func (f *finder) condition(c ast.Expr) {
 	f.add(c.Pos(), c.End(), "!("+string(f.src[f.offset(c.Pos()):f.offset(c.End())])+")", "condition negated")
 }
 
-// statement removes a statement, if there can be code without it.
+// statement adds a mutant that removes a statement, if it is removable.
 func (f *finder) statement(s ast.Stmt) {
 	what := ""
 	switch s := s.(type) {

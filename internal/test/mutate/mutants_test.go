@@ -11,8 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMutants lists the mutants of pieces of code, each as the line that it
-// changes looks afterwards.
+// TestMutants lists the mutated lines generated for each code snippet.
 func TestMutants(t *testing.T) {
 	datadriven.RunTest(t, "testdata/mutants.txt", func(t *testing.T, b *datadriven.TestData) string {
 		src := "package p\n\n" + b.Input + "\n"
@@ -37,8 +36,7 @@ func TestMutantsOfBrokenSource(t *testing.T) {
 	require.ErrorContains(t, err, "p.go:2:6")
 }
 
-// Mutants stand together in one source, of which the environment chooses one.
-func TestTogether(t *testing.T) {
+func TestCombineMutants(t *testing.T) {
 	src := []byte(`package p
 
 func f(a int) bool { return a < 1 }
@@ -70,5 +68,5 @@ return
 
 	f(1)
 }
-`, string(together(src, []mutant{found[3], found[0]})))
+`, string(combineMutants(src, []mutant{found[3], found[0]})))
 }

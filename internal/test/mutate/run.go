@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// config is what there is to do.
+// config holds the parameters of a run.
 type config struct {
 	root   string   // directory of the module
 	dirs   []string // of packages to change
@@ -36,7 +36,7 @@ type report struct {
 // A summary is the last line.
 type summary struct {
 	Seed     uint64  `json:"seed"`
-	Possible int     `json:"possible"` // mutants that there are to choose from, with those that do not compile
+	Possible int     `json:"possible"` // all candidates, including those that do not compile
 	Mutants  int     `json:"mutants"`
 	Killed   int     `json:"killed"`
 	Timeouts int     `json:"timeouts"` // of those killed
@@ -119,13 +119,12 @@ func (c config) mutants() ([]mutant, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("there is nothing to change in %s %s", strings.Join(c.dirs, ", "), strings.Join(c.at, ", "))
+		return nil, fmt.Errorf("no mutants found in %s %s", strings.Join(c.dirs, ", "), strings.Join(c.at, ", "))
 	}
 	return all, nil
 }
 
-// choose returns as many mutants that compile as are asked for, if there are
-// that many, and gives them ids. Those that take long to build come last.
+// choose samples up to c.n mutants that compile and assigns their IDs. Mutants that need a separate build come last.
 func (c config) choose(ctx context.Context, all []mutant) ([]mutant, error) {
 	check, err := newChecker(ctx, c.root, c.dirs)
 	if err != nil {

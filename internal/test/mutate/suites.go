@@ -24,18 +24,16 @@ var (
 	crashed    = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 )
 
-// timeout is how a mutant was killed that does not end.
+// timeout is reported as the killer of a mutant that does not terminate.
 const timeout = "timeout"
 
-// limits bound what tests take: address space, since a mutant may allocate for
-// ever, and CPU time, which says more than the clock where others work too.
+// limits caps address space, because a mutant may allocate without bound, and CPU time, which is more reliable than
+// wall time on a shared machine.
 const limits = `ulimit -v 4000000; ulimit -t "$0"; exec "$@"`
 
-// run runs a suite's binary as a mutant, or as the original if its id is 0, and
-// returns what failed: a package and a test, or timeout; "" if all passed. It
-// runs in a copy of the package's directory, since some tests write down what
-// failed, and next time begin with that. limit is for the CPU time that the tests
-// take, and took is what they did.
+// run runs a test binary with mutant id active (0 for none) under a CPU time limit. It returns the failed package and
+// test, timeout, or "" if all tests passed, and the CPU time used. It runs in a copy of the package directory because
+// some tests save failing cases and replay them on the next run.
 func (s suite) run(ctx context.Context, root, binary string, id int, limit time.Duration) (killer string, took time.Duration, err error) {
 	if binary == "" {
 		return "", 0, nil
@@ -51,7 +49,7 @@ func (s suite) run(ctx context.Context, root, binary string, id int, limit time.
 	args := append([]string{"-c", limits, fmt.Sprintf("%.0f", limit.Seconds()), binary, "-test.failfast", "-test.timeout=10m"}, s.flags...)
 	c := exec.CommandContext(ctx, "sh", args...)
 	c.Dir = dir
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", chosen, id))
+	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", mutantEnv, id))
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
 	err = c.Run()
@@ -62,8 +60,7 @@ func (s suite) run(ctx context.Context, root, binary string, id int, limit time.
 	return killer, took, err
 }
 
-// verdict says what killed a mutant, from what its tests printed and how they
-// ended.
+// verdict determines what killed a mutant from the test output and exit status.
 func verdict(ctx context.Context, dir string, text []byte, err error) (killer string, _ error) {
 	var exit *exec.ExitError
 	switch {
@@ -80,6 +77,6 @@ func verdict(ctx context.Context, dir string, text []byte, err error) (killer st
 	case crashed.Match(text):
 		return dir + " " + string(crashed.Find(text)), nil
 	default:
-		return "", fmt.Errorf("cannot make out why the tests of %s fail:\n%s", dir, text)
+		return "", fmt.Errorf("tests of %s failed with unrecognized output:\n%s", dir, text)
 	}
 }

@@ -12,9 +12,8 @@ import (
 	"time"
 )
 
-// A trial runs tests on mutants. Most mutants share the binaries of the tests,
-// which are built once and told by their environment which mutant to be; those
-// outside of functions are built one by one.
+// A trial runs tests on mutants. Most mutants share test binaries and are selected by an environment variable. Mutants
+// outside of functions are built separately.
 type trial struct {
 	config
 	builder  *builder
@@ -22,15 +21,13 @@ type trial struct {
 	limits   map[string]time.Duration // by directory: the CPU time that tests may take
 }
 
-// Tests of a mutant may take so many times the CPU time that they take without a
-// change, and somewhat more. Who takes longer is taken to run for ever.
+// A mutant times out after timeoutFactor times the CPU time of the unmodified tests, plus timeoutMargin.
 const (
-	patience = 3
-	start    = 2 * time.Second
+	timeoutFactor = 3
+	timeoutMargin = 2 * time.Second
 )
 
-// prepare builds the tests, and makes sure that what kills mutants is what was
-// changed.
+// prepare builds the test binaries and checks that they pass with no mutant active.
 func (t *trial) prepare(ctx context.Context, sample []mutant) error {
 	byFile := map[string][]mutant{}
 	for _, m := range sample {
@@ -44,7 +41,7 @@ func (t *trial) prepare(ctx context.Context, sample []mutant) error {
 		if err != nil {
 			return err
 		}
-		changed[file] = together(src, mutants)
+		changed[file] = combineMutants(src, mutants)
 		if changed[path.Join(dirOf(file), "chosen_mutant.go")], err = chooser(src); err != nil {
 			return err
 		}
@@ -58,7 +55,7 @@ func (t *trial) prepare(ctx context.Context, sample []mutant) error {
 			return err
 		}
 		killer, took, err := s.run(ctx, t.root, t.binaries[s.dir], 0, time.Hour)
-		t.limits[s.dir] = start + patience*took
+		t.limits[s.dir] = timeoutMargin + timeoutFactor*took
 		switch {
 		case err != nil:
 			return err
@@ -86,7 +83,7 @@ func (t *trial) try(ctx context.Context, m mutant) (killer string, err error) {
 		if m.in == nil {
 			var exit *exec.ExitError
 			switch binary, err = t.builder.build(ctx, s.dir, overlay); {
-			case errors.As(err, &exit) && ctx.Err() == nil: // it compiles, but not with its tests: they count on a constant
+			case errors.As(err, &exit) && ctx.Err() == nil: // the tests depend on the mutated constant and no longer compile
 				return s.dir + " does not build", nil
 			case err != nil:
 				return "", err

@@ -14,7 +14,7 @@ var clock = []string{
 	"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker",
 }
 
-// calls checks what the file's code reaches for.
+// calls reports forbidden imports, calls and go statements.
 func (c *checker) calls(f *file) {
 	for _, spec := range f.Imports {
 		if spec.Path.Value == `"math/rand"` {
@@ -40,9 +40,9 @@ func (c *checker) reference(f *file, n *ast.SelectorExpr, isLibrary bool) {
 	switch {
 	case path == "time" && name == "Sleep" && sleepers[f.path] == "":
 		if f.isTest() {
-			c.report(f, n.Pos(), "time.Sleep", "wait for what you wait for (kafkatest.Eventually, a channel, synctest)")
+			c.report(f, n.Pos(), "time.Sleep", "wait for a condition instead (kafkatest.Eventually, a channel, synctest)")
 		} else {
-			c.report(f, n.Pos(), "time.Sleep", "use a timer in a select, so that a stop need not wait for it")
+			c.report(f, n.Pos(), "time.Sleep", "use a timer in a select so that shutdown can interrupt the wait")
 		}
 	case path == "time" && isPure(f) && !f.isTest() && slices.Contains(clock, name):
 		c.report(f, n.Pos(), "clock in a pure package", "%s reads no clock: take the time as an argument", top(f.path))
@@ -51,8 +51,8 @@ func (c *checker) reference(f *file, n *ast.SelectorExpr, isLibrary bool) {
 	}
 }
 
-// skips checks that tests skip themselves by kafkatest.Skip alone, which fails in CI. Property tests may skip a case:
-// only a value that a function takes as testing's T, B or TB counts.
+// skips requires tests to use kafkatest.Skip, which fails in CI. Only Skip calls on a testing.T, B or TB parameter are
+// reported, so property tests may still skip a case.
 func (c *checker) skips(f *file) {
 	if !f.isTest() || f.dir() == "internal/test/kafkatest" {
 		return
@@ -60,7 +60,7 @@ func (c *checker) skips(f *file) {
 	c.skipsIn(f, f.File, nil)
 }
 
-// skipsIn looks through a node; tests are the names that stand for a test in the functions around it.
+// skipsIn checks one node. tests lists the testing.T, B and TB variables in scope.
 func (c *checker) skipsIn(f *file, root ast.Node, tests []string) {
 	ast.Inspect(root, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -83,7 +83,7 @@ func (c *checker) skipsIn(f *file, root ast.Node, tests []string) {
 	})
 }
 
-// testsAmong returns the names that stand for a test inside a function of the given type, where outer did outside it.
+// testsAmong returns the testing variables in scope inside a function, given those of the enclosing scope.
 func (f *file) testsAmong(function *ast.FuncType, outer []string) []string {
 	names := slices.Clone(outer)
 	for _, field := range function.Params.List {

@@ -95,7 +95,7 @@ func (c *checker) methodsDocumented(f *file, i *ast.InterfaceType) {
 }
 
 func (c *checker) undocumented(f *file, name *ast.Ident) {
-	c.report(f, name.Pos(), "undocumented", "say what %s does: units, errors, and who may call it when", name.Name)
+	c.report(f, name.Pos(), "undocumented", "add a doc comment to %s that covers units, errors and concurrency", name.Name)
 }
 
 // isHidden says whether a function is a method that needs no comment of its own.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// layers says what each of our packages may import of ours, besides itself and its subpackages. Packages of programs
-// (package main) may import anything, and tests do as they like.
+// layers lists the top-level packages that each top-level package may import, besides its own subpackages. Main
+// packages and tests are exempt.
 var layers = map[string][]string{
 	"window":     {},
 	"watermark":  {},
@@ -34,16 +34,16 @@ func internalLayer(dir string) int {
 	return slices.Index(internalLayers, top(strings.TrimPrefix(dir, "internal/")))
 }
 
-// harnesses are the internal packages that drive whole applications, and so stand above stream.
+// harnesses are the internal packages that run whole applications and may therefore import anything.
 var harnesses = []string{"internal/test", "postgres/internal/pgtest"}
 
 // testOnly are packages that only tests, harnesses and programs import.
 var testOnly = []string{"internal/test", "internal/dataflow/task/tasktest", "postgres/internal/pgtest"}
 
-// pure packages are functions of their arguments: a test can step through all they do.
+// pure lists the packages that must be deterministic: no I/O, clocks or goroutines.
 var pure = []string{"window", "watermark", "serde", "join", "aggregate"}
 
-// effects are the packages by which one reaches files, sockets and processes, each with all that is below it.
+// effects lists the I/O packages that pure packages must not import, including their subpackages.
 var effects = []string{
 	"os", "net", "syscall", "log", "github.com/twmb/franz-go", "github.com/cockroachdb/pebble",
 }
@@ -55,7 +55,7 @@ func (c *checker) layering(f *file) {
 	for _, spec := range f.Imports {
 		target, _ := strconv.Unquote(spec.Path.Value)
 		if isPure(f) && slices.ContainsFunc(effects, func(e string) bool { return within(target, e) }) {
-			c.report(f, spec.Pos(), "effect in a pure package", "%s is pure: hand what %s gives in at the edge", top(f.path), target)
+			c.report(f, spec.Pos(), "effect in a pure package", "%s must not import %s; leave I/O to the caller", top(f.path), target)
 		}
 		if ours, ok := strings.CutPrefix(target, Module+"/"); ok && f.Name.Name != "main" && !mayImport(f.dir(), ours) {
 			allowed := layers[top(f.path)]
@@ -68,7 +68,7 @@ func (c *checker) layering(f *file) {
 	}
 }
 
-// mayImport says whether the package in directory from, which is no program, may import the package in directory to.
+// mayImport reports whether the library package in directory from may import the package in directory to.
 func mayImport(from, to string) bool {
 	isHarness := slices.ContainsFunc(harnesses, func(h string) bool { return within(from, h) })
 	isTestOnly := slices.ContainsFunc(testOnly, func(p string) bool { return within(to, p) })
@@ -98,7 +98,7 @@ func top(path string) string {
 
 func orNothing(list string) string {
 	if list == "" {
-		return "nothing of ours"
+		return "no other Weir package"
 	}
 	return list
 }

@@ -8,17 +8,17 @@ import (
 
 const (
 	maxFile, maxTestFile = 500, 800 // lines
-	maxFunction          = 70       // lines, of code that is no test
+	maxFunction          = 70       // lines; tests are exempt
 )
 
-// lengths checks that a file can be read in one sitting and a function at one glance.
+// lengths enforces the limits on file and function length.
 func (c *checker) lengths(f *file, text string) {
 	limit := maxFile
 	if f.isTest() {
 		limit = maxTestFile
 	}
 	if lines := strings.Count(text, "\n"); lines > limit {
-		c.report(f, f.FileStart, "long file", "%d lines, more than %d: one concept per file, so which is the second?", lines, limit)
+		c.report(f, f.FileStart, "long file", "%d lines, more than %d: split the file by concept", lines, limit)
 	}
 	if f.isTest() {
 		return
@@ -26,13 +26,13 @@ func (c *checker) lengths(f *file, text string) {
 	for _, decl := range f.Decls {
 		if d, ok := decl.(*ast.FuncDecl); ok {
 			if lines := f.lines(d.Pos(), d.End()); lines > maxFunction {
-				c.report(f, d.Pos(), "long function", "%s has %d lines, more than %d: name its parts", d.Name.Name, lines, maxFunction)
+				c.report(f, d.Pos(), "long function", "%s has %d lines, more than %d: extract helper functions", d.Name.Name, lines, maxFunction)
 			}
 		}
 	}
 }
 
-// lines returns on how many lines stands what lies between two positions.
+// lines returns the number of lines that a source range spans.
 func (f *file) lines(from, to token.Pos) int {
 	return f.fset.Position(to).Line - f.fset.Position(from).Line + 1
 }

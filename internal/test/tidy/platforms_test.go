@@ -10,8 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
-// Packages of jobs are built for other platforms too. Types are checked with all that they depend on: compiling that anew finds
-// nothing more, and takes minutes.
+// Jobs must build on other platforms too. Type-checking finds the same errors as cross-compiling, which takes minutes.
 func TestOtherPlatforms(t *testing.T) {
 	tier.Integration(t, "type-checks all dependencies")
 	loaded, err := packages.Load(&packages.Config{

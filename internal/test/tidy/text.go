@@ -14,13 +14,13 @@ var rootEntries = []string{
 	"stream", "streamtest", "watermark", "window",
 }
 
-// textRules apply to every line of every text file. The words are taken apart here, or this file would break its rules.
+// textRules apply to every line of every text file. The forbidden words are split so that this file passes.
 var textRules = []struct {
 	pattern    *regexp.Regexp
 	rule, hint string
 }{
 	{regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X)\b`), "leftover", "do it now, or open an issue"},
-	{regexp.MustCompile("(^|[\\s\"'`(=:])/(work|root|home|Users)/\\w"), "machine path", "no path of one machine may be written down"},
+	{regexp.MustCompile("(^|[\\s\"'`(=:])/(work|root|home|Users)/\\w"), "machine path", "remove the machine-specific absolute path"},
 	{regexp.MustCompile(`^(<{7}|>{7}|={7})( |$)`), "merge conflict", "resolve it"},
 }
 

@@ -1,6 +1,5 @@
-// Package tidy holds the project's rules of style and layering, in the form of checks on its source. They are the rules
-// that no public tool knows: which package may import which, what pure packages must not touch, how long a file and a
-// function may grow, and what must not be left behind. The package's test runs them over the whole tree.
+// Package tidy is a linter for project-specific rules: import layering, side effects in pure packages, file and
+// function length, doc comments and leftover markers. Its test checks the whole repository.
 package tidy
 
 import (
@@ -13,14 +12,14 @@ import (
 	"strings"
 )
 
-// Module is the import path of this module, without which a path is not ours.
+// Module is the import path of this module.
 const Module = "github.com/weirstream/weir"
 
-// Finding is one breach of a rule.
+// Finding is one rule violation.
 type Finding struct {
 	Path string // slash-separated, relative to the root of the module
 	Line int    // from 1
-	Rule string // what is broken, in a few words
+	Rule string // short name of the rule
 	Hint string // what to do instead
 }
 
@@ -33,7 +32,7 @@ func Check(files map[string]string) []Finding {
 	var c checker
 	for path, text := range files {
 		c.root(path)
-		if strings.HasPrefix(text, "// Code generated ") { // nobody writes it or reads it
+		if strings.HasPrefix(text, "// Code generated ") { // generated files are exempt
 			continue
 		}
 		c.text(path, text)
@@ -109,8 +108,7 @@ func (c *checker) source(path, text string) {
 	}
 }
 
-// importName returns the name under which a file knows an import; unless it says so, the last part of the path, less a
-// version.
+// importName returns an import's local name: its alias, or the last path element that is not a major version.
 func importName(spec *ast.ImportSpec, target string) string {
 	if spec.Name != nil {
 		return spec.Name.Name

@@ -30,7 +30,7 @@ func TestRules(t *testing.T) {
 			var file string
 			d.ScanArgs(t, "file", &file)
 			text := d.Input + "\n"
-			if d.HasArg("repeat") { // the last line that is no brace, that often
+			if d.HasArg("repeat") { // expand REPEAT to n lines
 				var n int
 				d.ScanArgs(t, "repeat", &n)
 				text = strings.Replace(text, "REPEAT", strings.Repeat("\n", n-1), 1)
@@ -47,7 +47,7 @@ func TestRules(t *testing.T) {
 	})
 }
 
-// Packages that the table of layers does not know could import anything.
+// Every top-level package needs an entry in layers.
 func TestEveryPackageHasALayer(t *testing.T) {
 	for path := range tree(t) {
 		if dir := top(path); strings.HasSuffix(path, ".go") && strings.Contains(path, "/") {
@@ -56,7 +56,7 @@ func TestEveryPackageHasALayer(t *testing.T) {
 	}
 }
 
-// tree reads every file of the module that git tracks or would track, less the cases of these rules.
+// tree reads all files that git does not ignore, except this package's test data.
 func tree(t *testing.T) map[string]string {
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
@@ -72,11 +72,11 @@ func tree(t *testing.T) map[string]string {
 		require.NoError(t, err)
 		files[path] = string(text)
 	}
-	require.Greater(t, len(files), 10, "where is the source?")
+	require.Greater(t, len(files), 10, "too few source files found")
 	return files
 }
 
-// paths lists the files by git, which knows what is ignored, or all there are where the source came without git.
+// paths lists files with git, or walks the directory outside of a git checkout.
 func paths(t *testing.T, root string) []string {
 	list := exec.Command("git", "-C", root, "ls-files", "--cached", "--others", "--exclude-standard", "-z")
 	if out, err := list.Output(); err == nil {

@@ -1,7 +1,5 @@
-// Package verify checks what an application has written against what it must
-// have written: its outputs against an oracle (V2, with package oracle), and the
-// state of its instances against the changelogs (V6). It reads Kafka and stopped
-// instances' databases, and knows nothing of how the application ran.
+// Package verify checks an application's output against an oracle, and its local state against the changelogs. It only
+// reads Kafka topics and the databases of stopped instances.
 package verify
 
 import (
@@ -23,7 +21,7 @@ import (
 type Log struct {
 	Topic      string
 	Partition  int32
-	Start, End int64         // the first offset that is kept, and the one after the last
+	Start, End int64         // log start offset and high watermark
 	Records    []*kgo.Record // as read_committed readers see them
 	Aborted    int           // how many more read_uncommitted readers see
 }
@@ -34,8 +32,7 @@ type Reader struct {
 	admin  *kadm.Client
 }
 
-// NewReader returns a reader; opts say at least where the brokers are. It must
-// be closed.
+// NewReader returns a reader, which the caller must close. opts must include the seed brokers.
 func NewReader(opts ...kgo.Opt) (*Reader, error) {
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond)}, opts...)...)
 	if err != nil {
@@ -47,11 +44,11 @@ func NewReader(opts ...kgo.Opt) (*Reader, error) {
 // Close closes the reader.
 func (r *Reader) Close() { r.client.Close() }
 
-// Admin is the reader's own client for administration.
+// Admin returns the reader's admin client.
 func (r *Reader) Admin() *kadm.Client { return r.admin }
 
-// Settle waits until no transaction is open in the topics: until the ends that
-// read_committed and read_uncommitted readers see agree.
+// Settle waits until the topics have no open transaction, that is, until each last stable offset equals the high
+// watermark.
 func (r *Reader) Settle(ctx context.Context, topics ...string) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -65,13 +62,13 @@ func (r *Reader) Settle(ctx context.Context, topics ...string) error {
 			if err == nil {
 				err = errors.New(open)
 			}
-			return fmt.Errorf("topics do not settle: %w", err)
+			return fmt.Errorf("waiting for open transactions to finish: %w", err)
 		case <-tick.C:
 		}
 	}
 }
 
-// open says which partition has a transaction open, if one has.
+// open describes a partition with an open transaction, or returns "".
 func (r *Reader) open(ctx context.Context, topics []string) (string, error) {
 	stable, err := r.admin.ListCommittedOffsets(ctx, topics...)
 	if err = first(stable, err); err != nil {
@@ -84,7 +81,7 @@ func (r *Reader) open(ctx context.Context, topics []string) (string, error) {
 	at := ""
 	ends.Each(func(e kadm.ListedOffset) {
 		if s, ok := stable.Lookup(e.Topic, e.Partition); !ok || s.Offset != e.Offset {
-			at = fmt.Sprintf("%s, partition %d is stable up to %d and ends at %d", e.Topic, e.Partition, s.Offset, e.Offset)
+			at = fmt.Sprintf("%s, partition %d: last stable offset %d, high watermark %d", e.Topic, e.Partition, s.Offset, e.Offset)
 		}
 	})
 	return at, nil
@@ -97,14 +94,13 @@ func first(offsets kadm.ListedOffsets, err error) error {
 	return offsets.Error()
 }
 
-// Topic reads a topic from its start to where it ends now, by partition. What is
-// committed is read up to the last stable offset: Settle first. Transaction
-// markers are left out.
+// Topic reads the committed records of every partition, without transaction markers. It stops at the last stable
+// offset, so call Settle first.
 func (r *Reader) Topic(ctx context.Context, topic string) ([]Log, error) {
 	return r.Since(ctx, topic, func(int32) int64 { return 0 })
 }
 
-// Since is Topic from an offset on in each partition.
+// Since is like Topic but starts each partition at the offset that from returns.
 func (r *Reader) Since(ctx context.Context, topic string, from func(partition int32) int64) ([]Log, error) {
 	details, err := r.admin.ListTopics(ctx, topic)
 	if err == nil {
@@ -146,8 +142,8 @@ func (r *Reader) Since(ctx context.Context, topic string, from func(partition in
 	return logs, nil
 }
 
-// A fetcher reads one partition. It fetches by hand: a consumer does not say how
-// far it has come in a log whose tail holds nothing that it shows.
+// A fetcher reads one partition with raw fetch requests, because a consumer does not report its position when a log
+// ends in aborted records or markers.
 type fetcher struct {
 	r         *Reader
 	topic     string
@@ -156,8 +152,7 @@ type fetcher struct {
 	partition int32
 }
 
-// read returns the records from one offset up to another, which must be in
-// order and each there once.
+// read returns the records in the offset range [from, to), in order and without duplicates.
 func (f *fetcher) read(ctx context.Context, level kgo.IsolationLevel, from, to int64) ([]*kgo.Record, error) {
 	var records []*kgo.Record
 	for at := from; at < to; {
@@ -199,7 +194,7 @@ func (f *fetcher) fetch(ctx context.Context, level kgo.IsolationLevel, at int64)
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err == nil && (len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1) {
-		err = errors.New("the broker's answer does not speak of the partition")
+		err = errors.New("fetch response does not contain the requested partition")
 	}
 	if err != nil {
 		return nil, 0, err
@@ -210,7 +205,7 @@ func (f *fetcher) fetch(ctx context.Context, level kgo.IsolationLevel, at int64)
 	return got.Records, next, got.Err
 }
 
-// History reads a topic of text once it is settled, and counts its aborted records.
+// History waits for open transactions, then returns a topic's string values by key and its number of aborted records.
 func (r *Reader) History(ctx context.Context, topic string) (h oracle.History, aborted int, err error) {
 	if err := r.Settle(ctx, topic); err != nil {
 		return nil, 0, err
@@ -230,8 +225,7 @@ func (r *Reader) History(ctx context.Context, topic string) (h oracle.History, a
 	return h, aborted, err
 }
 
-// Offsets returns what the group has committed, by topic and partition, once no
-// transaction is open that would change it.
+// Offsets returns a group's stable committed offsets by topic and partition.
 func (r *Reader) Offsets(ctx context.Context, group string) (map[string]map[int32]checkpoint.Offset, error) {
 	fetched, err := r.admin.FetchOffsets(kadm.RequireStable(ctx), group)
 	if err == nil {

@@ -7,22 +7,22 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Row is a row of a store, as changelogs and databases hold it, taken apart.
+// A Row is a decoded state store row from a changelog or a database.
 type Row struct {
 	Key        []byte // as the key's serde encoded it
-	Start      int64  // of a window or of a step of cumulative ones, a session's first time, or the time of what sliding windows are made of
-	Last       int64  // a session's last time; of sliding windows, when the first one ends that may hold the row
+	Start      int64  // start of the window, cumulative step or session; record time for sliding windows
+	Last       int64  // last timestamp of a session; for sliding windows, end of the first window that may contain the row
 	Time       int64
 	HasHeaders bool
-	Marker     bool   // not a session, but until when sessions of the key are closed
+	Marker     bool   // the row only records up to when the key's sessions are closed
 	Value      []byte // as the value's serde encoded it
 }
 
-// DecodeRow takes a row of a kind of store apart. It is written from the
-// description of the format, not from the code that writes it.
+// DecodeRow decodes a row of the given kind of store. It follows the format specification and shares no code with the
+// encoder.
 func DecodeRow(kind, key string, row []byte) (Row, error) {
 	r, ok := decodeKey(kind, key)
-	bad := fmt.Errorf("row %q of a %s store: %q is not a row", key, kind, row)
+	bad := fmt.Errorf("key %q in a %s store: malformed row %q", key, kind, row)
 	if !ok {
 		return r, bad
 	}
@@ -40,7 +40,7 @@ func DecodeRow(kind, key string, row []byte) (Row, error) {
 		r.Last = r.Start + varint()
 	}
 	if flags&4 != 0 {
-		varint() // the end that was last told downstream
+		varint() // the end that was last emitted
 	}
 	r.Marker = flags&8 != 0
 	if r.HasHeaders = flags&2 != 0; r.HasHeaders {
@@ -52,23 +52,23 @@ func DecodeRow(kind, key string, row []byte) (Row, error) {
 
 func sortable(s string) int64 { return int64(binary.BigEndian.Uint64([]byte(s)) ^ 1<<63) }
 
-// decodeKey takes apart what a row is stored under.
+// decodeKey decodes the storage key of a row.
 func decodeKey(kind, key string) (r Row, ok bool) {
 	r.Key = []byte(key)
 	size, n := binary.Uvarint(r.Key)
-	times := len(key) - n - int(min(size, uint64(len(key)))) // what follows a key whose length stands first
+	times := len(key) - n - int(min(size, uint64(len(key)))) // bytes after the length-prefixed key
 	switch kind {
 	case "window", state.GrowingKind: // start, then the key
 		if len(key) < 8 {
 			return r, false
 		}
 		r.Start, r.Key = sortable(key[:8]), r.Key[8:]
-	case "session": // the key's length, the key, first
+	case "session": // key length, key, session start
 		if n <= 0 || times != 8 {
 			return r, false
 		}
 		r.Start, r.Key = sortable(key[len(key)-8:]), r.Key[n:len(key)-8]
-	case state.SlidingKind: // the key's length, the key, the time; then, if open windows must not hold the row, the first that may
+	case state.SlidingKind: // key length, key, timestamp and, for a partly late row, its first eligible window
 		if n <= 0 || times != 8 && times != 16 {
 			return r, false
 		}

@@ -19,21 +19,18 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// A Store is a store of an application, as it is audited.
+// A Store describes a state store to audit.
 type Store struct {
 	state.Descriptor
 	Sub       int32  // the sub-topology
 	Changelog string // its topic
-	// Closes is the watermark, in terms of the operator's input, at which a row is
-	// closed whose window has that start, or session that last time: ClosesAt of
-	// its window.Fixed or window.Session. Of sliding windows, which are no rows, it
-	// is that at which the window with that last time is: ClosesAt of the
-	// window.Slide. Nil if rows are never closed.
+	// Closes returns the operator watermark at which a row closes, given a fixed window's start or the last timestamp
+	// of a session or sliding window. Use the window definition's ClosesAt method, or nil if rows never close.
 	Closes func(at int64) int64
 	Hold   int64 // how far the operator's input is behind the task's watermark, ms
 }
 
-// Stores lists the stores of a plan. closes gives Closes by the store's name.
+// Stores lists the stores of a plan. closes provides Store.Closes by store name.
 func Stores(p *graph.Plan, closes map[string]func(int64) int64) (list []Store) {
 	for _, sub := range p.Subs {
 		for _, n := range sub.Stores {
@@ -45,16 +42,14 @@ func Stores(p *graph.Plan, closes map[string]func(int64) int64) (list []Store) {
 	return list
 }
 
-// An Audit is what an instance's state is compared with: changelogs and
-// committed offsets, read when nothing changes them.
+// An Audit is a snapshot of changelogs and committed offsets against which local state is checked.
 type Audit struct {
 	Stores []Store
 	Logs   map[string][]Log // by changelog topic
 	Fired  map[int32][]checkpoint.Meta
 }
 
-// NewAudit reads what Check and Rows need. The application must be stopped, and
-// its transactions settled.
+// NewAudit reads the changelogs and committed offsets. The application must be stopped.
 func NewAudit(ctx context.Context, r *Reader, p *graph.Plan, closes map[string]func(int64) int64) (*Audit, error) {
 	a := &Audit{Stores: Stores(p, closes), Logs: map[string][]Log{}, Fired: map[int32][]checkpoint.Meta{}}
 	for _, s := range a.Stores {
@@ -89,7 +84,7 @@ func NewAudit(ctx context.Context, r *Reader, p *graph.Plan, closes map[string]f
 	return a, nil
 }
 
-// closed tells closed rows of a store's partition.
+// closed returns a predicate that reports whether a row of the partition belongs to a closed window.
 func (a *Audit) closed(s Store, partition int32) func(key string, row []byte) bool {
 	if s.Closes == nil {
 		return func(string, []byte) bool { return false }
@@ -119,28 +114,28 @@ func (a *Audit) closed(s Store, partition int32) func(key string, row []byte) bo
 			at = r.Last
 			order = ordered(at) + key
 		case state.SlidingKind:
-			at = r.Start + s.slide() + 1 // the last window that there is because of the row begins right after it
+			at = r.Start + s.slide() + 1 // the last window that the row creates starts right after it
 			order = ordered(at) + string(binary.AppendUvarint(nil, uint64(len(r.Key)))) + string(r.Key)
 		}
 		return s.Closes(at) <= closed || after != "" && order <= after
 	}
 }
 
-// ordered is a time whose bytes are in its order.
+// ordered encodes a timestamp so that byte order matches numeric order.
 func ordered(ms int64) string {
 	return string(binary.BigEndian.AppendUint64(nil, uint64(ms)^1<<63))
 }
 
-// slide is the size of sliding windows, ms, as the store's description has it.
+// slide parses the sliding window size in ms from the store's descriptor.
 func (s Store) slide() int64 {
 	d, err := time.ParseDuration(strings.TrimPrefix(s.Window, "sliding "))
 	if err != nil {
-		panic(fmt.Sprintf("store %s has windows of %q, which do not slide", s.Name, s.Window))
+		panic(fmt.Sprintf("store %s: %q is not a sliding window", s.Name, s.Window))
 	}
 	return d.Milliseconds()
 }
 
-// fold is what a changelog's committed records up to an offset amount to.
+// fold replays changelog records below offset end and returns the resulting rows.
 func fold(records []*kgo.Record, end int64) map[string][]byte {
 	rows := map[string][]byte{}
 	for _, rec := range records {
@@ -155,8 +150,7 @@ func fold(records []*kgo.Record, end int64) map[string][]byte {
 	return rows
 }
 
-// Rows is what the changelog says that a store holds in a partition: open rows
-// only, as the changelog has them.
+// Rows replays the changelog of a store partition and returns the encoded rows, excluding closed windows.
 func (a *Audit) Rows(s Store, partition int32) map[string][]byte {
 	l := a.Logs[s.Changelog][partition]
 	rows, closed := fold(l.Records, l.End), a.closed(s, partition)
@@ -164,16 +158,15 @@ func (a *Audit) Rows(s Store, partition int32) map[string][]byte {
 	return rows
 }
 
-// Found is what an audit has seen.
+// Found counts the partitions, rows and changelog lag that an audit found.
 type Found struct {
 	Partitions int   // that had rows or a position
 	Rows       int   // in Pebble
 	Behind     int64 // offsets between positions and the ends of changelogs
 }
 
-// Check audits the database of one instance: in every partition of every store,
-// each row is the committed value of its key at some offset from the position
-// on, and with the rest of the changelog the rows are what Rows says.
+// Check audits the database of one instance. Each row must equal a value that its key had at or after the recorded
+// changelog position, and replaying the rest of the changelog must yield the result of Rows.
 func (a *Audit) Check(db *state.DB) (f Found, err error) {
 	var errs []error
 	for _, s := range a.Stores {
@@ -207,7 +200,7 @@ func (a *Audit) partition(s Store, part *state.Partition, f *Found) error {
 		f.Rows += len(rows)
 		f.Behind += l.End - pos.Offset
 	}
-	if !ok { // such rows are cleared before they are used
+	if !ok { // rows without a position are cleared before use
 		pos.Offset = 0
 	}
 	if pos.Offset > l.End {
@@ -216,11 +209,11 @@ func (a *Audit) partition(s Store, part *state.Partition, f *Found) error {
 	if pos.Offset < l.Start {
 		return nil // it will be rebuilt
 	}
-	return errors.Join(possible(rows, l, pos.Offset, a.closed(s, part.Number())), a.replayed(s, part.Number(), rows, pos.Offset))
+	return errors.Join(checkRows(rows, l, pos.Offset, a.closed(s, part.Number())), a.checkReplay(s, part.Number(), rows, pos.Offset))
 }
 
-// possible checks that each row is what it was at the position or became later.
-func possible(rows map[string][]byte, l Log, position int64, closed func(string, []byte) bool) error {
+// checkRows checks that each row has its committed value at position or a later one.
+func checkRows(rows map[string][]byte, l Log, position int64, closed func(string, []byte) bool) error {
 	then := fold(l.Records, position)
 	ever, later := map[string][][]byte{}, map[string][][]byte{}
 	for _, rec := range l.Records {
@@ -242,23 +235,22 @@ func possible(rows map[string][]byte, l Log, position int64, closed func(string,
 			continue // its records may have been deleted
 		}
 		if !slices.ContainsFunc(ever[k], is(row)) {
-			errs = append(errs, fmt.Errorf("position %d of [%d..%d): row %q holds %q, which was never committed; the key was ever %q",
+			errs = append(errs, fmt.Errorf("position %d of [%d..%d): row %q has uncommitted value %q; committed values are %q",
 				position, l.Start, l.End, k, row, ever[k]))
 		} else if !closed(k, row) {
-			errs = append(errs, fmt.Errorf("position %d: row %q holds %q, which is older; then %q, since %q", position, k, row, then[k], later[k]))
+			errs = append(errs, fmt.Errorf("position %d: row %q has stale value %q; want %q or one of the later values %q", position, k, row, then[k], later[k]))
 		}
 	}
 	for k, was := range then {
 		if _, ok := rows[k]; !ok && !closed(k, was) && !slices.ContainsFunc(later[k], func(v []byte) bool { return v == nil || closed(k, v) }) {
-			errs = append(errs, fmt.Errorf("position %d: row %q is missing; then %q", position, k, was))
+			errs = append(errs, fmt.Errorf("position %d: row %q is missing; want %q", position, k, was))
 		}
 	}
 	return limited(errs)
 }
 
-// replayed checks that the rows and the rest of the changelog are the committed
-// state.
-func (a *Audit) replayed(s Store, partition int32, rows map[string][]byte, position int64) error {
+// checkReplay checks that replaying the changelog from position onto rows yields the committed state.
+func (a *Audit) checkReplay(s Store, partition int32, rows map[string][]byte, position int64) error {
 	l, closed := a.Logs[s.Changelog][partition], a.closed(s, partition)
 	now := maps.Clone(rows)
 	for _, rec := range l.Records {
@@ -276,12 +268,12 @@ func (a *Audit) replayed(s Store, partition int32, rows map[string][]byte, posit
 	var errs []error
 	for k, v := range want {
 		if got, ok := now[k]; !ok || !bytes.Equal(got, v) {
-			errs = append(errs, fmt.Errorf("position %d: replayed, row %q holds %q instead of %q", position, k, got, v))
+			errs = append(errs, fmt.Errorf("after replay from position %d: row %q is %q, want %q", position, k, got, v))
 		}
 	}
 	for k, v := range now {
 		if _, ok := want[k]; !ok {
-			errs = append(errs, fmt.Errorf("position %d: replayed, there is row %q, %q, which is not committed", position, k, v))
+			errs = append(errs, fmt.Errorf("after replay from position %d: uncommitted row %q with value %q", position, k, v))
 		}
 	}
 	return limited(errs)
@@ -296,7 +288,7 @@ func limited(errs []error) error {
 	return errors.Join(errs...)
 }
 
-// Aborted is how many records of the changelogs were not committed.
+// Aborted returns the number of aborted changelog records.
 func (a *Audit) Aborted() (n int) {
 	for _, logs := range a.Logs {
 		for _, l := range logs {

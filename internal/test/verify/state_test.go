@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A specimen is a store's changelog, and a database that is right.
-type specimen struct {
+// A fixture is a changelog and database contents that are consistent with it.
+type fixture struct {
 	store    Store
 	log      Log
 	fired    int64
@@ -32,8 +32,8 @@ func value(n int64) string { return string(binary.AppendVarint([]byte{1, 0}, n))
 
 // keyValue has three keys, of which two changed after the position: one of those
 // changes is in Pebble already, which is allowed, and one key was deleted.
-func keyValue() specimen {
-	s := specimen{
+func keyValue() fixture {
+	s := fixture{
 		store:    Store{Descriptor: state.Descriptor{Name: "kv", Kind: "key-value"}, Changelog: "kv"},
 		other:    "new",
 		position: 6, rows: map[string]string{"a": value(5), "b": value(4), "c": value(7)},
@@ -42,14 +42,13 @@ func keyValue() specimen {
 	return s
 }
 
-// windows has a window that is closed, of which a row is left, and one that is
-// open.
-func windows() specimen {
+// windows has one open window and a leftover row of a closed window.
+func windows() fixture {
 	w := window.Tumbling(10_000_000_000) // 10 s
 	key := func(start int64, k string) string {
 		return string(binary.BigEndian.AppendUint64(nil, uint64(start)^1<<63)) + k
 	}
-	s := specimen{
+	s := fixture{
 		store: Store{Descriptor: state.Descriptor{Name: "w", Kind: "window"}, Changelog: "w", Closes: w.ClosesAt},
 		fired: 10_000, position: 4, other: key(50_000, "new"),
 		rows: map[string]string{key(0, "a"): value(0), key(10_000, "a"): value(2), key(10_000, "b"): value(4)},
@@ -58,16 +57,15 @@ func windows() specimen {
 	return s
 }
 
-// steps has a step of cumulative windows that is closed, of which a row is left, and one that is open.
-func steps() specimen {
+// steps is like windows, for cumulative windows.
+func steps() fixture {
 	s := windows()
 	s.store.Kind, s.store.Name, s.store.Changelog = state.GrowingKind, "steps", "steps"
 	return s
 }
 
-// sliding has what windows of 5 s are made of: times that no open window holds any more, and others that one does. A row of
-// the last of those came too late for some.
-func sliding() specimen {
+// sliding has expired and live rows of 5 s sliding windows. One live row was late for some of its windows.
+func sliding() fixture {
 	w := window.Sliding(5 * time.Second)
 	key := func(k string, times ...int64) string {
 		b := append(binary.AppendUvarint(nil, uint64(len(k))), k...)
@@ -76,7 +74,7 @@ func sliding() specimen {
 		}
 		return string(b)
 	}
-	s := specimen{
+	s := fixture{
 		store: Store{Descriptor: state.Descriptor{Name: "s", Kind: state.SlidingKind, Window: w.String()}, Changelog: "s", Closes: w.ClosesAt},
 		fired: 10_000, position: 4, other: key("new", 50_000),
 		rows: map[string]string{key("a", 4_997): value(0), key("a", 4_999): value(2), key("bc", 9_000, 9_500): value(4)},
@@ -86,7 +84,7 @@ func sliding() specimen {
 	return s
 }
 
-func (s *specimen) append(pairs ...string) {
+func (s *fixture) append(pairs ...string) {
 	for i := 0; i < len(pairs); i += 2 {
 		rec := &kgo.Record{Offset: s.log.End, Key: []byte(pairs[i]), Value: []byte(pairs[i+1])}
 		if pairs[i+1] == "" {
@@ -97,8 +95,8 @@ func (s *specimen) append(pairs ...string) {
 	}
 }
 
-// audit writes the specimen's rows to a database and checks that.
-func (s *specimen) audit(t *testing.T) error {
+// audit writes the fixture's rows to a database and audits it.
+func (s *fixture) audit(t *testing.T) error {
 	t.Helper()
 	db, err := state.Open(state.Options{Dir: "d", FS: vfs.NewMem()})
 	require.NoError(t, err)
@@ -121,8 +119,8 @@ func (s *specimen) audit(t *testing.T) error {
 	return err
 }
 
-func TestAuditOfRightStates(t *testing.T) {
-	for _, make := range []func() specimen{keyValue, windows, steps, sliding} {
+func TestAuditAcceptsValidState(t *testing.T) {
+	for _, make := range []func() fixture{keyValue, windows, steps, sliding} {
 		s := make()
 		require.NoError(t, s.audit(t))
 		s.position, s.rows = -1, nil // an empty disk
@@ -136,9 +134,8 @@ func TestAuditOfRightStates(t *testing.T) {
 	}
 }
 
-// What is wrong with a database is seen, row by row.
 func TestAuditSeesEveryMutant(t *testing.T) {
-	for name, make := range map[string]func() specimen{"key-value": keyValue, "window": windows, "cumulative": steps, "sliding": sliding} {
+	for name, make := range map[string]func() fixture{"key-value": keyValue, "window": windows, "cumulative": steps, "sliding": sliding} {
 		good := make()
 		closed := (&Audit{Fired: map[int32][]checkpoint.Meta{0: {{Fired: good.fired}}}}).closed(good.store, 0)
 		for _, k := range slices.Sorted(maps.Keys(good.rows)) {
@@ -154,7 +151,7 @@ func TestAuditSeesEveryMutant(t *testing.T) {
 		}
 		s := make()
 		s.rows[s.other] = value(99)
-		require.Error(t, s.audit(t), "%s: a row too much", name)
+		require.Error(t, s.audit(t), "%s: extra row", name)
 		s = make()
 		s.position = s.log.End + 1
 		require.Error(t, s.audit(t), "%s: a position past the end", name)
@@ -174,10 +171,8 @@ func TestAuditSeesEveryMutant(t *testing.T) {
 	require.Error(t, s.audit(t), "a position ahead of its rows")
 }
 
-// A record of the changelog that is lost, doubled or changed shows in what it
-// amounts to.
-func TestRowsSeeChangesOfTheLog(t *testing.T) {
-	rowsOf := func(s specimen) map[string][]byte {
+func TestRowsReflectChangelogMutations(t *testing.T) {
+	rowsOf := func(s fixture) map[string][]byte {
 		a := &Audit{Logs: map[string][]Log{"kv": {s.log}}, Fired: map[int32][]checkpoint.Meta{0: {{Fired: math.MinInt64}}}}
 		return a.Rows(s.store, 0)
 	}
@@ -207,8 +202,8 @@ func TestDecodeRow(t *testing.T) {
 	require.Equal(t, Row{Key: []byte("k"), Start: 70, Time: -3, Value: []byte("-3")}, r)
 }
 
-// What sliding windows are made of is closed once the last window is that begins right after it; while a closing is under way,
-// that goes by the end of the window and the key that it has come to.
+// A sliding window row closes with the window that starts right after it. During a partial close, progress is tracked
+// by window end and key.
 func TestClosedRowsOfSlidingWindows(t *testing.T) {
 	s := sliding()
 	at := func(ms int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(ms)^1<<63)) }

@@ -1,5 +1,4 @@
-// Package job says what an application must bring along to be put under fire by command chaos: what it runs, what it
-// reads, and how its results are judged.
+// Package job defines the applications that the chaos command tests: a topology, an input generator and an oracle.
 package job
 
 import (
@@ -8,45 +7,45 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Job is an application under fire.
+// A Job is an application that runs under fault injection.
 type Job struct {
-	Name     string // of its topology, and so of its group and its internal topics
+	Name     string // topology name, which also names the group and internal topics
 	Topology func() *stream.Topology
-	Inputs   []Topic // what Source writes
-	Outputs  []Topic // what the topology writes, less what is internal
-	Tasks    int     // of all its sub-topologies together
-	// Closes says of the stores of windows and sessions when their rows are closed: see verify.Store.
+	Inputs   []Topic // topics that Source writes
+	Outputs  []Topic // sink topics, excluding internal ones
+	Tasks    int     // total over all sub-topologies
+	// Closes holds the verify.Store.Closes function of each window and session store, by store name.
 	Closes map[string]func(int64) int64
-	// Bounded says that it is run once more in the end, until nothing is left and all windows are closed.
+	// Bounded requests a final run with RunUntilEnd, which closes all windows.
 	Bounded bool
 
-	Records  int64 // of input in a full run
-	LiveRows int64 // that its stores then hold in the end, at least
+	Records  int64 // input records in a full-length run
+	LiveRows int64 // minimum number of rows in the stores after such a run
 
 	Source func(seed uint64, records int64) Source
 	Oracle func() Oracle
 
-	// KillAtWork makes the process end itself by SIGKILL as soon as it is in the middle of what must be hit; nil if a job
-	// has no such moment. A full run needs KillsAtWork of these.
+	// KillAtWork, if set, makes the process send itself SIGKILL at a job-specific point, such as during asynchronous
+	// calls. A full-length run requires KillsAtWork such kills.
 	KillAtWork  func()
 	KillsAtWork int
 }
 
-// A Topic is one that must exist before the application runs.
+// A Topic describes a topic that the harness creates before it starts the application.
 type Topic struct {
 	Name       string
 	Partitions int32
 }
 
-// A Source makes the input, the same for the same seed. One goroutine uses it.
+// A Source generates input deterministically from a seed. It is not safe for concurrent use.
 type Source interface {
-	// Next returns the next record, with topic, partition and time; nil if there is none after End.
+	// Next returns the next record with topic, partition and timestamp set, or nil when the input has ended.
 	Next() (*kgo.Record, error)
-	// End lets the input end as soon as it is whole.
+	// End makes the source stop at the next point where the input is complete enough to verify.
 	End()
 }
 
-// An Oracle computes from the input what must come out. It shares no code with the engine.
+// An Oracle computes the expected output from the input. It shares no code with the engine.
 type Oracle interface {
 	// Add takes the next record of an input topic, in order within each partition.
 	Add(r *kgo.Record) error
@@ -54,24 +53,23 @@ type Oracle interface {
 	Checks(wrong Complaint) map[string]Check
 }
 
-// A Clock is an oracle that knows where event time must stand in the end.
+// A Clock is an oracle that also computes the expected final watermarks.
 type Clock interface {
-	// Watermark is that of a partition of the input.
+	// Watermark returns the final watermark of an input partition.
 	Watermark(partition int32) int64
-	// Final is that of all tasks behind it.
+	// Final returns the final watermark of the tasks downstream of the repartition topics.
 	Final() int64
 }
 
-// A Keeper is an oracle that knows what the stores must hold in the end.
+// A Keeper is an oracle that also computes the expected final contents of the state stores.
 type Keeper interface {
-	// Rows is how many rows a store has.
+	// Rows returns the expected number of rows in a store.
 	Rows(store string) int
-	// Row says what is wrong with one of them; empty if nothing is.
+	// Row describes how a row differs from the expected one, or returns "" if it is correct.
 	Row(store, kind, key string, row []byte) string
 }
 
-// A Witness is an oracle whose checks see by themselves that faults have hit what they were to hit: counts of which
-// none may be zero.
+// A Witness is an oracle that counts evidence of faults in the output. The run fails if any count is zero.
 type Witness interface {
 	// Witnessed returns the counts, by name, once all checks have ended.
 	Witnessed() map[string]int64
@@ -81,7 +79,7 @@ type Witness interface {
 type Check interface {
 	// Add takes the topic's next record, in order within each partition. It returns an error for one that cannot be read.
 	Add(r *kgo.Record) error
-	// End says what was missing.
+	// End reports expected records that were never added.
 	End()
 }
 

@@ -1,4 +1,4 @@
-// Package jobtest tests the checks of jobs: a check that passes everything is worth nothing.
+// Package jobtest verifies that the output checks of chaos jobs accept correct output and reject corrupted output.
 package jobtest
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Written are output topics as a faultless run would write them.
+// Written holds correct output records by topic.
 type Written map[string][]*kgo.Record
 
 // Put adds a record to a topic.
@@ -31,20 +31,18 @@ func Put[K, V any](t *testing.T, w Written, topic string, key serde.Serde[K], k 
 // A Case is a topic whose check is tested.
 type Case struct {
 	Topic string
-	// Updates says that it holds the changes of a table: then only the last of a key must be there, and what is lost or
-	// changed is that.
+	// Updates marks a topic of table updates. Only a key's last update is required, so only that one is mutated.
 	Updates bool
-	// Unordered says that nothing is wrong with records that change places.
+	// Unordered means that reordered records are still correct.
 	Unordered bool
-	// Row names what a record is about; unless set, its key.
+	// Row identifies the row that a record updates. The default is the record key.
 	Row func(r *kgo.Record) string
-	// Change makes another record of a copy; unless set, the last bit of the value is another one.
+	// Change corrupts a copy of a record. The default flips the last bit of the value.
 	Change func(r *kgo.Record)
 }
 
-// Mutations checks that the topic's check passes what is right, and goes red when one record is lost, doubled or changed,
-// when one changes places with the next of its key, or when those of an aborted transaction are taken for committed: at
-// the head, in the middle and at the tail.
+// Mutations asserts that the topic's check accepts correct output and detects a lost, duplicated, changed or reordered
+// record, as well as records of an aborted transaction. It mutates the first, middle and last record.
 func Mutations(t *testing.T, o func() job.Oracle, w Written, c Case) {
 	t.Helper()
 	right := w[c.Topic]
@@ -73,7 +71,7 @@ func Mutations(t *testing.T, o func() job.Oracle, w Written, c Case) {
 	}
 }
 
-// mutations are those at one record.
+// mutations returns copies of right, each mutated differently at index at.
 func mutations(right []*kgo.Record, at int, c Case) map[string][]*kgo.Record {
 	changed := *right[at]
 	changed.Value = slices.Clone(changed.Value)
@@ -92,12 +90,12 @@ func mutations(right []*kgo.Record, at int, c Case) map[string][]*kgo.Record {
 	if before := c.previous(right, at); before >= 0 && !c.Unordered {
 		swapped := slices.Clone(right)
 		swapped[before], swapped[at] = right[at], right[before]
-		all["in the place of the one before it"] = swapped
+		all["swapped with its predecessor"] = swapped
 	}
 	return all
 }
 
-// last is the last record about the row of the one at an index, previous the one before it.
+// last returns the index of the last record for the same row as records[at].
 func (c *Case) last(records []*kgo.Record, at int) int {
 	for i := len(records) - 1; i > at; i-- {
 		if c.Row(records[i]) == c.Row(records[at]) {

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-// Play runs a job without a broker over the first records of its input, with crashes, and returns what its oracle makes of
-// them: where the two disagree, one of them is wrong, and no fault is needed to see it.
+// Play runs a job in the test driver, with simulated crashes, on the given number of input records. It returns the
+// driver and an oracle that has received the same input.
 func Play(t *testing.T, j job.Job, records int) (*streamtest.Driver, job.Oracle) {
 	t.Helper()
 	opts := []streamtest.Option{streamtest.Workers(2), streamtest.CommitEvery(100), streamtest.CrashEvery(1_030)}
@@ -36,7 +36,7 @@ func Play(t *testing.T, j job.Job, records int) (*streamtest.Driver, job.Oracle)
 	return d, o
 }
 
-// Judge has the checks of an oracle go through what a topic received.
+// Judge runs a topic's check on the records that the driver wrote to that topic.
 func Judge[K, V any](t *testing.T, checks map[string]job.Check, d *streamtest.Driver, topic stream.Topic[K, V]) {
 	t.Helper()
 	w := Written{}

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/job"
 )
 
-// A Loader writes the input. What it meant to write is no oracle: the input topic is.
+// A Loader produces the input. Oracles must read the input topic, because a broker failure can duplicate records.
 type Loader struct {
 	client  *kgo.Client
 	source  job.Source
@@ -22,9 +22,9 @@ type Loader struct {
 	Written atomic.Int64 // records that are acknowledged
 }
 
-// New returns a loader of what a source makes. It must be closed.
+// New returns a loader for the records of a source. The caller must close it.
 func New(addrs []string, from job.Source) (*Loader, error) {
-	// It does not give up: the broker comes back. Its writes are idempotent, so the order within a partition is kept.
+	// The client retries indefinitely. Idempotent writes preserve the order within a partition.
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(20*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond), kgo.MaxBufferedRecords(100_000))
 	if err != nil {
@@ -33,7 +33,7 @@ func New(addrs []string, from job.Source) (*Loader, error) {
 	return &Loader{client: cl, source: from}, nil
 }
 
-// Write writes the next n records, if there are as many; it waits when too many are not acknowledged.
+// Write produces up to n records. It blocks while the produce buffer is full.
 func (l *Loader) Write(ctx context.Context, n int64) error {
 	for range n {
 		r, err := l.source.Next()
@@ -54,10 +54,10 @@ func (l *Loader) Write(ctx context.Context, n int64) error {
 	return nil
 }
 
-// maxBacklog is how many records may wait for the application: it need not catch up for ever in the end.
+// maxBacklog is the lag at which Pace pauses. It bounds the time to catch up after the faults.
 const maxBacklog = 60_000
 
-// Pace writes rate events a second until ctx ends, but none while the application has enough to do.
+// Pace produces rate records per second until ctx is canceled. It pauses while the backlog is at least maxBacklog.
 func (l *Loader) Pace(ctx context.Context, rate float64, backlog func() int64) error {
 	const every = 50 * time.Millisecond
 	t := time.NewTicker(every)
@@ -73,7 +73,7 @@ func (l *Loader) Pace(ctx context.Context, rate float64, backlog func() int64) e
 				due += now.Sub(before).Seconds() * rate
 			}
 			before = now
-			// The context is not the writes': one that is cancelled may or may not have been made.
+			// Writes are not canceled, because the outcome of a canceled write is unknown.
 			if err := l.Write(context.WithoutCancel(ctx), int64(due)); err != nil {
 				return err
 			}
@@ -82,7 +82,7 @@ func (l *Loader) Pace(ctx context.Context, rate float64, backlog func() int64) e
 	}
 }
 
-// Finish writes what is missing until the input is whole.
+// Finish ends the source, produces its remaining records and waits for their acknowledgment.
 func (l *Loader) Finish(ctx context.Context) error {
 	l.source.End()
 	return errors.Join(l.Write(ctx, math.MaxInt64), l.Settle(ctx))
@@ -99,5 +99,5 @@ func (l *Loader) Settle(ctx context.Context) error {
 	return nil
 }
 
-// Close ends the loader, whatever is not acknowledged.
+// Close closes the client without waiting for acknowledgments.
 func (l *Loader) Close() { l.client.Close() }

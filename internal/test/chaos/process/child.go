@@ -21,11 +21,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Config is what a parent tells a child on its command line. What is zero is as Weir has it.
+// A Config is passed to a child process as command-line flags. Zero values select Weir's defaults.
 type Config struct {
 	Job         string
 	Brokers     string // host:port, comma-separated
-	Client      int    // by which number a cluster knows it that can cut it off; 0 for none
+	Client      int    // identifies the instance in simulated network partitions; 0 disables them
 	Instance    string
 	Dir         string
 	Workers     int
@@ -34,13 +34,13 @@ type Config struct {
 	Session     time.Duration
 	Transaction time.Duration
 	Standbys    int
-	Once        bool // end when nothing is left
+	Once        bool // exit at the end of the input
 }
 
 func (c *Config) flags(f *flag.FlagSet) {
-	f.StringVar(&c.Job, "job", "", "what to run")
+	f.StringVar(&c.Job, "job", "", "name of the job to run")
 	f.StringVar(&c.Brokers, "brokers", "", "host:port of the brokers, comma-separated")
-	f.IntVar(&c.Client, "client", 0, "by which number the cluster knows the instance, if it can cut it off")
+	f.IntVar(&c.Client, "client", 0, "client number for simulated network partitions; 0 disables them")
 	f.StringVar(&c.Instance, "instance", "", "instance id")
 	f.StringVar(&c.Dir, "dir", "", "state directory")
 	f.IntVar(&c.Workers, "workers", 0, "workers")
@@ -49,10 +49,10 @@ func (c *Config) flags(f *flag.FlagSet) {
 	f.DurationVar(&c.Session, "session", 0, "session timeout")
 	f.DurationVar(&c.Transaction, "transaction", 0, "transaction timeout")
 	f.IntVar(&c.Standbys, "standbys", 0, "standbys of each task")
-	f.BoolVar(&c.Once, "once", false, "end when nothing is left")
+	f.BoolVar(&c.Once, "once", false, "exit at the end of the input")
 }
 
-// IsChild reports whether this process was started by Launch; then the program has nothing to do but Run.
+// IsChild reports whether this process was started by Launch. If so, main must call Run and exit.
 func IsChild() bool { return len(os.Args) > 1 && os.Args[1] == "child" }
 
 func (c *Config) args() []string {
@@ -66,9 +66,9 @@ func (c *Config) args() []string {
 
 const childMemory = 192 << 20
 
-// Run runs an application until it is told to stop, and returns the status to exit with. prepare chooses the topology, and may
-// change how it runs. Standard output is its log in JSON, and a status every now and then; standard input ends when the parent
-// has died.
+// Run runs an application until SIGINT or SIGTERM and returns the exit code. prepare builds the topology and may adjust
+// the configuration. The log and periodic Status lines go to standard output as JSON. The process exits when standard
+// input is closed, which means that the parent has died.
 func Run(prepare func(c Config, cfg *stream.Config) (*stream.Topology, error)) int {
 	var c Config
 	f := flag.NewFlagSet("child", flag.ContinueOnError)
@@ -125,24 +125,24 @@ func (c *Config) run(ctx context.Context, log *slog.Logger, prepare func(Config,
 	return err
 }
 
-// A Status is what a child says of itself.
+// A Status is a snapshot of the metrics that a child process reports to its parent.
 type Status struct {
 	Ready     bool     `json:"ready"`
 	Replayed  float64  `json:"replayed"`  // records of changelogs since the start
 	Remaining float64  `json:"remaining"` // records of changelogs still to be replayed
-	In        float64  `json:"in"`        // committed
-	Commits   []uint64 `json:"commits"`   // how many took at most 1 ms, 2 ms, 4 ms, ...
+	In        float64  `json:"in"`        // committed input records
+	Commits   []uint64 `json:"commits"`   // cumulative latency histogram: at most 1 ms, 2 ms, 4 ms, ...
 	Aborts    float64  `json:"aborts"`
 	Rebuilds  float64  `json:"rebuilds"`
 	Unwritten float64  `json:"unwritten"`
 	LostTails float64  `json:"lost_tails"`
-	Copies    float64  `json:"copies"` // of the state of other instances' tasks, ready to go on with
+	Copies    float64  `json:"copies"` // standby replicas that are ready
 
 	Goroutines float64 `json:"goroutines"`
 	Heap       float64 `json:"heap"` // bytes in use
 }
 
-// StatusEvery is how often a child tells its status: a restore lasts longer.
+// StatusEvery is the interval between status reports. It is short enough to observe a restore in progress.
 const StatusEvery = 20 * time.Millisecond
 
 // report writes the status until ctx ends. It reads the metrics, as an operator of the app would.
@@ -156,7 +156,7 @@ func report(ctx context.Context, from prometheus.Gatherer, ready func() error) {
 			return
 		case <-t.C:
 			v, commits := sums(from)
-			goroutines, heap := takes()
+			goroutines, heap := runtimeUsage()
 			_ = out.Encode(map[string]Status{"status": {
 				Ready: ready() == nil, Replayed: v["weir_restored_records"], Remaining: v["weir_restore_remaining_records"],
 				In: v["weir_records_in_total"], Commits: commits, Aborts: v["weir_aborts_total"],
@@ -167,8 +167,8 @@ func report(ctx context.Context, from prometheus.Gatherer, ready func() error) {
 	}
 }
 
-// takes returns how many goroutines there are, and the bytes of Go's heap that are in use.
-func takes() (goroutines, heap float64) {
+// runtimeUsage returns the number of goroutines and the heap bytes in use.
+func runtimeUsage() (goroutines, heap float64) {
 	s := []runtimemetrics.Sample{{Name: "/sched/goroutines:goroutines"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	runtimemetrics.Read(s)
 	return float64(s[0].Value.Uint64()), float64(s[1].Value.Uint64())

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 )
 
-// An Instance is an identity: an id and a state directory, and at most one process.
+// An Instance is an instance ID and a state directory, used by at most one process at a time.
 type Instance struct {
 	Name string
-	Dir  string // of its state
+	Dir  string // state directory
 	*Process
 	lives int
 }
@@ -17,7 +17,7 @@ type Instance struct {
 // Wipe deletes the instance's state.
 func (i *Instance) Wipe() error { return os.RemoveAll(i.Dir) }
 
-// Instances are those of one application.
+// Instances lists the instances of one application.
 type Instances []*Instance
 
 // NewInstances returns n instances without a process, called a, b, ..., that keep their state below a directory.
@@ -55,7 +55,7 @@ func (all Instances) filter(live bool) (some Instances) {
 	return some
 }
 
-// Settled reports whether the living instances run as many tasks as there are.
+// Settled reports whether all live instances are ready and together run the given number of tasks.
 func (all Instances) Settled(tasks int) bool {
 	n := 0
 	for _, i := range all.Living() {

@@ -1,4 +1,4 @@
-// Package process runs the instances of an application as processes, which can be killed, and hears what they say of themselves.
+// Package process runs application instances as child processes and tracks their logs and status.
 package process
 
 import (
@@ -18,9 +18,9 @@ import (
 	"time"
 )
 
-// A Process is one life of an instance. Its methods may be called from several goroutines.
+// A Process is one execution of an instance. It is safe for concurrent use.
 type Process struct {
-	Name    string // instance and life
+	Name    string // instance name and start count, such as a2
 	Began   time.Time
 	LogPath string
 
@@ -29,49 +29,50 @@ type Process struct {
 	exited chan struct{}
 	note   Note
 
-	mu       sync.Mutex
-	latest   Status
-	ran      int // tasks that began to run
-	holds    map[string]bool
-	lastRan  time.Time // when the last of them did
-	failed   string    // the last error it logged
-	expected bool      // its end is our doing
-	spoke    bool      // it has come as far as saying anything
-	code     int
+	mu           sync.Mutex
+	latest       Status
+	ran          int // tasks that began to run
+	runningTasks map[string]bool
+	lastRan      time.Time // time of the latest task start
+	failed       string    // the last error it logged
+	expected     bool      // the harness caused the exit
+	hasOutput    bool      // the process has written at least one line
+	code         int
 }
 
-// A Note takes down what happened to a process, and which task it is about, if to one.
+// A Note is a callback that records a process event. task is empty if the event concerns no particular task.
 type Note func(at time.Time, what Happening, process, task string)
 
-// A Happening is what says who runs which task when.
+// A Happening is a kind of process event that affects task ownership.
 type Happening string
 
-// What can happen to a process.
+// The kinds of process events.
 const (
-	Runs     Happening = "runs"     // it begins to run a task
-	Stops    Happening = "stops"    // it gives it up
-	Gone     Happening = "gone"     // it is dead, with all its tasks
-	Doubtful Happening = "doubtful" // the group may have thrown it out: it cannot commit, whatever it believes
+	Runs     Happening = "runs"     // a task started
+	Stops    Happening = "stops"    // a task stopped
+	Gone     Happening = "gone"     // the process exited
+	Doubtful Happening = "doubtful" // the process may have been evicted from the group, and then cannot commit
 
-	Expelled  Happening = "expelled"  // the group does not know a worker any more
-	Displaced Happening = "displaced" // the group takes a worker for another one of the same name
-	Lost      Happening = "lost"      // it found a partition without records that had been processed
+	Expelled  Happening = "expelled"  // a worker was evicted from the group
+	Displaced Happening = "displaced" // a worker was fenced by a member with the same instance ID
+	Lost      Happening = "lost"      // log truncation removed processed records
 )
 
-// Launch starts this program once more, as a child that calls Run. Its log goes to a file of its own in dir, too.
+// Launch re-executes this program as a child process, which must call Run. The child's log is saved to a file in dir.
 func Launch(name, dir string, c Config, note Note) (*Process, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{Name: name, LogPath: filepath.Join(dir, name+".log"), exited: make(chan struct{}), note: note, holds: map[string]bool{}}
+	p := &Process{Name: name, LogPath: filepath.Join(dir, name+".log"), exited: make(chan struct{}), note: note, runningTasks: map[string]bool{}}
 	log, err := os.Create(p.LogPath)
 	if err != nil {
 		return nil, err
 	}
 	p.cmd = exec.Command(self, c.args()...)
 	p.cmd.Stderr = log
-	// In a group of its own it is spared the terminal's Ctrl-C; and should we die while it is stopped, it gets SIGHUP.
+	// A separate process group shields the child from Ctrl-C, and gets SIGHUP if the parent dies while the child is
+	// suspended.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	stdin, err1 := p.cmd.StdinPipe()
 	stdout, err2 := p.cmd.StdoutPipe()
@@ -87,7 +88,7 @@ func Launch(name, dir string, c Config, note Note) (*Process, error) {
 	return p, nil
 }
 
-// A line is one of a child's log: its own status, or what the engine logged.
+// A line is a line of child output: a status report or an engine log record.
 type line struct {
 	Status *Status         `json:"status"`
 	Time   time.Time       `json:"time"`
@@ -96,10 +97,10 @@ type line struct {
 	Task   json.RawMessage `json:"task"`
 	Error  json.RawMessage `json:"error"`
 
-	IdleSince time.Time `json:"idle_since"` // when it was last worked for what is given up
+	IdleSince time.Time `json:"idle_since"` // when the stopped task last did any work
 }
 
-// watch reads what the child writes until it is gone.
+// watch reads the child's output until the child exits.
 func (p *Process) watch(stdout io.Reader, log io.WriteCloser) {
 	defer close(p.exited)
 	defer log.Close()
@@ -110,7 +111,7 @@ func (p *Process) watch(stdout io.Reader, log io.WriteCloser) {
 		if json.Unmarshal(lines.Bytes(), &l) == nil && l.Status != nil {
 			p.mu.Lock()
 			lost := l.Status.LostTails - p.latest.LostTails
-			p.latest, p.spoke = *l.Status, true
+			p.latest, p.hasOutput = *l.Status, true
 			p.mu.Unlock()
 			for range int(lost) {
 				p.note(time.Now(), Lost, p.Name, "")
@@ -119,25 +120,25 @@ func (p *Process) watch(stdout io.Reader, log io.WriteCloser) {
 		}
 		_, _ = fmt.Fprintln(log, lines.Text())
 		p.mu.Lock()
-		p.spoke = true
+		p.hasOutput = true
 		p.mu.Unlock()
-		p.heard(l)
+		p.handleLogLine(l)
 	}
 	_, _ = io.Copy(io.Discard, stdout)
-	_ = p.cmd.Wait() // the code says it
+	_ = p.cmd.Wait() // the exit code is read below
 	p.mu.Lock()
 	p.code = p.cmd.ProcessState.ExitCode()
 	p.mu.Unlock()
 	p.note(time.Now(), Gone, p.Name, "")
 }
 
-func (p *Process) heard(l line) {
+func (p *Process) handleLogLine(l line) {
 	switch l.Msg {
 	case "task runs":
 		p.note(l.Time, Runs, p.Name, string(l.Task))
 		p.mu.Lock()
 		p.ran, p.lastRan = p.ran+1, l.Time
-		p.holds[string(l.Task)] = true
+		p.runningTasks[string(l.Task)] = true
 		p.mu.Unlock()
 	case "task stops":
 		at := l.Time
@@ -146,14 +147,15 @@ func (p *Process) heard(l line) {
 		}
 		p.note(at, Stops, p.Name, string(l.Task))
 		p.mu.Lock()
-		delete(p.holds, string(l.Task))
+		delete(p.runningTasks, string(l.Task))
 		p.mu.Unlock()
-	case "the group session ended; joining again":
+	case "the consumer group session ended; rejoining":
 		if strings.Contains(string(l.Error), "UNKNOWN_MEMBER_ID") {
 			p.note(l.Time, Expelled, p.Name, "")
 		}
 		p.note(l.Time, Doubtful, p.Name, "")
-	case "the group knows another member by the name of this worker: waiting whether it lives":
+	case "worker was fenced by a group member with the same instance ID; this process will exit if that member stays " +
+		"active, because instance IDs must be unique":
 		p.note(l.Time, Displaced, p.Name, "")
 	}
 	if l.Level == "ERROR" {
@@ -163,25 +165,25 @@ func (p *Process) heard(l line) {
 	}
 }
 
-// Now is what the process said of itself last.
+// Now returns the latest status that the process reported.
 func (p *Process) Now() Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.latest
 }
 
-// Tasks is how many tasks the process has begun to run so far, and when the last of them began.
+// Tasks returns the number of task starts and the time of the latest one.
 func (p *Process) Tasks() (int, time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ran, p.lastRan
 }
 
-// Running is which tasks the process runs.
+// Running returns the set of tasks that the process is running.
 func (p *Process) Running() map[string]bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return maps.Clone(p.holds)
+	return maps.Clone(p.runningTasks)
 }
 
 // Alive reports whether the process has not ended.
@@ -194,14 +196,14 @@ func (p *Process) Alive() bool {
 	}
 }
 
-// Unexpected says how the process ended, if that was not our doing.
+// Unexpected describes the exit of the process, or returns "" if the harness caused it.
 func (p *Process) Unexpected() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.expected {
 		return ""
 	}
-	return fmt.Sprintf("instance %s ended by itself with status %d: %s (log: %s)", p.Name, p.code, p.failed, p.LogPath)
+	return fmt.Sprintf("instance %s exited unexpectedly with status %d: %s (log: %s)", p.Name, p.code, p.failed, p.LogPath)
 }
 
 // ExitCode is the exit status of a process that has ended.
@@ -211,14 +213,14 @@ func (p *Process) ExitCode() int {
 	return p.code
 }
 
-// Expect says that the process's end will be the caller's doing.
+// Expect marks the upcoming exit of the process as intentional.
 func (p *Process) Expect() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.expected = true
 }
 
-// Kill is kill -9; it returns when the process is gone.
+// Kill sends SIGKILL and waits for the process to exit.
 func (p *Process) Kill() {
 	if p.Alive() {
 		p.Expect()
@@ -228,7 +230,7 @@ func (p *Process) Kill() {
 	<-p.exited
 }
 
-// Dump ends the process with its goroutines' stacks in its log.
+// Dump terminates the process with SIGQUIT, which writes the goroutine stacks to its log.
 func (p *Process) Dump() {
 	p.Expect()
 	_ = p.cmd.Process.Signal(syscall.SIGQUIT)
@@ -237,25 +239,25 @@ func (p *Process) Dump() {
 	<-p.exited
 }
 
-// Pid is the operating system's number of the process.
+// Pid returns the process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
 // Signal sends a signal.
 func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Freeze is SIGSTOP.
+// Freeze suspends the process with SIGSTOP.
 func (p *Process) Freeze() error {
 	p.note(time.Now(), Doubtful, p.Name, "")
 	return p.cmd.Process.Signal(syscall.SIGSTOP)
 }
 
-// Thaw is SIGCONT.
+// Thaw resumes the process with SIGCONT.
 func (p *Process) Thaw() error {
 	p.note(time.Now(), Doubtful, p.Name, "")
 	return p.cmd.Process.Signal(syscall.SIGCONT)
 }
 
-// End waits until the process has ended by itself, well.
+// End waits for the process to exit. It returns an error on timeout or a nonzero exit status.
 func (p *Process) End(ctx context.Context, limit time.Duration) error {
 	timeout := time.NewTimer(limit)
 	defer timeout.Stop()
@@ -263,7 +265,7 @@ func (p *Process) End(ctx context.Context, limit time.Duration) error {
 	case <-p.exited:
 	case <-timeout.C:
 		p.Dump()
-		return fmt.Errorf("instance %s did not come to its end within %v (log: %s)", p.Name, limit, p.LogPath)
+		return fmt.Errorf("instance %s did not finish within %v (log: %s)", p.Name, limit, p.LogPath)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -275,7 +277,7 @@ func (p *Process) End(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// Stop is SIGTERM: the process must end by itself, well, within the limit.
+// Stop sends SIGTERM and returns the shutdown time. It returns an error on timeout or a nonzero exit status.
 func (p *Process) Stop(ctx context.Context, limit time.Duration) (time.Duration, error) {
 	began := time.Now()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil && p.Alive() {
@@ -293,7 +295,7 @@ func (p *Process) Stop(ctx context.Context, limit time.Duration) (time.Duration,
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.expected = true; p.code != 0 && p.spoke { // else the signal came before it could hear signals
+	if p.expected = true; p.code != 0 && p.hasOutput { // without output, the signal may have preceded its handler
 		return time.Since(began), fmt.Errorf("instance %s stopped with status %d: %s (log: %s)", p.Name, p.code, p.failed, p.LogPath)
 	}
 	return time.Since(began), nil

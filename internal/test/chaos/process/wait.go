@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Await asks every few ms until f says yes; it returns false after the limit.
+// Await polls f every 5 ms until it returns true. It returns false on timeout or cancellation.
 func Await(ctx context.Context, limit time.Duration, f func() bool) bool {
 	deadline := time.Now().Add(limit)
 	for !f() {

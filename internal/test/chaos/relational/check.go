@@ -16,17 +16,17 @@ func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
 	return map[string]job.Check{discussed.Name: d, placed.Name: &agreement{p, d}}
 }
 
-// A table checks the changes of a table: each is a row that could be there, later ones are made of later rows, and in the
-// end the table is what the input makes.
+// A table checks table updates: every row must be derivable from the input, versions must not regress, and the final
+// table must equal want.
 type table[V comparable] struct {
 	topic string
 	value serde.Serde[V]
 	want  map[int64]V
 	wrong job.Complaint
-	after func(id int64, row, before V) string // says why a row cannot follow another; the first follows a zero one
+	after func(id int64, row, before V) string // explains why row cannot follow before (initially zero), or returns ""
 
-	rows map[int64]V // as they are now
-	last map[int64]V // of rows that are gone, too
+	rows map[int64]V // current rows
+	last map[int64]V // latest values, including deleted rows
 }
 
 // Add takes the next change.
@@ -41,7 +41,7 @@ func (t *table[V]) Add(r *kgo.Record) error {
 	before, there := t.rows[id]
 	if r.Value == nil {
 		if !there {
-			t.wrong("%s: row %d is deleted, and was not there", where(r), id)
+			t.wrong("%s: tombstone for nonexistent row %d", where(r), id)
 		}
 		delete(t.rows, id)
 		return nil
@@ -51,7 +51,7 @@ func (t *table[V]) Add(r *kgo.Record) error {
 		return fmt.Errorf("%s: %w", where(r), err)
 	}
 	if there && row == before {
-		t.wrong("%s: row %d is %v again", where(r), id, row)
+		t.wrong("%s: duplicate update of row %d to %v", where(r), id, row)
 	}
 	if why := t.after(id, row, t.last[id]); why != "" {
 		t.wrong("%s: row %d is %v after %v: %s", where(r), id, row, t.last[id], why)
@@ -84,7 +84,7 @@ func (o *oracle) discussedAfter(id int64, row, before Discussed) string {
 	case o.older(row.Seq, before.Seq):
 		return "the article is older"
 	case row.Comments < 0 || row.Comments > int64(len(o.ever[id])):
-		return fmt.Sprintf("%d comments were ever on it", len(o.ever[id]))
+		return fmt.Sprintf("the article only ever had %d comments", len(o.ever[id]))
 	}
 	return ""
 }
@@ -94,7 +94,7 @@ func (o *oracle) placedAfter(id int64, row, before Placed) string {
 	case o.editions[row.Comment.Seq] != edition{id, row.Comment.Article}:
 		return "there is no such comment"
 	case row.On.Title != titleOf(row.Comment.Article, row.On.Seq):
-		return "it is not on that article"
+		return "the comment is joined with the wrong article"
 	case o.older(row.Comment.Seq, before.Comment.Seq):
 		return "the comment is older"
 	case row.Comment.Article == before.Comment.Article && o.older(row.On.Seq, before.On.Seq):
@@ -103,14 +103,13 @@ func (o *oracle) placedAfter(id int64, row, before Placed) string {
 	return ""
 }
 
-// An agreement checks comments with their articles, and in the end that the counts of the other table, which were got in
-// another way, are the numbers of comments that point to each article.
+// An agreement checks the foreign-key join and cross-checks it against the independently computed comment counts.
 type agreement struct {
 	*table[Placed]
 	counted *table[Discussed]
 }
 
-// End checks both.
+// End checks the final join result and compares it with the counts.
 func (a *agreement) End() {
 	a.table.End()
 	if a.counted.rows == nil {

@@ -52,7 +52,7 @@ func TestChecksFindEveryMutation(t *testing.T) {
 		t.Run(topic, func(t *testing.T) {
 			jobtest.Mutations(t, func() job.Oracle { return o }, w, jobtest.Case{Topic: topic, Updates: true, Change: func(r *kgo.Record) {
 				if r.Value == nil {
-					r.Key = serdeKey(t, manyOf+1) // another row is deleted
+					r.Key = serdeKey(t, articleCount+1) // another row is deleted
 				} else {
 					r.Value[len(r.Value)-1] ^= 1
 				}

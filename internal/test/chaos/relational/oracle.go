@@ -10,13 +10,13 @@ import (
 type oracle struct {
 	articles map[int64]Article
 	comments map[int64]Comment
-	editions map[int64]edition        // of comments, by Seq
+	editions map[int64]edition        // comment versions by Seq
 	ever     map[int64]map[int64]bool // by article: the comments that were ever on it
-	latest   map[origin]int64         // Seq
+	latest   map[origin]int64         // highest Seq
 	doubled  map[int64]bool           // by Seq: changes that came again after newer ones, since the loader may write twice
 }
 
-// An edition is what a comment was for a while.
+// An edition is one version of a comment.
 type edition struct{ id, article int64 }
 
 // An origin is a partition of the input.
@@ -70,7 +70,7 @@ func (o *oracle) Add(r *kgo.Record) error {
 	return nil
 }
 
-// discussed is the first table that must come out.
+// discussed returns the expected articles with their comment counts.
 func (o *oracle) discussed() map[int64]Discussed {
 	want := map[int64]Discussed{}
 	for id, a := range o.articles {
@@ -85,7 +85,7 @@ func (o *oracle) discussed() map[int64]Discussed {
 	return want
 }
 
-// placed is the second.
+// placed returns the expected comments joined with their articles.
 func (o *oracle) placed() map[int64]Placed {
 	want := map[int64]Placed{}
 	for id, c := range o.comments {

@@ -9,16 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// What the input is like: changes spread over four days, of rows that all come up once before anything changes.
+// Input parameters. Changes span four days, and every row is inserted before any is updated.
 const (
-	epochMs    = 1_767_225_600_000 // 2026-01-01
-	stepMs     = 1000
-	disorderMs = 60_000
-	manyOf     = 1_000  // articles
-	manyOn     = 10_000 // comments
+	epochMs      = 1_767_225_600_000 // 2026-01-01
+	stepMs       = 1000
+	disorderMs   = 60_000
+	articleCount = 1_000
+	commentCount = 10_000
 
 	articleShare = 0.1 // of the changes
-	deletedShare = 0.3 // of them: an article that is gone is soon written again
+	deletedShare = 0.3 // of the article changes; deleted articles are soon recreated
 )
 
 // A source makes the input. Most comments are on few articles.
@@ -34,7 +34,7 @@ func newSource(seed uint64) *source {
 	return &source{rng: rand.New(rand.NewPCG(seed, 4)), home: [2]kgo.TopicPartitioner{by.ForTopic(articles.Name), by.ForTopic(comments.Name)}}
 }
 
-// End ends the input, which may end anywhere.
+// End ends the input immediately.
 func (s *source) End() { s.ended = true }
 
 // Next returns the next change of a row.
@@ -44,14 +44,14 @@ func (s *source) Next() (*kgo.Record, error) {
 	}
 	s.seq++
 	switch {
-	case s.seq <= manyOf:
+	case s.seq <= articleCount:
 		return s.article(s.seq, false)
-	case s.seq <= manyOf+manyOn:
-		return s.comment(s.seq-manyOf, false)
+	case s.seq <= articleCount+commentCount:
+		return s.comment(s.seq-articleCount, false)
 	case s.rng.Float64() < articleShare:
-		return s.article(1+s.rng.Int64N(manyOf), s.rng.Float64() < deletedShare)
+		return s.article(1+s.rng.Int64N(articleCount), s.rng.Float64() < deletedShare)
 	}
-	return s.comment(1+s.rng.Int64N(manyOn), s.rng.Float64() < deletedShare/3)
+	return s.comment(1+s.rng.Int64N(commentCount), s.rng.Float64() < deletedShare/3)
 }
 
 func (s *source) article(id int64, deleted bool) (*kgo.Record, error) {
@@ -70,7 +70,7 @@ func titleOf(id, seq int64) string { return fmt.Sprintf("article %d, edition %d"
 func (s *source) comment(id int64, deleted bool) (*kgo.Record, error) {
 	r := kgo.Record{Topic: comments.Name}
 	if !deleted {
-		on := 1 + int64(manyOf*math.Pow(s.rng.Float64(), 3))
+		on := 1 + int64(articleCount*math.Pow(s.rng.Float64(), 3))
 		var err error
 		if r.Value, err = comments.Value.Append(nil, Comment{Seq: s.seq, Article: on}); err != nil {
 			return nil, err

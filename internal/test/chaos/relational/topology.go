@@ -1,6 +1,5 @@
-// Package relational is a job of command chaos: articles, and comments on them that move from one article to another, while
-// articles are changed, deleted and written again. How many comments an article has is found out in two ways that share
-// nothing: by counting, and by a join from the other side.
+// Package relational is a chaos job that joins tables. Comments move between articles while articles are updated,
+// deleted and recreated. Comments per article are computed independently by an aggregation and by a foreign-key join.
 package relational
 
 import (
@@ -35,7 +34,7 @@ type Placed struct {
 	On Article
 }
 
-// What the job reads and writes: numbers of partitions that differ.
+// Input and output topics. Their partition counts differ on purpose.
 var (
 	articles  = stream.NewTopic("relational-articles", serde.Int64, serde.MsgPack[Article]())
 	comments  = stream.NewTopic("relational-comments", serde.Int64, serde.MsgPack[Comment]())

@@ -8,29 +8,28 @@ import (
 	"github.com/weirstream/weir/internal/test/chaos/job"
 )
 
-// A question is what was asked about a key.
-type question struct{ key, what string }
+// An aggregateKey identifies one aggregate of one record key.
+type aggregateKey struct{ key, what string }
 
-// asked are all questions.
-var asked = []string{"least", "greatest", "sum", "count", "spread", "mean"}
+var aggregateNames = []string{"least", "greatest", "sum", "count", "spread", "mean"}
 
-// known is what is known of a key's numbers.
-type known struct{ least, greatest, sum, count int64 }
+// stats summarizes a key's numbers.
+type stats struct{ least, greatest, sum, count int64 }
 
-func (k known) with(v int64) known {
+func (k stats) with(v int64) stats {
 	if k.count == 0 {
-		return known{v, v, v, 1}
+		return stats{v, v, v, 1}
 	}
-	return known{min(k.least, v), max(k.greatest, v), k.sum + v, k.count + 1}
+	return stats{min(k.least, v), max(k.greatest, v), k.sum + v, k.count + 1}
 }
 
-// closedForm is what the name of a key says of its numbers.
-func closedForm(lo, hi int64) known {
+// closedForm returns the stats of the integers from lo to hi.
+func closedForm(lo, hi int64) stats {
 	n := hi - lo + 1
-	return known{least: lo, greatest: hi, sum: (lo + hi) * n / 2, count: n}
+	return stats{least: lo, greatest: hi, sum: (lo + hi) * n / 2, count: n}
 }
 
-func (k known) answer(what string) Answer {
+func (k stats) answer(what string) Answer {
 	a := Answer{What: what, Of: 1}
 	switch what {
 	case "least":
@@ -49,58 +48,59 @@ func (k known) answer(what string) Answer {
 	return a
 }
 
-// answersCheck: each answer was right at some moment, later ones at later moments, and the last one is right in the end.
+// An answersCheck verifies that each update aggregates a longer prefix of the input, and that the last covers all of
+// it.
 type answersCheck struct {
-	oracle *oracle
-	wrong  job.Complaint
-	told   map[question]*told
+	oracle  *oracle
+	wrong   job.Complaint
+	results map[aggregateKey]*lastResult
 }
 
-// A told is the last answer to a question, and how much was known when it was given.
-type told struct {
+// A lastResult is an aggregate's latest update and the stats of the matching input prefix.
+type lastResult struct {
 	last Answer
-	known
+	stats
 }
 
-// Add looks for the moment at which the answer was right.
+// Add finds the input prefix that matches the update.
 func (c *answersCheck) Add(r *kgo.Record) error {
 	a, err := answers.Value.Decode(r.Value)
 	if err != nil {
 		return fmt.Errorf("%s: %w", where(r), err)
 	}
-	q := question{string(r.Key), a.What}
-	t := c.told[q]
+	q := aggregateKey{string(r.Key), a.What}
+	t := c.results[q]
 	if t == nil {
-		t = &told{}
-		c.told[q] = t
+		t = &lastResult{}
+		c.results[q] = t
 	}
 	if a == t.last {
-		c.wrong("%s: %v for %s again", where(r), a, r.Key)
+		c.wrong("%s: duplicate update %v for %s", where(r), a, r.Key)
 		return nil
 	}
-	before, now := t.last, t.known
+	before, now := t.last, t.stats
 	for _, v := range c.oracle.numbers[q.key][now.count:] {
 		if now = now.with(v); now.answer(a.What) == a {
-			t.last, t.known = a, now
+			t.last, t.stats = a, now
 			return nil
 		}
 	}
-	c.wrong("%s: %v for %s was never right after %v", where(r), a, r.Key, before)
+	c.wrong("%s: %v for %s matches no input prefix after %v", where(r), a, r.Key, before)
 	return nil
 }
 
-// End compares the last answers with what the keys say.
+// End compares the final updates with the closed-form results.
 func (c *answersCheck) End() {
 	for key := range c.oracle.numbers {
 		lo, hi, _ := numbersOf(key)
-		for _, what := range asked {
+		for _, what := range aggregateNames {
 			want := closedForm(lo, hi).answer(what)
-			if t := c.told[question{key, what}]; t == nil || t.last != want {
+			if t := c.results[aggregateKey{key, what}]; t == nil || t.last != want {
 				c.wrong("%s: the last answer for %s is not %v", answers.Name, key, want)
 			}
 		}
 	}
-	if n := len(c.told); n != len(asked)*len(c.oracle.numbers) {
-		c.wrong("%s: %d questions were answered, want %d", answers.Name, n, len(asked)*len(c.oracle.numbers))
+	if n := len(c.results); n != len(aggregateNames)*len(c.oracle.numbers) {
+		c.wrong("%s: got %d aggregates, want %d", answers.Name, n, len(aggregateNames)*len(c.oracle.numbers))
 	}
 }

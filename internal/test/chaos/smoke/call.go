@@ -14,15 +14,15 @@ const calls = 16
 var slowest = 25 * time.Millisecond
 
 var (
-	inFlight atomic.Int64
-	doomed   atomic.Bool // the process must die in the middle of that many calls
+	inFlight      atomic.Int64
+	killRequested atomic.Bool // kill the process once the maximum number of calls is in flight
 )
 
-// call stands for a service that answers after a while, which is longer for some numbers than for others.
+// call simulates a service whose latency depends on v.
 func call(ctx context.Context, v int64) (int64, error) {
 	defer inFlight.Add(-1)
-	if inFlight.Add(1) >= calls && doomed.Load() {
-		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL) // what a process does to itself needs no rights
+	if inFlight.Add(1) >= calls && killRequested.Load() {
+		_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL) // cannot fail for the calling process
 	}
 	t := time.NewTimer(slowest * time.Duration(5+v*7%20) / 25)
 	defer t.Stop()
@@ -34,11 +34,11 @@ func call(ctx context.Context, v int64) (int64, error) {
 	}
 }
 
-// dawdle returns a number after 1 to 50 ms.
-func dawdle(v int64) int64 {
+// slowIdentity returns v after 1 to 50 ms.
+func slowIdentity(v int64) int64 {
 	<-time.After(time.Duration(1+v*7%50) * time.Millisecond)
 	return v
 }
 
-// answered is what the service answers.
+// answered returns the service's response to v.
 func answered(v int64) int64 { return 3*v + 1 }

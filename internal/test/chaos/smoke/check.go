@@ -11,20 +11,20 @@ import (
 
 // Checks returns the checks of all output topics.
 func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
-	if err := o.whole(); err != nil {
+	if err := o.checkComplete(); err != nil {
 		wrong("%v", err)
 	}
 	var echoed, answered, reminded [partitions][]line
 	for i := range o.parts {
 		p := &o.parts[i]
-		p.ring(math.MaxInt64)
+		p.fireTimers(math.MaxInt64)
 		echoed[i], answered[i], reminded[i] = p.echo, p.called, p.reminders
 	}
 	return map[string]job.Check{
 		echo.Name:      &lines{topic: echo.Name, want: echoed, decode: numberIn, wrong: wrong},
 		called.Name:    &lines{topic: called.Name, want: answered, decode: numberIn, wrong: wrong},
 		reminders.Name: &lines{topic: reminders.Name, want: reminded, decode: o.reminderIn, wrong: wrong},
-		answers.Name:   &answersCheck{oracle: o, wrong: wrong, told: map[question]*told{}},
+		answers.Name:   &answersCheck{oracle: o, wrong: wrong, results: map[aggregateKey]*lastResult{}},
 		finals.Name:    &finalsCheck{want: o.finals(), wrong: wrong, seen: map[final]bool{}},
 		sizes.Name:     &sizesCheck{want: o.sizes(), wrong: wrong, last: map[int64]int64{}},
 	}
@@ -33,19 +33,19 @@ func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
 // where names a record.
 func where(r *kgo.Record) string { return fmt.Sprintf("%s/%d@%d", r.Topic, r.Partition, r.Offset) }
 
-// A lines checks a topic of which everything is known: each record, its time, and its place in the order of the partition.
+// lines checks a deterministic topic: every record, its timestamp and its order within the partition.
 type lines struct {
 	topic  string
 	want   [partitions][]line
 	decode func(r *kgo.Record) (int64, error)
 	wrong  job.Complaint
 	next   [partitions]int
-	lost   [partitions]bool // told already
+	lost   [partitions]bool // a mismatch was already reported
 }
 
 func numberIn(r *kgo.Record) (int64, error) { return data.Value.Decode(r.Value) }
 
-// reminderIn decodes a reminder, and notes who rang it.
+// reminderIn decodes a reminder and counts timers that were set and fired in different processes.
 func (o *oracle) reminderIn(r *kgo.Record) (int64, error) {
 	v, err := reminders.Value.Decode(r.Value)
 	if v.Set != v.Rang {
@@ -72,7 +72,7 @@ func (c *lines) Add(r *kgo.Record) error {
 	return nil
 }
 
-// End compares how many there were.
+// End compares the record counts.
 func (c *lines) End() {
 	for p, want := range c.want {
 		if c.next[p] != len(want) {
@@ -81,13 +81,13 @@ func (c *lines) End() {
 	}
 }
 
-// A final is the last word on a window.
+// A final identifies the final result of a window.
 type final struct {
 	what, key  string
 	start, end int64
 }
 
-// finals are those that must be there once each, with their values.
+// finals returns the expected final results. Each must be emitted exactly once.
 func (o *oracle) finals() map[final]int64 {
 	want := map[final]int64{}
 	for key := range o.numbers {
@@ -138,7 +138,7 @@ func (c *finalsCheck) End() {
 	}
 }
 
-// sizes is how many keys there are with so many numbers.
+// sizes maps a record count to the number of keys with that count.
 func (o *oracle) sizes() map[int64]int64 {
 	want := map[int64]int64{}
 	for _, numbers := range o.numbers {
@@ -147,7 +147,7 @@ func (o *oracle) sizes() map[int64]int64 {
 	return want
 }
 
-// sizesCheck: in the end the table says how many keys have how many numbers, and nothing else.
+// A sizesCheck verifies that the final table equals oracle.sizes.
 type sizesCheck struct {
 	want  map[int64]int64
 	wrong job.Complaint
@@ -175,7 +175,7 @@ func (c *sizesCheck) Add(r *kgo.Record) error {
 	return nil
 }
 
-// End compares what the table has come to.
+// End checks the final table.
 func (c *sizesCheck) End() {
 	for size, keys := range c.want {
 		if c.last[size] != keys {

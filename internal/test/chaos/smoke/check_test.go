@@ -45,7 +45,7 @@ func fold(t *testing.T, input []*kgo.Record) *oracle {
 func write(t *testing.T, o *oracle) jobtest.Written {
 	t.Helper()
 	w := jobtest.Written{}
-	o.Checks(t.Errorf) // lets the last timers ring
+	o.Checks(t.Errorf) // fires the remaining timers
 	for p := range o.parts {
 		for _, l := range o.parts[p].echo {
 			jobtest.Put(t, w, echo.Name, serde.String, l.key, serde.Int64, l.value, int32(p), l.ms)
@@ -62,11 +62,11 @@ func write(t *testing.T, o *oracle) jobtest.Written {
 		jobtest.Put(t, w, finals.Name, finals.Key, key, finals.Value, Answer{f.what, v, 1}, 0, f.end-1)
 	}
 	for key, numbers := range o.numbers {
-		var k known
+		var k stats
 		last := map[string]Answer{}
 		for i, v := range numbers {
 			k = k.with(v)
-			for _, what := range asked {
+			for _, what := range aggregateNames {
 				if a := k.answer(what); a != last[what] && (i%3 == 0 || i == len(numbers)-1) {
 					jobtest.Put(t, w, answers.Name, serde.String, key, answers.Value, a, 0, 0)
 					last[what] = a
@@ -104,9 +104,9 @@ func TestChecksFindEveryMutation(t *testing.T) {
 	}
 }
 
-// Answers of an input that lacks a number would say nothing of the application.
+// The closed-form results hold only for complete input, so the oracle must detect a missing number.
 func TestInputMustBeWhole(t *testing.T) {
 	all := input(t, 5_000)
-	require.NoError(t, fold(t, all).whole())
-	require.Error(t, fold(t, all[:len(all)-1]).whole())
+	require.NoError(t, fold(t, all).checkComplete())
+	require.Error(t, fold(t, all[:len(all)-1]).checkComplete())
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// An oracle knows what must come out. It shares no code with the engine.
+// An oracle computes the expected output. It shares no code with the engine.
 type oracle struct {
 	numbers  map[string][]int64 // of each key, in order, each once
 	windows  map[pane]int64     // sums
 	parts    [partitions]part
-	outlived int64 // timers that rang in another process than the one that had set them
+	outlived int64 // timers that were set and fired in different processes
 }
 
 // A pane is one hopping window of a key.
@@ -23,7 +23,7 @@ type pane struct {
 	start int64
 }
 
-// A part is what must come of one partition, in order.
+// A part holds the expected output of one partition, in order.
 type part struct {
 	echo, called, reminders []line
 
@@ -45,7 +45,7 @@ type line struct {
 	ms int64
 }
 
-// The topology's times in ms, said anew.
+// The topology's durations in ms, repeated to keep the oracle independent.
 const (
 	boundMs   = 1000
 	sizeMs    = 2000
@@ -74,7 +74,7 @@ func (o *oracle) Add(r *kgo.Record) error {
 	}
 	p.seen[n] = true
 	if p.highest != math.MinInt64 && ms < p.highest-boundMs {
-		return fmt.Errorf("partition %d, offset %d is out of order by more than the input may be", r.Partition, r.Offset)
+		return fmt.Errorf("partition %d, offset %d exceeds the out-of-orderness bound", r.Partition, r.Offset)
 	}
 	o.numbers[n.key] = append(o.numbers[n.key], v)
 	for start := ms - ms%advanceMs; start > ms-sizeMs; start -= advanceMs {
@@ -93,11 +93,11 @@ func (p *part) add(n number, ms int64) {
 		p.due[n.key] = ms + remindMs
 	}
 	p.highest = max(p.highest, ms)
-	p.ring(p.highest - boundMs)
+	p.fireTimers(p.highest - boundMs)
 }
 
-// ring lets all timers ring that are due, in the order of their times, then of their keys, the shorter ones first.
-func (p *part) ring(watermark int64) {
+// fireTimers fires the due timers, ordered by time, key length and key.
+func (p *part) fireTimers(watermark int64) {
 	var rung []line
 	for key, at := range p.due {
 		if at <= watermark {
@@ -111,8 +111,8 @@ func (p *part) ring(watermark int64) {
 	p.reminders = append(p.reminders, rung...)
 }
 
-// whole says which key lacks numbers, without which nothing can be told.
-func (o *oracle) whole() error {
+// checkComplete returns an error if the input lacks any number of a key's range.
+func (o *oracle) checkComplete() error {
 	for key, numbers := range o.numbers {
 		lo, hi, err := numbersOf(key)
 		if err != nil {
@@ -125,7 +125,7 @@ func (o *oracle) whole() error {
 	return nil
 }
 
-// Witnessed says what the faults have hit.
+// Witnessed implements job.Witness.
 func (o *oracle) Witnessed() map[string]int64 {
 	return map[string]int64{"timers_that_outlived_a_process": o.outlived}
 }

@@ -8,20 +8,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Reminder says how many numbers had come under a key when its timer rang, which process had set it, and in which it
-// rang.
+// A Reminder holds a key's record count when its timer fired, and the IDs of the processes that set and fired the
+// timer.
 type Reminder struct {
 	Seen      int64
 	Set, Rang int
 }
 
-// Every so many numbers, a reminder is set to a while later.
+// Each multiple of remindAt sets a timer that fires remindAfter later.
 const (
 	remindAt    = 25
 	remindAfter = 500 * time.Millisecond
 )
 
-// A reminding is the processor.
+// reminding is a processor that counts records and emits the count from a timer.
 type reminding struct {
 	note *state.Value[Reminder]
 	due  *stream.Timer
@@ -29,7 +29,7 @@ type reminding struct {
 
 func newReminding(op *stream.Operator) *reminding {
 	p := &reminding{note: op.Value[Reminder]("note")}
-	p.due = op.Timer("due", p.ring)
+	p.due = op.Timer("due", p.onTimer)
 	return p
 }
 
@@ -45,7 +45,7 @@ func (p *reminding) Process(_ *stream.Context[Reminder], r stream.Record[string,
 	return nil
 }
 
-func (p *reminding) ring(ctx *stream.Context[Reminder], _ string, _ time.Time) error {
+func (p *reminding) onTimer(ctx *stream.Context[Reminder], _ string, _ time.Time) error {
 	note, _ := p.note.Get()
 	note.Rang = os.Getpid()
 	ctx.Emit(note)

@@ -8,23 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// What the input is like. Event time begins an hour into a day, which the input does not leave, and passes by a ms a record.
+// Input parameters. Event time advances by 1 ms per record and stays within one day.
 const (
 	epochMs     = 1_767_225_600_000 + 3_600_000 // 2026-01-01 01:00
 	disorderMs  = 500
-	together    = 100  // keys that numbers come for at a time
-	shuffled    = 10   // how far numbers of a key change places
+	together    = 100  // concurrently active keys
+	shuffled    = 10   // shuffle distance of a key's numbers
 	doubleShare = 0.02 // of the records are sent again
-	recent      = 50   // from among so many
+	recent      = 50   // duplicates are drawn from this many recent records
 )
 
-// A run is what is left of the numbers of a key.
+// A run holds the unsent numbers of a key.
 type run struct {
 	key     string
 	numbers []int64
 }
 
-// A source makes the input: when the numbers of a key are through, another key takes its place.
+// A source generates the input. It replaces each exhausted key with a new one.
 type source struct {
 	rng    *rand.Rand
 	runs   []run
@@ -68,7 +68,7 @@ func numbersOf(key string) (lo, hi int64, err error) {
 	return lo, hi, nil
 }
 
-// End lets the input end when all numbers of all keys that have begun are through.
+// End ends the input once all active keys are exhausted.
 func (s *source) End() { s.ended = true }
 
 // Next returns the next number of one of the keys, or one of the latest records again.
@@ -96,7 +96,7 @@ func (s *source) Next() (*kgo.Record, error) {
 	} else if len(r.numbers) == 0 {
 		s.runs[i] = s.run()
 	}
-	again := record // who produces a record changes it
+	again := record // the producer modifies the record
 	if s.latest = append(s.latest, &again); len(s.latest) > recent {
 		s.latest = s.latest[1:]
 	}

@@ -1,6 +1,5 @@
-// Package smoke is a job of command chaos whose answers are known in closed form: each key names the numbers that come
-// under it, "11-160", and so what the least, the greatest, the sum and the rest of them must be, whatever happened on the
-// way. Event time is the record's and has nothing to do with the numbers.
+// Package smoke is a chaos job with closed-form results. Each key, such as "11-160", names the range of its values,
+// which determines their minimum, maximum, sum and other aggregates. Event time is independent of the values.
 package smoke
 
 import (
@@ -15,7 +14,7 @@ import (
 
 const partitions = 4
 
-// What the job reads and writes.
+// Input and output topics.
 var (
 	data      = stream.NewTopic("smoke-data", serde.String, serde.Int64)
 	echo      = stream.NewTopic("smoke-echo", serde.String, serde.Int64)
@@ -26,7 +25,7 @@ var (
 	sizes     = stream.NewTopic("smoke-sizes", serde.Int64, serde.Int64)
 )
 
-// An Answer is what is known of the numbers of a key, or of those in one window: Value / Of.
+// An Answer is a named aggregate of a key or window, expressed as the fraction Value / Of.
 type Answer struct {
 	What      string
 	Value, Of int64
@@ -41,7 +40,7 @@ var (
 	hopping = window.Hopping(2*time.Second, time.Second).Grace(100 * time.Millisecond)
 )
 
-// bound is more than records are out of order, and horizon more than a record and its double are apart.
+// bound exceeds the input's out-of-orderness, and horizon exceeds the distance between duplicates.
 const (
 	bound   = time.Second
 	horizon = time.Minute
@@ -65,17 +64,17 @@ var Job = job.Job{
 	Source:   func(seed uint64, _ int64) job.Source { return newSource(seed) },
 	Oracle:   func() job.Oracle { return newOracle() },
 
-	KillAtWork:  func() { doomed.Store(true) },
+	KillAtWork:  func() { killRequested.Store(true) },
 	KillsAtWork: 90, // a third of it in the job's share of a run of all jobs
 }
 
-// Slow is the same with a function that takes its time, as look-ups in a database do.
+// Slow is Job with a per-record delay that simulates database lookups.
 var Slow = slowed(Job)
 
 func slowed(j job.Job) job.Job {
 	j.Name, j.Records, j.LiveRows = "slow", 20_000, 3_000
-	j.Topology = func() *stream.Topology { return topologyOf("slow", dawdle) }
-	j.KillAtWork, j.KillsAtWork = nil, 0 // seldom are so many calls under way
+	j.Topology = func() *stream.Topology { return topologyOf("slow", slowIdentity) }
+	j.KillAtWork, j.KillsAtWork = nil, 0 // too few calls are in flight to trigger the kill
 	return j
 }
 

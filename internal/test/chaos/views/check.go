@@ -12,7 +12,7 @@ import (
 // where names a record.
 func where(r *kgo.Record) string { return fmt.Sprintf("%s/%d@%d", r.Topic, r.Partition, r.Offset) }
 
-// Checks returns those of all output topics.
+// Checks returns the checks of all output topics.
 func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
 	closed, _ := o.sessions()
 	return map[string]job.Check{
@@ -24,7 +24,7 @@ func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
 	}
 }
 
-// totalsCheck: each update is a state that the user went through, later ones come later, and the last is the last.
+// A totalsCheck verifies that a user's updates are a subsequence of the expected totals and end with the last one.
 type totalsCheck struct {
 	oracle *oracle
 	wrong  job.Complaint
@@ -61,7 +61,7 @@ func (c *totalsCheck) End() {
 	}
 }
 
-// state says why t is no state of the user; empty if it is one.
+// state explains why t is not an expected total of the user, or returns "".
 func (o *oracle) state(user int, t Total) string {
 	switch {
 	case user >= len(o.totals) || t.N < 1 || t.N > int64(len(o.totals[user])):
@@ -87,7 +87,7 @@ func windowed(r *kgo.Record) (user int, start, end, n int64, err error) {
 	return user, key.Span.StartMs(), key.Span.EndMs(), n, err
 }
 
-// updatesCheck: the counts of a window only grow, and end at the count.
+// An updatesCheck verifies that a window's counts increase strictly and end at the expected count.
 type updatesCheck struct {
 	oracle *oracle
 	wrong  job.Complaint

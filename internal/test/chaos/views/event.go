@@ -21,7 +21,7 @@ type Event struct {
 // ByUser is the key that the topology groups by.
 func (e Event) ByUser() string { return e.User }
 
-// A Total is what is kept of a user. N numbers its states, and with the order kept N determines Sum.
+// A Total is the aggregate of a user. N counts events, and Sum is an order-sensitive checksum of their amounts.
 type Total struct {
 	N, Sum, Max, LastSeq int64
 }
@@ -91,7 +91,7 @@ func (g *generator) Next() (*kgo.Record, error) {
 	return &kgo.Record{Topic: inputName, Partition: home(user), Key: []byte(e.User), Value: value, Timestamp: time.UnixMilli(ms)}, nil
 }
 
-// End ends the input, which may end anywhere.
+// End ends the input immediately.
 func (g *generator) End() { g.ended = true }
 
 func userName(n int64) string { return fmt.Sprintf("user-%07d", n) }

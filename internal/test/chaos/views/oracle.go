@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// An oracle computes from the input, record by record, what must come out. It shares no code with the engine.
+// An oracle computes the expected output record by record. It shares no code with the engine.
 type oracle struct {
 	totals  [][]Total         // by user: the states, in order
 	views   map[pane]int64    // counts
@@ -29,7 +29,7 @@ func newOracle() *oracle {
 	}
 }
 
-// The topology's times in ms, said anew.
+// The topology's durations in ms, repeated to keep the oracle independent.
 const (
 	boundMs  = int64(5_000)
 	windowMs = int64(10_000)
@@ -78,7 +78,7 @@ type session struct{ first, last, events int64 }
 
 func (s session) closed(watermark int64) bool { return s.last+gapMs < watermark }
 
-// visit adds an event to the user's sessions. What the loader has written twice can come when one that it belongs to is closed.
+// visit adds an event to the user's sessions. A duplicate from the loader can arrive after its session has closed.
 func (o *oracle) visit(user int, ms, carried int64) {
 	whole, others := session{ms, ms, 1}, []session{}
 	late := whole.closed(carried)
@@ -98,7 +98,7 @@ func (o *oracle) visit(user int, ms, carried int64) {
 	}
 }
 
-// Watermark is that of a partition of the input.
+// Watermark returns the watermark of an input partition.
 func (o *oracle) Watermark(partition int32) int64 {
 	if high, ok := o.highest[partition]; ok {
 		return high - boundMs
@@ -106,7 +106,7 @@ func (o *oracle) Watermark(partition int32) int64 {
 	return math.MinInt64
 }
 
-// Final is the watermark behind everything.
+// Final returns the minimum watermark over all input partitions.
 func (o *oracle) Final() int64 {
 	w := int64(math.MaxInt64)
 	for p := range int32(partitions) {

@@ -1,5 +1,5 @@
-// Package views is the job of command chaos that counts: views of users in a table, in windows and in sessions, behind a
-// repartition topic.
+// Package views is a chaos job that repartitions page views by user and aggregates them in a table, windows and
+// sessions.
 package views
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// The names of what is durable.
+// Names of topics and stores.
 const (
 	appName    = "views"
 	partitions = 4
@@ -51,7 +51,7 @@ var (
 	late     = stream.NewTopic(lateName, serde.String, serde.MsgPack[Event]())
 )
 
-// Job is the application: a table, windows with finals and updates, and sessions, behind a repartition topic.
+// Job is the views chaos job.
 var Job = job.Job{
 	Name:     appName,
 	Topology: topology,
@@ -68,8 +68,8 @@ var Job = job.Job{
 	Oracle:   func() job.Oracle { return newOracle() },
 }
 
-// topology is what runs under fire: through a repartition topic into a table, windows with finals and updates, and
-// sessions. Sessions are spared the stragglers: whether one still meets its session may depend on the schedule.
+// topology builds the job. Stragglers are excluded from sessions, because whether they join one can depend on
+// scheduling.
 func topology() *stream.Topology {
 	top := stream.New(appName)
 	users := top.Stream(input, stream.Watermarks(watermark.Bounded(bound))).SelectKey(Event.ByUser).Repartition(byUser)

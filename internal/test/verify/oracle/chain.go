@@ -6,30 +6,29 @@ import (
 	"strings"
 )
 
-// An Event is a record for chains. Its key is the source partition's own: the user, by whom it is grouped, is in the value.
+// An Event is an input value for a Chain aggregate. It is grouped by User, not by its record key.
 type Event struct {
 	User string
 	N    int64
 }
 
-// ByUser is what events are grouped by.
+// ByUser returns the grouping key.
 func (e Event) ByUser() string { return e.User }
 
-// A Chain is an aggregate that shows every loss, double and change of order: the
-// number of values, and a hash over them in their order. Values of users that
-// several partitions have in common come in no fixed order: they are counted.
+// A Chain is a count and an order-sensitive hash of events, which reveals any loss, duplicate or reordering. Events of
+// users that occur in several partitions have no defined order and are only counted.
 type Chain struct {
 	N    int64
 	Hash int64
 }
 
-// NoChain is the chain of no events.
+// NoChain returns the empty chain.
 func NoChain() Chain { return Chain{} }
 
-// IsShared reports whether several partitions have a user in common.
+// IsShared reports whether a user occurs in several partitions.
 func IsShared(user string) bool { return strings.HasPrefix(user, "all") }
 
-// Add returns the chain with one event more.
+// Add returns the chain extended by e.
 func (c Chain) Add(e Event) Chain {
 	c.N++
 	if !IsShared(e.User) {

@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// Same compares got with want: every key must have the same values in the same
-// order, and as many of them. The error shows the first difference of each of
-// some keys.
+// Same checks that every key has the same sequence of values in got and want. The error shows the first difference for
+// up to three keys.
 func (want History) Same(got History) error {
 	return want.compare(got, func(want, got []string) (int, string) {
 		for i := range max(len(want), len(got)) {
@@ -18,19 +17,18 @@ func (want History) Same(got History) error {
 			case i >= len(got):
 				return i, "a value is missing"
 			case i >= len(want):
-				return i, "a value is too much"
+				return i, "unexpected extra value"
 			case want[i] != got[i]:
-				return i, "another value"
+				return i, "wrong value"
 			}
 		}
 		return -1, ""
 	})
 }
 
-// Coalesced compares what got shows of changes that were told once per commit,
-// at most: the values that it shows of a key must occur in want, in that order
-// and none twice, and the last must be the last. A key that came and went in
-// between may never have been told; one that was never told cannot go.
+// Coalesced checks updates that are emitted at most once per commit. Each key's values in got must be a subsequence of
+// those in want and end with the same value. A key that was created and deleted may be absent, but a tombstone must
+// follow a value.
 func (want History) Coalesced(got History) error {
 	return want.compare(got, func(want, got []string) (int, string) {
 		next := 0
@@ -38,9 +36,9 @@ func (want History) Coalesced(got History) error {
 			n := slices.Index(want[next:], v)
 			switch {
 			case n < 0:
-				return i, "a value that it never had, or had before"
+				return i, "unexpected, duplicate or out-of-order value"
 			case v == Gone && (i == 0 || got[i-1] == Gone):
-				return i, "it went without having been there"
+				return i, "tombstone without a preceding value"
 			}
 			next += n + 1
 		}
@@ -49,13 +47,13 @@ func (want History) Coalesced(got History) error {
 			last = want[len(want)-1]
 		}
 		if len(got) == 0 && last != Gone || len(got) > 0 && got[len(got)-1] != last {
-			return len(got), "it ends with another value"
+			return len(got), "wrong final value"
 		}
 		return -1, ""
 	})
 }
 
-// shown is how many keys an error tells of.
+// shown is the maximum number of keys described in an error.
 const shown = 3
 
 func (want History) compare(got History, differ func(want, got []string) (at int, why string)) error {

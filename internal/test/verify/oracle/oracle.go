@@ -1,11 +1,8 @@
-// Package oracle recomputes what an application must have made of its input:
-// record by record, by the definitions, in the plainest way. It imports nothing
-// of the engine, so that no mistake is made twice.
+// Package oracle computes an application's expected results directly from its input. It imports nothing from the
+// engine, so that the two cannot share a bug.
 //
-// Results are histories: for every key, all values that it had, in order, as
-// text. What has an end of time in its key has it in the text of the key, see
-// Key. A key that was taken away again, as sessions are that grow, has Gone as
-// its value from then on.
+// Results are histories: the successive values of every key, as text. Windowed keys include their bounds; see Key. A
+// deleted key, such as a merged session, has the value Gone.
 package oracle
 
 import (
@@ -27,24 +24,24 @@ type Record[V any] struct {
 	Carried int64
 }
 
-// A Fold is an aggregation, and how its results are written.
+// A Fold defines an aggregation and the text format of its results.
 type Fold[V, A any] struct {
 	Add   func(a A, v V, existed bool) A
 	Merge func(a, b A) A // of sessions, the earlier one first
 	Text  func(A) string
 }
 
-// A History is what became of every key.
+// A History maps each key to its successive values.
 type History map[string][]string
 
-// Gone is the value of a key that was taken away.
+// Gone represents a tombstone in a History.
 const Gone = "(gone)"
 
-// Key is the text of a window's key.
+// Key formats a windowed key.
 func Key(key string, start, end int64) string { return fmt.Sprintf("%s|%d|%d", key, start, end) }
 
-// Carry gives every record the watermark of its partition before it. The records
-// of each partition must be in their order; bound is that of the watermarks, ms.
+// Carry sets each record's Carried field to its partition's watermark before that record. Records must be in offset
+// order within a partition. bound is the out-of-orderness bound in ms.
 func Carry[V any](records []Record[V], bound int64) {
 	at := map[int32]int64{}
 	for i := range records {
@@ -58,7 +55,7 @@ func Carry[V any](records []Record[V], bound int64) {
 	}
 }
 
-// Lists is the history of a stream that is passed on: the values of every key.
+// Lists returns the history of a pass-through stream: all values of every key.
 func Lists[V any](records []Record[V], text func(V) string) History {
 	h := History{}
 	for _, r := range records {
@@ -78,9 +75,8 @@ func Running[V, A any](records []Record[V], f Fold[V, A]) History {
 	return h
 }
 
-// Tumbling is the history of an aggregate in tumbling windows [start, end), and
-// how many records were late. A record is late if its window's end and grace are
-// not after the watermark that it carries.
+// Tumbling returns the history of an aggregate in tumbling windows [start, end) and the number of late records. A
+// record is late if end + grace <= Carried.
 func Tumbling[V, A any](records []Record[V], size, grace int64, f Fold[V, A]) (h History, late int) {
 	h, now := History{}, map[string]A{}
 	for _, r := range records {
@@ -105,12 +101,9 @@ type session[A any] struct {
 	value       A
 }
 
-// Sessions is the history of an aggregate in sessions [first, last], keyed by
-// [first, last+1), and how many records were late. A record is late if the
-// session that it would make ends so early that gap and grace do not reach the
-// watermark that it carries. What comes of a record depends on the schedule if
-// it bridges sessions of which only some could still be open: that is an error
-// of the input, which is then of no use to compare with.
+// Sessions returns the history of an aggregate in sessions, keyed by [first, last+1), and the number of late records. A
+// record is late if its merged session has last + gap + grace < Carried. Sessions returns an error if a record touches
+// a session that may already be closed, because the result would depend on scheduling.
 func Sessions[V, A any](records []Record[V], gap, grace int64, f Fold[V, A]) (h History, late int, err error) {
 	h = History{}
 	open := map[string][]session[A]{}
@@ -161,8 +154,8 @@ func joined[V, A any](touched []session[A], v V, f Fold[V, A]) A {
 	return f.Add(a, v, true)
 }
 
-// Last is the history in which every key has its last value only, and keys that
-// are gone are left out: what final results say, and what a store holds.
+// Last returns the last value of every key that is not deleted. This corresponds to final results and to store
+// contents.
 func (h History) Last() History {
 	last := History{}
 	for k, values := range h {

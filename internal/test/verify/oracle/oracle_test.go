@@ -39,8 +39,8 @@ func TestCarry(t *testing.T) {
 	require.Equal(t, []int64{math.MinInt64, 7, math.MinInt64, 7, 17, 27}, carried)
 }
 
-// The answers are those of the cases of other engines' bugs.
-func TestTumblingByHand(t *testing.T) {
+// These boundary cases come from bugs in other engines.
+func TestTumblingKnownResults(t *testing.T) {
 	h, late := oracle.Tumbling(at("k", -11, -10, -1, 0, 9, 10), 10, 0, count)
 	require.Equal(t, oracle.History{
 		"k|-20|-10": {"1"}, "k|-10|0": {"1", "2"}, "k|0|10": {"1", "2"}, "k|10|20": {"1"},
@@ -51,7 +51,7 @@ func TestTumblingByHand(t *testing.T) {
 	require.Equal(t, 1, late)
 }
 
-func TestSessionsByHand(t *testing.T) {
+func TestSessionsKnownResults(t *testing.T) {
 	h, late, err := oracle.Sessions(at("k", 0, 10, 5, 7), 5, 100, count)
 	require.NoError(t, err)
 	require.Zero(t, late)
@@ -66,7 +66,7 @@ func TestSessionsByHand(t *testing.T) {
 	require.ErrorContains(t, err, "may be closed")
 }
 
-// A mutant is a change of what was read that the comparison must see.
+// A mutant is an output corruption that the comparison must detect.
 type mutant struct {
 	name   string
 	change func(values []string, i int) []string
@@ -81,7 +81,7 @@ var mutants = []mutant{
 		return v
 	}},
 	{"change", func(v []string, i int) []string { v[i] = "x" + v[i]; return v }},
-	// An aborted record is one that is written again by whoever takes over.
+	// An aborted record appears as a duplicate, because the task's next owner writes it again.
 	{"use an aborted one", func(v []string, i int) []string { return slices.Insert(v, min(i+1, len(v)), v[i]) }},
 }
 
@@ -126,8 +126,7 @@ func TestSameSeesEveryMutant(t *testing.T) {
 	require.Error(t, oracle.History{}.Same(want))
 }
 
-// Of coalesced updates some are missing rightly, but never the last; all others
-// have their order, and come once.
+// Coalescing may drop any update except the last, but must not reorder or duplicate updates.
 func TestCoalescedSeesEveryMutant(t *testing.T) {
 	seed := time.Now().UnixNano()
 	t.Log("seed", seed)
@@ -155,7 +154,7 @@ func TestCoalescedSeesEveryMutant(t *testing.T) {
 	}
 }
 
-func TestCoalescedOfWhatGoes(t *testing.T) {
+func TestCoalescedWithTombstones(t *testing.T) {
 	want := oracle.History{"came and went": {"1", "2", oracle.Gone}, "stays": {"1"}}
 	for _, good := range [][]string{nil, {"1", oracle.Gone}, {"2", oracle.Gone}, {"1", "2", oracle.Gone}} {
 		require.NoError(t, want.Coalesced(oracle.History{"came and went": good, "stays": {"1"}}), "%v", good)
