@@ -57,7 +57,7 @@ func (g *harness) client(s *process.Instance) int {
 	if g.nodes == 1 {
 		return 0
 	}
-	return slices.Index(g.slots, s) + 1
+	return slices.Index(g.instances, s) + 1
 }
 
 // syncLimit is the timeout for all replicas to rejoin the ISR.
@@ -157,7 +157,7 @@ func (g *harness) cutInstance(ctx context.Context, l *faultLine) error {
 
 // moveLeaders changes the leader of about half of all partitions, which also moves group and transaction coordinators.
 func (g *harness) moveLeaders(ctx context.Context, _ *faultLine) error {
-	all, err := g.view.admin.Metadata(ctx)
+	all, err := g.monitor.admin.Metadata(ctx)
 	if err != nil {
 		return err
 	}
@@ -171,11 +171,11 @@ func (g *harness) moveLeaders(ctx context.Context, _ *faultLine) error {
 			}
 		}
 	}
-	altered, err := g.view.admin.AlterPartitionAssignments(ctx, turned)
+	altered, err := g.monitor.admin.AlterPartitionAssignments(ctx, turned)
 	if err := errors.Join(err, altered.Error()); err != nil {
 		return fmt.Errorf("cannot reorder replicas: %w", err)
 	}
-	if _, err := g.view.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, moved); err != nil {
+	if _, err := g.monitor.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, moved); err != nil {
 		return fmt.Errorf("cannot elect leaders: %w", err)
 	}
 	return g.inSync(ctx)

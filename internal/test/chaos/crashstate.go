@@ -49,8 +49,8 @@ func (g *harness) inspect(s *process.Instance, k killed) (*tail, clone, error) {
 	if err != nil {
 		return nil, c, err
 	}
-	ends, ok1 := g.view.endsAt(k.at)
-	aged, ok2 := g.view.endsAt(k.at.Add(-g.age - slack))
+	ends, ok1 := g.monitor.endsAt(k.at)
+	aged, ok2 := g.monitor.endsAt(k.at.Add(-g.age - slack))
 	if !ok1 || !ok2 {
 		return nil, c, nil
 	}

@@ -152,10 +152,10 @@ func (g *harness) killInRebalance(ctx context.Context, l *faultLine) error {
 			return err
 		}
 	}
-	hit := process.Await(ctx, 15*time.Second, func() bool { return g.view.rebalancing(ctx) })
+	hit := process.Await(ctx, 15*time.Second, func() bool { return g.monitor.rebalancing(ctx) })
 	living := g.living()
 	if len(living) == 0 {
-		return g.start(g.slots[0])
+		return g.start(g.instances[0])
 	}
 	s := g.pick(living)
 	l.Instance = s.Process.Name

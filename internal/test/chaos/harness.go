@@ -20,16 +20,16 @@ import (
 // A harness controls the brokers and instances of a run. Only the goroutine that injects faults uses it.
 type harness struct {
 	options
-	app    *app
-	kafka  *kafkatest.Cluster
-	view   *monitor
-	ledger *ledger
-	report *reporter
-	rng    *rand.Rand
-	dir    string
-	slots  process.Instances
-	done   map[string]bool // kinds of faults injected in this job
-	audits []clone         // state copies of killed instances, audited after the run
+	app       *app
+	kafka     *kafkatest.Cluster
+	monitor   *monitor
+	ledger    *ledger
+	report    *reporter
+	rng       *rand.Rand
+	dir       string
+	instances process.Instances
+	done      map[string]bool // kinds of faults injected in this job
+	audits    []clone         // state copies of killed instances, audited after the run
 }
 
 // Timeouts. The session timeout is short so that more faults fit into a run.
@@ -48,13 +48,13 @@ func instances(nodes int) int {
 }
 
 func newHarness(o options, a *app, kafka *kafkatest.Cluster, v *monitor, r *reporter, dir string) *harness {
-	return &harness{options: o, app: a, kafka: kafka, view: v, ledger: &ledger{}, report: r, rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
-		slots: process.NewInstances(instances(o.nodes), dir), done: map[string]bool{}}
+	return &harness{options: o, app: a, kafka: kafka, monitor: v, ledger: &ledger{}, report: r, rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
+		instances: process.NewInstances(instances(o.nodes), dir), done: map[string]bool{}}
 }
 
 // living and idle return the instances with and without a process.
-func (g *harness) living() process.Instances { return g.slots.Living() }
-func (g *harness) idle() process.Instances   { return g.slots.Idle() }
+func (g *harness) living() process.Instances { return g.instances.Living() }
+func (g *harness) idle() process.Instances   { return g.instances.Idle() }
 
 func (g *harness) pick(from process.Instances) *process.Instance { return from[g.rng.IntN(len(from))] }
 
@@ -77,7 +77,7 @@ func (g *harness) launch(s *process.Instance, once bool) error {
 
 // revive reports a violation for each instance that exited unexpectedly, and restarts it.
 func (g *harness) revive() error {
-	for _, s := range g.slots {
+	for _, s := range g.instances {
 		if s.Process == nil || s.Alive() {
 			continue
 		}
@@ -127,7 +127,7 @@ func (g *harness) stuck() error {
 }
 
 // settled reports whether all tasks run.
-func (g *harness) settled() bool { return g.slots.Settled(g.app.Tasks) }
+func (g *harness) settled() bool { return g.instances.Settled(g.app.Tasks) }
 
 // close ends all instances.
 func (g *harness) close() {
@@ -154,7 +154,7 @@ func (g *harness) kill(ctx context.Context, s *process.Instance, l *faultLine) k
 	if restoring {
 		l.InRestore++
 	}
-	open, ends := g.view.aftermath(ctx, s.Name)
+	open, ends := g.monitor.aftermath(ctx, s.Name)
 	l.Open += min(open, 1)
 	k.ends = ends
 	return k

@@ -174,7 +174,7 @@ func (g *harness) runAndVerify(ctx context.Context, reader *verify.Reader) error
 
 // runWithFaults loads the input, starts the application, injects faults and waits for recovery.
 func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*recovery, error) {
-	if err := g.view.createTopics(ctx); err != nil {
+	if err := g.monitor.createTopics(ctx); err != nil {
 		return nil, err
 	}
 	input, err := load.New(g.kafka.Addrs(), g.app.Source(g.seed, g.records))
@@ -187,14 +187,14 @@ func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*re
 		return nil, err
 	}
 	g.report.logf("%d records are loaded", first)
-	if err := g.start(g.slots[0]); err != nil {
+	if err := g.start(g.instances[0]); err != nil {
 		return nil, err
 	}
 	background, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var group errgroup.Group
-	group.Go(func() error { g.view.sampling(background); return nil })
-	group.Go(func() error { return input.Pace(background, float64(g.records-first)/g.seconds, g.view.backlog) })
+	group.Go(func() error { g.monitor.sampling(background); return nil })
+	group.Go(func() error { return input.Pace(background, float64(g.records-first)/g.seconds, g.monitor.backlog) })
 	if _, err := g.steady(ctx); err != nil {
 		return nil, err
 	}

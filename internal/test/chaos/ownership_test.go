@@ -29,8 +29,14 @@ func TestLedger(t *testing.T) {
 		"new owner resumed long ago": {func(l *ledger) { l.note(at(-4), process.Doubtful, "b1", "") }, 1, 0},
 		"another is paused":          {func(l *ledger) { l.note(at(2), process.Doubtful, "c1", "") }, 1, 0},
 		"broker down":                {func(l *ledger) { l.note(at(2), brokerFaultStarted, "", "") }, 0, 1},
-		"broker just back":           {func(l *ledger) { l.note(at(2), brokerFaultStarted, "", ""); l.note(at(3), brokerFaultEnded, "", "") }, 0, 1},
-		"broker well again":          {func(l *ledger) { l.note(at(-9), brokerFaultStarted, "", ""); l.note(at(-3), brokerFaultEnded, "", "") }, 1, 0},
+		"broker just back": {func(l *ledger) {
+			l.note(at(2), brokerFaultStarted, "", "")
+			l.note(at(3), brokerFaultEnded, "", "")
+		}, 0, 1},
+		"broker well again": {func(l *ledger) {
+			l.note(at(-9), brokerFaultStarted, "", "")
+			l.note(at(-3), brokerFaultEnded, "", "")
+		}, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := &ledger{}

@@ -60,13 +60,14 @@ func (g *harness) killAllButOne(ctx context.Context) (last *process.Instance, si
 			g.kill(ctx, s, &l)
 		}
 	}
-	g.report.logf("faults finished: %s processes the remaining input; %d other instances were killed, %d with open transactions", last.Process.Name, l.Kills, l.Open)
+	g.report.logf("faults finished: %s processes the remaining input; %d other instances were killed, %d with open transactions",
+		last.Process.Name, l.Kills, l.Open)
 	return last, since, nil
 }
 
 // resumeSavedRun finishes the run saved in the -from directory, using one instance.
 func (g *harness) resumeSavedRun(ctx context.Context, reader *verify.Reader) (*recovery, error) {
-	for _, s := range g.slots {
+	for _, s := range g.instances {
 		kept := filepath.Join(g.from, filepath.Base(s.Dir))
 		if _, err := os.Stat(kept); errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -78,7 +79,7 @@ func (g *harness) resumeSavedRun(ctx context.Context, reader *verify.Reader) (*r
 	if err := errors.Join(g.inSync(ctx), g.removeMembers(ctx)); err != nil {
 		return nil, err
 	}
-	last := g.slots[0]
+	last := g.instances[0]
 	if err := g.start(last); err != nil {
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (g *harness) resumeSavedRun(ctx context.Context, reader *verify.Reader) (*r
 // removeMembers removes the saved run's dead members from the group. A broker that is overloaded at startup can fail to
 // expire them (Kafka 4.2.2: "Ignored load completion").
 func (g *harness) removeMembers(ctx context.Context) error {
-	groups, err := g.view.admin.DescribeGroups(ctx, g.app.Name)
+	groups, err := g.monitor.admin.DescribeGroups(ctx, g.app.Name)
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (g *harness) removeMembers(ctx context.Context) error {
 			leave = leave.InstanceIDs(*m.InstanceID)
 		}
 	}
-	_, err = g.view.admin.LeaveGroup(ctx, leave)
+	_, err = g.monitor.admin.LeaveGroup(ctx, leave)
 	return err
 }
 
@@ -110,7 +111,8 @@ func (g *harness) heal(ctx context.Context, r *verify.Reader, last *process.Inst
 	h, err := g.drain(ctx, r)
 	if err != nil {
 		last.Dump()
-		return nil, fmt.Errorf("recovery failed %v after the last fault, instance %s: %w", time.Since(began).Round(time.Second), last.Process.Name, err)
+		return nil, fmt.Errorf("recovery failed %v after the last fault, instance %s: %w",
+			time.Since(began).Round(time.Second), last.Process.Name, err)
 	}
 	h.last = last
 	resumed, restored := m(), restoring()
@@ -120,7 +122,8 @@ func (g *harness) heal(ctx context.Context, r *verify.Reader, last *process.Inst
 		"rows_replayed": int64(last.Now().Replayed - replayed),
 	})
 	if resumed > promised+restored {
-		g.report.violation("progress resumed %.1f s after the last fault; the limit is %.0f s plus %.1f s of changelog replay", resumed, promised, restored)
+		g.report.violation("progress resumed %.1f s after the last fault; the limit is %.0f s plus %.1f s of changelog replay",
+			resumed, promised, restored)
 	}
 	took, err := last.Process.Stop(ctx, stopLimit)
 	if err != nil {
@@ -164,8 +167,8 @@ func (g *harness) resumed(ctx context.Context, began time.Time) func() float64 {
 func (g *harness) sources(ctx context.Context) (at, ends map[place]int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	fetched, err1 := g.view.admin.FetchOffsets(kadm.RequireStable(ctx), g.app.Name)
-	listed, err2 := g.view.admin.ListEndOffsets(ctx, g.app.inputs()...)
+	fetched, err1 := g.monitor.admin.FetchOffsets(kadm.RequireStable(ctx), g.app.Name)
+	listed, err2 := g.monitor.admin.ListEndOffsets(ctx, g.app.inputs()...)
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, nil, err
 	}

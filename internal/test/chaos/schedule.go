@@ -53,7 +53,7 @@ func (g *harness) script(ctx context.Context) error {
 	began := time.Now()
 	for n := 1; ; n++ {
 		if len(g.living()) == 0 {
-			if err := g.start(g.slots[0]); err != nil {
+			if err := g.start(g.instances[0]); err != nil {
 				return err
 			}
 		}

@@ -2,7 +2,7 @@ package main
 
 import "path"
 
-// A difference is one that Weir's documentation declares.
+// A difference is a documented deviation of Weir from Kafka Streams.
 type difference struct {
 	topologies []string // patterns
 	profile    string   // of the inputs, all if empty
@@ -34,27 +34,28 @@ var declared = []difference{
 	{[]string{"sessions*"}, "", "same", windowed},
 	{[]string{"sessions*"}, "", "last", windowed},
 	{[]string{"table*group*", "count-group-count"}, "", "empty", groups},
-	{[]string{"table*group*", "count-group-count"}, "", "time", groups}, // a group that comes back knows no older time
+	{[]string{"table*group*", "count-group-count"}, "", "time", groups}, // a recreated group has no earlier timestamp
 	{[]string{"*-suppress", "*-emit-on-close", "window-re-key*", "*-key-bytes"}, "", "time", windowed},
 	{[]string{"sessions*", "session-key-bytes"}, "late", "*", windowed},
 	{[]string{"sessions*", "session-key-bytes"}, "", "order", everywhere},
-	// Event time goes by the source, and not by what gets to an operator.
+	// Weir advances event time at the source, even for records that are filtered out.
 	{[]string{"filter-tumbling-suppress"}, "", "step", everywhere},
 	{[]string{"filter-tumbling-suppress"}, "late", "*", everywhere},
-	// Here, a record without value moves event time, too.
+	// In Weir, tombstones also advance event time.
 	{[]string{"hopping-no-grace*", "tumbling-no-grace*"}, "nulls", "fewer", everywhere},
-	// A row that stays what it was is not told, nor is its time.
+	// Weir emits no update for an unchanged row, even if its timestamp changed.
 	{[]string{"table-re-key*"}, "", "time", updates},
 	{[]string{"table-*join*", "table-table*"}, "", "time", tableJoins},
 	{[]string{"foreign-key*"}, "", "time", foreign},
 	{[]string{"left-join*", "outer-join*"}, "", "order", joined},
-	// A record alone leaves when its wait is over; later there, depending on which side comes next.
+	// Weir emits an unmatched record when it expires. Kafka Streams may emit it later, depending on the next record's
+	// side.
 	{[]string{"left-join*", "outer-join*"}, "", "step", joined},
-	{[]string{"join*", "self-join"}, "late", "*", joined}, // late records meet there what the store still has
-	// Pairs are lost there whose window and grace are open: the store keeps before + after + grace, and before is negative.
+	{[]string{"join*", "self-join"}, "late", "*", joined}, // Kafka Streams matches late records that are within retention
+	// Kafka Streams loses valid pairs: its retention is before + after + grace, and before is negative.
 	{[]string{"join-apart"}, "", "*", joined},
-	{[]string{"left-join*", "outer-join"}, "late", "*", joined}, // and leave alone at once
-	{[]string{"window-re-key-window"}, "", "more", everywhere},  // as above: the last windows never close there
+	{[]string{"left-join*", "outer-join"}, "late", "*", joined}, // Kafka Streams emits late records unmatched
+	{[]string{"window-re-key-window"}, "", "more", everywhere},  // Kafka Streams never closes the last windows
 	{[]string{"window-re-key-count"}, "", "last", updates},
 	{[]string{"window-re-key-count"}, "", "order", everywhere},
 	{[]string{"join-then-window"}, "", "time", windowed},
@@ -67,9 +68,9 @@ var declared = []difference{
 	{[]string{"enrich-then-window"}, "late", "*", everywhere},
 	{[]string{"join-then-count"}, "", "last", updates},
 	{[]string{"join-then-count"}, "", "order", everywhere},
-	{[]string{"cogroup*"}, "late", "*", cogrouped}, // there, windows close for each input by its own records
+	{[]string{"cogroup*"}, "late", "*", cogrouped}, // Kafka Streams closes windows per input
 	{[]string{"program-busy"}, "", "time", windowed},
-	{[]string{"process-timer"}, "", "step", processes}, // a timer whose time has passed rings at once, and there when time moves
+	{[]string{"process-timer"}, "", "step", processes}, // Kafka Streams fires overdue timers only when time advances
 	{[]string{"process-timer"}, "", "order", processes},
 	{[]string{"process-timer"}, "late", "*", processes},
 	{[]string{"deduplicate"}, "late", "*", deduplicated},
@@ -78,23 +79,24 @@ var declared = []difference{
 	{[]string{"sliding"}, "", "same", sliding},
 	{[]string{"sliding"}, "", "order", everywhere},
 	{[]string{"sliding"}, "", "time", sliding},
-	// There, a row that changes twice in one step keeps the result that it had: the answer to the first change is dropped.
+	// Kafka Streams keeps a stale result if a row changes twice in one step, because it drops the first subscription
+	// response.
 	{[]string{"table-join-foreign"}, "", "*", foreign},
-	{[]string{"table-newest"}, "", "fewer", newest}, // older rows are in its updates there
+	{[]string{"table-newest"}, "", "fewer", newest}, // Kafka Streams also emits out-of-order rows
 	{[]string{"tumbling-suppress-reduce"}, "", "last", updates},
 	{[]string{"tumbling-suppress-reduce"}, "", "time", windowed},
 	{[]string{"tumbling-suppress-reduce"}, "", "order", everywhere},
-	// Windows close sooner here, and their results meet the table as it is then.
+	// Weir closes windows sooner, so their results join an earlier version of the table.
 	{[]string{"tumbling-suppress-table"}, "", "*", windowed},
 	{[]string{"word-count"}, "", "last", updates},
 	{[]string{"window-table-*"}, "", "same", updates},
 	{[]string{"window-table-*"}, "", "last", updates},
 	{[]string{"window-table-filter"}, "", "time", filters},
 	{[]string{"window-table-join", "window-table-group"}, "late", "*", windowTabled},
-	// Both tables change with one record. There, neither then finds the other's row, and the joined one stays.
+	// One record changes both tables. In Kafka Streams neither side finds the other's row, so the stale result remains.
 	{[]string{"table-copy-join", "table-join-join"}, "", "*", tableJoins},
 	{[]string{"count-filter"}, "", "time", filters},
-	{[]string{"*-suppress-time"}, "", "between", updates}, // the first update of a key leaves at once
+	{[]string{"*-suppress-time"}, "", "between", updates}, // Weir emits a key's first update immediately
 	{[]string{"*-suppress-time"}, "", "more", updates},
 	{[]string{"foreign-key-count"}, "", "empty", groups},
 	// Without grace each record that is out of order may be late.
@@ -102,23 +104,24 @@ var declared = []difference{
 	{[]string{"sessions-no-grace*"}, "", "*", windowed},
 	{[]string{"group-by-sessions*"}, "late", "*", windowed},
 	{[]string{"stream-versioned*"}, "late", "*", asOf},
-	{[]string{"stream-versioned*"}, "", "step", asOf}, // there a record waits for the next of the stream, whatever the table's time
+	{[]string{"stream-versioned*"}, "", "step", asOf}, // Kafka Streams waits for the next stream record
 	{[]string{"stream-versioned*"}, "", "order", asOf},
 }
 
-// These are sent no records without key, or without value, since Weir declares that it does something else with them.
+// These topologies receive no null keys (keyed) or null values (valued), because Weir documents different behavior for
+// them.
 var (
-	keyed = map[string]bool{ // dropped here; a result with null there
+	keyed = map[string]bool{ // Weir drops the record; Kafka Streams emits it unmatched
 		"left-join": true, "left-join-after-only": true, "left-join-no-grace": true, "outer-join": true,
 		"outer-join-no-grace": true, "stream-table-left": true, "stream-versioned-left": true,
-		"process-schedule": true, // a key that is null is empty here
+		"process-schedule": true, // Weir treats a null key as empty
 	}
-	valued = map[string]bool{ // a tombstone goes both ways here, and the way that the predicate says there
+	valued = map[string]bool{ // Weir sends tombstones to both branches; Kafka Streams applies the predicate
 		"branch": true, "branch-merge": true, "branch-three": true,
 	}
 )
 
-// where says where a difference is declared, or returns "".
+// where returns the documentation section that declares a difference, or "".
 func where(topology, profile, kind string) string {
 	for _, d := range declared {
 		if d.kind != kind && d.kind != "*" || d.profile != "" && d.profile != profile {

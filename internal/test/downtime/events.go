@@ -32,7 +32,7 @@ const stopLimit = time.Minute
 
 // rollingRestart restarts the instances one at a time.
 func (g *harness) rollingRestart(ctx context.Context) error {
-	for _, s := range g.slots.Living() {
+	for _, s := range g.instances.Living() {
 		if _, err := s.Stop(ctx, stopLimit); err != nil {
 			return err
 		}
@@ -44,13 +44,13 @@ func (g *harness) rollingRestart(ctx context.Context) error {
 }
 
 func (g *harness) crash(context.Context) error {
-	s := g.slots[0]
+	s := g.instances[0]
 	s.Kill()
 	return g.start(s)
 }
 
 func (g *harness) killPermanently(context.Context) error {
-	g.slots[instances-1].Kill()
+	g.instances[instances-1].Kill()
 	return nil
 }
 
@@ -59,7 +59,7 @@ const moveLimit = 10 * time.Minute
 
 // grow starts one more instance, and waits until tasks move there.
 func (g *harness) grow(ctx context.Context) error {
-	s := g.slots[instances]
+	s := g.instances[instances]
 	if err := g.start(s); err != nil {
 		return err
 	}

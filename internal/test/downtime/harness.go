@@ -25,7 +25,7 @@ type harness struct {
 	standbys    int
 	cluster     *kafkatest.Cluster
 	admin       *kadm.Client
-	slots       process.Instances
+	instances   process.Instances
 	input       *load.Loader
 	watch       *outputWatcher
 	report      *reporter
@@ -37,7 +37,7 @@ type harness struct {
 const instances = 3
 
 func newHarness(o options, standbys int, cluster *kafkatest.Cluster, r *reporter, dir string) (*harness, error) {
-	g := &harness{options: o, standbys: standbys, cluster: cluster, slots: process.NewInstances(instances+1, dir), report: r, dir: dir}
+	g := &harness{options: o, standbys: standbys, cluster: cluster, instances: process.NewInstances(instances+1, dir), report: r, dir: dir}
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...))
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func newHarness(o options, standbys int, cluster *kafkatest.Cluster, r *reporter
 func (g *harness) keys() int64 { return g.state / rowSize * int64(g.tasks) }
 
 func (g *harness) close() {
-	for _, s := range g.slots.Living() {
+	for _, s := range g.instances.Living() {
 		s.Kill()
 	}
 	g.watch.client.Close()
@@ -80,7 +80,7 @@ func (g *harness) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go g.watch.read(ctx)
-	for _, s := range g.slots[:instances] {
+	for _, s := range g.instances[:instances] {
 		if err := g.start(s); err != nil {
 			return err
 		}
@@ -111,13 +111,13 @@ const settleLimit = 10 * time.Minute
 
 // settle waits until all tasks run.
 func (g *harness) settle(ctx context.Context) error {
-	return g.await(ctx, "all tasks run", func() bool { return g.slots.Settled(g.tasks) })
+	return g.await(ctx, "all tasks run", func() bool { return g.instances.Settled(g.tasks) })
 }
 
 // awaitStandbys waits until all standby replicas are ready.
 func (g *harness) awaitStandbys(ctx context.Context) error {
 	return g.await(ctx, "all standbys are ready", func() bool {
-		living := g.slots.Living()
+		living := g.instances.Living()
 		copies := 0.0
 		for _, s := range living {
 			copies += s.Now().Copies
@@ -131,7 +131,7 @@ func (g *harness) await(ctx context.Context, what string, done func() bool) erro
 	moved, left := time.Now(), -1.0
 	for !done() {
 		remaining := 0.0
-		for _, s := range g.slots.Living() {
+		for _, s := range g.instances.Living() {
 			remaining += s.Now().Remaining - s.Now().Copies
 		}
 		if remaining != left {
@@ -143,7 +143,7 @@ func (g *harness) await(ctx context.Context, what string, done func() bool) erro
 		if err := sleep.For(ctx, 5*time.Millisecond); err != nil {
 			return err
 		}
-		for _, s := range g.slots {
+		for _, s := range g.instances {
 			if s.Process != nil && !s.Alive() && s.Unexpected() != "" {
 				return errors.New(s.Unexpected())
 			}
@@ -167,7 +167,7 @@ func (g *harness) drain(ctx context.Context) error {
 		}
 	}
 	processed := int64(0)
-	for _, s := range g.slots {
+	for _, s := range g.instances {
 		if count, err := os.ReadFile(s.Dir + ".processed"); err == nil && len(count) == 8 {
 			processed += int64(binary.NativeEndian.Uint64(count))
 		}

@@ -125,7 +125,7 @@ func quantile(counts []uint64, share float64) float64 {
 // commits returns the commit latency histogram of each live process.
 func (g *harness) commits() map[string][]uint64 {
 	all := map[string][]uint64{}
-	for _, s := range g.slots.Living() {
+	for _, s := range g.instances.Living() {
 		all[s.Process.Name] = s.Now().Commits
 	}
 	return all

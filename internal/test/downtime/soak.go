@@ -42,7 +42,7 @@ func (g *harness) soak(ctx context.Context) error {
 	var group errgroup.Group
 	group.Go(func() error { return g.input.Pace(flow, g.rate, func() int64 { return 0 }) })
 	all := make([]series, instances)
-	for i, s := range g.slots[:instances] {
+	for i, s := range g.instances[:instances] {
 		all[i] = series{instance: s.Name, values: make([][]float64, len(measures))}
 	}
 	began, turn := time.Now(), time.Now()
@@ -53,7 +53,7 @@ func (g *harness) soak(ctx context.Context) error {
 			}
 			turn = time.Now()
 		}
-		for i, s := range g.slots[:instances] {
+		for i, s := range g.instances[:instances] {
 			values, err := resourceUsage(s)
 			if err != nil {
 				return err
@@ -75,7 +75,7 @@ func (g *harness) soak(ctx context.Context) error {
 }
 
 func (g *harness) toggleExtraInstance(ctx context.Context) error {
-	guest := g.slots[instances]
+	guest := g.instances[instances]
 	if guest.Live() {
 		_, err := guest.Stop(ctx, stopLimit)
 		return err

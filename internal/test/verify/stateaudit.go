@@ -238,7 +238,8 @@ func checkRows(rows map[string][]byte, l Log, position int64, closed func(string
 			errs = append(errs, fmt.Errorf("position %d of [%d..%d): row %q has uncommitted value %q; committed values are %q",
 				position, l.Start, l.End, k, row, ever[k]))
 		} else if !closed(k, row) {
-			errs = append(errs, fmt.Errorf("position %d: row %q has stale value %q; want %q or one of the later values %q", position, k, row, then[k], later[k]))
+			errs = append(errs, fmt.Errorf("position %d: row %q has stale value %q; want %q or one of the later values %q",
+				position, k, row, then[k], later[k]))
 		}
 	}
 	for k, was := range then {

@@ -64,7 +64,9 @@ func Launch(name, dir string, c Config, note Note) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{Name: name, LogPath: filepath.Join(dir, name+".log"), exited: make(chan struct{}), note: note, runningTasks: map[string]bool{}}
+	p := &Process{
+		Name: name, LogPath: filepath.Join(dir, name+".log"), exited: make(chan struct{}), note: note, runningTasks: map[string]bool{},
+	}
 	log, err := os.Create(p.LogPath)
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import org.apache.kafka.streams.kstream.*;
 
 import static peers.Functions.*;
 
-/** Tables made of streams. */
+/** Topologies that aggregate streams into tables. */
 final class Aggregates {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("count", b -> out(in(b).groupByKey().count()));

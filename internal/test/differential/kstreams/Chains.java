@@ -10,7 +10,7 @@ import org.apache.kafka.streams.kstream.*;
 
 import static peers.Functions.*;
 
-/** Several operators with state in a row. */
+/** Topologies with several consecutive stateful operators. */
 final class Chains {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("join-then-window", b -> windows(in(b).join(other(b), Functions::pair, JOIN).groupByKey(strings()).windowedBy(TUMBLING).reduce(Functions::join).suppress(CLOSED)));

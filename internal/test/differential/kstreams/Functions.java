@@ -14,7 +14,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.processor.StateStore;
 
-/** What topologies share. Keys and values are strings; values are two digits. */
+/** Helpers shared by the topologies. Keys are strings and values are two-digit strings. */
 final class Functions {
     static boolean even(String v) { return (v.charAt(v.length() - 1) - '0') % 2 == 0; }
     static boolean first(String v) { return v.charAt(0) == '1'; }
@@ -35,7 +35,7 @@ final class Functions {
     static final TimeWindows HOPPING = TimeWindows.ofSizeAndGrace(ms(12), ms(5)).advanceBy(ms(4));
     static final TimeWindows UNEVEN = TimeWindows.ofSizeAndGrace(ms(10), ms(5)).advanceBy(ms(4));
     static final SessionWindows SESSIONS = SessionWindows.ofInactivityGapAndGrace(ms(5), ms(3));
-    /** With a millisecond more of grace than in Weir: suppress lets sessions go a millisecond before they close, and then once more if they change. */
+    /** Has 1 ms more grace than in Weir: suppress emits sessions 1 ms before they close, and again if they change. */
     static final SessionWindows SUPPRESSED = SessionWindows.ofInactivityGapAndGrace(ms(5), ms(4));
     static final JoinWindows JOIN = JoinWindows.ofTimeDifferenceAndGrace(ms(5), ms(4)).before(ms(8)).after(ms(3));
 
@@ -51,7 +51,7 @@ final class Functions {
     static <V> void windows(KStream<Windowed<String>, V> s) {
         s.map((k, v) -> KeyValue.pair(k.key() + "[" + k.window().start() + "," + k.window().end() + ")", v == null ? null : v.toString())).to("out");
     }
-    /** Sessions end with their last record here, and a millisecond after it in Weir: both are shown by the last record. */
+    /** Formats a session by its last timestamp, which is its end in Kafka Streams and 1 ms before its end in Weir. */
     static <V> void sessions(KStream<Windowed<String>, V> s) {
         s.map((k, v) -> KeyValue.pair(k.key() + "[" + k.window().start() + "," + k.window().end() + "]", v == null ? null : v.toString())).to("out");
     }
@@ -67,7 +67,7 @@ final class Functions {
     /** Without tombstones: windowed aggregates hand null to their functions, though their documentation says that they ignore it. */
     static TimeWindowedKStream<String, String> by(StreamsBuilder b, TimeWindows w) { return some(in(b)).groupByKey(strings()).windowedBy(w); }
     static SessionWindowedKStream<String, String> by(StreamsBuilder b, SessionWindows w) { return some(in(b)).groupByKey(strings()).windowedBy(w); }
-    /** Results that leave on close are looked up in the store, and lost where time has jumped by more than what that keeps. */
+    /** Emit-on-close reads results from the store, and loses them if stream time jumps by more than the retention. */
     static <S extends StateStore> Materialized<String, String, S> kept() {
         return Materialized.<String, String, S>with(Serdes.String(), Serdes.String()).withRetention(Duration.ofDays(1));
     }
@@ -76,7 +76,7 @@ final class Functions {
     }
     static Grouped<String, String> strings() { return Grouped.with(Serdes.String(), Serdes.String()); }
 
-    /** Kept for much longer than in Weir, which keeps what records still wait for. */
+    /** Uses a much longer retention than Weir, which also retains the versions that buffered records need. */
     static Materialized<String, String, KeyValueStore<Bytes, byte[]>> versions() {
         return Materialized.<String, String>as(Stores.persistentVersionedKeyValueStore("versions", ms(10000))).withKeySerde(Serdes.String()).withValueSerde(Serdes.String());
     }

@@ -24,7 +24,7 @@ import org.apache.kafka.streams.state.WindowStoreIterator;
 
 import static peers.Functions.*;
 
-/** Topologies with code of their own. */
+/** Topologies with custom processors. */
 final class Processors {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("process", b -> {
@@ -57,7 +57,7 @@ final class Processors {
         }
     }
 
-    /** Shows which of a key's values so far are not less than the present one. */
+    /** Emits the key's values that are greater than or equal to the current one. */
     static final class Ranges extends ContextualFixedKeyProcessor<String, String, String> {
         private KeyValueStore<String, String> seen;
         @Override public void init(FixedKeyProcessorContext<String, String> c) { super.init(c); seen = c.getStateStore("seen"); }
@@ -71,7 +71,7 @@ final class Processors {
         }
     }
 
-    /** Tells of keys without a record for 10 ms. */
+    /** Emits a record when a key has had no input for 10 ms. */
     static final class Idle extends ContextualProcessor<String, String, String, String> {
         private KeyValueStore<String, Long> deadlines;
         @Override public void init(ProcessorContext<String, String> c) {

@@ -12,7 +12,7 @@ import org.apache.kafka.streams.kstream.*;
 
 import static peers.Functions.*;
 
-/** Topologies without state. Functions of values do not see tombstones in Weir, which pass: here they are told to do the same. */
+/** Stateless topologies. Their value functions pass tombstones through, as Weir does. */
 final class Streams {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("filter", b -> in(b).filter((k, v) -> v == null || even(v)).to("out"));

@@ -22,7 +22,7 @@ import org.apache.kafka.streams.state.WindowStoreIterator;
 
 import static peers.Functions.*;
 
-/** Processors whose stores are for all keys, and a store by time. */
+/** Processors with task-wide or time-indexed state. */
 final class TaskProcessors {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("process-task-map", b -> {
@@ -39,7 +39,7 @@ final class TaskProcessors {
         });
     }
 
-    /** Shows the value of the record before, whatever its key. */
+    /** Pairs each value with the previous value of any key. */
     static final class Neighbours extends ContextualFixedKeyProcessor<String, String, String> {
         private KeyValueStore<String, String> last;
         @Override public void init(FixedKeyProcessorContext<String, String> c) { super.init(c); last = c.getStateStore("last"); }
@@ -50,7 +50,7 @@ final class TaskProcessors {
         }
     }
 
-    /** Tells every 10 ms what all keys have. */
+    /** Emits the latest value of every key every 10 ms. */
     static final class Report extends ContextualProcessor<String, String, String, String> {
         private KeyValueStore<String, String> values;
         private boolean begun;
@@ -61,7 +61,7 @@ final class TaskProcessors {
         }
         @Override public void process(Record<String, String> r) { values.put(r.key(), r.value()); }
         private void ring(long now) {
-            if (!begun) { // it rings with the first record, whatever the time
+            if (!begun) { // the punctuator always fires on the first record
                 begun = true;
                 return;
             }
@@ -74,7 +74,7 @@ final class TaskProcessors {
         }
     }
 
-    /** Shows the key's latest value of an earlier time. */
+    /** Pairs each value with the key's previous value in event time. */
     static final class Earlier extends ContextualFixedKeyProcessor<String, String, String> {
         private WindowStore<String, String> values;
         @Override public void init(FixedKeyProcessorContext<String, String> c) { super.init(c); values = c.getStateStore("values"); }

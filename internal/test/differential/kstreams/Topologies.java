@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 
 import org.apache.kafka.streams.StreamsBuilder;
 
-/** What is compared, by name: the Go files beside this directory have the same names. */
+/** All topologies, under the same names as in the Go files. */
 final class Topologies {
     static final Map<String, Consumer<StreamsBuilder>> ALL = new LinkedHashMap<>();
 

@@ -17,7 +17,7 @@ final class WindowTables {
         all.put("window-table-map", b -> windows(by(b, HOPPING).count().mapValues(n -> 10 * n)));
         all.put("window-table-join", b -> windows(by(b, TUMBLING).count()
             .join(some(other(b)).groupByKey(strings()).windowedBy(TUMBLING).count(), (x, y) -> 100 * x + y)));
-        // A sum and no count: of a window that is new, the initial value is taken out of the group first, though it was never put in.
+        // A sum, not a count: for a new window, Kafka Streams subtracts an initial value that it never added.
         all.put("window-table-group", b -> out(by(b, TUMBLING).count()
             .groupBy((k, n) -> KeyValue.pair("n" + k.window().start(), n), Grouped.with(Serdes.String(), Serdes.Long()))
             .reduce((a, n) -> a + n, (a, n) -> a - n)));

@@ -61,7 +61,7 @@ final class Windows {
         all.put("sliding-count-suppress", b -> sessions(slid(b, 6).count().suppress(CLOSED).toStream()));
     }
 
-    /** Suppress lets these windows go a millisecond before they close, as it does sessions: it is given a millisecond more of grace than in Weir. */
+    /** Has 1 ms more grace than in Weir, because suppress emits sliding windows 1 ms before they close. */
     static TimeWindowedKStream<String, String> slid(StreamsBuilder b, int grace) {
         return some(in(b)).groupByKey(strings()).windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(10), ms(grace)));
     }
