@@ -37,7 +37,8 @@ type Context struct {
 	Maker int32  // if Source is nil, the stateful node that emitted the result; 0 for a timer
 	Row   string // the result's key in the store of Maker
 
-	Via uint64 // identifies the path taken through merges that the record can reach by several inputs; see FailureSite
+	Via  uint64 // identifies the path taken through merges that the record can reach by several inputs; see FailureSite
+	Pair uint64 // identifies one of the matches of a record in a stream-stream join; 0 outside of a match
 
 	// Err is the error that fails the task. Operators that emit in a loop must check it.
 	Err error

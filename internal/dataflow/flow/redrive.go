@@ -25,6 +25,8 @@ type FailureSite struct {
 	Forks    int      `json:"forks,omitempty"`  // upstream operators that can emit several records for one source record
 	Part     uint64   `json:"part,omitempty"`   // Context.Part of the record that failed
 	Via      uint64   `json:"via,omitempty"`    // Context.Via of that record
+	Pair     uint64   `json:"pair,omitempty"`   // Context.Pair of that record
+	Marked   bool     `json:"marked,omitempty"` // a table function failed; see failureMark
 }
 
 // Encode returns the value of HeaderRoute.
@@ -35,6 +37,7 @@ func (s FailureSite) Encode() string {
 
 // A Router translates between the nodes of a topology and failure sites, for records read from topic.
 type Router interface {
+	MarkRouter
 	// FailureSite describes a node, without Part and Via.
 	FailureSite(topic string, node int) FailureSite
 	// RouteTo returns a new route to the site. It is never nil.
@@ -51,6 +54,9 @@ type Route struct {
 	Otherwise map[int]bool // the unused outputs of either-or operators on the path
 	Guards    map[int]bool // guards that have accepted the record before
 	Exact     map[int]bool // nodes of Path downstream of all forks: they admit only the Part and Via that failed
+	Applied   map[int]bool // tables and joins whose state already includes the record
+
+	Inexact []string // names of the stateful operators for which the redrive may repeat or omit an effect
 
 	Fork             int     // the first fork, which must emit the failed part again; -1 if that cannot be checked
 	Policy           *Policy // of the failed operator
@@ -96,6 +102,16 @@ func (c *Context) Readmits(node int32) bool {
 	return r != nil && r.Guards[int(node)]
 }
 
+// Replays reports whether the current record is redriven and the state of node already includes it.
+func (c *Context) Replays(node int32) bool {
+	return c.Source != nil && len(c.Source.Headers) >= 2 && c.isApplied(node)
+}
+
+func (c *Context) isApplied(node int32) bool {
+	r := c.findRoute()
+	return r != nil && r.Applied[int(node)]
+}
+
 func isRoute(h kgo.RecordHeader) bool { return h.Key == HeaderRoute }
 
 func (c *Context) findRoute() *Route {
@@ -128,6 +144,10 @@ func (c *Context) resolveRoute(header []byte) *Route {
 		c.Task.Log.Warn("redriven record failed at an operator that is no longer in the topology; sending it to every branch, "+
 			"which may produce duplicates", "record", c.Where(), "operator", site.Operator)
 	}
+	if len(route.Inexact) > 0 {
+		c.Task.Log.Warn("redriven record passes stateful operators that have already processed it; check their results for "+
+			"repeated or missing updates", "record", c.Where(), "operators", route.Inexact)
+	}
 	return route
 }
 
@@ -142,7 +162,7 @@ func (c *Context) failureSite(node int32) FailureSite {
 		site = c.Task.Router.FailureSite(key.topic, int(node))
 		cache.sites[key] = site
 	}
-	site.Part, site.Via = c.Part, c.Via
+	site.Part, site.Via, site.Pair, site.Marked = c.Part, c.Via, c.Pair, c.Task.marks.evaluating
 	return site
 }
 

@@ -38,6 +38,7 @@ type Task struct {
 
 	Router Router // for dead letters and redriven records; nil outside of a topology
 	routes routeCache
+	marks  markState
 
 	Globals map[int]Global // global tables, by node
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/state"
 )
 
 // Forks reports whether a node can emit several records for one source record.
@@ -31,12 +32,14 @@ type flowGraph struct {
 }
 
 func (p *Plan) flowFrom(topic string) flowGraph {
+	return p.flowFromNodes(filter(p.Nodes, func(n *Node) bool {
+		return (n.Kind == Source || n.Kind == RepartitionSource) && p.TopicOf(n) == topic
+	})...)
+}
+
+func (p *Plan) flowFromNodes(sources ...*Node) flowGraph {
 	g := flowGraph{parents: map[*Node][]*Node{}, children: map[*Node][]*Node{}}
-	var sources []*Node
 	for _, n := range p.Nodes {
-		if (n.Kind == Source || n.Kind == RepartitionSource) && p.TopicOf(n) == topic {
-			sources = append(sources, n)
-		}
 		for _, parent := range n.recordParents() {
 			g.children[parent] = append(g.children[parent], n)
 		}
@@ -88,12 +91,12 @@ func (g flowGraph) candidates(site flow.FailureSite) []*Node {
 }
 
 // guards returns the names of the guards that must let a record pass again for it to reach targets. A guard upstream of
-// an aggregate that already includes the record is not among them.
+// a windowed aggregate that already includes the record is not among them.
 func (g flowGraph) guards(targets ...*Node) (names []string) {
 	upstream := g.upstream(targets...)
 	isLate := func(n *Node) bool { return n.Op == "late" && slices.Contains(upstream, n) }
 	aggregates := filter(upstream, func(n *Node) bool {
-		return n.isTable() && n.Op != "table" && n.Op != "to-table" && !slices.ContainsFunc(g.children[n], isLate)
+		return n.isTable() && !n.replaysRows() && !slices.ContainsFunc(g.children[n], isLate)
 	})
 	closed := idSet(closure(aggregates, g.parentsOf))
 	for _, n := range upstream {
@@ -118,10 +121,15 @@ func (n *Node) guardName() []string {
 // FailureSite implements flow.Router.
 func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
 	g, n := p.flowFrom(topic), p.Nodes[node]
-	site := flow.FailureSite{App: p.App, Operator: n.Name, Op: n.Op, Feeds: g.feeds(n), Guards: g.guards(n)}
+	site := g.siteOf(p.App, n)
+	site.Guards, site.Forks = g.guards(n), len(filter(g.upstream(n), (*Node).Forks))
+	return site
+}
+
+func (g flowGraph) siteOf(app string, n *Node) flow.FailureSite {
+	site := flow.FailureSite{App: app, Operator: n.Name, Op: n.Op, Feeds: g.feeds(n)}
 	candidates := g.candidates(site)
 	site.Index, site.Count = slices.Index(candidates, n), len(candidates)
-	site.Forks = len(filter(g.upstream(n), (*Node).Forks))
 	return site
 }
 
@@ -162,6 +170,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	}
 	upstream := g.upstream(targets...)
 	r.Path, r.Policy = idSet(slices.Concat(upstream, targets)), targets[0].Policy
+	g.selectApplied(r, upstream, targets)
 	g.selectPart(r, upstream, targets)
 	var otherwise []*Node
 	for _, n := range upstream {
@@ -181,12 +190,40 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	return r
 }
 
+// replaysRows reports whether a node is a table that can emit its current row instead of applying a record again.
+func (n *Node) replaysRows() bool { return n.isTable() && n.Store.Kind == "key-value" }
+
+func (n *Node) isStreamJoin() bool {
+	return n.Store != nil && n.Store.Kind == state.JoinKind && !slices.ContainsFunc(n.Parents, (*Node).isVersioned)
+}
+
+// selectApplied finds the stateful operators that processed the record before it failed.
+func (g flowGraph) selectApplied(r *flow.Route, upstream, targets []*Node) {
+	r.Applied = idSet(filter(upstream, (*Node).replaysRows))
+	// A target other than the failed operator is downstream of the failure, and has not seen the record.
+	failed := filter(targets, func(n *Node) bool {
+		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")
+	})
+	passed := slices.Concat(upstream, failed)
+	if joins := filter(passed, (*Node).isStreamJoin); len(joins) == 1 && r.Site.Pair != 0 {
+		r.Applied[joins[0].ID] = true
+	}
+	for _, n := range passed {
+		exact := r.Applied[n.ID] && (n.isStreamJoin() || r.Site.Marked)
+		if n.Kind == Stateful && !n.isStatefulFilter() && !exact {
+			r.Inexact = append(r.Inexact, n.Name)
+		}
+	}
+}
+
 // selectPart restricts a route to the one output of its forks that failed, if that output can be identified: the forks
 // must be the same, and their outputs must not depend on state.
 func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	forks := filter(upstream, (*Node).Forks)
 	if len(forks) == 0 || len(forks) != r.Site.Forks ||
-		slices.ContainsFunc(upstream, func(n *Node) bool { return n.Kind == Stateful && !n.isStatefulFilter() }) {
+		slices.ContainsFunc(upstream, func(n *Node) bool {
+			return n.Kind == Stateful && !n.isStatefulFilter() && !(n.isStreamJoin() && r.Applied[n.ID])
+		}) {
 		return
 	}
 	undecided := closure(forks, g.parentsOf)

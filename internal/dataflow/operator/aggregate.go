@@ -37,6 +37,7 @@ func openKeyValue[K, V, A any](t *flow.Task, s Spec[K, V, A]) (*state.KeyValue[A
 // provide registers the table for lookups and enables the change tracking that downstream operators need.
 func (op *aggregate[K, V, A]) provide(t *flow.Task) {
 	t.Provide(op.Node(), viewsOf[K](&op.expiring, op.expiryWatermark))
+	t.StoreMarks(op.Node(), &op.expiring)
 	if op.Changes != nil {
 		op.expired = func(c *flow.Context, r *state.Row[A], old Entry[A]) error { return op.reportExpired(c, r, old) }
 	}
@@ -67,6 +68,10 @@ func (op *aggregate[K, V, A]) isLive(c *flow.Context, r *state.Row[A], existed b
 func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
+		return
+	}
+	if c.Replays(op.Spec.Node) {
+		op.replay(c, k, key)
 		return
 	}
 	r, existed, err := op.store.Upsert(key)

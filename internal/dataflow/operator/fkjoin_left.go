@@ -109,9 +109,9 @@ func (op *foreignLeft[K, V, K2, O]) reference(c *flow.Context, at int, k K, e En
 		return true
 	}
 	if at == 0 {
-		_, r.present = reevaluate(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
+		_, r.present = evaluateOld(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
 	} else {
-		_, r.present = call(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
+		_, r.present = evaluateNew(c, op.Policy, op.base.Spec.Node, f, KeyedEntry[K, V]{k, e})
 	}
 	if r.refers = r.refers && r.present; !r.refers {
 		return r

@@ -62,6 +62,13 @@ func (op *ForeignRight[K, V, K2, V2, O]) PushLeft(c *flow.Context, k K2, s Subsc
 	}
 	sub := subscriber[V]{s, c.Time, cloneHeaders(c.Headers)}
 	op.withKey(c, key, func() {
+		if c.Route() != nil { // a redriven subscription must not replace a later one
+			if current, ok := op.subscribers.Get(s.Key); ok && current.Number > s.Number {
+				c.Drop(op.Spec.Node, flow.Older)
+				sub = current
+				return
+			}
+		}
 		if s.Ends {
 			op.subscribers.Delete(s.Key)
 		} else {
@@ -79,7 +86,7 @@ func (op *ForeignRight[K, V, K2, V2, O]) PushLeft(c *flow.Context, k K2, s Subsc
 // PushRight sends a new response for every subscriber of a changed right row.
 func (op *ForeignRight[K, V, K2, V2, O]) PushRight(c *flow.Context, k K2, ch Change[V2]) {
 	key, ok := op.requireKey(c, k)
-	if !ok || !ch.Old.Present && !ch.New.Present {
+	if !ok || !mustForward(c, ch.Old.Present, ch.New.Present) {
 		return
 	}
 	op.withKey(c, key, func() {

@@ -93,6 +93,10 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	if !ok || rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
+	if c.Replays(op.Spec.Node) {
+		op.replay(c, k, key)
+		return
+	}
 	redriven, headers := cutLedgerHeader(c.Headers)
 	if redriven != "" {
 		c.Headers, headers = headers, c.Headers

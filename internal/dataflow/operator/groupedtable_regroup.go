@@ -28,10 +28,10 @@ func Regroup[K, V, K2 any](
 	return func(c *flow.Context, k K, ch Change[V]) {
 		var from, to K2
 		if ch.Old.Present {
-			from, ch.Old.Present = reevaluate(c, p, node, group, KeyedEntry[K, V]{k, ch.Old})
+			from, ch.Old.Present = evaluateOld(c, p, node, group, KeyedEntry[K, V]{k, ch.Old})
 		}
 		if ch.New.Present {
-			to, ch.New.Present = call(c, p, node, group, KeyedEntry[K, V]{k, ch.New})
+			to, ch.New.Present = evaluateNew(c, p, node, group, KeyedEntry[K, V]{k, ch.New})
 		}
 		raw := c.RawKey
 		c.RawKey = nil

@@ -129,7 +129,7 @@ func (b *base[K, V, A]) emit(
 		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Task.Names[b.Spec.Node], key, err)
 	}
 	before := *c
-	c.Time, c.Carried, c.Window, c.Headers, c.Deleted = ms, carried, w, r.Headers, deleted
+	c.Time, c.Carried, c.Window, c.Headers, c.Deleted = ms, carried, w, flow.WithoutMarks(r.Headers), deleted
 	c.NullKey, c.RawKey, c.Source = false, raw, nil
 	c.Maker, c.Row = b.Spec.Node, key
 	a := r.Value

@@ -114,6 +114,10 @@ func (op *Join[K, L, R, O]) push(c *flow.Context, k K, w joinRecord[L, R]) {
 		return
 	}
 	op.record = w
+	if c.Replays(op.Spec.Node) {
+		op.replay(c, k, buffered.Rows[current.Side.Other()], current)
+		return
+	}
 	w.matched = op.emitMatches(c, k, buffered.Rows[current.Side.Other()], current, &op.record) && op.kind.Keeps(current.Side)
 	if c.Err == nil {
 		op.buffer(c, buffered, current, w)
@@ -131,6 +135,10 @@ func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
 		return
 	}
 	op.record = w
+	if c.Replays(op.Spec.Node) {
+		op.replay(c, k, buffered.Rows[join.Left], left, right)
+		return
+	}
 	if !lateLeft {
 		op.emitMatches(c, k, buffered.Rows[join.Left], left, &op.record)
 	}
@@ -141,6 +149,23 @@ func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
 	if !lateRight { // the record may match itself
 		op.emitMatches(c, k, buffered.Rows[join.Left], right, &op.record)
 	}
+}
+
+// replay emits the one pair that failed for a redriven record, which is already buffered. The record is late if the
+// other record of the pair has expired.
+func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, others []*state.Row[joinRecord[L, R]], sides ...join.Row) {
+	for _, current := range sides {
+		if op.emitMatches(c, k, others, current, &op.record) {
+			return
+		}
+	}
+	c.Drop(op.Spec.Node, flow.Late)
+}
+
+// pairID returns the Context.Pair of a match with other, the nth buffered record with its timestamp. It is never 0.
+func pairID(c *flow.Context, other join.Row, nth int) uint64 {
+	id := flow.PartOf(flow.PartOf(c.Part, 0)^c.Via, int(other.Side))
+	return flow.PartOf(flow.PartOf(id, 0)^uint64(other.Time), nth) | 1<<63
 }
 
 // expiredInTask reports whether a record's join window has closed in this task. That precedes its carried watermark
@@ -183,10 +208,17 @@ func (op *Join[K, L, R, O]) emitMatches(
 		return false
 	}
 	ms, carried, headers, span := c.Time, c.Carried, c.Headers, c.Window
-	for _, r := range others {
+	outerPair, replays, first := c.Pair, c.Replays(op.Spec.Node), 0
+	for i, r := range others {
 		other := join.Row{Side: current.Side.Other(), Time: r.Start, Carried: r.Start - r.Value.lag}
 		if r.Start > hi || c.Err != nil {
 			break
+		}
+		if r.Start != others[first].Start {
+			first = i
+		}
+		if c.Pair = pairID(c, other, i-first); replays && c.Pair != c.Route().Site.Pair {
+			continue
 		}
 		if op.window.Late(other) || !op.window.Meet(current, other) {
 			continue
@@ -216,7 +248,7 @@ func (op *Join[K, L, R, O]) emitMatches(
 			op.next(c, k, o)
 		}
 	}
-	c.Time, c.Carried, c.Headers, c.Window = ms, carried, headers, span
+	c.Time, c.Carried, c.Headers, c.Window, c.Pair = ms, carried, headers, span, outerPair
 	return found
 }
 

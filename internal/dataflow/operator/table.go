@@ -22,6 +22,10 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
+	if c.Replays(op.Spec.Node) && !op.rewrites(c, key) {
+		op.replay(c, k, key)
+		return
+	}
 	if c.Deleted {
 		op.remove(c, k, key)
 		return

@@ -75,7 +75,12 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight
 			if r == nil || s == Live && e.store.IsExpired(r, now(c)) {
 				return Entry[V]{}
 			}
-			return entryOf(r)
+			row := entryOf(r)
+			if flow.HasMarks(row.Headers) {
+				c.NoteMarks(key)
+				row.Headers = flow.WithoutMarks(row.Headers)
+			}
+			return row
 		}
 	}
 }
@@ -84,7 +89,14 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight
 func emitChange[K, V any](c *flow.Context, changes flow.Push[K, Change[V]], k K, key []byte, ch Change[V]) {
 	ms, raw, deleted := c.Time, c.RawKey, c.Deleted
 	c.Time, c.RawKey, c.Deleted = ch.New.notBefore(ms), key, false
-	changes(c, k, ch)
+	if flow.HasMarks(ch.Old.Headers) {
+		c.BeginMarkedChange(key, ch.Old.Headers)
+		ch.Old.Headers, ch.New.Headers = flow.WithoutMarks(ch.Old.Headers), flow.WithoutMarks(ch.New.Headers)
+		changes(c, k, ch)
+		c.EndMarkedChange(key)
+	} else {
+		changes(c, k, ch)
+	}
 	c.Time, c.RawKey, c.Deleted = ms, raw, deleted
 }
 

@@ -25,7 +25,7 @@ func (op *projectedTable[K, G, A]) open[V any](
 	}
 	if s.Changes != nil {
 		in.Changes = func(c *flow.Context, k K, ch Change[G]) {
-			if out := (Change[A]{row(ch.Old), row(ch.New)}); out.Old.Present || out.New.Present {
+			if out := (Change[A]{row(ch.Old), row(ch.New)}); mustForward(c, out.Old.Present, out.New.Present) {
 				s.Changes(c, k, out)
 			}
 		}

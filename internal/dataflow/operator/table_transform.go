@@ -14,6 +14,7 @@ func FilterView[K, V any](node int32, p *flow.Policy, keep func(KeyedEntry[K, V]
 	keep = onCopy(keep, rowCopier[K, V]())
 	return func(c *flow.Context, k K, key []byte) Entry[V] {
 		e := of(c, k, key)
+		e.Present = e.Present && !c.IsMarked(node, key)
 		return filtered(e, func() (bool, bool) { return reevaluate(c, p, node, keep, KeyedEntry[K, V]{k, e}) })
 	}
 }
@@ -25,9 +26,9 @@ func FilterChanges[K, V any](
 ) flow.Push[K, Change[V]] {
 	keep = onCopy(keep, rowCopier[K, V]())
 	return func(c *flow.Context, k K, ch Change[V]) {
-		ch.Old = filtered(ch.Old, func() (bool, bool) { return reevaluate(c, p, node, keep, KeyedEntry[K, V]{k, ch.Old}) })
-		ch.New = filtered(ch.New, func() (bool, bool) { return call(c, p, node, keep, KeyedEntry[K, V]{k, ch.New}) })
-		if ch.Old.Present || ch.New.Present {
+		ch.Old = filtered(ch.Old, func() (bool, bool) { return evaluateOld(c, p, node, keep, KeyedEntry[K, V]{k, ch.Old}) })
+		ch.New = filtered(ch.New, func() (bool, bool) { return evaluateNew(c, p, node, keep, KeyedEntry[K, V]{k, ch.New}) })
+		if mustForward(c, ch.Old.Present, ch.New.Present) {
 			next(c, k, ch)
 		}
 	}
@@ -47,6 +48,7 @@ func MapView[K, V, U any](node int32, p *flow.Policy, f func(KeyedEntry[K, V]) U
 	f = onCopy(f, rowCopier[K, V]())
 	return func(c *flow.Context, k K, key []byte) Entry[U] {
 		e := of(c, k, key)
+		e.Present = e.Present && !c.IsMarked(node, key)
 		return mapped(e, func() (U, bool) { return reevaluate(c, p, node, f, KeyedEntry[K, V]{k, e}) })
 	}
 }
@@ -57,9 +59,9 @@ func MapChanges[K, V, U any](
 ) flow.Push[K, Change[V]] {
 	f = onCopy(f, rowCopier[K, V]())
 	return func(c *flow.Context, k K, ch Change[V]) {
-		was := mapped(ch.Old, func() (U, bool) { return reevaluate(c, p, node, f, KeyedEntry[K, V]{k, ch.Old}) })
-		is := mapped(ch.New, func() (U, bool) { return call(c, p, node, f, KeyedEntry[K, V]{k, ch.New}) })
-		if was.Present || is.Present {
+		was := mapped(ch.Old, func() (U, bool) { return evaluateOld(c, p, node, f, KeyedEntry[K, V]{k, ch.Old}) })
+		is := mapped(ch.New, func() (U, bool) { return evaluateNew(c, p, node, f, KeyedEntry[K, V]{k, ch.New}) })
+		if mustForward(c, was.Present, is.Present) {
 			next(c, k, Change[U]{was, is})
 		}
 	}

@@ -28,7 +28,11 @@ func (j *TableJoin[K, L, R, O]) Open() *TableJoin[K, L, R, O] {
 
 // View computes the join result for one key.
 func (j *TableJoin[K, L, R, O]) View(c *flow.Context, k K, key []byte) Entry[O] {
-	return j.joinRows(c, j.Left(c, k, key), j.Right(c, k, key), true)
+	left, right := j.Left(c, k, key), j.Right(c, k, key)
+	if c.IsMarked(j.Node, key) {
+		return Entry[O]{}
+	}
+	return j.joinRows(c, left, right, true)
 }
 
 // PushLeft processes a change of the left table.
@@ -38,7 +42,7 @@ func (j *TableJoin[K, L, R, O]) PushLeft(c *flow.Context, k K, ch Change[L]) {
 		return
 	}
 	if right := j.Right(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.joinRows(c, ch.Old, right, true), j.joinRows(c, ch.New, right, false)}, !ch.New.Present)
+		j.push(c, k, Change[O]{j.oldRow(c, ch.Old, right), j.joinRows(c, ch.New, right, false)}, !ch.New.Present)
 	}
 }
 
@@ -49,14 +53,14 @@ func (j *TableJoin[K, L, R, O]) PushRight(c *flow.Context, k K, ch Change[R]) {
 		return
 	}
 	if left := j.Left(c, k, key); c.Err == nil {
-		j.push(c, k, Change[O]{j.joinRows(c, left, ch.Old, true), j.joinRows(c, left, ch.New, false)}, !ch.New.Present)
+		j.push(c, k, Change[O]{j.oldRow(c, left, ch.Old), j.joinRows(c, left, ch.New, false)}, !ch.New.Present)
 	}
 }
 
 // push emits a change of the result. The timestamp of the change goes in the context and not in the entry: an entry must
 // equal what View computes later, when the time of a deleted input row is no longer known.
 func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O], deleted bool) {
-	if ch.Old.Present || ch.New.Present {
+	if mustForward(c, ch.Old.Present, ch.New.Present) {
 		ms := c.Time
 		c.Time = ch.New.notBefore(ms)
 		if deleted { // the result that is retracted may be newer than the tombstone
@@ -65,6 +69,14 @@ func (j *TableJoin[K, L, R, O]) push(c *flow.Context, k K, ch Change[O], deleted
 		j.Next(c, k, ch)
 		c.Time = ms
 	}
+}
+
+// oldRow returns the result that a change replaces, which is absent if the joiner failed for it.
+func (j *TableJoin[K, L, R, O]) oldRow(c *flow.Context, l Entry[L], r Entry[R]) Entry[O] {
+	if c.TakeMark(j.Node) {
+		return Entry[O]{}
+	}
+	return j.joinRows(c, l, r, true)
 }
 
 // joinRows joins two rows, either of which may be absent. repeated means that they were joined before; see reevaluate.
@@ -86,7 +98,7 @@ func (j *TableJoin[K, L, R, O]) joinRows(c *flow.Context, l Entry[L], r Entry[R]
 	if repeated {
 		o.Value, o.Present = reevaluate(c, j.Policy, j.Node, f, l.Value)
 	} else {
-		o.Value, o.Present = call(c, j.Policy, j.Node, f, l.Value)
+		o.Value, o.Present = evaluateNew(c, j.Policy, j.Node, f, l.Value)
 	}
 	return o
 }
