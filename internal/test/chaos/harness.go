@@ -48,7 +48,8 @@ func instances(nodes int) int {
 }
 
 func newHarness(o options, a *app, kafka *kafkatest.Cluster, v *monitor, r *reporter, dir string) *harness {
-	return &harness{options: o, app: a, kafka: kafka, monitor: v, ledger: &ledger{}, report: r, rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
+	return &harness{options: o, app: a, kafka: kafka, monitor: v, ledger: &ledger{}, report: r,
+		rng: rand.New(rand.NewPCG(o.seed, 2)), dir: dir,
 		instances: process.NewInstances(instances(o.nodes), dir), done: map[string]bool{}}
 }
 

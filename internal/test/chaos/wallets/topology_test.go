@@ -18,6 +18,7 @@ func TestTopologyAgreesWithOracle(t *testing.T) {
 	jobtest.Judge(t, checks, d, days)
 
 	t.Run("wallet check detects mutations", func(t *testing.T) {
+		d, o := jobtest.Play(t, Job, 2_500)
 		written := jobtest.Written{}
 		for _, r := range d.Received(wallets) {
 			jobtest.Put(t, written, wallets.Name, wallets.Key, r.Key, wallets.Value, r.Value, 0, 0)
@@ -26,6 +27,7 @@ func TestTopologyAgreesWithOracle(t *testing.T) {
 			Change: func(r *kgo.Record) { r.Value = bytes.Replace(r.Value, []byte(`"EUR":`), []byte(`"EUR":1`), 1) }})
 	})
 	t.Run("day check detects a leftover balance", func(t *testing.T) {
+		d, o := jobtest.Play(t, Job, 2_500)
 		differences := 0
 		checks := o.Checks(func(string, ...any) { differences++ })
 		require.NoError(t, checks[days.Name].Add(&kgo.Record{Key: []byte("2020-01-01"), Value: []byte(`{"EUR":1}`)}))
