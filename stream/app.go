@@ -105,8 +105,8 @@ func (c *Config) queryAddress() (*route.Address, error) {
 }
 
 const (
-	minMemory     = cgroup.Least // smallest valid MemoryLimit, in bytes
-	defaultMemory = 512 << 20    // default MemoryLimit, in bytes
+	minMemory     = cgroup.MinBudget // smallest valid MemoryLimit, in bytes
+	defaultMemory = 512 << 20        // default MemoryLimit, in bytes
 )
 
 // reservedClientOptions lists the kgo options that Weir sets itself.

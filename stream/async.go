@@ -44,7 +44,7 @@ func mapAsync[K, V, U any](
 	top := s.top
 	node := top.graph.Add(graph.Stateless, "map-async", "", s.at.node)
 	requireFuncs(top, node, user)
-	node.HoldsBack = true
+	node.Buffers = true
 	node.Use() // no sink is required, since the call may exist only for its side effects
 	node.Check = func(*graph.Node) error {
 		key, err := serdeOf[K](top)
@@ -63,7 +63,7 @@ func mapAsync[K, V, U any](
 			return nil, err
 		}
 		key, err := serdeOf[K](top)
-		naming := t.Naming(node.ID)
+		naming := t.IdempotencyScheme(node.ID)
 		return operator.MapAsync[K, V, U]{
 			Node: int32(node.ID), Policy: node.Policy, Key: key, Calls: n, Next: next,
 			Call: func(c *flow.Context, k K, v V) (U, error) {

@@ -47,7 +47,7 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 		node: n, changes: &outlet[window.Key[K], operator.Change[V]]{node: n}, roots: []*graph.Node{t.out.node},
 		retention:  func() int64 { return retention + watermarkDelay(t.out.node) },
 		mutableFor: func() int64 { return t.windows.maxLength() + t.hold + watermarkDelay(t.out.node) },
-		view: func(task *flow.Task, s operator.Sight) operator.View[window.Key[K], V] {
+		view: func(task *flow.Task, s operator.Visibility) operator.View[window.Key[K], V] {
 			key, _ := serdeOf[K](top) // already validated for the store
 			return operator.ByWindowView[K, V](task, rows.node.ID, key, s)
 		},

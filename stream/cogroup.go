@@ -29,9 +29,9 @@ type cogroupedInput[K, A any] struct {
 	add  any // the user's add function
 	// attach connects the stream to the cogroup node. storeValues is true if the aggregation may store input values
 	// instead of folding them immediately.
-	attach func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Share[A]])
+	attach func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Contribution[A]])
 	// storedSerde returns the serde for stored values of this stream.
-	storedSerde func(input int) (serde.Serde[operator.Share[A]], error)
+	storedSerde func(input int) (serde.Serde[operator.Contribution[A]], error)
 }
 
 var (
@@ -51,14 +51,14 @@ func (c Cogrouped[K, A]) With[V any](g Grouped[K, V], add func(A, V) A) Cogroupe
 	from := g.from.at
 	c.inputs = append(c.inputs[:len(c.inputs):len(c.inputs)], cogroupedInput[K, A]{
 		top: g.from.top, node: from.node, at: from, add: add,
-		attach: func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Share[A]]) {
-			attachInput(from, n, into.build, func(next flow.Push[K, operator.Share[A]]) flow.Push[K, V] {
+		attach: func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Contribution[A]]) {
+			attachInput(from, n, into.build, func(next flow.Push[K, operator.Contribution[A]]) flow.Push[K, V] {
 				return operator.Contribute(input, add, storeValues, next)
 			})
 		},
-		storedSerde: func(input int) (serde.Serde[operator.Share[A]], error) {
+		storedSerde: func(input int) (serde.Serde[operator.Contribution[A]], error) {
 			value, err := valueSerdeOf[V](g.from.top)
-			return operator.SharesOf(input, add, value), err
+			return operator.ContributionSerde(input, add, value), err
 		},
 	})
 	return c
@@ -75,12 +75,12 @@ func (c Cogrouped[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts 
 
 // Windowed assigns the records of each key to tumbling, hopping or calendar windows.
 func (c Cogrouped[K, A]) Windowed[_ OnDemand](w window.Fixed) CogroupedWindows[K, A] {
-	return CogroupedWindows[K, A]{c, Windowed[K, operator.Share[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Share[A]]{}}}
+	return CogroupedWindows[K, A]{c, Windowed[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}}
 }
 
 // Sessions assigns the records of each key to session windows. Records from any input start or extend a session.
 func (c Cogrouped[K, A]) Sessions[_ OnDemand](w window.Session) CogroupedSessions[K, A] {
-	sessions := Sessions[K, operator.Share[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Share[A]]{}}
+	sessions := Sessions[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}
 	return CogroupedSessions[K, A]{c, sessions}
 }
 
@@ -97,17 +97,17 @@ func (c Cogrouped[K, A]) Cumulative[_ OnDemand](w window.Growing) CogroupedCumul
 // Forever assigns all records of a key to one global window; see [Grouped.Forever]. [EveryRecords] counts the records
 // of all inputs together.
 func (c Cogrouped[K, A]) Forever[_ OnDemand](when ...Trigger) CogroupedForever[K, A] {
-	return CogroupedForever[K, A]{Forever[K, operator.Share[A]]{h: mergeInputs(c, false), triggers: when}}
+	return CogroupedForever[K, A]{Forever[K, operator.Contribution[A]]{h: mergeInputs(c, false), triggers: when}}
 }
 
 // cogroupFold returns a fold that applies each record with the add function of its input stream.
-func cogroupFold[A any](zero func() A, merge func(A, A) A) operator.Fold[operator.Share[A], A] {
-	return aggregateOf(zero, func(a A, s operator.Share[A]) A { return s.AddTo(a) }, merge)
+func cogroupFold[A any](zero func() A, merge func(A, A) A) operator.Fold[operator.Contribution[A], A] {
+	return aggregateOf(zero, func(a A, s operator.Contribution[A]) A { return s.AddTo(a) }, merge)
 }
 
 // mergeInputs merges the inputs into one stream of contributions to the aggregate. storeValues is true if the
 // aggregation may store them.
-func mergeInputs[K, A any](c Cogrouped[K, A], storeValues bool) handle[K, operator.Share[A]] {
+func mergeInputs[K, A any](c Cogrouped[K, A], storeValues bool) handle[K, operator.Contribution[A]] {
 	var parents []*graph.Node
 	var ins []cogroupedInput[K, A]
 	foreign, twice := false, false
@@ -129,11 +129,11 @@ func mergeInputs[K, A any](c Cogrouped[K, A], storeValues bool) handle[K, operat
 	if twice {
 		c.top.graph.Fail(n, errCogroupedTwice)
 	}
-	out := &outlet[K, operator.Share[A]]{node: n}
+	out := &outlet[K, operator.Contribution[A]]{node: n}
 	for i, in := range ins {
 		requireFuncs(c.top, n, in.add)
 		n.KeyChanged = n.KeyChanged || in.node.KeyChanged
 		in.attach(i, storeValues, n, out)
 	}
-	return handle[K, operator.Share[A]]{top: c.top, at: out}
+	return handle[K, operator.Contribution[A]]{top: c.top, at: out}
 }

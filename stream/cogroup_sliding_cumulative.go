@@ -11,7 +11,7 @@ import (
 // CogroupedSliding is a cogroup with sliding windows, ready to be aggregated.
 type CogroupedSliding[K, A any] struct {
 	cogroup Cogrouped[K, A]
-	s       Sliding[K, operator.Share[A]]
+	s       Sliding[K, operator.Contribution[A]]
 }
 
 // Aggregate folds the values of each key and window in event-time order, starting from zero(). Each value is stored
@@ -27,7 +27,7 @@ func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 func (c CogroupedSliding[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Sliding[K, operator.Share[A], A], opts)
+	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Sliding[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -41,7 +41,7 @@ func (c CogroupedSliding[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 // CogroupedCumulative is a cogroup with cumulative windows, ready to be aggregated.
 type CogroupedCumulative[K, A any] struct {
 	cogroup Cogrouped[K, A]
-	w       Cumulative[K, operator.Share[A]]
+	w       Cumulative[K, operator.Contribution[A]]
 }
 
 // Aggregate folds the values of each key and window, starting from zero(). Some values are buffered with the index of
@@ -56,7 +56,7 @@ func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func(
 func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Growing[K, operator.Share[A], A], opts)
+	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Cumulative[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -68,18 +68,20 @@ func (c CogroupedCumulative[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 }
 
 // storedSerde returns a serde for values of any input stream, for window types that store input values.
-func (c Cogrouped[K, A]) storedSerde() (serde.Serde[operator.Share[A]], error) {
-	var streams []serde.Serde[operator.Share[A]]
+func (c Cogrouped[K, A]) storedSerde() (serde.Serde[operator.Contribution[A]], error) {
+	var streams []serde.Serde[operator.Contribution[A]]
 	var errs []error
 	for i, in := range c.inputs {
 		s, err := in.storedSerde(i)
 		streams, errs = append(streams, s), append(errs, err)
 	}
-	return operator.Shares(streams), errors.Join(errs...)
+	return operator.CogroupSerde(streams), errors.Join(errs...)
 }
 
 // CogroupedForever is a cogroup with one global window per key, which never closes.
-type CogroupedForever[K, A any] struct{ f Forever[K, operator.Share[A]] }
+type CogroupedForever[K, A any] struct {
+	f Forever[K, operator.Contribution[A]]
+}
 
 // Afresh resets the aggregate of a key after each result; see [Forever.Afresh].
 func (c CogroupedForever[K, A]) Afresh() CogroupedForever[K, A] {

@@ -9,7 +9,7 @@ import (
 // CogroupedWindows is a cogroup with tumbling, hopping or calendar windows, ready to be aggregated.
 type CogroupedWindows[K, A any] struct {
 	cogroup Cogrouped[K, A]
-	w       Windowed[K, operator.Share[A]]
+	w       Windowed[K, operator.Contribution[A]]
 }
 
 // Aggregate folds the values of each key and window, starting from zero(), in the state store called name.
@@ -23,7 +23,7 @@ func (c CogroupedWindows[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 func (c CogroupedWindows[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, merge), operator.Sliced[K, operator.Share[A], A], opts)
+	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, merge), operator.Sliced[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -37,7 +37,7 @@ func (c CogroupedWindows[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 // CogroupedSessions is a cogroup with session windows, ready to be aggregated.
 type CogroupedSessions[K, A any] struct {
 	cogroup Cogrouped[K, A]
-	s       Sessions[K, operator.Share[A]]
+	s       Sessions[K, operator.Contribution[A]]
 }
 
 // Aggregate folds the values of each session, starting from zero(). When a record bridges two sessions, merge combines
@@ -57,14 +57,14 @@ func (c CogroupedSessions[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 }
 
 // lateOf filters the late records of a cogroup down to those from input g.
-func lateOf[K, V, A any](c Cogrouped[K, A], late Stream[K, operator.Share[A]], g Grouped[K, V]) Stream[K, V] {
+func lateOf[K, V, A any](c Cogrouped[K, A], late Stream[K, operator.Contribution[A]], g Grouped[K, V]) Stream[K, V] {
 	input := -1
 	for i, in := range c.inputs {
 		if in.at == any(g.from.at) {
 			input = i
 		}
 	}
-	h := addStateless(late.h, "late-of", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Share[A]] {
+	h := addStateless(late.h, "late-of", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Contribution[A]] {
 		return operator.Contributed[K, V, A](input, next)
 	})
 	if input < 0 {

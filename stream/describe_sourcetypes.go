@@ -31,11 +31,11 @@ func (top *Topology) describeSourceTypes(t *describe.Topology) {
 			}
 		}
 		key, value := from.outlet.(typedSource).types()
-		topic.Takes = &describe.Takes{
+		topic.Takes = &describe.InputFormat{
 			Key: describe.ShapeOf(key, topic.Key), Value: describe.ShapeOf(value, topic.Value), Partitioner: "murmur2",
 		}
 		switch {
-		case from.node.Own != nil:
+		case from.node.CustomPartitioner != nil:
 			topic.Takes.Partitioner = "own"
 		case from.node.Partitioner == flow.CRC32:
 			topic.Takes.Partitioner = "crc32"

@@ -25,7 +25,7 @@ func TestDescribeIncludesSourceTypes(t *testing.T) {
 	var job describe.Job
 	require.NoError(t, json.Unmarshal(out.Bytes(), &job))
 	from, _ := job.Topology.Topic("orders")
-	require.Equal(t, &describe.Takes{Partitioner: "crc32", Value: &describe.Shape{Kind: describe.Object, Fields: []describe.Field{
+	require.Equal(t, &describe.InputFormat{Partitioner: "crc32", Value: &describe.Shape{Kind: describe.Object, Fields: []describe.Field{
 		{Name: "code", Shape: &describe.Shape{Kind: describe.Text}}, {Name: "units", Shape: &describe.Shape{Kind: describe.Integer}},
 	}}}, from.Takes)
 	to, _ := job.Topology.Topic("copies")

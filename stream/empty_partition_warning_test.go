@@ -67,7 +67,7 @@ func runWithEmptyPartition(t *testing.T, top *stream.Topology, text string) *log
 	cfg := stream.Config{
 		Brokers: addrs, StateDir: t.TempDir(), Workers: 2, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}
-	hooks.Override(&cfg, hooks.Replacements{SilentAfter: 20 * time.Millisecond})
+	hooks.Override(&cfg, hooks.Replacements{StallWarnAfter: 20 * time.Millisecond})
 	app, err := top.Build(cfg)
 	require.NoError(t, err)
 	_, stop := startApp(t, app)

@@ -32,8 +32,8 @@ func IdempotencyKey(ctx context.Context) string {
 type callKey struct{}
 
 // withIdempotencyKey returns a context from which IdempotencyKey can derive the key of the record in c.
-func withIdempotencyKey(ctx context.Context, c *flow.Context, n *flow.Naming) context.Context {
-	return context.WithValue(ctx, callKey{}, func() (string, error) { return c.Name(n) })
+func withIdempotencyKey(ctx context.Context, c *flow.Context, n *flow.IdempotencyScheme) context.Context {
+	return context.WithValue(ctx, callKey{}, func() (string, error) { return c.IdempotencyKey(n) })
 }
 
 // EventID makes [IdempotencyKey] identify source records by the given header instead of by offset, so that an event

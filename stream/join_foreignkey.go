@@ -112,7 +112,7 @@ func joinForeign[K, V, K2, V2, O any](
 	j.result = addStateful[K, O](top, op+"-result", name, keyValueKind, "", j.seen, nil)
 	addParent(j.result, responses.at.node)
 	j.result.Unused = "the table is never used: add Updates and To to write it to a topic"
-	j.result.Shown = operator.ResultIn
+	j.result.QueryValue = operator.ResultIn
 	j.out = storedOutlets[K, O](top, j.result)
 	j.attachResult(leftUpdates.at, responses.at)
 	return Table[K, O]{h: handle[K, O]{top: top}, out: j.out}
@@ -133,8 +133,8 @@ func copartitionWith(n, table *graph.Node) {
 	if n.Partitioner = table.Partitioner.Base(); n.InnerKey {
 		n.Partitioner |= flow.InnerKey
 	}
-	if table.Own != nil && !table.Own.Scatters {
-		n.Own = table.Own
+	if table.CustomPartitioner != nil && !table.CustomPartitioner.Scatters {
+		n.CustomPartitioner = table.CustomPartitioner
 	}
 }
 
@@ -167,7 +167,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachLeft(
 			return nil, err
 		}
 		return operator.ForeignLeft[K, V, K2, O]{
-			Spec: s, Foreign: foreign, Refers: j.foreignKey, Alone: j.joiner.Left, Subscribe: subscribe, Tell: notify,
+			Spec: s, Foreign: foreign, ForeignKey: j.foreignKey, Unmatched: j.joiner.Left, Subscribe: subscribe, Notify: notify,
 		}.Open(t)
 	})
 }
@@ -204,7 +204,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 			Spec: operator.Spec[K2, struct{}, struct{}]{
 				Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Hold: t.Holds[n.ID],
 			},
-			Left: left, Value: value, Right: right.view(t, operator.Told), Joiner: j.joiner, Answer: answer,
+			Left: left, Value: value, Right: right.view(t, operator.UntilDeleted), Joiner: j.joiner, Respond: answer,
 		}
 		return op.Open(t)
 	}
@@ -223,7 +223,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(leftUpdates, responses *outl
 	n.Check = func(n *graph.Node) error {
 		err := check(n)
 		if value, verr := valueSerdeOf[O](j.top); verr == nil {
-			n.Store.Value = serde.Describe(operator.AnsweredSerde[O]{Value: value})
+			n.Store.Value = serde.Describe(operator.ForeignRowSerde[O]{Value: value})
 		}
 		return err
 	}
@@ -238,5 +238,5 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(leftUpdates, responses *outl
 		return operator.NewForeignResult(t, s, j.seen.ID, *j.seen.Store)
 	}
 	attachInput(leftUpdates, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushLeft })
-	attachInput(responses, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushAnswer })
+	attachInput(responses, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushResponse })
 }

@@ -137,6 +137,6 @@ func describeJoin[K, L, R any](top *Topology, n *graph.Node) error {
 	if err := errors.Join(kerr, lerr, rerr); err != nil {
 		return err
 	}
-	n.Store.Key, n.Store.Value = serde.Describe(key), operator.DescribeWaiting(l, r)
+	n.Store.Key, n.Store.Value = serde.Describe(key), operator.DescribeJoinBuffer(l, r)
 	return nil
 }

@@ -34,7 +34,7 @@ func lookup[K, V, V2, R any](
 		parents = append(parents, t.out.node)
 	}
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
-	n.LooksUp, n.LooksInto = true, t.out.node
+	n.LooksUp, n.LookupTable = true, t.out.node
 	requireFuncs(top, n, user)
 	if t.h.top != top {
 		top.graph.Fail(n, errOtherTopology)
@@ -52,7 +52,7 @@ func lookup[K, V, V2, R any](
 		key, err := serdeOf[K](top)
 		return operator.Lookup(operator.LookupSpec[K, V, V2, R]{
 			Spec:  operator.Spec[K, V, R]{Node: int32(n.ID), Policy: n.Policy, Key: key},
-			Table: t.out.view(task, operator.Live), Pair: pair, Alone: unmatched, Next: next,
+			Table: t.out.view(task, operator.Live), Pair: pair, Unmatched: unmatched, Next: next,
 		}), err
 	})
 	return Stream[K, R]{handle[K, R]{top: top, at: out}}

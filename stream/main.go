@@ -57,7 +57,7 @@ func Main(topology func() *Topology) {
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 	case errors.As(err, &usage):
-		os.Exit(describe.WrongSettings)
+		os.Exit(describe.ExitConfig)
 	case err != nil:
 		os.Exit(1)
 	}

@@ -24,8 +24,8 @@ func TestMainStatus(t *testing.T) {
 		args []string
 		want int
 	}{
-		{nil, describe.WrongSettings}, // no brokers
-		{[]string{"-twice"}, describe.WrongSettings},
+		{nil, describe.ExitConfig}, // no brokers
+		{[]string{"-twice"}, describe.ExitConfig},
 		{[]string{"-h"}, 0},
 	} {
 		cmd := exec.Command(os.Args[0], c.args...)

@@ -37,7 +37,7 @@ func logMemoryBudget(log *slog.Logger, memoryLimit int64) {
 		return
 	}
 	mib := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
-	caches, pebble := engine.Shares(memoryLimit)
+	caches, pebble := engine.MemoryShares(memoryLimit)
 	attrs := []any{"container", mib(limit), "file", file, "memory_limit", mib(memoryLimit), "caches", mib(caches), "pebble", mib(pebble)}
 	if heap := debug.SetMemoryLimit(-1); heap != math.MaxInt64 {
 		attrs = append(attrs, "go_memory_limit", mib(heap))

@@ -125,7 +125,7 @@ func TestEventTimeAndStateMetrics(t *testing.T) {
 	run := func() (*prometheus.Registry, func()) {
 		reg := prometheus.NewRegistry()
 		cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Metrics: reg, CheckpointAge: time.Hour}
-		hooks.Override(&cfg, hooks.Replacements{LettersEvery: 50 * time.Millisecond})
+		hooks.Override(&cfg, hooks.Replacements{DLQCountEvery: 50 * time.Millisecond})
 		app, err := top.Build(cfg)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())

@@ -15,38 +15,42 @@ import (
 // join, need partitioners with the same name; Build checks this. A record without a key keeps the partition number of
 // the task that writes it.
 func PartitionBy[K any](name string, f func(key K, partitions int) int) TopicOption {
-	return func(s *topicSettings) { s.custom = &graph.Placing{Name: name, By: f} }
+	return func(s *topicSettings) { s.custom = &graph.CustomPartitioner{Name: name, By: f} }
 }
 
 // PartitionByRecord is like [PartitionBy], but f receives the whole record, which may be a tombstone. Equal keys may
 // then be in different partitions, so Build rejects keyed state downstream until the next Repartition or GroupBy.
 func PartitionByRecord[K, V any](f func(r Record[K, V], partitions int) int) TopicOption {
-	return func(s *topicSettings) { s.custom = &graph.Placing{Scatters: true, By: f} }
+	return func(s *topicSettings) { s.custom = &graph.CustomPartitioner{Scatters: true, By: f} }
 }
 
 // PartitionBy declares that all producers of the topic use the custom partitioner f instead of Topic.Partitioner. To
 // and Route use f when they write to it. The topic is co-partitioned only with topics whose partitioner has the same
 // name. See the [PartitionBy] option.
 func (t Topic[K, V]) PartitionBy(name string, f func(key K, partitions int) int) Topic[K, V] {
-	t.custom = &graph.Placing{Name: name, By: f}
+	t.custom = &graph.CustomPartitioner{Name: name, By: f}
 	return t
 }
 
 // PartitionByRecord is like [Topic.PartitionBy], but f receives the whole record, so equal keys may be in different
 // partitions. See the [PartitionByRecord] option.
 func (t Topic[K, V]) PartitionByRecord(f func(r Record[K, V], partitions int) int) Topic[K, V] {
-	t.custom = &graph.Placing{Scatters: true, By: f}
+	t.custom = &graph.CustomPartitioner{Scatters: true, By: f}
 	return t
 }
 
-func (t Topic[K, V]) placing() *graph.Placing { return t.custom }
+func (t Topic[K, V]) placing() *graph.CustomPartitioner { return t.custom }
 
 func init() {
-	hooks.PlacingOf = func(topic any) *graph.Placing { return topic.(interface{ placing() *graph.Placing }).placing() }
+	hooks.PartitionerOf = func(topic any) *graph.CustomPartitioner {
+		return topic.(interface {
+			placing() *graph.CustomPartitioner
+		}).placing()
+	}
 }
 
 // checkCustomPartitioner validates the name and function type of a custom partitioner. p may be nil.
-func checkCustomPartitioner[K, V any](p *graph.Placing) error {
+func checkCustomPartitioner[K, V any](p *graph.CustomPartitioner) error {
 	if p == nil {
 		return nil
 	}
@@ -71,7 +75,7 @@ func checkCustomPartitioner[K, V any](p *graph.Placing) error {
 }
 
 // sinkPartitioner adapts a custom partitioner for a sink operator. It returns nil if p is nil.
-func sinkPartitioner[K, V any](p *graph.Placing) operator.Placer[K, V] {
+func sinkPartitioner[K, V any](p *graph.CustomPartitioner) operator.PartitionFunc[K, V] {
 	switch {
 	case p == nil:
 		return nil

@@ -65,9 +65,9 @@ func checkProcessor[K, V, V2 any, P Processor[K, V, V2]](top *Topology, n *graph
 		return err
 	}
 	errs := op.errs
-	n.Shares = nil
+	n.SharedStores = nil
 	for _, s := range op.shared {
-		n.Shares = append(n.Shares, s.node)
+		n.SharedStores = append(n.SharedStores, s.node)
 	}
 	for name, t := range op.timers {
 		errs = append(errs, checkCallback[K, V2](name, t))
@@ -162,7 +162,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 			ctx.setKey(k)
 			return p.Process(ctx, recordOf(c, k, retry.Of(v)))
 		},
-		Ring: func(_ *flow.Context, timer *state.Timer, k K, at int64) error {
+		OnTimer: func(_ *flow.Context, timer *state.Timer, k K, at int64) error {
 			ctx.setKey(k)
 			return callbacks[timer](ctx, k, time.UnixMilli(at).UTC())
 		},

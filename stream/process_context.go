@@ -24,7 +24,7 @@ type Context[V any] struct {
 
 	copyValue deepcopy.Func[V]
 
-	naming *flow.Naming // created on the first call of IdempotencyKey
+	naming *flow.IdempotencyScheme // created on the first call of IdempotencyKey
 }
 
 // Value implements context.Context.
@@ -39,9 +39,9 @@ func (c *Context[V]) Value(key any) any {
 func (c *Context[V]) idempotencyKey() (string, error) {
 	fc := c.call.Context
 	if c.naming == nil {
-		c.naming = fc.Task.Naming(c.node.ID)
+		c.naming = fc.Task.IdempotencyScheme(c.node.ID)
 	}
-	return fc.Name(c.naming)
+	return fc.IdempotencyKey(c.naming)
 }
 
 // setKey saves the current key for side outputs.
@@ -70,11 +70,11 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	}
 	typed, ok := send.(*sideOutput[U])
 	if !ok {
-		c.call.Refuse(fmt.Errorf("side output %s is declared with a type other than %T", t.name, v))
+		c.call.Fail(fmt.Errorf("side output %s is declared with a type other than %T", t.name, v))
 		return
 	}
 	key, own := c.key, typed.copyValue.Of(v)
-	c.call.SendAside(func(fc *flow.Context) { typed.push(fc, key, own) })
+	c.call.SendSideOutput(func(fc *flow.Context) { typed.push(fc, key, own) })
 }
 
 // Headers returns the headers that Emit, EmitTo and Delete attach: those of the current record, unless SetHeaders
@@ -91,7 +91,7 @@ func (c *Context[V]) SetHeaders(h Headers) { c.call.Headers = h }
 // 9999, fails the call.
 func (c *Context[V]) SetTime(t time.Time) {
 	if year := t.UTC().Year(); t.IsZero() || year < 1 || year > 9999 {
-		c.call.Refuse(fmt.Errorf("SetTime(%v): an event time must be non-zero and within the years 1 to 9999", t))
+		c.call.Fail(fmt.Errorf("SetTime(%v): an event time must be non-zero and within the years 1 to 9999", t))
 		return
 	}
 	c.call.Time = t.UnixMilli()

@@ -56,7 +56,7 @@ func (c *TaskContext[K, V]) Delete(key K) {
 
 func (c *TaskContext[K, V]) send(key K, v V, deleted bool) {
 	next := c.next
-	c.inner.call.SendAside(func(fc *flow.Context) {
+	c.inner.call.SendSideOutput(func(fc *flow.Context) {
 		fc.NullKey, fc.Deleted = false, deleted
 		next(fc, key, v)
 		fc.NullKey, fc.Deleted = true, false

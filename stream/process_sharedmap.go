@@ -36,7 +36,7 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 		entries, err := s.entries()
 		variable, descriptor := state.Name(entries)
 		n.Store = &state.Descriptor{Name: name, Kind: state.Processing, Pieces: map[string]state.Piece{variable: descriptor}}
-		n.Pieces = map[string]query.Piece{variable: {Codec: codecOf[K, V](top), OfTask: true}}
+		n.Pieces = map[string]query.StateVariable{variable: {Codec: codecOf[K, V](top), TaskScoped: true}}
 		n.Layout = state.RowsByPiece(n.Store.Pieces)
 		return errors.Join(err, state.SettingsOf(opts).Validate())
 	}

@@ -19,7 +19,7 @@ type Operator struct {
 	variables []state.Declared
 	timers    map[string]declaredTimer
 	errs      []error
-	queryable map[string]query.Piece // state variables available to interactive queries
+	queryable map[string]query.StateVariable // state variables available to interactive queries
 
 	shared       []sharedStoreRef
 	hasSchedules bool
@@ -131,9 +131,9 @@ func (op *Operator) declare(name string, d state.Declared, opts []state.Option) 
 // registerQueryable makes a state variable available to interactive queries.
 func (op *Operator) registerQueryable(name string, d state.Declared, c query.Codec) {
 	if op.queryable == nil {
-		op.queryable = map[string]query.Piece{}
+		op.queryable = map[string]query.StateVariable{}
 	}
-	op.queryable[name] = query.Piece{Codec: c, OfTask: state.OfTask(d)}
+	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: state.OfTask(d)}
 }
 
 func (op *Operator) fail(name string, err error) {

@@ -10,7 +10,7 @@ var (
 	// ErrStoreRemote means that the query needs a partition on another instance, and that instance has no Config.Queries.
 	ErrStoreRemote = query.ErrNoEndpoint
 	// ErrInvalidQuery means that the store cannot answer this query, now or later.
-	ErrInvalidQuery = query.ErrRefused
+	ErrInvalidQuery = query.ErrRejected
 	// ErrAppStopped means that Run has returned.
 	ErrAppStopped = query.ErrStopped
 )

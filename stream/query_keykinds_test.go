@@ -100,13 +100,13 @@ func (s kindStore) Stores() ([]query.Store, error) { return nil, nil }
 func (s kindStore) Store(name string) (query.Store, error) {
 	return query.Store{
 		Name: name, Kinds: []query.Kind{query.Get, query.Range}, Partitions: int32(len(s.views)), Codec: s.codec,
-		Place: func([]byte) (int32, error) { return 0, nil }, PlaceIsHint: true,
+		PartitionOf: func([]byte) (int32, error) { return 0, nil }, PartitionIsHint: true,
 	}, nil
 }
 
-func (s kindStore) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
+func (s kindStore) QueryPartition(ctx context.Context, partition int32, r query.Request) (query.Result, error) {
 	store, _ := s.Store(r.Store)
-	return query.Look(ctx, store, s.views[partition], r, func() {})
+	return query.ReadView(ctx, store, s.views[partition], r, func() {})
 }
 
 func serveKinds(t testing.TB, kinds []keyKind) (handlers []http.Handler) {
@@ -130,7 +130,7 @@ func serveKinds(t testing.TB, kinds []keyKind) (handlers []http.Handler) {
 			}
 			s.views = append(s.views, state.CopyView(p, state.RowsByKey(0), state.Progress{}, 0))
 		}
-		handlers = append(handlers, web.Handler{Stores: s, Router: query.Local{Stores: s, Holder: s}, AtATime: 1}.Mux())
+		handlers = append(handlers, web.Handler{Stores: s, Router: query.Local{Stores: s, Holder: s}, MaxConcurrent: 1}.Mux())
 	}
 	return handlers
 }

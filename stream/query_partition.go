@@ -15,7 +15,7 @@ import (
 func partitionLocator[K any](top *Topology, n *graph.Node, topic serde.Serde[K]) func(key []byte, partitions int32) (int32, error) {
 	isSame := sync.OnceValue(func() bool { return topic == nil || matchesStateEncoding(top, topic) })
 	return func(key []byte, partitions int32) (partition int32, err error) {
-		if n.Own == nil && isSame() {
+		if n.CustomPartitioner == nil && isSame() {
 			stateSerde, _ := serdeOf[K](top)
 			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(stateSerde)), partitions), nil
 		}
@@ -32,8 +32,8 @@ func partitionLocator[K any](top *Topology, n *graph.Node, topic serde.Serde[K])
 		if err != nil {
 			return 0, fmt.Errorf("cannot decode the key: %w", err)
 		}
-		if n.Own != nil {
-			partition := n.Own.By.(func(K, int) int)(k, int(partitions)) // Build rejects record partitioners upstream of a store
+		if n.CustomPartitioner != nil {
+			partition := n.CustomPartitioner.By.(func(K, int) int)(k, int(partitions)) // Build rejects record partitioners upstream of a store
 			if partition < 0 || partition >= int(partitions) {
 				return 0, fmt.Errorf("partitioner of topic %s returned partition %d, but the topic has %d partitions", n.Topic, partition, partitions)
 			}

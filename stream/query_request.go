@@ -23,17 +23,17 @@ type queryClient struct {
 // pageRows is the number of rows that an iterator fetches per request.
 const pageRows = 1000
 
-func (q queryClient) execute(ctx context.Context, r query.Request) (query.Answer, error) {
+func (q queryClient) execute(ctx context.Context, r query.Request) (query.Result, error) {
 	if q.err != nil {
-		return query.Answer{}, q.invalid()
+		return query.Result{}, q.invalid()
 	}
 	r.Store, r.Piece, r.Stale, r.After = q.store, q.variable, q.stale, q.after
-	return q.router.Ask(ctx, r)
+	return q.router.Query(ctx, r)
 }
 
 // pages yields the rows of all pages.
 func (q queryClient) pages(ctx context.Context, r query.Request, keys query.KeyRange) iter.Seq2[query.Row, error] {
-	execute := func(r query.Request) (query.Answer, error) { return q.execute(ctx, r) }
+	execute := func(r query.Request) (query.Result, error) { return q.execute(ctx, r) }
 	return func(yield func(query.Row, error) bool) {
 		for r.Store, r.Limit = q.store, pageRows; ; {
 			a, err := keys.Page(r, query.MaxSortedRows, execute)

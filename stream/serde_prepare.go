@@ -53,7 +53,7 @@ func prepareSerdes(ctx context.Context, plan *graph.Plan, log *slog.Logger) erro
 			return nil
 		case ctx.Err() != nil:
 			return nil // a requested shutdown is not a failure; Run sees the canceled context
-		case !flow.Passes(err):
+		case !flow.IsTransient(err):
 			return err
 		case time.Since(start) > prepareTimeout:
 			return fmt.Errorf("a service that the serdes depend on is still unavailable after %v: %w", prepareTimeout, err)

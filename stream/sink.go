@@ -20,7 +20,7 @@ var (
 // value; Build fails if the window would be lost.
 func (s Stream[K, V]) To[_ OnDemand](t Topic[K, V]) {
 	n := s.h.top.graph.Add(graph.Sink, "sink", t.Name, s.h.at.node)
-	n.Topic, n.Partitioner, n.Own = t.Name, t.Partitioner.flow(), t.custom
+	n.Topic, n.Partitioner, n.CustomPartitioner = t.Name, t.Partitioner.flow(), t.custom
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
 	needsInnerKey := n.InnerKey && !n.KeyChanged && !n.Partitioner.IsInner() && t.custom == nil && serde.WindowBytes(t.Key) > 0
 	n.Check = func(n *graph.Node) error {
@@ -105,7 +105,7 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 	out.Topic, out.Partitions, out.Twin = name, int32(o.partitions), in
 	in.Topic, in.Partitions, in.Twin = name, int32(o.partitions), out
 	in.Policy, in.Windowed = out.Policy, out.Windowed
-	in.Own, out.Own = o.custom, o.custom
+	in.CustomPartitioner, out.CustomPartitioner = o.custom, o.custom
 	setPartitioner(in, repartitionPartitioner[K](s.at.node, o))
 	// Record.Window is not written to the topic, so checkWindow applies here as it does to sinks.
 	out.Check = func(n *graph.Node) error {
@@ -122,7 +122,7 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 		if o.partitions < 0 {
 			verr = errors.Join(verr, fmt.Errorf("invalid partition count %d", o.partitions))
 		}
-		return errors.Join(kerr, verr, checkCustomPartitioner[K, V](out.Own), checkWindow(n))
+		return errors.Join(kerr, verr, checkCustomPartitioner[K, V](out.CustomPartitioner), checkWindow(n))
 	}
 	attach(s.at, out, func(task *flow.Task) (flow.Push[K, V], error) {
 		topic, err := task.Out.Topic(task.App + "-" + name + "-repartition")
@@ -132,7 +132,7 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 		key, _ := serdeOf[K](top)
 		value, _ := values()
 		sink := &operator.Sink[K, V]{Node: int32(out.ID), Policy: out.Policy, Key: key, Value: value, Partitioner: out.Partitioner, Topic: topic,
-			Internal: true, Place: sinkPartitioner[K, V](out.Own), Window: serde.WindowBytes(key)}
+			Internal: true, Place: sinkPartitioner[K, V](out.CustomPartitioner), Window: serde.WindowBytes(key)}
 		if o.skipsUnchanged {
 			sink.Skip = operator.Unchanged(value)
 		}

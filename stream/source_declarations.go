@@ -16,7 +16,7 @@ type declaration struct {
 	key, value, time any    // the serdes and the Timestamps function
 	encodings        string // the descriptions of the serdes
 	partitioner      Partitioner
-	custom           *graph.Placing
+	custom           *graph.CustomPartitioner
 	settings         sourceSettings
 
 	node   *graph.Node
@@ -53,7 +53,7 @@ func redeclare[K, V any](top *Topology, t Topic[K, V], opts []SourceOption) *out
 		return all[i].outlet.(*outlet[K, V])
 	}
 	n := top.graph.Redeclare(first.node, &graph.Reader{})
-	n.Policy, n.Partitioner, n.Own = d.settings.policy, first.node.Partitioner, first.node.Own
+	n.Policy, n.Partitioner, n.CustomPartitioner = d.settings.policy, first.node.Partitioner, first.node.CustomPartitioner
 	n.Check = func(*graph.Node) error { return checkTopic(t, d.settings) }
 	n.Prepare = prepareFunc(t, false)
 	out := &outlet[K, V]{node: n}

@@ -25,7 +25,7 @@ func TestStalledPartitionIsLogged(t *testing.T) {
 	}
 	var log logBuffer
 	cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
-	hooks.Override(&cfg, hooks.Replacements{SilentAfter: 20 * time.Millisecond})
+	hooks.Override(&cfg, hooks.Replacements{StallWarnAfter: 20 * time.Millisecond})
 	app, err := perMinute(watermark.Strategy{}).Build(cfg)
 	require.NoError(t, err)
 	_, stop := startApp(t, app)

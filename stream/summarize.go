@@ -45,7 +45,7 @@ func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 
 // Summarize applies an aggregate from package aggregate to each key and window.
 func (w Cumulative[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregatePartials(w.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Growing[K, V, A], opts)
+	t := aggregatePartials(w.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Cumulative[K, V, A], opts)
 	checkAggregate(w.h.top, t.out.node, a)
 	return t
 }

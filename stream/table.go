@@ -34,7 +34,7 @@ type tableOutlets[K, V any] struct {
 }
 
 // tableView creates the view through which other operators of a task look up rows.
-type tableView[K, V any] func(t *flow.Task, s operator.Sight) operator.View[K, V]
+type tableView[K, V any] func(t *flow.Task, s operator.Visibility) operator.View[K, V]
 
 // subscribe returns the outlet of row changes. On first use, it connects a derived table to its inputs.
 func (o *tableOutlets[K, V]) subscribe() *outlet[K, operator.Change[V]] {
@@ -50,7 +50,9 @@ func storedOutlets[K, V any](top *Topology, n *graph.Node) *tableOutlets[K, V] {
 	n.Codec, n.Layout = codecOf[K, V](top), state.RowsByKey(n.Store.TTL)
 	return &tableOutlets[K, V]{
 		node: n, changes: &outlet[K, operator.Change[V]]{node: n}, roots: []*graph.Node{n},
-		view: func(t *flow.Task, s operator.Sight) operator.View[K, V] { return operator.Provided[K, V](t, n.ID, s) },
+		view: func(t *flow.Task, s operator.Visibility) operator.View[K, V] {
+			return operator.Provided[K, V](t, n.ID, s)
+		},
 	}
 }
 

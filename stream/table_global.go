@@ -53,7 +53,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 	n.Codec = codecWith(t.Key, t.Value)
 	n.Check = func(n *graph.Node) error { return checkGlobal(t, o, n) }
 	n.Prepare = prepareFunc(t, false)
-	n.Share = func(rows *state.Global, bytes int64) flow.Global {
+	n.NewGlobal = func(rows *state.Global, bytes int64) flow.Global {
 		return operator.NewGlobal(operator.GlobalSpec[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Store: rows, Bytes: bytes,
 		})
@@ -161,7 +161,7 @@ func joinGlobal[K, V, L, K2, V2, R any](
 		}
 		return operator.GlobalJoin(operator.GlobalJoinSpec[K, L, K2, V2, R]{
 			Node: int32(n.ID), Policy: n.Policy, Table: task.Globals[g.n.ID].(*operator.Global[K2, V2]),
-			Refers: foreignKeyFunc[L, K2](key), Pair: joiner.Pair, Alone: joiner.Left, Next: next,
+			ForeignKey: foreignKeyFunc[L, K2](key), Pair: joiner.Pair, Unmatched: joiner.Left, Next: next,
 		}), nil
 	}
 	attachInput(s.at, n, build, adapt)

@@ -114,7 +114,7 @@ func aggregateTable[K, V, A any](
 		}
 		return err
 	}
-	n.Shown = operator.ValueIn
+	n.QueryValue = operator.ValueIn
 	out := storedOutlets[K, A](top, n)
 	attach(g.from.at, n, func(t *flow.Task) (flow.Push[K, operator.Change[V]], error) {
 		s, err := operatorSpec[K, operator.Change[V]](top, t, n, operator.Fold[operator.Change[V], A]{})

@@ -18,7 +18,7 @@ type Topic[K, V any] struct {
 	Partitioner Partitioner // used by all producers of the topic; default: Murmur2
 
 	time   func(V) time.Time
-	custom *graph.Placing // set by PartitionBy; overrides Partitioner
+	custom *graph.CustomPartitioner // set by PartitionBy; overrides Partitioner
 }
 
 // NewTopic describes the topic called name. It does not create the topic, which must exist before the app runs.
@@ -35,7 +35,7 @@ type TopicOption func(*topicSettings)
 
 type topicSettings struct {
 	partitions  int
-	custom      *graph.Placing
+	custom      *graph.CustomPartitioner
 	partitioner *flow.Partitioner // if nil, inferred from the input
 
 	skipsUnchanged bool

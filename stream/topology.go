@@ -59,7 +59,7 @@ func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Strea
 	d := declare(t, sourceSettings{}, opts)
 	o := d.settings
 	n := top.graph.Add(graph.Source, "source", t.Name)
-	n.Topic, n.Partitioner, n.Own, n.Policy = t.Name, t.Partitioner.flow(), t.custom, o.policy
+	n.Topic, n.Partitioner, n.CustomPartitioner, n.Policy = t.Name, t.Partitioner.flow(), t.custom, o.policy
 	n.InnerKey = n.Partitioner.IsInner()
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
 	n.Check = func(n *graph.Node) error { return checkTopic(t, o) }

@@ -42,7 +42,7 @@ func readsOnly(n *graph.Node) bool {
 	}
 	switch n.Op {
 	case "sink", "repartition":
-		return n.Own == nil
+		return n.CustomPartitioner == nil
 	case "into", "count", "count-table":
 		return true
 	}

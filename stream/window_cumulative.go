@@ -23,13 +23,13 @@ func newCumulative[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] 
 
 // Count counts the records of each key and window in the state store called name.
 func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregatePartials(w.partialWindows, "count", name, countOf[V](), operator.Growing[K, V, int64], opts)
+	return aggregatePartials(w.partialWindows, "count", name, countOf[V](), operator.Cumulative[K, V, int64], opts)
 }
 
 // Reduce combines the values of each key and window with f. f must be associative, because values are reduced within
 // each step before the steps are combined.
 func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := aggregatePartials(w.partialWindows, "reduce", name, reduceOf(f), operator.Growing[K, V, V], opts)
+	t := aggregatePartials(w.partialWindows, "reduce", name, reduceOf(f), operator.Cumulative[K, V, V], opts)
 	requireFuncs(w.h.top, t.out.node, f)
 	return t
 }
@@ -51,7 +51,7 @@ func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(
 func (w Cumulative[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(w.partialWindows, "aggregate", name, aggregateOf(zero, add, merge), operator.Growing[K, V, A], opts)
+	t := aggregatePartials(w.partialWindows, "aggregate", name, aggregateOf(zero, add, merge), operator.Cumulative[K, V, A], opts)
 	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }
@@ -68,5 +68,5 @@ func aggregateCumulativeValues[K, V, A any](
 		total, _ := valueSerdeOf[A](w.h.top) // already validated
 		return operator.DescribeUnfolded(operator.List(value), total)
 	}
-	return aggregateStoredValues(w.partialWindows, name, fold, value, operator.GrowingValues[K, V, A], describe, opts)
+	return aggregateStoredValues(w.partialWindows, name, fold, value, operator.CumulativeValues[K, V, A], describe, opts)
 }

@@ -91,7 +91,7 @@ func VerifyQueries(o *options) {
 		}
 		for _, t := range w.tasks {
 			for _, s := range w.d.plan.Stores(w.d.layout.tasks) {
-				if s.Refuses != "" || s.Everywhere || s.Pieces != nil || w.d.plan.Subs[s.Sub].ID != t.ID.Sub {
+				if s.RejectReason != "" || s.Global || s.Variables != nil || w.d.plan.Subs[s.Sub].ID != t.ID.Sub {
 					continue
 				}
 				id := fmt.Sprint(s.Name, t.ID)
@@ -100,7 +100,9 @@ func VerifyQueries(o *options) {
 				}
 				if want, ok := committed[w][id]; ok {
 					seen := queriedRows(w.d, t, s)
-					expires := func(n *graph.Node) bool { return n.Name == s.Name && n.Store != nil && n.Store.TTL > 0 && s.Keeps == 0 }
+					expires := func(n *graph.Node) bool {
+						return n.Name == s.Name && n.Store != nil && n.Store.TTL > 0 && s.HistoryRetention == 0
+					}
 					if slices.ContainsFunc(w.d.plan.Nodes, expires) {
 						want = slices.DeleteFunc(slices.Clone(want), func(row string) bool { return !slices.Contains(seen, row) }) // expired
 					}
@@ -132,7 +134,7 @@ func queriedRows(d *Driver, of *task.Task, s query.Store) []string {
 	t, list := d.t, []string{}
 	r := query.Request{Store: s.Name, Kind: s.Kinds[len(s.Kinds)-1], Start: math.MinInt64, End: math.MaxInt64, Limit: 2}
 	for {
-		a, err := query.Look(t.Context(), s, d.db.View(s.Name, of.ID.Partition), r, func() { of.Show() })
+		a, err := query.ReadView(t.Context(), s, d.db.View(s.Name, of.ID.Partition), r, func() { of.Show() })
 		if err != nil {
 			t.Fatalf("%v", err)
 		}

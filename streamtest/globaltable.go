@@ -29,7 +29,7 @@ func (d *Driver) openGlobals() error {
 		if err != nil {
 			return err
 		}
-		topic := globaltable.Topic{ID: strconv.Quote(n.Topic), Keeps: 24 * time.Hour}
+		topic := globaltable.Topic{ID: strconv.Quote(n.Topic), DeleteRetention: 24 * time.Hour}
 		for _, p := range log.partitions {
 			topic.Starts, topic.Ends = append(topic.Starts, p.start), append(topic.Ends, p.end())
 		}

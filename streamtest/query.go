@@ -20,13 +20,13 @@ func (d *Driver) App() *stream.App {
 // A queryBackend serves interactive queries for all partitions.
 type queryBackend struct{ d *Driver }
 
-// Ask implements query.Router.
-func (h queryBackend) Ask(ctx context.Context, r query.Request) (query.Answer, error) {
+// Query implements query.Router.
+func (h queryBackend) Query(ctx context.Context, r query.Request) (query.Result, error) {
 	s, err := h.Store(r.Store)
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
-	return query.Sweep(ctx, s, r, h.Answer)
+	return query.Dispatch(ctx, s, r, h.QueryPartition)
 }
 
 // Stores implements query.Stores.
@@ -44,25 +44,25 @@ func (h queryBackend) Store(name string) (query.Store, error) {
 
 var errDown = query.Classify(errors.New("the app is down"), query.ErrStopped)
 
-// Answer implements query.Holder. It processes all sent records first, so Request.After is always satisfied.
-func (h queryBackend) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
+// QueryPartition implements query.Holder. It processes all sent records first, so Request.After is always satisfied.
+func (h queryBackend) QueryPartition(ctx context.Context, partition int32, r query.Request) (query.Result, error) {
 	h.d.t.Helper()
 	if h.d.stopped == nil {
 		h.d.commit()
 	}
 	s, err := h.Store(r.Store)
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	if h.d.stopped != nil {
-		return query.Answer{}, errors.Join(errDown, h.d.stopped)
+		return query.Result{}, errors.Join(errDown, h.d.stopped)
 	}
 	h.d.opts.observer.markSeen()
 	v := h.d.db.View(s.Name, partition)
-	if s.Everywhere {
+	if s.Global {
 		v = h.d.db.GlobalView(s.Name)
 	}
-	return query.Look(ctx, s, v, r, h.publishViews)
+	return query.ReadView(ctx, s, v, r, h.publishViews)
 }
 
 // publishViews publishes the store views that queries have requested.

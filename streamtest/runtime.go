@@ -33,9 +33,9 @@ func (r appRuntime) Ready() error {
 	return errors.Join(r.d.stopped, r.d.blocked())
 }
 
-// Answers implements hooks.Runtime.
-func (r appRuntime) Answers() http.Handler {
-	mux := web.Handler{Stores: queryBackend(r), Router: queryBackend(r), AtATime: 1}.Mux()
+// QueryHandler implements hooks.Runtime.
+func (r appRuntime) QueryHandler() http.Handler {
+	mux := web.Handler{Stores: queryBackend(r), Router: queryBackend(r), MaxConcurrent: 1}.Mux()
 	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		r.d.serving.Lock()
 		defer r.d.serving.Unlock()

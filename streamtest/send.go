@@ -48,7 +48,7 @@ func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r strea
 
 // partitionOf applies the topic's partitioner to a record.
 func partitionOf[K, V any](t stream.Topic[K, V], r stream.Record[K, V], key []byte, n int32) int32 {
-	custom := hooks.PlacingOf(t)
+	custom := hooks.PartitionerOf(t)
 	switch {
 	case custom == nil:
 		by := flow.Partitioner(t.Partitioner)

@@ -35,7 +35,7 @@ func (d *Driver) Sleep(p time.Duration) {
 		d.now = min(end, d.now+d.tick(i, p))
 		for _, t := range d.tasks() {
 			t.Tick(d.now, false, func(topic string, partition int32) {
-				t.Answer(topic, d.now, d.broker.log(topic, partition).end())
+				t.ReportEndOffset(topic, d.now, d.broker.log(topic, partition).end())
 			})
 		}
 		d.commit()

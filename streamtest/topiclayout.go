@@ -20,7 +20,7 @@ type layout struct {
 
 func newLayout(p *graph.Plan, o *options) *layout {
 	l := &layout{plan: p, opts: o, internal: map[string]*flow.Topic{}}
-	l.counts = p.Lay(func(topic string) int32 { return o.topic(topic).Partitions })
+	l.counts = p.Layout(func(topic string) int32 { return o.topic(topic).Partitions })
 	for _, sub := range p.Subs {
 		for _, n := range slices.Concat(sub.Stores, sub.Databases) {
 			name := p.ChangelogTopic(n)

@@ -22,7 +22,7 @@ func (d *Driver) subscribeIfMatched(topic string) {
 	d.matched[id] = append(d.matched[id], topic)
 	slices.Sort(d.matched[id])
 	plan := d.basePlan.Expand(d.matched)
-	plan.Keep(func(topic string) int32 {
+	plan.KeepPartitionCounts(func(topic string) int32 {
 		if t := d.layout.internal[topic]; t != nil {
 			return t.Partitions
 		}

@@ -18,7 +18,7 @@ const (
 // app, if any.
 func (d *Driver) retry(err error) error {
 	for err != nil {
-		if !flow.Passes(err) || d.expectError {
+		if !flow.IsTransient(err) || d.expectError {
 			return err
 		}
 		if d.retries++; d.retries > maxRetries {
@@ -40,7 +40,7 @@ func exhausted(err error) error {
 // blocked returns the transient error that keeps a task from decoding its next record.
 func (d *Driver) blocked() error {
 	for _, t := range d.tasks() {
-		if err := t.Trouble(); err != nil {
+		if err := t.TransientError(); err != nil {
 			return err
 		}
 	}
@@ -52,13 +52,13 @@ func (d *Driver) blocked() error {
 func (d *Driver) drain() {
 	d.t.Helper()
 	d.commit()
-	var backoff flow.Trouble
+	var backoff flow.Backoff
 	for attempts := 0; d.blocked() != nil; attempts++ {
 		if attempts == maxRetries {
 			d.fail(exhausted(d.blocked()))
 			return
 		}
-		wait, _ := backoff.Again(d.blocked(), d.now)
+		wait, _ := backoff.RecordFailure(d.blocked(), d.now)
 		d.now += wait.Milliseconds()
 		d.commit()
 	}

@@ -16,7 +16,7 @@ type worker struct {
 	d          *Driver
 	tasks      []*task.Task
 	out        *producer
-	watermarks *task.Controls
+	watermarks *task.WatermarkWriter
 	number     int64 // number of the next commit
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -26,7 +26,7 @@ func newWorker(d *Driver) *worker {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &worker{
 		ctx: ctx, cancel: cancel, d: d, out: newProducer(d.broker),
-		watermarks: task.NewControls(d.plan, d.layout.upstream, 0), number: 1,
+		watermarks: task.NewWatermarkWriter(d.plan, d.layout.upstream, 0), number: 1,
 	}
 }
 

@@ -28,7 +28,7 @@ func writeACLs(w io.Writer, t *describe.Topology, principal string) error {
 	fmt.Fprintln(text, "# If kafka-acls.sh must authenticate, set CONFIG to its client properties file.")
 	fmt.Fprintln(text, "set -e")
 	fmt.Fprintln(text, `: "${BROKERS:?set it to a bootstrap broker, for example kafka:9092}"`)
-	for _, g := range groupGrants(appOf(t).Rights()) {
+	for _, g := range groupGrants(appOf(t).Permissions()) {
 		fmt.Fprintf(text, "\n# %s\n%s --add --allow-principal %s \\\n ", g.purpose, aclTool, who)
 		for _, op := range g.operations {
 			fmt.Fprintf(text, " --operation %s", op)
@@ -58,7 +58,7 @@ func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''
 
 // usesByRole maps a topic's role in the topology to the kind of access it requires.
 var usesByRole = map[string]acl.Use{
-	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes, describe.DeadLetter: acl.Letters,
+	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes, describe.DeadLetter: acl.DeadLetters,
 	describe.Repartition: acl.Internal, describe.Changelog: acl.Internal, describe.DatabaseLog: acl.Internal,
 }
 
@@ -96,7 +96,7 @@ type grant struct {
 }
 
 // groupGrants merges ACLs that a single kafka-acls.sh command can grant.
-func groupGrants(all []acl.Right) (grants []grant) {
+func groupGrants(all []acl.Permission) (grants []grant) {
 	var perResource []grant
 	for _, r := range all {
 		if n := len(perResource); n == 0 || perResource[n-1].kind != r.Kind || perResource[n-1].names[0] != r.Name {

@@ -34,10 +34,10 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 	var missing *acl.MissingError
 	require.ErrorAs(t, err, &missing)
 	// Write on a topic is optional at startup only if another ACL makes the topic visible.
-	optional := slices.DeleteFunc(g.requiredACLs(t), func(r acl.Right) bool {
+	optional := slices.DeleteFunc(g.requiredACLs(t), func(r acl.Permission) bool {
 		return r.Without == "" || r.Operation == kmsg.ACLOperationWrite && r.Name != clickstream.Dead
 	})
-	require.Len(t, missing.Rights, len(g.requiredACLs(t))-len(optional)+1, "all ACLs except the optional ones must be reported: %v", err)
+	require.Len(t, missing.Permissions, len(g.requiredACLs(t))-len(optional)+1, "all ACLs except the optional ones must be reported: %v", err)
 
 	g.grant(t)
 	acls := g.awaitACLs(t, len(g.requiredACLs(t)))
@@ -63,7 +63,7 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 	}
 	var useful []kadm.DescribedACL
 	for _, granted := range acls {
-		if slices.ContainsFunc(optional, func(r acl.Right) bool { return r.Name == granted.Name && r.Operation == granted.Operation }) {
+		if slices.ContainsFunc(optional, func(r acl.Permission) bool { return r.Name == granted.Name && r.Operation == granted.Operation }) {
 			useful = append(useful, granted)
 			continue
 		}
@@ -71,9 +71,9 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 			_, err := g.run(t)
 			missing = nil
 			require.ErrorAs(t, err, &missing, name)
-			require.Len(t, missing.Rights, 1, "%s: %v", name, err)
-			require.Equal(t, granted.Name, missing.Rights[0].Name, name)
-			require.Equal(t, granted.Operation, missing.Rights[0].Operation, name)
+			require.Len(t, missing.Permissions, 1, "%s: %v", name, err)
+			require.Equal(t, granted.Name, missing.Permissions[0].Name, name)
+			require.Equal(t, granted.Operation, missing.Permissions[0].Operation, name)
 		})
 	}
 	require.Len(t, useful, len(optional))
@@ -142,7 +142,9 @@ func (g *securedBroker) createTopics(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func (g *securedBroker) requiredACLs(t *testing.T) []acl.Right { return appOf(g.job(t)).Rights() }
+func (g *securedBroker) requiredACLs(t *testing.T) []acl.Permission {
+	return appOf(g.job(t)).Permissions()
+}
 
 func (g *securedBroker) job(t *testing.T) *describe.Topology {
 	t.Helper()

@@ -65,7 +65,7 @@ with a function Topology() *stream.Topology.`,
 			fmt.Fprintf(w, "  platforms  %s\n", strings.Join(m.Platforms(), ", "))
 			fmt.Fprintf(w, "  reads      %s\n", cli.List(t.With(describe.Source, describe.GlobalTable)))
 			fmt.Fprintf(w, "  writes     %s\n", cli.List(t.With(describe.Sink, describe.DeadLetter)))
-			fmt.Fprintf(w, "  creates    %s\n", cli.List(t.With(describe.Own...)))
+			fmt.Fprintf(w, "  creates    %s\n", cli.List(t.With(describe.InternalRoles...)))
 			return nil
 		},
 	}
@@ -101,7 +101,7 @@ func buildPackage(ctx context.Context, target, out string, chosen []string) (m *
 			return nil, "", err
 		}
 	}
-	job, err := program.Ask(ctx, native, target, nil)
+	job, err := program.Describe(ctx, native, target, nil)
 	if err != nil {
 		return nil, "", err
 	}

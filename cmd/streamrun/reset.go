@@ -157,13 +157,13 @@ func (r *reset) awaitEmptyGroup(ctx context.Context) (hasOffsets bool, err error
 	return !strings.EqualFold(g.State, "Dead"), nil
 }
 
-func (r *reset) findInternalTopics(ctx context.Context) (*inventory.Own, error) {
-	return inventory.Find(ctx, r.Admin, r.Client.Opts(), r.App, r.Topology.With(describe.Own...))
+func (r *reset) findInternalTopics(ctx context.Context) (*inventory.InternalTopics, error) {
+	return inventory.Find(ctx, r.Admin, r.Client.Opts(), r.App, r.Topology.With(describe.InternalRoles...))
 }
 
 // deleteTopics deletes the internal topics. The inventory topic, which lists them, is deleted last so that an
 // interrupted reset can be repeated.
-func (r *reset) deleteTopics(ctx context.Context, own *inventory.Own, verb string) error {
+func (r *reset) deleteTopics(ctx context.Context, own *inventory.InternalTopics, verb string) error {
 	topics := own.Topics
 	if own.Inventory != "" {
 		topics = append(topics, own.Inventory)
@@ -234,7 +234,7 @@ func (r *reset) awaitDeletion(ctx context.Context, topics []string) error {
 
 // printSimilarTopics lists topics that are named like internal topics but are not in the topology or inventory. They
 // may belong to an earlier version of the application.
-func (r *reset) printSimilarTopics(own *inventory.Own) {
+func (r *reset) printSimilarTopics(own *inventory.InternalTopics) {
 	if len(own.Alike) == 0 {
 		return
 	}

@@ -78,7 +78,7 @@ directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 	f.DurationVar(&s.Window, "crash-window", 10*time.Minute, "period over which crashes count toward --max-crashes")
 	f.DurationVar(&s.Backoff, "backoff", time.Second,
 		"delay before restarting a crashed instance; doubles after each crash, up to one minute")
-	f.DurationVar(&s.Patience, "stop-timeout", 30*time.Second, "time to wait for a graceful shutdown before killing instances")
+	f.DurationVar(&s.StopTimeout, "stop-timeout", 30*time.Second, "time to wait for a graceful shutdown before killing instances")
 	f.BoolVar(&once, "once", false, "process the source topics up to their current end, close all windows and exit")
 	return cmd
 }
@@ -91,7 +91,7 @@ func validateRunFlags(s *supervise.Supervisor, count int) error {
 	if s.MaxCrashes < 0 {
 		errs = append(errs, fmt.Errorf("invalid --max-crashes %d: must not be negative", s.MaxCrashes))
 	}
-	for name, d := range map[string]time.Duration{"crash-window": s.Window, "backoff": s.Backoff, "stop-timeout": s.Patience} {
+	for name, d := range map[string]time.Duration{"crash-window": s.Window, "backoff": s.Backoff, "stop-timeout": s.StopTimeout} {
 		if d <= 0 {
 			errs = append(errs, fmt.Errorf("invalid --%s %v: must be positive", name, d))
 		}

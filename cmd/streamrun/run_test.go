@@ -102,7 +102,7 @@ func TestRunInstances(t *testing.T) {
 		"--instances", "2", "--http", fmt.Sprintf("127.0.0.1:%d", port), "--backoff", "10ms", "--workers", "1")
 	awaitReady := func(port int) {
 		t.Helper()
-		kafkatest.Eventually(t, streamruntest.Patience, func() error {
+		kafkatest.Eventually(t, streamruntest.Timeout, func() error {
 			resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", port))
 			if err != nil {
 				return err
@@ -117,10 +117,10 @@ func TestRunInstances(t *testing.T) {
 	}
 	awaitReady(port)
 	awaitReady(port + 1)
-	pid := p.Says(t, &p.Err, `instance=2 pid=(\d+)`)
+	pid := p.AwaitOutput(t, &p.Err, `instance=2 pid=(\d+)`)
 	require.NoError(t, exec.Command("kill", "-9", pid).Run())
-	p.Says(t, &p.Err, `job crashed; restarting" instance=2 status="signal: killed"`)
-	again := p.Says(t, &p.Err, `(?s)signal: killed.*instance=2 pid=(\d+)`)
+	p.AwaitOutput(t, &p.Err, `job crashed; restarting" instance=2 status="signal: killed"`)
+	again := p.AwaitOutput(t, &p.Err, `(?s)signal: killed.*instance=2 pid=(\d+)`)
 	require.NotEqual(t, pid, again)
 	awaitReady(port + 1)
 	require.NoError(t, p.Stop(t, syscall.SIGTERM), "a requested shutdown must exit with status 0")
@@ -134,7 +134,7 @@ func TestRunInstances(t *testing.T) {
 // The job ignores SIGTERM.
 func TestRunKillsJobAfterStopTimeout(t *testing.T) {
 	p := streamruntest.Start(t, "run", buildCrashingJob(t), "--brokers", "localhost:1", "--stop-timeout", "200ms", "--", "-stubborn")
-	p.Says(t, &p.Err, `ignoring signals`)
+	p.AwaitOutput(t, &p.Err, `ignoring signals`)
 	require.Error(t, p.Stop(t, syscall.SIGINT))
 	require.Equal(t, cli.ExitFailed, p.Cmd.ProcessState.ExitCode())
 	require.Contains(t, p.Err.String(), "did not stop within 200ms and was killed")

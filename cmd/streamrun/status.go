@@ -225,7 +225,7 @@ func viewCommand(
 			return err
 		}
 		defer a.Close()
-		app, err := inspect.Look(cmd.Context(), a.Admin, a.App)
+		app, err := inspect.Describe(cmd.Context(), a.Admin, a.App)
 		if errors.Is(err, inspect.ErrUnknown) && a.Topology != nil && cmd.Name() == "topics" {
 			err = nil // the application has never run
 		}

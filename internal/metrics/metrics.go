@@ -17,34 +17,34 @@ import (
 // App holds the metrics of one application. Applications can share a registry, because the app label distinguishes
 // them.
 type App struct {
-	In          *prometheus.CounterVec
-	Out         *prometheus.CounterVec
-	Dropped     *prometheus.CounterVec
-	Letters     *prometheus.CounterVec
-	LettersOpen *prometheus.GaugeVec
-	LetterAge   *prometheus.GaugeVec
-	Lag         *prometheus.GaugeVec
-	Watermark   *prometheus.GaugeVec
-	Input       *prometheus.GaugeVec
-	Idle        *prometheus.GaugeVec
-	Delay       *prometheus.GaugeVec
-	Process     prometheus.Histogram
-	EndToEnd    *prometheus.HistogramVec
-	Commits     prometheus.Counter
-	Latency     prometheus.Histogram
-	Aborts      prometheus.Counter
-	Rebuilds    prometheus.Counter
-	LostTails   *prometheus.CounterVec
-	Tasks       *prometheus.GaugeVec
-	Cache       *prometheus.GaugeVec
-	Unwritten   *prometheus.GaugeVec
-	Restored    *prometheus.GaugeVec
-	GlobalRows  *prometheus.GaugeVec
-	GlobalLag   *prometheus.GaugeVec
-	HeldLag     *prometheus.GaugeVec
-	HeldAt      *prometheus.GaugeVec
-	Queries     *prometheus.CounterVec
-	QueryTime   prometheus.Histogram
+	In              *prometheus.CounterVec
+	Out             *prometheus.CounterVec
+	Dropped         *prometheus.CounterVec
+	DeadLetters     *prometheus.CounterVec
+	DeadLettersOpen *prometheus.GaugeVec
+	DeadLetterAge   *prometheus.GaugeVec
+	Lag             *prometheus.GaugeVec
+	Watermark       *prometheus.GaugeVec
+	Input           *prometheus.GaugeVec
+	Idle            *prometheus.GaugeVec
+	Delay           *prometheus.GaugeVec
+	Process         prometheus.Histogram
+	EndToEnd        *prometheus.HistogramVec
+	Commits         prometheus.Counter
+	Latency         prometheus.Histogram
+	Aborts          prometheus.Counter
+	Rebuilds        prometheus.Counter
+	Truncations     *prometheus.CounterVec
+	Tasks           *prometheus.GaugeVec
+	Cache           *prometheus.GaugeVec
+	Unwritten       *prometheus.GaugeVec
+	Restored        *prometheus.GaugeVec
+	GlobalRows      *prometheus.GaugeVec
+	GlobalLag       *prometheus.GaugeVec
+	DatabaseLag     *prometheus.GaugeVec
+	DatabaseWritten *prometheus.GaugeVec
+	Queries         *prometheus.CounterVec
+	QueryTime       prometheus.Histogram
 
 	labels     prometheus.Labels
 	registered []prometheus.Collector
@@ -80,10 +80,10 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 		keep(h)
 		return h
 	}
-	a.In, a.Out, a.Dropped, a.Letters = counters("records_in_total"), counters("records_out_total"),
+	a.In, a.Out, a.Dropped, a.DeadLetters = counters("records_in_total"), counters("records_out_total"),
 		counters("records_dropped_total"), counters("dead_letters_total")
-	a.LostTails = counters("lost_tails_total")
-	a.LettersOpen, a.LetterAge = gauge("dead_letters_open"), gauge("dead_letter_oldest_seconds")
+	a.Truncations = counters("lost_tails_total")
+	a.DeadLettersOpen, a.DeadLetterAge = gauge("dead_letters_open"), gauge("dead_letter_oldest_seconds")
 	a.Lag, a.Watermark, a.Input, a.Idle, a.Delay = gauge("lag_records"), gauge("task_watermark_seconds"),
 		gauge("input_watermark_seconds"), gauge("input_idle"), gauge("input_watermark_delay_seconds")
 	a.EndToEnd = histograms("end_to_end_seconds", 0.005, 18)
@@ -92,7 +92,7 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	a.Commits, a.Aborts, a.Rebuilds = counter("commits_total"), counter("aborts_total"), counter("client_rebuilds_total")
 	a.Tasks, a.Cache, a.Unwritten, a.Restored = gauge("tasks"), gauge("cache_bytes"), gauge("unwritten_rows"), gauge("restored_records")
 	a.GlobalRows, a.GlobalLag = gauge("global_table_rows"), gauge("global_table_lag_records")
-	a.HeldLag, a.HeldAt = gauge("database_lag_records"), gauge("database_written_seconds")
+	a.DatabaseLag, a.DatabaseWritten = gauge("database_lag_records"), gauge("database_written_seconds")
 	a.Queries = counters("queries_total")
 	a.QueryTime = histograms("query_seconds", 0.0005, 14).WithLabelValues().(prometheus.Histogram)
 	if err := errors.Join(errs...); err != nil {
@@ -180,8 +180,8 @@ func (w *Worker) Count(t *task.Task) {
 			w.EndToEnd.WithLabelValues(in.Topic).Observe(max(time.Since(newest), 0).Seconds())
 		}
 	}
-	for topic, n := range t.TakeLetters() {
-		w.Letters.WithLabelValues(topic).Add(float64(n))
+	for topic, n := range t.TakeDeadLetters() {
+		w.DeadLetters.WithLabelValues(topic).Add(float64(n))
 	}
 	drops := t.TakeDrops()
 	if len(drops) == 0 {
@@ -254,35 +254,35 @@ func (w *Worker) observeStores(tasks []*task.Task) {
 
 // ObserveDatabase sets the gauges for one partition of a database sink. lag is in offsets; at is the time of the last
 // write in Unix milliseconds, or 0 if there was none.
-func (a *App) Held(operator string, partition int32, lag, at int64) {
+func (a *App) ObserveDatabase(operator string, partition int32, lag, at int64) {
 	p := strconv.Itoa(int(partition))
-	a.HeldLag.WithLabelValues(operator, p).Set(float64(lag))
+	a.DatabaseLag.WithLabelValues(operator, p).Set(float64(lag))
 	if at > 0 {
-		a.HeldAt.WithLabelValues(operator, p).Set(float64(at) / 1000)
+		a.DatabaseWritten.WithLabelValues(operator, p).Set(float64(at) / 1000)
 	}
 }
 
 // ObserveQuery records the result and latency of an interactive query.
-func (a *App) Asked(result string, took time.Duration) {
+func (a *App) ObserveQuery(result string, took time.Duration) {
 	a.Queries.WithLabelValues(result).Inc()
 	a.QueryTime.Observe(took.Seconds())
 }
 
 // CountRejected counts the records that a database sink rejected and the resulting dead letters per topic.
-func (a *App) Refused(operator string, drops map[flow.DropKey]int64, letters map[string]int64) {
+func (a *App) CountRejected(operator string, drops map[flow.DropKey]int64, letters map[string]int64) {
 	for k, n := range drops {
 		a.Dropped.WithLabelValues(operator, k.Reason.String()).Add(float64(n))
 	}
 	for topic, n := range letters {
-		a.Letters.WithLabelValues(topic).Add(float64(n))
+		a.DeadLetters.WithLabelValues(topic).Add(float64(n))
 	}
 }
 
 // ForgetDatabase removes the gauges of a database sink partition that this instance no longer writes.
-func (a *App) Left(operator string, partition int32) {
+func (a *App) ForgetDatabase(operator string, partition int32) {
 	p := strconv.Itoa(int(partition))
-	a.HeldLag.DeleteLabelValues(operator, p)
-	a.HeldAt.DeleteLabelValues(operator, p)
+	a.DatabaseLag.DeleteLabelValues(operator, p)
+	a.DatabaseWritten.DeleteLabelValues(operator, p)
 }
 
 // Stopped removes the gauges of a task that this worker no longer runs.
@@ -300,7 +300,7 @@ func (w *Worker) Stopped(t *task.Task) {
 func (a *App) Forget(topic string) {
 	a.In.DeleteLabelValues(topic)
 	a.EndToEnd.DeleteLabelValues(topic)
-	a.LostTails.DeleteLabelValues(topic)
+	a.Truncations.DeleteLabelValues(topic)
 }
 
 // setTime sets a gauge to a watermark in seconds, unless the watermark is unset or infinite.

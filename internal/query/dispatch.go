@@ -7,12 +7,12 @@ import (
 )
 
 // PartitionFunc sends a request to one partition.
-type AskFunc func(ctx context.Context, partition int32, r Request) (Answer, error)
+type PartitionFunc func(ctx context.Context, partition int32, r Request) (Result, error)
 
 // Dispatch selects partitions on behalf of a Router. It sends a request with a key to the key's partition, and a scan
 // to each partition in turn, one per page. It calls fetch only on the caller's goroutine.
-func Sweep(ctx context.Context, s Store, r Request, fetch AskFunc) (Answer, error) {
-	return SweepParallel(ctx, s, r, fetch, 1)
+func Dispatch(ctx context.Context, s Store, r Request, fetch PartitionFunc) (Result, error) {
+	return DispatchParallel(ctx, s, r, fetch, 1)
 }
 
 // afterEmptyKey is set in the partition number of a cursor that continues after the empty key. A partition number with
@@ -20,14 +20,14 @@ func Sweep(ctx context.Context, s Store, r Request, fetch AskFunc) (Answer, erro
 const afterEmptyKey = 1 << 31
 
 // DispatchParallel is like Dispatch, but makes up to parallelism concurrent calls to fetch when it searches for a key.
-func SweepParallel(ctx context.Context, s Store, r Request, fetch AskFunc, parallelism int) (Answer, error) {
+func DispatchParallel(ctx context.Context, s Store, r Request, fetch PartitionFunc, parallelism int) (Result, error) {
 	if r.Kind == Get || r.Kind == Windows || r.Kind == Versions || r.Kind == Entries {
 		return lookUp(ctx, s, r, fetch, parallelism)
 	}
 	var head uint32
 	if len(r.Page) > 0 {
 		if len(r.Page) < 4 || int32(binary.BigEndian.Uint32(r.Page)&^afterEmptyKey) >= s.Partitions {
-			return Answer{}, errInvalidCursor(s.Name)
+			return Result{}, errInvalidCursor(s.Name)
 		}
 		head, r.Page = binary.BigEndian.Uint32(r.Page), r.Page[4:]
 	}
@@ -51,5 +51,5 @@ func SweepParallel(ctx context.Context, s Store, r Request, fetch AskFunc, paral
 }
 
 func errInvalidCursor(store string) error {
-	return fmt.Errorf("store %s: invalid page cursor: %w", store, ErrRefused)
+	return fmt.Errorf("store %s: invalid page cursor: %w", store, ErrRejected)
 }

@@ -5,14 +5,14 @@ import "errors"
 // Query errors. They are returned wrapped with details; test for them with errors.Is.
 var (
 	// ErrNotLocal means that this instance does not host the partition. The caller should query another instance.
-	ErrElsewhere = errors.New("the store partition is hosted by another instance")
+	ErrNotLocal = errors.New("the store partition is hosted by another instance")
 	// ErrNotReady means that the partition is being restored or reassigned. The caller should retry shortly.
 	ErrNotReady = errors.New("the store is not ready")
 	// ErrUnknownStore means that the topology has no store with the requested name.
 	ErrUnknownStore = errors.New("no such store")
 	// ErrRejected means that the store does not support the query, so retrying cannot help. The wrapping error names an
 	// alternative.
-	ErrRefused = errors.New("the store does not support this query")
+	ErrRejected = errors.New("the store does not support this query")
 	// ErrNoEndpoint means that the instance that holds the partition does not serve queries.
 	ErrNoEndpoint = errors.New("does not serve queries: set Config.Queries (-queries, WEIR_QUERIES) on all instances")
 	// ErrStopped means that the app no longer runs.

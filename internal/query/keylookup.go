@@ -13,19 +13,19 @@ import (
 // lookUp answers a request for one key. If the producer may have used another partitioner than the declared one, a key is
 // absent only once every partition has reported so. A cursor is a position among the key's rows and names no partition, so
 // each page repeats the search.
-func lookUp(ctx context.Context, s Store, r Request, fetch AskFunc, parallelism int) (Answer, error) {
-	expected, err := s.Place(r.Key)
+func lookUp(ctx context.Context, s Store, r Request, fetch PartitionFunc, parallelism int) (Result, error) {
+	expected, err := s.PartitionOf(r.Key)
 	if err != nil {
-		return Answer{}, fmt.Errorf("store %s: cannot determine the partition of the key: %w", s.Name, err)
+		return Result{}, fmt.Errorf("store %s: cannot determine the partition of the key: %w", s.Name, err)
 	}
-	if !s.PlaceIsHint {
+	if !s.PartitionIsHint {
 		return fetch(ctx, expected, r)
 	}
 	first, failure := firstRows(ctx, expected, r, fetch)
 	if len(first.Rows) > 0 || failure != nil && !isBeyondHistory(r, failure) {
 		return first, failure
 	}
-	others := inOrder(ctx, s.Partitions-1, parallelism, func(ctx context.Context, partition int32) (Answer, error) {
+	others := inOrder(ctx, s.Partitions-1, parallelism, func(ctx context.Context, partition int32) (Result, error) {
 		if partition >= expected {
 			partition++
 		}
@@ -43,7 +43,7 @@ func lookUp(ctx context.Context, s Store, r Request, fetch AskFunc, parallelism 
 }
 
 // firstRows skips empty pages, which a holder returns when it runs out of time among expired rows.
-func firstRows(ctx context.Context, partition int32, r Request, fetch AskFunc) (Answer, error) {
+func firstRows(ctx context.Context, partition int32, r Request, fetch PartitionFunc) (Result, error) {
 	for {
 		a, err := fetch(ctx, partition, r)
 		if err != nil || len(a.Rows) > 0 || len(a.Next) == 0 {
@@ -55,7 +55,7 @@ func firstRows(ctx context.Context, partition int32, r Request, fetch AskFunc) (
 
 // probe searches a partition on which the key is not expected. Each partition has its own watermark, and one whose history is too
 // short for the request matters only if it holds the key.
-func probe(ctx context.Context, partition int32, r Request, fetch AskFunc) (Answer, error) {
+func probe(ctx context.Context, partition int32, r Request, fetch PartitionFunc) (Result, error) {
 	a, err := firstRows(ctx, partition, r, fetch)
 	if isBeyondHistory(r, err) {
 		r.Start, r.End, r.Page, r.Limit = math.MinInt64, math.MaxInt64, nil, 1
@@ -67,17 +67,17 @@ func probe(ctx context.Context, partition int32, r Request, fetch AskFunc) (Answ
 }
 
 func isBeyondHistory(r Request, err error) bool {
-	return r.Kind == Versions && errors.Is(err, ErrRefused)
+	return r.Kind == Versions && errors.Is(err, ErrRejected)
 }
 
 // inOrder yields f(0) to f(n-1) and runs up to parallelism calls ahead. The fixed order lets a key that is stored on several
 // partitions resolve to the same one each time.
-func inOrder(ctx context.Context, n int32, parallelism int, f func(context.Context, int32) (Answer, error)) iter.Seq2[Answer, error] {
+func inOrder(ctx context.Context, n int32, parallelism int, f func(context.Context, int32) (Result, error)) iter.Seq2[Result, error] {
 	type result struct {
-		answer Answer
+		answer Result
 		err    error
 	}
-	return func(yield func(Answer, error) bool) {
+	return func(yield func(Result, error) bool) {
 		var calls sync.WaitGroup
 		defer calls.Wait()
 		ctx, cancel := context.WithCancel(ctx)

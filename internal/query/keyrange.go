@@ -44,7 +44,7 @@ type KeyRange struct {
 }
 
 type segment struct {
-	Stretch
+	EncodedRange
 	unsorted bool
 }
 
@@ -53,7 +53,7 @@ func (o KeyOrder) Between(from, to any) KeyRange {
 	k := KeyRange{order: o, from: from, to: to}
 	if o.float {
 		for _, s := range keyorder.FloatSegments(from, to) {
-			k.segments = append(k.segments, segment{Stretch{s.From, s.To}, s.Descending})
+			k.segments = append(k.segments, segment{EncodedRange{s.From, s.To}, s.Descending})
 		}
 	} else {
 		k.segments = []segment{{unsorted: true}}
@@ -72,12 +72,12 @@ func (o KeyOrder) BetweenEncoded(from, to []byte) (k KeyRange, err error) {
 			}
 		}
 		if err != nil {
-			return k, fmt.Errorf("%w: cannot decode a bound of the range: %w", ErrRefused, err)
+			return k, fmt.Errorf("%w: cannot decode a bound of the range: %w", ErrRejected, err)
 		}
 		return o.Between(bounds[0], bounds[1]), nil
 	case o.signed:
-		for _, s := range (Stretch{from, to}).BySign() {
-			k.segments = append(k.segments, segment{Stretch: s})
+		for _, s := range (EncodedRange{from, to}).SplitBySign() {
+			k.segments = append(k.segments, segment{EncodedRange: s})
 		}
 		return k, nil
 	}
@@ -86,12 +86,12 @@ func (o KeyOrder) BetweenEncoded(from, to []byte) (k KeyRange, err error) {
 
 // ByteRange returns the keys whose bytes are in [from, to); nil is no bound.
 func ByteRange(from, to []byte) KeyRange {
-	return KeyRange{segments: []segment{{Stretch: Stretch{from, to}}}}
+	return KeyRange{segments: []segment{{EncodedRange: EncodedRange{from, to}}}}
 }
 
 // Page returns the page of the range at r.Page. It has up to r.Limit rows, or up to sortedLimit if they had to be sorted, which
 // costs a scan per page. If there are several segments, a cursor starts with the number of its segment.
-func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Answer, error)) (a Answer, err error) {
+func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Result, error)) (a Result, err error) {
 	if len(k.segments) == 0 { // the store is still queried, for its errors and for AsOf
 		k = ByteRange([]byte{0}, []byte{0})
 	}
@@ -111,7 +111,7 @@ func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Answer, 
 			a, err = k.storedPage(r, fetch)
 		}
 		if err != nil {
-			return Answer{}, err
+			return Result{}, err
 		}
 		if r.Page = a.Next; len(a.Next) == 0 {
 			n++
@@ -140,7 +140,7 @@ func (k KeyRange) filter(store string, rows []Row, f func(keyorder.Key, Row)) er
 	return nil
 }
 
-func (k KeyRange) storedPage(r Request, fetch func(Request) (Answer, error)) (Answer, error) {
+func (k KeyRange) storedPage(r Request, fetch func(Request) (Result, error)) (Result, error) {
 	a, err := fetch(r)
 	if err != nil || !k.order.NeedsDecoding() {
 		return a, err
@@ -152,7 +152,7 @@ func (k KeyRange) storedPage(r Request, fetch func(Request) (Answer, error)) (An
 }
 
 // sortedPage scans a whole segment and returns its smallest rows after the cursor. AsOf is that of the first read.
-func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Answer, error)) (result Answer, err error) {
+func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Result, error)) (result Result, err error) {
 	cursor, ok := k.parseSortedCursor(r.Page)
 	if !ok {
 		return result, errInvalidCursor(r.Store)

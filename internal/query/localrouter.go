@@ -9,10 +9,10 @@ type Local struct {
 }
 
 // Query implements Router.
-func (l Local) Ask(ctx context.Context, r Request) (Answer, error) {
+func (l Local) Query(ctx context.Context, r Request) (Result, error) {
 	s, err := l.Stores.Store(r.Store)
 	if err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
-	return Sweep(ctx, s, r, l.Holder.Answer)
+	return Dispatch(ctx, s, r, l.Holder.QueryPartition)
 }

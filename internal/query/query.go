@@ -59,7 +59,7 @@ type Row struct {
 }
 
 // Result is one page of rows, read from one partition as of a single commit.
-type Answer struct {
+type Result struct {
 	Rows []Row
 	Next []byte // cursor to pass as Request.Page; nil on the last page
 	// AsOf is a time at which the rows were the committed state, by the clock of the instance that served the query.
@@ -70,36 +70,36 @@ type Answer struct {
 // Holder serves queries from the store partitions that one instance hosts. It is safe for concurrent use.
 type Holder interface {
 	// QueryPartition runs a request against one partition. Errors may wrap the sentinel errors of this package.
-	Answer(ctx context.Context, partition int32, r Request) (Answer, error)
+	QueryPartition(ctx context.Context, partition int32, r Request) (Result, error)
 }
 
 // Router sends each query to an instance that hosts the relevant partition. It is safe for concurrent use.
 type Router interface {
 	// Query runs a request against the partition of its key, or against each partition in turn if it has no key. Its
 	// cursors are not interchangeable with those of a Holder; see Dispatch.
-	Ask(ctx context.Context, r Request) (Answer, error)
+	Query(ctx context.Context, r Request) (Result, error)
 }
 
 // Store is the metadata of a state store. Every instance has it, whichever partitions it hosts.
 type Store struct {
-	Name        string
-	Kinds       []Kind // supported query kinds
-	Refuses     string // why the store is not queryable; empty if it is
-	Sub         int    // sub-topology ID; task (Sub, p) owns partition p
-	Partitions  int32
-	Everywhere  bool                            // a global table, replicated on every instance; Sub is unused
-	Keeps       int64                           // in ms, for versioned tables; 0 for other stores
-	Place       func(key []byte) (int32, error) // returns the partition of a serialized key
-	PlaceIsHint bool                            // external producers chose the partitions, so a key may be on any
-	Codec       Codec
-	Pieces      map[string]Piece        // processor state variables by name; nil for other stores
-	Shown       func(row []byte) []byte // returns a stored row's value, or nil to hide the row; optional
+	Name             string
+	Kinds            []Kind // supported query kinds
+	RejectReason     string // why the store is not queryable; empty if it is
+	Sub              int    // sub-topology ID; task (Sub, p) owns partition p
+	Partitions       int32
+	Global           bool                            // a global table, replicated on every instance; Sub is unused
+	HistoryRetention int64                           // in ms, for versioned tables; 0 for other stores
+	PartitionOf      func(key []byte) (int32, error) // returns the partition of a serialized key
+	PartitionIsHint  bool                            // external producers chose the partitions, so a key may be on any
+	Codec            Codec
+	Variables        map[string]StateVariable // processor state variables by name; nil for other stores
+	ExtractValue     func(row []byte) []byte  // returns a stored row's value, or nil to hide the row; optional
 }
 
 // StateVariable is the metadata of one state variable that a processor declares.
-type Piece struct {
-	Codec  Codec // decodes the variable's entries
-	OfTask bool  // shared by all keys of a task
+type StateVariable struct {
+	Codec      Codec // decodes the variable's entries
+	TaskScoped bool  // shared by all keys of a task
 }
 
 // Stores provides the metadata of an app's state stores. Its methods return ErrNotReady until the app has loaded its

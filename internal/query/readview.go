@@ -15,9 +15,9 @@ import (
 
 // ReadView runs a request against the view of one store partition. If the view is not open yet, ReadView calls wake so
 // that the task's worker opens it, and waits for up to a second.
-func Look(ctx context.Context, s Store, v *state.View, r Request, wake func()) (Answer, error) {
+func ReadView(ctx context.Context, s Store, v *state.View, r Request, wake func()) (Result, error) {
 	if err := s.Check(r); err != nil {
-		return Answer{}, err
+		return Result{}, err
 	}
 	wait, cancel := context.WithTimeout(ctx, viewOpenTimeout)
 	defer cancel()
@@ -29,18 +29,18 @@ func Look(ctx context.Context, s Store, v *state.View, r Request, wake func()) (
 		case err == nil:
 			return s.resultOf(p, r, asOf)
 		case errors.Is(err, state.ErrReleased):
-			return Answer{}, fmt.Errorf("%w: %w", ErrNotReady, err)
+			return Result{}, fmt.Errorf("%w: %w", ErrNotReady, err)
 		case !errors.Is(err, state.ErrUnseen):
-			return Answer{}, err
+			return Result{}, err
 		}
 		wake()
 		select {
 		case <-opened:
 		case <-wait.Done():
 			if ctx.Err() != nil {
-				return Answer{}, ctx.Err()
+				return Result{}, ctx.Err()
 			}
-			return Answer{}, fmt.Errorf("%w: %w", ErrNotReady, err)
+			return Result{}, fmt.Errorf("%w: %w", ErrNotReady, err)
 		}
 	}
 }
@@ -51,31 +51,31 @@ const viewOpenTimeout = time.Second
 // Check returns an error that wraps ErrRejected if the store does not support the request.
 func (s Store) Check(r Request) error {
 	switch {
-	case s.Refuses != "":
-		return fmt.Errorf("%w: %s", ErrRefused, s.Refuses)
-	case s.Pieces != nil:
+	case s.RejectReason != "":
+		return fmt.Errorf("%w: %s", ErrRejected, s.RejectReason)
+	case s.Variables != nil:
 		return s.checkVariable(r)
 	case !slices.Contains(s.Kinds, r.Kind) && r.Kind == Versions:
 		return fmt.Errorf("%w: store %s is not versioned; query the current value, or create the table with ToVersionedTable",
-			ErrRefused, s.Name)
+			ErrRejected, s.Name)
 	case !slices.Contains(s.Kinds, r.Kind):
-		return fmt.Errorf("%w: store %s supports only %s", ErrRefused, s.Name, kindNames(s.Kinds))
+		return fmt.Errorf("%w: store %s supports only %s", ErrRejected, s.Name, kindNames(s.Kinds))
 	}
 	return nil
 }
 
 // checkVariable implements Check for processor state.
 func (s Store) checkVariable(r Request) error {
-	variable, ok := s.Pieces[r.Piece]
+	variable, ok := s.Variables[r.Piece]
 	switch {
 	case !ok || r.Kind != Entries && r.Kind != TaskEntries:
-		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRefused, s.Name,
-			strings.Join(slices.Sorted(maps.Keys(s.Pieces)), ", "))
-	case variable.OfTask && r.Kind == Entries:
+		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRejected, s.Name,
+			strings.Join(slices.Sorted(maps.Keys(s.Variables)), ", "))
+	case variable.TaskScoped && r.Kind == Entries:
 		return fmt.Errorf("%w: state variable %s of store %s is shared by all keys of a task; query it without a key",
-			ErrRefused, r.Piece, s.Name)
-	case !variable.OfTask && r.Kind == TaskEntries:
-		return fmt.Errorf("%w: state variable %s of store %s is stored per key; specify a key", ErrRefused, r.Piece, s.Name)
+			ErrRejected, r.Piece, s.Name)
+	case !variable.TaskScoped && r.Kind == TaskEntries:
+		return fmt.Errorf("%w: state variable %s of store %s is stored per key; specify a key", ErrRejected, r.Piece, s.Name)
 	}
 	return nil
 }
@@ -107,14 +107,14 @@ func selectPage(ctx context.Context, v *state.View, r Request) (state.Page, erro
 	return v.Select(ctx, s)
 }
 
-func (s Store) resultOf(p state.Page, r Request, asOf time.Time) (Answer, error) {
-	if s.Keeps > 0 {
+func (s Store) resultOf(p state.Page, r Request, asOf time.Time) (Result, error) {
+	if s.HistoryRetention > 0 {
 		return s.versions(p, r, asOf)
 	}
-	a := Answer{Next: p.Next, AsOf: asOf, Watermark: p.Watermark, Rows: make([]Row, 0, len(p.Rows))}
+	a := Result{Next: p.Next, AsOf: asOf, Watermark: p.Watermark, Rows: make([]Row, 0, len(p.Rows))}
 	for _, r := range p.Rows {
-		if s.Shown != nil {
-			r.Value = s.Shown(r.Value)
+		if s.ExtractValue != nil {
+			r.Value = s.ExtractValue(r.Value)
 		}
 		if r.Value != nil {
 			a.Rows = append(a.Rows, Row(r))

@@ -12,15 +12,15 @@ import (
 
 // versions builds the result for a versioned table, where each stored row holds the history of one key. A Versions
 // request gets every version that was valid in its time range; other requests get the latest value.
-func (s Store) versions(p state.Page, r Request, asOf time.Time) (Answer, error) {
-	a := Answer{Next: p.Next, AsOf: asOf, Watermark: p.Watermark, Rows: []Row{}}
+func (s Store) versions(p state.Page, r Request, asOf time.Time) (Result, error) {
+	a := Result{Next: p.Next, AsOf: asOf, Watermark: p.Watermark, Rows: []Row{}}
 	from, to := int64(math.MaxInt64-1), int64(math.MaxInt64)
 	if r.Kind == Versions {
 		a.Next = nil // the cursor pages through versions, not keys
-		since := state.Since(p.Watermark, s.Keeps)
+		since := state.Since(p.Watermark, s.HistoryRetention)
 		if r.End <= since {
-			return Answer{}, fmt.Errorf("%w: store %s retains versions for %v, so its history starts at %v; query a later time", ErrRefused, s.Name,
-				time.Duration(s.Keeps)*time.Millisecond, time.UnixMilli(since).UTC().Format(time.RFC3339Nano))
+			return Result{}, fmt.Errorf("%w: store %s retains versions for %v, so its history starts at %v; query a later time", ErrRejected, s.Name,
+				time.Duration(s.HistoryRetention)*time.Millisecond, time.UnixMilli(since).UTC().Format(time.RFC3339Nano))
 		}
 		from, to = max(r.Start, since), r.End
 		if len(r.Page) == 8 {
@@ -30,7 +30,7 @@ func (s Store) versions(p state.Page, r Request, asOf time.Time) (Answer, error)
 	for _, row := range p.Rows {
 		history, err := state.History(row.Value, from, to)
 		if err != nil {
-			return Answer{}, fmt.Errorf("store %s: cannot decode the version history of key %q: %w", s.Name, row.Key, err)
+			return Result{}, fmt.Errorf("store %s: cannot decode the version history of key %q: %w", s.Name, row.Key, err)
 		}
 		if r.Kind == Versions && r.Limit > 0 && len(history) > r.Limit {
 			history = history[:r.Limit]

@@ -186,7 +186,7 @@ func (s *Sample) deviatesFrom(f *Function, m *Mismatch) bool {
 
 // InconsistentKey returns an example key if many keys appear in several partitions of the topic. That means that its
 // producers use different partitioners, or that partitions were added.
-func (s *Sample) Torn() (key string, found bool) {
+func (s *Sample) InconsistentKey() (key string, found bool) {
 	if len(s.moved) < 3 || 10*len(s.moved) < len(s.partitionByKey) {
 		return "", false
 	}

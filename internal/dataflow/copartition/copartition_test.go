@@ -68,13 +68,13 @@ func TestCompareIgnoresWeakEvidence(t *testing.T) {
 
 func TestInconsistentKey(t *testing.T) {
 	s := sample("a", Murmur2, 0, 40)
-	_, found := s.Torn()
+	_, found := s.InconsistentKey()
 	require.False(t, found)
 	for i := range 10 {
 		key := fmt.Appendf(nil, "c%d", i)
 		s.Add(key, (Murmur2.place(key, 6)+1)%6)
 	}
-	key, found := s.Torn()
+	key, found := s.InconsistentKey()
 	require.True(t, found)
 	require.NotEmpty(t, key)
 

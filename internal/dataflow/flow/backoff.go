@@ -10,7 +10,7 @@ const (
 )
 
 // A Backoff tracks consecutive transient errors; see IsTransient. The zero value means that none has occurred.
-type Trouble struct {
+type Backoff struct {
 	Err error // most recent error
 
 	delay    time.Duration // most recent backoff
@@ -19,7 +19,7 @@ type Trouble struct {
 
 // RecordFailure records a transient error. It returns the delay before the next attempt and whether to log the error,
 // which is rate limited.
-func (t *Trouble) Again(err error, now int64) (wait time.Duration, shouldLog bool) {
+func (t *Backoff) RecordFailure(err error, now int64) (wait time.Duration, shouldLog bool) {
 	shouldLog = t.Err == nil || now-t.loggedAt >= logInterval.Milliseconds()
 	if shouldLog {
 		t.loggedAt = now

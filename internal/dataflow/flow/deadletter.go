@@ -52,12 +52,12 @@ func (c *Context) deadLetter(topic string, node int32, reason Reason, err error,
 	now := c.Task.Now()
 	letter := c.deadLetterHeaders(headers, node, reason, err, attempts, now)
 	letter = c.fitRoute(t, key, value, letter)
-	if rejection := t.Refuses(key, value, letter, now, now); rejection != nil {
+	if rejection := t.CheckRecord(key, value, letter, now, now); rejection != nil {
 		c.Fail(&RecordError{Operator: c.Task.Names[node], Where: c.Where(), Err: fmt.Errorf(
 			"dead letter %s (original error: %w)", rejection.Text, err)})
 		return
 	}
-	c.Task.Letters[topic]++
+	c.Task.DeadLetters[topic]++
 	c.Task.Out.Send(t, partition, key, value, now, letter)
 }
 

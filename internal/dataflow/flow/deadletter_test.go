@@ -59,7 +59,7 @@ func TestDeadLetterOfARedrivenRecord(t *testing.T) {
 	}, w.headers)
 	require.Equal(t, "v", string(w.value))
 	require.EqualValues(t, 5_000, w.ms, "the timestamp must be the failure time, so that retention does not depend on event time")
-	require.Equal(t, map[string]int64{"dead": 1}, c.Task.Letters)
+	require.Equal(t, map[string]int64{"dead": 1}, c.Task.DeadLetters)
 }
 
 func TestDeadLetterSizeLimits(t *testing.T) {

@@ -61,7 +61,7 @@ func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attemp
 		return
 	}
 	action := p.Action
-	if Passes(err) || isMisuse(err) {
+	if IsTransient(err) || isMisuse(err) {
 		action = Stop
 	}
 	switch action {
@@ -84,7 +84,7 @@ func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 		if err == nil {
 			return true
 		}
-		if attempt > p.Retry || Stays(err) || isStateError(err) {
+		if attempt > p.Retry || IsPermanent(err) || isStateError(err) {
 			c.Reject(p, node, Failed, err, attempt)
 			return false
 		}
@@ -97,7 +97,7 @@ func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 }
 
 // IsPermanent reports whether err must not be retried.
-func Stays(err error) bool {
+func IsPermanent(err error) bool {
 	var permanent *PermanentError
 	return errors.As(err, &permanent) || isMisuse(err)
 }

@@ -12,11 +12,11 @@ import (
 // An IdempotencyScheme describes how an operator derives idempotency keys for external calls. A key is stable across
 // retries and unique per call. The derivation must never change, because external services remember keys across Weir
 // upgrades.
-type Naming struct {
-	Operator string            // user-assigned operator name; empty if there is none
-	Numbers  map[string]int    // for an unnamed operator: its index among the calls fed by each topic or window store
-	IDs      map[string]string // by topic: the header that holds the record ID
-	Unnamed  string            // why no key can be derived; empty if one can
+type IdempotencyScheme struct {
+	Operator    string            // user-assigned operator name; empty if there is none
+	Numbers     map[string]int    // for an unnamed operator: its index among the calls fed by each topic or window store
+	IDs         map[string]string // by topic: the header that holds the record ID
+	Unavailable string            // why no key can be derived; empty if one can
 }
 
 // A MisuseError is a topology error that is detected only when a user function runs. It bypasses the error policy,
@@ -29,9 +29,9 @@ func (e *MisuseError) Error() string { return e.Text }
 func FinalsOf(store string) string { return "/" + store }
 
 // IdempotencyKey returns the idempotency key of the current record.
-func (c *Context) Name(n *Naming) (string, error) {
-	if n.Unnamed != "" {
-		return "", noIdempotencyKey(n.Unnamed)
+func (c *Context) IdempotencyKey(n *IdempotencyScheme) (string, error) {
+	if n.Unavailable != "" {
+		return "", noIdempotencyKey(n.Unavailable)
 	}
 	var from, id string
 	switch r := c.Source; {
@@ -79,7 +79,7 @@ func partitionOf(topic string, partition int32) string {
 
 // ForwardedHeaders returns headers without the origin and route of a redriven record, which derived records must not
 // inherit.
-func Own(headers []kgo.RecordHeader) []kgo.RecordHeader {
+func ForwardedHeaders(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	if n := len(headers) - 1; n >= 0 && headers[n].Key == HeaderOrigin {
 		return withoutRoute(headers[:n:n])
 	}

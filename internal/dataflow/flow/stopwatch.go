@@ -30,7 +30,7 @@ func (s *Stopwatch) Time(node int32) (end func()) {
 }
 
 // AddRecords counts n processed records or results.
-func (s *Stopwatch) Did(n int) { s.records += n }
+func (s *Stopwatch) AddRecords(n int) { s.records += n }
 
 // Records returns the total number of records and results counted.
 func (s *Stopwatch) Records() int { return s.records }

@@ -27,11 +27,11 @@ type Task struct {
 	Now   func() int64
 	Sleep func(ms int64) error // backs off between retries; an error fails the task
 
-	Holds  map[int]int64     // by node: lag of its input watermark behind the task's, in ms
-	InTurn map[int]bool      // nodes that must not buffer records
-	Drops  map[DropKey]int64 // records dropped since the last commit
+	Holds       map[int]int64     // by node: lag of its input watermark behind the task's, in ms
+	Synchronous map[int]bool      // nodes that must not buffer records
+	Drops       map[DropKey]int64 // records dropped since the last commit
 	// DeadLetters counts the dead letters written since the last commit, by topic.
-	Letters map[string]int64
+	DeadLetters map[string]int64
 
 	// EarlyFired replaces Context.Fired, by node, in all but the last stage of a task. It is nil if there is only one.
 	EarlyFired []*int64
@@ -47,7 +47,7 @@ type Task struct {
 	Log   *slog.Logger
 	Async func() Executor // creates an executor for asynchronous calls
 	// IdempotencyScheme returns how a node derives idempotency keys.
-	Naming func(node int) *Naming
+	IdempotencyScheme func(node int) *IdempotencyScheme
 
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
 	Waited  time.Duration // total time blocked on asynchronous calls
@@ -71,7 +71,7 @@ type OpenStore func(node int, d state.Descriptor) (*state.Partition, state.Chang
 func NewTask(sub, partition int32, out Output, names []string, open OpenStore) *Task {
 	return &Task{
 		Sub: sub, Partition: partition, Out: out, Names: names, open: open,
-		Drops: map[DropKey]int64{}, Letters: map[string]int64{}, memo: map[int]any{}, tables: map[int]any{},
+		Drops: map[DropKey]int64{}, DeadLetters: map[string]int64{}, memo: map[int]any{}, tables: map[int]any{},
 		onDeadline: func(int, int64) {}, onWallDeadline: func(int64) {}, onPass: func(int, int64) {},
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
 	}
@@ -90,17 +90,17 @@ func (t *Task) Register(s Stateful) { t.stateful = append([]Stateful{s}, t.state
 func (t *Task) Stateful() []Stateful { return t.stateful }
 
 // OnLowerDeadline sets the callback for LowerDeadline.
-func (t *Task) OnLower(f func(node int, deadline int64)) { t.onDeadline = f }
+func (t *Task) OnLowerDeadline(f func(node int, deadline int64)) { t.onDeadline = f }
 
 // LowerDeadline notifies the task that node must fire when its input watermark reaches deadline, which may be earlier
 // than previously reported.
-func (t *Task) Lower(node int, deadline int64) { t.onDeadline(node, deadline) }
+func (t *Task) LowerDeadline(node int, deadline int64) { t.onDeadline(node, deadline) }
 
 // OnLowerWallDeadline sets the callback for LowerWallDeadline.
-func (t *Task) OnLowerWall(f func(at int64)) { t.onWallDeadline = f }
+func (t *Task) OnLowerWallDeadline(f func(at int64)) { t.onWallDeadline = f }
 
 // LowerWallDeadline notifies the task that an operator must fire at the given wall-clock time.
-func (t *Task) LowerWall(at int64) { t.onWallDeadline(at) }
+func (t *Task) LowerWallDeadline(at int64) { t.onWallDeadline(at) }
 
 // OnPass sets the callback for Pass.
 func (t *Task) OnPass(f func(node int, watermark int64)) { t.onPass = f }
@@ -194,7 +194,7 @@ type Clocked interface {
 }
 
 // A VariableStore is a stateful operator whose store contains named state variables.
-type Piecewise interface {
+type VariableStore interface {
 	// EachOf is like Each, for one state variable.
 	EachOf(variable string, f func(key any, w window.Span, value any) bool) error
 }
@@ -211,11 +211,11 @@ type Output interface {
 
 // A Topic holds the metadata and configuration of a Kafka topic.
 type Topic struct {
-	Name       string
-	Partitions int32
-	MaxBytes   int32 // maximum size of a batch, and therefore of a record
-	Limits           // other constraints on records
-	Keeps      int64 // retention in ms, or Forever; 0 if unknown
+	Name        string
+	Partitions  int32
+	MaxBytes    int32 // maximum size of a batch, and therefore of a record
+	Limits            // other constraints on records
+	RetentionMs int64 // retention in ms, or Forever; 0 if unknown
 }
 
 // Forever is the retention of a topic that is compacted or has no time limit.

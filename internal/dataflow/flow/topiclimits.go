@@ -57,27 +57,27 @@ func (l *Limits) Narrow(ms int64) {
 }
 
 // A RejectionError explains why a topic would reject a record.
-type RefusalError struct {
+type RejectionError struct {
 	Reason Reason // drop reason, for metrics
 	Text   string // message without its subject, "the record"
 }
 
-func (e *RefusalError) Error() string { return "the record " + e.Text }
+func (e *RejectionError) Error() string { return "the record " + e.Text }
 
 // CheckRecord returns the reason why the topic would reject a record, or nil if the record is acceptable.
-func (t *Topic) Refuses(key, value []byte, headers []kgo.RecordHeader, ms, now int64) *RefusalError {
+func (t *Topic) CheckRecord(key, value []byte, headers []kgo.RecordHeader, ms, now int64) *RejectionError {
 	if size := RecordSize(key, value, headers); t.MaxBytes > 0 && size > int(t.MaxBytes) {
-		return &RefusalError{TooLarge, fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
+		return &RejectionError{TooLarge, fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
 	}
 	if t.Keyed && key == nil {
-		return &RefusalError{NullKey, fmt.Sprintf("has no key, but topic %s is compacted and requires one (cleanup.policy)", t.Name)}
+		return &RejectionError{NullKey, fmt.Sprintf("has no key, but topic %s is compacted and requires one (cleanup.policy)", t.Name)}
 	}
 	const none = -1 // Kafka's "no timestamp"
 	if !t.Timed || ms == none {
 		return nil
 	}
-	outOfRange := func(reason Reason, by int64, direction string, limit int64, setting string) *RefusalError {
-		return &RefusalError{reason, fmt.Sprintf("has event time %s, %v %s the clock, but topic %s accepts at most %v (%s)",
+	outOfRange := func(reason Reason, by int64, direction string, limit int64, setting string) *RejectionError {
+		return &RejectionError{reason, fmt.Sprintf("has event time %s, %v %s the clock, but topic %s accepts at most %v (%s)",
 			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), clampedDuration(by), direction, t.Name, clampedDuration(limit), setting)}
 	}
 	if ahead := ms - now; ms > now && ahead > t.Ahead {

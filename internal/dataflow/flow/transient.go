@@ -8,7 +8,7 @@ import (
 
 // IsTransient reports whether err is a temporary failure of a serde or an external service. Such errors bypass the
 // error policy, because the record is not at fault.
-func Passes(err error) bool {
+func IsTransient(err error) bool {
 	var temporary *serde.TemporaryError
 	return errors.As(err, &temporary)
 }

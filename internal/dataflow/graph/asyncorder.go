@@ -15,7 +15,7 @@ func (s *Sub) keepOrder(h *Node) {
 			switch {
 			case results[id] == nil:
 			case isUpstream:
-				s.InTurn[h.ID] = true
+				s.Synchronous[h.ID] = true
 			case n.isOrderSensitive():
 				s.flushBefore(from.ID, h.ID)
 			}
@@ -47,5 +47,5 @@ func (s *Sub) Reached(from *Node, end func(*Node) bool) map[int]*Node {
 // isOrderSensitive reports whether n depends on the relative order of records from different inputs. Plain sinks do
 // not, since Kafka guarantees no order across partitions.
 func (n *Node) isOrderSensitive() bool {
-	return n.Kind == Stateful || n.Kind == RepartitionSink || n.Kind == Database || n.HoldsBack || n.LooksUp
+	return n.Kind == Stateful || n.Kind == RepartitionSink || n.Kind == Database || n.Buffers || n.LooksUp
 }

@@ -60,26 +60,26 @@ type Node struct {
 	Where string // file:line of the DSL call
 
 	// Edges.
-	Parents   []*Node
-	LooksInto *Node   // the parent that serves only lookups and sends no records
-	Shares    []*Node // stores used in addition to the node's own; see SharedStore
-	Globals   []*Node // global tables used for lookups
-	Twin      *Node   // the other end of a repartition topic
+	Parents      []*Node
+	LookupTable  *Node   // the parent that serves only lookups and sends no records
+	SharedStores []*Node // stores used in addition to the node's own; see SharedStore
+	Globals      []*Node // global tables used for lookups
+	Twin         *Node   // the other end of a repartition topic
 
 	// Operator behavior.
 	Attr              // attributes of the output stream
 	Hold        int64 // lag of the output watermark behind the input watermark, in ms
-	HoldsBack   bool  // may delay records, at most until the next commit
+	Buffers     bool  // may delay records, at most until the next commit
 	AnyKey      bool  // a processor that may emit keys that belong to other partitions
 	LooksUp     bool  // performs lookups in upstream tables
 	FromUpdates bool  // an Output that emits changed rows at each commit
 
 	// Topic, for sources, sinks and both ends of a repartition topic.
-	Topic       string // for a repartition topic, without the app's prefix
-	Key, Value  string // descriptions of the serdes
-	Partitions  int32  // configured count of a repartition topic; 0 lets Layout derive it
-	Partitioner flow.Partitioner
-	Own         *Placing // overrides Partitioner if not nil
+	Topic             string // for a repartition topic, without the app's prefix
+	Key, Value        string // descriptions of the serdes
+	Partitions        int32  // configured count of a repartition topic; 0 lets Layout derive it
+	Partitioner       flow.Partitioner
+	CustomPartitioner *CustomPartitioner // overrides Partitioner if not nil
 
 	// Source.
 	Reader     *Reader
@@ -100,12 +100,12 @@ type Node struct {
 	Horizon     int64        // how long after its event time a record can be checked for duplicates, in ms; 0 if not applicable
 
 	// Global table: the constructor, which takes the cache size in bytes.
-	Share func(rows *state.Global, bytes int64) flow.Global
+	NewGlobal func(rows *state.Global, bytes int64) flow.Global
 
 	// Interactive queries.
-	Codec  query.Codec               // decodes a table's rows; nil for other stores
-	Pieces map[string]query.Piece    // a processor's queryable state variables
-	Shown  func(value []byte) []byte // extracts a row's value, or nil if it has none; if unset, the whole row is the value
+	Codec      query.Codec                    // decodes a table's rows; nil for other stores
+	Pieces     map[string]query.StateVariable // a processor's queryable state variables
+	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
 
 	// Validation and startup.
 	Check   func(n *Node) error                         // called by Build; completes Store
@@ -114,13 +114,13 @@ type Node struct {
 	used    bool                                        // the output has a consumer
 
 	// Computed by the planner, for sources and repartition sources.
-	Matched     bool  // a pattern matched the topic
-	Made        int32 // overrides the derived count; see Plan.KeepPartitionCounts
-	Aside       bool  // only feeds lookup tables, and is excluded from the watermark
-	Feedback    bool  // its sub-topology feeds the sub-topology that writes the topic
-	Loops       bool  // a feedback source whose records have already passed its sub-topology
-	KeyUnread   bool  // keys need not be decoded
-	ValueUnread bool  // values need not be decoded
+	Matched            bool  // a pattern matched the topic
+	ExistingPartitions int32 // overrides the derived count; see Plan.KeepPartitionCounts
+	LookupOnly         bool  // only feeds lookup tables, and is excluded from the watermark
+	Feedback           bool  // its sub-topology feeds the sub-topology that writes the topic
+	Loops              bool  // a feedback source whose records have already passed its sub-topology
+	KeyUnread          bool  // keys need not be decoded
+	ValueUnread        bool  // values need not be decoded
 }
 
 // Attr holds the stream attributes that a node inherits from its first parent.

@@ -9,9 +9,9 @@ import (
 
 // IdempotencyScheme returns how n derives idempotency keys for external calls. Keys must survive topology changes, so
 // an unnamed operator is identified by its index among the calls that a topic feeds, not by its generated name.
-func (p *Plan) NamingOf(n *Node) *flow.Naming {
+func (p *Plan) IdempotencyScheme(n *Node) *flow.IdempotencyScheme {
 	upstream := n.upstreamPaths()
-	scheme := &flow.Naming{Numbers: map[string]int{}, IDs: map[string]string{}, Unnamed: p.noIdempotencyReason(upstream)}
+	scheme := &flow.IdempotencyScheme{Numbers: map[string]int{}, IDs: map[string]string{}, Unavailable: p.noIdempotencyReason(upstream)}
 	if n.Named {
 		scheme.Operator = n.Name
 	}
@@ -59,7 +59,7 @@ func (n *Node) upstreamPaths() map[*Node]int {
 			parents = parents[:1] // late records bypass the window store
 		}
 		for _, parent := range parents {
-			if parent == n.LooksInto {
+			if parent == n.LookupTable {
 				continue
 			}
 			if paths[parent]++; paths[parent] == 1 && !parent.isRoot() {

@@ -16,7 +16,7 @@ func (p *Plan) markLookupOnly() {
 			continue // at least one source must drive the watermark
 		}
 		for _, n := range s.Sources {
-			n.Aside = !drivesWatermark(n)
+			n.LookupOnly = !drivesWatermark(n)
 		}
 	}
 }
@@ -26,7 +26,7 @@ func (p *Plan) markLookupOnly() {
 func (p *Plan) isLookupOnly(s *Sub, component map[*Node]int, source *Node) bool {
 	lookedUp := false
 	for n := range component {
-		lookedUp = lookedUp || n.LooksInto != nil && component[n.LooksInto] == component[source] && component[n] != component[source]
+		lookedUp = lookedUp || n.LookupTable != nil && component[n.LookupTable] == component[source] && component[n] != component[source]
 	}
 	return lookedUp && p.isTimeIndependent(source, map[*Node]bool{})
 }
@@ -51,8 +51,8 @@ func (p *Plan) isTimeIndependent(source *Node, seen map[*Node]bool) bool {
 func (p *Plan) components(s *Sub) map[*Node]int {
 	connected := map[*Node][]*Node{}
 	for _, n := range p.Nodes {
-		for _, parent := range slices.Concat(n.Parents, n.Shares) {
-			if p.SubOf(n) == s && parent != n.LooksInto {
+		for _, parent := range slices.Concat(n.Parents, n.SharedStores) {
+			if p.SubOf(n) == s && parent != n.LookupTable {
 				connected[n], connected[parent] = append(connected[n], parent), append(connected[parent], n)
 			}
 		}

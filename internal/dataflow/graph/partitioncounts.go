@@ -14,7 +14,7 @@ type Layout struct {
 }
 
 // Layout returns the plan's layout. count returns the partition count of an external topic, or 0 if it is unknown.
-func (p *Plan) Lay(count func(topic string) int32) *Layout { return &Layout{p, count} }
+func (p *Plan) Layout(count func(topic string) int32) *Layout { return &Layout{p, count} }
 
 // Tasks returns the task count of a sub-topology: the largest partition count of its sources, or 0 if any is unknown.
 func (l *Layout) Tasks(s *Sub) (n int32) {
@@ -39,7 +39,7 @@ func (l *Layout) Partitions(source *Node) int32 {
 	}
 	written := l.Tasks(l.plan.Writer(source))
 	s := l.plan.reader(source.Twin)
-	if !s.Meets() || written == 0 {
+	if !s.NeedsCopartitioning() || written == 0 {
 		return written
 	}
 	others := int32(0)
@@ -61,15 +61,15 @@ func (l *Layout) fixed(source *Node) int32 {
 	if source.Kind == Source {
 		return l.count(source.Topic)
 	}
-	return cmp.Or(source.Partitions, source.Made)
+	return cmp.Or(source.Partitions, source.ExistingPartitions)
 }
 
 // NeedsCopartitioning reports whether the sub-topology has a state store and several sources.
-func (s *Sub) Meets() bool { return len(s.Stores) > 0 && len(s.Sources) > 1 }
+func (s *Sub) NeedsCopartitioning() bool { return len(s.Stores) > 0 && len(s.Sources) > 1 }
 
 // Copartitioned returns an error if the sources of a stateful sub-topology differ in partition count or partitioner.
 func (l *Layout) Copartitioned(s *Sub) error {
-	if !s.Meets() {
+	if !s.NeedsCopartitioning() {
 		return nil
 	}
 	var list []string

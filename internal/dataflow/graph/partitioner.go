@@ -8,7 +8,7 @@ import (
 )
 
 // A CustomPartitioner is a user-defined function that assigns records to partitions.
-type Placing struct {
+type CustomPartitioner struct {
 	Name     string // co-partitioned topics must use the same name
 	Scatters bool   // it uses more than the key, so equal keys may go to different partitions
 	By       any    // func(K, int) int or, if it scatters, func(Record[K, V], int) int
@@ -18,7 +18,7 @@ type Placing struct {
 func (n *Node) Scattered() *Node {
 	list := slices.Clone(n.Parents)
 	for i := 0; i < len(list); i++ {
-		if p := list[i].Own; list[i].AnyKey || p != nil && p.Scatters {
+		if p := list[i].CustomPartitioner; list[i].AnyKey || p != nil && p.Scatters {
 			return list[i]
 		}
 		for _, parent := range list[i].Parents {
@@ -32,7 +32,7 @@ func (n *Node) Scattered() *Node {
 
 // checkPartitioners returns an error if topics that must be co-partitioned use differently named custom partitioners.
 func (p *Plan) checkPartitioners(s *Sub) error {
-	if !s.Meets() {
+	if !s.NeedsCopartitioning() {
 		return nil
 	}
 	var list []string
@@ -51,8 +51,8 @@ func (p *Plan) checkPartitioners(s *Sub) error {
 
 // partitionerName describes the custom key partitioner of n's topic.
 func (n *Node) partitionerName() string {
-	if n.Own == nil || n.Own.Scatters {
+	if n.CustomPartitioner == nil || n.CustomPartitioner.Scatters {
 		return "no custom key partitioner"
 	}
-	return cmp.Or(n.Own.Name, "an unnamed partitioner")
+	return cmp.Or(n.CustomPartitioner.Name, "an unnamed partitioner")
 }

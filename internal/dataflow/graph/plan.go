@@ -37,7 +37,7 @@ type Sub struct {
 	Databases    []*Node       // database sinks
 	Holds        map[int]int64 // by node: lag of its input watermark behind the task's, in ms
 	FlushFirst   map[int][]int // by source or stateful node: the nodes to flush before it reads or fires
-	InTurn       map[int]bool  // nodes that must not buffer records; see keepOrder
+	Synchronous  map[int]bool  // nodes that must not buffer records; see keepOrder
 
 	LastStage   int            // 0 unless it reads a feedback topic: see assignStages
 	Stages      map[int]int    // by node
@@ -116,7 +116,7 @@ func (p *Plan) Prepare(ctx context.Context, dry bool) error {
 		for _, err := range n.Prepare(ctx, dry) {
 			switch {
 			case err == nil:
-			case flow.Passes(err):
+			case flow.IsTransient(err):
 				transient = append(transient, err)
 			default:
 				permanent = append(permanent, fmt.Errorf("%s: %s %s: %w", n.Where, n.Op, n.Name, err))
@@ -237,7 +237,7 @@ func (p *Plan) split() {
 		return root[i]
 	}
 	for i, n := range p.Nodes {
-		for _, parent := range slices.Concat(n.Parents, n.Shares) {
+		for _, parent := range slices.Concat(n.Parents, n.SharedStores) {
 			if a, b := find(parent.ID), find(i); a != b {
 				root[max(a, b)] = min(a, b)
 			}
@@ -252,7 +252,7 @@ func (p *Plan) split() {
 		r := find(i)
 		if subs[r] == nil {
 			subs[r] = &Sub{
-				ID: int32(len(subs)), Holds: map[int]int64{}, FlushFirst: map[int][]int{}, InTurn: map[int]bool{}, children: map[int][]*Node{},
+				ID: int32(len(subs)), Holds: map[int]int64{}, FlushFirst: map[int][]int{}, Synchronous: map[int]bool{}, children: map[int][]*Node{},
 			}
 			p.Subs = append(p.Subs, subs[r])
 		}
@@ -267,7 +267,7 @@ func (p *Plan) split() {
 		}
 	}
 	for _, n := range p.Nodes {
-		if n.HoldsBack {
+		if n.Buffers {
 			p.subs[n.ID].keepOrder(n)
 		}
 	}
@@ -319,7 +319,7 @@ func (s *Sub) inherit(n *Node) {
 		if parent.FromUpdates {
 			s.flushBefore(n.ID, parent.Parents[0].ID)
 		}
-		if parent.HoldsBack {
+		if parent.Buffers {
 			s.flushBefore(n.ID, parent.ID)
 		}
 	}

@@ -163,7 +163,7 @@ func TestAsyncOrderingPlan(t *testing.T) {
 			var first []string
 			synchronous := false
 			for _, s := range p.Subs {
-				synchronous = synchronous || len(s.InTurn) > 0
+				synchronous = synchronous || len(s.Synchronous) > 0
 				for _, n := range slices.Concat(s.Sources, s.Stores) {
 					if len(s.FlushFirst[n.ID]) > 0 {
 						first = append(first, n.Name)

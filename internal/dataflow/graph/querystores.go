@@ -13,21 +13,21 @@ import (
 func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 	for _, sub := range p.Subs {
 		for _, n := range sub.Stores {
-			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, Pieces: n.Pieces, Shown: n.Shown}
-			s.Kinds, s.Refuses = n.queryKinds()
+			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, Variables: n.Pieces, ExtractValue: n.QueryValue}
+			s.Kinds, s.RejectReason = n.queryKinds()
 			place, suffixLen := sub.partitionerOf(n)
-			s.Place = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }
-			s.PlaceIsHint = !sub.placesOwnKeys()
+			s.PartitionOf = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }
+			s.PartitionIsHint = !sub.placesOwnKeys()
 			if n.Store.Kind == state.Versions {
-				s.Keeps = n.Store.TTL
+				s.HistoryRetention = n.Store.TTL
 			}
 			stores = append(stores, s)
 		}
 	}
 	for _, n := range p.Globals {
 		stores = append(stores, query.Store{
-			Name: n.Name, Partitions: 1, Everywhere: true, Codec: n.Codec, Kinds: []query.Kind{query.Get, query.Range},
-			Place: func([]byte) (int32, error) { return 0, nil },
+			Name: n.Name, Partitions: 1, Global: true, Codec: n.Codec, Kinds: []query.Kind{query.Get, query.Range},
+			PartitionOf: func([]byte) (int32, error) { return 0, nil },
 		})
 	}
 	return stores
@@ -72,7 +72,7 @@ type Leg struct {
 }
 
 // PathTo lists the sub-topologies that feed to, upstream first and ending with to itself.
-func (p *Plan) Way(to *Sub) (legs []Leg) {
+func (p *Plan) PathTo(to *Sub) (legs []Leg) {
 	seen := map[*Sub]bool{}
 	var visit func(s *Sub)
 	visit = func(s *Sub) {

@@ -228,7 +228,7 @@ func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	}
 	undecided := closure(forks, g.parentsOf)
 	r.Exact = idSet(filter(slices.Concat(upstream, targets), func(n *Node) bool { return !slices.Contains(undecided, n) }))
-	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.HoldsBack && n.ID > forks[0].ID }) {
+	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.Buffers && n.ID > forks[0].ID }) {
 		r.Fork = forks[0].ID
 	}
 }

@@ -13,7 +13,7 @@ var errSharedStoreUnused = errors.New("no processor uses this shared store: add 
 // unusedSharedStores returns the shared stores that no processor uses.
 func (g *Graph) unusedSharedStores() (list []*Node) {
 	for _, n := range g.Nodes {
-		uses := func(other *Node) bool { return slices.Contains(other.Shares, n) }
+		uses := func(other *Node) bool { return slices.Contains(other.SharedStores, n) }
 		if n.Op == SharedStore && !slices.ContainsFunc(g.Nodes, uses) {
 			list = append(list, n)
 		}
@@ -24,7 +24,7 @@ func (g *Graph) unusedSharedStores() (list []*Node) {
 // linkSharedStores treats the shared stores of n as its children, so that they inherit its watermark lag and count in
 // the ordering analysis.
 func (s *Sub) linkSharedStores(n *Node) {
-	for _, store := range n.Shares {
+	for _, store := range n.SharedStores {
 		s.children[n.ID] = append(s.children[n.ID], store)
 		s.Holds[store.ID] = max(s.Holds[store.ID], s.Holds[n.ID])
 	}

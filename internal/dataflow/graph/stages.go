@@ -31,7 +31,7 @@ func (p *Plan) assignStages() {
 		nodes := filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s })
 		for _, n := range nodes {
 			stage, _ := slices.BinarySearch(levels, feedbackDepth(n, depths))
-			for _, member := range append([]*Node{n}, n.Shares...) {
+			for _, member := range append([]*Node{n}, n.SharedStores...) {
 				s.Stages[member.ID] = max(s.Stages[member.ID], stage)
 			}
 		}
@@ -63,16 +63,16 @@ func feedbackDepth(n *Node, known map[*Node]int) int {
 // adjustToStages handles the operators that cannot simply follow the watermark of an early stage.
 func (s *Sub) adjustToStages(n *Node) {
 	receivers := closure([]*Node{n}, func(from *Node) []*Node {
-		return filter(s.children[from.ID], func(to *Node) bool { return to.LooksInto != from && !from.isVersioned() })
+		return filter(s.children[from.ID], func(to *Node) bool { return to.LookupTable != from && !from.isVersioned() })
 	})
 	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.usesEventTime() })
 	switch {
 	case n.isTable() && n.Store.Window == "" && !feedsTime:
 		// Rows and versions must not expire while a later stage may still look them up.
 		s.Stages[n.ID] = s.LastStage
-	case n.HoldsBack && s.Stages[n.ID] < s.LastStage && feedsTime:
+	case n.Buffers && s.Stages[n.ID] < s.LastStage && feedsTime:
 		// Only the watermark of the last stage can queue up behind pending calls.
-		s.InTurn[n.ID] = true
+		s.Synchronous[n.ID] = true
 	}
 }
 
@@ -88,7 +88,7 @@ func (p *Plan) feedsItself(sink *Node) bool {
 		if strings.HasSuffix(n.Op, "join-foreign-subscribers") {
 			parents = parents[:1] // the second is the right table
 		}
-		for _, parent := range slices.Concat(parents, n.Shares) {
+		for _, parent := range slices.Concat(parents, n.SharedStores) {
 			next[n], next[parent] = append(next[n], parent), append(next[parent], n)
 		}
 		if n.Kind == RepartitionSink {

@@ -107,12 +107,12 @@ func (p *Plan) Expand(topics map[int][]string) *Plan {
 		next.Nodes = append(next.Nodes, &copied)
 	}
 	for _, n := range next.Nodes {
-		n.Parents, n.Shares, n.Globals = next.remap(n.Parents), next.remap(n.Shares), next.remap(n.Globals)
+		n.Parents, n.SharedStores, n.Globals = next.remap(n.Parents), next.remap(n.SharedStores), next.remap(n.Globals)
 		if n.Twin != nil {
 			n.Twin = next.Nodes[n.Twin.ID]
 		}
-		if n.LooksInto != nil {
-			n.LooksInto = next.Nodes[n.LooksInto.ID]
+		if n.LookupTable != nil {
+			n.LookupTable = next.Nodes[n.LookupTable.ID]
 		}
 	}
 	for _, n := range next.Nodes[:len(p.Nodes)] {
@@ -129,17 +129,17 @@ func (p *Plan) Expand(topics map[int][]string) *Plan {
 }
 
 // ReadsPattern reports whether a sub-topology's inputs, and therefore its task count, depend on a topic pattern.
-func (p *Plan) Varies(s *Sub) bool {
+func (p *Plan) ReadsPattern(s *Sub) bool {
 	return slices.ContainsFunc(s.Sources, func(n *Node) bool { return n.Matched })
 }
 
 // KeepPartitionCounts pins existing repartition topics to their current partition counts if their writers read a topic
 // pattern. count returns 0 for a missing topic.
-func (p *Plan) Keep(count func(topic string) int32) {
+func (p *Plan) KeepPartitionCounts(count func(topic string) int32) {
 	for _, s := range p.Subs {
 		for _, n := range s.Repartitions {
-			if p.Varies(s) {
-				n.Twin.Made = count(p.RepartitionTopic(n))
+			if p.ReadsPattern(s) {
+				n.Twin.ExistingPartitions = count(p.RepartitionTopic(n))
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func idSet(nodes []*Node) map[int]bool {
 
 // recordParents returns the parents that send records to n, without the tables that n only looks up.
 func (n *Node) recordParents() []*Node {
-	return filter(n.Parents, func(parent *Node) bool { return parent != n.LooksInto && !parent.isVersioned() })
+	return filter(n.Parents, func(parent *Node) bool { return parent != n.LookupTable && !parent.isVersioned() })
 }
 
 func (n *Node) isVersioned() bool { return n.Store != nil && n.Store.Kind == state.Versions }

@@ -55,5 +55,5 @@ func TestFailedReplayAbortsTheTransaction(t *testing.T) {
 	sign = -1
 	require.Panics(t, func() { g.Add(&r.ctx, "k", &set, flaky, 2, true) })
 	require.ErrorContains(t, r.ctx.Err, "cannot roll back the aggregate")
-	require.True(t, flow.Passes(r.ctx.Err))
+	require.True(t, flow.IsTransient(r.ctx.Err))
 }

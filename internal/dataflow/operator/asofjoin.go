@@ -77,7 +77,7 @@ func (op *asOf[K, V, V2, O]) push(c *flow.Context, k K, v V) {
 	op.store.Touch(r)
 	if deadline < op.reportedDeadline {
 		op.reportedDeadline = deadline
-		c.Task.Lower(int(op.Spec.Node), deadline)
+		c.Task.LowerDeadline(int(op.Spec.Node), deadline)
 	}
 }
 

@@ -67,7 +67,7 @@ type pending[K, V, U any] struct {
 // Open creates the operator instance for one task.
 func (m MapAsync[K, V, U]) Open(t *flow.Task) flow.Push[K, V] {
 	op := &async[K, V, U]{
-		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, synchronous: t.InTurn[int(m.Node)],
+		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, synchronous: t.Synchronous[int(m.Node)],
 		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy),
 	}
 	t.Register(op)
@@ -157,7 +157,7 @@ func (op *async[K, V, U]) call(w *pending[K, V, U]) {
 	wait := op.user.Policy.Wait
 	for w.attempts = 1; ; w.attempts++ {
 		w.result, w.err = op.attempt(w)
-		if w.err == nil || w.attempts > op.user.Policy.Retry || flow.Stays(w.err) {
+		if w.err == nil || w.attempts > op.user.Policy.Retry || flow.IsPermanent(w.err) {
 			return
 		}
 		if err := op.task.Sleep(wait.Milliseconds()); err != nil {

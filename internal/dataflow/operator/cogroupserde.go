@@ -12,14 +12,16 @@ import (
 
 // CogroupSerde returns a serde for stored contributions: the stream index followed by the value. streams holds the
 // ContributionSerde of each input, in order.
-func Shares[A any](streams []serde.Serde[Share[A]]) serde.Serde[Share[A]] {
+func CogroupSerde[A any](streams []serde.Serde[Contribution[A]]) serde.Serde[Contribution[A]] {
 	return cogroupSerde[A]{streams}
 }
 
-type cogroupSerde[A any] struct{ streams []serde.Serde[Share[A]] }
+type cogroupSerde[A any] struct {
+	streams []serde.Serde[Contribution[A]]
+}
 
 // Append implements serde.Serde.
-func (s cogroupSerde[A]) Append(dst []byte, v Share[A]) ([]byte, error) {
+func (s cogroupSerde[A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {
 	n := v.inputIndex()
 	out, err := s.streams[n].Append(binary.AppendUvarint(dst, uint64(n)), v)
 	if err != nil {
@@ -29,7 +31,7 @@ func (s cogroupSerde[A]) Append(dst []byte, v Share[A]) ([]byte, error) {
 }
 
 // Decode implements serde.Serde.
-func (s cogroupSerde[A]) Decode(src []byte) (Share[A], error) {
+func (s cogroupSerde[A]) Decode(src []byte) (Contribution[A], error) {
 	n, size := binary.Uvarint(src)
 	if size <= 0 || n >= uint64(len(s.streams)) {
 		return nil, fmt.Errorf("stored value belongs to none of the %d cogrouped streams", len(s.streams))
@@ -47,7 +49,7 @@ func (s cogroupSerde[A]) Describe() string {
 }
 
 // ContributionSerde returns a serde that encodes the contributions of one stream as plain values.
-func SharesOf[V, A any](input int, add func(A, V) A, value serde.Serde[V]) serde.Serde[Share[A]] {
+func ContributionSerde[V, A any](input int, add func(A, V) A, value serde.Serde[V]) serde.Serde[Contribution[A]] {
 	return contributionSerde[V, A]{input, add, value, deepcopy.For[V]()}
 }
 
@@ -61,7 +63,7 @@ type contributionSerde[V, A any] struct {
 var errWrongInput = errors.New("cogrouped value does not have the type of its input stream")
 
 // Append implements serde.Serde.
-func (s contributionSerde[V, A]) Append(dst []byte, v Share[A]) ([]byte, error) {
+func (s contributionSerde[V, A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {
 	of, ok := v.(*contribution[V, A])
 	if !ok {
 		return dst, errWrongInput
@@ -70,7 +72,7 @@ func (s contributionSerde[V, A]) Append(dst []byte, v Share[A]) ([]byte, error) 
 }
 
 // Decode implements serde.Serde.
-func (s contributionSerde[V, A]) Decode(src []byte) (Share[A], error) {
+func (s contributionSerde[V, A]) Decode(src []byte) (Contribution[A], error) {
 	v, err := s.value.Decode(src)
 	if err != nil {
 		return nil, err

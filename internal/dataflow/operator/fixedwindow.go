@@ -132,7 +132,7 @@ func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *state.Ro
 	op.store.Touch(r)
 	if d := op.fixed.ClosesAt(start); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 	if op.Changes != nil && c.Err == nil {
 		op.reportWindowChange(c, k, key, window.Millis(start, op.fixed.EndOf(start)), r.Time, Change[A]{old, entryOf(r)})

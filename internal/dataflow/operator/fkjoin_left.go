@@ -10,13 +10,13 @@ import (
 
 // A ForeignLeft turns changes of the left table of a foreign-key join into subscriptions and reports.
 type ForeignLeft[K, V, K2, O any] struct {
-	Spec    Spec[K, V, int64] // for the store of the last sequence number
-	Foreign serde.Serde[K2]
-	Refers  func(KeyedEntry[K, V]) (K2, bool)
-	Alone   func(KeyedEntry[K, V]) O // result for a row without a foreign key; nil for an inner join
+	Spec       Spec[K, V, int64] // for the store of the last sequence number
+	Foreign    serde.Serde[K2]
+	ForeignKey func(KeyedEntry[K, V]) (K2, bool)
+	Unmatched  func(KeyedEntry[K, V]) O // result for a row without a foreign key; nil for an inner join
 
 	Subscribe flow.Push[K2, Subscription[V]] // sends to ForeignRight
-	Tell      flow.Push[K, Report[O]]        // sends to ForeignResult
+	Notify    flow.Push[K, Report[O]]        // sends to ForeignResult
 }
 
 // foreignLeft is the operator for one task.
@@ -41,9 +41,9 @@ func (l ForeignLeft[K, V, K2, O]) Open(t *flow.Task) (flow.Push[K, Change[V]], e
 	if err != nil {
 		return nil, err
 	}
-	if copyRow, refers := rowCopier[K, V](), l.Refers; copyRow != nil {
-		l.Refers = func(row KeyedEntry[K, V]) (K2, bool) { return refers(copyRow.Of(row)) }
-		l.Alone = onCopy(l.Alone, copyRow)
+	if copyRow, refers := rowCopier[K, V](), l.ForeignKey; copyRow != nil {
+		l.ForeignKey = func(row KeyedEntry[K, V]) (K2, bool) { return refers(copyRow.Of(row)) }
+		l.Unmatched = onCopy(l.Unmatched, copyRow)
 	}
 	op := &foreignLeft[K, V, K2, O]{base: base[K, V, int64]{Spec: l.Spec}, sequenceStore: last, user: l}
 	t.Register(last)
@@ -76,14 +76,14 @@ func (op *foreignLeft[K, V, K2, O]) push(c *flow.Context, k K, ch Change[V]) {
 	}
 	if newRef.present && !newRef.refers {
 		report.Kind = reportNone
-		if op.user.Alone != nil {
-			if report.Value, ok = call(c, op.Policy, op.base.Spec.Node, op.user.Alone, KeyedEntry[K, V]{k, ch.New}); ok {
+		if op.user.Unmatched != nil {
+			if report.Value, ok = call(c, op.Policy, op.base.Spec.Node, op.user.Unmatched, KeyedEntry[K, V]{k, ch.New}); ok {
 				report.Kind = reportResult
 			}
 		}
 	}
 	if !same && c.Err == nil { // with an unchanged foreign key, the response is sufficient
-		op.user.Tell(c, k, report)
+		op.user.Notify(c, k, report)
 	}
 	if newRef.refers && c.Err == nil {
 		op.subscribe(c, newRef.key, Subscription[V]{Key: key, From: c.Task.Partition, Number: n, Left: ch.New.Value})
@@ -105,7 +105,7 @@ func (op *foreignLeft[K, V, K2, O]) reference(c *flow.Context, at int, k K, e En
 		return r
 	}
 	f := func(row KeyedEntry[K, V]) bool {
-		r.key, r.refers = op.user.Refers(row)
+		r.key, r.refers = op.user.ForeignKey(row)
 		return true
 	}
 	if at == 0 {

@@ -11,17 +11,17 @@ import (
 )
 
 // A ForeignRow is the stored state of one left key: its latest sequence number and join result.
-type Answered[O any] struct {
+type ForeignRow[O any] struct {
 	Number int64
 	Has    bool // there is a result
 	Value  O
 }
 
 // ForeignRowSerde encodes a ForeignRow as varint number | has | [value].
-type AnsweredSerde[O any] struct{ Value serde.Serde[O] }
+type ForeignRowSerde[O any] struct{ Value serde.Serde[O] }
 
 // Append implements serde.Serde.
-func (s AnsweredSerde[O]) Append(dst []byte, a Answered[O]) ([]byte, error) {
+func (s ForeignRowSerde[O]) Append(dst []byte, a ForeignRow[O]) ([]byte, error) {
 	dst = binary.AppendVarint(dst, a.Number)
 	if !a.Has {
 		return append(dst, 0), nil
@@ -30,7 +30,7 @@ func (s AnsweredSerde[O]) Append(dst []byte, a Answered[O]) ([]byte, error) {
 }
 
 // Decode implements serde.Serde.
-func (s AnsweredSerde[O]) Decode(src []byte) (a Answered[O], err error) {
+func (s ForeignRowSerde[O]) Decode(src []byte) (a ForeignRow[O], err error) {
 	r := flow.Reader{Rest: src}
 	a.Number = r.Varint()
 	has := r.Byte()
@@ -45,7 +45,7 @@ func (s AnsweredSerde[O]) Decode(src []byte) (a Answered[O], err error) {
 }
 
 // Describe returns the name of the encoding, which is stored for compatibility checks.
-func (s AnsweredSerde[O]) Describe() string { return "answer of " + serde.Describe(s.Value) }
+func (s ForeignRowSerde[O]) Describe() string { return "answer of " + serde.Describe(s.Value) }
 
 // resultOf returns an encoded ForeignRow without its sequence number, or nil if it has no result.
 func resultOf(row []byte) []byte {
@@ -66,7 +66,7 @@ func ResultIn(row []byte) []byte {
 
 // A ForeignResult is the result table of a foreign-key join, keyed by left key.
 type ForeignResult[K, O any] struct {
-	projectedTable[K, Answered[O], O]
+	projectedTable[K, ForeignRow[O], O]
 	seen *sequenceStore // highest sequence number received from each left task
 }
 
@@ -74,7 +74,7 @@ type ForeignResult[K, O any] struct {
 // sequence numbers.
 func NewForeignResult[K, O any](t *flow.Task, s Spec[K, O, O], seen int, d state.Descriptor) (*ForeignResult[K, O], error) {
 	op := &ForeignResult[K, O]{}
-	err := op.open(t, s, AnsweredSerde[O]{s.Value}, resultEntry[O], resultOf)
+	err := op.open(t, s, ForeignRowSerde[O]{s.Value}, resultEntry[O], resultOf)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func NewForeignResult[K, O any](t *flow.Task, s Spec[K, O, O], seen int, d state
 }
 
 // resultEntry converts a stored row to a row of the result table.
-func resultEntry[O any](e Entry[Answered[O]]) Entry[O] {
+func resultEntry[O any](e Entry[ForeignRow[O]]) Entry[O] {
 	if !e.Present || !e.Value.Has {
 		return Entry[O]{}
 	}
@@ -124,7 +124,7 @@ func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 
 // updateTime is the timestamp of an update at ms to the result r, which may be nil. It never precedes the previous update,
 // although the left row may now refer to an older right row.
-func updateTime[O any](r *state.Row[Answered[O]], ms int64) int64 {
+func updateTime[O any](r *state.Row[ForeignRow[O]], ms int64) int64 {
 	if r == nil {
 		return ms
 	}
@@ -132,7 +132,7 @@ func updateTime[O any](r *state.Row[Answered[O]], ms int64) int64 {
 }
 
 // PushResponse stores a join result from ForeignRight, unless it is stale.
-func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
+func (op *ForeignResult[K, O]) PushResponse(c *flow.Context, k K, m Report[O]) {
 	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
@@ -158,8 +158,8 @@ func (op *ForeignResult[K, O]) PushAnswer(c *flow.Context, k K, m Report[O]) {
 	}
 }
 
-func (m Report[O]) toRow() Answered[O] {
-	return Answered[O]{Number: m.Number, Has: m.Kind == reportResult, Value: m.Value}
+func (m Report[O]) toRow() ForeignRow[O] {
+	return ForeignRow[O]{Number: m.Number, Has: m.Kind == reportResult, Value: m.Value}
 }
 
 // fromKey returns the store key for a left task's sequence number.
@@ -167,7 +167,7 @@ func fromKey(task int32) []byte { return binary.BigEndian.AppendUint32(nil, uint
 
 // Flush implements flow.Stateful. A row without a result is emitted as a tombstone.
 func (op *ForeignResult[K, O]) Flush(c *flow.Context, commit, watermark int64) error {
-	return op.store.Flush(commit, func(r *state.Row[Answered[O]]) error {
+	return op.store.Flush(commit, func(r *state.Row[ForeignRow[O]]) error {
 		r.Headers = op.intern(r.Headers)
 		if op.Updates == nil {
 			return nil

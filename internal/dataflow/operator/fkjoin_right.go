@@ -13,12 +13,12 @@ import (
 // A ForeignRight stores the left rows subscribed to each right key of a foreign-key join, and responds with their join
 // results. The right row need not exist.
 type ForeignRight[K, V, K2, V2, O any] struct {
-	Spec   Spec[K2, struct{}, struct{}]
-	Left   serde.Serde[K]
-	Value  serde.Serde[V]
-	Right  View[K2, V2]
-	Joiner Joiner[KeyedEntry[K, V], V2, O]
-	Answer flow.Push[K, Report[O]]
+	Spec    Spec[K2, struct{}, struct{}]
+	Left    serde.Serde[K]
+	Value   serde.Serde[V]
+	Right   View[K2, V2]
+	Joiner  Joiner[KeyedEntry[K, V], V2, O]
+	Respond flow.Push[K, Report[O]]
 
 	base[K2, struct{}, struct{}]
 	flow.Cache // the store, embedded as an interface to reduce compile time
@@ -128,7 +128,7 @@ func (op *ForeignRight[K, V, K2, V2, O]) respond(c *flow.Context, s subscriber[V
 		r.Kind = reportResult
 	}
 	if c.Err == nil {
-		op.Answer(c, k, r)
+		op.Respond(c, k, r)
 	}
 	err = c.Err
 	*c = before

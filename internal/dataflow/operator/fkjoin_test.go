@@ -67,9 +67,9 @@ func newFKJoinFixture(t *testing.T, seed uint64, left bool) *fkJoinFixture {
 				s, ok := f.rightRows[k]
 				return Entry[string]{Value: s, Present: ok}
 			},
-			Answer: func(_ *flow.Context, k string, m Report[string]) {
+			Respond: func(_ *flow.Context, k string, m Report[string]) {
 				m = throughSerde(t, ReportSerde[string]{serde.String}, m)
-				f.enqueue(fmt.Sprint("answers of ", i), func() { f.result.PushAnswer(&keeps.ctx, k, m) })
+				f.enqueue(fmt.Sprint("answers of ", i), func() { f.result.PushResponse(&keeps.ctx, k, m) })
 			},
 		}
 		f.rights[i], err = right.Open(r.task)
@@ -80,12 +80,12 @@ func newFKJoinFixture(t *testing.T, seed uint64, left bool) *fkJoinFixture {
 		Spec: Spec[string, int64, int64]{
 			Node: node, Policy: &flow.Policy{}, Key: serde.String, Descriptor: state.Descriptor{Name: "sent", Kind: "key-value"},
 		},
-		Foreign: serde.Int64, Refers: func(r KeyedEntry[string, int64]) (int64, bool) { return foreignKey(r.Value) }, Alone: joiner.Left,
+		Foreign: serde.Int64, ForeignKey: func(r KeyedEntry[string, int64]) (int64, bool) { return foreignKey(r.Value) }, Unmatched: joiner.Left,
 		Subscribe: func(_ *flow.Context, k int64, s Subscription[int64]) {
 			s = throughSerde(t, SubscriptionSerde[int64]{serde.Int64}, s)
 			f.enqueue(fmt.Sprint("subscriptions to ", k%3), func() { f.rights[k%3].PushLeft(&f.tasks[1+k%3].ctx, k, s) })
 		},
-		Tell: func(_ *flow.Context, k string, m Report[string]) {
+		Notify: func(_ *flow.Context, k string, m Report[string]) {
 			m = throughSerde(t, ReportSerde[string]{serde.String}, m)
 			f.enqueue("of the left", func() { f.result.PushLeft(&keeps.ctx, k, m) })
 		},
@@ -194,7 +194,7 @@ func TestForeignKeyJoinConvergesInAnyOrder(t *testing.T) {
 // checkStores checks the contents of the result and subscription stores.
 func (f *fkJoinFixture) checkStores(want map[string]string) {
 	kept, results := 0, map[string]string{}
-	require.NoError(f.t, f.result.store.All(func(string, *state.Row[Answered[string]]) bool { kept++; return true }))
+	require.NoError(f.t, f.result.store.All(func(string, *state.Row[ForeignRow[string]]) bool { kept++; return true }))
 	require.Equal(f.t, len(f.leftRows), kept, "one row for each left row")
 	require.NoError(f.t, f.result.Each(func(k any, _ window.Span, v any) bool {
 		results[k.(string)] = v.(string)
@@ -239,8 +239,8 @@ func TestForeignKeyJoinRejectsTruncatedMessages(t *testing.T) {
 			_, err := ReportSerde[string]{serde.String}.Decode(b)
 			return err
 		}},
-		{whole(AnsweredSerde[string]{serde.String}.Append(nil, Answered[string]{Number: 1 << 40, Has: true})), 7, func(b []byte) error {
-			_, err := AnsweredSerde[string]{serde.String}.Decode(b)
+		{whole(ForeignRowSerde[string]{serde.String}.Append(nil, ForeignRow[string]{Number: 1 << 40, Has: true})), 7, func(b []byte) error {
+			_, err := ForeignRowSerde[string]{serde.String}.Decode(b)
 			return err
 		}},
 	} {
@@ -255,6 +255,6 @@ func TestForeignKeyJoinRejectsTruncatedMessages(t *testing.T) {
 	require.ErrorIs(t, err, errForeignTruncated)
 	_, err = ReportSerde[string]{serde.String}.Decode([]byte{4, 0, 0})
 	require.ErrorIs(t, err, errForeignTruncated)
-	_, err = AnsweredSerde[string]{serde.String}.Decode([]byte{0, 2})
+	_, err = ForeignRowSerde[string]{serde.String}.Decode([]byte{0, 2})
 	require.ErrorIs(t, err, errForeignTruncated)
 }

@@ -42,7 +42,7 @@ func FuzzForeignKeySubscriberRow(f *testing.F) {
 }
 
 func FuzzForeignKeyResultRow(f *testing.F) {
-	fuzzEnvelope(f, AnsweredSerde[string]{Value: serde.String}, "\x02\x01v")
+	fuzzEnvelope(f, ForeignRowSerde[string]{Value: serde.String}, "\x02\x01v")
 }
 
 func FuzzJoinBufferRow(f *testing.F) {
@@ -66,6 +66,6 @@ func FuzzCumulativeRow(f *testing.F) {
 }
 
 func FuzzCogroupValue(f *testing.F) {
-	streams := []serde.Serde[Share[string]]{contributionSerde[string, string]{value: serde.String}}
+	streams := []serde.Serde[Contribution[string]]{contributionSerde[string, string]{value: serde.String}}
 	fuzzEnvelope(f, cogroupSerde[string]{streams: streams}, "\x00v")
 }

@@ -9,23 +9,23 @@ import (
 
 // A GlobalJoinSpec configures a join of a stream with a global table.
 type GlobalJoinSpec[K, V, K2, V2, R any] struct {
-	Node   int32
-	Policy *flow.Policy
-	Table  *Global[K2, V2]
-	Refers func(V) (K2, bool) // returns the key to look up, or false if there is none
-	Pair   func(V, V2) R
-	Alone  func(V) R // result if no row matches; nil drops the record
-	Next   flow.Push[K, R]
+	Node       int32
+	Policy     *flow.Policy
+	Table      *Global[K2, V2]
+	ForeignKey func(V) (K2, bool) // returns the key to look up, or false if there is none
+	Pair       func(V, V2) R
+	Unmatched  func(V) R // result if no row matches; nil drops the record
+	Next       flow.Push[K, R]
 }
 
 // GlobalJoin returns an operator that derives a key from each value and looks it up in the current contents of a global
 // table. Tombstones are dropped and counted. Null record keys are allowed, since they are not used.
 func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Push[K, V] {
 	retry := retryCopier[V](s.Policy)
-	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
+	s.Pair, s.Unmatched = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Unmatched, retry)
 	var key []byte // scratch
 	refers := func(v V) (r reference[K2]) {
-		r.key, r.refers = s.Refers(v)
+		r.key, r.refers = s.ForeignKey(v)
 		return r
 	}
 	return func(c *flow.Context, k K, v V) {
@@ -48,6 +48,6 @@ func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Pus
 				return
 			}
 		}
-		emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
+		emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Unmatched, s.Next)
 	}
 }

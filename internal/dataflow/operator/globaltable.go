@@ -48,7 +48,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 	}
 	k, _, ok := decode(c, s.Node, policy, rec, s.Key, s.Value)
 	if !ok {
-		if c.Err != nil && !flow.Passes(c.Err) {
+		if c.Err != nil && !flow.IsTransient(c.Err) {
 			c.Err = fmt.Errorf("%w; check the serde of topic %s, or skip such records with stream.OnError(stream.Skip())", c.Err, rec.Topic)
 		}
 		return state.Change{}, false

@@ -62,9 +62,9 @@ func readGlobal(t *testing.T, table *operator.Global[string, int64], seed uint64
 	var k, finished int
 	join := operator.GlobalJoin(operator.GlobalJoinSpec[string, int64, string, int64, int64]{
 		Policy: &flow.Policy{}, Table: table,
-		Refers: func(n int64) (string, bool) { return fmt.Sprint(n), true },
-		Pair:   func(_, row int64) int64 { return row },
-		Alone:  func(int64) int64 { return 0 },
+		ForeignKey: func(n int64) (string, bool) { return fmt.Sprint(n), true },
+		Pair:       func(_, row int64) int64 { return row },
+		Unmatched:  func(int64) int64 { return 0 },
 		Next: func(_ *flow.Context, _ string, row int64) {
 			if row < seen[k] {
 				t.Errorf("key %d went back from %d to %d", k, seen[k], row)

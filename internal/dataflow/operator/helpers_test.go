@@ -62,7 +62,7 @@ func newFixture(t *testing.T) *fixture {
 	r.task = flow.NewTask(0, 5, r, []string{"upstream", "operator"}, open)
 	r.task.Now = func() int64 { return r.now }
 	r.task.Sleep = func(int64) error { return nil }
-	r.task.OnLower(func(n int, deadline int64) {
+	r.task.OnLowerDeadline(func(n int, deadline int64) {
 		require.EqualValues(t, node, n)
 		r.lowered = append(r.lowered, deadline)
 	})

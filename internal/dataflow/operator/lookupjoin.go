@@ -10,7 +10,7 @@ type LookupSpec[K, V, V2, R any] struct {
 	Spec[K, V, R] // only Node, Policy and Key are used
 	Table         View[K, V2]
 	Pair          func(V, V2) R
-	Alone         func(V) R // result if no row matches; nil drops the record
+	Unmatched     func(V) R // result if no row matches; nil drops the record
 	Next          flow.Push[K, R]
 }
 
@@ -18,7 +18,7 @@ type LookupSpec[K, V, V2, R any] struct {
 // or value are dropped and counted.
 func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 	retry := retryCopier[V](s.Policy)
-	s.Pair, s.Alone = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Alone, retry)
+	s.Pair, s.Unmatched = onCopies(s.Pair, retry, deepcopy.For[V2]()), onCopy(s.Unmatched, retry)
 	op := &base[K, V, R]{Spec: s.Spec}
 	return func(c *flow.Context, k K, v V) {
 		if c.Deleted {
@@ -31,7 +31,7 @@ func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 		}
 		row := s.Table(c, k, key)
 		if c.Err == nil {
-			emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Alone, s.Next)
+			emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Unmatched, s.Next)
 		}
 	}
 }

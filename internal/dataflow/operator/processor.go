@@ -19,7 +19,7 @@ type Processor[K, V, V2 any] struct {
 	Call *Call[V2]
 	// Process and OnTimer are the user's callbacks.
 	Process func(c *flow.Context, k K, v V) error
-	Ring    func(c *flow.Context, timer *state.Timer, k K, at int64) error
+	OnTimer func(c *flow.Context, timer *state.Timer, k K, at int64) error
 	Next    flow.Push[K, V2]
 
 	Keyed     bool // it has per-key state or timers
@@ -53,12 +53,12 @@ func (c *Call[V]) Send(v V, deleted bool) {
 }
 
 // SendSideOutput stages send, which emits a record to a side output.
-func (c *Call[V]) SendAside(send func(*flow.Context)) {
+func (c *Call[V]) SendSideOutput(send func(*flow.Context)) {
 	c.sent = append(c.sent, stagedOutput[V]{time: c.Time, headers: c.Headers, side: send})
 }
 
 // Fail marks the call as failed. Only the first error is kept.
-func (c *Call[V]) Refuse(err error) {
+func (c *Call[V]) Fail(err error) {
 	if c.err == nil {
 		c.err = err
 	}
@@ -234,11 +234,11 @@ func (op *processor[K, V, V2]) deliver(c *flow.Context, k K) {
 func (op *processor[K, V, V2]) lowerDeadlines(c *flow.Context) {
 	if d := op.NextEvent(); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(op.Node(), d)
+		c.Task.LowerDeadline(op.Node(), d)
 	}
 	if d := op.NextWall(); d < op.wall {
 		op.wall = d
-		c.Task.LowerWall(d)
+		c.Task.LowerWallDeadline(d)
 	}
 }
 
@@ -308,7 +308,7 @@ func (op *processor[K, V, V2]) fireTimer(c *flow.Context, by state.Clock, a stat
 	op.Clock(c.Task.Now())
 	op.Take(a, c.Time, expired, op.needsRollback())
 	op.user.Shared.begin(c.Time, expired, op.needsRollback())
-	op.call(c, k, watermark, func() error { return op.user.Ring(c, a.Timer, k, a.At) })
+	op.call(c, k, watermark, func() error { return op.user.OnTimer(c, a.Timer, k, a.At) })
 	before.Err = c.Err
 	*c = before
 	return nil

@@ -33,7 +33,7 @@ func (op *retention[K, A]) Deadline() int64 {
 func (op *retention[K, A]) lowerDeadline(c *flow.Context, at int64) {
 	if at < op.reportedDeadline {
 		op.reportedDeadline = at
-		c.Task.Lower(int(op.Spec.Node), at)
+		c.Task.LowerDeadline(int(op.Spec.Node), at)
 	}
 }
 

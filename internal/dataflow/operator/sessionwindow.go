@@ -129,7 +129,7 @@ func (op *session[K, V, A]) fold(
 	op.store.Touch(r)
 	if d := op.window.ClosesAt(last); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 	return r
 }

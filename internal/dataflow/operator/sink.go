@@ -8,7 +8,7 @@ import (
 )
 
 // A PartitionFunc is a user function that assigns a record to one of n partitions.
-type Placer[K, V any] func(c *flow.Context, k K, v V, n int) int
+type PartitionFunc[K, V any] func(c *flow.Context, k K, v V, n int) int
 
 // A Sink encodes records and writes them to a topic.
 type Sink[K, V any] struct {
@@ -18,7 +18,7 @@ type Sink[K, V any] struct {
 	Value       serde.Serde[V]
 	Partitioner flow.Partitioner
 	Topic       *flow.Topic
-	Place       Placer[K, V]            // overrides Partitioner if not nil
+	Place       PartitionFunc[K, V]     // overrides Partitioner if not nil
 	Internal    bool                    // a repartition topic: records carry their watermark
 	Window      int                     // length of the window suffix of keys
 	Skip        func(value []byte) bool // optional; reports whether to omit a record

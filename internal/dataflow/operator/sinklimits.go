@@ -13,16 +13,16 @@ type limitChecker struct {
 }
 
 // checkLimits returns the Kafka timestamp for the current record, or the reason why the topic would reject it.
-func (t *limitChecker) checkLimits(c *flow.Context, to *flow.Topic, key, value []byte) (ms int64, rejection *flow.RefusalError) {
+func (t *limitChecker) checkLimits(c *flow.Context, to *flow.Topic, key, value []byte) (ms int64, rejection *flow.RejectionError) {
 	if to.Timed && to.Behind < math.MaxInt64 {
 		t.now = c.Task.Now()
 	}
-	rejection = to.Refuses(key, value, c.Headers, c.Time, t.now)
+	rejection = to.CheckRecord(key, value, c.Headers, c.Time, t.now)
 	if rejection == nil || rejection.Reason != flow.Future {
 		return c.Time, rejection
 	}
 	t.now = c.Task.Now()
-	rejection = to.Refuses(key, value, c.Headers, c.Time, t.now)
+	rejection = to.CheckRecord(key, value, c.Headers, c.Time, t.now)
 	if rejection != nil && mayBeFiredEarly(c) {
 		return t.now + min(to.Ahead, 0), nil
 	}
@@ -42,7 +42,7 @@ func mayBeFiredEarly(c *flow.Context) bool {
 
 // rejectOutput applies the error policy to a record that its topic would reject. If a computed result has no store key,
 // its dead letter uses the sink's key.
-func rejectOutput(c *flow.Context, p *flow.Policy, node int32, key []byte, rejection *flow.RefusalError) {
+func rejectOutput(c *flow.Context, p *flow.Policy, node int32, key []byte, rejection *flow.RejectionError) {
 	raw := c.RawKey
 	if raw == nil {
 		c.RawKey = key

@@ -82,7 +82,7 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 	op.store.Touch(r)
 	if d := op.fixed.ClosesAt(start); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 }
 

@@ -135,7 +135,7 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 	}
 	if d := op.store.Deadline(); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 }
 

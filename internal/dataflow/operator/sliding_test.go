@@ -29,7 +29,7 @@ func BenchmarkWindows(b *testing.B) {
 			return Sliced(t, s, window.Hopping(time.Minute, 10*time.Second).Grace(5*time.Second))
 		},
 		"cumulative": func(t *flow.Task, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
-			return Growing(t, s, window.Cumulative(10*time.Second, window.Tumbling(time.Minute)).Grace(5*time.Second))
+			return Cumulative(t, s, window.Cumulative(10*time.Second, window.Tumbling(time.Minute)).Grace(5*time.Second))
 		},
 	}
 	for _, keys := range []int{1_000, 250_000} {

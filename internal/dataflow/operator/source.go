@@ -61,7 +61,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 	}
 	defer func() { _ = recover() }()
 	v, err := s.Value.Decode(rec.Value)
-	if flow.Passes(err) {
+	if flow.IsTransient(err) {
 		s.peeked.rec, s.peeked.value, s.peeked.err = rec, v, err
 		return math.MinInt64
 	}
@@ -142,7 +142,7 @@ func (s *Source[K, V]) tooFarAhead(ms int64, now func() int64) bool {
 func begin(c *flow.Context, rec *kgo.Record, ms int64) {
 	c.Time = ms
 	c.Window = window.Span{}
-	c.Headers = flow.Own(rec.Headers)
+	c.Headers = flow.ForwardedHeaders(rec.Headers)
 	c.Deleted = rec.Value == nil
 	c.NullKey = rec.Key == nil
 	c.RawKey = nil
@@ -176,7 +176,7 @@ func reject(c *flow.Context, node int32, p *flow.Policy, what string, rec *kgo.R
 
 // undecodable wraps a deserialization error, adding remedies if the user's policy will stop the app.
 func undecodable(what string, p *flow.Policy, rec *kgo.Record, err error) error {
-	if p.Action != flow.Stop || p == stopPolicy || flow.Passes(err) {
+	if p.Action != flow.Stop || p == stopPolicy || flow.IsTransient(err) {
 		return fmt.Errorf("cannot decode the %s: %w", what, err)
 	}
 	return fmt.Errorf("cannot decode the %s: %w; check the serde of topic %s, or handle such records with "+

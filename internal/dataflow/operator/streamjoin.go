@@ -277,7 +277,7 @@ func (op *Join[K, L, R, O]) buffer(c *flow.Context, buffered *state.Buffered[joi
 	op.store.Touch(r)
 	if d := op.roundUpToStep(op.window.OverAt(current.Side, current.Time)); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 }
 

@@ -78,9 +78,9 @@ func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error
 }
 
 // Describe names the encodings of both sides.
-func (s joinRecordSerde[L, R]) Describe() string { return DescribeWaiting(s.left, s.right) }
+func (s joinRecordSerde[L, R]) Describe() string { return DescribeJoinBuffer(s.left, s.right) }
 
 // DescribeJoinBuffer returns the store descriptor's encoding name for a stream-stream join.
-func DescribeWaiting[L, R any](left serde.Serde[L], right serde.Serde[R]) string {
+func DescribeJoinBuffer[L, R any](left serde.Serde[L], right serde.Serde[R]) string {
 	return fmt.Sprintf("join(%s,%s)", serde.Describe(left), serde.Describe(right))
 }

@@ -33,14 +33,14 @@ type Change[V any] struct{ Old, New Entry[V] }
 type View[K, V any] func(c *flow.Context, k K, key []byte) Entry[V]
 
 // A Visibility specifies when a view stops returning rows whose TTL has elapsed.
-type Sight bool
+type Visibility bool
 
 const (
 	// Live hides rows that have expired for the current record.
-	Live Sight = false
+	Live Visibility = false
 	// UntilDeleted returns a row until its expiry has been emitted as a Change, which keeps lookups consistent with
 	// earlier changes.
-	Told Sight = true
+	UntilDeleted Visibility = true
 )
 
 func entryOf[V any](r *state.Row[V]) Entry[V] {
@@ -49,11 +49,11 @@ func entryOf[V any](r *state.Row[V]) Entry[V] {
 
 // Provided returns the view that node registers with the task. It is resolved on first use, because node's operator may
 // not be built yet.
-func Provided[K, V any](t *flow.Task, node int, s Sight) View[K, V] {
+func Provided[K, V any](t *flow.Task, node int, s Visibility) View[K, V] {
 	var view View[K, V]
 	return func(c *flow.Context, k K, key []byte) Entry[V] {
 		if view == nil {
-			views, ok := t.Provided(node).(func(Sight) View[K, V])
+			views, ok := t.Provided(node).(func(Visibility) View[K, V])
 			if !ok {
 				c.Fail(fmt.Errorf("operator %s: its table is not part of task %d_%d", t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
@@ -65,8 +65,8 @@ func Provided[K, V any](t *flow.Task, node int, s Sight) View[K, V] {
 }
 
 // viewsOf returns a constructor for views of a key-value store.
-func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Sight) View[K, V] {
-	return func(s Sight) View[K, V] {
+func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Visibility) View[K, V] {
+	return func(s Visibility) View[K, V] {
 		return func(c *flow.Context, _ K, key []byte) Entry[V] {
 			r, err := e.store.Get(key)
 			if err != nil {

@@ -41,7 +41,7 @@ func (op *projectedTable[K, G, A]) open[V any](
 		op.store.TellChangesOf(visible)
 	}
 	views := viewsOf[K](&op.expiring, op.expiryWatermark)
-	t.Provide(op.Node(), func(s Sight) View[K, A] {
+	t.Provide(op.Node(), func(s Visibility) View[K, A] {
 		rows := views(s)
 		return func(c *flow.Context, k K, key []byte) Entry[A] { return row(rows(c, k, key)) }
 	})

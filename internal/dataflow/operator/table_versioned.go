@@ -64,7 +64,7 @@ func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
 	op.store.Touch(r)
 	if d := op.Deadline(); d < op.reportedDeadline {
 		op.reportedDeadline = d
-		c.Task.Lower(int(op.Spec.Node), d)
+		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
 }
 

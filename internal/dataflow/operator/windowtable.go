@@ -23,12 +23,12 @@ func ByWindow[K, V any](next flow.Push[window.Key[K], Change[V]]) flow.Push[K, C
 }
 
 // ByWindowView returns a View, keyed by window.Key, of the windowed store that node provides.
-func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Sight) View[window.Key[K], V] {
+func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Visibility) View[window.Key[K], V] {
 	var view WindowView[V]
 	var buf []byte
 	return func(c *flow.Context, k window.Key[K], _ []byte) Entry[V] {
 		if view == nil {
-			views, ok := t.Provided(node).(func(Sight) WindowView[V])
+			views, ok := t.Provided(node).(func(Visibility) WindowView[V])
 			if !ok {
 				c.Fail(fmt.Errorf("operator %s: its table is not part of task %d_%d", t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
@@ -45,8 +45,8 @@ func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Sight
 }
 
 // fixedView returns a constructor for views of a tumbling or hopping window store.
-func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Context) int64) func(Sight) WindowView[A] {
-	return func(s Sight) WindowView[A] {
+func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
+	return func(s Visibility) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
 			start := span.StartMs()
 			if w.EndOf(start) != span.EndMs() || s == Live && w.Late(start, now(c)) {
@@ -65,8 +65,8 @@ func fixedView[A any](store *state.Window[A], w window.Fixed, now func(*flow.Con
 }
 
 // sessionView returns a constructor for views of a session store.
-func sessionView[A any](store *state.Session[A], w window.Session, now func(*flow.Context) int64) func(Sight) WindowView[A] {
-	return func(s Sight) WindowView[A] {
+func sessionView[A any](store *state.Session[A], w window.Session, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
+	return func(s Visibility) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
 			last := span.EndMs() - 1
 			if s == Live && w.Late(last, now(c)) {

@@ -87,7 +87,7 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 
 // MarkWatermarkSent records that the transaction contains a watermark record from this task, which must therefore
 // commit offsets to be fenced.
-func (t *Task) Told() { t.watermarkSent = true }
+func (t *Task) MarkWatermarkSent() { t.watermarkSent = true }
 
 // MayCommit reports whether the task's progress fits in the offset metadata. If window closing was interrupted at a
 // very long key, it must continue before the task can commit.
@@ -240,12 +240,12 @@ func (t *Task) TakeDrops() map[flow.DropKey]int64 {
 }
 
 // TakeDeadLetters returns and resets the counts of dead letters, by topic.
-func (t *Task) TakeLetters() map[string]int64 {
-	if len(t.flow.Letters) == 0 {
+func (t *Task) TakeDeadLetters() map[string]int64 {
+	if len(t.flow.DeadLetters) == 0 {
 		return nil
 	}
-	l := t.flow.Letters
-	t.flow.Letters = map[string]int64{}
+	l := t.flow.DeadLetters
+	t.flow.DeadLetters = map[string]int64{}
 	return l
 }
 
@@ -268,7 +268,7 @@ func (t *Task) Rows(store string, f func(key any, w window.Span, value any) bool
 			return true, o.Each(f)
 		}
 		variable, ok := strings.CutPrefix(store, o.node.Name+".")
-		if p, has := o.Stateful.(flow.Piecewise); ok && has {
+		if p, has := o.Stateful.(flow.VariableStore); ok && has {
 			return true, p.EachOf(variable, f)
 		}
 	}

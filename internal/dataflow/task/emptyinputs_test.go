@@ -20,7 +20,7 @@ func TestEmptyInputs(t *testing.T) {
 		return newFixture(t, top, 1).open(0, 0)
 	}
 	topics := func(tk *task.Task) (list []string) {
-		for _, in := range tk.Silent() {
+		for _, in := range tk.EmptyInputs() {
 			list = append(list, in.Topic)
 		}
 		return list

@@ -47,7 +47,7 @@ type Input struct {
 	backlog backlog
 	future  futureCheck
 
-	Held bool // fetching is paused; see UpdateBackpressure
+	Paused bool // fetching is paused; see UpdateBackpressure
 
 	read   int64     // records since the last commit, for metrics
 	newest time.Time // timestamp of the last processed record
@@ -79,11 +79,11 @@ func (in *Input) Queued() int { return len(in.queue) - in.head }
 
 // UpdateBackpressure sets Paused when more than limit records are queued and clears it below half of limit. It reports
 // whether Paused changed.
-func (in *Input) Crowded(limit int) bool {
-	if n := in.Queued(); in.Held == (n > limit || in.Held && n >= limit/2) {
+func (in *Input) UpdateBackpressure(limit int) bool {
+	if n := in.Queued(); in.Paused == (n > limit || in.Paused && n >= limit/2) {
 		return false
 	}
-	in.Held = !in.Held
+	in.Paused = !in.Paused
 	return true
 }
 

@@ -18,8 +18,8 @@ func TestBackpressureHysteresis(t *testing.T) {
 		{100, false, false}, {101, true, true}, {101, false, true}, {50, false, true}, {49, true, false}, {100, false, false}, {0, false, false},
 	} {
 		in.queue = make([]*kgo.Record, c.queued)
-		require.Equal(t, c.changes, in.Crowded(100), "%d queued", c.queued)
-		require.Equal(t, c.paused, in.Held, "%d queued", c.queued)
+		require.Equal(t, c.changes, in.UpdateBackpressure(100), "%d queued", c.queued)
+		require.Equal(t, c.paused, in.Paused, "%d queued", c.queued)
 	}
 }
 

@@ -3,7 +3,7 @@ package task
 import "slices"
 
 // isLookupOnly reports whether an input only feeds lookup tables; see graph.Node.LookupOnly.
-func (t *Task) isLookupOnly(in *Input) bool { return t.cfg.Plan.Nodes[in.node].Aside }
+func (t *Task) isLookupOnly(in *Input) bool { return t.cfg.Plan.Nodes[in.node].LookupOnly }
 
 // excludeLookupOnly excludes lookup-only inputs from the watermark.
 func (t *Task) excludeLookupOnly() {

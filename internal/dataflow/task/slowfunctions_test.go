@@ -166,7 +166,7 @@ func slowOperators(t *testing.T, j *slowJob) (ops []string) {
 		for _, tk := range tasks {
 			before := tk.Read()
 			run(t, tk)
-			watch.Did(int(tk.Read() - before))
+			watch.AddRecords(int(tk.Read() - before))
 			commit(t, tk, number)
 		}
 	}

@@ -76,13 +76,13 @@ func TestLaggingInputIsNotIdle(t *testing.T) {
 		return requested
 	}
 	require.True(t, tick())
-	tk.Answer("left", f.now, 3)
+	tk.ReportEndOffset("left", f.now, 3)
 	require.False(t, tk.Idle(), "three records are still to come")
 	tk.Add("left", []*kgo.Record{rec("left", 2, 1)}, 3)
 	run(t, tk)
 	require.False(t, tick(), "a record arrived within the timeout")
 	require.True(t, tick())
-	tk.Answer("left", f.now, 3)
+	tk.ReportEndOffset("left", f.now, 3)
 	require.True(t, tk.Idle())
 	tk.Add("left", []*kgo.Record{rec("left", 3, 1)}, 4)
 	run(t, tk)
@@ -155,7 +155,7 @@ func TestOffsetsNameAllInputsOrNone(t *testing.T) {
 		{Topic: "right", Meta: checkpoint.NoMeta},
 	}, commit(t, tk, 2))
 	require.Empty(t, commit(t, tk, 3))
-	tk.Told()
+	tk.MarkWatermarkSent()
 	require.Len(t, commit(t, tk, 4), 2)
 	require.Empty(t, commit(t, tk, 5))
 }

@@ -126,7 +126,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 	for _, n := range p.Subs[id.Sub].Sources {
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := newInput(n, topic, id.Partition)
-			in.writersVary = in.Internal && p.Varies(p.Writer(n))
+			in.writersVary = in.Internal && p.ReadsPattern(p.Writer(n))
 			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
 			list = append(list, in)
 		}
@@ -144,8 +144,8 @@ func New(cfg Config) (*Task, error) {
 	t.flow = flow.NewTask(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
 	t.flow.Trace = cfg.Trace
 	t.flow.App, t.flow.Now, t.flow.Sleep, t.flow.Holds = cfg.Plan.App, cfg.Now, cfg.Sleep, t.sub.Holds
-	t.flow.InTurn, t.flow.Router = t.sub.InTurn, cfg.Plan
-	t.flow.Naming = func(node int) *flow.Naming { return cfg.Plan.NamingOf(cfg.Plan.Nodes[node]) }
+	t.flow.Synchronous, t.flow.Router = t.sub.Synchronous, cfg.Plan
+	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return cfg.Plan.IdempotencyScheme(cfg.Plan.Nodes[node]) }
 	if cfg.Life != nil {
 		t.flow.Life = cfg.Life
 	}
@@ -164,9 +164,9 @@ func New(cfg Config) (*Task, error) {
 		return t, err
 	}
 	t.linkOps()
-	t.flow.OnLower(t.lowerDeadline)
+	t.flow.OnLowerDeadline(t.lowerDeadline)
 	t.clock = cfg.Now()
-	t.flow.OnLowerWall(func(at int64) { t.wallDeadline = min(t.wallDeadline, at) })
+	t.flow.OnLowerWallDeadline(func(at int64) { t.wallDeadline = min(t.wallDeadline, at) })
 	t.findDeadline()
 	t.committed = t.summarize()
 	t.beginCatchUp()

@@ -28,7 +28,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 }
 
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
-func (t *Task) Answer(topic string, sentAtMs, end int64) {
+func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
 	in := t.Input(topic)
 	if in == nil || in.Internal {
 		return
@@ -45,7 +45,7 @@ func (t *Task) Answer(topic string, sentAtMs, end int64) {
 
 // EmptyInputs returns the fully consumed inputs that have no watermark yet and no idle timeout. They block the task's
 // watermark until a record arrives.
-func (t *Task) Silent() (list []*Input) {
+func (t *Task) EmptyInputs() (list []*Input) {
 	for _, in := range t.inputs {
 		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None &&
 			in.fetched >= in.end && !in.done && !t.isLookupOnly(in) {

@@ -9,12 +9,12 @@ import (
 // A retryState tracks a transient deserialization error. Only this task backs off: the worker continues to commit, run
 // other tasks and take part in the group.
 type retryState struct {
-	flow.Trouble
+	flow.Backoff
 	until int64 // wall-clock time at which the backoff ends
 }
 
 // TransientError returns the error that the task is retrying, or nil.
-func (t *Task) Trouble() error {
+func (t *Task) TransientError() error {
 	if t.retry == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (t *Task) inBackoff() bool { return t.retry != nil && t.cfg.Now() < t.retry
 // This is safe because the record has had no effect yet.
 func (t *Task) requeueIfTransient(in *Input, r *kgo.Record) bool {
 	err := t.ctx.Err
-	if !flow.Passes(err) {
+	if !flow.IsTransient(err) {
 		return false
 	}
 	t.ctx.Err = nil
@@ -38,7 +38,7 @@ func (t *Task) requeueIfTransient(in *Input, r *kgo.Record) bool {
 	if t.retry == nil {
 		t.retry = &retryState{}
 	}
-	wait, shouldLog := t.retry.Again(err, now)
+	wait, shouldLog := t.retry.RecordFailure(err, now)
 	if t.retry.until = now + wait.Milliseconds(); shouldLog {
 		t.flow.Log.Warn("transient serde error; retrying the record after a backoff", "task", t.ID, "error", err)
 	}

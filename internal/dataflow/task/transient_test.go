@@ -58,7 +58,7 @@ func TestTransientDecodeErrorIsRetried(t *testing.T) {
 			require.Equal(t, []string{"a"}, step([]*kgo.Record{record(0, "a")}))
 			failures = 2
 			require.Empty(t, step([]*kgo.Record{record(1, "b"), record(2, "c")}))
-			require.ErrorIs(t, tk.Trouble(), errUnavailable)
+			require.ErrorIs(t, tk.TransientError(), errUnavailable)
 			require.False(t, tk.Ready(), "the task is backing off")
 			offsets, err := tk.Offsets()
 			require.NoError(t, err)
@@ -70,7 +70,7 @@ func TestTransientDecodeErrorIsRetried(t *testing.T) {
 			require.False(t, tk.Ready(), "the backoff has doubled")
 			f.now++
 			require.Equal(t, []string{"b", "c"}, step(nil))
-			require.NoError(t, tk.Trouble())
+			require.NoError(t, tk.TransientError())
 			require.Empty(t, tk.TakeDrops())
 		})
 	}

@@ -13,7 +13,7 @@ import (
 
 // A WatermarkWriter writes one worker's watermark records, which propagate event time through repartition topics. It
 // remembers what it last sent, so it must be replaced after an aborted transaction.
-type Controls struct {
+type WatermarkWriter struct {
 	plan        *graph.Plan
 	upstream    func(topic string) int32
 	minInterval int64
@@ -29,19 +29,19 @@ type sentWatermarks struct {
 
 // Intervals between watermark records, in wall-clock ms.
 const (
-	ControlEvery   = 200  // when a watermark or idle flag has changed
-	ControlAtLeast = 5000 // when nothing has changed
+	MinWatermarkInterval = 200  // when a watermark or idle flag has changed
+	MaxWatermarkInterval = 5000 // when nothing has changed
 )
 
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. upstream returns the number
 // of tasks that write a repartition topic.
-func NewControls(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *Controls {
-	return &Controls{plan: p, upstream: upstream, minInterval: minInterval, lastSent: map[string]*sentWatermarks{}}
+func NewWatermarkWriter(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *WatermarkWriter {
+	return &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval, lastSent: map[string]*sentWatermarks{}}
 }
 
 // Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, or
 // MaxWatermarkInterval has elapsed.
-func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
+func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 	due := false
 	c.each(tasks, func(topic string, writers []*Task, ps []watermark.Progress, behind []byte) {
 		due = due || c.due(topic, ps, behind, nowMs)
@@ -52,7 +52,7 @@ func (c *Controls) Due(tasks []*Task, nowMs int64) bool {
 // Write sends the watermark records that are due to every partition of their topics, in the open transaction, and marks
 // the tasks involved as changed. Call it after flushing the tasks and before collecting their offsets. tasks must
 // contain all of the worker's tasks, in any order.
-func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
+func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 	var failed error
 	c.each(tasks, func(name string, writers []*Task, ps []watermark.Progress, behind []byte) {
 		if failed != nil || !c.due(name, ps, behind, nowMs) {
@@ -68,7 +68,7 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: behind}})
 		}
 		for _, t := range writers {
-			t.Told()
+			t.MarkWatermarkSent()
 		}
 		c.lastSent[name] = &sentWatermarks{nowMs, ps, behind}
 	})
@@ -76,7 +76,7 @@ func (c *Controls) Write(tasks []*Task, nowMs int64, out Output) error {
 }
 
 // each calls f for every repartition topic that tasks write, with the writing tasks and their progress.
-func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
+func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
 	for _, sub := range c.plan.Subs {
 		if len(sub.Repartitions) == 0 {
 			continue
@@ -103,9 +103,9 @@ func (c *Controls) each(tasks []*Task, f func(topic string, writers []*Task, ps 
 }
 
 // due reports whether ps should be sent to the topic now.
-func (c *Controls) due(topic string, ps []watermark.Progress, behind []byte, nowMs int64) bool {
+func (c *WatermarkWriter) due(topic string, ps []watermark.Progress, behind []byte, nowMs int64) bool {
 	last := c.lastSent[topic]
-	if last == nil || nowMs < last.at || nowMs-last.at >= ControlAtLeast {
+	if last == nil || nowMs < last.at || nowMs-last.at >= MaxWatermarkInterval {
 		return true
 	}
 	changed := !slices.Equal(last.behind, behind)

@@ -53,7 +53,7 @@ func (f *fixture) takeWatermarks(topic string) []watermark.Progress {
 
 func TestWatermarkRecords(t *testing.T) {
 	f := newFixture(t, twoRepartitions(), 2)
-	c := task.NewControls(f.plan, func(string) int32 { return 2 }, task.ControlEvery)
+	c := task.NewWatermarkWriter(f.plan, func(string) int32 { return 2 }, task.MinWatermarkInterval)
 	one, two := f.open(0, 1), f.open(0, 0)
 	reader := f.open(1, 0)
 	tasks := []*task.Task{one, reader}
@@ -79,7 +79,7 @@ func TestWatermarkRecords(t *testing.T) {
 	one.Add("left", []*kgo.Record{rec("left", 0, 100)}, 1)
 	run(t, one)
 	require.Nil(t, write(againTopic), "the minimum interval has not elapsed")
-	f.now += task.ControlEvery
+	f.now += task.MinWatermarkInterval
 	require.NoError(t, c.Write(tasks, f.now, f))
 	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 100}}, f.takeWatermarks(againTopic))
 	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.takeWatermarks("app-results-repartition"),
@@ -90,13 +90,13 @@ func TestWatermarkRecords(t *testing.T) {
 		write(againTopic), "a new task is reported immediately")
 	f.takeWatermarks("app-results-repartition")
 
-	f.now += task.ControlAtLeast - 1
+	f.now += task.MaxWatermarkInterval - 1
 	require.Nil(t, write(againTopic))
 	f.now++
 	require.Len(t, write(againTopic), 2, "unchanged watermarks are resent periodically")
 
 	f.now += 1000
-	two.Tick(f.now, false, func(topic string, _ int32) { two.Answer(topic, f.now, 0) })
+	two.Tick(f.now, false, func(topic string, _ int32) { two.ReportEndOffset(topic, f.now, 0) })
 	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}},
 		write(againTopic))
 }

@@ -66,7 +66,7 @@ type Topic struct {
 	Key   string   `json:"key,omitempty"`
 	Value string   `json:"value,omitempty"`
 	// Takes describes the expected record format of an input topic, for tools that produce to it.
-	Takes *Takes `json:"takes,omitempty"`
+	Takes *InputFormat `json:"takes,omitempty"`
 	// Partitions is the partition count set in the topology. It is 0 if the count comes from the existing topic or from
 	// the inputs of the sub-topology that writes it.
 	Partitions int32 `json:"partitions,omitempty"`
@@ -85,11 +85,11 @@ const (
 )
 
 // InternalRoles lists the roles of internal topics, which the application creates itself.
-var Own = []string{Repartition, Changelog, DatabaseLog}
+var InternalRoles = []string{Repartition, Changelog, DatabaseLog}
 
 // Internal reports whether t is an internal topic, created and used only by the application.
 func (t Topic) Internal() bool {
-	return slices.ContainsFunc(Own, t.Is)
+	return slices.ContainsFunc(InternalRoles, t.Is)
 }
 
 // Is reports whether the topic has a role.

@@ -12,7 +12,7 @@ import (
 )
 
 // InputFormat describes the records that an application expects in an input topic. Older job binaries do not report it.
-type Takes struct {
+type InputFormat struct {
 	Key         *Shape `json:"key,omitempty"`
 	Value       *Shape `json:"value,omitempty"`
 	Partitioner string `json:"partitioner"`      // "murmur2", "crc32", or "own" for a custom partitioner

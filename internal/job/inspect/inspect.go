@@ -51,7 +51,7 @@ type Input struct {
 var ErrUnknown = errors.New("application not found: no consumer group with that name has committed offsets")
 
 // Describe fetches the status of the named application from the brokers.
-func Look(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
+func Describe(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
 	group, err := Group(ctx, admin, name)
 	if err != nil {
 		return nil, err

@@ -70,7 +70,7 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 			return err
 		}
 		if len(args) > 0 || os.Getenv("WEIR_ID") != "" { // both can change the topology
-			p.Job, err = Ask(ctx, p.Path, target, args)
+			p.Job, err = Describe(ctx, p.Path, target, args)
 		}
 		return err
 	case serr == nil && info.Mode().IsRegular() && !strings.HasSuffix(target, ".go"):
@@ -93,7 +93,7 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 			return err
 		}
 	}
-	p.Job, err = Ask(ctx, p.Path, target, args)
+	p.Job, err = Describe(ctx, p.Path, target, args)
 	return err
 }
 
@@ -118,7 +118,7 @@ func checkExecutable(path string) error {
 const describeTimeout = 20 * time.Second
 
 // Describe runs the job binary at path to obtain its description. name identifies the binary in errors.
-func Ask(ctx context.Context, path, name string, args []string) (*describe.Job, error) {
+func Describe(ctx context.Context, path, name string, args []string) (*describe.Job, error) {
 	return runDescribe(ctx, path, name, args)
 }
 

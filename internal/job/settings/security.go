@@ -45,7 +45,7 @@ func (v Values) tls() ([]kgo.Opt, error) {
 	if _, err := trusted.get(); err != nil {
 		return nil, fmt.Errorf("%s: tls-ca: %w", v["tls-ca"].Origin, err)
 	}
-	return []kgo.Opt{kgo.Dialer(client.Secured(func() *tls.Config {
+	return []kgo.Opt{kgo.Dialer(client.TLSDialer(func() *tls.Config {
 		now := config.Clone()
 		now.RootCAs, _ = trusted.get() // cannot fail after the successful load above
 		return now

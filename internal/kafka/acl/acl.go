@@ -23,14 +23,14 @@ type Use uint8
 
 // Bits of Use.
 const (
-	Reads    Use = 1 << iota // sources and global tables
-	Writes                   // sinks
-	Letters                  // dead-letter topics: written, and read for metrics
-	Internal                 // changelog and repartition topics: created, written, read and purged
+	Reads       Use = 1 << iota // sources and global tables
+	Writes                      // sinks
+	DeadLetters                 // dead-letter topics: written, and read for metrics
+	Internal                    // changelog and repartition topics: created, written, read and purged
 )
 
 // Permission is one ACL entry: an operation on a literal or prefixed resource.
-type Right struct {
+type Permission struct {
 	Kind      kmsg.ACLResourceType
 	Name      string // resource name, or prefix if Prefixed
 	Prefixed  bool
@@ -49,11 +49,11 @@ var needs = []struct {
 }{
 	{Internal, kmsg.ACLOperationCreate, ""},
 	{Reads | Internal, kmsg.ACLOperationRead, ""},
-	{Letters, kmsg.ACLOperationRead, "the metrics of open dead letters are missing"},
+	{DeadLetters, kmsg.ACLOperationRead, "the metrics of open dead letters are missing"},
 	{Internal, kmsg.ACLOperationWrite, ""},
-	{Writes | Letters, kmsg.ACLOperationWrite, "the application fails on its first write to the topic"},
+	{Writes | DeadLetters, kmsg.ACLOperationWrite, "the application fails on its first write to the topic"},
 	{Internal, kmsg.ACLOperationDelete, "internal topics grow without bound"},
-	{Reads | Writes | Letters | Internal, kmsg.ACLOperationDescribeConfigs, ""},
+	{Reads | Writes | DeadLetters | Internal, kmsg.ACLOperationDescribeConfigs, ""},
 }
 
 // Permissions returns all ACLs that the application needs on user topics, internal topics, its group and its
@@ -61,28 +61,28 @@ var needs = []struct {
 // abort each other's orphaned transactions.
 //
 // No cluster ACL is needed: since Kafka 2.8, Write on a topic also permits idempotent writes.
-func (a *App) Rights() (all []Right) {
+func (a *App) Permissions() (all []Permission) {
 	var internal []string
 	for _, name := range a.names() {
 		if a.Topics[name]&Internal != 0 {
 			internal = append(internal, name)
 			continue
 		}
-		all = append(all, permissionsFor(a.Topics[name], Right{Kind: kmsg.ACLResourceTypeTopic, Name: name, Of: []string{name}})...)
+		all = append(all, permissionsFor(a.Topics[name], Permission{Kind: kmsg.ACLResourceTypeTopic, Name: name, Of: []string{name}})...)
 	}
 	for _, prefix := range a.Patterns {
-		r := Right{Kind: kmsg.ACLResourceTypeTopic, Name: prefix, Prefixed: true, Of: []string{prefix + "*"}}
+		r := Permission{Kind: kmsg.ACLResourceTypeTopic, Name: prefix, Prefixed: true, Of: []string{prefix + "*"}}
 		if prefix == "" { // Kafka uses a literal wildcard instead of an empty prefix
 			r.Name, r.Prefixed = "*", false
 		}
 		all = append(all, permissionsFor(Reads, r)...)
 	}
 	if len(internal)+len(a.Patterns) > 0 { // pattern matches are stored in the inventory topic
-		all = append(all, permissionsFor(Internal, Right{Kind: kmsg.ACLResourceTypeTopic, Name: a.Name + "-", Prefixed: true, Of: internal})...)
+		all = append(all, permissionsFor(Internal, Permission{Kind: kmsg.ACLResourceTypeTopic, Name: a.Name + "-", Prefixed: true, Of: internal})...)
 	}
-	all = append(all, Right{Kind: kmsg.ACLResourceTypeGroup, Name: a.Name, Operation: kmsg.ACLOperationRead, Of: []string{a.Name}})
+	all = append(all, Permission{Kind: kmsg.ACLResourceTypeGroup, Name: a.Name, Operation: kmsg.ACLOperationRead, Of: []string{a.Name}})
 	if a.ExactlyOnce {
-		all = append(all, Right{
+		all = append(all, Permission{
 			Kind: kmsg.ACLResourceTypeTransactionalId, Name: txn.ID(a.Name, ""), Prefixed: true,
 			Operation: kmsg.ACLOperationWrite, Of: a.IDs,
 		})
@@ -99,12 +99,12 @@ func (a *App) names() (names []string) {
 }
 
 // permissionsFor returns one copy of r for each operation that use requires.
-func permissionsFor(use Use, r Right) (list []Right) {
+func permissionsFor(use Use, r Permission) (list []Permission) {
 	for _, n := range needs {
 		if use&n.use == 0 {
 			continue
 		}
-		if i := slices.IndexFunc(list, func(r Right) bool { return r.Operation == n.operation }); i >= 0 {
+		if i := slices.IndexFunc(list, func(r Permission) bool { return r.Operation == n.operation }); i >= 0 {
 			continue // needs lists the required variant first
 		}
 		r.Operation, r.Without = n.operation, n.without
@@ -120,4 +120,4 @@ var operations = map[kmsg.ACLOperation]string{
 }
 
 // OperationName returns the name of the operation in the form that kafka-acls.sh accepts.
-func (r Right) OperationName() string { return operations[r.Operation] }
+func (r Permission) OperationName() string { return operations[r.Operation] }

@@ -18,11 +18,11 @@ import (
 
 // app covers every kind of topic use. Its internal topics do not exist yet.
 var app = &acl.App{Name: "job", ExactlyOnce: true, IDs: []string{"job.one.0", "job.one.1"}, Topics: map[string]acl.Use{
-	"in": acl.Reads, "out": acl.Writes, "both": acl.Reads | acl.Writes, "dead": acl.Letters,
+	"in": acl.Reads, "out": acl.Writes, "both": acl.Reads | acl.Writes, "dead": acl.DeadLetters,
 	"job-counts-changelog": acl.Internal, "job-by-word-repartition": acl.Internal,
 }}
 
-func fakeACL(r acl.Right) kfake.ACL {
+func fakeACL(r acl.Permission) kfake.ACL {
 	a := kfake.ACL{Resource: r.Kind, Name: r.Name, Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: r.Operation, Allow: true}
 	if r.Prefixed {
 		a.Pattern = kmsg.ACLResourcePatternTypePrefixed
@@ -32,7 +32,7 @@ func fakeACL(r acl.Right) kfake.ACL {
 
 // A user who lacks one ACL is reported exactly that ACL.
 func TestMissingReportsEachAbsentACL(t *testing.T) {
-	all := app.Rights()
+	all := app.Permissions()
 	opts := []kfake.Opt{
 		kfake.EnableSASL(), kfake.EnableACLs(), kfake.SeedTopics(1, "in", "out", "both", "dead"), kfake.User("PLAIN", "nobody", "x"),
 	}
@@ -54,7 +54,7 @@ func TestMissingReportsEachAbsentACL(t *testing.T) {
 		}
 	}
 	c := kafkatest.Fake(t, append(opts, kfake.User("PLAIN", "creator", "x", anyTopic...))...)
-	missing := func(user string) (needed, useful []acl.Right) {
+	missing := func(user string) (needed, useful []acl.Permission) {
 		t.Helper()
 		cl := kafkatest.NewClient(t, c.ListenAddrs(), kgo.SASL(plain.Auth{User: user, Pass: "x"}.AsMechanism()))
 		needed, useful, err := acl.Missing(t.Context(), cl, app)
@@ -64,11 +64,11 @@ func TestMissingReportsEachAbsentACL(t *testing.T) {
 	for i, r := range all {
 		needed, useful := missing(fmt.Sprint(i))
 		if r.Without == "" || r.Name == "out" && r.Operation == kmsg.ACLOperationWrite { // without Write, this topic is invisible
-			require.Equal(t, []string{acl.List([]acl.Right{r})}, strings.Split(acl.List(needed), "; "))
+			require.Equal(t, []string{acl.List([]acl.Permission{r})}, strings.Split(acl.List(needed), "; "))
 			require.Empty(t, useful)
 		} else {
 			require.Empty(t, needed)
-			require.Equal(t, acl.List([]acl.Right{r}), acl.List(useful))
+			require.Equal(t, acl.List([]acl.Permission{r}), acl.List(useful))
 		}
 	}
 	for _, user := range []string{fmt.Sprint(len(all)), "creator"} {
@@ -77,7 +77,7 @@ func TestMissingReportsEachAbsentACL(t *testing.T) {
 	}
 	needed, useful := missing("nobody")
 	require.Len(t, append(needed, useful...), len(all))
-	err := error(&acl.MissingError{Rights: needed})
+	err := error(&acl.MissingError{Permissions: needed})
 	for _, refusal := range []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed} {
 		require.ErrorIs(t, err, refusal)
 	}
@@ -90,7 +90,7 @@ func TestMissingReportsEachAbsentACL(t *testing.T) {
 func TestTopicPatternsUsePrefixedACLs(t *testing.T) {
 	a := &acl.App{Name: "app", Patterns: []string{"orders.", ""}}
 	var got []string
-	for _, r := range a.Rights() {
+	for _, r := range a.Permissions() {
 		if r.Operation == kmsg.ACLOperationRead {
 			got = append(got, fmt.Sprint(r.Kind, " ", r.Name, " ", r.Prefixed))
 		}

@@ -12,16 +12,16 @@ import (
 )
 
 // MissingError lists the required ACLs that an application lacks.
-type MissingError struct{ Rights []Right }
+type MissingError struct{ Permissions []Permission }
 
 func (e *MissingError) Error() string {
-	return "the application is missing required ACLs: " + List(e.Rights) +
+	return "the application is missing required ACLs: " + List(e.Permissions) +
 		". Grant them with kafka-acls.sh; streamrun describe JOB --acls prints the commands"
 }
 
 // Unwrap returns the Kafka authorization errors that correspond to the missing ACLs.
 func (e *MissingError) Unwrap() (errs []error) {
-	for _, r := range e.Rights {
+	for _, r := range e.Permissions {
 		if err := kinds[r.Kind].refusal; !slices.ContainsFunc(errs, func(has error) bool { return errors.Is(has, err) }) {
 			errs = append(errs, err)
 		}
@@ -43,7 +43,7 @@ var kinds = map[kmsg.ACLResourceType]struct {
 const maxListed = 5
 
 // List formats permissions for messages, grouping the operations by resource.
-func List(perms []Right) string {
+func List(perms []Permission) string {
 	var of, texts []string // resources, and the operations on each
 	for _, r := range perms {
 		names, more := r.Of, ""
@@ -68,7 +68,7 @@ func List(perms []Right) string {
 }
 
 // split separates required from optional permissions, and sorts the optional ones by the consequence of lacking them.
-func split(perms []Right) (needed, useful []Right) {
+func split(perms []Permission) (needed, useful []Permission) {
 	for _, r := range perms {
 		if r.Without == "" {
 			needed = append(needed, r)
@@ -76,6 +76,6 @@ func split(perms []Right) (needed, useful []Right) {
 			useful = append(useful, r)
 		}
 	}
-	slices.SortStableFunc(useful, func(a, b Right) int { return cmp.Compare(a.Without, b.Without) })
+	slices.SortStableFunc(useful, func(a, b Permission) int { return cmp.Compare(a.Without, b.Without) })
 	return needed, useful
 }

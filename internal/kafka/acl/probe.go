@@ -19,8 +19,8 @@ import (
 // Metadata responses include the authorized operations of topics, even nonexistent ones (KIP-430). Brokers report them
 // for groups only if the group exists, and never for transactional IDs. Those resources are probed with invalid
 // requests, which works because a broker authorizes a request before validating it.
-func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Right, err error) {
-	perms := app.Rights()
+func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Permission, err error) {
+	perms := app.Permissions()
 	lacks := make([][]string, len(perms)) // denied resources, indexed like perms
 	var topics map[string]topicAccess
 	var topicsErr error
@@ -54,7 +54,7 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Ri
 		}
 	}
 	_ = g.Wait() // errors are collected in errs and topicsErr
-	var missing []Right
+	var missing []Permission
 	for i, r := range perms {
 		slices.Sort(lacks[i])
 		if r.Of = lacks[i]; len(r.Of) == 0 {
@@ -114,7 +114,7 @@ func (s topicAccess) may(op kmsg.ACLOperation) bool {
 }
 
 // topicsLacking adds the denied topics of each topic permission to lacks, and returns the access to every topic.
-func topicsLacking(ctx context.Context, cl *kgo.Client, perms []Right, lacks [][]string) (map[string]topicAccess, error) {
+func topicsLacking(ctx context.Context, cl *kgo.Client, perms []Permission, lacks [][]string) (map[string]topicAccess, error) {
 	topics, err := fetchTopicAccess(ctx, cl, perms)
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func topicsLacking(ctx context.Context, cl *kgo.Client, perms []Right, lacks [][
 }
 
 // fetchTopicAccess fetches the authorized operations of the topics named in perms.
-func fetchTopicAccess(ctx context.Context, cl *kgo.Client, perms []Right) (map[string]topicAccess, error) {
+func fetchTopicAccess(ctx context.Context, cl *kgo.Client, perms []Permission) (map[string]topicAccess, error) {
 	req, topics := kmsg.NewPtrMetadataRequest(), map[string]topicAccess{}
 	req.IncludeTopicAuthorizedOperations = true
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all topics

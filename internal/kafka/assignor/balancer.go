@@ -28,7 +28,7 @@ type Config struct {
 	Warm func() []WarmTask
 	// Copying returns the status of the instance's standby replicas, under the same rules as Warm. Nil means that the
 	// instance cannot host replicas.
-	Copying func() *Copying
+	Copying func() *ReplicaStatus
 	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
 	// ParseMemberInfo. It does not affect assignment.
 	Address string
@@ -101,7 +101,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	if b.cfg.Warm != nil {
 		warm = sortedWarm(b.cfg.Warm())
 	}
-	var copying *Copying
+	var copying *ReplicaStatus
 	if b.cfg.Copying != nil {
 		if copying = b.cfg.Copying(); copying != nil {
 			copying.Ready = sortedTasks(copying.Ready)

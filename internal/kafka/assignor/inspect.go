@@ -13,7 +13,7 @@ func Assigned(assignment []byte) ([]Task, error) {
 }
 
 // MemberInfo describes a worker, as decoded from a DescribeGroups response.
-type Seen struct {
+type MemberInfo struct {
 	Instance string
 	Address  string // interactive query address of the instance, or empty
 	Tasks    []Task // active tasks of the worker
@@ -21,16 +21,16 @@ type Seen struct {
 }
 
 // ParseMemberInfo decodes a group member's join metadata and assignment.
-func Look(joined *kmsg.ConsumerMemberMetadata, assigned *kmsg.ConsumerMemberAssignment) (Seen, error) {
+func ParseMemberInfo(joined *kmsg.ConsumerMemberMetadata, assigned *kmsg.ConsumerMemberAssignment) (MemberInfo, error) {
 	member, err := parseMember(joined.AppendTo(nil))
 	if err != nil {
-		return Seen{}, err
+		return MemberInfo{}, err
 	}
 	share, err := parseShare(assigned.AppendTo(nil))
 	if err != nil {
-		return Seen{}, err
+		return MemberInfo{}, err
 	}
-	seen := Seen{Instance: member.instance, Address: member.address, Tasks: share.tasks, Copies: share.copies}
+	seen := MemberInfo{Instance: member.instance, Address: member.address, Tasks: share.tasks, Copies: share.copies}
 	if member.copying != nil {
 		seen.Copies = sortedTasks(slices.Concat(seen.Copies, member.copying.Ready))
 	}

@@ -23,7 +23,7 @@ type cluster struct {
 func (c *cluster) join(instance, zone string, workers, standbys int) {
 	for w := range workers {
 		c.members = append(c.members, Member{
-			ID: fmt.Sprintf("%s.%d", instance, w), Instance: instance, Generation: -1, Copying: &Copying{Zone: zone, Standbys: standbys},
+			ID: fmt.Sprintf("%s.%d", instance, w), Instance: instance, Generation: -1, Copying: &ReplicaStatus{Zone: zone, Standbys: standbys},
 		})
 	}
 }

@@ -23,17 +23,17 @@ type WarmTask struct {
 
 // Member is the leader's view of one worker, used as input to Plan.
 type Member struct {
-	ID         string     // unique and stable, which keeps plans stable
-	Instance   string     // the process: its members share local state
-	Owned      []Task     // the tasks that the member claims to run
-	Generation int32      // latest generation up to which the member has missed none
-	Warm       []WarmTask // the tasks whose state the member's instance holds
-	Refused    bool       // incompatible with the group: gets no tasks, but its claims still withhold tasks
-	Copying    *Copying   // nil if the instance cannot host replicas
+	ID         string         // unique and stable, which keeps plans stable
+	Instance   string         // the process: its members share local state
+	Owned      []Task         // the tasks that the member claims to run
+	Generation int32          // latest generation up to which the member has missed none
+	Warm       []WarmTask     // the tasks whose state the member's instance holds
+	Refused    bool           // incompatible with the group: gets no tasks, but its claims still withhold tasks
+	Copying    *ReplicaStatus // nil if the instance cannot host replicas
 }
 
 // ReplicaStatus is the standby configuration and replica progress that an instance reports when it joins.
-type Copying struct {
+type ReplicaStatus struct {
 	Standbys int    // standby replicas per task; the group uses the maximum over all members
 	Zone     string // for rack-aware placement of replicas
 	Ready    []Task // tasks whose replicas have caught up to within a few records

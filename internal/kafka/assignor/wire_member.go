@@ -19,7 +19,7 @@ type memberData struct {
 	owned       []Task
 	warm        []WarmTask
 	partitions  map[string][]int32 // partitions of the owned tasks
-	copying     *Copying           // nil if the instance cannot host replicas
+	copying     *ReplicaStatus     // nil if the instance cannot host replicas
 	address     string             // interactive query address, or empty
 }
 
@@ -90,7 +90,7 @@ func parseMember(metadata []byte) (memberData, error) {
 	sections := r.sections()
 	d.address = sections[addressTag]
 	if body, has := sections[copyingTag]; has {
-		d.copying = &Copying{}
+		d.copying = &ReplicaStatus{}
 		r.within(body, func(r *wireReader) {
 			d.copying.Zone, d.copying.Standbys, d.copying.Ready = r.text(), int(r.number(math.MaxInt32)), r.tasks()
 		})

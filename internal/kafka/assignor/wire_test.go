@@ -26,7 +26,7 @@ func someShare() shareData {
 
 func TestWireRoundTrip(t *testing.T) {
 	copying, answering := someMember(), someMember()
-	copying.copying = &Copying{Standbys: 1, Zone: "a", Ready: []Task{{0, 2}}}
+	copying.copying = &ReplicaStatus{Standbys: 1, Zone: "a", Ready: []Task{{0, 2}}}
 	answering.copying, answering.address = copying.copying, "10.0.0.7:8090"
 	for _, want := range []memberData{someMember(), copying, answering, {generation: -1, partitions: map[string][]int32{}}} {
 		metadata := want.encode([]string{"clicks", "orders"})
@@ -141,7 +141,7 @@ func TestWireMatchesReleasedVersions(t *testing.T) {
 		"\x02\x00\x01\x80\x80\x80\x80\x80\x20\x02\x02\x00"
 	const copies = "\x01\x01\x06\x01a\x01\x01\x00\x02"
 	copying := someMember()
-	copying.copying = &Copying{Standbys: 1, Zone: "a", Ready: []Task{{0, 2}}}
+	copying.copying = &ReplicaStatus{Standbys: 1, Zone: "a", Ready: []Task{{0, 2}}}
 	require.Equal(t, first+"\x00", string(written(someMember())))
 	require.Equal(t, first+copies, string(written(copying)))
 	answering := copying
@@ -159,17 +159,17 @@ func TestWireMatchesReleasedVersions(t *testing.T) {
 
 func TestParseMemberInfo(t *testing.T) {
 	member, share := someMember(), someShare()
-	member.address, member.copying = "10.0.0.7:8090", &Copying{Ready: []Task{{0, 9}, {3, 3}}}
+	member.address, member.copying = "10.0.0.7:8090", &ReplicaStatus{Ready: []Task{{0, 9}, {3, 3}}}
 	share.copies = []Task{{0, 9}, {1, 1}}
 	var joined kmsg.ConsumerMemberMetadata
 	var assigned kmsg.ConsumerMemberAssignment
 	require.NoError(t, joined.ReadFrom(member.encode(nil)))
 	require.NoError(t, assigned.ReadFrom(share.encode()))
-	seen, err := Look(&joined, &assigned)
+	seen, err := ParseMemberInfo(&joined, &assigned)
 	require.NoError(t, err)
-	require.Equal(t, Seen{Instance: "host-1", Address: "10.0.0.7:8090", Tasks: share.tasks, Copies: []Task{{0, 9}, {1, 1}, {3, 3}}}, seen)
-	_, err = Look(&kmsg.ConsumerMemberMetadata{}, &assigned)
+	require.Equal(t, MemberInfo{Instance: "host-1", Address: "10.0.0.7:8090", Tasks: share.tasks, Copies: []Task{{0, 9}, {1, 1}, {3, 3}}}, seen)
+	_, err = ParseMemberInfo(&kmsg.ConsumerMemberMetadata{}, &assigned)
 	require.ErrorIs(t, err, errWire)
-	_, err = Look(&joined, &kmsg.ConsumerMemberAssignment{})
+	_, err = ParseMemberInfo(&joined, &kmsg.ConsumerMemberAssignment{})
 	require.ErrorIs(t, err, errWire)
 }

@@ -177,7 +177,7 @@ func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
 func (c *Client) Pause(parts map[string][]int32) { c.kgo.PauseFetchPartitions(parts) }
 
 // Unpause resumes fetching partitions from where they were paused.
-func (c *Client) GoOn(parts map[string][]int32) { c.kgo.ResumeFetchPartitions(parts) }
+func (c *Client) Unpause(parts map[string][]int32) { c.kgo.ResumeFetchPartitions(parts) }
 
 // closeTimeout is how long Close waits before it cancels pending requests.
 const closeTimeout = 2 * time.Second

@@ -16,7 +16,7 @@ type rawConnKey struct{}
 
 // TLSDialer returns a dial function for kgo.Dialer that calls config for each connection. Unlike kgo.DialTLSConfig, it
 // allows the TLS configuration to change.
-func Secured(config func() *tls.Config) func(ctx context.Context, network, address string) (net.Conn, error) {
+func TLSDialer(config func() *tls.Config) func(ctx context.Context, network, address string) (net.Conn, error) {
 	direct := &net.Dialer{Timeout: dialTimeout}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if secured, ok := ctx.Value(rawConnKey{}).(*bool); ok {

@@ -18,7 +18,7 @@ func (c *Client) BlockRebalance() {
 
 // ConfirmMembership sends a heartbeat and returns nil if the client is still a group member. franz-go sends no
 // heartbeats while a join is pending.
-func (c *Client) Ask(ctx context.Context) error {
+func (c *Client) ConfirmMembership(ctx context.Context) error {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.InstanceID = c.cfg.Group, &c.cfg.Instance
 	req.MemberID, req.Generation = c.kgo.GroupMetadata()

@@ -94,9 +94,9 @@ func (c *Catalog) describe(t *flow.Topic, configs []kadm.Config) {
 		case kv.Key == "delete.retention.ms" && err == nil:
 			c.deleteRetention[t.Name] = time.Duration(min(n, math.MaxInt64/1_000_000)) * time.Millisecond
 		case kv.Key == "retention.ms" && err == nil && n >= 0:
-			t.Keeps = max(t.Keeps, n)
+			t.RetentionMs = max(t.RetentionMs, n)
 		case kv.Key == "retention.ms" && err == nil, kv.Key == "cleanup.policy" && kv.MaybeValue() == "compact":
-			t.Keeps = flow.Forever
+			t.RetentionMs = flow.Forever
 		}
 		t.Limits.Read(kv.Key, kv.MaybeValue())
 	}
@@ -121,7 +121,7 @@ func (c *Catalog) find(ctx context.Context, name string) (*flow.Topic, error) {
 }
 
 // UsesLogAppendTime reports whether the brokers overwrite the record timestamps of a topic.
-func (c *Catalog) Stamps(name string) bool {
+func (c *Catalog) UsesLogAppendTime(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.logAppendTime[name]
@@ -129,7 +129,7 @@ func (c *Catalog) Stamps(name string) bool {
 
 // MarkDenied records that a background operation on a topic failed permanently, for example for lack of an ACL. It
 // returns true the first time, so that the failure is logged once per instance.
-func (c *Catalog) Lacks(operation, topic string) bool {
+func (c *Catalog) MarkDenied(operation, topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.denied[operation+" "+topic]

@@ -22,7 +22,7 @@ func TestReachDetectsTLSMismatch(t *testing.T) {
 	secure := kafkatest.Fake(t, kfake.TLS(&tls.Config{Certificates: certified.TLS.Certificates})).ListenAddrs()
 	plain := kafkatest.Fake(t).ListenAddrs()
 	trusting := kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true})
-	ours := kgo.Dialer(Secured(func() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }))
+	ours := kgo.Dialer(TLSDialer(func() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }))
 	for _, c := range []struct {
 		name    string
 		brokers []string

@@ -37,5 +37,5 @@ func TestTopicLookupFailureIsTransient(t *testing.T) {
 		stop()
 	}()
 	_, err := c.Outputs().Topic("late")
-	require.True(t, flow.Passes(err), "%v", err)
+	require.True(t, flow.IsTransient(err), "%v", err)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // IsTransient reports whether err indicates unavailable or busy brokers, so that a retry may succeed.
-func Passes(err error) bool {
+func IsTransient(err error) bool {
 	var network net.Error
 	var protocol *kerr.Error
 	var file *fs.PathError
@@ -40,11 +40,11 @@ const (
 
 // Retry calls do, retrying transient broker errors for up to a minute. It is used during startup, when brokers may be
 // restarting.
-func Persist(ctx context.Context, log *slog.Logger, do func() error) error {
+func Retry(ctx context.Context, log *slog.Logger, do func() error) error {
 	began, logged := time.Now(), time.Now()
 	for {
 		err := do()
-		if err == nil || !Passes(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > retryTimeout {
+		if err == nil || !IsTransient(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > retryTimeout {
 			return err
 		}
 		if time.Since(logged) > retryLogInterval {

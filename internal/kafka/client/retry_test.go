@@ -37,7 +37,7 @@ func TestRetry(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				err := Persist(t.Context(), slog.New(slog.DiscardHandler), func() error {
+				err := Retry(t.Context(), slog.New(slog.DiscardHandler), func() error {
 					if time.Since(began) < test.away {
 						return test.err
 					}
@@ -58,7 +58,7 @@ func TestRetryStopsOnCancellation(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
-		err := Persist(ctx, slog.New(slog.DiscardHandler), func() error { return errGone })
+		err := Retry(ctx, slog.New(slog.DiscardHandler), func() error { return errGone })
 		require.ErrorIs(t, err, errGone)
 		require.ErrorIs(t, err, ctx.Err(), "the error includes the context's error")
 		require.Equal(t, time.Second, time.Since(began))

@@ -13,7 +13,7 @@ import (
 // holds the consumed offsets with the epoch of the last record; partitions without an epoch are skipped. For each log
 // that diverges before the consumed offset, the result has the divergence offset and the preceding epoch, or -1 if
 // unknown.
-func Parted(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
+func FindTruncated(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
 	req := kadm.OffsetForLeaderEpochRequest{}
 	read.Each(func(o kadm.Offset) {
 		if o.At > 0 && o.LeaderEpoch >= 0 {

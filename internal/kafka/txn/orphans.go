@@ -18,7 +18,7 @@ func ID(group, member string) string { return group + "." + member }
 
 // OrphanFencer aborts transactions left open by departed group members. Otherwise they hold back the last stable offset
 // and block the task's new owner until the transaction times out. It is safe for concurrent use.
-type Heir struct {
+type OrphanFencer struct {
 	Client *kgo.Client
 	Group  string
 	Topics []string // topics written only by members of the group
@@ -28,7 +28,7 @@ type Heir struct {
 }
 
 // RecordMembers remembers the group's current members for later AbortOrphans calls. It ignores errors.
-func (h *Heir) Meet(ctx context.Context) {
+func (h *OrphanFencer) RecordMembers(ctx context.Context) {
 	if h.mu.lock(ctx) != nil {
 		return
 	}
@@ -40,7 +40,7 @@ func (h *Heir) Meet(ctx context.Context) {
 // may share the ID prefix, so it aborts only transactions that write to Topics or belong to a previously seen member.
 //
 // A member that was merely paused loses its uncommitted work, which it could not commit after eviction anyway.
-func (h *Heir) Inherit(ctx context.Context) (aborted []string, err error) {
+func (h *OrphanFencer) AbortOrphans(ctx context.Context) (aborted []string, err error) {
 	if err := h.mu.lock(ctx); err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (h *Heir) Inherit(ctx context.Context) (aborted []string, err error) {
 }
 
 // open returns the open transactions whose IDs have the group's prefix.
-func (h *Heir) open(ctx context.Context, admin *kadm.Client) (open []kadm.DescribedTransaction, err error) {
+func (h *OrphanFencer) open(ctx context.Context, admin *kadm.Client) (open []kadm.DescribedTransaction, err error) {
 	const ongoing = "Ongoing"
 	listed, err := admin.ListTransactions(ctx, nil, []string{ongoing})
 	if err != nil {
@@ -88,7 +88,7 @@ func (h *Heir) open(ctx context.Context, admin *kadm.Client) (open []kadm.Descri
 }
 
 // members returns the transactional IDs of the current members and adds them to h.seen.
-func (h *Heir) members(ctx context.Context, admin *kadm.Client) (map[string]bool, error) {
+func (h *OrphanFencer) members(ctx context.Context, admin *kadm.Client) (map[string]bool, error) {
 	described, err := admin.DescribeGroups(ctx, h.Group)
 	if err == nil {
 		err = described[h.Group].Err

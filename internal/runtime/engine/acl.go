@@ -25,11 +25,11 @@ func checkACLs(ctx context.Context, cfg *Config, cl *kgo.Client) error {
 		cfg.Log.Debug("could not verify all ACLs of the app", "error", err)
 	}
 	if len(needed) > 0 {
-		return &acl.MissingError{Rights: needed}
+		return &acl.MissingError{Permissions: needed}
 	}
 	for _, r := range optional {
 		cfg.Log.Warn("an optional ACL is missing; continuing without it (grant it with kafka-acls.sh)",
-			"right", acl.List([]acl.Right{r}), "without_it", r.Without)
+			"right", acl.List([]acl.Permission{r}), "without_it", r.Without)
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func aclResources(cfg *Config) *acl.App {
 			a.Topics[n.Topic] |= acl.Writes
 		}
 		if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
-			a.Topics[n.Policy.Topic] |= acl.Letters
+			a.Topics[n.Policy.Topic] |= acl.DeadLetters
 		}
 	}
 	for _, topic := range internalTopics(cfg.Plan) {

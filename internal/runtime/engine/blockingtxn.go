@@ -28,7 +28,7 @@ type blockingTxn struct {
 // read_committed consumers, so the source appears to have no records. Only the instance that has the first task runs
 // the check.
 func watchBlockingTxns(ctx context.Context, cfg *Config, admin *kadm.Client, catalog *client.Catalog, workers *workerSet) error {
-	after := cmp.Or(cfg.Replaced.HeldAfter, blockingTxnWarnAfter)
+	after := cmp.Or(cfg.Replaced.BlockingTxnAfter, blockingTxnWarnAfter)
 	t := time.NewTicker(after / 4)
 	defer t.Stop()
 	topics := sourceTopics(cfg.Plan)
@@ -81,7 +81,7 @@ func warnOfBlockingTxns(
 ) {
 	holders, err := txn.Holders(ctx, admin, stalled)
 	if err != nil {
-		if catalog.Lacks("DESCRIBE", "transactions") && ctx.Err() == nil {
+		if catalog.MarkDenied("DESCRIBE", "transactions") && ctx.Err() == nil {
 			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
 		}
 		return

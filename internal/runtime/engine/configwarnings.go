@@ -21,7 +21,7 @@ func warnOfReplays(p *graph.Plan, topic func(name string) *flow.Topic, log *slog
 		for _, up := range p.Upstream(n) {
 			for _, name := range replayableTopics(up) {
 				t := topic(name)
-				if t == nil || seen[name] || t.Keeps <= n.Horizon {
+				if t == nil || seen[name] || t.RetentionMs <= n.Horizon {
 					continue
 				}
 				seen[name] = true
@@ -45,10 +45,10 @@ func replayableTopics(n *graph.Node) (names []string) {
 }
 
 func retentionText(t *flow.Topic) string {
-	if t.Keeps == flow.Forever {
+	if t.RetentionMs == flow.Forever {
 		return "unlimited"
 	}
-	return (time.Duration(t.Keeps) * time.Millisecond).String()
+	return (time.Duration(t.RetentionMs) * time.Millisecond).String()
 }
 
 // warnOfLogAppendTime warns about source topics that use LogAppendTime. The broker overwrites the producer's timestamps
@@ -57,7 +57,7 @@ func warnOfLogAppendTime(cfg *Config, catalog *client.Catalog) {
 	names := sourceTopics(cfg.Plan)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if catalog.Stamps(name) {
+		if catalog.UsesLogAppendTime(name) {
 			cfg.Log.Warn("source topic uses LogAppendTime, so event time is the broker's append time unless it is extracted "+
 				"from values with stream.Topic.Timestamps",
 				"topic", name, "message_timestamp_type", "LogAppendTime")

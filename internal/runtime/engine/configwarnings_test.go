@@ -39,7 +39,7 @@ func TestShortDeduplicationWindowWarning(t *testing.T) {
 			if !ok {
 				return nil
 			}
-			return &flow.Topic{Name: name, Keeps: ms}
+			return &flow.Topic{Name: name, RetentionMs: ms}
 		}, slog.New(slog.NewTextHandler(&text, nil)))
 		return text.String()
 	}

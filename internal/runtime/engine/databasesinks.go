@@ -58,13 +58,13 @@ func checkDatabase(ctx context.Context, cfg *Config, n *graph.Node) error {
 }
 
 // newDatabases creates the manager of database sinks. It returns nil if the topology has none.
-func (e *Engine) newDatabases() *database.Keeper {
+func (e *Engine) newDatabases() *database.Manager {
 	if !e.cfg.Plan.HasDatabases() {
 		return nil
 	}
 	k := database.New(database.Config{
 		Plan: e.cfg.Plan, Catalog: e.catalog, Admin: e.admin, Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
-		Log: e.cfg.Log, Metrics: e.metrics, MostWaiting: e.cfg.Replaced.MostWaiting,
+		Log: e.cfg.Log, Metrics: e.metrics, MostWaiting: e.cfg.Replaced.MaxSinkLag,
 	})
 	e.databases.Store(k)
 	return k

@@ -40,11 +40,11 @@ func (e *Engine) reportDLQMetrics(ctx context.Context, topics []string) error {
 		return fmt.Errorf("cannot create a Kafka client for dead-letter metrics: %w", err)
 	}
 	defer cl.Close()
-	counts := map[string]*dlq.Census{}
+	counts := map[string]*dlq.Counter{}
 	for _, topic := range topics {
-		counts[topic] = dlq.NewCensus(cl, topic)
+		counts[topic] = dlq.NewCounter(cl, topic)
 	}
-	t := time.NewTicker(cmp.Or(e.cfg.Replaced.LettersEvery, dlqCountInterval))
+	t := time.NewTicker(cmp.Or(e.cfg.Replaced.DLQCountEvery, dlqCountInterval))
 	defer t.Stop()
 	for {
 		select {
@@ -60,16 +60,16 @@ func (e *Engine) reportDLQMetrics(ctx context.Context, topics []string) error {
 
 // updateDLQGauges sets the gauges of one dead-letter topic. Counting reads the whole topic, so only one instance does
 // it.
-func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq.Census) {
+func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq.Counter) {
 	if !e.workers.hasFirstTask() {
-		e.metrics.LettersOpen.DeleteLabelValues(topic)
-		e.metrics.LetterAge.DeleteLabelValues(topic)
+		e.metrics.DeadLettersOpen.DeleteLabelValues(topic)
+		e.metrics.DeadLetterAge.DeleteLabelValues(topic)
 		return
 	}
 	open, oldest, err := counter.Count(ctx)
 	if err != nil {
 		e.cfg.Log.Debug("dead letters could not be counted", "topic", topic, "error", err)
-		if client.Permanent(err) && e.catalog.Lacks("READ", topic) {
+		if client.Permanent(err) && e.catalog.MarkDenied("READ", topic) {
 			e.cfg.Log.Warn("dead-letter metrics are unavailable because the app is not authorized to read the topic; grant the "+
 				"ACL with kafka-acls.sh --add --operation Read --topic", "topic", topic, "right", "READ", "error", err)
 		}
@@ -79,6 +79,6 @@ func (e *Engine) updateDLQGauges(ctx context.Context, topic string, counter *dlq
 	if open > 0 {
 		age = max(time.Since(oldest), 0).Seconds()
 	}
-	e.metrics.LettersOpen.WithLabelValues(topic).Set(float64(open))
-	e.metrics.LetterAge.WithLabelValues(topic).Set(age)
+	e.metrics.DeadLettersOpen.WithLabelValues(topic).Set(float64(open))
+	e.metrics.DeadLetterAge.WithLabelValues(topic).Set(age)
 }

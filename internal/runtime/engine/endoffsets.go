@@ -67,7 +67,7 @@ func sourceEnds(ctx context.Context, cfg *Config, admin *kadm.Client) (kadm.List
 func listOffsets(
 	ctx context.Context, cfg *Config, list func(context.Context, ...string) (kadm.ListedOffsets, error), names []string,
 ) (offsets kadm.ListedOffsets, err error) {
-	err = client.Persist(ctx, cfg.Log, func() error {
+	err = client.Retry(ctx, cfg.Log, func() error {
 		if offsets, err = list(ctx, names...); err != nil {
 			return err
 		}

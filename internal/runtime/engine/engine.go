@@ -81,19 +81,19 @@ type Engine struct {
 	catalog     *client.Catalog
 	offsetFetch int16 // oldest OffsetFetch version that the brokers support
 	metrics     *metrics.App
-	orphans     *txn.Heir // nil without exactly-once
+	orphans     *txn.OrphanFencer // nil without exactly-once
 
 	// Replaced by the goroutine of Run between rounds, and read-only during a round.
-	topicManager *topics.Keeper
+	topicManager *topics.Manager
 	layout       *topics.Layout
 	watch        *topics.Watch
 	globals      *globaltable.Reader // nil without global tables
 
 	// Safe for concurrent use.
-	standbys  atomic.Pointer[standby.Keeper]  // nil for stateless topologies and bounded runs
-	databases atomic.Pointer[database.Keeper] // nil without database sinks
-	leaving   atomic.Bool                     // set by Leave
-	logOnce   worker.Told
+	standbys  atomic.Pointer[standby.Manager]  // nil for stateless topologies and bounded runs
+	databases atomic.Pointer[database.Manager] // nil without database sinks
+	leaving   atomic.Bool                      // set by Leave
+	logOnce   worker.LogOnce
 }
 
 // concurrentOpens limits how many tasks an instance opens and restores concurrently.
@@ -121,8 +121,8 @@ func New(cfg Config) *Engine {
 // Router returns the router for interactive queries against the whole app. It may be used before Run.
 func (e *Engine) Router() query.Router { return e.queries.Router() }
 
-// Answers returns the HTTP handler of the JSON query API.
-func (e *Engine) Answers() http.Handler { return e.queries.Handler() }
+// QueryHandler returns the HTTP handler of the JSON query API.
+func (e *Engine) QueryHandler() http.Handler { return e.queries.Handler() }
 
 // Ready returns nil if all assigned tasks are running and all sink databases are available. Otherwise the error describes
 // what the app is waiting for.
@@ -250,9 +250,9 @@ func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(strin
 	databases := e.newDatabases()
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
 		cfg := e.workerConfig(i, bounded, end)
-		cfg.Stay = stay
+		cfg.KeepMembership = stay
 		if standbys != nil {
-			cfg.Copies, cfg.Balance.Copying = standbys, standbys.Report
+			cfg.Standbys, cfg.Balance.Copying = standbys, standbys.Report
 		}
 		if databases != nil {
 			cfg.Databases = databases

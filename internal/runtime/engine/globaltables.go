@@ -28,9 +28,9 @@ func (e *Engine) loadGlobals(ctx context.Context) error {
 	fetchBytes := int32(min(max(e.memory.buffers/4, 1<<20), 16<<20))
 	e.globals = &globaltable.Reader{
 		Options: append(e.clientOptions(), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)),
-		Admin:   e.admin, Log: e.cfg.Log, Waits: e.health.setPhase,
-		Count: e.recordGlobalMetrics, Lost: e.countTruncation,
-		Away: func(cause error) { e.health.globalErr.Store(&cause) },
+		Admin:   e.admin, Log: e.cfg.Log, OnWait: e.health.setPhase,
+		Count: e.recordGlobalMetrics, OnTruncated: e.countTruncation,
+		OnBlocked: func(cause error) { e.health.globalErr.Store(&cause) },
 	}
 	for _, n := range nodes {
 		t, err := globaltable.Open(e.local.db, n, e.cfg.Plan.Names, e.globalBytes()/int64(len(nodes)))

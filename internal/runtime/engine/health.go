@@ -68,7 +68,7 @@ func (h *health) monitor(ctx context.Context, cl *kgo.Client) error {
 	h.mu.Lock()
 	h.samples, h.stoppingSince, h.replayedAt = nil, time.Time{}, time.Now()
 	h.mu.Unlock()
-	t := time.NewTicker(min(cmp.Or(h.cfg.Replaced.StillAfter, workerStuckAfter)/4, restoreStalledAfter/4))
+	t := time.NewTicker(min(cmp.Or(h.cfg.Replaced.StuckAfter, workerStuckAfter)/4, restoreStalledAfter/4))
 	defer t.Stop()
 	for {
 		select {
@@ -96,7 +96,7 @@ func (h *health) sample(ctx context.Context, cl *kgo.Client) {
 		if i == len(h.samples) {
 			h.samples = append(h.samples, loopSample{})
 		}
-		if s := w.Turn(); h.samples[i].state != s {
+		if s := w.Heartbeat(); h.samples[i].state != s {
 			h.samples[i] = loopSample{state: s, at: now}
 		} else {
 			blocked = append(blocked, i)
@@ -115,7 +115,7 @@ func (h *health) sample(ctx context.Context, cl *kgo.Client) {
 		switch t := &h.samples[i]; {
 		case brokersDown:
 			t.at = now
-		case !t.warned && now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StillAfter/2, workerWarnAfter):
+		case !t.warned && now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StuckAfter/2, workerWarnAfter):
 			t.warned = true
 			h.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes",
 				"worker", workerName(h.cfg.Instance, i), "since", utc(t.at))
@@ -139,7 +139,7 @@ func (h *health) live() error {
 	now := time.Now()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	switch after := cmp.Or(h.cfg.Replaced.StillAfter, shutdownStuckAfter); {
+	switch after := cmp.Or(h.cfg.Replaced.StuckAfter, shutdownStuckAfter); {
 	case h.runErr != nil:
 		return fmt.Errorf("the app has stopped: %w", h.runErr)
 	case !h.stoppingSince.IsZero() && now.Sub(h.stoppingSince) > after:
@@ -148,7 +148,7 @@ func (h *health) live() error {
 		return nil
 	}
 	for i, t := range h.samples {
-		if now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StillAfter, workerStuckAfter) {
+		if now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StuckAfter, workerStuckAfter) {
 			return fmt.Errorf("worker %s has made no progress since %s; a user function may be blocked; restarting the process "+
 				"resumes from the last commit", workerName(h.cfg.Instance, i), utc(t.at))
 		}
@@ -181,12 +181,12 @@ func (h *health) ready() error {
 func (h *health) notReady(s worker.State) error {
 	left := h.restoring.Remaining.Load()
 	if s.Stuck || left <= 0 {
-		return errors.New("the app is waiting for " + s.Waits)
+		return errors.New("the app is waiting for " + s.WaitReason)
 	}
-	text := fmt.Sprintf("the app is waiting for %s: %d changelog records remaining", s.Waits, left)
+	text := fmt.Sprintf("the app is waiting for %s: %d changelog records remaining", s.WaitReason, left)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if read := h.replayedAt; time.Since(read) > cmp.Or(h.cfg.Replaced.StillAfter, restoreStalledAfter) {
+	if read := h.replayedAt; time.Since(read) > cmp.Or(h.cfg.Replaced.StuckAfter, restoreStalledAfter) {
 		text += fmt.Sprintf("; no progress since %s, possibly because of an open transaction in the changelog: see streamrun txn list", utc(read))
 	}
 	return errors.New(text)

@@ -48,7 +48,7 @@ func (w *healthFixture) start(do func(string) (string, error)) {
 	top.Stream(stream.NewTopic("words", serde.String, serde.String)).TryMap(do).GroupByKey().Count("words").Updates().
 		To(stream.NewTopic("counts", serde.String, serde.Int64))
 	cfg := stream.Config{Brokers: w.fake.ListenAddrs(), StateDir: w.t.TempDir(), Workers: 1, Logger: slog.New(w.log)}
-	hooks.Override(&cfg, hooks.Replacements{StillAfter: 200 * time.Millisecond})
+	hooks.Override(&cfg, hooks.Replacements{StuckAfter: 200 * time.Millisecond})
 	var err error
 	w.app, err = top.Build(cfg)
 	require.NoError(w.t, err)

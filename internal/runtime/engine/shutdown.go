@@ -47,9 +47,9 @@ const slowShutdownInterval = 5 * time.Second
 func (e *Engine) logSlowShutdown(ctx context.Context) (stop func()) {
 	ending, ended := context.WithCancel(context.WithoutCancel(ctx))
 	unregister := context.AfterFunc(ctx, func() {
-		for sleep.For(ending, cmp.Or(e.cfg.Replaced.StillAfter, slowShutdownInterval)) == nil {
+		for sleep.For(ending, cmp.Or(e.cfg.Replaced.StuckAfter, slowShutdownInterval)) == nil {
 			for i, w := range e.workers.all() {
-				if what := w.EndsAfter(); what != "" {
+				if what := w.BlockedOn(); what != "" {
 					e.cfg.Log.Warn("worker shutdown is still waiting", "worker", workerName(e.cfg.Instance, i), "for", what)
 				}
 			}

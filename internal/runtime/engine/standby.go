@@ -10,7 +10,7 @@ import (
 )
 
 // newStandbys creates the manager of standby replicas. It returns nil for a stateless topology or a bounded run.
-func (e *Engine) newStandbys(bounded bool) *standby.Keeper {
+func (e *Engine) newStandbys(bounded bool) *standby.Manager {
 	if !e.cfg.Plan.HasStores() || bounded {
 		return nil
 	}

@@ -58,8 +58,8 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	e.registerGauges()
 	e.health.setPhase("for transactions of a previous run to be aborted")
 	if e.cfg.ExactlyOnce {
-		e.orphans = &txn.Heir{Client: cl, Group: e.cfg.Plan.App, Topics: internalTopics(e.cfg.Plan)}
-		e.orphans.Meet(ctx)
+		e.orphans = &txn.OrphanFencer{Client: cl, Group: e.cfg.Plan.App, Topics: internalTopics(e.cfg.Plan)}
+		e.orphans.RecordMembers(ctx)
 	}
 	return e.fenceUnusedWorkers(ctx)
 }
@@ -72,7 +72,7 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 			return err
 		}
 		e.topicManager = e.newTopicManager()
-		err := client.Persist(ctx, e.cfg.Log, func() (err error) {
+		err := client.Retry(ctx, e.cfg.Log, func() (err error) {
 			e.layout, err = e.topicManager.Prepare(ctx)
 			return err
 		})
@@ -128,7 +128,7 @@ func (e *Engine) registerGauges() {
 }
 
 // countTruncation counts a partition that lost already processed records to log truncation.
-func (e *Engine) countTruncation(topic string) { e.metrics.LostTails.WithLabelValues(topic).Inc() }
+func (e *Engine) countTruncation(topic string) { e.metrics.Truncations.WithLabelValues(topic).Inc() }
 
 // metadataMinAge is the minimum time between metadata refreshes. It is short because the client refreshes metadata
 // before it retries a rejected batch, which delays the commit.
@@ -200,7 +200,7 @@ func (e *Engine) fenceUnusedWorkers(ctx context.Context) error {
 			defer cl.Close()
 			ctx, cancel := context.WithTimeout(ctx, time.Minute)
 			defer cancel()
-			err = client.Persist(ctx, e.cfg.Log, func() error {
+			err = client.Retry(ctx, e.cfg.Log, func() error {
 				_, _, err := cl.ProducerID(ctx)
 				return err
 			})

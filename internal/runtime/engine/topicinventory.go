@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-func (e *Engine) newTopicManager() *topics.Keeper {
-	k := &topics.Keeper{
+func (e *Engine) newTopicManager() *topics.Manager {
+	k := &topics.Manager{
 		Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Replication: e.cfg.Replication,
 		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}
@@ -42,7 +42,7 @@ func (e *Engine) updateInventory(ctx context.Context) error {
 func (e *Engine) tryUpdateInventory(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, inventoryMaxBackoff)
 	defer cancel()
-	done, err := e.topicManager.Settle(ctx, e.layout)
+	done, err := e.topicManager.RecordUsage(ctx, e.layout)
 	if err != nil {
 		e.cfg.Log.Debug("cannot update the topic inventory", "error", err)
 	}

@@ -35,7 +35,7 @@ type patternWatcher struct {
 
 	// The goroutine of Engine.Run writes these fields between rounds, when no watch is running.
 	matched       *topics.Match
-	matcher       *topics.Keeper
+	matcher       *topics.Manager
 	mismatchSince time.Time // when the group was first seen to subscribe to different topics
 
 	rejected         atomic.Int64 // number of matching topics that cannot be consumed
@@ -47,11 +47,11 @@ func (p *patternWatcher) hasPatterns() bool { return len(p.declared.Patterns()) 
 
 // resolve waits until every pattern matches a topic, and returns the plan expanded for the matching topics and the
 // topics that no longer match. It takes ownership of k.
-func (p *patternWatcher) resolve(ctx context.Context, k *topics.Keeper) (plan *graph.Plan, gone []string, _ error) {
+func (p *patternWatcher) resolve(ctx context.Context, k *topics.Manager) (plan *graph.Plan, gone []string, _ error) {
 	before := p.matched
 	k.Plan = p.declared
 	for logged := false; ; {
-		err := client.Persist(ctx, p.cfg.Log, func() (err error) {
+		err := client.Retry(ctx, p.cfg.Log, func() (err error) {
 			p.matched, err = k.Agree(ctx)
 			return err
 		})
@@ -59,7 +59,7 @@ func (p *patternWatcher) resolve(ctx context.Context, k *topics.Keeper) (plan *g
 			return nil, nil, err
 		}
 		p.logRejected(p.matched)
-		n := p.matched.Lacks(p.declared)
+		n := p.matched.UnmatchedPattern(p.declared)
 		if n == nil {
 			break
 		}
@@ -73,10 +73,10 @@ func (p *patternWatcher) resolve(ctx context.Context, k *topics.Keeper) (plan *g
 		}
 	}
 	plan, p.matcher = p.declared.Expand(p.matched.Topics), k
-	plan.Keep(p.matched.Partitions)
+	plan.KeepPartitionCounts(p.matched.Partitions)
 	p.cfg.Log.Info("subscribing to the topics that match the source patterns", "topics", sourceTopics(plan))
 	if before != nil {
-		_, gone = p.matched.Beside(before)
+		_, gone = p.matched.Diff(before)
 	}
 	return plan, gone, nil
 }
@@ -129,7 +129,7 @@ func (p *patternWatcher) awaitChange(ctx context.Context) bool {
 			continue
 		}
 		if seen++; seen == matchConfirmations {
-			added, gone := m.Beside(p.matched)
+			added, gone := m.Diff(p.matched)
 			p.cfg.Log.Info("the matching topics have changed; committing and restarting the workers", "new", added, "gone", gone)
 			return true
 		}

@@ -35,7 +35,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 	name := workerName(c.Instance, i)
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.local.db, Catalog: e.catalog,
-		Admin: e.admin, Asker: e.client, Opening: e.openSlots, Balance: balance,
+		Admin: e.admin, AdminClient: e.client, OpenSlots: e.openSlots, Balance: balance,
 		Restorer: e.restorer(&e.health.restoring), Watch: e.watch,
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
@@ -46,8 +46,8 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 		CacheBytes: cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
 		Globals:    e.globalsByNode(),
 		Hook:       c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,
-		SilentAfter: c.Replaced.SilentAfter, CarryOnFor: c.Replaced.CarryOnFor,
-		Log: c.Log, Told: &e.logOnce, Heir: e.orphans,
+		StallWarnAfter: c.Replaced.StallWarnAfter, DrainTimeout: c.Replaced.DrainTimeout,
+		Log: c.Log, LogOnce: &e.logOnce, Orphans: e.orphans,
 		Metrics: e.metrics.Worker(name, c.Plan.Names), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
 	}
 	if bounded {

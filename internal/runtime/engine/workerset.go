@@ -52,7 +52,7 @@ func (ws *workerSet) Owns(t assignor.Task) (assigned, confirmed bool) {
 // RequestViews makes the workers open the store views that queries are waiting for.
 func (ws *workerSet) RequestViews() {
 	for _, w := range ws.all() {
-		w.Show()
+		w.RequestViews()
 	}
 }
 
@@ -83,7 +83,7 @@ func (ws *workerSet) rejoin() {
 // isAssigned reports whether a task is assigned to any of the workers.
 func (ws *workerSet) isAssigned(t assignor.Task) bool {
 	for _, w := range ws.all() {
-		if _, ok := w.Given()[task.ID(t)]; ok {
+		if _, ok := w.Assignment()[task.ID(t)]; ok {
 			return true
 		}
 	}
@@ -94,7 +94,7 @@ func (ws *workerSet) isAssigned(t assignor.Task) bool {
 // work.
 func (ws *workerSet) hasFirstTask() bool {
 	for _, w := range ws.all() {
-		if w.State().First {
+		if w.State().HasFirstTask {
 			return true
 		}
 	}
@@ -116,7 +116,7 @@ func (ws *workerSet) anyRunning() bool {
 func (ws *workerSet) assignedPartitions(plan *graph.Plan) (partitions map[storePartition]bool, known bool) {
 	partitions = map[storePartition]bool{}
 	for _, w := range ws.all() {
-		tasks := w.Given()
+		tasks := w.Assignment()
 		if tasks == nil {
 			return nil, false
 		}

@@ -20,7 +20,7 @@ import (
 var PlanOf func(topology any, app string) (*graph.Plan, error)
 
 // PartitionerOf returns the custom partitioning function of a stream.Topic, or nil if it has none.
-var PlacingOf func(topic any) *graph.Placing
+var PartitionerOf func(topic any) *graph.CustomPartitioner
 
 // AppOf returns a *stream.App for a *stream.Topology that sends queries to router and delegates its lifecycle to
 // runtime.
@@ -37,7 +37,7 @@ type Runtime interface {
 	// Healthy returns an error if the process needs a restart.
 	Healthy() error
 	// QueryHandler returns the HTTP handler of the JSON query API.
-	Answers() http.Handler
+	QueryHandler() http.Handler
 }
 
 // Override applies test overrides to cfg, which must be a *stream.Config.
@@ -52,16 +52,16 @@ type Replacements struct {
 	Hook   checkpoint.Hook // called at each crash point
 	Client []kgo.Opt       // added last to each Kafka client
 
-	CacheBytes  int64         // store cache size per worker
-	BulkFrom    int64         // minimum changelog size, in records, for a bulk restore
-	PurgeEvery  time.Duration // interval between purges of internal topics
-	WatchEvery  time.Duration // interval between checks for deleted or changed topics
-	SilentAfter time.Duration // delay before warning that idle partitions stall the watermark
-	CarryOnFor  time.Duration // how long the other tasks continue after a fatal task failure
-	HeldAfter   time.Duration // delay before warning about an open transaction in a source topic
-	StillAfter  time.Duration // time without progress after which a worker counts as stuck
+	CacheBytes       int64         // store cache size per worker
+	BulkFrom         int64         // minimum changelog size, in records, for a bulk restore
+	PurgeEvery       time.Duration // interval between purges of internal topics
+	WatchEvery       time.Duration // interval between checks for deleted or changed topics
+	StallWarnAfter   time.Duration // delay before warning that idle partitions stall the watermark
+	DrainTimeout     time.Duration // how long the other tasks continue after a fatal task failure
+	BlockingTxnAfter time.Duration // delay before warning about an open transaction in a source topic
+	StuckAfter       time.Duration // time without progress after which a worker counts as stuck
 
-	MostWaiting int64 // lag of a database sink, in offsets, at which its task's inputs are paused
+	MaxSinkLag int64 // lag of a database sink, in offsets, at which its task's inputs are paused
 
-	LettersEvery time.Duration // interval between counts of unresolved dead letters
+	DLQCountEvery time.Duration // interval between counts of unresolved dead letters
 }

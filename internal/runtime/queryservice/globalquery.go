@@ -11,15 +11,15 @@ import (
 
 // queryGlobal serves a request from the local replica of a global table, once the table contains the records in
 // Request.After.
-func (s *Service) queryGlobal(ctx context.Context, store query.Store, r query.Request) (query.Answer, error) {
+func (s *Service) queryGlobal(ctx context.Context, store query.Store, r query.Request) (query.Result, error) {
 	if err := s.awaitGlobal(ctx, store, r.After); err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	v := s.res.DB.GlobalView(store.Name)
 	if v == nil {
-		return query.Answer{}, fmt.Errorf("global table %s: %w", store.Name, query.ErrNotReady)
+		return query.Result{}, fmt.Errorf("global table %s: %w", store.Name, query.ErrNotReady)
 	}
-	a, err := query.Look(ctx, store, v, r, func() {}) // the view opens when the table has loaded
+	a, err := query.ReadView(ctx, store, v, r, func() {}) // the view opens when the table has loaded
 	if err != nil {
 		return a, fmt.Errorf("global table %s: %w", store.Name, err)
 	}
@@ -30,7 +30,7 @@ func (s *Service) queryGlobal(ctx context.Context, store query.Store, r query.Re
 func (s *Service) awaitGlobal(ctx context.Context, store query.Store, records []query.Offset) error {
 	for _, o := range records {
 		if o.Topic != store.Name {
-			return fmt.Errorf("%w: global table %s does not read topic %s", query.ErrRefused, store.Name, o.Topic)
+			return fmt.Errorf("%w: global table %s does not read topic %s", query.ErrRejected, store.Name, o.Topic)
 		}
 		for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 			var at []int64

@@ -36,7 +36,7 @@ func (s *Service) Store(name string) (query.Store, error) {
 		if store.Name == name {
 			return store, nil
 		}
-		if store.Refuses == "" {
+		if store.RejectReason == "" {
 			names = append(names, store.Name)
 		}
 	}
@@ -44,15 +44,15 @@ func (s *Service) Store(name string) (query.Store, error) {
 }
 
 // QueryPartition implements query.Holder.
-func (s *Service) Answer(ctx context.Context, partition int32, r query.Request) (query.Answer, error) {
+func (s *Service) QueryPartition(ctx context.Context, partition int32, r query.Request) (query.Result, error) {
 	store, err := s.Store(r.Store)
 	if err == nil {
 		err = store.Check(r)
 	}
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
-	if store.Everywhere {
+	if store.Global {
 		return s.queryGlobal(ctx, store, r)
 	}
 	t := assignor.Task{Sub: int32(store.Sub), Partition: partition}
@@ -61,21 +61,21 @@ func (s *Service) Answer(ctx context.Context, partition int32, r query.Request) 
 	}
 	need, err := s.awaitUpstream(ctx, store, partition, r.After)
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	v := s.res.DB.View(store.Name, partition)
 	if v == nil {
-		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, query.ErrNotReady)
+		return query.Result{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, query.ErrNotReady)
 	}
-	var a query.Answer
+	var a query.Result
 	if err = s.awaitView(ctx, store, partition, v, need); err == nil {
-		a, err = query.Look(ctx, store, v, r, s.cfg.Workers.RequestViews)
+		a, err = query.ReadView(ctx, store, v, r, s.cfg.Workers.RequestViews)
 	}
 	if _, confirmed := s.cfg.Workers.Owns(t); err == nil && !confirmed { // a new owner may have committed newer state
 		err = fmt.Errorf("%w: group membership is unconfirmed, or the task is being reassigned", query.ErrNotReady)
 	}
 	if err != nil {
-		return query.Answer{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, err)
+		return query.Result{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, err)
 	}
 	return a, nil
 }

@@ -30,7 +30,7 @@ func (s *Service) awaitUpstream(ctx context.Context, store query.Store, partitio
 	if len(after) == 0 {
 		return nil, nil
 	}
-	stages, known, need := s.plan().Way(s.plan().Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
+	stages, known, need := s.plan().PathTo(s.plan().Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
 	for _, stage := range stages {
 		for _, n := range stage.Sub.Sources {
 			known[s.plan().TopicOf(n)] = true
@@ -38,7 +38,7 @@ func (s *Service) awaitUpstream(ctx context.Context, store query.Store, partitio
 	}
 	for _, o := range after {
 		if !known[o.Topic] || o.Partition < 0 || o.Partition >= s.layout().Partitions(o.Topic) {
-			return nil, fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRefused, o.Topic, o.Partition, store.Name)
+			return nil, fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRejected, o.Topic, o.Partition, store.Name)
 		}
 		need.raise(o.Topic, o.Partition, o.Offset+1)
 	}

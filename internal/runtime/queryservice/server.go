@@ -23,7 +23,7 @@ const maxURLBytes = 1 << 20
 
 // Handler returns the JSON query API.
 func (s *Service) Handler() http.Handler {
-	return web.Handler{Stores: s, Router: s.router, AtATime: maxConcurrentQueries}.Mux()
+	return web.Handler{Stores: s, Router: s.router, MaxConcurrent: maxConcurrentQueries}.Mux()
 }
 
 // Address returns the address to advertise to other instances, or "" if there is no query server. Call it after Start.
@@ -42,7 +42,7 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 		return nil, fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
 			s.cfg.Address.Listen, err)
 	}
-	s.address = s.cfg.Address.Told(listener.Addr())
+	s.address = s.cfg.Address.Advertised(listener.Addr())
 	mux := http.NewServeMux()
 	mux.Handle("POST "+route.Path, route.Handler(s.cfg.App, res.Instance, s, maxConcurrentQueries))
 	mux.Handle("/", s.Handler())

@@ -30,7 +30,7 @@ type Config struct {
 	Address  *route.Address // nil disables the query server
 	Log      *slog.Logger
 	Workers  Workers
-	Standbys func() *standby.Keeper // returns the current standby manager, or nil
+	Standbys func() *standby.Manager // returns the current standby manager, or nil
 }
 
 // Workers gives access to the instance's current workers. It must be safe for concurrent use.
@@ -80,7 +80,7 @@ type topology struct {
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg}
 	s.router = route.New(route.Config{
-		App: cfg.App, Stores: s, Own: s, Generation: cfg.Workers.Generation, Group: s.describeGroup, Counted: s.observe,
+		App: cfg.App, Stores: s, Local: s, Generation: cfg.Workers.Generation, Group: s.describeGroup, Observe: s.observe,
 		Instance: func() string { return s.res.Instance },
 	})
 	return s
@@ -109,8 +109,8 @@ func (s *Service) describeGroup(ctx context.Context) (*route.Group, error) {
 	return route.GroupOf(described), err
 }
 
-func (s *Service) observe(outcome route.Result, took time.Duration) {
+func (s *Service) observe(outcome route.Outcome, took time.Duration) {
 	if m := s.metrics.Load(); m != nil {
-		m.Asked(string(outcome), took)
+		m.ObserveQuery(string(outcome), took)
 	}
 }

@@ -28,21 +28,21 @@ type activeProgress struct {
 
 // queryStandby serves a request from a standby replica, once the replica lags its changelog by no more than
 // Request.Stale.
-func (s *Service) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Answer, error) {
-	notLocal := fmt.Errorf("store %s, partition %d: %w", store.Name, t.Partition, query.ErrElsewhere)
+func (s *Service) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Result, error) {
+	notLocal := fmt.Errorf("store %s, partition %d: %w", store.Name, t.Partition, query.ErrNotLocal)
 	k := s.cfg.Standbys()
 	// Version queries are excluded: the replica may have pruned history at a later watermark than activeProgress has.
 	if r.Stale <= 0 || r.Kind == query.Versions || len(r.After) > 0 || k == nil || !k.Has(t) {
-		return query.Answer{}, notLocal
+		return query.Result{}, notLocal
 	}
 	n := s.nodeOf(store)
 	f, err := s.progressOf(ctx, n, t, r.Stale)
 	if err != nil { // the active task may still serve the query
-		return query.Answer{}, query.Classify(err, query.ErrNotReady)
+		return query.Result{}, query.Classify(err, query.ErrNotReady)
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		if part := k.Copy(t, store.Name, f.end, f.fetchedAt); part != nil {
-			a, err := query.Look(ctx, store, state.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
+			a, err := query.ReadView(ctx, store, state.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
 			if errors.Is(err, query.ErrNotReady) { // the replica was released
 				return a, notLocal
 			}
@@ -50,7 +50,7 @@ func (s *Service) queryStandby(ctx context.Context, store query.Store, t assigno
 			return a, err
 		}
 		if time.Since(f.fetchedAt) > r.Stale || !k.Has(t) || sleep.For(ctx, pause) != nil {
-			return query.Answer{}, fmt.Errorf("%w: the local standby replica is more than %v behind", notLocal, r.Stale)
+			return query.Result{}, fmt.Errorf("%w: the local standby replica is more than %v behind", notLocal, r.Stale)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (w *Worker) commitOrAbort(ctx context.Context) error {
 		w.allowRebalance()
 		w.txn.recordCommitDuration(began)
 		return nil
-	case flow.Passes(err):
+	case flow.IsTransient(err):
 		return w.handleTransient(ctx, err)
 	case errors.As(err, &failed):
 		return w.recoverFromFailedCommit(ctx, failed)

@@ -75,7 +75,7 @@ func (l *commitLog) retryDuringRebalance(ctx context.Context, f func() error) er
 	for {
 		groupErr := err
 		if errors.Is(err, client.ErrStale) {
-			if groupErr = l.Ask(ctx); groupErr == nil { // the coordinator confirmed the membership
+			if groupErr = l.ConfirmMembership(ctx); groupErr == nil { // the coordinator confirmed the membership
 				err = f()
 				continue
 			}

@@ -33,7 +33,7 @@ type diagnostics struct {
 func (d *diagnostics) check(ctx context.Context, running []*task.Task) {
 	now := time.Now()
 	d.checkCopartitioning(running, now)
-	if d.warnedEmpty.Load() || now.Sub(d.lastCheck) < cmp.Or(d.cfg.SilentAfter, defaultStallWarnAfter) {
+	if d.warnedEmpty.Load() || now.Sub(d.lastCheck) < cmp.Or(d.cfg.StallWarnAfter, defaultStallWarnAfter) {
 		return
 	}
 	first := d.lastCheck.IsZero()
@@ -70,7 +70,7 @@ func (d *diagnostics) emptyPartitions(running []*task.Task) (partitions map[stri
 	partitions = map[string][]int32{}
 	for _, t := range running {
 		sub := d.cfg.Plan.Subs[t.ID.Sub]
-		empty := t.Silent()
+		empty := t.EmptyInputs()
 		if len(empty) == 0 || !d.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}

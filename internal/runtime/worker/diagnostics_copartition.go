@@ -64,12 +64,12 @@ func (d *diagnostics) checkSources(sub *graph.Sub, force bool) (done bool) {
 	done = true
 	for i, n := range sub.Sources {
 		a := d.sourceSample(n)
-		if key, split := a.Torn(); split && len(sub.Stores) > 0 && d.cfg.Told.first(warnSplitKeys, a.Topic, "") {
+		if key, split := a.InconsistentKey(); split && len(sub.Stores) > 0 && d.cfg.LogOnce.first(warnSplitKeys, a.Topic, "") {
 			d.cfg.Log.Warn("topic has the same key on several partitions, which splits per-key state: its producers use "+
 				"different partitioners, or partitions were added; add Repartition after the source", "topic", a.Topic, "key", key)
 		}
 		for _, other := range sub.Sources[i+1:] {
-			if n.Own != nil || other.Own != nil || !sub.Meets() { // custom partitioners were compared by name at build time
+			if n.CustomPartitioner != nil || other.CustomPartitioner != nil || !sub.NeedsCopartitioning() { // custom partitioners were compared by name at build time
 				continue
 			}
 			b := d.sourceSample(other)
@@ -77,7 +77,7 @@ func (d *diagnostics) checkSources(sub *graph.Sub, force bool) (done bool) {
 			case m == nil:
 			case !force && !(a.Enough() && b.Enough()):
 				done = false
-			case d.cfg.Told.first(warnNotCopartitioned, a.Topic, b.Topic):
+			case d.cfg.LogOnce.first(warnNotCopartitioned, a.Topic, b.Topic):
 				d.cfg.Log.Warn("joined topics are not co-partitioned, so records with equal keys do not match; add Repartition "+
 					"before the join for "+
 					topicsToRepartition(a, b, m), "topic", m.A, "placed by", cmp.Or(m.ByA, unknownPartitioner),

@@ -32,7 +32,7 @@ func (d *diagnostics) warnOfStalled(running []*task.Task) {
 			if t.ID.Sub != sub.ID || ahead == watermark.None {
 				continue
 			}
-			for _, in := range t.Standing(ahead - minStallLagMs) {
+			for _, in := range t.StalledInputs(ahead - minStallLagMs) {
 				at := input{in.Topic, in.Partition}
 				if position, ok := previous[at]; ok && position == in.Position() {
 					partitions[in.Topic] = append(partitions[in.Topic], in.Partition)

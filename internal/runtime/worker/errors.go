@@ -21,12 +21,12 @@ func isRetryable(err error) bool {
 		return true
 	case errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.RebalanceInProgress):
 		return true
-	case flow.Passes(err), errors.Is(err, client.ErrUnansweredCommit):
+	case flow.IsTransient(err), errors.Is(err, client.ErrUnansweredCommit):
 		return true
-	case errors.Is(err, restore.ErrCut), errors.Is(err, restore.ErrLost):
+	case errors.Is(err, restore.ErrStartAdvanced), errors.Is(err, restore.ErrTruncated):
 		return true
 	}
-	return client.Passes(err)
+	return client.IsTransient(err)
 }
 
 // permanent returns the error to exit with if the brokers rejected a write permanently, and nil otherwise.

@@ -10,13 +10,13 @@ const (
 )
 
 // LogOnce deduplicates warnings across the workers of an instance. The zero value is ready for concurrent use.
-type Told struct {
+type LogOnce struct {
 	mu     sync.Mutex
 	logged map[[3]string]bool
 }
 
 // first reports whether this is the first warning of its kind about the topics or operators a and b, in either order.
-func (t *Told) first(kind, a, b string) bool {
+func (t *LogOnce) first(kind, a, b string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	key := [3]string{kind, min(a, b), max(a, b)}

@@ -18,13 +18,13 @@ func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]m
 			read.AddOffset(topic, p, o.Offset, o.Epoch)
 		}
 	}
-	return client.Parted(ctx, s.cfg.Admin, read)
+	return client.FindTruncated(ctx, s.cfg.Admin, read)
 }
 
 // rewindToDivergence moves at back to the divergence offset, so that the replacement records are processed. It returns
 // false if that offset is unknown. Results derived from the lost records are not retracted.
 func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
-	s.cfg.Metrics.LostTails.WithLabelValues(at.Topic).Inc()
+	s.cfg.Metrics.Truncations.WithLabelValues(at.Topic).Inc()
 	if from.At < 0 {
 		s.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown; resuming at the committed offset",
 			"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "leader_epoch", at.Epoch, "log_end", end)

@@ -10,7 +10,7 @@ const abortOrphansTimeout = 10 * time.Second
 // abortOrphans aborts, in the background, the transactions left open by departed group members. Their tasks cannot be
 // opened until then. If the abort fails, the transactions eventually time out.
 func (m *taskManager) abortOrphans(ctx context.Context) {
-	if m.cfg.Heir == nil {
+	if m.cfg.Orphans == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, abortOrphansTimeout)
@@ -18,7 +18,7 @@ func (m *taskManager) abortOrphans(ctx context.Context) {
 	go func() {
 		defer m.background.Done()
 		defer cancel()
-		aborted, err := m.cfg.Heir.Inherit(ctx)
+		aborted, err := m.cfg.Orphans.AbortOrphans(ctx)
 		if len(aborted) > 0 {
 			m.cfg.Log.Info("aborted the open transactions of departed group members; their uncommitted input will be reprocessed",
 				"transactional_id", aborted)

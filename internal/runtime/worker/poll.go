@@ -78,11 +78,11 @@ func (m *taskManager) throttle() {
 			maxQueued = -1
 		}
 		for _, in := range t.InputList() {
-			if !in.Crowded(maxQueued) {
+			if !in.UpdateBackpressure(maxQueued) {
 				continue
 			}
 			list := &resume
-			if in.Held {
+			if in.Paused {
 				list = &stop
 			}
 			if *list == nil {
@@ -95,7 +95,7 @@ func (m *taskManager) throttle() {
 		m.session.client.Pause(stop)
 	}
 	if resume != nil {
-		m.session.client.GoOn(resume)
+		m.session.client.Unpause(resume)
 	}
 }
 
@@ -206,7 +206,7 @@ func (w *Worker) receive(ctx context.Context) error {
 			}
 		case a := <-w.endOffsets:
 			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
-				t.Answer(a.topic, a.sentAt, a.end)
+				t.ReportEndOffset(a.topic, a.sentAt, a.end)
 			}
 		default:
 			return nil

@@ -84,7 +84,7 @@ func (m *taskManager) writeAll(interval int64) error {
 	for _, t := range m.running {
 		for {
 			n, err := t.WriteBehind(interval, 10*writeStep)
-			if flow.Passes(err) {
+			if flow.IsTransient(err) {
 				m.cfg.Log.Warn("transient serde error while saving state; the next start will restore the missing rows from the changelogs",
 					"task", t.ID, "error", err)
 				return nil

@@ -4,7 +4,7 @@ import "github.com/weirstream/weir/internal/dataflow/task"
 
 // RequestViews makes the worker open the store views that queries are waiting for, as soon as it has no uncommitted
 // work.
-func (w *Worker) Show() {
+func (w *Worker) RequestViews() {
 	w.viewsRequested.Store(true)
 	w.waker.wake()
 }
@@ -12,7 +12,7 @@ func (w *Worker) Show() {
 // Owns reports whether a task is assigned to the worker, and whether the worker's group membership is recent enough to
 // rule out another owner.
 func (w *Worker) Owns(id task.ID) (assigned, confirmed bool) {
-	grant, assigned := w.Given()[id]
+	grant, assigned := w.Assignment()[id]
 	s := w.status.session.Load()
 	return assigned, assigned && s != nil && s.client.IsMember() && s.balancer.Owned().Holds(grant)
 }
@@ -25,7 +25,7 @@ func (w *Worker) openViews() {
 	}
 	for _, t := range w.tasks.running {
 		if t.Show() {
-			w.Show() // continue in the next loop iteration, so that other work can run
+			w.RequestViews() // continue in the next loop iteration, so that other work can run
 		}
 	}
 }

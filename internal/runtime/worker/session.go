@@ -103,7 +103,7 @@ func (w *Worker) endSession(runCtx context.Context, err error) error {
 	var crash *checkpoint.CrashError
 	if err != nil && !errors.As(err, &crash) {
 		ctx, end := finalStepContext(ctx)
-		aborted = cl.Abort(ctx) == nil && (errors.Is(err, context.Canceled) || flow.Passes(err)) // if Abort fails, the transaction times out
+		aborted = cl.Abort(ctx) == nil && (errors.Is(err, context.Canceled) || flow.IsTransient(err)) // if Abort fails, the transaction times out
 		end()
 	}
 	var failed *checkpoint.NotCommittedError
@@ -136,7 +136,7 @@ func (w *Worker) keepsMembership(ctx context.Context) bool {
 	ctx, end := finalStepContext(ctx)
 	defer end()
 	// Check twice, because a rebalance may complete before the client is retired.
-	return w.hasStableAssignment() && w.cfg.Stay(ctx) && w.session.client.Retire(ctx) && w.hasStableAssignment()
+	return w.hasStableAssignment() && w.cfg.KeepMembership(ctx) && w.session.client.Retire(ctx) && w.hasStableAssignment()
 }
 
 // hasStableAssignment reports whether the worker has tasks and no rebalance depends on it. Otherwise a stopped worker

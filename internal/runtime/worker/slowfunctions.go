@@ -29,7 +29,7 @@ const profileRecords = 1000
 func (p *pace) detectSlow(n int, took time.Duration, backlogged bool) {
 	s := &p.profile
 	if s.watch != nil {
-		s.watch.Did(n)
+		s.watch.AddRecords(n)
 	}
 	switch {
 	case !backlogged:
@@ -54,7 +54,7 @@ func (p *pace) logSlowFunctions(now time.Time) {
 	s, logged := &p.profile, false
 	for _, slow := range s.watch.Slow(slowRecord) {
 		n := p.cfg.Plan.Nodes[slow.Node]
-		if !p.cfg.Told.first(warnSlowFunction, n.Name, "") {
+		if !p.cfg.LogOnce.first(warnSlowFunction, n.Name, "") {
 			continue
 		}
 		logged = true
@@ -73,7 +73,7 @@ func (p *pace) logSlowFunctions(now time.Time) {
 func speedupHint(n *graph.Node) string {
 	const more = "add partitions and Workers to increase parallelism"
 	switch {
-	case n.HoldsBack:
+	case n.Buffers:
 		return "allow more concurrent calls; calls for the same key run sequentially"
 	case n.Kind == graph.Stateless && !n.LooksUp:
 		return "if the function blocks on I/O, use MapAsync to run calls concurrently; " + more

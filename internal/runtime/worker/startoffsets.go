@@ -30,7 +30,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 		parts[in.Topic] = []int32{id.Partition}
 		names = append(names, in.Topic)
 	}
-	got, err := client.Committed(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, parts)
+	got, err := client.Committed(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, parts)
 	if err != nil {
 		return err
 	}
@@ -258,7 +258,7 @@ func (s *startOffsets) offsetsOf(ctx context.Context, topic string) (map[int32]c
 	for p := range s.cfg.Layout.Partitions(topic) {
 		all = append(all, p)
 	}
-	got, err := client.Committed(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: all})
+	got, err := client.Committed(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: all})
 	return got[topic], err
 }
 

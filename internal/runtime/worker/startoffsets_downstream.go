@@ -48,7 +48,7 @@ func (s *startOffsets) checkSubtopologyInputs(ctx context.Context, sub int32, ch
 		}
 		// The task may be running already. Unlike checkNewInput, this request does not wait for its open transaction.
 		topic := inputs[0].Topic
-		offsets, err := client.CommittedSoFar(ctx, s.cfg.Asker, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: {partition}})
+		offsets, err := client.CommittedSoFar(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: {partition}})
 		if err != nil || offsets[topic][partition].Offset >= 0 {
 			return err
 		}

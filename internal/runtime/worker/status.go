@@ -21,14 +21,14 @@ type status struct {
 
 // State is a snapshot of a worker's assignment and progress.
 type State struct {
-	Assigned   bool   // the worker has applied a group assignment
-	Generation int32  // group generation of the latest assignment
-	Tasks      int    // assigned tasks
-	Running    int    // tasks that are open and processing
-	First      bool   // task 0_0 is assigned to this worker
-	Done       int    // tasks that have finished a bounded run and committed
-	Waits      string // what the worker is waiting for, if it is not ready
-	Stuck      bool   // the awaited operation has failed and is being retried
+	Assigned     bool   // the worker has applied a group assignment
+	Generation   int32  // group generation of the latest assignment
+	Tasks        int    // assigned tasks
+	Running      int    // tasks that are open and processing
+	HasFirstTask bool   // task 0_0 is assigned to this worker
+	Done         int    // tasks that have finished a bounded run and committed
+	WaitReason   string // what the worker is waiting for, if it is not ready
+	Stuck        bool   // the awaited operation has failed and is being retried
 }
 
 // State returns the latest snapshot of the worker's assignment and progress.
@@ -36,7 +36,7 @@ func (w *Worker) State() State { return *w.status.state.Load() }
 
 // Assignment returns the tasks assigned to the worker, including those that are still opening. It returns nil before
 // the first assignment and after eviction from the group.
-func (w *Worker) Given() map[task.ID]assignor.Grant {
+func (w *Worker) Assignment() map[task.ID]assignor.Grant {
 	if assignment := w.status.assignment.Load(); assignment != nil {
 		return *assignment
 	}
@@ -52,7 +52,7 @@ func (w *Worker) Stayed() bool { return w.status.stayed.Load() }
 
 // Heartbeat returns the current State as a pointer that changes with every iteration of the worker's loop. An unchanged
 // pointer means that the worker is blocked, for example in a user function.
-func (w *Worker) Turn() *State { return w.status.state.Load() }
+func (w *Worker) Heartbeat() *State { return w.status.state.Load() }
 
 // Values of BlockedOn, in the order of the shutdown steps.
 const (
@@ -64,7 +64,7 @@ const (
 )
 
 // BlockedOn describes what a stopping worker is waiting for. It returns "" once Run has returned.
-func (w *Worker) EndsAfter() string {
+func (w *Worker) BlockedOn() string {
 	reason, _ := w.status.blockedOn.Load().(string)
 	return reason
 }
@@ -91,7 +91,7 @@ func (m *taskManager) publishState() {
 		Assigned: m.status.assignment.Load() != nil, Generation: m.session.balancer.Owned().Generation,
 		Tasks: len(m.assigned), Running: len(m.running),
 	}
-	s.First = m.assigned[task.ID{}] != nil
+	s.HasFirstTask = m.assigned[task.ID{}] != nil
 	for id, entry := range m.assigned {
 		// done is never reset: a finished task keeps receiving watermark records whenever upstream tasks commit, so all
 		// tasks might never be unchanged at the same time.
@@ -103,17 +103,17 @@ func (m *taskManager) publishState() {
 			s.Done++
 		}
 		if entry.task == nil && !s.Stuck {
-			s.Waits, s.Stuck = m.waitReason(id, entry)
+			s.WaitReason, s.Stuck = m.waitReason(id, entry)
 		}
 	}
 	for _, t := range m.running {
 		if err := m.transientError(t); err != nil {
 			s.Running--
-			s.Waits, s.Stuck = serdeWaitReason(t.ID, err), true
+			s.WaitReason, s.Stuck = serdeWaitReason(t.ID, err), true
 		}
 	}
 	if !s.Assigned {
-		s.Waits, s.Stuck = "the group", false
+		s.WaitReason, s.Stuck = "the group", false
 	}
 	m.status.state.Store(&s)
 	m.cfg.Metrics.Observe(m.running, len(m.assigned))

@@ -29,5 +29,5 @@ func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	require.Len(t, b.Owned().Tasks, 2)
 	w.tasks.publishState()
 	require.False(t, w.State().Assigned)
-	require.Equal(t, "the group", w.State().Waits)
+	require.Equal(t, "the group", w.State().WaitReason)
 }

@@ -49,7 +49,7 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 		return err
 	}
 	original := failed.err
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.CarryOnFor, defaultDrainTimeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.DrainTimeout, defaultDrainTimeout))
 	defer cancel()
 	w.tasks.startDrain(cancel)
 	for errors.As(err, &failed) && ctx.Err() == nil {

@@ -34,7 +34,7 @@ type taskManager struct {
 
 	// These fields persist across sessions.
 	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
-	retries   map[task.ID]*flow.Trouble // backoff state of tasks with transient errors
+	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
 	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
 	drained   func()                    // ends the drain; see Worker.drainAfterFailure
 }
@@ -42,7 +42,7 @@ type taskManager struct {
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
 	return &taskManager{
 		cfg: cfg, offsets: &startOffsets{cfg: cfg}, status: status, waker: waker, pause: pause,
-		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Trouble{},
+		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
 	}
 }
 
@@ -118,8 +118,8 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 	if owned.Generation < 0 { // no current assignment
 		return nil
 	}
-	if m.cfg.Copies != nil {
-		m.cfg.Copies.Follow(m.cfg.Client.Instance, owned.Copies, owned.Awaited)
+	if m.cfg.Standbys != nil {
+		m.cfg.Standbys.Follow(m.cfg.Client.Instance, owned.Copies, owned.Awaited)
 	}
 	if m.cfg.Databases != nil {
 		m.cfg.Databases.Own(m.cfg.Client.Instance, slices.Collect(maps.Keys(want)))
@@ -165,7 +165,7 @@ func (m *taskManager) dropAll() {
 // closeAll closes all tasks and waits for the background goroutines. Afterwards the database can be closed.
 func (m *taskManager) closeAll() {
 	m.status.assignment.Store(nil)
-	m.status.state.Store(&State{Waits: "the group"})
+	m.status.state.Store(&State{WaitReason: "the group"})
 	m.dropAll()
 	m.background.Wait()
 	for {

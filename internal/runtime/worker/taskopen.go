@@ -71,8 +71,8 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	o := openResult{grant: g, leases: map[int]*state.Partition{}}
 	select {
-	case m.cfg.Opening <- struct{}{}:
-		defer func() { <-m.cfg.Opening }()
+	case m.cfg.OpenSlots <- struct{}{}:
+		defer func() { <-m.cfg.OpenSlots }()
 	case <-ctx.Done():
 		o.err = ctx.Err()
 		return o
@@ -81,8 +81,8 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	if o.err = m.offsets.checkDownstream(ctx, id); o.err != nil {
 		return o
 	}
-	if m.cfg.Copies != nil {
-		m.cfg.Copies.Yield(g.Task)
+	if m.cfg.Standbys != nil {
+		m.cfg.Standbys.Yield(g.Task)
 	}
 	var stores []restore.Store
 	for _, n := range m.cfg.Plan.Subs[id.Sub].Stores {
@@ -148,7 +148,7 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 	if err != nil {
 		t.Close() // otherwise each retry would leak the operators opened so far
 		o.release()
-		if flow.Passes(err) {
+		if flow.IsTransient(err) {
 			return m.handleOpenFailure(ctx, id, entry, err)
 		}
 		return err
@@ -190,7 +190,7 @@ func (m *taskManager) handleOpenFailure(ctx context.Context, id task.ID, entry *
 	}
 	entry.cancel()
 	grant, wait := entry.grant, 100*time.Millisecond
-	if flow.Passes(err) {
+	if flow.IsTransient(err) {
 		wait, _ = m.recordFailure(id, err)
 	}
 	delete(m.assigned, id)

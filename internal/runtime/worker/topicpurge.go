@@ -79,7 +79,7 @@ func (p *purger) purge(running []*task.Task) {
 
 // warnIfDenied warns once per topic about a permanent purge failure. It ignores transient errors.
 func (p *purger) warnIfDenied(topic string, err error) {
-	if !client.Permanent(err) || !p.cfg.Catalog.Lacks("DELETE", topic) {
+	if !client.Permanent(err) || !p.cfg.Catalog.MarkDenied("DELETE", topic) {
 		return
 	}
 	p.cfg.Log.Warn("an internal topic will grow without limit because the app is not authorized to delete its records; grant "+

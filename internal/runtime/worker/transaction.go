@@ -15,10 +15,10 @@ type transaction struct {
 	cfg     *Config
 	session *session
 
-	interval int64          // number of the last committed interval; the current one is interval+1
-	began    time.Time      // when the current interval did its first work; zero if it has done none
-	controls *task.Controls // writes watermark records to repartition topics
-	marks    []commitMark   // commits whose rows may not be in Pebble yet, oldest first
+	interval int64                 // number of the last committed interval; the current one is interval+1
+	began    time.Time             // when the current interval did its first work; zero if it has done none
+	controls *task.WatermarkWriter // writes watermark records to repartition topics
+	marks    []commitMark          // commits whose rows may not be in Pebble yet, oldest first
 
 	lastCommitEnd  time.Time
 	lastCommitTook time.Duration // includes the post-commit work
@@ -33,7 +33,7 @@ type commitMark struct {
 // reset discards the current interval after an abort or at the start of a session. Interval numbers keep increasing.
 func (tx *transaction) reset() {
 	tx.began, tx.marks = time.Time{}, nil
-	tx.controls = task.NewControls(tx.cfg.Plan, tx.cfg.upstreamTasks, task.ControlEvery)
+	tx.controls = task.NewWatermarkWriter(tx.cfg.Plan, tx.cfg.upstreamTasks, task.MinWatermarkInterval)
 }
 
 // markActive starts the commit timer, unless it is already running.

@@ -19,7 +19,7 @@ import (
 // unchanged.
 func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	var taskErr *taskError
-	if !flow.Passes(err) || !errors.As(err, &taskErr) {
+	if !flow.IsTransient(err) || !errors.As(err, &taskErr) {
 		return err
 	}
 	if ctx.Err() != nil {
@@ -50,14 +50,14 @@ func (m *taskManager) reopenAfter(ctx context.Context, id task.ID, backoff time.
 // recordFailure records a transient task error, and returns the backoff and whether to log the error.
 func (m *taskManager) recordFailure(id task.ID, err error) (backoff time.Duration, shouldLog bool) {
 	if m.retries[id] == nil {
-		m.retries[id] = &flow.Trouble{}
+		m.retries[id] = &flow.Backoff{}
 	}
-	return m.retries[id].Again(err, time.Now().UnixMilli())
+	return m.retries[id].RecordFailure(err, time.Now().UnixMilli())
 }
 
 // abortIfTransient wraps a transient error in checkpoint.NotCommittedError, so that it is handled as a failed commit.
 func abortIfTransient(err error) error {
-	if !flow.Passes(err) {
+	if !flow.IsTransient(err) {
 		return err
 	}
 	return &checkpoint.NotCommittedError{Err: err}
@@ -66,7 +66,7 @@ func abortIfTransient(err error) error {
 // wrapIfTransient attributes a transient serde error to t. Other state errors, such as disk failures, are not specific
 // to a task.
 func wrapIfTransient(t *task.Task, err error) error {
-	if !flow.Passes(err) {
+	if !flow.IsTransient(err) {
 		return err
 	}
 	return wrapTaskError(t, err)
@@ -76,8 +76,8 @@ func wrapIfTransient(t *task.Task, err error) error {
 func (m *taskManager) transientError(t *task.Task) error {
 	retry := m.retries[t.ID]
 	switch {
-	case t.Trouble() != nil:
-		return t.Trouble()
+	case t.TransientError() != nil:
+		return t.TransientError()
 	case retry == nil:
 		return nil
 	case t.Changed() || !isCaughtUp(t):

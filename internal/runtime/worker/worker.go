@@ -30,17 +30,17 @@ import (
 
 // Config configures a Worker. The objects that it points to are shared by all workers of the instance.
 type Config struct {
-	Plan     *graph.Plan
-	Layout   *topics.Layout
-	Watch    *topics.Watch
-	DB       *state.DB // nil if the topology has no state
-	Catalog  *client.Catalog
-	Admin    *kadm.Client
-	Asker    *kgo.Client // underlies Admin; unlike the worker's client, it can fetch stable offsets
-	Restorer *restore.Restorer
-	Opening  chan struct{} // semaphore that limits concurrent task opens in the instance
-	Globals  map[int]flow.Global
-	Copies   Copies // nil if the instance hosts no standby replicas
+	Plan        *graph.Plan
+	Layout      *topics.Layout
+	Watch       *topics.Watch
+	DB          *state.DB // nil if the topology has no state
+	Catalog     *client.Catalog
+	Admin       *kadm.Client
+	AdminClient *kgo.Client // underlies Admin; unlike the worker's client, it can fetch stable offsets
+	Restorer    *restore.Restorer
+	OpenSlots   chan struct{} // semaphore that limits concurrent task opens in the instance
+	Globals     map[int]flow.Global
+	Standbys    Standbys // nil if the instance hosts no standby replicas
 	// Databases is nil if the topology has no database sinks.
 	Databases Databases
 	Client    client.Config // the worker adds the context, balancer and callbacks
@@ -50,14 +50,14 @@ type Config struct {
 	CheckpointAge  time.Duration
 	CacheBytes     int64 // total store cache budget of the worker's tasks
 	PurgeEvery     time.Duration
-	SilentAfter    time.Duration
-	CarryOnFor     time.Duration
+	StallWarnAfter time.Duration
+	DrainTimeout   time.Duration
 	Bounded        func(topic string, partition int32) int64 // end offsets of a bounded run; nil otherwise
-	Stay           func(context.Context) bool                // reports whether to stay in the group at shutdown
+	KeepMembership func(context.Context) bool                // reports whether to stay in the group at shutdown
 	Hook           checkpoint.Hook
 	Log            *slog.Logger
-	Told           *Told
-	Heir           *txn.Heir // nil without transactions
+	LogOnce        *LogOnce
+	Orphans        *txn.OrphanFencer // nil without transactions
 	Metrics        *metrics.Worker
 	Trace          *flow.Tracer // nil disables tracing
 }
@@ -86,7 +86,7 @@ type Databases interface {
 }
 
 // Standbys is the worker's interface to the instance's standby replicas.
-type Copies interface {
+type Standbys interface {
 	// Follow sets the tasks that a worker must replicate. The awaited tasks move to this instance once their replicas
 	// catch up.
 	Follow(worker string, copies, awaited []assignor.Task)
@@ -132,7 +132,7 @@ func New(cfg Config) *Worker {
 		endOffsets:  make(chan endOffsetReply, 256),
 	}
 	w.tasks = newTaskManager(&cfg, w.status, w.waker, &w.pace.pause)
-	w.status.state.Store(&State{Waits: "the group"})
+	w.status.state.Store(&State{WaitReason: "the group"})
 	return w
 }
 

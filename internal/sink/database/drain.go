@@ -16,7 +16,7 @@ var ErrReassigned = errors.New("tasks were reassigned before their rows reached 
 
 // Drain waits until every row committed by the instance's tasks has been applied or handled by the error policy. tasks is the
 // number of tasks that the caller saw finish. Drain returns the failure of a follower, ErrReassigned, or an error once ctx ends.
-func (k *Keeper) Drain(ctx context.Context, tasks int) error {
+func (k *Manager) Drain(ctx context.Context, tasks int) error {
 	followers, owned := k.snapshot()
 	if owned != tasks {
 		return ErrReassigned
@@ -33,13 +33,13 @@ func (k *Keeper) Drain(ctx context.Context, tasks int) error {
 
 // Finish waits for the followers after the workers have left the group. It does not wait for a follower that has failed, or
 // whose log another instance has claimed.
-func (k *Keeper) Finish(ctx context.Context) error {
+func (k *Manager) Finish(ctx context.Context) error {
 	_, err := k.await(ctx, k.all(), func(f *follower) bool { return f.gone.Load() || f.fenced.Load() })
 	return err
 }
 
 // await waits until each follower has reached the current end of its log or is abandoned, and reports whether all reached it.
-func (k *Keeper) await(ctx context.Context, followers []*follower, abandoned func(*follower) bool) (complete bool, _ error) {
+func (k *Manager) await(ctx context.Context, followers []*follower, abandoned func(*follower) bool) (complete bool, _ error) {
 	if len(followers) == 0 {
 		return true, nil
 	}
@@ -65,7 +65,7 @@ func (k *Keeper) await(ctx context.Context, followers []*follower, abandoned fun
 
 // endOffsets retries until it has the high watermark of every follower's partition. Stale metadata can omit a new partition,
 // which must not be mistaken for an empty one.
-func (k *Keeper) endOffsets(ctx context.Context, followers []*follower) (kadm.ListedOffsets, error) {
+func (k *Manager) endOffsets(ctx context.Context, followers []*follower) (kadm.ListedOffsets, error) {
 	for {
 		ends, err := k.cfg.Admin.ListEndOffsets(ctx, topics(followers)...)
 		unknown := func(f *follower) bool {

@@ -22,15 +22,15 @@ func TestDrainSucceedsOnlyWhenAllRowsAreApplied(t *testing.T) {
 	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
 	rejected := errors.New("duplicate key")
 	for name, c := range map[string]struct {
-		arrange func(*Keeper, *follower)
+		arrange func(*Manager, *follower)
 		want    error
 	}{
-		"applied":            {func(_ *Keeper, f *follower) { f.next.Store(1) }, nil},
-		"rejected":           {func(k *Keeper, f *follower) { k.fail(rejected); f.gone.Store(true) }, rejected},
-		"revoked meanwhile":  {func(_ *Keeper, f *follower) { f.gone.Store(true) }, ErrReassigned},
-		"revoked before":     {func(k *Keeper, _ *follower) { k.Own("worker", nil) }, ErrReassigned},
-		"lagging":            {func(*Keeper, *follower) {}, context.DeadlineExceeded},
-		"unlisted partition": {func(_ *Keeper, f *follower) { f.partition = 1 }, context.DeadlineExceeded},
+		"applied":            {func(_ *Manager, f *follower) { f.next.Store(1) }, nil},
+		"rejected":           {func(k *Manager, f *follower) { k.fail(rejected); f.gone.Store(true) }, rejected},
+		"revoked meanwhile":  {func(_ *Manager, f *follower) { f.gone.Store(true) }, ErrReassigned},
+		"revoked before":     {func(k *Manager, _ *follower) { k.Own("worker", nil) }, ErrReassigned},
+		"lagging":            {func(*Manager, *follower) {}, context.DeadlineExceeded},
+		"unlisted partition": {func(_ *Manager, f *follower) { f.partition = 1 }, context.DeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := New(Config{Plan: &graph.Plan{}, Admin: admin})

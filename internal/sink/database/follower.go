@@ -20,7 +20,7 @@ import (
 // follower applies one partition of a sink's log topic to the database. Other goroutines may read its atomics; the
 // remaining mutable fields belong to the follower's goroutine.
 type follower struct {
-	manager     *Keeper
+	manager     *Manager
 	node        *graph.Node
 	topic       string
 	partition   int32
@@ -42,7 +42,7 @@ type follower struct {
 	aheadSince  time.Time    // since when the database's position has exceeded the high watermark
 }
 
-func newFollower(k *Keeper, n *graph.Node, partition int32, stop context.CancelFunc) *follower {
+func newFollower(k *Manager, n *graph.Node, partition int32, stop context.CancelFunc) *follower {
 	f := &follower{
 		manager: k, node: n, topic: k.cfg.Plan.ChangelogTopic(n), partition: partition, stop: stop, health: k.health[n.ID],
 		batchSize:   maxBatchSize,
@@ -102,7 +102,7 @@ func (f *follower) run(ctx context.Context) error {
 func (f *follower) end() {
 	f.gone.Store(true)
 	f.health.forget(f.partition)
-	f.manager.cfg.Metrics.Left(f.node.Name, f.partition)
+	f.manager.cfg.Metrics.ForgetDatabase(f.node.Name, f.partition)
 }
 
 // isFatal reports whether err persists until an operator intervenes.
@@ -111,7 +111,7 @@ func isFatal(err error) bool {
 	var record *flow.RecordError
 	var permanent *flow.PermanentError
 	var panicked *flow.PanicError
-	return (errors.As(err, &gap) || errors.As(err, &record) || errors.As(err, &permanent) || errors.As(err, &panicked)) && !flow.Passes(err)
+	return (errors.As(err, &gap) || errors.As(err, &record) || errors.As(err, &permanent) || errors.As(err, &panicked)) && !flow.IsTransient(err)
 }
 
 // brokersError marks an error as coming from Kafka rather than from the database.
@@ -147,7 +147,7 @@ func (f *follower) follow(ctx context.Context) error {
 		return err
 	}
 	clear(f.task.Drops) // rejected records after the position will be counted again
-	clear(f.task.Letters)
+	clear(f.task.DeadLetters)
 	f.fenced.Store(false)
 	if f.written.Swap(claim.Position+1) == 0 {
 		f.prevWritten.Store(claim.Position + 1)
@@ -214,9 +214,9 @@ func (f *follower) reportRejected() {
 	if len(f.task.Drops) == 0 {
 		return
 	}
-	f.manager.cfg.Metrics.Refused(f.node.Name, f.task.Drops, f.task.Letters)
+	f.manager.cfg.Metrics.CountRejected(f.node.Name, f.task.Drops, f.task.DeadLetters)
 	clear(f.task.Drops)
-	clear(f.task.Letters)
+	clear(f.task.DeadLetters)
 }
 
 // reader returns a read_committed consumer of the log, which also produces dead letters.
@@ -233,7 +233,7 @@ func (f *follower) reader(from int64) (*kgo.Client, error) {
 // fetchError returns the first fetch error that the client does not retry itself.
 func (f *follower) fetchError(fetches kgo.Fetches) (err error) {
 	fetches.EachError(func(_ string, _ int32, e error) {
-		if err == nil && !client.Passes(e) && !errors.Is(e, context.DeadlineExceeded) && !errors.Is(e, context.Canceled) {
+		if err == nil && !client.IsTransient(e) && !errors.Is(e, context.DeadlineExceeded) && !errors.Is(e, context.Canceled) {
 			err = &brokersError{fmt.Errorf("cannot fetch from topic %s, partition %d: %w", f.topic, f.partition, e)}
 		}
 	})

@@ -59,7 +59,7 @@ func (h *health) err() error {
 }
 
 // Trouble returns a current transient error of any database sink, or nil if all are healthy.
-func (k *Keeper) Trouble() error {
+func (k *Manager) Trouble() error {
 	for _, h := range k.health {
 		if err := h.err(); err != nil {
 			return err

@@ -17,7 +17,7 @@ const (
 )
 
 // updateLag refreshes each follower's lag metric, backpressure flag and retention offset.
-func (k *Keeper) updateLag(ctx context.Context) {
+func (k *Manager) updateLag(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	followers, maxLag := k.all(), cmp.Or(k.cfg.MostWaiting, defaultMaxLag)
@@ -37,14 +37,14 @@ func (k *Keeper) updateLag(ctx context.Context) {
 		}
 		next := max(f.next.Load(), start.Offset) // before the first claim, assume that purged records were applied
 		lag := max(end.Offset-next, 0)
-		k.cfg.Metrics.Held(f.node.Name, f.partition, lag, f.applied.Load())
+		k.cfg.Metrics.ObserveDatabase(f.node.Name, f.partition, lag, f.applied.Load())
 		f.backlogged.Store(lag > maxLag || f.backlogged.Load() && lag > maxLag/2)
 	}
 	k.updateRetention(ctx, followers)
 }
 
 // updateRetention looks up the first offset of each log that KeepLog still retains.
-func (k *Keeper) updateRetention(ctx context.Context, followers []*follower) {
+func (k *Manager) updateRetention(ctx context.Context, followers []*follower) {
 	cuts := map[string]kadm.ListedOffsets{}
 	for _, f := range followers {
 		if f.node.KeepLog == 0 {

@@ -36,7 +36,7 @@ type Config struct {
 }
 
 // Manager runs a follower for each database sink partition of the instance's tasks. It is safe for concurrent use.
-type Keeper struct {
+type Manager struct {
 	cfg    Config
 	life   context.Context // parent context of the followers
 	end    context.CancelFunc
@@ -57,8 +57,8 @@ type sinkPartition struct {
 }
 
 // New returns a manager without followers. The caller must call Close.
-func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
+func New(cfg Config) *Manager {
+	k := &Manager{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
 	k.failed, k.fail = context.WithCancelCause(context.Background())
 	k.life, k.end = context.WithCancel(context.Background())
 	for _, s := range cfg.Plan.Subs {
@@ -70,7 +70,7 @@ func New(cfg Config) *Keeper {
 }
 
 // Own sets the tasks assigned to a worker, and starts and stops followers to match.
-func (k *Keeper) Own(worker string, tasks []task.ID) {
+func (k *Manager) Own(worker string, tasks []task.ID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.life.Err() != nil {
@@ -100,7 +100,7 @@ func (k *Keeper) Own(worker string, tasks []task.ID) {
 
 // checkOwner returns an error unless the task's worker is still a group member. A worker whose session has expired may
 // not know it yet, and must not take the claim from the new owner.
-func (k *Keeper) checkOwner(ctx context.Context, id task.ID) error {
+func (k *Manager) checkOwner(ctx context.Context, id task.ID) error {
 	groups, err := k.cfg.Admin.DescribeGroups(ctx, k.cfg.Plan.App)
 	if err != nil {
 		return &brokersError{err}
@@ -116,7 +116,7 @@ func (k *Keeper) checkOwner(ctx context.Context, id task.ID) error {
 }
 
 // startFollower starts the follower goroutine of a partition. The caller must hold k.mu.
-func (k *Keeper) startFollower(at sinkPartition) {
+func (k *Manager) startFollower(at sinkPartition) {
 	ctx, stop := context.WithCancel(k.life)
 	f := newFollower(k, k.cfg.Plan.Nodes[at.node], at.partition, stop)
 	k.followers[at] = f
@@ -131,13 +131,13 @@ func (k *Keeper) startFollower(at sinkPartition) {
 }
 
 // all returns the followers, in no order.
-func (k *Keeper) all() []*follower {
+func (k *Manager) all() []*follower {
 	list, _ := k.snapshot()
 	return list
 }
 
 // snapshot returns the followers and the number of tasks that the instance owns at the same moment.
-func (k *Keeper) snapshot() (list []*follower, tasks int) {
+func (k *Manager) snapshot() (list []*follower, tasks int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, f := range k.followers {
@@ -150,7 +150,7 @@ func (k *Keeper) snapshot() (list []*follower, tasks int) {
 }
 
 // followersOf returns the followers of a task's database sinks.
-func (k *Keeper) followersOf(id task.ID) (list []*follower) {
+func (k *Manager) followersOf(id task.ID) (list []*follower) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, n := range k.cfg.Plan.Subs[id.Sub].Databases {
@@ -162,13 +162,13 @@ func (k *Keeper) followersOf(id task.ID) (list []*follower) {
 }
 
 // Crowded reports whether a task's database sinks lag so far behind that its inputs should be paused (backpressure).
-func (k *Keeper) Crowded(id task.ID) bool {
+func (k *Manager) Crowded(id task.ID) bool {
 	return slices.ContainsFunc(k.followersOf(id), func(f *follower) bool { return f.backlogged.Load() })
 }
 
 // NeededFrom calls f with each log topic of a task and the offset before which records may be deleted. It uses the
 // database's position as of the previous call, because a promoted database replica may lack the latest transactions.
-func (k *Keeper) NeededFrom(id task.ID, f func(topic string, from int64)) {
+func (k *Manager) NeededFrom(id task.ID, f func(topic string, from int64)) {
 	for _, log := range k.followersOf(id) {
 		held := log.written.Load()
 		f(log.topic, min(log.prevWritten.Swap(held), held, log.retainFrom.Load()))
@@ -176,7 +176,7 @@ func (k *Keeper) NeededFrom(id task.ID, f func(topic string, from int64)) {
 }
 
 // Run monitors the followers' lag until ctx is done, or returns the first fatal error of a follower.
-func (k *Keeper) Run(ctx context.Context) error {
+func (k *Manager) Run(ctx context.Context) error {
 	t := time.NewTicker(lagInterval)
 	defer t.Stop()
 	for {
@@ -192,10 +192,10 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // Err returns the first failure of a follower, or nil. After Close the result is final.
-func (k *Keeper) Err() error { return context.Cause(k.failed) }
+func (k *Manager) Err() error { return context.Cause(k.failed) }
 
 // Close stops all followers and waits for them to exit.
-func (k *Keeper) Close() {
+func (k *Manager) Close() {
 	k.mu.Lock()
 	k.end()
 	k.mu.Unlock()

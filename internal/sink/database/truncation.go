@@ -46,7 +46,7 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 	next := claim.Position + 1
 	read := kadm.Offsets{}
 	read.AddOffset(f.topic, f.partition, next, f.epochs.of(claim.Position))
-	truncated, err := client.Parted(ctx, f.manager.cfg.Admin, read)
+	truncated, err := client.FindTruncated(ctx, f.manager.cfg.Admin, read)
 	if err != nil {
 		return &brokersError{err}
 	}
@@ -67,7 +67,7 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 	if err != nil {
 		return f.wrapError("cannot rewind after log truncation", err)
 	}
-	f.manager.cfg.Metrics.LostTails.WithLabelValues(f.topic).Inc()
+	f.manager.cfg.Metrics.Truncations.WithLabelValues(f.topic).Inc()
 	f.manager.cfg.Log.Error("database sink log was truncated; resuming at the divergence offset, and rows from the lost records "+
 		"remain in the database", "into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
 	claim.Position, f.epochs = from.At-1, epochHistory{}

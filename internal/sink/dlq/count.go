@@ -10,19 +10,19 @@ import (
 )
 
 // Counter counts the open dead letters of a topic incrementally, in bounded memory.
-type Census struct {
+type Counter struct {
 	topic Topic
 	parts map[int32]*tally
 }
 
 // NewCounter returns a counter for the named dead-letter topic.
-func NewCensus(client *kgo.Client, name string) *Census {
-	return &Census{topic: Topic{Name: name, client: client, admin: kadm.NewClient(client)}, parts: map[int32]*tally{}}
+func NewCounter(client *kgo.Client, name string) *Counter {
+	return &Counter{topic: Topic{Name: name, client: client, admin: kadm.NewClient(client)}, parts: map[int32]*tally{}}
 }
 
 // Count reads the records added since the last call. It returns the number of open dead letters and the timestamp of
 // the oldest, which is zero if there is none.
-func (c *Census) Count(ctx context.Context) (open int64, oldest time.Time, err error) {
+func (c *Counter) Count(ctx context.Context) (open int64, oldest time.Time, err error) {
 	start, end, err := c.topic.bounds(ctx)
 	if err != nil {
 		return 0, oldest, err

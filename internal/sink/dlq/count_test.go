@@ -16,8 +16,8 @@ import (
 func TestCounterExcludesClosedDeadLetters(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	client := seedDeadLetters(t, addrs, 12)
-	counter := NewCensus(client, "dead")
-	count := func(c *Census) int64 {
+	counter := NewCounter(client, "dead")
+	count := func(c *Counter) int64 {
 		open, oldest, err := c.Count(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, open == 0, oldest.IsZero())
@@ -30,7 +30,7 @@ func TestCounterExcludesClosedDeadLetters(t *testing.T) {
 	require.EqualValues(t, 12, count(counter))
 	require.Equal(t, 8, redriveAll(t, client, Filter{}))
 	require.EqualValues(t, 4, count(counter))
-	require.EqualValues(t, 4, count(NewCensus(client, "dead")))
+	require.EqualValues(t, 4, count(NewCounter(client, "dead")))
 
 	a, err := Begin(t.Context(), client, "dead", Purged)
 	require.NoError(t, err)
@@ -43,7 +43,7 @@ func TestCounterExcludesClosedDeadLetters(t *testing.T) {
 	}))
 	require.NoError(t, a.Commit(t.Context()))
 	require.Zero(t, count(counter), "closed but not yet deleted")
-	require.Zero(t, count(NewCensus(client, "dead")))
+	require.Zero(t, count(NewCounter(client, "dead")))
 	require.NoError(t, a.Trim(t.Context()))
 	start, end, err := a.bounds(t.Context())
 	require.NoError(t, err)

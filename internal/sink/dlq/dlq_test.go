@@ -181,7 +181,7 @@ func TestRedriveErrors(t *testing.T) {
 	var stay []string
 	require.NoError(t, a.Each(t.Context(), func(l *Letter) error {
 		r, err := a.Redrive(l)
-		var stays *StaysError
+		var stays *RedriveError
 		if errors.As(err, &stays) {
 			stay = append(stay, err.Error())
 			return nil
@@ -198,7 +198,7 @@ func TestRedriveErrors(t *testing.T) {
 		"dead letter 0:2 has 4000164 bytes, but topic in accepts at most 4000000 (max.message.bytes)",
 		"dead letter 0:4 is a result of operator parse and has no source topic to redrive to",
 	}, stay)
-	require.ErrorContains(t, a.Takes(&kgo.Record{Value: make([]byte, 5_000_000)}), "topic dead accepts at most 5000000")
+	require.ErrorContains(t, a.CheckLimits(&kgo.Record{Value: make([]byte, 5_000_000)}), "topic dead accepts at most 5000000")
 }
 
 func TestEdit(t *testing.T) {

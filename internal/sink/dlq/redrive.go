@@ -14,28 +14,28 @@ import (
 )
 
 // RedriveError reports why a dead letter cannot be redriven.
-type StaysError struct {
+type RedriveError struct {
 	ID  ID
 	Why string
 }
 
-func (e *StaysError) Error() string { return fmt.Sprintf("dead letter %v %s", e.ID, e.Why) }
+func (e *RedriveError) Error() string { return fmt.Sprintf("dead letter %v %s", e.ID, e.Why) }
 
 // Redrive returns the record that sends a dead letter back to its source partition, with headers that preserve its
 // failure history. It returns a *RedriveError if that is impossible.
 func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	if l.Origin == nil {
-		return nil, &StaysError{l.ID, fmt.Sprintf("is a result of operator %s and has no source topic to redrive to",
+		return nil, &RedriveError{l.ID, fmt.Sprintf("is a result of operator %s and has no source topic to redrive to",
 			l.Operator)}
 	}
 	to, err := t.catalog.Topic(l.Origin.Topic)
 	switch {
 	case errors.Is(err, flow.ErrNoTopic):
-		return nil, &StaysError{l.ID, fmt.Sprintf("came from topic %s, which no longer exists", l.Origin.Topic)}
+		return nil, &RedriveError{l.ID, fmt.Sprintf("came from topic %s, which no longer exists", l.Origin.Topic)}
 	case err != nil:
 		return nil, err
 	case l.Origin.Partition >= to.Partitions:
-		return nil, &StaysError{l.ID, fmt.Sprintf("came from partition %d of topic %s, which now has only %d partitions",
+		return nil, &RedriveError{l.ID, fmt.Sprintf("came from partition %d of topic %s, which now has only %d partitions",
 			l.Origin.Partition, to.Name, to.Partitions)}
 	}
 	first := cmp.Or(l.First, flow.PlaceOf(l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, l.Origin.Time.UnixMilli()))
@@ -52,20 +52,20 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	r := &kgo.Record{
 		Topic: l.Origin.Topic, Partition: l.Origin.Partition, Key: l.Key, Value: l.Value, Headers: headers, Timestamp: l.Origin.Time,
 	}
-	if refused := to.Refuses(r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli(), time.Now().UnixMilli()); refused != nil {
-		return nil, &StaysError{l.ID, refused.Text}
+	if refused := to.CheckRecord(r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli(), time.Now().UnixMilli()); refused != nil {
+		return nil, &RedriveError{l.ID, refused.Text}
 	}
 	return r, nil
 }
 
 // CheckLimits returns an error if the record exceeds the limits of the dead-letter topic.
-func (a *Actor) Takes(letter *kgo.Record) error {
+func (a *Actor) CheckLimits(letter *kgo.Record) error {
 	t, err := a.catalog.Topic(a.Name)
 	if err != nil {
 		return err
 	}
 	now := time.Now().UnixMilli()
-	if refused := t.Refuses(letter.Key, letter.Value, letter.Headers, now, now); refused != nil {
+	if refused := t.CheckRecord(letter.Key, letter.Value, letter.Headers, now, now); refused != nil {
 		return fmt.Errorf("the dead letter %s", refused.Text)
 	}
 	return nil

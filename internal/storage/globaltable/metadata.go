@@ -21,7 +21,7 @@ func (r *Reader) topic(ctx context.Context, name string) (Topic, error) {
 	if err != nil {
 		return Topic{}, err
 	}
-	t := Topic{ID: detail.ID.String(), Keeps: r.deleteRetention(ctx, name)}
+	t := Topic{ID: detail.ID.String(), DeleteRetention: r.deleteRetention(ctx, name)}
 	starts, serr := r.Admin.ListStartOffsets(ctx, name)
 	ends, eerr := r.Admin.ListEndOffsets(ctx, name)
 	if err := cmp.Or(serr, eerr, starts.Error(), ends.Error()); err != nil {

@@ -18,15 +18,15 @@ import (
 // Reader consumes the topics of all of an instance's global tables with one client. A single goroutine calls Load and
 // then Follow.
 type Reader struct {
-	Tables  []*Table
-	Options []kgo.Opt // Kafka client options
-	Admin   *kadm.Client
-	Log     *slog.Logger
-	Waits   func(doing string) // receives a status text while Load is waiting
-	Count   func(t *Table)     // called after each poll, to update metrics
-	Lost    func(topic string) // optional; called when log truncation is detected
-	Away    func(why error)    // optional; called with a transient serde error, and with nil on recovery
-	Look    time.Duration      // interval of checks for recreated topics and new partitions; 0 for the default
+	Tables        []*Table
+	Options       []kgo.Opt // Kafka client options
+	Admin         *kadm.Client
+	Log           *slog.Logger
+	OnWait        func(doing string) // receives a status text while Load is waiting
+	Count         func(t *Table)     // called after each poll, to update metrics
+	OnTruncated   func(topic string) // optional; called when log truncation is detected
+	OnBlocked     func(why error)    // optional; called with a transient serde error, and with nil on recovery
+	CheckInterval time.Duration      // interval of checks for recreated topics and new partitions; 0 for the default
 
 	client *kgo.Client
 }
@@ -55,9 +55,9 @@ func (r *Reader) load(ctx context.Context) error {
 	from, behind := map[string]map[int32]kgo.Offset{}, map[*Table]int64{}
 	for _, t := range r.Tables {
 		var topic Topic
-		err := client.Persist(ctx, r.Log, func() (err error) {
+		err := client.Retry(ctx, r.Log, func() (err error) {
 			if topic, err = r.topic(ctx, t.Node.Topic); err == nil {
-				topic.Parted, err = client.Parted(ctx, r.Admin, t.readTo())
+				topic.Truncated, err = client.FindTruncated(ctx, r.Admin, t.readTo())
 			}
 			return err
 		})
@@ -69,7 +69,7 @@ func (r *Reader) load(ctx context.Context) error {
 			return err
 		}
 		level := slog.LevelWarn
-		if len(topic.Parted) > 0 {
+		if len(topic.Truncated) > 0 {
 			level = slog.LevelError
 			r.lost(t.Node.Topic)
 		}
@@ -116,8 +116,8 @@ func (r *Reader) load(ctx context.Context) error {
 }
 
 func (r *Reader) lost(topic string) {
-	if r.Lost != nil {
-		r.Lost(topic)
+	if r.OnTruncated != nil {
+		r.OnTruncated(topic)
 	}
 }
 
@@ -126,7 +126,7 @@ func (r *Reader) remaining() (sum int64) {
 	for _, t := range r.Tables {
 		if lag := t.Lag(); lag > 0 {
 			sum += lag
-			r.Waits(fmt.Sprintf("for global table %s: %d records are left to read", t.Node.Name, lag))
+			r.OnWait(fmt.Sprintf("for global table %s: %d records are left to read", t.Node.Name, lag))
 		}
 	}
 	return sum
@@ -134,7 +134,7 @@ func (r *Reader) remaining() (sum int64) {
 
 // Follow keeps the tables up to date until ctx ends.
 func (r *Reader) Follow(ctx context.Context) error {
-	every := cmp.Or(r.Look, defaultCheckInterval)
+	every := cmp.Or(r.CheckInterval, defaultCheckInterval)
 	looked := time.Now()
 	for ctx.Err() == nil {
 		if err := r.poll(ctx, every); err != nil && ctx.Err() == nil {

@@ -34,7 +34,7 @@ func (s *shop) reader() (*globaltable.Reader, *globaltable.Table) {
 	r := &globaltable.Reader{
 		Tables: []*globaltable.Table{table}, Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), kgo.MetadataMinAge(50 * time.Millisecond)},
 		Admin: kadm.NewClient(kafkatest.NewClient(s.t, s.addrs)), Log: slog.New(slog.DiscardHandler),
-		Waits: func(string) {}, Count: func(*globaltable.Table) {}, Look: 50 * time.Millisecond,
+		OnWait: func(string) {}, Count: func(*globaltable.Table) {}, CheckInterval: 50 * time.Millisecond,
 	}
 	s.t.Cleanup(func() {
 		r.Close()
@@ -76,7 +76,7 @@ func TestBeginDiscardsUnusableState(t *testing.T) {
 	s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-useless")
 	_, table := s.reader()
 	now := time.Now().UnixMilli()
-	topic := globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{2}, Keeps: time.Hour}
+	topic := globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{2}, DeleteRetention: time.Hour}
 	begin := func(why string) {
 		t.Helper()
 		got, err := table.Begin(topic, now)

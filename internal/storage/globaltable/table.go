@@ -33,11 +33,11 @@ type Table struct {
 
 // Topic describes the current state of a global table's topic.
 type Topic struct {
-	ID     string        // topic ID, which changes if the topic is recreated
-	Starts []int64       // log start offsets by partition
-	Ends   []int64       // high watermarks, since open transactions may still commit
-	Parted kadm.Offsets  // divergence offsets; see client.FindTruncated
-	Keeps  time.Duration // delete.retention.ms
+	ID              string        // topic ID, which changes if the topic is recreated
+	Starts          []int64       // log start offsets by partition
+	Ends            []int64       // high watermarks, since open transactions may still commit
+	Truncated       kadm.Offsets  // divergence offsets; see client.FindTruncated
+	DeleteRetention time.Duration // delete.retention.ms
 }
 
 // Open opens the global table of node n with its existing local rows. names lists the names of all nodes, and bytes is
@@ -47,7 +47,7 @@ func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, err
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{Node: n, Global: n.Share(rows, bytes), extent: extent, ends: map[int32]int64{}}
+	t := &Table{Node: n, Global: n.NewGlobal(rows, bytes), extent: extent, ends: map[int32]int64{}}
 	t.ctx.Task = flow.NewTask(-1, -1, nil, names, nil)
 	return t, nil
 }
@@ -86,7 +86,7 @@ func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 		return "the topic was recreated or the serdes changed"
 	}
 	for p, next := range t.extent.Next {
-		at, truncated := topic.Parted.Lookup(t.Node.Topic, p)
+		at, truncated := topic.Truncated.Lookup(t.Node.Topic, p)
 		switch age := now - t.extent.Whole; {
 		case truncated:
 			return fmt.Sprintf("partition %d was truncated: it was read to offset %d, but diverges at offset %d",
@@ -95,7 +95,7 @@ func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 			return fmt.Sprintf("partition %d has lost records", p)
 		case next < topic.Starts[p]:
 			return fmt.Sprintf("records of partition %d were deleted before they were read", p)
-		case next < topic.Ends[p] && age > topic.Keeps.Milliseconds()/2:
+		case next < topic.Ends[p] && age > topic.DeleteRetention.Milliseconds()/2:
 			return fmt.Sprintf("the local state is %v old, so tombstones may have expired",
 				(time.Duration(age) * time.Millisecond).Round(time.Second))
 		}

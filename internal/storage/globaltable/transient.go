@@ -14,7 +14,7 @@ import (
 // applyWithRetry applies a fetched partition to a table, retrying transient serde errors. Records before the failing
 // one are flushed, so lookups see them in the meantime.
 func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartition) error {
-	var retry flow.Trouble
+	var retry flow.Backoff
 	defer func() {
 		if retry.Err != nil {
 			r.reportBlocked(nil)
@@ -22,14 +22,14 @@ func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartit
 	}()
 	for {
 		err := t.Take(p.Partition, p.Records, p.LastStableOffset)
-		if !flow.Passes(err) {
+		if !flow.IsTransient(err) {
 			if retry.Err != nil && err == nil {
 				r.Log.Info("global table serde recovered", "table", t.Node.Name)
 			}
 			return err
 		}
 		now := time.Now().UnixMilli()
-		wait, shouldLog := retry.Again(err, now)
+		wait, shouldLog := retry.RecordFailure(err, now)
 		if shouldLog {
 			r.Log.Warn("transient serde error in a global table; retrying the record", "table", t.Node.Name, "error", err)
 		}
@@ -45,7 +45,7 @@ func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartit
 }
 
 func (r *Reader) reportBlocked(why error) {
-	if r.Away != nil {
-		r.Away(why)
+	if r.OnBlocked != nil {
+		r.OnBlocked(why)
 	}
 }

@@ -83,7 +83,7 @@ func TestTakeResumesAfterTransientError(t *testing.T) {
 	var down atomic.Bool
 	s.prices.Value = flakySerde{serde.String, &down}
 	_, table := s.reader()
-	_, err := table.Begin(globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{0}, Keeps: time.Hour}, 0)
+	_, err := table.Begin(globaltable.Topic{ID: "a", Starts: []int64{0}, Ends: []int64{0}, DeleteRetention: time.Hour}, 0)
 	require.NoError(t, err)
 	records := []*kgo.Record{{Key: []byte("apple"), Value: []byte("1")}, {Offset: 1, Key: []byte("bread"), Value: []byte("2")}}
 	require.NoError(t, table.Take(0, records[:1], 1))

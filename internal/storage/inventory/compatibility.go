@@ -34,11 +34,11 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 		}
 		for _, n := range s.Repartitions {
 			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s)}
-			if !p.Varies(s) {
+			if !p.ReadsPattern(s) {
 				t.Writers = tasks[i]
 			}
-			if n.Own != nil {
-				t.Placed = n.Own.Name
+			if n.CustomPartitioner != nil {
+				t.Placed = n.CustomPartitioner.Name
 			}
 			topics[p.RepartitionTopic(n)] = t
 		}
@@ -58,7 +58,7 @@ func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
 // Reconcile returns a copy of the inventory updated with want, and an error that names each incompatible topic. ids
 // holds the IDs of the existing topics; entries recorded under another ID are replaced. Topics that do not exist yet
 // are recorded without an ID and must be reconciled again after creation.
-func (inv *Inventory) Fit(want map[string]Topic, ids map[string]string) (*Inventory, error) {
+func (inv *Inventory) Reconcile(want map[string]Topic, ids map[string]string) (*Inventory, error) {
 	next := inv.clone()
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(want)) {

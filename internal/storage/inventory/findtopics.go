@@ -13,7 +13,7 @@ import (
 )
 
 // InternalTopics lists the existing internal topics of an application.
-type Own struct {
+type InternalTopics struct {
 	Topics    []string
 	Inventory string // name of the inventory topic, if it exists
 	// Alike lists other topics named like internal topics, if there is no inventory. They may belong to an earlier
@@ -23,13 +23,13 @@ type Own struct {
 
 // Find returns the existing internal topics of an application: those in named and those recorded in its inventory.
 // options are Kafka client options.
-func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string, named []string) (*Own, error) {
+func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string, named []string) (*InternalTopics, error) {
 	log := &Log{Topic: TopicOf(app), Options: options}
 	all, err := admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list topics: %w", err)
 	}
-	own := &Own{}
+	own := &InternalTopics{}
 	known := slices.Clone(named)
 	recorded := all.Has(log.Topic)
 	if recorded {

@@ -16,8 +16,8 @@ func FuzzInventory(f *testing.F) {
 		if err != nil {
 			return
 		}
-		inv, _ = inv.Fit(want, map[string]string{"t": "id"})
-		inv, _, _ = inv.Run(want, nil, func(string) bool { return false }, time.Unix(0, 0))
+		inv, _ = inv.Reconcile(want, map[string]string{"t": "id"})
+		inv, _, _ = inv.RecordUsage(want, nil, func(string) bool { return false }, time.Unix(0, 0))
 		require.Equal(t, []string{"t"}, inv.Names())
 	}, []byte(`{"layout":1,"topics":null}`), []byte(`{"layout":1,"read":3,"inputs":["in"],"topics":{"t":{"id":"id","format":1,`+
 		`"role":"changelog","pieces":{"p":{"kind":"map"}},"unused":"2026-01-01T00:00:00Z"}}}`))

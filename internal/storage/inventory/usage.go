@@ -8,7 +8,7 @@ import (
 // RecordUsage returns a copy of the inventory updated for the running topology. want holds its internal topics. inputs
 // holds its source topics, or nil until all have committed offsets. unused and reused list the internal topics that
 // this topology stopped and resumed using. Unused topics that no longer exist are removed.
-func (inv *Inventory) Run(
+func (inv *Inventory) RecordUsage(
 	want map[string]Topic, inputs []string, exists func(topic string) bool, now time.Time,
 ) (next *Inventory, unused, reused []string) {
 	next = inv.clone()

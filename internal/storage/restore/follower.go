@@ -16,24 +16,24 @@ import (
 type Follower struct {
 	restorer *Restorer
 	client   *kgo.Client
-	jobs     map[Place]*job
-	removed  map[Place]bool // partitions that the client has yet to stop consuming
-	added    map[Place]bool // partitions that the client has yet to start consuming
+	jobs     map[TopicPartition]*job
+	removed  map[TopicPartition]bool // partitions that the client has yet to stop consuming
+	added    map[TopicPartition]bool // partitions that the client has yet to start consuming
 }
 
 // TopicPartition identifies a changelog partition.
-type Place struct {
+type TopicPartition struct {
 	Topic     string
 	Partition int32
 }
 
 // TopicPartition returns the store's changelog partition.
-func (s Store) Place() Place { return Place{s.Topic, s.Part.Number()} }
+func (s Store) TopicPartition() TopicPartition { return TopicPartition{s.Topic, s.Part.Number()} }
 
 // NewFollower returns a follower with no partitions. The caller must call Close.
 func (r *Restorer) NewFollower() (*Follower, error) {
 	cl, err := r.reader()
-	return &Follower{restorer: r, client: cl, jobs: map[Place]*job{}, removed: map[Place]bool{}, added: map[Place]bool{}}, err
+	return &Follower{restorer: r, client: cl, jobs: map[TopicPartition]*job{}, removed: map[TopicPartition]bool{}, added: map[TopicPartition]bool{}}, err
 }
 
 // Close closes the Kafka client and unblocks Fetch.
@@ -48,13 +48,13 @@ func (f *Follower) Add(s Store) error {
 	if !ok {
 		return fmt.Errorf("store %s, partition %d: cannot follow the changelog before the store is restored", s.Part.Name(), s.Part.Number())
 	}
-	f.jobs[s.Place()] = &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
-	f.added[s.Place()] = true
+	f.jobs[s.TopicPartition()] = &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
+	f.added[s.TopicPartition()] = true
 	return nil
 }
 
 // Remove stops following a changelog partition. No further writes reach its store.
-func (f *Follower) Remove(p Place) {
+func (f *Follower) Remove(p TopicPartition) {
 	if f.jobs[p] == nil {
 		return
 	}
@@ -92,10 +92,10 @@ func (f *Follower) Fetch(ctx context.Context) kgo.Fetches { return f.client.Poll
 
 // Apply writes fetched records to their stores and returns the byte count. The caller must remove and restore the
 // failed partitions.
-func (f *Follower) Take(fetches kgo.Fetches) (bytes int64, failed map[Place]error) {
-	failed = map[Place]error{}
+func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[TopicPartition]error) {
+	failed = map[TopicPartition]error{}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		tp := Place{p.Topic, p.Partition}
+		tp := TopicPartition{p.Topic, p.Partition}
 		j := f.jobs[tp]
 		if j == nil {
 			return // it was removed meanwhile
@@ -117,7 +117,7 @@ func (f *Follower) Take(fetches kgo.Fetches) (bytes int64, failed map[Place]erro
 
 // Lag returns how many offsets a store is behind end, the changelog's end offset at time asOf. If the lag is 0, it
 // records that the store was current at that time.
-func (f *Follower) Behind(p Place, end int64, asOf time.Time) (int64, error) {
+func (f *Follower) Lag(p TopicPartition, end int64, asOf time.Time) (int64, error) {
 	j := f.jobs[p]
 	switch {
 	case j == nil:

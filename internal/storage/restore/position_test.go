@@ -43,7 +43,7 @@ func TestRestoreTrustsOnlyObservedOffsets(t *testing.T) {
 				Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl, Admin: kadm.NewClient(cl),
 				Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
 			}
-			require.NoError(t, r.Restore(t.Context(), []Store{{Topic: "changelog", Keeps: 24 * time.Hour, Part: part}}))
+			require.NoError(t, r.Restore(t.Context(), []Store{{Topic: "changelog", DeleteRetention: 24 * time.Hour, Part: part}}))
 			var got string
 			require.NoError(t, part.Rows(func(_, value []byte) error { got = string(value); return nil }))
 			require.Equal(t, "new", got)

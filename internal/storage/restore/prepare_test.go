@@ -42,7 +42,7 @@ func TestPrepareKeepsOnlyUsableLocalState(t *testing.T) {
 			part.Follow(c.log)
 			require.NoError(t, part.Restore([]state.Change{{Key: "k", Value: []byte("v")}},
 				state.Position{Offset: c.position, Wall: now.Add(-c.age).UnixMilli()}, false))
-			j, err := r.prepare(Store{Topic: "a-changelog", Log: this, Keeps: c.keeps, Part: part}, 10, 100)
+			j, err := r.prepare(Store{Topic: "a-changelog", Log: this, DeleteRetention: c.keeps, Part: part}, 10, 100)
 			require.NoError(t, err)
 			require.Equal(t, c.next, j.next)
 			require.NoError(t, r.write(j))
@@ -61,7 +61,7 @@ func TestInterruptedRestoreKeepsOldTimestamp(t *testing.T) {
 	r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }, Progress: &Progress{}}
 	part := partition(t)
 	require.NoError(t, part.Restore(nil, state.Position{Offset: 20, Wall: then}, false))
-	j, err := r.prepare(Store{Topic: "a-changelog", Keeps: 7 * 24 * time.Hour, Part: part}, 10, 100)
+	j, err := r.prepare(Store{Topic: "a-changelog", DeleteRetention: 7 * 24 * time.Hour, Part: part}, 10, 100)
 	require.NoError(t, err)
 	for _, step := range []struct{ next, wall int64 }{{60, then}, {100, now.UnixMilli()}} {
 		j.next = step.next
@@ -91,7 +91,7 @@ func TestPartialRestoreIsListedAfterCrash(t *testing.T) {
 		require.NoError(t, errors.Join(f.Sync(), f.Close()))
 	}
 	r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{}}
-	j, err := r.prepare(Store{Topic: "a-changelog", Keeps: time.Hour, Part: part}, 0, 100)
+	j, err := r.prepare(Store{Topic: "a-changelog", DeleteRetention: time.Hour, Part: part}, 0, 100)
 	require.NoError(t, err)
 	j.bulk = part.Bulk(false, 1<<20)
 	j.bulk.Add([]byte("k"), []byte("v"))

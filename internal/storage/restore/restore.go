@@ -19,11 +19,11 @@ import (
 
 // A Store is one store's partition to restore.
 type Store struct {
-	Topic    string        // changelog topic
-	Log      [16]byte      // ID of the changelog topic
-	Keeps    time.Duration // its delete.retention.ms
-	Part     *state.Partition
-	Sessions bool // whether it is a session store
+	Topic           string        // changelog topic
+	Log             [16]byte      // ID of the changelog topic
+	DeleteRetention time.Duration // its delete.retention.ms
+	Part            *state.Partition
+	Sessions        bool // whether it is a session store
 }
 
 // A Restorer restores partitions. It is safe for concurrent use.
@@ -140,7 +140,7 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	now := r.Now()
 	j := &job{Store: s, next: start, end: end, wall: now.UnixMilli(), endWall: now.UnixMilli()}
 	age := now.Sub(time.UnixMilli(pos.Wall))
-	oldest := s.Keeps / 2 // older state may have missed expired tombstones
+	oldest := s.DeleteRetention / 2 // older state may have missed expired tombstones
 	switch {
 	case !ok:
 		err = s.Part.Clear() // rows without a position cannot be trusted
@@ -238,7 +238,7 @@ func (r *Restorer) logProgress(jobs []*job) {
 
 // ErrStartAdvanced is returned when a changelog's log start offset passes the read position. Tombstones may have been
 // missed, so the next Restore starts from scratch.
-var ErrCut = errors.New("log start offset advanced during restoration")
+var ErrStartAdvanced = errors.New("log start offset advanced during restoration")
 
 // fetchError returns the first fetch error other than a context error.
 func fetchError(fetches kgo.Fetches) (err error) {
@@ -253,9 +253,9 @@ func partitionError(topic string, partition int32, err error) error {
 	case err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
 		return nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		err = fmt.Errorf("%w: %w", ErrCut, err)
+		err = fmt.Errorf("%w: %w", ErrStartAdvanced, err)
 	case errors.As(err, &lost):
-		err = fmt.Errorf("%w: %w", ErrLost, err)
+		err = fmt.Errorf("%w: %w", ErrTruncated, err)
 	}
 	return fmt.Errorf("changelog %s, partition %d: %w", topic, partition, err)
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // catchUpLoop restores newly assigned replicas one at a time, warm-up replicas first.
-func (k *Keeper) catchUpLoop(ctx context.Context) error {
+func (k *Manager) catchUpLoop(ctx context.Context) error {
 	for backoff := minBackoff; ; {
 		t, ok := k.next()
 		if !ok {
@@ -48,7 +48,7 @@ func (k *Keeper) catchUpLoop(ctx context.Context) error {
 
 // next returns the next replica to restore. It prefers warm-up replicas, then the fewest failures, so that one failing
 // replica cannot starve the others.
-func (k *Keeper) next() (next assignor.Task, found bool) {
+func (k *Manager) next() (next assignor.Task, found bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	consider := func(list []assignor.Task) {
@@ -70,9 +70,9 @@ func (k *Keeper) next() (next assignor.Task, found bool) {
 }
 
 // catchUp restores a task's replica and hands it to the follower.
-func (k *Keeper) catchUp(ctx context.Context, t assignor.Task) error {
+func (k *Manager) catchUp(ctx context.Context, t assignor.Task) error {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &replica{cancel: cancel, catchUpDone: make(chan struct{}), startOffsets: map[restore.Place]int64{}}
+	c := &replica{cancel: cancel, catchUpDone: make(chan struct{}), startOffsets: map[restore.TopicPartition]int64{}}
 	k.mu.Lock()
 	if !k.wanted(t) {
 		k.mu.Unlock()
@@ -101,7 +101,7 @@ func (k *Keeper) catchUp(ctx context.Context, t assignor.Task) error {
 }
 
 // read leases a task's stores and restores them.
-func (k *Keeper) read(ctx context.Context, t assignor.Task, c *replica) error {
+func (k *Manager) read(ctx context.Context, t assignor.Task, c *replica) error {
 	for _, n := range k.cfg.Plan.Subs[t.Sub].Stores {
 		part, err := k.cfg.DB.Lease(*n.Store, t.Partition)
 		if err != nil {
@@ -120,7 +120,7 @@ func (k *Keeper) read(ctx context.Context, t assignor.Task, c *replica) error {
 	}
 	for _, s := range c.stores {
 		start, _ := starts.Lookup(s.Topic, s.Part.Number())
-		c.startOffsets[s.Place()] = start.Offset
+		c.startOffsets[s.TopicPartition()] = start.Offset
 	}
 	return k.cfg.Restorer.Restore(ctx, c.stores)
 }

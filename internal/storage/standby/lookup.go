@@ -9,7 +9,7 @@ import (
 
 // Copy returns the replica of a task's store if it has reached end, the changelog's end offset at time asOf. Otherwise
 // it returns nil.
-func (k *Keeper) Copy(t assignor.Task, store string, end int64, asOf time.Time) *state.Partition {
+func (k *Manager) Copy(t assignor.Task, store string, end int64, asOf time.Time) *state.Partition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := k.replicas[t]
@@ -20,7 +20,7 @@ func (k *Keeper) Copy(t assignor.Task, store string, end int64, asOf time.Time) 
 		if s.Part.Name() != store {
 			continue
 		}
-		if behind, err := k.follower.Behind(s.Place(), end, asOf); err == nil && behind == 0 {
+		if behind, err := k.follower.Lag(s.TopicPartition(), end, asOf); err == nil && behind == 0 {
 			return s.Part
 		}
 	}
@@ -28,7 +28,7 @@ func (k *Keeper) Copy(t assignor.Task, store string, end int64, asOf time.Time) 
 }
 
 // Has reports whether this instance has a replica of the task that is following its changelogs.
-func (k *Keeper) Has(t assignor.Task) bool {
+func (k *Manager) Has(t assignor.Task) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := k.replicas[t]

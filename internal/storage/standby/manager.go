@@ -39,7 +39,7 @@ type Config struct {
 
 // Manager maintains an instance's standby and warm-up replicas. It is safe for concurrent use; mu guards the fields
 // below it and all follower calls except Fetch.
-type Keeper struct {
+type Manager struct {
 	cfg      Config
 	follower *restore.Follower
 	changed  chan struct{}
@@ -62,20 +62,20 @@ type replica struct {
 	catchUpDone  chan struct{}      // closed when catchUp returns
 	following    bool
 	ready        bool
-	announced    bool                    // a rebalance was triggered since it became ready
-	startOffsets map[restore.Place]int64 // log start offsets when the catch-up began
+	announced    bool                             // a rebalance was triggered since it became ready
+	startOffsets map[restore.TopicPartition]int64 // log start offsets when the catch-up began
 }
 
 // New returns a manager. Run starts it.
-func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, changed: make(chan struct{}, 1), assigned: map[string]assignment{}, replicas: map[assignor.Task]*replica{},
+func New(cfg Config) *Manager {
+	k := &Manager{cfg: cfg, changed: make(chan struct{}, 1), assigned: map[string]assignment{}, replicas: map[assignor.Task]*replica{},
 		failures: map[assignor.Task]int{}}
 	k.ready.Store(&[]assignor.Task{})
 	return k
 }
 
 // Run maintains the replicas until ctx is done, then releases their stores.
-func (k *Keeper) Run(ctx context.Context) (err error) {
+func (k *Manager) Run(ctx context.Context) (err error) {
 	if k.follower, err = k.cfg.Restorer.NewFollower(); err != nil {
 		return err
 	}
@@ -89,13 +89,13 @@ func (k *Keeper) Run(ctx context.Context) (err error) {
 }
 
 // Report returns the replica status that the instance sends when it joins the group.
-func (k *Keeper) Report() *assignor.Copying {
-	return &assignor.Copying{Standbys: k.cfg.Standbys, Zone: k.cfg.Zone, Ready: *k.ready.Load()}
+func (k *Manager) Report() *assignor.ReplicaStatus {
+	return &assignor.ReplicaStatus{Standbys: k.cfg.Standbys, Zone: k.cfg.Zone, Ready: *k.ready.Load()}
 }
 
 // Follow sets the replicas assigned through a worker. awaited is the subset whose tasks move here once they have caught
 // up.
-func (k *Keeper) Follow(worker string, replicas, awaited []assignor.Task) {
+func (k *Manager) Follow(worker string, replicas, awaited []assignor.Task) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.assigned[worker] = assignment{replicas, awaited}
@@ -112,7 +112,7 @@ func (k *Keeper) Follow(worker string, replicas, awaited []assignor.Task) {
 }
 
 // Yield stops replicating a task and releases its stores, so that a local worker can run it.
-func (k *Keeper) Yield(t assignor.Task) {
+func (k *Manager) Yield(t assignor.Task) {
 	k.mu.Lock()
 	c := k.replicas[t]
 	if c == nil {
@@ -130,7 +130,7 @@ func (k *Keeper) Yield(t assignor.Task) {
 }
 
 // wanted reports whether t is assigned as a replica and not active here. The caller must hold k.mu.
-func (k *Keeper) wanted(t assignor.Task) bool {
+func (k *Manager) wanted(t assignor.Task) bool {
 	for _, o := range k.assigned {
 		if slices.Contains(o.replicas, t) {
 			return !k.cfg.Runs(t)
@@ -141,18 +141,18 @@ func (k *Keeper) wanted(t assignor.Task) bool {
 
 // drop releases a replica's stores; their data stays on disk. The caller must hold k.mu, and no catch-up may be running
 // for t.
-func (k *Keeper) drop(t assignor.Task) {
+func (k *Manager) drop(t assignor.Task) {
 	c := k.replicas[t]
 	delete(k.replicas, t)
 	c.cancel()
 	for _, s := range c.stores {
-		k.follower.Remove(s.Place())
+		k.follower.Remove(s.TopicPartition())
 		s.Part.Release()
 	}
 	k.report()
 }
 
-func (k *Keeper) dropAll() {
+func (k *Manager) dropAll() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for t := range k.replicas {
@@ -161,7 +161,7 @@ func (k *Keeper) dropAll() {
 }
 
 // report publishes the list of ready replicas. The caller must hold k.mu.
-func (k *Keeper) report() {
+func (k *Manager) report() {
 	ready := []assignor.Task{}
 	for t, c := range k.replicas {
 		if c.ready {
@@ -171,7 +171,7 @@ func (k *Keeper) report() {
 	k.ready.Store(&ready)
 }
 
-func (k *Keeper) wake() {
+func (k *Manager) wake() {
 	select {
 	case k.changed <- struct{}{}:
 	default:
@@ -182,7 +182,7 @@ func (k *Keeper) wake() {
 const pollTimeout = 500 * time.Millisecond
 
 // followAll applies new changelog records to the replicas until ctx is done.
-func (k *Keeper) followAll(ctx context.Context) error {
+func (k *Manager) followAll(ctx context.Context) error {
 	for ctx.Err() == nil {
 		k.mu.Lock()
 		next := k.follower.Next()
@@ -192,7 +192,7 @@ func (k *Keeper) followAll(ctx context.Context) error {
 		fetches := k.follower.Fetch(wait)
 		cancel()
 		k.mu.Lock()
-		bytes, failed := k.follower.Take(fetches)
+		bytes, failed := k.follower.Apply(fetches)
 		for tp, err := range failed {
 			k.fail(tp, err)
 		}
@@ -207,9 +207,9 @@ func (k *Keeper) followAll(ctx context.Context) error {
 }
 
 // fail drops the replica of a changelog partition so that it is restored again. The caller must hold k.mu.
-func (k *Keeper) fail(tp restore.Place, err error) {
+func (k *Manager) fail(tp restore.TopicPartition, err error) {
 	for t, c := range k.replicas {
-		if !c.following || !slices.ContainsFunc(c.stores, func(s restore.Store) bool { return s.Place() == tp }) {
+		if !c.following || !slices.ContainsFunc(c.stores, func(s restore.Store) bool { return s.TopicPartition() == tp }) {
 			continue
 		}
 		var broken *state.Error

@@ -28,7 +28,7 @@ var first = assignor.Task{}
 
 // fixture is a running Manager for the changelog of one store.
 type fixture struct {
-	*Keeper
+	*Manager
 	t       *testing.T
 	addrs   []string
 	rejoins atomic.Int64 // rebalances triggered
@@ -46,7 +46,7 @@ func newFixture(t *testing.T) *fixture {
 	quiet := slog.New(slog.DiscardHandler)
 	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: quiet})
 	require.NoError(t, err)
-	s.Keeper = New(Config{
+	s.Manager = New(Config{
 		Plan: plan, DB: db, Topics: topics, Admin: admin, Log: quiet, Standbys: 1, Zone: "a",
 		Restorer: &restore.Restorer{
 			Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), client.Pools(1 << 20)}, Client: cl, Admin: admin, Log: quiet, Now: time.Now,
@@ -116,7 +116,7 @@ func TestReplicaAppliesOnlyCommittedRecords(t *testing.T) {
 	kafkatest.Eventually(t, time.Minute, func() error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		behind, err := s.follower.Behind(restore.Place{Topic: changelog}, 152, time.Now()) // with the aborted record, and its marker
+		behind, err := s.follower.Lag(restore.TopicPartition{Topic: changelog}, 152, time.Now()) // with the aborted record, and its marker
 		if err == nil && behind > 0 {
 			err = fmt.Errorf("replica lag is %d", behind)
 		}

@@ -21,7 +21,7 @@ const (
 )
 
 // watch monitors replica lag and triggers a rebalance when tasks can move here.
-func (k *Keeper) watch(ctx context.Context) error {
+func (k *Manager) watch(ctx context.Context) error {
 	t := time.NewTicker(fastCheckInterval)
 	defer t.Stop()
 	var checked time.Time
@@ -39,7 +39,7 @@ func (k *Keeper) watch(ctx context.Context) error {
 }
 
 // hasLagging reports whether any followed replica is not ready.
-func (k *Keeper) hasLagging() bool {
+func (k *Manager) hasLagging() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, c := range k.replicas {
@@ -57,7 +57,7 @@ type logBounds struct {
 }
 
 // checkLag updates the readiness of all followed replicas.
-func (k *Keeper) checkLag(ctx context.Context) {
+func (k *Manager) checkLag(ctx context.Context) {
 	topics := k.topics()
 	if len(topics) == 0 {
 		return
@@ -82,7 +82,7 @@ func (k *Keeper) checkLag(ctx context.Context) {
 }
 
 // topics are the changelogs that are followed.
-func (k *Keeper) topics() (names []string) {
+func (k *Manager) topics() (names []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, c := range k.replicas {
@@ -97,7 +97,7 @@ func (k *Keeper) topics() (names []string) {
 // compare marks a replica ready if its lag is acceptable. It rebuilds the replica once more of the changelog has been
 // purged than remains: closed windows and sessions have no tombstones and would otherwise accumulate. The caller must
 // hold k.mu.
-func (k *Keeper) compare(t assignor.Task, c *replica, s logBounds) {
+func (k *Manager) compare(t assignor.Task, c *replica, s logBounds) {
 	behind, gone, kept := int64(0), int64(0), int64(0)
 	for _, store := range c.stores {
 		start, ok1 := s.starts.Lookup(store.Topic, store.Part.Number())
@@ -105,15 +105,15 @@ func (k *Keeper) compare(t assignor.Task, c *replica, s logBounds) {
 		if !ok1 || !ok2 || start.Err != nil || end.Err != nil {
 			return
 		}
-		n, err := k.follower.Behind(store.Place(), end.Offset, s.asOf)
+		n, err := k.follower.Lag(store.TopicPartition(), end.Offset, s.asOf)
 		if err != nil {
-			k.fail(store.Place(), err)
+			k.fail(store.TopicPartition(), err)
 			return
 		}
 		if n == math.MaxInt64 {
 			return
 		}
-		behind, gone, kept = behind+n, gone+start.Offset-c.startOffsets[store.Place()], kept+end.Offset-start.Offset
+		behind, gone, kept = behind+n, gone+start.Offset-c.startOffsets[store.TopicPartition()], kept+end.Offset-start.Offset
 	}
 	if !c.ready && behind <= acceptableLag {
 		c.ready = true
@@ -125,9 +125,9 @@ func (k *Keeper) compare(t assignor.Task, c *replica, s logBounds) {
 }
 
 // rebuild clears a replica so that it is restored from scratch. The caller must hold k.mu.
-func (k *Keeper) rebuild(t assignor.Task, c *replica) {
+func (k *Manager) rebuild(t assignor.Task, c *replica) {
 	for _, s := range c.stores {
-		k.follower.Remove(s.Place())
+		k.follower.Remove(s.TopicPartition())
 		if err := s.Part.Clear(); err != nil {
 			break // the disk monitor logs storage errors
 		}
@@ -138,7 +138,7 @@ func (k *Keeper) rebuild(t assignor.Task, c *replica) {
 
 // maybeRejoin triggers a rebalance when all warm-up replicas are ready, or every rejoinInterval while some are. The
 // caller must hold k.mu.
-func (k *Keeper) maybeRejoin() {
+func (k *Manager) maybeRejoin() {
 	var ready []*replica
 	all, unannounced := true, false
 	for _, o := range k.assigned {

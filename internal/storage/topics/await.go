@@ -17,7 +17,7 @@ import (
 const metadataTimeout = 10 * time.Second
 
 // awaitTopics waits up to metadataTimeout for the topics to exist. The error names the missing ones.
-func (k *Keeper) awaitTopics(ctx context.Context, names []string) error {
+func (k *Manager) awaitTopics(ctx context.Context, names []string) error {
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for began, logged := time.Now(), false; ; {
@@ -48,7 +48,7 @@ func (k *Keeper) awaitTopics(ctx context.Context, names []string) error {
 }
 
 // awaitCreated waits until a newly created topic appears in the metadata.
-func (k *Keeper) awaitCreated(ctx context.Context, name string) (*flow.Topic, error) {
+func (k *Manager) awaitCreated(ctx context.Context, name string) (*flow.Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)

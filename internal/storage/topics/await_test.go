@@ -21,12 +21,12 @@ import (
 )
 
 // newManager returns a Manager for the topics of top.
-func newManager(t *testing.T, addrs []string, top *stream.Topology, log slog.Handler) *topics.Keeper {
+func newManager(t *testing.T, addrs []string, top *stream.Topology, log slog.Handler) *topics.Manager {
 	t.Helper()
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(t, err)
 	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
-	return &topics.Keeper{Admin: admin, Catalog: client.NewCatalog(admin), Plan: plan, Log: slog.New(log), Replication: -1}
+	return &topics.Manager{Admin: admin, Catalog: client.NewCatalog(admin), Plan: plan, Log: slog.New(log), Replication: -1}
 }
 
 // onLog is a log handler that calls do for each message.

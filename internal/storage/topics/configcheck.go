@@ -30,7 +30,7 @@ const minDeleteRetention = time.Hour
 
 // check validates the partition count and configuration of an existing internal topic, which an administrator may have
 // created or altered.
-func (k *Keeper) check(ctx context.Context, w topicSpec, t *flow.Topic) error {
+func (k *Manager) check(ctx context.Context, w topicSpec, t *flow.Topic) error {
 	if t.Partitions != w.partitions {
 		return fmt.Errorf("internal topic %s has %d partitions and needs %d to match its source topics: a source's partition "+
 			"count has changed, so keys no longer map to the partitions that hold their state; reset the "+

@@ -11,7 +11,7 @@ import (
 )
 
 // reconcileInventory checks the topology against the local state and the inventory, and records new internal topics.
-func (k *Keeper) reconcileInventory(ctx context.Context, l *Layout) error {
+func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (k *Keeper) reconcileInventory(ctx context.Context, l *Layout) error {
 	err := k.ensureInventoryTopic(ctx, len(want) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
-			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Fit(want, ids) })
+			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Reconcile(want, ids) })
 			return err
 		})
 		l.Added = k.added(k.current)
@@ -43,7 +43,7 @@ func (k *Keeper) reconcileInventory(ctx context.Context, l *Layout) error {
 }
 
 // added lists the inputs that no version of the topology has read before.
-func (k *Keeper) added(has *inventory.Inventory) map[string]bool {
+func (k *Manager) added(has *inventory.Inventory) map[string]bool {
 	added := map[string]bool{}
 	for _, s := range k.Plan.Subs {
 		for _, n := range s.Sources {
@@ -56,7 +56,7 @@ func (k *Keeper) added(has *inventory.Inventory) map[string]bool {
 }
 
 // checkLocalState checks each store's local state against its descriptor and changelog.
-func (k *Keeper) checkLocalState() error {
+func (k *Manager) checkLocalState() error {
 	if k.Fit == nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (k *Keeper) checkLocalState() error {
 }
 
 // ensureInventoryTopic validates the inventory topic, or creates it if needed. Any partition count is accepted.
-func (k *Keeper) ensureInventoryTopic(ctx context.Context, needed bool) error {
+func (k *Manager) ensureInventoryTopic(ctx context.Context, needed bool) error {
 	for _, name := range k.userTopics() {
 		if name == k.Inventory.Topic {
 			return fmt.Errorf("the topology reads or writes topic %s, which is reserved for Weir's metadata about internal "+

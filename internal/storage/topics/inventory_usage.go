@@ -15,7 +15,7 @@ const usageTimeout = 10 * time.Second
 
 // RecordUsage records in the inventory which inputs have committed offsets and which internal topics are no longer
 // used, and warns once about the latter. The caller must repeat it until it returns true.
-func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
+func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 	if k.current == nil || k.inventoryDenied {
 		return true, nil
 	}
@@ -37,7 +37,7 @@ func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
 	defer detach()
 	var unused, reused []string
 	inv, wrote, err := k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
-		next, l, b := has.Run(want, inputs, exists, time.Now())
+		next, l, b := has.RecordUsage(want, inputs, exists, time.Now())
 		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
 			unused, reused = l, b
 			detach()
@@ -56,7 +56,7 @@ func (k *Keeper) Settle(ctx context.Context, l *Layout) (bool, error) {
 
 // committedInputs returns the topology's input topics if all their partitions have committed offsets, and nil
 // otherwise.
-func (k *Keeper) committedInputs(ctx context.Context, l *Layout) (inputs []string, err error) {
+func (k *Manager) committedInputs(ctx context.Context, l *Layout) (inputs []string, err error) {
 	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (k *Keeper) committedInputs(ctx context.Context, l *Layout) (inputs []strin
 }
 
 // warnUnused warns about internal topics that the topology no longer uses.
-func (k *Keeper) warnUnused(ctx context.Context, inv *inventory.Inventory, unused []string) {
+func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unused []string) {
 	var changelogs []string
 	for _, name := range unused {
 		switch inv.Topics[name].Role {
@@ -103,7 +103,7 @@ func (k *Keeper) warnUnused(ctx context.Context, inv *inventory.Inventory, unuse
 }
 
 // warnReused warns about stores that are back in use and have missed the records processed in between.
-func (k *Keeper) warnReused(reused []string, want map[string]inventory.Topic) {
+func (k *Manager) warnReused(reused []string, want map[string]inventory.Topic) {
 	for _, name := range reused {
 		if t := want[name]; t.Role == inventory.Changelog {
 			k.Log.Warn("state store is in use again but lacks the records processed while it was removed from the topology; "+

@@ -28,7 +28,7 @@ func (l *Layout) Total() (n int) {
 
 // NewLayout derives the task counts and repartition topic sizes from the partition counts of the source topics, and
 // checks co-partitioning.
-func Lay(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
+func NewLayout(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
 	l := &Layout{Tasks: make([]int32, len(p.Subs)), Counts: map[string]int32{}}
 	for _, s := range p.Subs {
 		for _, n := range s.Sources {
@@ -37,7 +37,7 @@ func Lay(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
 			}
 		}
 	}
-	lay := p.Lay(l.Partitions)
+	lay := p.Layout(l.Partitions)
 	var errs []error
 	for i, s := range p.Subs {
 		if l.Tasks[i] = lay.Tasks(s); l.Tasks[i] == 0 {

@@ -22,7 +22,7 @@ import (
 )
 
 // Manager creates and validates the topics of an application.
-type Keeper struct {
+type Manager struct {
 	Admin       *kadm.Client
 	Catalog     *client.Catalog
 	Plan        *graph.Plan
@@ -39,12 +39,12 @@ type Keeper struct {
 }
 
 // Prepare waits for the user topics, validates existing internal topics and creates the missing ones.
-func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
+func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 	names := k.userTopics()
 	if err := k.awaitTopics(ctx, names); err != nil {
 		return nil, err
 	}
-	layout, err := Lay(k.Plan, func(topic string) int32 {
+	layout, err := NewLayout(k.Plan, func(topic string) int32 {
 		t, _ := k.Catalog.Topic(topic)
 		return t.Partitions
 	})
@@ -78,7 +78,7 @@ func (k *Keeper) Prepare(ctx context.Context) (*Layout, error) {
 }
 
 // checkAll validates the existing internal topics and returns the missing ones.
-func (k *Keeper) checkAll(ctx context.Context, all []topicSpec) (missing []topicSpec, err error) {
+func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topicSpec, err error) {
 	for _, w := range all {
 		t, err := k.find(ctx, w.name)
 		if err == nil && t != nil && w.grows && t.Partitions < w.partitions {
@@ -98,7 +98,7 @@ func (k *Keeper) checkAll(ctx context.Context, all []topicSpec) (missing []topic
 }
 
 // userTopics lists the topics that the topology names, and dead-letter topics.
-func (k *Keeper) userTopics() []string {
+func (k *Manager) userTopics() []string {
 	var names []string
 	for _, n := range k.Plan.Nodes {
 		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" {
@@ -123,7 +123,7 @@ type topicSpec struct {
 	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
 }
 
-func (k *Keeper) internal(l *Layout) (list []topicSpec) {
+func (k *Manager) internal(l *Layout) (list []topicSpec) {
 	add := func(n *graph.Node, w topicSpec) {
 		w.sourceBytes = k.sourceMaxBytes(n)
 		list = append(list, w)
@@ -167,7 +167,7 @@ func newTopicSpec(name string, partitions int32, policy string) topicSpec {
 }
 
 // create creates internal topics, tolerating concurrent creation by other instances, and waits for their metadata.
-func (k *Keeper) create(ctx context.Context, missing ...topicSpec) error {
+func (k *Manager) create(ctx context.Context, missing ...topicSpec) error {
 	for _, w := range missing {
 		switch err := k.createTopic(ctx, w); {
 		case errors.Is(err, kerr.TopicAlreadyExists): // created concurrently by another instance
@@ -190,7 +190,7 @@ func (k *Keeper) create(ctx context.Context, missing ...topicSpec) error {
 }
 
 // grow adds partitions to a topic, tolerating a concurrent increase by another instance.
-func (k *Keeper) grow(ctx context.Context, w topicSpec) (*flow.Topic, error) {
+func (k *Manager) grow(ctx context.Context, w topicSpec) (*flow.Topic, error) {
 	resp, err := k.Admin.UpdatePartitions(ctx, int(w.partitions), w.name)
 	if err == nil {
 		err = resp.Error()
@@ -210,7 +210,7 @@ func (k *Keeper) grow(ctx context.Context, w topicSpec) (*flow.Topic, error) {
 	}
 }
 
-func (k *Keeper) find(ctx context.Context, name string) (*flow.Topic, error) {
+func (k *Manager) find(ctx context.Context, name string) (*flow.Topic, error) {
 	if err := k.Catalog.Load(ctx, name); err != nil {
 		return nil, err
 	}

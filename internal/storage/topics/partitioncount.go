@@ -26,7 +26,7 @@ func (r partitionRule) check(partitions int) error {
 
 // partitionRuleFor returns the rule for a sub-topology. Stateful ones need co-partitioned inputs: the count comes from
 // the existing changelog, then from a named source, then from the majority of the matching topics.
-func (k *Keeper) partitionRuleFor(s *graph.Sub, matching []kadm.TopicDetail, found kadm.TopicDetails) partitionRule {
+func (k *Manager) partitionRuleFor(s *graph.Sub, matching []kadm.TopicDetail, found kadm.TopicDetails) partitionRule {
 	if len(s.Stores) == 0 {
 		return partitionRule{}
 	}

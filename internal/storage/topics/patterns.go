@@ -36,7 +36,7 @@ type topicIdentity struct {
 func (m *Match) Same(other *Match) bool { return maps.Equal(m.seen, other.seen) }
 
 // Diff returns the topics that are only in m (added) and only in other (gone).
-func (m *Match) Beside(other *Match) (added, gone []string) {
+func (m *Match) Diff(other *Match) (added, gone []string) {
 	for topic := range m.seen {
 		if _, ok := other.seen[topic]; !ok {
 			added = append(added, topic)
@@ -53,7 +53,7 @@ func (m *Match) Beside(other *Match) (added, gone []string) {
 }
 
 // UnmatchedPattern returns a pattern source that matches no topic, or nil.
-func (m *Match) Lacks(p *graph.Plan) *graph.Node {
+func (m *Match) UnmatchedPattern(p *graph.Plan) *graph.Node {
 	for _, n := range p.Patterns() {
 		if len(m.Topics[n.ID]) == 0 {
 			return n
@@ -63,7 +63,7 @@ func (m *Match) Lacks(p *graph.Plan) *graph.Node {
 }
 
 // Match evaluates the plan's patterns against the current topics.
-func (k *Keeper) Match(ctx context.Context) (*Match, error) {
+func (k *Manager) Match(ctx context.Context) (*Match, error) {
 	found, err := k.Admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list topics: %w", err)
@@ -73,7 +73,7 @@ func (k *Keeper) Match(ctx context.Context) (*Match, error) {
 
 // Agree is like Match but coordinates through the inventory, so that all group members read the same topics. Previously
 // agreed topics are kept as long as they exist, because one broker's topic listing may be stale.
-func (k *Keeper) Agree(ctx context.Context) (m *Match, err error) {
+func (k *Manager) Agree(ctx context.Context) (m *Match, err error) {
 	found, err := k.Admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list topics: %w", err)
@@ -101,7 +101,7 @@ func (k *Keeper) Agree(ctx context.Context) (m *Match, err error) {
 }
 
 // addAgreed adds the previously agreed topics that still exist to found.
-func (k *Keeper) addAgreed(ctx context.Context, found kadm.TopicDetails, has *inventory.Inventory) error {
+func (k *Manager) addAgreed(ctx context.Context, found kadm.TopicDetails, has *inventory.Inventory) error {
 	if has == nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (k *Keeper) addAgreed(ctx context.Context, found kadm.TopicDetails, has *in
 var errMultiplePatterns = errors.New("the topic matches two source patterns; only the first one reads it")
 
 // match decides which of the topics that were found are read, and by which pattern.
-func (k *Keeper) match(found kadm.TopicDetails) *Match {
+func (k *Manager) match(found kadm.TopicDetails) *Match {
 	m := &Match{Topics: map[int][]string{}, Refused: map[string]error{}, seen: map[string]topicIdentity{}, found: found}
 	matching := map[*graph.Sub][]kadm.TopicDetail{}
 	by := map[string]int{}

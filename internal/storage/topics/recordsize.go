@@ -22,9 +22,9 @@ const (
 )
 
 // sourceMaxBytes returns the largest max.message.bytes of the source topics and global tables upstream of n.
-func (k *Keeper) sourceMaxBytes(n *graph.Node) (most int64) {
+func (k *Manager) sourceMaxBytes(n *graph.Node) (most int64) {
 	for _, writer := range k.Plan.Nodes {
-		if writer != n && !slices.Contains(writer.Shares, n) {
+		if writer != n && !slices.Contains(writer.SharedStores, n) {
 			continue
 		}
 		for _, up := range k.Plan.Upstream(writer) {
@@ -40,7 +40,7 @@ func (k *Keeper) sourceMaxBytes(n *graph.Node) (most int64) {
 
 // createTopic creates an internal topic. If its sources accept larger records than the broker's default, so does the topic,
 // unless the broker rejects that limit.
-func (k *Keeper) createTopic(ctx context.Context, w topicSpec) error {
+func (k *Manager) createTopic(ctx context.Context, w topicSpec) error {
 	configs := map[string]*string{}
 	for key, v := range w.configs {
 		configs[key] = kadm.StringPtr(v)
@@ -71,7 +71,7 @@ func (k *Keeper) createTopic(ctx context.Context, w topicSpec) error {
 
 // defaultMaxBytes returns the limit that the topic would get by default. It uses a dry run, which unlike reading the broker's
 // configuration needs no cluster ACL. If that fails, the real creation reports why.
-func (k *Keeper) defaultMaxBytes(ctx context.Context, w topicSpec, configs map[string]*string) int64 {
+func (k *Manager) defaultMaxBytes(ctx context.Context, w topicSpec, configs map[string]*string) int64 {
 	dry, _ := k.Admin.ValidateCreateTopics(ctx, w.partitions, k.Replication, configs, w.name)
 	config := dry[w.name].Configs[maxMessageBytes]
 	if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil {

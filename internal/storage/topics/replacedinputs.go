@@ -14,7 +14,7 @@ import (
 // checkReplacedInputs rejects a topology in which existing state is fed only by topics that were never read. The affected
 // task would refuse to start as well, but by then tasks upstream may have committed input into a renamed repartition
 // topic, where the previous topology would never find it.
-func (k *Keeper) checkReplacedInputs(ctx context.Context, l *Layout) error {
+func (k *Manager) checkReplacedInputs(ctx context.Context, l *Layout) error {
 	for _, s := range k.Plan.Subs {
 		var inputs []string
 		for _, n := range s.Sources {
@@ -45,7 +45,7 @@ func (k *Keeper) checkReplacedInputs(ctx context.Context, l *Layout) error {
 }
 
 // nonEmptyChangelog returns a changelog of a sub-topology that has been written to, or "".
-func (k *Keeper) nonEmptyChangelog(ctx context.Context, s *graph.Sub) (string, error) {
+func (k *Manager) nonEmptyChangelog(ctx context.Context, s *graph.Sub) (string, error) {
 	for _, n := range s.Stores {
 		topic := k.Plan.ChangelogTopic(n)
 		if k.Catalog.Known(topic) == nil { // not created yet

@@ -16,7 +16,7 @@ const scanTimeout = 10 * time.Second
 
 // hasUnprocessed reports whether a repartition topic has data records after the committed offsets. It ignores
 // transaction markers and watermark records.
-func (k *Keeper) hasUnprocessed(ctx context.Context, topic string) (bool, error) {
+func (k *Manager) hasUnprocessed(ctx context.Context, topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	offsets, oerr := k.Admin.FetchOffsets(ctx, k.Plan.App)

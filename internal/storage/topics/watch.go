@@ -19,7 +19,7 @@ import (
 type Watch struct {
 	Every time.Duration // WatchEvery unless set
 
-	manager *Keeper
+	manager *Manager
 	layout  *Layout
 	ids     map[string]kadm.TopicID
 }
@@ -32,7 +32,7 @@ const WatchEvery = 5 * time.Second
 const confirmations = 3
 
 // Watch returns a Watch for the topics that Prepare validated or created.
-func (k *Keeper) Watch(l *Layout) *Watch {
+func (k *Manager) Watch(l *Layout) *Watch {
 	w := &Watch{manager: k, layout: l, ids: map[string]kadm.TopicID{}}
 	for _, name := range slices.AppendSeq(k.userTopics(), maps.Keys(l.Counts)) {
 		w.ids[name] = k.Catalog.ID(name)
@@ -104,7 +104,7 @@ func (w *Watch) deletionRemedy(topic string) string {
 
 // growthRemedy returns the advice for a changed partition count.
 func (w *Watch) growthRemedy(count func(topic string) int32) string {
-	l, err := Lay(w.manager.Plan, count)
+	l, err := NewLayout(w.manager.Plan, count)
 	unfit := func(t topicSpec) bool {
 		has := count(t.name)
 		return t.partitions != has && !(t.grows && t.partitions > has)

@@ -15,11 +15,11 @@ import (
 func Memory() (limit int64, file string) { return memory(os.DirFS("/")) }
 
 // MinBudget is the smallest memory budget of an application, in bytes.
-const Least = 16 << 20
+const MinBudget = 16 << 20
 
 // ForApp returns the memory budget of each of apps applications that share a container. It reserves 10% of the limit
 // for the kernel and for other commands run in the container.
-func ForApp(limit int64, apps int) int64 { return max((limit-limit/10)/int64(apps), Least) }
+func ForApp(limit int64, apps int) int64 { return max((limit-limit/10)/int64(apps), MinBudget) }
 
 // unlimited is the threshold at which a cgroup v1 value means no limit: MaxInt64, rounded down for any page size.
 const unlimited = 1<<63 - 1<<20

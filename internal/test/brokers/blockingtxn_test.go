@@ -27,7 +27,7 @@ func TestSourceBlockedByOpenTransaction(t *testing.T) {
 	write(t, b.Addrs(), "held-in", "k=2")
 
 	a := newApp(t, b.Addrs(), "")
-	hooks.Override(&a.Config, hooks.Replacements{HeldAfter: time.Second})
+	hooks.Override(&a.Config, hooks.Replacements{BlockingTxnAfter: time.Second})
 	_, stop := a.start(t, copying("held"))
 	kafkatest.Eventually(t, time.Minute, func() error {
 		if len(a.log.with("level=WARN", "topic=held-in partition=0 offset=1", `transactional_id="nightly import"`, "open_for=")) != 1 {

@@ -110,7 +110,7 @@ func equal(a, b []Record, w diffSet) bool {
 }
 
 // classify returns the smallest set of kinds that explains how Kafka Streams' answer a and Weir's answer b differ.
-func classify(a, b Answer) diffSet {
+func classify(a, b Result) diffSet {
 	if a.Error != "" || b.Error != "" {
 		return content
 	}

@@ -32,7 +32,7 @@ func (v verdict) undeclared() []finding {
 }
 
 // runBoth runs a scenario in Kafka Streams and Weir concurrently.
-func (k *kafka) runBoth(s Scenario) (theirs, ours Answer) {
+func (k *kafka) runBoth(s Scenario) (theirs, ours Result) {
 	done := make(chan struct{})
 	go func() { defer close(done); theirs = k.play(s) }()
 	ours = weir(s)
@@ -118,7 +118,7 @@ func (k *kafka) show(f finding) string {
 }
 
 // sideBySide formats each input record with the output of both engines.
-func sideBySide(s Scenario, theirs, ours Answer) string {
+func sideBySide(s Scenario, theirs, ours Result) string {
 	var t strings.Builder
 	for i, r := range s.Records {
 		x, y := after(theirs, i), after(ours, i)
@@ -138,7 +138,7 @@ func sideBySide(s Scenario, theirs, ours Answer) string {
 }
 
 // after formats the output that one input record triggered.
-func after(a Answer, step int) string {
+func after(a Result, step int) string {
 	var all []string
 	for _, r := range a.Out {
 		if r.Step == step {

@@ -52,7 +52,7 @@ func startKafka(ctx context.Context) (*kafka, error) {
 }
 
 // play runs a scenario. After a failure it returns an empty result; see k.err.
-func (k *kafka) play(s Scenario) (a Answer) {
+func (k *kafka) play(s Scenario) (a Result) {
 	if k.err != nil {
 		return a
 	}

@@ -19,7 +19,7 @@ type Scenario struct {
 }
 
 // A Result is the output of one engine for a scenario.
-type Answer struct {
+type Result struct {
 	Out   []Record `json:"out"`
 	Error string   `json:"error,omitempty"`
 }

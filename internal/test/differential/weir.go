@@ -50,10 +50,10 @@ func (t *tb) play(f func()) string {
 }
 
 // weir plays a scenario with Weir: one partition, a commit after each record.
-func weir(s Scenario) (a Answer) {
+func weir(s Scenario) (a Result) {
 	build := topologies[s.Topology]
 	if build == nil {
-		return Answer{Error: "unknown topology " + s.Topology}
+		return Result{Error: "unknown topology " + s.Topology}
 	}
 	t := &tb{TB: &testing.T{}}
 	several := len(inputs(s.Topology)) > 1

@@ -243,9 +243,9 @@ func start(t *testing.T, i *instance, run func(*stream.App, context.Context) err
 	}
 	hooks.Override(c, hooks.Replacements{
 		FS: disk.FS{MemFS: i.fs}, Hook: i.hook, Client: []kgo.Opt{kgo.Dialer(i.net.dial)}, PurgeEvery: i.purgeEvery, WatchEvery: i.watchEvery,
-		MostWaiting: i.mostWaiting,
-		CarryOnFor:  waitTimeout,
-		BulkFrom:    1 + seedOf(t)%2*1_000_000, // half of all instances restore in bulk
+		MaxSinkLag:   i.mostWaiting,
+		DrainTimeout: waitTimeout,
+		BulkFrom:     1 + seedOf(t)%2*1_000_000, // half of all instances restore in bulk
 	})
 	var err error
 	i.app, err = i.top().Build(*c)

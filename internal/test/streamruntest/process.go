@@ -18,7 +18,7 @@ import (
 )
 
 // Timeout bounds each wait for a process. It allows for a heavily loaded machine.
-const Patience = 3 * time.Minute
+const Timeout = 3 * time.Minute
 
 // A Process is a running command with captured output.
 type Process struct {
@@ -65,8 +65,8 @@ func (p *Process) Wait(t *testing.T) error {
 	select {
 	case <-p.Ended:
 		return p.Status
-	case <-time.After(Patience):
-		t.Fatalf("%v is still running after %v", p.Cmd, Patience)
+	case <-time.After(Timeout):
+		t.Fatalf("%v is still running after %v", p.Cmd, Timeout)
 		return nil
 	}
 }
@@ -79,10 +79,10 @@ func (p *Process) Stop(t *testing.T, s syscall.Signal) error {
 }
 
 // AwaitOutput waits until o matches the regular expression and returns the last submatch.
-func (p *Process) Says(t *testing.T, o *Output, pattern string) string {
+func (p *Process) AwaitOutput(t *testing.T, o *Output, pattern string) string {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	late := time.After(Patience)
+	late := time.After(Timeout)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for over := false; ; {
@@ -96,7 +96,7 @@ func (p *Process) Says(t *testing.T, o *Output, pattern string) string {
 		case <-p.Ended:
 			over = true // check the final output once more
 		case <-late:
-			t.Fatalf("%v did not print %q within %v", p.Cmd, pattern, Patience)
+			t.Fatalf("%v did not print %q within %v", p.Cmd, pattern, Timeout)
 		case <-tick.C:
 		}
 	}
@@ -132,7 +132,7 @@ func (o *Output) Take() string {
 // AwaitCommitted waits until a group's committed offsets for a topic sum to at least n.
 func AwaitCommitted(t *testing.T, addrs []string, group, topic string, n int64) {
 	t.Helper()
-	kafkatest.Eventually(t, Patience, func() error {
+	kafkatest.Eventually(t, Timeout, func() error {
 		sum := int64(0)
 		kafkatest.CommittedOffsets(t, addrs, group).Each(func(o kadm.Offset) {
 			if o.Topic == topic {

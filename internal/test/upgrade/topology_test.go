@@ -205,7 +205,7 @@ func TestResetAfterRenaming(t *testing.T) {
 	named := []string{"shop-by-customer-repartition", "shop-hourly-changelog", "shop-renamed-changelog"}
 	own, err := inventory.Find(t.Context(), admin, client.Opts(), "shop", named)
 	require.NoError(t, err)
-	require.Equal(t, &inventory.Own{
+	require.Equal(t, &inventory.InternalTopics{
 		Topics:    []string{"shop-amounts-changelog", "shop-by-customer-repartition", "shop-hourly-changelog", "shop-renamed-changelog"},
 		Inventory: "shop-weir-inventory",
 	}, own)
@@ -214,7 +214,7 @@ func TestResetAfterRenaming(t *testing.T) {
 	require.NoError(t, err)
 	own, err = inventory.Find(t.Context(), admin, client.Opts(), "shop", named)
 	require.NoError(t, err)
-	require.Equal(t, &inventory.Own{Topics: named, Alike: []string{"shop-amounts-changelog", "shop-of-others-changelog"}}, own)
+	require.Equal(t, &inventory.InternalTopics{Topics: named, Alike: []string{"shop-amounts-changelog", "shop-of-others-changelog"}}, own)
 
 	_, err = admin.DeleteTopics(t.Context(), append(own.Topics, "shop-amounts-changelog")...)
 	require.NoError(t, err)

@@ -52,14 +52,14 @@ func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Val
 	defer cancel()
 	if err := client.Reach(ctx, c.Client); err != nil {
 		c.Close()
-		return nil, Failed(Unreached(v.Text("brokers"), err))
+		return nil, Failed(ConnectError(v.Text("brokers"), err))
 	}
 	return v, nil
 }
 
 // ConnectError adds the broker addresses to a connection error. A client.MismatchError is returned unchanged, because
 // it already names the cause.
-func Unreached(brokers string, err error) error {
+func ConnectError(brokers string, err error) error {
 	var other *client.MismatchError
 	if errors.As(err, &other) {
 		return err

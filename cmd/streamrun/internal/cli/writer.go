@@ -25,7 +25,7 @@ func (w *Writer) Write(b []byte) (int, error) {
 }
 
 // Redirect replaces the underlying writer and returns the previous one.
-func (w *Writer) Turn(to io.Writer) io.Writer {
+func (w *Writer) Redirect(to io.Writer) io.Writer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	from := w.w

@@ -103,7 +103,7 @@ func (a target) edit(cmd *cobra.Command, l *dlq.Letter, key, value []byte) error
 		return err
 	}
 	record := now.Edit(name, key, value, time.Now())
-	if err := actor.Takes(record); err != nil {
+	if err := actor.CheckLimits(record); err != nil {
 		return err
 	}
 	if err := actor.Close(ctx, now, record); err != nil {

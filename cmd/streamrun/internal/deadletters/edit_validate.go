@@ -24,13 +24,13 @@ func validateEdit(job *describe.Topology, l *dlq.Letter, key, value []byte) erro
 	}
 	types := topic.Takes
 	if types == nil { // older job binaries report only the encodings
-		types = &describe.Takes{}
+		types = &describe.InputFormat{}
 	}
 	check := func(what, encoding string, shape *describe.Shape, before, now []byte) error {
 		if flow.Same(before, now) {
 			return nil
 		}
-		err := load.Decodes(encoding, shape, now)
+		err := load.CheckDecodable(encoding, shape, now)
 		if err == nil {
 			return nil
 		}

@@ -184,7 +184,7 @@ func (s *poisonScenario) awaitCommitted() {
 // killInTransaction kills both instances while an open transaction contains dead letters.
 func (s *poisonScenario) killInTransaction(p *streamruntest.Process) {
 	s.t.Helper()
-	kafkatest.Eventually(s.t, streamruntest.Patience, func() error {
+	kafkatest.Eventually(s.t, streamruntest.Timeout, func() error {
 		written, committed := s.endOffsets("orders-dead")
 		if written == committed || written <= s.written {
 			return fmt.Errorf("no new dead letter is in an open transaction: %d written, %d committed", written, committed)
@@ -279,7 +279,7 @@ func (s *poisonScenario) redriveTooEarly(r *kgo.Record) {
 	id := h[dlq.CorrelationHeader]
 	require.Equal(t, "1 dead letter was redriven\n", s.streamrun("dlq", "redrive", "orders-dead", "--correlation-id", id))
 	var again []dlq.Letter
-	kafkatest.Eventually(t, streamruntest.Patience, func() error {
+	kafkatest.Eventually(t, streamruntest.Timeout, func() error {
 		if again = s.list("--correlation-id", id); len(again) != 1 {
 			return fmt.Errorf("got %d open dead letters, want 1", len(again))
 		}
@@ -361,7 +361,7 @@ func (s *poisonScenario) killRedrive(redrive []string) {
 	s.t.Helper()
 	before, _ := s.endOffsets("orders")
 	p := streamruntest.Start(s.t, append(redrive, "--brokers", strings.Join(s.addrs, ","))...)
-	kafkatest.Eventually(s.t, streamruntest.Patience, func() error {
+	kafkatest.Eventually(s.t, streamruntest.Timeout, func() error {
 		select {
 		case <-p.Ended:
 			s.t.Fatalf("redrive exited (%v) before it could be killed", p.Status)

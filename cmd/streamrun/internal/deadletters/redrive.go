@@ -55,7 +55,7 @@ func (d *selection) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*d
 			return nil
 		}
 		r, err := topic.Redrive(l)
-		var skipped *dlq.StaysError
+		var skipped *dlq.RedriveError
 		if errors.As(err, &skipped) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "skipped: %v\n", err)
 			return nil

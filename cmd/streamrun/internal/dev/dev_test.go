@@ -48,16 +48,16 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"dev", "--data", "month", "--partitions", "1", "--state-dir", dir}
 	p := streamruntest.Start(t, args...)
-	p.Says(t, &p.Err, `all records are processed`) // wait until idle: the embedded broker's commits are not crash-atomic
+	p.AwaitOutput(t, &p.Err, `all records are processed`) // wait until idle: the embedded broker's commits are not crash-atomic
 	require.Error(t, p.Stop(t, syscall.SIGKILL))
 
 	p = streamruntest.Start(t, args...)
-	p.Says(t, &p.Out, `topic flights is already loaded`)
-	url := p.Says(t, &p.Out, `metrics +(http://\S+)/metrics`)
-	p.Says(t, &p.Err, `HEALTHY: all records are processed.*held by flights, partition 0`)
+	p.AwaitOutput(t, &p.Out, `topic flights is already loaded`)
+	url := p.AwaitOutput(t, &p.Out, `metrics +(http://\S+)/metrics`)
+	p.AwaitOutput(t, &p.Err, `HEALTHY: all records are processed.*held by flights, partition 0`)
 	require.Equal(t, "ok\n", get(t, url+"/healthz"))
 	require.Equal(t, "ready\n", get(t, url+"/readyz"))
-	kafkatest.Eventually(t, streamruntest.Patience, func() error { // the counter appears after the first commit
+	kafkatest.Eventually(t, streamruntest.Timeout, func() error { // the counter appears after the first commit
 		if !strings.Contains(get(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
 			return io.ErrNoProgress
 		}

@@ -60,7 +60,7 @@ func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs [
 
 // loader returns a Loader that prints notices and progress to standard error.
 func (s *session) loader() *load.Loader {
-	l := &load.Loader{Client: s.client, Say: func(format string, args ...any) { fmt.Fprintf(s.errOut, format+"\n", args...) }}
+	l := &load.Loader{Client: s.client, Notify: func(format string, args ...any) { fmt.Fprintf(s.errOut, format+"\n", args...) }}
 	if !s.o.plain && s.errOut.IsTerminal() {
 		l.Bar = s.errOut
 	}

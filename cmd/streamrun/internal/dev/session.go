@@ -90,7 +90,7 @@ func (s *session) run(ctx context.Context) error {
 	if err := s.summarize(v); err != nil {
 		return err
 	}
-	registry.SumUp(s.out)
+	registry.PrintSummary(s.out)
 	return nil
 }
 
@@ -131,7 +131,7 @@ func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 	if err := client.Reach(pctx, s.client); err != nil {
 		s.client.Close()
 		stop()
-		return nil, fmt.Errorf("%w; omit --brokers to use an embedded broker", cli.Unreached(strings.Join(s.brokers, ","), err))
+		return nil, fmt.Errorf("%w; omit --brokers to use an embedded broker", cli.ConnectError(strings.Join(s.brokers, ","), err))
 	}
 	return stop, nil
 }
@@ -158,8 +158,8 @@ func (s *session) prepare(ctx context.Context) (int, error) {
 	return load.Write(ctx, s.client, records, data)
 }
 
-func (s *session) build() (*stream.App, *live.LastLook, error) {
-	registry := &live.LastLook{Registry: prometheus.NewRegistry()}
+func (s *session) build() (*stream.App, *live.SnapshotRegistry, error) {
+	registry := &live.SnapshotRegistry{Registry: prometheus.NewRegistry()}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	guarantee, _ := s.o.parseGuarantee()
 	log := s.log

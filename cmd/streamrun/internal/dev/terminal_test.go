@@ -25,7 +25,7 @@ func TestDevLiveViewOnTerminal(t *testing.T) {
 	keys, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	p := streamruntest.Launch(t, cmd)
-	p.Says(t, &p.Out, `LATEST RESULTS`)
+	p.AwaitOutput(t, &p.Out, `LATEST RESULTS`)
 	_, err = fmt.Fprint(keys, "\x03")
 	require.NoError(t, err)
 	require.NoError(t, p.Wait(t))

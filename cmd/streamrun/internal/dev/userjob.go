@@ -173,8 +173,8 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	_ = os.Remove(last) // may be left over from a killed run
 	i := &supervise.Instance{Number: 1, Args: args, Env: append(own.Environ(), describe.LastMetrics+"="+last)}
 	run := supervise.Supervisor{
-		Program: p, Instances: []*supervise.Instance{i}, MaxCrashes: 3, IsWatched: true, Window: 10 * time.Minute, Backoff: time.Second,
-		Patience: 30 * time.Second, Out: s.out, ErrOut: s.errOut, Log: newLog(s.errOut, slog.LevelWarn)}
+		Program: p, Instances: []*supervise.Instance{i}, MaxCrashes: 3, Interactive: true, Window: 10 * time.Minute, Backoff: time.Second,
+		StopTimeout: 30 * time.Second, Out: s.out, ErrOut: s.errOut, Log: newLog(s.errOut, slog.LevelWarn)}
 	err = run.Run(ctx)
 	unwatch()
 	if err != nil {
@@ -193,7 +193,7 @@ func (s *session) printFinalMetrics(last string) error {
 		return nil
 	}
 	if err == nil {
-		err = errors.Join(live.SumUpText(s.out, bytes.NewReader(text)), os.Remove(last))
+		err = errors.Join(live.PrintSummaryFromText(s.out, bytes.NewReader(text)), os.Remove(last))
 	}
 	return err
 }

@@ -32,8 +32,8 @@ func TestDevRunsAJobFromFiles(t *testing.T) {
 		"the summary must be printed after the job exits")
 
 	p = streamruntest.Start(t, args...)
-	p.Says(t, &p.Out, `lines \((0) records were loaded`)
-	p.Says(t, &p.Err, `HEALTHY: all records are processed; 2 of 2 tasks running`)
+	p.AwaitOutput(t, &p.Out, `lines \((0) records were loaded`)
+	p.AwaitOutput(t, &p.Err, `HEALTHY: all records are processed; 2 of 2 tasks running`)
 	require.NoError(t, p.Stop(t, syscall.SIGINT))
 }
 

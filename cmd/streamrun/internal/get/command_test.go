@@ -25,8 +25,8 @@ func (fakeApp) Stores() ([]query.Store, error) {
 	return []query.Store{
 		{Name: "prices", Partitions: 4, Kinds: []query.Kind{query.Get, query.Versions, query.Range}, Codec: stringCodec{}},
 		{Name: "carts", Partitions: 4, Kinds: []query.Kind{query.Entries, query.TaskEntries}, Codec: stringCodec{},
-			Pieces: map[string]query.Piece{
-				"items": {Codec: stringCodec{}}, "owner": {Codec: single{}}, "all": {Codec: stringCodec{}, OfTask: true},
+			Variables: map[string]query.StateVariable{
+				"items": {Codec: stringCodec{}}, "owner": {Codec: single{}}, "all": {Codec: stringCodec{}, TaskScoped: true},
 			}},
 		{Name: "names", Partitions: 1, Kinds: []query.Kind{query.Get, query.Range}, Codec: stringCodec{}},
 	}, nil
@@ -38,7 +38,7 @@ func (a fakeApp) Store(name string) (query.Store, error) {
 }
 
 // The result echoes fields of the request.
-func (fakeApp) Ask(_ context.Context, r query.Request) (query.Answer, error) {
+func (fakeApp) Query(_ context.Context, r query.Request) (query.Result, error) {
 	row := query.Row{Key: r.Key, Value: []byte("10"), Time: state.NoTime}
 	if r.Kind == query.Versions {
 		row.Window = window.Millis(max(r.Start, 0), math.MaxInt64)
@@ -47,12 +47,12 @@ func (fakeApp) Ask(_ context.Context, r query.Request) (query.Answer, error) {
 		row.Key = []byte("a row")
 	}
 	if r.Kind == query.Entries && string(r.Key) == "nobody" {
-		return query.Answer{}, nil
+		return query.Result{}, nil
 	}
 	if r.Kind == query.Entries || r.Kind == query.TaskEntries {
 		row.Key = fmt.Appendf(nil, "%s of %s from %s", r.Piece, r.Key, r.From)
 	}
-	return query.Answer{Rows: []query.Row{row}, AsOf: time.UnixMilli(0)}, nil
+	return query.Result{Rows: []query.Row{row}, AsOf: time.UnixMilli(0)}, nil
 }
 
 type stringCodec struct{}
@@ -68,7 +68,7 @@ type single struct{ stringCodec }
 func (single) Key([]byte) (any, error) { return nil, nil }
 
 func TestGet(t *testing.T) {
-	server := httptest.NewServer(web.Handler{Stores: fakeApp{}, Router: fakeApp{}, AtATime: 4}.Mux())
+	server := httptest.NewServer(web.Handler{Stores: fakeApp{}, Router: fakeApp{}, MaxConcurrent: 4}.Mux())
 	t.Cleanup(server.Close)
 	for args, want := range map[string]string{
 		"shop names pen": "10\n",

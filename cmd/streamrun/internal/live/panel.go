@@ -224,7 +224,7 @@ func bar(done, all int64) string {
 }
 
 // PrintSummary writes the record, commit and drop counts of a finished run to w.
-func (l *LastLook) SumUp(w io.Writer) { l.final.printSummary(w) }
+func (l *SnapshotRegistry) PrintSummary(w io.Writer) { l.final.printSummary(w) }
 
 func (v sample) printSummary(w io.Writer) {
 	fmt.Fprintf(w, "\nRead %s and wrote %s, in %s commits; %s.\n",

@@ -107,7 +107,7 @@ func parseSample(text io.Reader, now time.Time) (sample, error) {
 }
 
 // PrintSummaryFromText writes a run summary to w, given the job's final metrics in the Prometheus text format.
-func SumUpText(w io.Writer, text io.Reader) error {
+func PrintSummaryFromText(w io.Writer, text io.Reader) error {
 	v, err := parseSample(text, time.Now())
 	if err == nil {
 		v.printSummary(w)
@@ -117,14 +117,14 @@ func SumUpText(w io.Writer, text io.Reader) error {
 
 // A SnapshotRegistry is a Prometheus registry that captures an application's final metrics just before the application
 // unregisters them on shutdown.
-type LastLook struct {
+type SnapshotRegistry struct {
 	*prometheus.Registry
 	once  sync.Once
 	final sample
 }
 
 // Unregister implements prometheus.Registerer.
-func (l *LastLook) Unregister(c prometheus.Collector) bool {
+func (l *SnapshotRegistry) Unregister(c prometheus.Collector) bool {
 	l.once.Do(func() {
 		families, _ := l.Gather() // partial results are good enough
 		m := metrics{}

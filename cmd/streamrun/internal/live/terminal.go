@@ -29,10 +29,10 @@ func openTerminalView(about Subject, out, errOut *cli.Writer) *terminalView {
 	now := time.Now()
 	m := &liveModel{viewState: viewState{Subject: about, began: now, at: now}, out: &tailBuffer{}, err: &tailBuffer{}}
 	l := &terminalView{program: tea.NewProgram(m, tea.WithoutSignalHandler()), ended: make(chan struct{})}
-	oldOut, oldErr := out.Turn(m.out), errOut.Turn(m.err)
+	oldOut, oldErr := out.Redirect(m.out), errOut.Redirect(m.err)
 	l.restore = sync.OnceFunc(func() {
-		out.Turn(oldOut)
-		errOut.Turn(oldErr)
+		out.Redirect(oldOut)
+		errOut.Redirect(oldErr)
 		for _, line := range m.err.last() { // reprint the log, which disappears with the view
 			_, _ = errOut.Write([]byte(line + "\n"))
 		}

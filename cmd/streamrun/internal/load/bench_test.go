@@ -25,7 +25,7 @@ func BenchmarkFiles(b *testing.B) {
 			b.SetBytes(int64(len(text)))
 			b.ReportAllocs()
 			for b.Loop() {
-				l := &Loader{Say: func(string, ...any) {}}
+				l := &Loader{Notify: func(string, ...any) {}}
 				s, err := l.open(b.Context(), sales("json"), 4, []Spec{spec})
 				if err == nil {
 					err = s.validate(b.Context(), func() {}, func(*kgo.Record) error { return nil })

@@ -18,7 +18,7 @@ import (
 
 // CheckDecodable returns an error if a job could not decode b. encoding is the serde name, and shape describes the
 // target type, or is nil if unknown. Custom encodings cannot be checked and are always accepted.
-func Decodes(encoding string, shape *describe.Shape, b []byte) error {
+func CheckDecodable(encoding string, shape *describe.Shape, b []byte) error {
 	switch encoding {
 	case "json":
 		return checkJSON(shape, b)

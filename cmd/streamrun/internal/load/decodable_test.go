@@ -61,7 +61,7 @@ func TestCheckDecodableAgreesWithSerdes(t *testing.T) {
 	} {
 		_, real := serde.JSON[parcel]().Decode([]byte(c.text))
 		require.Equal(t, c.wantText == "", real == nil, "%s: %v", c.text, real)
-		check(t, c.wantText, Decodes("json", describe.ShapeOf(reflect.TypeFor[parcel](), "json"), []byte(c.text)), c.text)
+		check(t, c.wantText, CheckDecodable("json", describe.ShapeOf(reflect.TypeFor[parcel](), "json"), []byte(c.text)), c.text)
 	}
 	for _, c := range []struct{ bytes, wantText string }{
 		{string(asMsgpack), ""},
@@ -75,7 +75,7 @@ func TestCheckDecodableAgreesWithSerdes(t *testing.T) {
 	} {
 		_, real := serde.MsgPack[parcel]().Decode([]byte(c.bytes))
 		require.Equal(t, c.wantText == "", real == nil, "%q: %v", c.bytes, real)
-		check(t, c.wantText, Decodes("msgpack-map", describe.ShapeOf(reflect.TypeFor[parcel](), "msgpack-map"), []byte(c.bytes)), c.bytes)
+		check(t, c.wantText, CheckDecodable("msgpack-map", describe.ShapeOf(reflect.TypeFor[parcel](), "msgpack-map"), []byte(c.bytes)), c.bytes)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestCheckDecodableScalars(t *testing.T) {
 		{"json", "42", ""},
 		{"json", "x", "invalid character 'x'"},
 	} {
-		check(t, c.wantText, Decodes(c.encoding, nil, []byte(c.bytes)), c.encoding+" "+c.bytes)
+		check(t, c.wantText, CheckDecodable(c.encoding, nil, []byte(c.bytes)), c.encoding+" "+c.bytes)
 	}
 }
 

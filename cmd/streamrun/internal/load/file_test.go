@@ -24,7 +24,7 @@ func writeTempFile(t testing.TB, name, text string) string {
 // loadRecords converts files (paths with options) for a topic, and returns the records and the loader's notices.
 func loadRecords(t *testing.T, topic describe.Topic, files ...string) (records []*kgo.Record, notices string, err error) {
 	t.Helper()
-	l := &Loader{Say: func(format string, args ...any) { notices += fmt.Sprintf(format+"\n", args...) }}
+	l := &Loader{Notify: func(format string, args ...any) { notices += fmt.Sprintf(format+"\n", args...) }}
 	var specs []Spec
 	for _, f := range files {
 		spec, err := Parse("in=" + f)

@@ -19,7 +19,7 @@ import (
 
 // sales returns a topic with a declared value type.
 func sales(encoding string) describe.Topic {
-	return describe.Topic{Name: "in", Key: "string", Value: encoding, Takes: &describe.Takes{Value: &describe.Shape{
+	return describe.Topic{Name: "in", Key: "string", Value: encoding, Takes: &describe.InputFormat{Value: &describe.Shape{
 		Kind: describe.Object, Fields: []describe.Field{
 			{Name: "code", Shape: &describe.Shape{Kind: describe.Text}}, {Name: "name", Shape: &describe.Shape{Kind: describe.Text}},
 			{Name: "units", Shape: &describe.Shape{Kind: describe.Integer}}, {Name: "price", Shape: &describe.Shape{Kind: describe.Number}},
@@ -211,13 +211,13 @@ func TestTimes(t *testing.T) {
 func TestUntypedColumnInference(t *testing.T) {
 	file := writeTempFile(t, "s.csv", "code,n,v,w\n7,7,1.10,\n00417,0.5,1.20,3\n")
 	for _, c := range []struct {
-		takes         *describe.Takes
+		takes         *describe.InputFormat
 		options, want string
 		wantText      string
 	}{
-		{&describe.Takes{}, "", `{"code":"7","n":7,"v":"1.10"}`, "column v is loaded as text because of 1.10 on line 2; " +
+		{&describe.InputFormat{}, "", `{"code":"7","n":7,"v":"1.10"}`, "column v is loaded as text because of 1.10 on line 2; " +
 			"override with ?number=v"},
-		{&describe.Takes{}, "?number=v&text=n", `{"code":"7","n":"7","v":1.10}`, ""},
+		{&describe.InputFormat{}, "?number=v&text=n", `{"code":"7","n":"7","v":1.10}`, ""},
 		{nil, "", `{"code":"7","n":7,"v":1.10}`, "column v is loaded as numbers, including 1.10 on line 2; override with ?text=v"},
 	} {
 		records, notices, err := loadRecords(t, describe.Topic{Name: "in", Value: "json", Takes: c.takes}, file+c.options)

@@ -23,7 +23,7 @@ import (
 // A Loader validates files and produces their records to Kafka.
 type Loader struct {
 	Client *kgo.Client                      // must use kgo.ManualPartitioner
-	Say    func(format string, args ...any) // receives notices about inferred formats that the user may want to override
+	Notify func(format string, args ...any) // receives notices about inferred formats that the user may want to override
 	Bar    io.Writer                        // a terminal for a progress bar, or nil
 }
 
@@ -74,7 +74,7 @@ func (l *Loader) open(ctx context.Context, topic describe.Topic, partitions int3
 		f.coercer.columns = columns
 		f.notify = func(format string, args ...any) {
 			s.bar.clear()
-			l.Say("%s: %s", in.name, fmt.Sprintf(format, args...))
+			l.Notify("%s: %s", in.name, fmt.Sprintf(format, args...))
 		}
 		if s.files = append(s.files, f); err != nil {
 			return s, f.wrapError(0, err)
@@ -114,7 +114,7 @@ func (s *Set) validate(ctx context.Context, begin func(), use func(*kgo.Record) 
 		}
 		for _, note := range f.notes() {
 			s.bar.clear()
-			s.loader.Say("%s: %s", f.in.name, note)
+			s.loader.Notify("%s: %s", f.in.name, note)
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func TestReloadDetectsChangedFile(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 2, nil)
 	l := &Loader{
-		Client: kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())), Say: func(string, ...any) {},
+		Client: kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())), Notify: func(string, ...any) {},
 	}
 	file := filepath.Join(t.TempDir(), "s.csv")
 	load := func(text string) (int, error) {

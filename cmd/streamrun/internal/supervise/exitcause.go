@@ -35,7 +35,7 @@ func (e *exitCause) observe(line string) {
 // isConfigError reports whether the process exited because of invalid settings or an invalid topology, in which case a
 // restart would fail too.
 func (e *exitCause) isConfigError(status int) bool {
-	return status == describe.WrongSettings || status == goExitStatus && e.fault == ""
+	return status == describe.ExitConfig || status == goExitStatus && e.fault == ""
 }
 
 // reason returns the runtime fault, the logged error or the last line of output, in that order of preference.

@@ -26,11 +26,11 @@ type Supervisor struct {
 	Program   *program.Program
 	Instances []*Instance
 
-	MaxCrashes int           // Run fails if an instance crashes more often than this within Window
-	Window     time.Duration // period over which crashes are counted
-	Backoff    time.Duration // initial restart delay; doubles after each crash
-	Patience   time.Duration // time between SIGTERM and SIGKILL
-	IsWatched  bool          // report failures immediately; restart only processes killed by a signal
+	MaxCrashes  int           // Run fails if an instance crashes more often than this within Window
+	Window      time.Duration // period over which crashes are counted
+	Backoff     time.Duration // initial restart delay; doubles after each crash
+	StopTimeout time.Duration // time between SIGTERM and SIGKILL
+	Interactive bool          // report failures immediately; restart only processes killed by a signal
 
 	Out, ErrOut io.Writer // receive the instances' output; must be safe for concurrent use
 	Log         *slog.Logger
@@ -73,7 +73,7 @@ func (s *Supervisor) supervise(ctx context.Context, i *Instance) error {
 			return fmt.Errorf("cannot start instance %d: %w", i.Number, err)
 		case cause.isConfigError(exit.ExitCode()):
 			return fmt.Errorf("instance %d exited because its settings or topology are invalid:\n  %s", i.Number, cli.Indent(cause.reason(), 2))
-		case s.IsWatched && exit.Exited():
+		case s.Interactive && exit.Exited():
 			return fmt.Errorf("the job stopped:\n  %s", cli.Indent(cause.reason(), 2))
 		}
 		if time.Since(began) >= backoffResetAfter {
@@ -112,7 +112,7 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	cmd := exec.Command(s.Program.Path, i.Args...)
 	cmd.Env = append(os.Environ(), i.Env...)
 	cmd.SysProcAttr = childProcAttr()
-	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.IsWatched}
+	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.Interactive}
 	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
@@ -130,7 +130,7 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 		return errOut.exitCause, err
 	case killed:
 		return cause, fmt.Errorf("instance %d did not stop within %v and was killed; uncommitted records will be reprocessed",
-			i.Number, s.Patience)
+			i.Number, s.StopTimeout)
 	case err != nil && !isTerminated(err):
 		return cause, fmt.Errorf("instance %d did not stop cleanly: %w", i.Number, err)
 	}
@@ -160,7 +160,7 @@ func (s *Supervisor) stop(ctx context.Context, p *os.Process, ended <-chan struc
 	select {
 	case <-ended:
 		return false
-	case <-time.After(s.Patience):
+	case <-time.After(s.StopTimeout):
 		return p.Kill() == nil
 	}
 }

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 			panic("boom")
 		case "for its settings":
 			slog.Error("stopped", "error", "no brokers")
-			os.Exit(describe.WrongSettings)
+			os.Exit(describe.ExitConfig)
 		case "by failure":
 			fmt.Fprintln(os.Stderr, `time=x level=ERROR msg=stopped error="lines, partition 0, offset 3: cannot decode \"x\""`)
 			os.Exit(1)
@@ -52,7 +52,7 @@ func newSupervisor(t *testing.T, exitMode string) (s *Supervisor, out, errOut *s
 	out, errOut = new(streamruntest.Output), new(streamruntest.Output)
 	s = &Supervisor{
 		Program:    &program.Program{Path: os.Args[0], Job: &describe.Job{Topology: &describe.Topology{App: "job"}}},
-		MaxCrashes: 3, Window: time.Minute, Backoff: time.Millisecond, Patience: streamruntest.Patience,
+		MaxCrashes: 3, Window: time.Minute, Backoff: time.Millisecond, StopTimeout: streamruntest.Timeout,
 		Out: out, ErrOut: errOut, Log: slog.New(slog.NewTextHandler(errOut, nil)),
 	}
 	env := []string{"JOB_DIR=" + t.TempDir(), "JOB_ENDS=" + exitMode}
@@ -69,7 +69,7 @@ func TestPanickedInstanceIsRestarted(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()
-	kafkatest.Eventually(t, streamruntest.Patience, func() error {
+	kafkatest.Eventually(t, streamruntest.Timeout, func() error {
 		if strings.Count(out.String(), "running") < 3 {
 			return io.ErrNoProgress
 		}
@@ -91,7 +91,7 @@ func TestInvalidSettingsStopAllInstances(t *testing.T) {
 // The error is reported immediately and only once.
 func TestInteractiveModeDoesNotRestartFailedJob(t *testing.T) {
 	s, out, errOut := newSupervisor(t, "by failure")
-	s.IsWatched, s.Instances = true, s.Instances[:1]
+	s.Interactive, s.Instances = true, s.Instances[:1]
 	require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  lines, partition 0, offset 3: cannot decode \"x\"")
 	require.Equal(t, 1, strings.Count(out.String(), "started"))
 	require.NotContains(t, errOut.String(), "cannot decode")

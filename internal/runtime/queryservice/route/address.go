@@ -46,7 +46,7 @@ func ParseAddress(listen, advertised string) (a Address, err error) {
 }
 
 // Advertised returns the host:port that other instances connect to, given the listener's actual address.
-func (a Address) Told(listener net.Addr) string {
+func (a Address) Advertised(listener net.Addr) string {
 	host, port, _ := net.SplitHostPort(listener.String()) // cannot fail for a TCP listener
 	if a.host != "" {
 		host = a.host

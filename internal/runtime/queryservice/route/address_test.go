@@ -20,7 +20,7 @@ func TestParseAddress(t *testing.T) {
 	} {
 		a, err := ParseAddress(given[0], given[1])
 		require.NoError(t, err, given)
-		require.Equal(t, want, [2]string{a.Listen, a.Told(listener)}, given)
+		require.Equal(t, want, [2]string{a.Listen, a.Advertised(listener)}, given)
 	}
 	for _, given := range [][2]string{{"8090", ""}, {"", ""}, {":http", ""}, {":99999", ""}, {"0.0.0.0:1", ""}, {"[::]:1", ""},
 		{":1", ":9"}, {":1", "a:b"}, {":1", "[fd00::7"}} {

@@ -13,38 +13,38 @@ var errNoEndpoint = query.ErrNoEndpoint
 
 // UnavailableError means that no instance served a partition before the timeout. It wraps query.ErrNotReady, so callers
 // may retry.
-type MovingError struct {
+type UnavailableError struct {
 	Store     string
 	Partition int32
 	Waited    time.Duration
-	Why       error // error of the last attempt
+	Cause     error // error of the last attempt
 }
 
-func (e *MovingError) Error() string {
+func (e *UnavailableError) Error() string {
 	what := "is moving to another instance and should be available in about a second"
-	if errors.Is(e.Why, errUnreachable) {
+	if errors.Is(e.Cause, errUnreachable) {
 		what = "is on an unreachable instance and will be reassigned once the group detects the failure"
 	}
 	return fmt.Sprintf("partition %d of store %s %s; retry the query (waited %v: %v)",
-		e.Partition, e.Store, what, e.Waited.Round(time.Millisecond), e.Why)
+		e.Partition, e.Store, what, e.Waited.Round(time.Millisecond), e.Cause)
 }
 
 // Unwrap returns query.ErrNotReady and the error of the last attempt.
-func (e *MovingError) Unwrap() []error { return []error{query.ErrNotReady, e.Why} }
+func (e *UnavailableError) Unwrap() []error { return []error{query.ErrNotReady, e.Cause} }
 
 // Outcome classifies a finished query for metrics.
-type Result string
+type Outcome string
 
 // Query outcomes, used as metric label values.
 const (
-	Answered Result = "answered"
-	Moving   Result = "moving" // no instance served the partition in time
-	Refused  Result = "refused"
-	Busy     Result = "busy"
-	Failed   Result = "failed"
+	Answered Outcome = "answered"
+	Moving   Outcome = "moving" // no instance served the partition in time
+	Refused  Outcome = "refused"
+	Busy     Outcome = "busy"
+	Failed   Outcome = "failed"
 )
 
-func outcomeOf(err error) Result {
+func outcomeOf(err error) Outcome {
 	switch {
 	case err == nil:
 		return Answered
@@ -52,7 +52,7 @@ func outcomeOf(err error) Result {
 		return Busy
 	case errors.Is(err, query.ErrNotReady):
 		return Moving
-	case errors.Is(err, query.ErrUnknownStore), errors.Is(err, query.ErrRefused):
+	case errors.Is(err, query.ErrUnknownStore), errors.Is(err, query.ErrRejected):
 		return Refused
 	}
 	return Failed

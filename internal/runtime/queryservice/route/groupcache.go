@@ -41,7 +41,7 @@ func GroupOf(described kadm.DescribedGroup) *Group {
 		if !hasJoined || !isAssigned {
 			continue
 		}
-		seen, err := assignor.Look(joined, assigned)
+		seen, err := assignor.ParseMemberInfo(joined, assigned)
 		if err != nil {
 			continue // not a Weir member, or an unknown metadata version
 		}

@@ -16,7 +16,7 @@ type externallyPartitioned struct{ *app }
 
 func (e externallyPartitioned) Store(name string) (query.Store, error) {
 	s, err := e.app.Store(name)
-	s.PlaceIsHint = true
+	s.PartitionIsHint = true
 	return s, err
 }
 
@@ -30,15 +30,15 @@ func TestMissSearchesOtherInstances(t *testing.T) {
 	a.publish()
 	router := a.instances[0].router
 	router.cfg.Stores = externallyPartitioned{a}
-	got, err := router.Ask(t.Context(), get("\x00absent"))
+	got, err := router.Query(t.Context(), get("\x00absent"))
 	require.NoError(t, err)
 	require.Empty(t, got.Rows)
 
 	a.assign(3, -1, -1)
-	got, err = router.Ask(t.Context(), get("\x00a"))
+	got, err = router.Query(t.Context(), get("\x00a"))
 	require.NoError(t, err)
 	require.Equal(t, a.rows[1], got.Rows)
-	_, err = router.Ask(within(t, 50*time.Millisecond), get("\x00absent"))
+	_, err = router.Query(within(t, 50*time.Millisecond), get("\x00absent"))
 	require.ErrorIs(t, err, query.ErrNotReady, "the key may be on the unavailable partition")
 }
 
@@ -52,7 +52,7 @@ func TestStartingInstanceWaitsForItsTask(t *testing.T) {
 			a.assign(0, 0, -1)
 			return &Group{members: []Member{owner}, owners: map[assignor.Task]Member{{Sub: 2}: owner}}, nil
 		}
-		got, err := router.Ask(t.Context(), get("\x00a"))
+		got, err := router.Query(t.Context(), get("\x00a"))
 		require.NoError(t, err)
 		require.Len(t, got.Rows, 1)
 	}
@@ -60,14 +60,14 @@ func TestStartingInstanceWaitsForItsTask(t *testing.T) {
 
 type overloaded struct{}
 
-func (overloaded) Answer(context.Context, int32, query.Request) (query.Answer, error) {
-	return query.Answer{}, ErrBusy
+func (overloaded) QueryPartition(context.Context, int32, query.Request) (query.Result, error) {
+	return query.Result{}, ErrBusy
 }
 
 func TestBusyIsRetryable(t *testing.T) {
 	i := newApp(t, 1).instances[0]
-	i.router.cfg.Own = overloaded{}
-	_, err := i.router.Ask(t.Context(), get("a"))
+	i.router.cfg.Local = overloaded{}
+	_, err := i.router.Query(t.Context(), get("a"))
 	require.ErrorIs(t, err, query.ErrNotReady)
-	require.Equal(t, map[Result]int{Busy: 1}, i.outcomes)
+	require.Equal(t, map[Outcome]int{Busy: 1}, i.outcomes)
 }

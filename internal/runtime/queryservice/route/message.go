@@ -67,7 +67,7 @@ var ErrBusy = errors.New("too many concurrent queries")
 var errWrongPeer = errors.New("a different server is listening at that address")
 
 var errorsByCode = map[errorCode]error{
-	codeNotLocal: query.ErrElsewhere, codeNotReady: query.ErrNotReady, codeUnknownStore: query.ErrUnknownStore, codeRejected: query.ErrRefused,
+	codeNotLocal: query.ErrNotLocal, codeNotReady: query.ErrNotReady, codeUnknownStore: query.ErrUnknownStore, codeRejected: query.ErrRejected,
 	codeBusy: ErrBusy, codeWrongPeer: errWrongPeer,
 }
 
@@ -81,7 +81,7 @@ func (e *remoteError) Error() string { return e.text }
 func (e *remoteError) Unwrap() error { return e.sentinel }
 
 // replyOf converts a result or an error to its wire form.
-func replyOf(a query.Answer, err error) reply {
+func replyOf(a query.Result, err error) reply {
 	if err != nil {
 		r := reply{Problem: codeFailed, Text: err.Error()}
 		for p, sentinel := range errorsByCode {
@@ -99,11 +99,11 @@ func replyOf(a query.Answer, err error) reply {
 }
 
 // result is the inverse of replyOf.
-func (r reply) result() (query.Answer, error) {
+func (r reply) result() (query.Result, error) {
 	if r.Problem != codeOK {
-		return query.Answer{}, &remoteError{r.Text, errorsByCode[r.Problem]}
+		return query.Result{}, &remoteError{r.Text, errorsByCode[r.Problem]}
 	}
-	a := query.Answer{Next: r.Next, AsOf: time.UnixMicro(r.AsOf), Watermark: r.Watermark}
+	a := query.Result{Next: r.Next, AsOf: time.UnixMicro(r.AsOf), Watermark: r.Watermark}
 	if len(r.Rows) > 0 {
 		a.Rows = make([]query.Row, len(r.Rows))
 	}

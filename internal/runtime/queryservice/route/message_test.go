@@ -25,10 +25,10 @@ func TestMessagesRoundTrip(t *testing.T) {
 	require.NoError(t, decode(b, &received))
 	require.Equal(t, sent, received)
 
-	a := query.Answer{Next: []byte{1}, AsOf: time.UnixMicro(1_700_000_000_123_456), Watermark: -1 << 63, Rows: []query.Row{
+	a := query.Result{Next: []byte{1}, AsOf: time.UnixMicro(1_700_000_000_123_456), Watermark: -1 << 63, Rows: []query.Row{
 		{Key: []byte{}, Value: []byte("v"), Time: -1}, {Key: []byte("k"), Window: window.Millis(-10, 10)},
 	}}
-	roundTrip := func(a query.Answer, err error) (query.Answer, error) {
+	roundTrip := func(a query.Result, err error) (query.Result, error) {
 		b, merr := msgpack.Marshal(replyOf(a, err))
 		require.NoError(t, merr)
 		var got reply
@@ -38,15 +38,15 @@ func TestMessagesRoundTrip(t *testing.T) {
 	got, err := roundTrip(a, nil)
 	require.NoError(t, err)
 	require.Equal(t, a, got)
-	got, err = roundTrip(query.Answer{AsOf: a.AsOf}, nil)
+	got, err = roundTrip(query.Result{AsOf: a.AsOf}, nil)
 	require.NoError(t, err)
-	require.Equal(t, query.Answer{AsOf: a.AsOf}, got)
+	require.Equal(t, query.Result{AsOf: a.AsOf}, got)
 	for _, is := range errorsByCode {
-		_, err = roundTrip(query.Answer{}, fmt.Errorf("store counts: %w", is))
+		_, err = roundTrip(query.Result{}, fmt.Errorf("store counts: %w", is))
 		require.ErrorIs(t, err, is)
 		require.EqualError(t, err, "store counts: "+is.Error())
 	}
-	_, err = roundTrip(query.Answer{}, errors.New("other"))
+	_, err = roundTrip(query.Result{}, errors.New("other"))
 	require.EqualError(t, err, "other")
 	require.Error(t, decode([]byte("<html>"), &reply{}))
 }

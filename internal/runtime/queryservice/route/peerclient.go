@@ -53,38 +53,38 @@ func newPeerClient(app string) *peerClient {
 }
 
 // query runs a request against one partition on another instance.
-func (p *peerClient) query(ctx context.Context, m Member, partition int32, r query.Request) (query.Answer, error) {
+func (p *peerClient) query(ctx context.Context, m Member, partition int32, r query.Request) (query.Result, error) {
 	address := m.Address
 	if err := p.recentFailure(address); err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	body, err := msgpack.Marshal(request{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+Path, bytes.NewReader(body))
 	if err != nil {
-		return query.Answer{}, fmt.Errorf("an instance advertises the invalid address %q: %w", address, err)
+		return query.Result{}, fmt.Errorf("an instance advertises the invalid address %q: %w", address, err)
 	}
 	req.Header.Set("Content-Type", contentType)
 	req.Header.Set("Idempotency-Key", "question") // lets net/http retry if an idle connection was closed
 	resp, err := p.client.Do(req)
 	if err != nil {
-		return query.Answer{}, p.recordFailure(ctx, address, err)
+		return query.Result{}, p.recordFailure(ctx, address, err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxReplyBytes+1))
 	switch {
 	case err != nil:
-		return query.Answer{}, p.recordFailure(ctx, address, err)
+		return query.Result{}, p.recordFailure(ctx, address, err)
 	case len(text) > maxReplyBytes:
-		return query.Answer{}, fmt.Errorf("the query result exceeds %d bytes; request fewer rows per page", maxReplyBytes)
+		return query.Result{}, fmt.Errorf("the query result exceeds %d bytes; request fewer rows per page", maxReplyBytes)
 	case resp.Header.Get("Content-Type") != contentType:
-		return query.Answer{}, fmt.Errorf("%w: HTTP status %s", errWrongPeer, resp.Status)
+		return query.Result{}, fmt.Errorf("%w: HTTP status %s", errWrongPeer, resp.Status)
 	}
 	var got reply
 	if err := decode(text, &got); err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	return got.result()
 }

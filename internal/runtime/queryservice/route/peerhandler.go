@@ -31,7 +31,7 @@ func Handler(app, instance string, local query.Holder, maxConcurrent int) http.H
 			defer func() { <-slots }()
 			resp = replyTo(app, instance, local, w, r)
 		default:
-			resp = replyOf(query.Answer{}, ErrBusy)
+			resp = replyOf(query.Result{}, ErrBusy)
 		}
 		body, err := msgpack.Marshal(resp)
 		if err != nil {
@@ -46,18 +46,18 @@ func Handler(app, instance string, local query.Holder, maxConcurrent int) http.H
 func replyTo(app, instance string, local query.Holder, w http.ResponseWriter, r *http.Request) reply {
 	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err != nil {
-		return replyOf(query.Answer{}, err)
+		return replyOf(query.Result{}, err)
 	}
 	var q request
 	if err := decode(text, &q); err != nil {
-		return replyOf(query.Answer{}, err)
+		return replyOf(query.Result{}, err)
 	}
 	if q.App != app || q.Instance != instance {
-		return replyOf(query.Answer{}, fmt.Errorf("%w: instance %s of app %s", errWrongPeer, instance, app))
+		return replyOf(query.Result{}, fmt.Errorf("%w: instance %s of app %s", errWrongPeer, instance, app))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), handlerTimeout)
 	defer cancel()
-	a, err := local.Answer(ctx, q.Partition, q.Request)
+	a, err := local.QueryPartition(ctx, q.Partition, q.Request)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%w: %w", query.ErrNotReady, err) // makes the error retryable
 	}

@@ -18,7 +18,7 @@ import (
 type Config struct {
 	App    string
 	Stores query.Stores
-	Own    query.Holder // serves the partitions that this instance hosts
+	Local  query.Holder // serves the partitions that this instance hosts
 	// Instance returns the ID of this instance. It is called only after Stores has returned a store.
 	Instance func() string
 	// Group fetches the app's consumer group from the brokers; see GroupOf.
@@ -26,9 +26,9 @@ type Config struct {
 	// Generation returns the latest group generation known to this instance.
 	Generation func() int32
 	// Observe is called with the outcome and duration of each query.
-	Counted func(result Result, took time.Duration)
+	Observe func(result Outcome, took time.Duration)
 	// Timeout bounds a query whose context has no deadline. The default is 5 s.
-	Patience time.Duration
+	Timeout time.Duration
 }
 
 // Router routes queries to the instances that host their partitions. It is safe for concurrent use.
@@ -42,8 +42,8 @@ var _ query.Router = (*Router)(nil)
 
 // New creates a Router. It makes no network requests until the first query.
 func New(cfg Config) *Router {
-	if cfg.Patience == 0 {
-		cfg.Patience = 5 * time.Second
+	if cfg.Timeout == 0 {
+		cfg.Timeout = 5 * time.Second
 	}
 	return &Router{
 		cfg:    cfg,
@@ -57,20 +57,20 @@ func (r *Router) Close() { r.peers.close() }
 
 // Query implements query.Router. It skips empty pages. It retries an unavailable partition until the deadline of ctx,
 // or for Config.Timeout if there is none, and then returns an *UnavailableError.
-func (r *Router) Ask(ctx context.Context, q query.Request) (a query.Answer, err error) {
+func (r *Router) Query(ctx context.Context, q query.Request) (a query.Result, err error) {
 	began := time.Now()
 	if _, has := ctx.Deadline(); !has {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.cfg.Patience)
+		ctx, cancel = context.WithTimeout(ctx, r.cfg.Timeout)
 		defer cancel()
 	}
-	defer func() { r.cfg.Counted(outcomeOf(err), time.Since(began)) }()
+	defer func() { r.cfg.Observe(outcomeOf(err), time.Since(began)) }()
 	s, err := r.store(ctx, q.Store)
 	if err != nil {
-		return query.Answer{}, err
+		return query.Result{}, err
 	}
 	for {
-		a, err = query.SweepParallel(ctx, s, q, func(ctx context.Context, partition int32, q query.Request) (query.Answer, error) {
+		a, err = query.DispatchParallel(ctx, s, q, func(ctx context.Context, partition int32, q query.Request) (query.Result, error) {
 			return r.queryPartition(ctx, s, partition, q)
 		}, searchParallelism)
 		if errors.Is(err, ErrBusy) {
@@ -103,7 +103,7 @@ func (r *Router) store(ctx context.Context, name string) (query.Store, error) {
 }
 
 // queryPartition queries one partition and retries transient errors until ctx is done.
-func (r *Router) queryPartition(ctx context.Context, s query.Store, partition int32, q query.Request) (query.Answer, error) {
+func (r *Router) queryPartition(ctx context.Context, s query.Store, partition int32, q query.Request) (query.Result, error) {
 	var since time.Time // the first attempt accepts any cached assignment
 	began := time.Now()
 	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
@@ -114,9 +114,9 @@ func (r *Router) queryPartition(ctx context.Context, s query.Store, partition in
 		}
 		if sleep.For(ctx, pause) != nil {
 			if errors.Is(ctx.Err(), context.Canceled) {
-				return query.Answer{}, ctx.Err()
+				return query.Result{}, ctx.Err()
 			}
-			return query.Answer{}, &MovingError{Store: s.Name, Partition: partition, Waited: time.Since(began), Why: err}
+			return query.Result{}, &UnavailableError{Store: s.Name, Partition: partition, Waited: time.Since(began), Cause: err}
 		}
 		since = round
 	}
@@ -124,7 +124,7 @@ func (r *Router) queryPartition(ctx context.Context, s query.Store, partition in
 
 // isRetryable reports whether err was caused by a partition that is being reassigned or by an unreachable instance.
 func isRetryable(err error) bool {
-	for _, target := range []error{query.ErrElsewhere, query.ErrNotReady, errUnreachable, errWrongPeer, errNoOwner, context.DeadlineExceeded} {
+	for _, target := range []error{query.ErrNotLocal, query.ErrNotReady, errUnreachable, errWrongPeer, errNoOwner, context.DeadlineExceeded} {
 		if errors.Is(err, target) {
 			return true
 		}
@@ -134,15 +134,15 @@ func isRetryable(err error) bool {
 
 // try queries the local instance, the task's owner and, for stale reads, the standby replicas, each at most once. It
 // uses an assignment that was fetched after since.
-func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partition int32, q query.Request) (query.Answer, error) {
-	a, err := r.cfg.Own.Answer(ctx, partition, q)
+func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partition int32, q query.Request) (query.Result, error) {
+	a, err := r.cfg.Local.QueryPartition(ctx, partition, q)
 	opening := errors.Is(err, query.ErrNotReady)
-	if s.Everywhere || !errors.Is(err, query.ErrElsewhere) && !(opening && q.Stale > 0) {
+	if s.Global || !errors.Is(err, query.ErrNotLocal) && !(opening && q.Stale > 0) {
 		return a, err
 	}
 	group, gerr := r.groups.fetchedAfter(ctx, since)
 	if gerr != nil {
-		return query.Answer{}, fmt.Errorf("%w: %w", errNoOwner, gerr)
+		return query.Result{}, fmt.Errorf("%w: %w", errNoOwner, gerr)
 	}
 	t := assignor.Task{Sub: int32(s.Sub), Partition: partition}
 	owner, isOwned := group.owners[t]
@@ -165,7 +165,7 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 		cause = err
 	}
 	if q.Stale <= 0 {
-		return query.Answer{}, cause
+		return query.Result{}, cause
 	}
 	for _, m := range group.standbys[t] {
 		if m == owner || m.Address == "" {
@@ -175,7 +175,7 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 			return a, nil
 		}
 	}
-	return query.Answer{}, cause // the owner's error is more informative than a standby's
+	return query.Result{}, cause // the owner's error is more informative than a standby's
 }
 
 // isCurrent reports whether a group is stable and includes this instance. Otherwise it may list owners that are gone.
@@ -184,9 +184,9 @@ func (r *Router) isCurrent(g *Group) bool {
 	return !g.rebalancing && g.generation == r.cfg.Generation() && slices.ContainsFunc(g.members, isSelf)
 }
 
-func (r *Router) queryMember(ctx context.Context, m Member, partition int32, q query.Request) (query.Answer, error) {
+func (r *Router) queryMember(ctx context.Context, m Member, partition int32, q query.Request) (query.Result, error) {
 	if m.Address == "" {
-		return query.Answer{}, fmt.Errorf("instance %s hosts the partition but %w", m.Instance, errNoEndpoint)
+		return query.Result{}, fmt.Errorf("instance %s hosts the partition but %w", m.Instance, errNoEndpoint)
 	}
 	a, err := r.peers.query(ctx, m, partition, q)
 	switch {

@@ -41,17 +41,17 @@ type instance struct {
 	number   int
 	router   *Router
 	server   *httptest.Server
-	outcomes map[Result]int
+	outcomes map[Outcome]int
 }
 
 func newApp(t testing.TB, instances int) *app {
 	a := &app{owners: map[int32]int{}, standbys: map[int32]int{}, rows: map[int32][]query.Row{}}
 	for n := range instances {
-		i := &instance{app: a, number: n, outcomes: map[Result]int{}}
+		i := &instance{app: a, number: n, outcomes: map[Outcome]int{}}
 		i.server = httptest.NewServer(Handler("shop", fmt.Sprint("i", n), i, 8))
 		t.Cleanup(i.server.Close)
-		i.router = New(Config{App: "shop", Stores: a, Own: i, Group: a.group, Generation: func() int32 { return 1 }, Patience: time.Minute,
-			Instance: func() string { return fmt.Sprint("i", n) }, Counted: func(r Result, _ time.Duration) { i.outcomes[r]++ }})
+		i.router = New(Config{App: "shop", Stores: a, Local: i, Group: a.group, Generation: func() int32 { return 1 }, Timeout: time.Minute,
+			Instance: func() string { return fmt.Sprint("i", n) }, Observe: func(r Outcome, _ time.Duration) { i.outcomes[r]++ }})
 		i.router.groups.minInterval = time.Millisecond
 		i.router.peers.client.Transport.(*http.Transport).ResponseHeaderTimeout = testResponseTimeout
 		t.Cleanup(i.router.Close)
@@ -104,34 +104,34 @@ func (a *app) Store(name string) (query.Store, error) {
 		return query.Store{}, fmt.Errorf("store %s: %w", name, query.ErrUnknownStore)
 	}
 	place := func(key []byte) (int32, error) { return int32(key[0]) % partitions, nil }
-	return query.Store{Name: name, Sub: 2, Partitions: partitions, Place: place}, nil
+	return query.Store{Name: name, Sub: 2, Partitions: partitions, PartitionOf: place}, nil
 }
 
 // QueryPartition returns one row per page.
-func (i *instance) Answer(_ context.Context, partition int32, r query.Request) (query.Answer, error) {
+func (i *instance) QueryPartition(_ context.Context, partition int32, r query.Request) (query.Result, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	owner, owned := i.owners[partition]
 	standby, kept := i.standbys[partition]
 	if !(owned && owner == i.number || kept && standby == i.number && r.Stale > 0) {
-		return query.Answer{}, fmt.Errorf("partition %d: %w", partition, query.ErrElsewhere)
+		return query.Result{}, fmt.Errorf("partition %d: %w", partition, query.ErrNotLocal)
 	}
 	rows, at := i.rows[partition], 0
 	if r.Kind == query.Get {
 		for _, row := range rows {
 			if string(row.Key) == string(r.Key) {
-				return query.Answer{Rows: []query.Row{row}}, nil
+				return query.Result{Rows: []query.Row{row}}, nil
 			}
 		}
-		return query.Answer{}, nil
+		return query.Result{}, nil
 	}
 	if len(r.Page) > 0 {
 		at = int(binary.BigEndian.Uint32(r.Page))
 	}
 	if at >= len(rows) {
-		return query.Answer{}, nil
+		return query.Result{}, nil
 	}
-	a := query.Answer{Rows: rows[at : at+1]}
+	a := query.Result{Rows: rows[at : at+1]}
 	if at+1 < len(rows) {
 		a.Next = binary.BigEndian.AppendUint32(nil, uint32(at+1))
 	}
@@ -170,16 +170,16 @@ func TestAnyInstanceRoutesToOwner(t *testing.T) {
 		}
 		entry := a.instances[rapid.IntRange(0, 2).Draw(t, "asked")]
 		for _, key := range keys {
-			got, err := entry.router.Ask(context.Background(), get(key))
+			got, err := entry.router.Query(context.Background(), get(key))
 			require.NoError(t, err)
 			require.Equal(t, "of "+key, string(got.Rows[0].Value))
 		}
-		got, err := entry.router.Ask(context.Background(), get("\x02absent"))
+		got, err := entry.router.Query(context.Background(), get("\x02absent"))
 		require.NoError(t, err)
 		require.Empty(t, got.Rows)
 		var all []string
 		for r := (query.Request{Store: "counts", Kind: query.Range}); ; r.Page = got.Next {
-			got, err = entry.router.Ask(context.Background(), r)
+			got, err = entry.router.Query(context.Background(), r)
 			require.NoError(t, err)
 			for _, row := range got.Rows {
 				all = append(all, string(row.Key))
@@ -200,29 +200,29 @@ func TestQueryDuringReassignment(t *testing.T) {
 	a.assign(1, -1, 2)
 	a.publish()
 	a.instances[0].router.groups.minInterval = minRefreshInterval
-	_, err := a.instances[0].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
-	var moving *MovingError
+	_, err := a.instances[0].router.Query(within(t, 300*time.Millisecond), get("\x01b"))
+	var moving *UnavailableError
 	require.ErrorAs(t, err, &moving)
 	require.ErrorIs(t, err, query.ErrNotReady)
 	require.ErrorContains(t, err, "partition 1 of store counts is moving to another instance and should be available in about a second")
 	require.LessOrEqual(t, a.describes.Load(), int64(5), "DescribeGroups requests must be rate limited")
 	old := get("\x01b")
 	old.Stale = time.Minute
-	got, err := a.instances[0].router.Ask(t.Context(), old)
+	got, err := a.instances[0].router.Query(t.Context(), old)
 	require.NoError(t, err)
 	require.Equal(t, "v", string(got.Rows[0].Value))
 
 	ended := make(chan error, 1)
-	go func() { _, err := a.instances[0].router.Ask(t.Context(), get("\x01b")); ended <- err }()
+	go func() { _, err := a.instances[0].router.Query(t.Context(), get("\x01b")); ended <- err }()
 	a.assign(1, 1, 2)
 	a.publish()
 	require.NoError(t, <-ended)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	a.assign(1, -1, -1)
-	_, err = a.instances[0].router.Ask(gone, get("\x01b"))
+	_, err = a.instances[0].router.Query(gone, get("\x01b"))
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, map[Result]int{Answered: 2, Moving: 1, Failed: 1}, a.instances[0].outcomes)
+	require.Equal(t, map[Outcome]int{Answered: 2, Moving: 1, Failed: 1}, a.instances[0].outcomes)
 }
 
 // An instance that is down or hangs delays a query by a bounded time, and is then skipped during its backoff period.
@@ -238,21 +238,21 @@ func TestUnreachableInstanceTimesOut(t *testing.T) {
 	old.Stale = time.Minute
 	for range 3 {
 		began := time.Now()
-		got, err := a.instances[0].router.Ask(t.Context(), old)
+		got, err := a.instances[0].router.Query(t.Context(), old)
 		require.NoError(t, err)
 		require.Equal(t, "v", string(got.Rows[0].Value))
 		require.Less(t, time.Since(began), testResponseTimeout+time.Second)
 	}
-	_, err := a.instances[0].router.Ask(within(t, 100*time.Millisecond), get("\x01b"))
+	_, err := a.instances[0].router.Query(within(t, 100*time.Millisecond), get("\x01b"))
 	require.ErrorIs(t, err, query.ErrNotReady)
 
 	a.assign(1, 0, -1)
 	a.publish()
-	got, err := a.instances[2].router.Ask(t.Context(), get("\x01b"))
+	got, err := a.instances[2].router.Query(t.Context(), get("\x01b"))
 	require.NoError(t, err)
 	require.Equal(t, "v", string(got.Rows[0].Value))
 	a.instances[0].server.Close()
-	_, err = a.instances[2].router.Ask(within(t, 300*time.Millisecond), get("\x01b"))
+	_, err = a.instances[2].router.Query(within(t, 300*time.Millisecond), get("\x01b"))
 	require.ErrorIs(t, err, errUnreachable)
 }
 
@@ -263,7 +263,7 @@ func TestPeerErrorsAreClassified(t *testing.T) {
 	run := func(store string) error {
 		r := get("\x01b")
 		r.Store = store
-		_, err := a.instances[0].router.Ask(within(t, 200*time.Millisecond), r)
+		_, err := a.instances[0].router.Query(within(t, 200*time.Millisecond), r)
 		return err
 	}
 	require.ErrorIs(t, run("count"), query.ErrUnknownStore)
@@ -304,13 +304,13 @@ func TestPeerErrorsAreClassified(t *testing.T) {
 // blockingHolder blocks until the context is done.
 type blockingHolder struct{}
 
-func (blockingHolder) Answer(ctx context.Context, _ int32, _ query.Request) (query.Answer, error) {
+func (blockingHolder) QueryPartition(ctx context.Context, _ int32, _ query.Request) (query.Result, error) {
 	<-ctx.Done()
-	return query.Answer{}, ctx.Err()
+	return query.Result{}, ctx.Err()
 }
 
 type failingHolder struct{}
 
-func (failingHolder) Answer(context.Context, int32, query.Request) (query.Answer, error) {
-	return query.Answer{}, errors.New("the disk has failed")
+func (failingHolder) QueryPartition(context.Context, int32, query.Request) (query.Result, error) {
+	return query.Result{}, errors.New("the disk has failed")
 }

@@ -18,15 +18,15 @@ import (
 
 // Handler serves the HTTP query API by passing requests to a Router.
 type Handler struct {
-	Stores  query.Stores
-	Router  query.Router
-	AtATime int // queries beyond this limit fail immediately with status 503
+	Stores        query.Stores
+	Router        query.Router
+	MaxConcurrent int // queries beyond this limit fail immediately with status 503
 }
 
 // Mux returns an http.Handler for all routes of the API.
 func (h Handler) Mux() http.Handler {
 	mux := http.NewServeMux()
-	slots := make(chan struct{}, h.AtATime)
+	slots := make(chan struct{}, h.MaxConcurrent)
 	handle := func(pattern string, serve func(*http.Request) (any, error)) {
 		mux.HandleFunc("GET "+pattern, func(w http.ResponseWriter, r *http.Request) {
 			select {
@@ -35,7 +35,7 @@ func (h Handler) Mux() http.Handler {
 				body, err := serve(r)
 				write(w, body, err)
 			default:
-				write(w, nil, fmt.Errorf("%w: the limit per instance is %d", route.ErrBusy, h.AtATime))
+				write(w, nil, fmt.Errorf("%w: the limit per instance is %d", route.ErrBusy, h.MaxConcurrent))
 			}
 		})
 	}
@@ -69,8 +69,8 @@ func (h Handler) stores(*http.Request) (any, error) {
 	all, err := h.Stores.Stores()
 	list := []storeInfo{}
 	for _, s := range all {
-		body := storeInfo{Name: s.Name, Partitions: s.Partitions, Routes: []string{}, Refuses: s.Refuses}
-		for _, name := range slices.Sorted(maps.Keys(s.Pieces)) {
+		body := storeInfo{Name: s.Name, Partitions: s.Partitions, Routes: []string{}, Refuses: s.RejectReason}
+		for _, name := range slices.Sorted(maps.Keys(s.Variables)) {
 			body.Routes = append(body.Routes, "kept/"+name)
 		}
 		for _, k := range s.Kinds {
@@ -166,7 +166,7 @@ func (h Handler) processorState(r *http.Request) (any, error) {
 	if q.Kind == query.Entries {
 		q.Key = p.key(s, "key")
 	}
-	s.Codec = s.Pieces[q.Piece].Codec // the remaining parameters are entry keys
+	s.Codec = s.Variables[q.Piece].Codec // the remaining parameters are entry keys
 	q.From, q.To = p.key(s, "from"), p.key(s, "to")
 	if p.Has("entry") {
 		if q.From != nil || q.To != nil {
@@ -191,10 +191,10 @@ func (h Handler) parseRequest(r *http.Request, known ...string) (query.Store, *p
 
 // query runs q with the timeout from the wait parameter. The default is short because a waiting query occupies a
 // concurrency slot.
-func (h Handler) query(r *http.Request, p *parameters, q query.Request) (query.Answer, error) {
+func (h Handler) query(r *http.Request, p *parameters, q query.Request) (query.Result, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), p.wait)
 	defer cancel()
-	return h.Router.Ask(ctx, q)
+	return h.Router.Query(ctx, q)
 }
 
 func (h Handler) list(r *http.Request, s query.Store, p *parameters, q query.Request) (any, error) {
@@ -224,7 +224,7 @@ func write(w http.ResponseWriter, body any, err error) {
 		writeJSON(w, http.StatusOK, body)
 	case errors.As(err, &invalid):
 		writeError(w, http.StatusBadRequest, "request", err.Error())
-	case errors.Is(err, query.ErrRefused):
+	case errors.Is(err, query.ErrRejected):
 		writeError(w, http.StatusBadRequest, "refused", err.Error())
 	case errors.Is(err, query.ErrUnknownStore):
 		writeError(w, http.StatusNotFound, "store", err.Error())

@@ -25,7 +25,7 @@ import (
 
 // app is a fake Router and Stores. It returns a preset result and records the last request.
 type app struct {
-	result      query.Answer
+	result      query.Result
 	err         error
 	lastRequest query.Request
 }
@@ -34,7 +34,7 @@ func (a *app) Stores() ([]query.Store, error) {
 	return []query.Store{
 		{Name: "counts", Partitions: 4, Kinds: []query.Kind{query.Get, query.Range}, Codec: textCodec{}},
 		{Name: "hours", Partitions: 4, Kinds: []query.Kind{query.Windows, query.All}, Codec: textCodec{}},
-		{Name: "pairs", Partitions: 4, Refuses: "it holds what waits for a join"},
+		{Name: "pairs", Partitions: 4, RejectReason: "it holds what waits for a join"},
 	}, nil
 }
 
@@ -48,7 +48,7 @@ func (a *app) Store(name string) (query.Store, error) {
 	return query.Store{}, fmt.Errorf("store %q: %w", name, query.ErrUnknownStore)
 }
 
-func (a *app) Ask(_ context.Context, r query.Request) (query.Answer, error) {
+func (a *app) Query(_ context.Context, r query.Request) (query.Result, error) {
 	a.lastRequest = r
 	return a.result, a.err
 }
@@ -77,7 +77,7 @@ func (textCodec) Value(value []byte) (any, error) {
 }
 
 func serve(t testing.TB, a *app) string {
-	server := httptest.NewServer(Handler{Stores: a, Router: a, AtATime: 4}.Mux())
+	server := httptest.NewServer(Handler{Stores: a, Router: a, MaxConcurrent: 4}.Mux())
 	t.Cleanup(server.Close)
 	return server.URL
 }
@@ -97,7 +97,7 @@ func getJSON(t require.TestingT, url string) (int, map[string]any) {
 }
 
 func TestRoutesTranslateRequestsAndResults(t *testing.T) {
-	a := &app{result: query.Answer{AsOf: time.UnixMilli(1_700_000_000_250),
+	a := &app{result: query.Result{AsOf: time.UnixMilli(1_700_000_000_250),
 		Rows: []query.Row{{Key: []byte("JFK"), Value: []byte("<7>"), Time: 1}}}}
 	base := serve(t, a)
 	status, got := getJSON(t, base+"/stores/counts/row?key=JFK&stale=10s&after=flights/2/17&after=flights/0/9")
@@ -179,9 +179,9 @@ func TestErrorResponses(t *testing.T) {
 		err  error
 		want string
 	}{
-		{&route.MovingError{Store: "counts", Partition: 3, Why: errors.New("x")}, "503 moving partition 3 of store counts is moving"},
+		{&route.UnavailableError{Store: "counts", Partition: 3, Cause: errors.New("x")}, "503 moving partition 3 of store counts is moving"},
 		{fmt.Errorf("a: %w", route.ErrBusy), "503 busy a: too many"},
-		{fmt.Errorf("a: %w", query.ErrRefused), "400 refused a: "},
+		{fmt.Errorf("a: %w", query.ErrRejected), "400 refused a: "},
 		{errors.New("other"), "500 failed other"},
 	} {
 		a.err = c.err
@@ -197,7 +197,7 @@ func TestErrorResponses(t *testing.T) {
 
 // A value that cannot be rendered fails its own row only.
 func TestUnrenderableValueKeepsPage(t *testing.T) {
-	a := &app{result: query.Answer{Rows: []query.Row{{Value: []byte("NaN")}, {Value: []byte("unrenderable")}}}}
+	a := &app{result: query.Result{Rows: []query.Row{{Value: []byte("NaN")}, {Value: []byte("unrenderable")}}}}
 	status, got := getJSON(t, serve(t, a)+"/stores/counts/rows")
 	require.Equal(t, http.StatusOK, status)
 	rows := got["rows"].([]any)
@@ -208,7 +208,7 @@ func TestUnrenderableValueKeepsPage(t *testing.T) {
 
 // The Host check protects against DNS rebinding.
 func TestOnlyLocalRejectsForeignHost(t *testing.T) {
-	server := httptest.NewServer(OnlyLocal(Handler{Stores: &app{}, Router: &app{}, AtATime: 4}.Mux()))
+	server := httptest.NewServer(OnlyLocal(Handler{Stores: &app{}, Router: &app{}, MaxConcurrent: 4}.Mux()))
 	t.Cleanup(server.Close)
 	status, _ := getJSON(t, server.URL+"/stores")
 	require.Equal(t, http.StatusOK, status)
@@ -223,7 +223,7 @@ func TestOnlyLocalRejectsForeignHost(t *testing.T) {
 
 func TestConcurrencyLimitRejectsQueries(t *testing.T) {
 	a := &app{}
-	server := httptest.NewServer(Handler{Stores: a, Router: a, AtATime: 0}.Mux())
+	server := httptest.NewServer(Handler{Stores: a, Router: a, MaxConcurrent: 0}.Mux())
 	t.Cleanup(server.Close)
 	status, got := getJSON(t, server.URL+"/stores/counts/row?key=a")
 	require.Equal(t, http.StatusServiceUnavailable, status)
