@@ -75,7 +75,8 @@ func (c Cogrouped[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts 
 
 // Windowed assigns the records of each key to tumbling, hopping or calendar windows.
 func (c Cogrouped[K, A]) Windowed[_ OnDemand](w window.Fixed) CogroupedWindows[K, A] {
-	return CogroupedWindows[K, A]{c, Windowed[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}}
+	return CogroupedWindows[K, A]{c,
+		Windowed[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}}
 }
 
 // Sessions assigns the records of each key to session windows. Records from any input start or extend a session.

@@ -27,7 +27,8 @@ func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 func (c CogroupedSliding[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Sliding[K, operator.Contribution[A], A], opts)
+	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge),
+		operator.Sliding[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -56,7 +57,8 @@ func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func(
 func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge), operator.Cumulative[K, operator.Contribution[A], A], opts)
+	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge),
+		operator.Cumulative[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }

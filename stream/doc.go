@@ -12,7 +12,7 @@
 // # User functions
 //
 // A function owns the values that it receives and may modify them in place. Keys and headers are read-only. See
-// docs/values.md for the rules and their cost.
+// docs/reference/values.md for the rules and their cost.
 //
 // Functions passed to operators are shared by all tasks and must be safe for concurrent use. When a transaction aborts,
 // they are called again for the same records, so side effects outside Kafka may be repeated.

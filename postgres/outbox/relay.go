@@ -221,9 +221,9 @@ func (r *publishError) Unwrap() error { return r.err }
 // isPermanent reports whether err needs operator action. An unknown topic is permanent only for events, because the
 // progress topic may just have been created.
 func isPermanent(err error) bool {
-	var refused *publishError
+	var rejected *publishError
 	var setting *settingError
-	return errors.As(err, &setting) || client.Permanent(err) || errors.As(err, &refused) && errors.Is(err, kerr.UnknownTopicOrPartition)
+	return errors.As(err, &setting) || client.Permanent(err) || errors.As(err, &rejected) && errors.Is(err, kerr.UnknownTopicOrPartition)
 }
 
 func (e *storedEvent) record() *kgo.Record {

@@ -22,7 +22,9 @@ type failureMark struct {
 
 // A MarkStore gives access to the row headers of a stored table. Errors fail the task.
 type MarkStore interface {
+	// RowHeaders returns the stored headers of a row, including its marks.
 	RowHeaders(c *Context, key []byte) (headers []kgo.RecordHeader, exists bool)
+	// SetRowHeaders replaces the stored headers of an existing row.
 	SetRowHeaders(c *Context, key []byte, headers []kgo.RecordHeader)
 }
 

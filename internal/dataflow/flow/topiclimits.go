@@ -67,7 +67,8 @@ func (e *RejectionError) Error() string { return "the record " + e.Text }
 // CheckRecord returns the reason why the topic would reject a record, or nil if the record is acceptable.
 func (t *Topic) CheckRecord(key, value []byte, headers []kgo.RecordHeader, ms, now int64) *RejectionError {
 	if size := RecordSize(key, value, headers); t.MaxBytes > 0 && size > int(t.MaxBytes) {
-		return &RejectionError{TooLarge, fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
+		return &RejectionError{TooLarge,
+			fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
 	}
 	if t.Keyed && key == nil {
 		return &RejectionError{NullKey, fmt.Sprintf("has no key, but topic %s is compacted and requires one (cleanup.policy)", t.Name)}

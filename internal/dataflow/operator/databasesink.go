@@ -21,8 +21,8 @@ func (s *Into[K, V]) Push(c *flow.Context, k K, v V) {
 	headers[0] = kgo.RecordHeader{Key: flow.EntryHeader, Value: c.AppendEntry(make([]byte, 0, entryBytes))}
 	headers = append(headers, own...)
 	now := c.Task.Now()
-	if refused := s.Topic.CheckRecord(key, value, headers, now, now); refused != nil {
-		rejectOutput(c, s.Policy, s.Node, key, refused)
+	if rejected := s.Topic.CheckRecord(key, value, headers, now, now); rejected != nil {
+		rejectOutput(c, s.Policy, s.Node, key, rejected)
 		return
 	}
 	c.Task.Out.Send(s.Topic, c.Task.Partition, key, value, now, headers)

@@ -141,8 +141,8 @@ func topicsLacking(ctx context.Context, cl *kgo.Client, perms []Permission, lack
 		if len(probe) == 0 {
 			continue
 		}
-		refused, err := topicProbes[r.Operation](ctx, cl, probe)
-		lacks[i], errs = append(lacks[i], refused...), append(errs, err)
+		denied, err := topicProbes[r.Operation](ctx, cl, probe)
+		lacks[i], errs = append(lacks[i], denied...), append(errs, err)
 	}
 	return topics, errors.Join(errs...)
 }

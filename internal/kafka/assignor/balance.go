@@ -12,20 +12,20 @@ func (p *planner) balance() {
 	p.keep(capacity)
 	var unplaced []int
 	for t := range p.tasks {
-		if p.owner[t] != nobody || p.withheld[t] {
+		if p.owner[t] != unassigned || p.withheld[t] {
 			continue
 		}
-		if m, fits := p.failoverTarget(t, capacity); m != nobody && !fits {
+		if m, fits := p.failoverTarget(t, capacity); m != unassigned && !fits {
 			p.runs[t], p.overQuota[t] = m, true
 			p.load[m]++
-		} else if m = p.warmest(t, capacity); m != nobody {
+		} else if m = p.warmest(t, capacity); m != unassigned {
 			p.assign(t, m, capacity)
 		} else {
 			unplaced = append(unplaced, t)
 		}
 	}
 	for _, t := range unplaced {
-		if m := p.leastLoaded(t, capacity, func(int) bool { return true }); m != nobody {
+		if m := p.leastLoaded(t, capacity, func(int) bool { return true }); m != unassigned {
 			p.assign(t, m, capacity)
 		}
 	}
@@ -39,23 +39,23 @@ func (p *planner) quotas() [][]int {
 	counts := make([]int, len(p.subs))
 	for t, task := range p.tasks {
 		counts[p.subs[task.Sub]]++
-		if m := p.owner[t]; m != nobody {
+		if m := p.owner[t]; m != unassigned {
 			own[m][p.subs[task.Sub]]++
 		}
 	}
 	// An unowned task counts towards one member of the instance that has its state: the one with the fewest tasks of
 	// its sub-topology.
 	for t, task := range p.tasks {
-		if p.owner[t] != nobody || p.withheld[t] || len(p.warm[t]) == 0 {
+		if p.owner[t] != unassigned || p.withheld[t] || len(p.warm[t]) == 0 {
 			continue
 		}
-		s, best := p.subs[task.Sub], nobody
+		s, best := p.subs[task.Sub], unassigned
 		for _, m := range p.eligible {
-			if p.instanceOf(m) == p.warm[t][0].instance && (best == nobody || own[m][s]+pull[m][s] < own[best][s]+pull[best][s]) {
+			if p.instanceOf(m) == p.warm[t][0].instance && (best == unassigned || own[m][s]+pull[m][s] < own[best][s]+pull[best][s]) {
 				best = m
 			}
 		}
-		if best != nobody {
+		if best != unassigned {
 			pull[best][s]++
 		}
 	}
@@ -81,7 +81,7 @@ func (p *planner) quotas() [][]int {
 func (p *planner) keep(capacity [][]int) {
 	byOwner := make([][]int, len(p.members))
 	for t, m := range p.owner {
-		if m != nobody {
+		if m != unassigned {
 			byOwner[m] = append(byOwner[m], t)
 		}
 	}
@@ -99,21 +99,21 @@ func (p *planner) keep(capacity [][]int) {
 	}
 }
 
-// warmest returns a member with spare capacity on the instance that has the newest state of task t, or nobody.
+// warmest returns a member with spare capacity on the instance that has the newest state of task t, or unassigned.
 func (p *planner) warmest(t int, capacity [][]int) int {
 	for _, w := range p.warm[t] {
-		if m := p.leastLoaded(t, capacity, func(m int) bool { return p.instanceOf(m) == w.instance }); m != nobody {
+		if m := p.leastLoaded(t, capacity, func(m int) bool { return p.instanceOf(m) == w.instance }); m != unassigned {
 			return m
 		}
 	}
-	return nobody
+	return unassigned
 }
 
-// leastLoaded returns the least loaded eligible member with capacity for task t, or nobody.
+// leastLoaded returns the least loaded eligible member with capacity for task t, or unassigned.
 func (p *planner) leastLoaded(t int, capacity [][]int, eligible func(member int) bool) int {
-	s, best := p.subs[p.tasks[t].Sub], nobody
+	s, best := p.subs[p.tasks[t].Sub], unassigned
 	for _, m := range p.eligible {
-		if capacity[m][s] > 0 && eligible(m) && (best == nobody || p.load[m] < p.load[best]) {
+		if capacity[m][s] > 0 && eligible(m) && (best == unassigned || p.load[m] < p.load[best]) {
 			best = m
 		}
 	}

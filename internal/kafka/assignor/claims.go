@@ -1,12 +1,12 @@
 package assignor
 
-// nobody is the index that stands for no member or no instance.
-const nobody = -1
+// unassigned is the index that stands for no member or no instance.
+const unassigned = -1
 
 // claims is the task ownership derived from the members' claims, before balancing. Tasks and members are indexes into
 // the planner's slices.
 type claims struct {
-	owner    []int  // by task: the member with the only valid claim, or nobody
+	owner    []int  // by task: the member with the only valid claim, or unassigned
 	withheld []bool // by task: has no valid owner, but a claimant must revoke it first
 	rejoin   []bool // by member: must rejoin before a withheld task can be assigned
 }
@@ -34,7 +34,7 @@ func resolveClaims(generation int32, index map[Task]int, members []Member) claim
 		}
 	}
 	for t := range c.owner {
-		c.owner[t] = nobody
+		c.owner[t] = unassigned
 		if len(valid[t]) == 1 {
 			c.owner[t] = valid[t][0]
 			continue

@@ -19,7 +19,8 @@ func FuzzJoinMetadata(f *testing.F) {
 	l := fuzzLayout()
 	healthy := memberData{instance: "a", fingerprint: l.fingerprint, generation: -1, copying: &ReplicaStatus{Standbys: 1}}
 	other := someMember()
-	other.fingerprint, other.address, other.copying = l.fingerprint, "b:1", &ReplicaStatus{Standbys: 2, Zone: "z", Ready: []Task{{0, 2}, {9, 9}}}
+	other.fingerprint, other.address, other.copying = l.fingerprint, "b:1",
+		&ReplicaStatus{Standbys: 2, Zone: "z", Ready: []Task{{0, 2}, {9, 9}}}
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
 		members := []kmsg.JoinGroupResponseMember{{MemberID: "a", ProtocolMetadata: healthy.encode(nil)}, {MemberID: "b", ProtocolMetadata: data}}
 		assignments := (&leader{layout: l, members: members, generation: 42}).Balance(nil).IntoSyncAssignment()

@@ -59,7 +59,7 @@ type planner struct {
 	members   []Member         // in tie-breaking order
 	index     map[Task]int     // position in tasks
 	eligible  []int            // the members that may get tasks
-	runs      []int            // by task: the member that runs it under this plan, or nobody
+	runs      []int            // by task: the member that runs it under this plan, or unassigned
 	load      []int            // by member: how many tasks it has in this plan so far
 	warm      [][]warmInstance // by task: the instances that hold its state, newest first
 	subs      map[int32]int    // sub-topology id -> 0, 1, ...
@@ -95,7 +95,7 @@ func newPlanner(generation int32, tasks []Task, members []Member) *planner {
 	p.load = make([]int, len(p.members))
 	p.runs = make([]int, len(p.tasks))
 	for t := range p.runs {
-		p.runs[t] = nobody
+		p.runs[t] = unassigned
 	}
 	p.findWarm()
 	return p
@@ -153,10 +153,10 @@ func (p *planner) assignment() Assignment {
 	}
 	for t, task := range p.tasks {
 		switch owner := p.owner[t]; {
-		case p.runs[t] != nobody:
+		case p.runs[t] != unassigned:
 			m := p.runs[t]
 			shares[m].Tasks = append(shares[m].Tasks, task)
-		case owner != nobody:
+		case owner != unassigned:
 			shares[owner].Release = append(shares[owner].Release, task)
 			shares[owner].Rejoin = true
 			a.Withheld = append(a.Withheld, task)

@@ -9,7 +9,7 @@ import "slices"
 // replicaPlan is the planner's state for standby and warm-up replicas.
 type replicaPlan struct {
 	stateful     []bool // by sub-topology
-	replicaHosts []int  // by instance: the member that receives its replica assignments, or nobody
+	replicaHosts []int  // by instance: the member that receives its replica assignments, or unassigned
 	zones        []string
 	standbys     int                // standby replicas per task
 	overQuota    []bool             // by task: failed over to a member with its state but no spare capacity
@@ -33,7 +33,7 @@ func (p *planner) loadReplicas(stateful []int32) {
 	}
 	p.replicaHosts, p.zones = make([]int, len(p.instances)), make([]string, len(p.instances))
 	for instance := range p.replicaHosts {
-		p.replicaHosts[instance] = nobody
+		p.replicaHosts[instance] = unassigned
 	}
 	p.overQuota, p.replicas, p.ready = make([]bool, len(p.tasks)), make([][]plannedReplica, len(p.tasks)), map[int][]int{}
 	for _, m := range p.eligible {
@@ -42,7 +42,7 @@ func (p *planner) loadReplicas(stateful []int32) {
 			continue
 		}
 		instance := p.instanceOf(m)
-		if p.replicaHosts[instance] == nobody {
+		if p.replicaHosts[instance] == unassigned {
 			p.replicaHosts[instance], p.zones[instance] = m, c.Zone
 		}
 		p.standbys = max(p.standbys, c.Standbys)
@@ -68,16 +68,16 @@ func (p *planner) instanceOf(m int) int { return p.instances[p.members[m].Instan
 
 func (p *planner) hasReady(t, instance int) bool { return slices.Contains(p.ready[t], instance) }
 
-// failoverTarget returns a member with a caught-up replica of the unowned task t, or nobody, and whether it has spare
+// failoverTarget returns a member with a caught-up replica of the unowned task t, or unassigned, and whether it has spare
 // capacity.
 func (p *planner) failoverTarget(t int, capacity [][]int) (m int, fits bool) {
 	at := func(m int) bool { return p.hasReady(t, p.instanceOf(m)) }
-	if m := p.leastLoaded(t, capacity, at); m != nobody {
+	if m := p.leastLoaded(t, capacity, at); m != unassigned {
 		return m, true
 	}
-	best := nobody
+	best := unassigned
 	for _, m := range p.eligible {
-		if at(m) && (best == nobody || p.load[m] < p.load[best]) {
+		if at(m) && (best == unassigned || p.load[m] < p.load[best]) {
 			best = m
 		}
 	}
@@ -91,20 +91,20 @@ func (p *planner) relocate(capacity [][]int) {
 		from := p.owner[t]
 		if p.overQuota[t] {
 			from = p.runs[t]
-		} else if from == nobody || p.runs[t] != nobody {
+		} else if from == unassigned || p.runs[t] != unassigned {
 			continue
 		}
 		if !p.isStateful(task) {
 			continue
 		}
 		to := p.destination(t, from, capacity)
-		if to == nobody {
+		if to == unassigned {
 			continue
 		}
 		capacity[to][p.subs[task.Sub]]--
 		instance := p.instanceOf(to)
 		switch {
-		case instance == p.instanceOf(from) || p.replicaHosts[instance] == nobody:
+		case instance == p.instanceOf(from) || p.replicaHosts[instance] == unassigned:
 		case p.hasReady(t, instance):
 			p.addReplica(t, instance)
 		default:
@@ -120,10 +120,10 @@ func (p *planner) relocate(capacity [][]int) {
 // destination returns a member with capacity for task t, preferring the same instance, then the newest state, then the
 // lowest load.
 func (p *planner) destination(t, from int, capacity [][]int) int {
-	if m := p.leastLoaded(t, capacity, func(m int) bool { return p.instanceOf(m) == p.instanceOf(from) }); m != nobody {
+	if m := p.leastLoaded(t, capacity, func(m int) bool { return p.instanceOf(m) == p.instanceOf(from) }); m != unassigned {
 		return m
 	}
-	if m := p.warmest(t, capacity); m != nobody {
+	if m := p.warmest(t, capacity); m != unassigned {
 		return m
 	}
 	return p.leastLoaded(t, capacity, func(int) bool { return true })
@@ -136,7 +136,7 @@ func (p *planner) isStateful(task Task) bool { return p.stateful[p.subs[task.Sub
 func (p *planner) placeStandbys() {
 	instances := 0
 	for _, m := range p.replicaHosts {
-		if m != nobody {
+		if m != unassigned {
 			instances++
 		}
 	}
@@ -158,7 +158,7 @@ func (p *planner) placeStandbys() {
 		taken := p.activeInstance(t)
 		for range p.standbys {
 			instance := p.standby(t, taken, kept, most)
-			if instance == nobody {
+			if instance == unassigned {
 				break
 			}
 			taken = append(taken, instance)
@@ -175,7 +175,7 @@ func (p *planner) placeStandbys() {
 // activeInstance returns the instance, if any, that runs or is about to run task t and so must not host its standby.
 func (p *planner) activeInstance(t int) []int {
 	switch {
-	case p.runs[t] != nobody:
+	case p.runs[t] != unassigned:
 		return []int{p.instanceOf(p.runs[t])}
 	case len(p.replicas[t]) > 0:
 		return []int{p.replicas[t][0].instance}
@@ -190,11 +190,11 @@ func (p *planner) addReplica(t, instance int) {
 	}
 }
 
-// standby returns the best instance outside taken for another replica of task t, or nobody.
+// standby returns the best instance outside taken for another replica of task t, or unassigned.
 func (p *planner) standby(t int, taken, kept []int, most int) int {
-	best, least := nobody, [4]int{}
+	best, least := unassigned, [4]int{}
 	for instance, m := range p.replicaHosts {
-		if m == nobody || slices.Contains(taken, instance) {
+		if m == unassigned || slices.Contains(taken, instance) {
 			continue
 		}
 		cost := [4]int{0, 0, 2, kept[instance]}
@@ -211,7 +211,7 @@ func (p *planner) standby(t int, taken, kept []int, most int) int {
 		} else if slices.ContainsFunc(p.warm[t], func(w warmInstance) bool { return w.instance == instance }) {
 			cost[2] = 1
 		}
-		if best == nobody || slices.Compare(cost[:], least[:]) < 0 {
+		if best == unassigned || slices.Compare(cost[:], least[:]) < 0 {
 			best, least = instance, cost
 		}
 	}
@@ -235,7 +235,7 @@ func (p *planner) assignReplicas(shares []Share) {
 func (p *planner) vacancies(capacity [][]int) [][]int {
 	own := p.table()
 	for t, m := range p.owner {
-		if m != nobody {
+		if m != unassigned {
 			own[m][p.subs[p.tasks[t].Sub]]++
 		}
 	}
@@ -256,7 +256,7 @@ func (p *planner) vacancies(capacity [][]int) [][]int {
 func (p *planner) readiness(t int, vacant [][]int) int {
 	own, s, most := p.instanceOf(p.owner[t]), p.subs[p.tasks[t].Sub], 0
 	for _, w := range p.warm[t] {
-		waits := w.instance != own && p.replicaHosts[w.instance] != nobody && vacant[w.instance][s] > 0
+		waits := w.instance != own && p.replicaHosts[w.instance] != unassigned && vacant[w.instance][s] > 0
 		switch {
 		case w.instance == own:
 		case waits && p.hasReady(t, w.instance):

@@ -167,7 +167,8 @@ func TestParseMemberInfo(t *testing.T) {
 	require.NoError(t, assigned.ReadFrom(share.encode()))
 	seen, err := ParseMemberInfo(&joined, &assigned)
 	require.NoError(t, err)
-	require.Equal(t, MemberInfo{Instance: "host-1", Address: "10.0.0.7:8090", Tasks: share.tasks, Copies: []Task{{0, 9}, {1, 1}, {3, 3}}}, seen)
+	require.Equal(t, MemberInfo{Instance: "host-1", Address: "10.0.0.7:8090", Tasks: share.tasks,
+		Copies: []Task{{0, 9}, {1, 1}, {3, 3}}}, seen)
 	_, err = ParseMemberInfo(&kmsg.ConsumerMemberMetadata{}, &assigned)
 	require.ErrorIs(t, err, errWire)
 	_, err = ParseMemberInfo(&joined, &kmsg.ConsumerMemberAssignment{})

@@ -131,7 +131,7 @@ func (e *Engine) Ready() error {
 		return err
 	}
 	if k := e.databases.Load(); k != nil {
-		if cause := k.Trouble(); cause != nil {
+		if cause := k.TransientError(); cause != nil {
 			return fmt.Errorf("the app is waiting for %w", cause)
 		}
 	}

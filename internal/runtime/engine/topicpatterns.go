@@ -87,8 +87,8 @@ func (p *patternWatcher) interval() time.Duration {
 
 // logRejected logs why matching topics are not consumed, once per topic and cause.
 func (p *patternWatcher) logRejected(m *topics.Match) {
-	p.rejected.Store(int64(len(m.Refused)))
-	for topic, cause := range m.Refused {
+	p.rejected.Store(int64(len(m.Rejected)))
+	for topic, cause := range m.Rejected {
 		if _, logged := p.loggedRejections.LoadOrStore(topic+cause.Error(), true); !logged {
 			p.cfg.Log.Error("skipping a topic that matches a source pattern", "topic", topic, "because", cause)
 		}

@@ -69,7 +69,8 @@ func (d *diagnostics) checkSources(sub *graph.Sub, force bool) (done bool) {
 				"different partitioners, or partitions were added; add Repartition after the source", "topic", a.Topic, "key", key)
 		}
 		for _, other := range sub.Sources[i+1:] {
-			if n.CustomPartitioner != nil || other.CustomPartitioner != nil || !sub.NeedsCopartitioning() { // custom partitioners were compared by name at build time
+			// Custom partitioners were compared by name at build time.
+			if n.CustomPartitioner != nil || other.CustomPartitioner != nil || !sub.NeedsCopartitioning() {
 				continue
 			}
 			b := d.sourceSample(other)

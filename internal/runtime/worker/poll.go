@@ -74,7 +74,7 @@ func (m *taskManager) throttle() {
 	var stop, resume map[string][]int32
 	for _, t := range m.running {
 		maxQueued := pollRecords
-		if m.cfg.Databases != nil && m.cfg.Databases.Crowded(t.ID) {
+		if m.cfg.Databases != nil && m.cfg.Databases.Backlogged(t.ID) {
 			maxQueued = -1
 		}
 		for _, in := range t.InputList() {

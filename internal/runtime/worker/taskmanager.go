@@ -139,7 +139,7 @@ func (m *taskManager) drop(id task.ID) {
 	if !m.idleSince.IsZero() {
 		attrs = append(attrs, "idle_since", m.idleSince)
 	}
-	m.cfg.Log.Info("task stops", attrs...)
+	m.cfg.Log.Info("task stopped", attrs...)
 	parts := map[string][]int32{}
 	for _, in := range entry.task.InputList() {
 		parts[in.Topic] = append(parts[in.Topic], in.Partition)

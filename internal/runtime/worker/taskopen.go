@@ -166,8 +166,8 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 	entry.task = t
 	m.running = append(m.running, t)
 	m.session.client.Resume(at)
-	// The chaos tests parse this message and "task stops".
-	m.cfg.Log.Info("task runs", "task", id, "worker", m.cfg.Client.Instance, "watermark", formatWatermark(t.Watermark()))
+	// The chaos tests parse this message and "task stopped".
+	m.cfg.Log.Info("task started", "task", id, "worker", m.cfg.Client.Instance, "watermark", formatWatermark(t.Watermark()))
 	return nil
 }
 

@@ -79,8 +79,8 @@ func (c *Config) upstreamTasks(topic string) int32 {
 type Databases interface {
 	// Own sets the tasks that are assigned to a worker.
 	Own(worker string, tasks []task.ID)
-	// Crowded reports whether a task's sinks lag so far behind that its inputs should be paused.
-	Crowded(id task.ID) bool
+	// Backlogged reports whether a task's sinks lag so far behind that its inputs should be paused.
+	Backlogged(id task.ID) bool
 	// NeededFrom calls f with each sink changelog of a task and the first offset that must be retained.
 	NeededFrom(id task.ID, f func(topic string, from int64))
 }
@@ -157,7 +157,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		if w.fences >= maxFences {
 			return fmt.Errorf("worker %s was fenced %d times in a row: another process uses the same instance id, %q; "+
-				"ids must be unique: %w", w.cfg.Client.Instance, w.fences, w.cfg.Balance.Instance, err)
+				"instance IDs must be unique: %w", w.cfg.Client.Instance, w.fences, w.cfg.Balance.Instance, err)
 		}
 		w.cfg.Log.Warn("restarting the worker with a new Kafka client", "worker", w.cfg.Client.Instance, "because", err)
 		w.cfg.Metrics.Rebuilds.Inc()

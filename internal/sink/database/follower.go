@@ -111,7 +111,8 @@ func isFatal(err error) bool {
 	var record *flow.RecordError
 	var permanent *flow.PermanentError
 	var panicked *flow.PanicError
-	return (errors.As(err, &gap) || errors.As(err, &record) || errors.As(err, &permanent) || errors.As(err, &panicked)) && !flow.IsTransient(err)
+	return (errors.As(err, &gap) || errors.As(err, &record) || errors.As(err, &permanent) || errors.As(err, &panicked)) &&
+		!flow.IsTransient(err)
 }
 
 // brokersError marks an error as coming from Kafka rather than from the database.

@@ -58,8 +58,8 @@ func (h *health) err() error {
 	return nil
 }
 
-// Trouble returns a current transient error of any database sink, or nil if all are healthy.
-func (k *Manager) Trouble() error {
+// TransientError returns a current transient error of any database sink, or nil if all are healthy.
+func (k *Manager) TransientError() error {
 	for _, h := range k.health {
 		if err := h.err(); err != nil {
 			return err

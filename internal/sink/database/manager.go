@@ -161,8 +161,8 @@ func (k *Manager) followersOf(id task.ID) (list []*follower) {
 	return list
 }
 
-// Crowded reports whether a task's database sinks lag so far behind that its inputs should be paused (backpressure).
-func (k *Manager) Crowded(id task.ID) bool {
+// Backlogged reports whether a task's database sinks lag so far behind that its inputs should be paused (backpressure).
+func (k *Manager) Backlogged(id task.ID) bool {
 	return slices.ContainsFunc(k.followersOf(id), func(f *follower) bool { return f.backlogged.Load() })
 }
 

@@ -52,8 +52,8 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	r := &kgo.Record{
 		Topic: l.Origin.Topic, Partition: l.Origin.Partition, Key: l.Key, Value: l.Value, Headers: headers, Timestamp: l.Origin.Time,
 	}
-	if refused := to.CheckRecord(r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli(), time.Now().UnixMilli()); refused != nil {
-		return nil, &RedriveError{l.ID, refused.Text}
+	if rejected := to.CheckRecord(r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli(), time.Now().UnixMilli()); rejected != nil {
+		return nil, &RedriveError{l.ID, rejected.Text}
 	}
 	return r, nil
 }
@@ -65,8 +65,8 @@ func (a *Actor) CheckLimits(letter *kgo.Record) error {
 		return err
 	}
 	now := time.Now().UnixMilli()
-	if refused := t.CheckRecord(letter.Key, letter.Value, letter.Headers, now, now); refused != nil {
-		return fmt.Errorf("the dead letter %s", refused.Text)
+	if rejected := t.CheckRecord(letter.Key, letter.Value, letter.Headers, now, now); rejected != nil {
+		return fmt.Errorf("the dead letter %s", rejected.Text)
 	}
 	return nil
 }

@@ -33,7 +33,8 @@ func (s Store) TopicPartition() TopicPartition { return TopicPartition{s.Topic, 
 // NewFollower returns a follower with no partitions. The caller must call Close.
 func (r *Restorer) NewFollower() (*Follower, error) {
 	cl, err := r.reader()
-	return &Follower{restorer: r, client: cl, jobs: map[TopicPartition]*job{}, removed: map[TopicPartition]bool{}, added: map[TopicPartition]bool{}}, err
+	return &Follower{restorer: r, client: cl, jobs: map[TopicPartition]*job{}, removed: map[TopicPartition]bool{},
+		added: map[TopicPartition]bool{}}, err
 }
 
 // Close closes the Kafka client and unblocks Fetch.

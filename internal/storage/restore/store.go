@@ -20,5 +20,6 @@ type Catalog interface {
 // StoreOf describes the partition of a node's store for a restore.
 func StoreOf(p *graph.Plan, topics Catalog, n *graph.Node, part *state.Partition) Store {
 	topic := p.ChangelogTopic(n)
-	return Store{Topic: topic, Log: topics.ID(topic), DeleteRetention: topics.DeleteRetention(topic), Part: part, Sessions: n.Store.Kind == "session"}
+	return Store{Topic: topic, Log: topics.ID(topic), DeleteRetention: topics.DeleteRetention(topic), Part: part,
+		Sessions: n.Store.Kind == "session"}
 }

@@ -27,7 +27,9 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 	err := k.ensureInventoryTopic(ctx, len(want) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
-			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Reconcile(want, ids) })
+			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
+				return has.Reconcile(want, ids)
+			})
 			return err
 		})
 		l.Added = k.added(k.current)

@@ -16,8 +16,8 @@ import (
 
 // Match is the set of topics that a plan's source patterns match.
 type Match struct {
-	Topics  map[int][]string // by the pattern's node
-	Refused map[string]error // matching topics that were rejected, with the reason
+	Topics   map[int][]string // by the pattern's node
+	Rejected map[string]error // matching topics that were rejected, with the reason
 
 	seen  map[string]topicIdentity
 	found kadm.TopicDetails
@@ -128,7 +128,7 @@ var errMultiplePatterns = errors.New("the topic matches two source patterns; onl
 
 // match decides which of the topics that were found are read, and by which pattern.
 func (k *Manager) match(found kadm.TopicDetails) *Match {
-	m := &Match{Topics: map[int][]string{}, Refused: map[string]error{}, seen: map[string]topicIdentity{}, found: found}
+	m := &Match{Topics: map[int][]string{}, Rejected: map[string]error{}, seen: map[string]topicIdentity{}, found: found}
 	matching := map[*graph.Sub][]kadm.TopicDetail{}
 	by := map[string]int{}
 	for _, n := range k.Plan.Patterns() {
@@ -136,7 +136,7 @@ func (k *Manager) match(found kadm.TopicDetails) *Match {
 			switch _, taken := by[d.Topic]; {
 			case d.Err != nil, d.IsInternal, !n.Pattern.Matches(d.Topic), k.Plan.Named(d.Topic) != nil:
 			case taken:
-				m.Refused[d.Topic] = errMultiplePatterns
+				m.Rejected[d.Topic] = errMultiplePatterns
 			default:
 				by[d.Topic] = n.ID
 				s := k.Plan.SubOf(n)
@@ -148,7 +148,7 @@ func (k *Manager) match(found kadm.TopicDetails) *Match {
 		rule := k.partitionRuleFor(s, list, found)
 		for _, d := range list {
 			if err := rule.check(len(d.Partitions)); err != nil {
-				m.Refused[d.Topic] = err
+				m.Rejected[d.Topic] = err
 				continue
 			}
 			m.Topics[by[d.Topic]] = append(m.Topics[by[d.Topic]], d.Topic)

@@ -81,7 +81,7 @@ func (w *Watch) changed(found kadm.TopicDetails) error {
 		switch was, ours := w.layout.Counts[t.Topic]; {
 		case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
 			errs = append(errs, fmt.Errorf("topic %s was deleted while the application was running: %s", t.Topic, w.deletionRemedy(t.Topic)))
-		case t.Err != nil: // unknown for now
+		case t.Err != nil: // transient; checked again in the next round
 		case t.ID != w.ids[t.Topic]:
 			errs = append(errs, fmt.Errorf("topic %s was deleted and recreated while the application was running (its ID "+
 				"changed from %v to %v): %s",

@@ -95,7 +95,7 @@ func TestIdempotencyKeysSurviveKill(t *testing.T) {
 	start := func(once bool) {
 		require.NoError(t, app.Start(dir, process.Config{
 			Job: server.URL, Brokers: broker.Addr(), Workers: 2, Commit: 50 * time.Millisecond, Once: once,
-		}, func(time.Time, process.Happening, string, string) {}))
+		}, func(time.Time, process.EventKind, string, string) {}))
 	}
 	for range kills {
 		b.allowResponses(rand.IntN(answers))

@@ -60,13 +60,13 @@ func TestTasksMoveToWarmReplicas(t *testing.T) {
 	first, stopOne := one.start(t, top)
 	last(1)
 	_, stopTwo := two.start(t, top)
-	has(two, 1, `msg="task runs"`)
+	has(two, 1, `msg="task started"`)
 	require.NotEmpty(t, two.log.with("standby replica is ready"))
 	last(2)
 	has(two, 2, "standby replica is ready") // for the other task
 	first.Leave()
 	require.NoError(t, stopOne())
-	has(two, 2, `msg="task runs"`)
+	has(two, 2, `msg="task started"`)
 	last(3)
 	require.NoError(t, stopTwo())
 	restored := 0.0 // 300 without replicas; with them, at most the latest changes of the second task

@@ -27,7 +27,7 @@ func TestRestartKeepsAssignment(t *testing.T) {
 	}
 	runs := func(a *app, n int) {
 		kafkatest.Eventually(t, time.Minute, func() error {
-			if got := len(a.log.with(`msg="task runs"`)) - len(a.log.with(`msg="task stops"`)); got != n {
+			if got := len(a.log.with(`msg="task started"`)) - len(a.log.with(`msg="task stopped"`)); got != n {
 				return fmt.Errorf("%s runs %d tasks, not %d", a.Instance, got, n)
 			}
 			return nil
@@ -55,7 +55,7 @@ func TestRestartKeepsAssignment(t *testing.T) {
 		}
 		return nil
 	})
-	require.Len(t, other.log.with(`msg="task runs"`), 1, "no task may move")
+	require.Len(t, other.log.with(`msg="task started"`), 1, "no task may move")
 
 	app.Leave()
 	require.NoError(t, stopOne())

@@ -103,7 +103,7 @@ func (g *harness) audit(ctx context.Context, r *verify.Reader, h *recovery) erro
 
 // checkChangelogs replays the changelogs and compares the rows with the oracle, if it models state stores.
 func (g *harness) checkChangelogs(a *verify.Audit, o job.Oracle) {
-	keeper, _ := o.(job.Keeper)
+	keeper, _ := o.(job.StateOracle)
 	for _, s := range a.Stores {
 		got := 0
 		for p := range int32(len(a.Logs[s.Changelog])) {

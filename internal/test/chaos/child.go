@@ -29,9 +29,9 @@ func prepare(c process.Config, cfg *stream.Config) (*stream.Topology, error) {
 
 // killOnSignal calls die, the job's KillAtWork function, on every SIGUSR1.
 func killOnSignal(die func()) {
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, syscall.SIGUSR1)
-	for range told {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR1)
+	for range signals {
 		die()
 	}
 }

@@ -26,10 +26,10 @@ func fillableFS() vfs.FS {
 		}
 		return nil
 	})}
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, syscall.SIGUSR2)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR2)
 	go func() {
-		<-told
+		<-signals
 		toggle.On()
 	}()
 	return errorfs.Wrap(vfs.Default, toggle)

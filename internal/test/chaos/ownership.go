@@ -18,19 +18,19 @@ type ledger struct {
 
 type event struct {
 	at      time.Time
-	what    process.Happening
+	what    process.EventKind
 	process string
 	task    string
 }
 
 // Broker events, which are recorded along with the process events.
 const (
-	brokerFaultStarted process.Happening = "troubled"   // healthy members may be evicted from now on
-	brokerFaultEnded   process.Happening = "untroubled" // evicted members notice within a session timeout
+	brokerFaultStarted process.EventKind = "troubled"   // healthy members may be evicted from now on
+	brokerFaultEnded   process.EventKind = "untroubled" // evicted members notice within a session timeout
 )
 
 // note records an event.
-func (l *ledger) note(at time.Time, what process.Happening, name, task string) {
+func (l *ledger) note(at time.Time, what process.EventKind, name, task string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, event{at, what, name, task})
@@ -56,13 +56,13 @@ func (l *ledger) judge() verdict {
 	var v verdict
 	running := map[string][]ownership{} // by task
 	doubted := map[string]time.Time{}   // by process: time of the last possible eviction
-	trouble, unaware := false, time.Time{}
+	brokerFault, unaware := false, time.Time{}
 	for _, e := range l.events {
 		switch e.what {
 		case process.Runs:
 			v.begun++
 			for _, t := range running[e.task] {
-				if t.doubtful || trouble || e.at.Before(unaware) || e.at.Before(doubted[e.process].Add(sessionTimeout)) {
+				if t.doubtful || brokerFault || e.at.Before(unaware) || e.at.Before(doubted[e.process].Add(sessionTimeout)) {
 					v.excused++
 					continue
 				}
@@ -92,7 +92,7 @@ func (l *ledger) judge() verdict {
 				}
 			}
 		case brokerFaultStarted, brokerFaultEnded:
-			if trouble = e.what == brokerFaultStarted; !trouble {
+			if brokerFault = e.what == brokerFaultStarted; !brokerFault {
 				unaware = e.at.Add(sessionTimeout)
 			}
 		}

@@ -273,7 +273,7 @@ func (h *recovery) read(ctx context.Context, r *verify.Reader, topics []string) 
 // pollOffsets polls the committed offsets until waits returns 0 or progress stalls. waits returns the remaining lag and
 // a description of it.
 func (g *harness) pollOffsets(ctx context.Context, r *verify.Reader, h *recovery, waits func() (int64, string)) (err error) {
-	why, left, least, moved, told := "no offsets", int64(0), int64(math.MaxInt64), time.Now(), time.Now()
+	why, left, least, moved, logged := "no offsets", int64(0), int64(math.MaxInt64), time.Now(), time.Now()
 	for {
 		h.offsets, err = r.Offsets(ctx, g.app.Name)
 		if err == nil {
@@ -287,9 +287,9 @@ func (g *harness) pollOffsets(ctx context.Context, r *verify.Reader, h *recovery
 		if time.Since(moved) > stallLimit || ctx.Err() != nil || sleep.For(ctx, 200*time.Millisecond) != nil {
 			return errors.Join(fmt.Errorf("no progress for %v: %s", time.Since(moved).Round(time.Second), why), err)
 		}
-		if time.Since(told) > 10*time.Second {
+		if time.Since(logged) > 10*time.Second {
 			g.report.logf("lag %d: %s", left, why)
-			told = time.Now()
+			logged = time.Now()
 		}
 		if err := g.revive(); err != nil {
 			return err

@@ -72,7 +72,7 @@ func (g *harness) close() {
 
 func (g *harness) start(s *process.Instance) error {
 	return s.Start(g.dir, process.Config{Job: appName, Brokers: strings.Join(g.cluster.Addrs(), ","), Standbys: g.standbys},
-		func(time.Time, process.Happening, string, string) {})
+		func(time.Time, process.EventKind, string, string) {})
 }
 
 // run loads the state, then measures the events or runs the soak test.

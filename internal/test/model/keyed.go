@@ -10,7 +10,7 @@ type KeyedSetup struct {
 	Partitions int
 	Bound      int64 // out-of-orderness bound, ms
 	Within     int64 // deduplication interval, ms
-	TTL        int64 // of versions and counts, ms; 0: for ever
+	TTL        int64 // of versions and counts, ms; 0: forever
 }
 
 // A KeyedEvent is an event whose Value serves as both deduplication ID and version.

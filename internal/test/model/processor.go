@@ -15,7 +15,7 @@ import (
 type ScriptSetup struct {
 	Partitions int
 	Bound      int64 // out-of-orderness bound, ms
-	TTL        int64 // of value, list and map, ms; 0: for ever
+	TTL        int64 // of value, list and map, ms; 0: forever
 }
 
 // A ScriptEvent is an event with commands for the processor, separated by semicolons:

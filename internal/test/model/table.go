@@ -9,7 +9,7 @@ import (
 
 // A TableSetup configures two input tables, or a stream and a table for Lookups. The left input is side 0.
 type TableSetup struct {
-	TTL    [2]int64 // of rows, ms; 0: for ever
+	TTL    [2]int64 // of rows, ms; 0: forever
 	Bounds [2]int64 // out-of-orderness bounds, ms
 	// Apart means that the topics are read by separate tasks with independent watermarks.
 	Apart bool

@@ -89,7 +89,7 @@ func TestQueriesDuringFailover(t *testing.T) {
 	start := func(i *process.Instance) {
 		require.NoError(t, i.Start(dir, process.Config{
 			Brokers: b.Addr(), Workers: 1, Commit: 100 * time.Millisecond, Session: 6 * time.Second, Standbys: 1,
-		}, func(time.Time, process.Happening, string, string) {}))
+		}, func(time.Time, process.EventKind, string, string) {}))
 	}
 	settled := func() {
 		kafkatest.Eventually(t, 2*time.Minute, func() error {

@@ -73,7 +73,7 @@ func TestUnusedChangelogWarningSurvivesShutdown(t *testing.T) {
 		if r.(*kmsg.ProduceRequest).Topics[0].TopicID == topic.TopicID && strings.Contains(log.String(), "msg=running") {
 			shutdown()
 			cluster.SleepControl(func() {
-				assert.Eventually(t, func() bool { return strings.Contains(log.String(), "task stops") }, time.Minute, time.Millisecond)
+				assert.Eventually(t, func() bool { return strings.Contains(log.String(), "task stopped") }, time.Minute, time.Millisecond)
 			})
 		}
 		return nil, nil, false

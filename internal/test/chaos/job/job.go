@@ -50,7 +50,7 @@ type Oracle interface {
 	// Add takes the next record of an input topic, in order within each partition.
 	Add(r *kgo.Record) error
 	// Checks returns the checks of all output topics, once all input was added.
-	Checks(wrong Complaint) map[string]Check
+	Checks(wrong Reporter) map[string]Check
 }
 
 // A Clock is an oracle that also computes the expected final watermarks.
@@ -61,8 +61,8 @@ type Clock interface {
 	Final() int64
 }
 
-// A Keeper is an oracle that also computes the expected final contents of the state stores.
-type Keeper interface {
+// A StateOracle is an oracle that also computes the expected final contents of the state stores.
+type StateOracle interface {
 	// Rows returns the expected number of rows in a store.
 	Rows(store string) int
 	// Row describes how a row differs from the expected one, or returns "" if it is correct.
@@ -83,5 +83,5 @@ type Check interface {
 	End()
 }
 
-// A Complaint is called with each difference.
-type Complaint func(format string, args ...any)
+// A Reporter is called with each difference.
+type Reporter func(format string, args ...any)

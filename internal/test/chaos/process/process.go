@@ -41,21 +41,21 @@ type Process struct {
 }
 
 // A Note is a callback that records a process event. task is empty if the event concerns no particular task.
-type Note func(at time.Time, what Happening, process, task string)
+type Note func(at time.Time, what EventKind, process, task string)
 
-// A Happening is a kind of process event that affects task ownership.
-type Happening string
+// An EventKind is a kind of process event that affects task ownership.
+type EventKind string
 
 // The kinds of process events.
 const (
-	Runs     Happening = "runs"     // a task started
-	Stops    Happening = "stops"    // a task stopped
-	Gone     Happening = "gone"     // the process exited
-	Doubtful Happening = "doubtful" // the process may have been evicted from the group, and then cannot commit
+	Runs     EventKind = "runs"     // a task started
+	Stops    EventKind = "stops"    // a task stopped
+	Gone     EventKind = "gone"     // the process exited
+	Doubtful EventKind = "doubtful" // the process may have been evicted from the group, and then cannot commit
 
-	Expelled  Happening = "expelled"  // a worker was evicted from the group
-	Displaced Happening = "displaced" // a worker was fenced by a member with the same instance ID
-	Lost      Happening = "lost"      // log truncation removed processed records
+	Expelled  EventKind = "expelled"  // a worker was evicted from the group
+	Displaced EventKind = "displaced" // a worker was fenced by a member with the same instance ID
+	Lost      EventKind = "lost"      // log truncation removed processed records
 )
 
 // Launch re-executes this program as a child process, which must call Run. The child's log is saved to a file in dir.
@@ -136,13 +136,13 @@ func (p *Process) watch(stdout io.Reader, log io.WriteCloser) {
 
 func (p *Process) handleLogLine(l line) {
 	switch l.Msg {
-	case "task runs":
+	case "task started":
 		p.note(l.Time, Runs, p.Name, string(l.Task))
 		p.mu.Lock()
 		p.ran, p.lastRan = p.ran+1, l.Time
 		p.runningTasks[string(l.Task)] = true
 		p.mu.Unlock()
-	case "task stops":
+	case "task stopped":
 		at := l.Time
 		if !l.IdleSince.IsZero() {
 			at = l.IdleSince

@@ -10,7 +10,7 @@ import (
 )
 
 // Checks returns the checks of both output topics.
-func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
+func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 	d := &table[Discussed]{topic: discussed.Name, value: discussed.Value, want: o.discussed(), wrong: wrong, after: o.discussedAfter}
 	p := &table[Placed]{topic: placed.Name, value: placed.Value, want: o.placed(), wrong: wrong, after: o.placedAfter}
 	return map[string]job.Check{discussed.Name: d, placed.Name: &agreement{p, d}}
@@ -22,7 +22,7 @@ type table[V comparable] struct {
 	topic string
 	value serde.Serde[V]
 	want  map[int64]V
-	wrong job.Complaint
+	wrong job.Reporter
 	after func(id int64, row, before V) string // explains why row cannot follow before (initially zero), or returns ""
 
 	rows map[int64]V // current rows

@@ -52,7 +52,7 @@ func (k stats) answer(what string) Answer {
 // it.
 type answersCheck struct {
 	oracle  *oracle
-	wrong   job.Complaint
+	wrong   job.Reporter
 	results map[aggregateKey]*lastResult
 }
 

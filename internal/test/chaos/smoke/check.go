@@ -10,7 +10,7 @@ import (
 )
 
 // Checks returns the checks of all output topics.
-func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
+func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 	if err := o.checkComplete(); err != nil {
 		wrong("%v", err)
 	}
@@ -38,7 +38,7 @@ type lines struct {
 	topic  string
 	want   [partitions][]line
 	decode func(r *kgo.Record) (int64, error)
-	wrong  job.Complaint
+	wrong  job.Reporter
 	next   [partitions]int
 	lost   [partitions]bool // a mismatch was already reported
 }
@@ -102,7 +102,7 @@ func (o *oracle) finals() map[final]int64 {
 
 type finalsCheck struct {
 	want  map[final]int64
-	wrong job.Complaint
+	wrong job.Reporter
 	seen  map[final]bool
 }
 
@@ -150,7 +150,7 @@ func (o *oracle) sizes() map[int64]int64 {
 // A sizesCheck verifies that the final table equals oracle.sizes.
 type sizesCheck struct {
 	want  map[int64]int64
-	wrong job.Complaint
+	wrong job.Reporter
 	last  map[int64]int64
 }
 

@@ -13,7 +13,7 @@ import (
 func where(r *kgo.Record) string { return fmt.Sprintf("%s/%d@%d", r.Topic, r.Partition, r.Offset) }
 
 // Checks returns the checks of all output topics.
-func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
+func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 	closed, _ := o.sessions()
 	return map[string]job.Check{
 		totalsName:   &totalsCheck{oracle: o, wrong: wrong, last: map[int]int64{}},
@@ -27,7 +27,7 @@ func (o *oracle) Checks(wrong job.Complaint) map[string]job.Check {
 // A totalsCheck verifies that a user's updates are a subsequence of the expected totals and end with the last one.
 type totalsCheck struct {
 	oracle *oracle
-	wrong  job.Complaint
+	wrong  job.Reporter
 	last   map[int]int64 // N
 }
 
@@ -90,7 +90,7 @@ func windowed(r *kgo.Record) (user int, start, end, n int64, err error) {
 // An updatesCheck verifies that a window's counts increase strictly and end at the expected count.
 type updatesCheck struct {
 	oracle *oracle
-	wrong  job.Complaint
+	wrong  job.Reporter
 	last   map[pane]int64
 }
 
@@ -123,7 +123,7 @@ func (c *updatesCheck) End() {
 // finalsCheck: each window that has closed has one result, the right one.
 type finalsCheck struct {
 	oracle *oracle
-	wrong  job.Complaint
+	wrong  job.Reporter
 	seen   map[pane]bool
 }
 
@@ -159,7 +159,7 @@ func (c *finalsCheck) End() {
 // sessionsCheck: each session that has closed has one result, the right one.
 type sessionsCheck struct {
 	closed map[visit]int64
-	wrong  job.Complaint
+	wrong  job.Reporter
 	seen   map[visit]bool
 }
 
@@ -193,7 +193,7 @@ func (c *sessionsCheck) End() {
 // lateCheck: each late record is there as often as in the input.
 type lateCheck struct {
 	oracle *oracle
-	wrong  job.Complaint
+	wrong  job.Reporter
 	seen   map[int64]int // by Seq
 }
 

@@ -25,7 +25,7 @@ func (o oracle) Add(r *kgo.Record) error {
 	return nil
 }
 
-func (o oracle) Checks(report job.Complaint) map[string]job.Check {
+func (o oracle) Checks(report job.Reporter) map[string]job.Check {
 	return map[string]job.Check{
 		wallets.Name: &walletCheck{input: o, report: report, counts: map[string]int{}},
 		days.Name:    &dayCheck{input: o, report: report, rows: map[string]Balances{}},
@@ -35,7 +35,7 @@ func (o oracle) Checks(report job.Complaint) map[string]job.Check {
 // A walletCheck verifies that every update of a wallet is the sum of a longer prefix of its payments than the update before.
 type walletCheck struct {
 	input  oracle
-	report job.Complaint
+	report job.Reporter
 	counts map[string]int // payments in the latest update, by account
 }
 
@@ -69,7 +69,7 @@ func (c *walletCheck) End() {
 // A dayCheck verifies the final table of balances by the local date of each account's last payment.
 type dayCheck struct {
 	input  oracle
-	report job.Complaint
+	report job.Reporter
 	rows   map[string]Balances
 }
 
