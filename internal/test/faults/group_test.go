@@ -328,7 +328,7 @@ func TestSameInstanceTwice(t *testing.T) {
 	case <-time.After(waitTimeout):
 		t.Fatal("both processes are still running")
 	}
-	require.ErrorContains(t, stops.err, "ids must be unique") // after FENCED_INSTANCE_ID or repeated producer fencing
+	require.ErrorContains(t, stops.err, "IDs must be unique") // after FENCED_INSTANCE_ID or repeated producer fencing
 	fill(t, addrs, records[300:])
 	awaitCaughtUp(t, addrs)
 	require.NoError(t, stays.stop())

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/sink/dlq"
@@ -30,7 +30,7 @@ func validateEdit(job *describe.Topology, l *dlq.Letter, key, value []byte) erro
 		if flow.Same(before, now) {
 			return nil
 		}
-		err := load.CheckDecodable(encoding, shape, now)
+		err := fileimport.CheckDecodable(encoding, shape, now)
 		if err == nil {
 			return nil
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/examples/flights"
 	"github.com/weirstream/weir/stream"
 )
@@ -58,7 +58,7 @@ func openFlights(ctx context.Context, data, columns string) ([]flights.Flight, e
 	if _, err := os.Stat(data); err != nil || data == "month" || data == "full" {
 		return flights.Open(data)
 	}
-	table, err := load.Table(ctx, data, []string{"time_hour", "minute", "dep_delay", "origin", "dest", "tailnum", "carrier", "flight"},
+	table, err := fileimport.Table(ctx, data, []string{"time_hour", "minute", "dep_delay", "origin", "dest", "tailnum", "carrier", "flight"},
 		columns)
 	if err != nil {
 		return nil, err

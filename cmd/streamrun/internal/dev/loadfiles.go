@@ -10,16 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // loadFiles validates all files and then produces their records. With --speed, it returns the records for replay
 // instead.
-func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs []load.Spec) (n int, deferred []*kgo.Record, err error) {
+func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs []fileimport.Spec) (n int,
+	deferred []*kgo.Record, err error) {
 	loader := s.loader()
-	var sets []*load.Set
+	var sets []*fileimport.Set
 	defer func() {
 		for _, set := range sets {
 			err = errors.Join(err, set.Close())
@@ -59,8 +60,8 @@ func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs [
 }
 
 // loader returns a Loader that prints notices and progress to standard error.
-func (s *session) loader() *load.Loader {
-	l := &load.Loader{Client: s.client, Notify: func(format string, args ...any) { fmt.Fprintf(s.errOut, format+"\n", args...) }}
+func (s *session) loader() *fileimport.Loader {
+	l := &fileimport.Loader{Client: s.client, Notify: func(format string, args ...any) { fmt.Fprintf(s.errOut, format+"\n", args...) }}
 	if !s.o.plain && s.errOut.IsTerminal() {
 		l.Bar = s.errOut
 	}
@@ -68,9 +69,9 @@ func (s *session) loader() *load.Loader {
 }
 
 // byTopic groups specs by topic, in command-line order.
-func byTopic(specs []load.Spec) (list [][]load.Spec) {
+func byTopic(specs []fileimport.Spec) (list [][]fileimport.Spec) {
 	for _, spec := range specs {
-		i := slices.IndexFunc(list, func(l []load.Spec) bool { return l[0].Topic == spec.Topic })
+		i := slices.IndexFunc(list, func(l []fileimport.Spec) bool { return l[0].Topic == spec.Topic })
 		if i < 0 {
 			i, list = len(list), append(list, nil)
 		}

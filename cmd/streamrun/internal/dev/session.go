@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/stream"
 )
@@ -155,7 +155,7 @@ func (s *session) prepare(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return load.Write(ctx, s.client, records, data)
+	return fileimport.Write(ctx, s.client, records, data)
 }
 
 func (s *session) build() (*stream.App, *live.SnapshotRegistry, error) {

@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
 	"github.com/weirstream/weir/cmd/streamrun/internal/supervise"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
@@ -111,24 +111,24 @@ func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (e
 }
 
 // specs parses the --load and --columns flags.
-func (o *options) specs() (list []load.Spec, err error) {
+func (o *options) specs() (list []fileimport.Spec, err error) {
 	var errs []error
 	for _, text := range o.loads {
-		l, err := load.Parse(text)
+		l, err := fileimport.Parse(text)
 		errs = append(errs, err)
 		list = append(list, l)
 	}
 	if err := errors.Join(errs...); err != nil || o.columns == "" {
 		return list, err
 	}
-	if err := load.NameColumns(list, o.columns); err != nil {
+	if err := fileimport.NameColumns(list, o.columns); err != nil {
 		return nil, fmt.Errorf("--columns %s: %w", o.columns, err)
 	}
 	return list, nil
 }
 
 // runJob is the counterpart of run for a job in a child process.
-func (s *session) runJob(ctx context.Context, p *program.Program, args []string, loads []load.Spec) error {
+func (s *session) runJob(ctx context.Context, p *program.Program, args []string, loads []fileimport.Spec) error {
 	stopBroker, err := s.openBrokers(ctx)
 	if err != nil {
 		return err

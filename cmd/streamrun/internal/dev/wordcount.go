@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/cmd/streamrun/internal/load"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/examples/wordcount"
 	"github.com/weirstream/weir/stream"
 )
@@ -29,7 +29,7 @@ func newWordcountJob(ctx context.Context, o *options, out io.Writer) (*wordcount
 	text := wordcount.Speech
 	if o.data != "" {
 		var err error
-		if text, err = load.Text(ctx, o.data); err != nil {
+		if text, err = fileimport.Text(ctx, o.data); err != nil {
 			return nil, fmt.Errorf("--data: %w", err)
 		}
 	}

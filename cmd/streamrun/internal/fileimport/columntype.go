@@ -1,4 +1,4 @@
-package load
+package fileimport
 
 import (
 	"encoding/json"

@@ -1,9 +1,9 @@
-// Package load produces records to Kafka from CSV, JSON, MessagePack and text files. Equivalent content yields the same
+// Package fileimport produces records to Kafka from CSV, JSON, MessagePack and text files. Equivalent content yields the same
 // records regardless of charset, separator or compression. Errors name the file, line and cause.
 //
 // Each file is read at least twice. The first pass validates all files before anything is written. The second streams
 // the records to Kafka, so file size is not limited by memory.
-package load
+package fileimport
 
 import (
 	"context"
