@@ -32,7 +32,7 @@ func allocations(ctx context.Context, addr string) (float64, error) {
 			return strconv.ParseFloat(n, 64)
 		}
 	}
-	return 0, fmt.Errorf("the metrics of %s have no %s", addr, mallocsMetric)
+	return 0, fmt.Errorf("metrics endpoint %s does not report metric %s", addr, mallocsMetric)
 }
 
 // freeAddress returns a loopback address with an unused port.

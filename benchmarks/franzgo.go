@@ -98,7 +98,7 @@ func transact(ctx context.Context, w childArgs, opts []kgo.Opt) error {
 		if committed, err := s.End(context.Background(), kgo.TryCommit); err != nil || failed != nil {
 			return errors.Join(err, failed)
 		} else if !committed && ctx.Err() == nil {
-			return fmt.Errorf("a transaction of %s was not committed", w.ID)
+			return fmt.Errorf("benchmark %s: a Kafka transaction was not committed", w.ID)
 		}
 	}
 	return nil

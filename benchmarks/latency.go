@@ -142,7 +142,7 @@ func (p *probe) receive(ctx context.Context, addr, topic string) error {
 		fetches := cl.PollFetches(ctx)
 		now := time.Now()
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("%d inputs never appeared in an output count: %w", p.pending, err)
+			return fmt.Errorf("cannot measure latency: %d input records never appeared in the output: %w", p.pending, err)
 		}
 		if err := fetchError(ctx, fetches); err != nil {
 			return err

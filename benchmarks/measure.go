@@ -172,7 +172,7 @@ func processCPU(pid int) (time.Duration, error) {
 	clock := int32(^pid<<3 | schedClock)
 	var ts syscall.Timespec
 	if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
-		return 0, fmt.Errorf("CPU clock of process %d: %w", pid, errno)
+		return 0, fmt.Errorf("cannot read the CPU time of process %d: %w", pid, errno)
 	}
 	return time.Duration(ts.Nano()), nil
 }
@@ -189,5 +189,5 @@ func peakMiB(pid int) (int64, error) {
 			return n >> 10, err
 		}
 	}
-	return 0, fmt.Errorf("process %d has no VmHWM", pid)
+	return 0, fmt.Errorf("cannot read peak memory usage: /proc/%d/status has no VmHWM field", pid)
 }

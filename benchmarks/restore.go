@@ -168,7 +168,7 @@ func (b *bench) verifyRestored(ctx context.Context, rows dataset, sampled map[in
 	})
 	for key, value := range want {
 		if err == nil && last[key] != value {
-			err = fmt.Errorf("the row of %s was not restored: its last output is %q", key, last[key])
+			err = fmt.Errorf("the table row with key %s was not restored: the last output for that key is %q", key, last[key])
 		}
 	}
 	return err

@@ -226,7 +226,7 @@ func (b *bench) forEachSystem[T any](
 			}
 			res, err := do(ctx, system)
 			if err != nil {
-				return all, fmt.Errorf("%s of %s: %w", what, system, err)
+				return all, fmt.Errorf("benchmark %s failed for system %s: %w", what, system, err)
 			}
 			if err := json.NewEncoder(os.Stdout).Encode(res); err != nil {
 				return all, err

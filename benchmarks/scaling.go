@@ -91,7 +91,7 @@ func (b *bench) drawCurves(ctx context.Context) error {
 			}
 			y, err := b.measurePoint(ctx, p)
 			if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("%s %v: %w", c.name, p.x, err))
+				failed = errors.Join(failed, fmt.Errorf("scaling benchmark %s failed at value %v: %w", c.name, p.x, err))
 				continue
 			}
 			if c.multiplyByX {
@@ -134,5 +134,5 @@ func (b *bench) measurePoint(ctx context.Context, p point) (float64, error) {
 	if mid := l.spread(perCPUSecond).mid; mid > 0 {
 		return mid, nil
 	}
-	return 0, errors.New("no run succeeded")
+	return 0, errors.New("scaling benchmark: no run succeeded")
 }

@@ -98,7 +98,7 @@ func (b *bench) verifyEach(ctx context.Context, d dataset, out string, changed f
 		return nil
 	})
 	if err == nil && found < d.N {
-		err = fmt.Errorf("%d of %d records: %w", found, d.N, errMissing)
+		err = fmt.Errorf("the output has only %d of %d records: %w", found, d.N, errMissing)
 	}
 	return err
 }

@@ -125,7 +125,7 @@ func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g group
 		}
 	}
 	if wrong > 0 {
-		return fmt.Errorf("%d of %d counts: %w", wrong, len(want), errMissing)
+		return fmt.Errorf("the expected final value was not reached by %d of %d counts: %w", wrong, len(want), errMissing)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (b *bench) verifyPairs(ctx context.Context, left, right dataset, out string
 	case err != nil:
 		return err
 	case got < pairs:
-		return fmt.Errorf("%d of %d pairs: %w", got, pairs, errMissing)
+		return fmt.Errorf("the join output has only %d of %d pairs: %w", got, pairs, errMissing)
 	case got != pairs || sum != gotSum:
 		return fmt.Errorf("join output has the wrong count or checksum: got %d pairs, want %d", got, pairs)
 	}

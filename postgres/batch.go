@@ -12,13 +12,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Batch returns a database sink that calls f to write records in a transaction, which also stores the log position for
-// exactly-once delivery. f receives at least one record, in order, and may receive records again after a rollback. It
-// must not commit or roll back; see also [IdleTimeout].
+// Batch returns a database sink that writes a stream to db with your own SQL. It calls f with a PostgreSQL transaction and one or
+// more records, in order. The sink stores the Kafka offset of the records in the same transaction, so each record takes effect
+// exactly once.
 //
-// If the server rejects a value, or f returns an error marked with [stream.Permanent], the batch is split to find the
-// offending record, and the stream's error policy is applied to it. All other errors are treated as transient and
-// retried indefinitely.
+// f must not commit or roll back tx, or leave it idle for longer than [IdleTimeout]. After a rollback, f may receive the same
+// records again.
+//
+// If the server rejects a value, or f returns an error marked with [stream.Permanent], the batch is split to find the offending
+// record, and the stream's error policy is applied to it. All other errors are treated as transient and retried indefinitely.
 func Batch[K, V any](db *DB, f func(ctx context.Context, tx pgx.Tx, records []stream.Record[K, V]) error) stream.Database[K, V] {
 	return &batchSink[K, V]{db, f}
 }

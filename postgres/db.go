@@ -27,8 +27,11 @@ type DB struct {
 // An Option configures a [DB].
 type Option func(*DB)
 
-// New returns a DB that writes through pool. The pool needs one connection per worker, and the caller closes it after
-// the application stops. By default, the DB creates a table named weir_positions to track the applied offsets.
+// New returns a DB that writes to PostgreSQL through pool. The pool needs one connection for each of the application's worker
+// goroutines. The caller closes the pool after the application stops.
+//
+// By default, the DB creates a table named weir_positions, which stores the Kafka offset up to which each partition has been
+// written.
 func New(pool *pgxpool.Pool, opts ...Option) *DB {
 	db := &DB{pool: pool, positions: parseTable("weir_positions"), idle: 10 * time.Second, known: map[stream.Log]stream.Claim{}}
 	for _, opt := range opts {
@@ -45,8 +48,9 @@ func Positions(table string) Option { return func(db *DB) { db.positions = parse
 // with an error that contains the CREATE TABLE statement, for use in a migration.
 func WithoutDDL() Option { return func(db *DB) { db.noDDL = true } }
 
-// IdleTimeout sets how long a [Batch] function may leave its transaction idle before the server aborts it. The default
-// is 10 s. It bounds how long a paused process can block the partition's next owner.
+// IdleTimeout sets how long the function passed to [Batch] may leave its transaction idle before PostgreSQL aborts the
+// transaction. The default is 10 s. The timeout releases the locks of a stalled process, which would otherwise block the instance
+// that takes over its Kafka partitions.
 func IdleTimeout(d time.Duration) Option { return func(db *DB) { db.idle = d } }
 
 // recordPosition caches a claim's position, unless a newer claim is known.

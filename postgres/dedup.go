@@ -22,11 +22,12 @@ type EventID struct {
 	Version   int64  // version of the aggregate; stored but not compared
 }
 
-// Once makes an [Upsert] or [Insert] skip events that the named consumer has already processed, such as duplicates from
-// an at-least-once producer. Event IDs are stored in the table processed_events, in the same transaction as the rows.
-// Delete old entries once duplicates can no longer arrive.
+// Once makes an [Upsert] or [Insert] sink skip duplicate events, such as those from an at-least-once producer. The function id
+// extracts the event's unique ID from a record value. consumer is a name that you choose for this sink: each event is applied
+// once per consumer name.
 //
-// Tombstones have no event ID and are always applied.
+// Event IDs are stored in the table processed_events, in the same transaction as the rows. Delete old entries once duplicates can
+// no longer arrive. Tombstones have no event ID and are always applied.
 func Once[V any](consumer string, id func(V) EventID) TableOption {
 	return func(o *tableOptions) { o.consumer, o.event = consumer, id }
 }
@@ -34,8 +35,9 @@ func Once[V any](consumer string, id func(V) EventID) TableOption {
 // errNoEvent is returned for an empty event ID, which would make all such events duplicates of each other.
 var errNoEvent = errors.New("event has no ID: postgres.EventID.Event is empty")
 
-// Once records in tx that the consumer has processed the event, and reports whether this is the first time. Use it to
-// deduplicate events in [Batch] functions or other database code.
+// Once marks the event id as processed, within transaction tx. It returns true if the event is new, and false if it is a
+// duplicate that the caller should skip. consumer is a name that you choose for the calling code: events are tracked separately
+// for each name. Use Once to deduplicate events in [Batch] functions or other database code.
 func (db *DB) Once(ctx context.Context, tx pgx.Tx, consumer string, id EventID) (first bool, err error) {
 	if id.Event == "" {
 		return false, stream.Permanent(errNoEvent)

@@ -21,7 +21,8 @@ func (db *DB) claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 		ON CONFLICT (topic, topic_id, partition) DO UPDATE SET epoch = greatest(p.epoch + 1, EXCLUDED.epoch)
 		RETURNING epoch, position`, log.Topic, log.ID, log.Partition).Scan(&c.Epoch, &c.Position)
 	if err != nil {
-		return stream.Claim{}, fmt.Errorf("claim %s-%d in PostgreSQL: %w", log.Topic, log.Partition, err)
+		return stream.Claim{}, fmt.Errorf("cannot take ownership of topic partition %s-%d in the PostgreSQL offsets table: %w",
+			log.Topic, log.Partition, err)
 	}
 	db.recordPosition(c)
 	return c, nil
@@ -63,7 +64,7 @@ func (db *DB) write(ctx context.Context, conn *pgx.Conn, c stream.Claim, positio
 	case result.Err != nil:
 		return result.Err
 	case len(result.Rows) != 1:
-		return errors.New("PostgreSQL returned no result row for the position update")
+		return errors.New("PostgreSQL returned no result row when updating the stored Kafka offset")
 	case binary.BigEndian.Uint64(result.Rows[0][0]) == 0:
 		return db.guardError(ctx, conn, c, position)
 	}

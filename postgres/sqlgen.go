@@ -33,7 +33,7 @@ func (l *layout) order(t reflect.Type, o tableOptions) error {
 	for i, name := range first {
 		at := slices.IndexFunc(l.fields, func(f field) bool { return f.column.Name == name })
 		if at < 0 {
-			return fmt.Errorf("%v has no field for column %s", t, name)
+			return fmt.Errorf("row type %v has no field for column %s", t, name)
 		}
 		f := l.fields[at]
 		l.fields = slices.Insert(slices.Delete(l.fields, at, at+1), i, f)

@@ -24,15 +24,16 @@ type tableOptions struct {
 	event    any    // a function of the stream's values
 }
 
-// Key sets the columns that identify the row an [Upsert] replaces, instead of the primary key. They must have a unique
-// index.
+// Key sets the columns that an [Upsert] sink uses to find the existing row to replace. The default is the table's primary key.
+// The table must have a unique index on these columns.
 func Key(columns ...string) TableOption { return func(o *tableOptions) { o.key = columns } }
 
-// Newer makes an [Upsert] replace a row only if the new row has a greater version in the given integer, date or
-// timestamp column. Use it when several streams or applications write the same rows.
+// Newer keeps an [Upsert] sink from overwriting a row with older data. column names an integer, date or timestamp column that
+// holds the row's version; a row is replaced only by one with a greater version. Use it when several streams or applications
+// write the same rows.
 //
-// A tombstone deletes only rows with an older version. Its version is not retained, so any later record recreates the
-// row. Use soft deletes if that matters.
+// A tombstone deletes a row only if the row's version is older than the tombstone's. A deleted row leaves no version behind, so
+// any later record recreates it, even one with an old version. Use soft deletes if that matters.
 func Newer(column string) TableOption { return func(o *tableOptions) { o.version = column } }
 
 // tableSink implements stream.Database by mapping each record to a table row.

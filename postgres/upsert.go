@@ -26,9 +26,12 @@ func planUpsert(t reflect.Type, table *table, o tableOptions) (*layout, error) {
 	return l, err
 }
 
-// Insert returns a database sink that inserts one row per record, in order. Rows map to columns as in [Upsert]. row is
-// also called for tombstones, with Deleted set in the [stream.Record]; filter them out upstream if they should not
-// produce rows.
+// Insert returns a database sink that inserts one row per record into table, in order. The function row converts a record to R, a
+// struct with one field per column. A tag such as `db:"customer_id"` names the column; untagged fields match by name, ignoring
+// case and underscores.
+//
+// row is also called for tombstones, with Deleted set in the [stream.Record]; filter them out upstream if they should not produce
+// rows.
 func Insert[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R, opts ...TableOption) stream.Database[K, V] {
 	return newTableSink(db, table, row, planInsert, []string{"INSERT"}, opts)
 }

@@ -98,7 +98,7 @@ func (f *avroFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	return func(src []byte) (v T, err error) {
 		rest, err := resolved.Decode(src, &v)
 		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d unexpected bytes after the value", len(rest))
+			err = fmt.Errorf("%d unexpected bytes after the value in the Avro payload", len(rest))
 		}
 		return v, err
 	}, nil

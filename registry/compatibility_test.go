@@ -127,6 +127,6 @@ func TestPrepareRejectsUnreadableInputSchema(t *testing.T) {
 	require.NoError(t, serde.PreparerOf(orders).Prepare(t.Context(), use), "the subject does not exist yet")
 	s.SeedSchema("orders-value", 1, 7, sr.Schema{Schema: `{"type":"record","name":"order","fields":[{"name":"id","type":"string"}]}`})
 	err := serde.PreparerOf(orders).Prepare(t.Context(), use)
-	require.ErrorContains(t, err, "the type cannot decode values of the latest schema, version 1")
+	require.ErrorContains(t, err, "the Go type cannot decode values of the latest schema, version 1")
 	require.ErrorContains(t, err, "total")
 }

@@ -92,5 +92,5 @@ func TestFormats(t *testing.T) {
 
 	// A record of a different message type is rejected.
 	_, err := registry.Protobuf[*shop.Customer](r).Decode(data)
-	require.ErrorContains(t, err, "the schema has no message shop.Customer")
+	require.ErrorContains(t, err, "the Protobuf schema has no message shop.Customer")
 }

@@ -21,7 +21,7 @@ const (
 // checkJSONLimits checks a parsed document before it is validated against its schema.
 func checkJSONLimits(value any, depth int) error {
 	if depth > maxJSONDepth {
-		return fmt.Errorf("the value is nested deeper than %d", maxJSONDepth)
+		return fmt.Errorf("the JSON value is nested deeper than %d levels", maxJSONDepth)
 	}
 	switch v := value.(type) {
 	case json.Number:
@@ -44,11 +44,11 @@ func checkJSONLimits(value any, depth int) error {
 
 func checkJSONNumber(text string) error {
 	if len(text) > maxJSONNumberLength {
-		return fmt.Errorf("the number %.20s... is longer than %d characters", text, maxJSONNumberLength)
+		return fmt.Errorf("the JSON number %.20s... is longer than %d characters", text, maxJSONNumberLength)
 	}
 	if at := strings.IndexAny(text, "eE"); at >= 0 {
 		if e, err := strconv.Atoi(text[at+1:]); err != nil || e < -maxJSONExponent || e > maxJSONExponent {
-			return fmt.Errorf("the number %.40s has an exponent beyond ±%d", text, maxJSONExponent)
+			return fmt.Errorf("the JSON number %.40s has an exponent beyond ±%d", text, maxJSONExponent)
 		}
 	}
 	return nil

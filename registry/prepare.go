@@ -18,7 +18,7 @@ import (
 func (s *registered[T]) Prepare(ctx context.Context, u serde.Use) error {
 	schema, record, err := s.format.own()
 	if err != nil {
-		return fmt.Errorf("registry: no valid schema for %v in topic %s: %w", reflect.TypeFor[T](), u.Topic, err)
+		return fmt.Errorf("registry: no valid schema for Go type %v in topic %s: %w", reflect.TypeFor[T](), u.Topic, err)
 	}
 	subject := s.subject(u, record)
 	if !u.Write {
@@ -46,7 +46,7 @@ func (s *registered[T]) checkReadable(ctx context.Context, subject string) error
 		return classifyStartupError(err)
 	}
 	if _, err := s.format.reader(w); err != nil {
-		return fmt.Errorf("the type cannot decode values of the latest schema, version %d: %w", latest.Version, err)
+		return fmt.Errorf("the Go type cannot decode values of the latest schema, version %d: %w", latest.Version, err)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	name := string(f.message.FullName())
 	want := find(file.GetMessageType(), strings.TrimPrefix(name, file.GetPackage()+"."))
 	if want == nil {
-		return nil, fmt.Errorf("the schema has no message %s", name)
+		return nil, fmt.Errorf("the Protobuf schema has no message %s", name)
 	}
 	return func(src []byte) (v T, err error) {
 		var header sr.ConfluentHeader
@@ -133,7 +133,7 @@ func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 		case err != nil:
 			return v, fmt.Errorf("invalid message index: %w", err)
 		case !slices.Equal(at, want):
-			return v, fmt.Errorf("the record has message index %v, but %s has index %v", at, name, want)
+			return v, fmt.Errorf("wrong Protobuf message type: the record has message index %v, but %s has index %v", at, name, want)
 		}
 		return f.body.Decode(rest)
 	}, nil

@@ -22,7 +22,8 @@ type Registry struct {
 // An Option configures a [Registry].
 type Option func(*Registry)
 
-// Open returns a Registry that uses client. It sends no requests.
+// Open returns a Registry that accesses a schema registry through client. Pass it to [Avro], [JSON] or [Protobuf] to create
+// serdes. Open itself does not contact the server.
 func Open(client *sr.Client, opts ...Option) *Registry {
 	r := &Registry{client: client, cache: 1000}
 	for _, opt := range opts {

@@ -55,7 +55,7 @@ func (s *registered[T]) Append(dst []byte, v T) ([]byte, error) {
 	header := s.header.Load()
 	if header == nil {
 		// The value is valid, so the error is marked as transient to bypass the error policy.
-		return dst, serde.Temporary(fmt.Errorf("registry: %v cannot be written: %w", reflect.TypeFor[T](), errUnprepared))
+		return dst, serde.Temporary(fmt.Errorf("registry: cannot serialize a value of type %v: %w", reflect.TypeFor[T](), errUnprepared))
 	}
 	out, err := s.format.append(append(dst, *header...), v)
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *registered[T]) Decode(src []byte) (v T, err error) {
 	id := int(binary.BigEndian.Uint32(src[1:]))
 	read, err := s.decoders.get(id)
 	if err != nil {
-		return v, fmt.Errorf("registry: schema %d: %w", id, err)
+		return v, fmt.Errorf("registry: cannot load schema %d: %w", id, err)
 	}
 	defer func() {
 		if r := recover(); r != nil { // custom unmarshalers may panic on bad input

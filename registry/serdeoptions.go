@@ -18,8 +18,8 @@ func settingsOf(opts []SerdeOption) settings {
 	return s
 }
 
-// Schema sets the schema text instead of deriving the schema from T. Field names in the schema are matched against
-// struct tags.
+// Schema makes an [Avro] or [JSON] serde use text as its schema, instead of deriving one from the serde's Go type. Field names in
+// the schema are matched against that type's struct tags.
 func Schema(text string) SerdeOption { return func(s *settings) { s.schema = text } }
 
 // ByRecord selects Confluent's RecordNameStrategy: the subject is the record name, such as com.acme.Order, and is
@@ -28,8 +28,8 @@ func ByRecord() SerdeOption {
 	return func(s *settings) { s.subject = func(_ serde.Use, record string) string { return record } }
 }
 
-// ByTopicAndRecord names subjects TOPIC-RECORD, so that a topic may hold records of several types: Confluent's
-// TopicRecordNameStrategy.
+// ByTopicAndRecord selects Confluent's TopicRecordNameStrategy: the schema registry subject is the topic name and the record
+// name, such as orders-com.acme.Order. This allows one topic to hold several record types.
 func ByTopicAndRecord() SerdeOption {
 	return func(s *settings) {
 		s.subject = func(u serde.Use, record string) string { return u.Topic + "-" + record }

@@ -64,13 +64,13 @@ func (c *Check) Done() error {
 		}
 	}
 	if all := len(c.want.Last) + len(c.want.All); wrong > 0 || all == 0 {
-		return fmt.Errorf("%d of %d: %w", wrong, all, ErrMissing)
+		return fmt.Errorf("%d of %d expected query outputs are absent or have another value: %w", wrong, all, ErrMissing)
 	}
 	return nil
 }
 
-// Closing returns bids whose timestamps close all windows. They have enough distinct keys to reach every partition of a
-// repartition topic. Timestamps increase with n.
+// Closing returns extra bids to produce after the generated events. Their timestamps advance event time far enough to close all
+// windows, and they have enough distinct keys to reach every partition of a repartition topic. A larger n gives later timestamps.
 func (e Events) Closing(n int) (bs []Bid) {
 	const many = 64
 	for i := range int64(many) {

@@ -11,13 +11,13 @@ type Person struct {
 	Name, Email, City, State string
 }
 
-// An Auction is open from Time to Expires.
+// An Auction is the Nexmark event that puts an item up for sale. Its Time and Expires fields are the start and end of bidding.
 type Auction struct {
 	ID, Seller, Category, Initial, Reserve, Time, Expires int64
 	Item, Description                                     string
 }
 
-// A Bid offers Price for an auction.
+// A Bid is the Nexmark event in which a person offers a price for an auctioned item.
 type Bid struct {
 	Auction, Bidder, Price, Time int64
 	Extra                        string

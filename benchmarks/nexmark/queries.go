@@ -101,7 +101,8 @@ func Named(name string) (Query, bool) {
 	return Queries[i], true
 }
 
-// Topology returns the query as an application that reads the topics named prefix-INPUT and writes to out.
+// Topology builds the query as a Weir topology with the application name app. Its input topics are named prefix, a hyphen and the
+// input's name, as in "prefix-bids". It writes its results to the topic out.
 func (q Query) Topology(app, prefix, out string) *stream.Topology {
 	top := stream.New(app)
 	top.Use(serde.Serde[Bid](BidSerde{}))

@@ -46,7 +46,8 @@ func (LastSoldSerde) Decode(src []byte) ([]Sold, error) {
 // Highest is the ranking of an auction's highest offers.
 type Highest = aggregate.Ranking[Offer, int64]
 
-// HighestSerde encodes a Highest as the number of dropped offers followed by the ranked offers.
+// HighestSerde serializes a [Highest], the top bids of an auction. It writes the number of bids that fell out of the ranking,
+// followed by the ranked bids.
 type HighestSerde struct{}
 
 // Append implements serde.Serde.

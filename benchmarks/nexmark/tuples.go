@@ -3,7 +3,8 @@ package nexmark
 // A Pair holds two integers whose meaning depends on the query.
 type Pair [2]int64
 
-// A Day holds the daily counters of query 15.
+// A Day is the output of Nexmark query 15 for one day: the number of bids, the number of bids in each of three price ranges,
+// and the numbers of distinct bidders and distinct auctions.
 type Day [6]int64
 
 // Indexes into a Day: total bids, bids by price range (below 10,000 cents, below 1,000,000, and the rest), distinct

@@ -263,7 +263,7 @@ func (r *reset) findStateDirs(dirs []string) (found []string, err error) {
 			}
 			var record struct{ App string }
 			if err = errors.Join(err, json.Unmarshal(text, &record)); err != nil {
-				errs = append(errs, fmt.Errorf("%s: %w", file, err))
+				errs = append(errs, fmt.Errorf("cannot read the application name from %s: %w", file, err))
 				continue
 			}
 			if record.App != r.App {

@@ -47,8 +47,9 @@ func Answers() ([]Answer, error) {
 	return list, nil
 }
 
-// HoursAnswer returns the expected hourly counts for a data set that is partitioned by flight number. It returns false
-// if no result is recorded for these parameters.
+// HoursAnswer returns a summary of the expected hourly departure counts. data names the data set ("month" or "full"), and
+// partitions is the partition count of the input topic, which is keyed by flight number. It returns false if
+// testdata/answers.json has no result for these parameters.
 func (j Job) HoursAnswer(data string, partitions int) (Tally, bool) {
 	return findAnswer(Answer{
 		Data: bundled[data], Windows: "tumbling", SizeMin: 60, GraceMin: minutes(j.Grace), BoundMin: minutes(j.Bound), Key: "origin",
@@ -56,8 +57,12 @@ func (j Job) HoursAnswer(data string, partitions int) (Tally, bool) {
 	})
 }
 
-// SessionsAnswer is like HoursAnswer for aircraft sessions. No result exists for multiple partitions: an aircraft's
-// flights then span partitions, so which flights are late depends on how the partitions interleave.
+// SessionsAnswer returns a summary of the expected per-aircraft session windows. data names the data set ("month" or "full"), and
+// partitions is the partition count of the input topic. It returns false if testdata/answers.json has no result for these
+// parameters.
+//
+// No result exists for multiple partitions: an aircraft's flights then span partitions, so which flights are late depends on how
+// the partitions interleave.
 func (j Job) SessionsAnswer(data string, partitions int) (Tally, bool) {
 	return findAnswer(Answer{
 		Data: bundled[data], Windows: "session", GapMin: minutes(j.Gap), GraceMin: minutes(j.SessionGrace), BoundMin: minutes(j.Bound),
@@ -88,15 +93,15 @@ type Counter struct {
 	late    int64
 }
 
-// Hour adds the result of an hourly window.
+// Hour adds h, the departure count of one hourly window, to the counter's totals and checksum.
 func (c *Counter) Hour(h Hour) {
 	c.add(h.Origin, h.Start, h.Start.Add(time.Hour), h.Flights)
 }
 
-// Session adds the result of a session window.
+// Session adds s, the departure count of one aircraft's session window, to the counter's totals and checksum.
 func (c *Counter) Session(s Session) { c.add(s.Aircraft, s.First, s.Last, s.Flights) }
 
-// Late adds a late flight.
+// Late counts one flight record that arrived after its window had closed.
 func (c *Counter) Late() { c.late++ }
 
 func (c *Counter) add(key string, start, end time.Time, n int64) {

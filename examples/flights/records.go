@@ -2,7 +2,8 @@ package flights
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// Records encodes flights as records of the input topic and assigns partitions by key hash.
+// Records encodes the flights in list as Kafka records for the job's input topic. partitions is the topic's partition count. The
+// function key returns a flight's record key, whose hash selects the partition.
 func (j Job) Records(list []Flight, partitions int32, key func(Flight) string) ([]*kgo.Record, error) {
 	topic := j.Flights()
 	place := kgo.StickyKeyPartitioner(nil).ForTopic(topic.Name)

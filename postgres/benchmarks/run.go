@@ -75,7 +75,7 @@ func (r *run) expect(ctx context.Context, query string, want ...int64) error {
 		return err
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
-		return fmt.Errorf("wrong result: %s gives %v instead of %v", query, got, want)
+		return fmt.Errorf("wrong result: verification query %s returned %v, expected %v", query, got, want)
 	}
 	return nil
 }

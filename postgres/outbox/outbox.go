@@ -75,10 +75,11 @@ CREATE TABLE IF NOT EXISTS weir_relays (
 	seen_at timestamptz NOT NULL
 ) WITH (fillfactor = 20);`
 
-// Write adds events to the outbox in the caller's transaction. They are published only if the transaction commits.
+// Write inserts events into the outbox table within the caller's transaction tx. [Relay] later publishes them to Kafka, but only
+// if tx commits.
 //
-// The events of an aggregate are published in order if each writer locks the aggregate until it commits, for example by
-// updating its row.
+// The events of one aggregate (a business entity, such as an order) are published in order if each writer locks the aggregate
+// until it commits, for example by updating its row.
 func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	var b pgx.Batch
 	for _, e := range events {
@@ -101,4 +102,4 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 }
 
 // errFenced is returned by a [Source] after another relay has taken over the lease.
-var errFenced = errors.New("another relay has taken over")
+var errFenced = errors.New("another relay has taken over publishing the outbox")

@@ -19,12 +19,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Relay publishes outbox events to Kafka until ctx is done: each exactly once, and in order per aggregate. It retries
-// transient errors. It returns permanent errors, such as a missing Write ACL, rather than skipping an event.
+// Relay reads events from an outbox (see [Table]) and publishes them to Kafka until ctx is done. Each event is published exactly
+// once, and the events of one aggregate (a business entity, such as an order) stay in order. Relay retries transient errors. It
+// returns permanent errors, such as a missing Write ACL, rather than skipping an event.
 //
-// Relay uses the Brokers, Client, ID, Replication, TransactionTimeout and Logger fields of cfg. ID defaults to
-// "outbox". Among relays with the same ID, one is active and the others stand by. ID-relay is both the transactional ID
-// and the name of a small topic that records the relay's progress.
+// Relay uses the Brokers, Client, ID, Replication, TransactionTimeout and Logger fields of cfg. ID defaults to "outbox". Among
+// relays with the same ID, one is active and the others stand by. The ID with the suffix "-relay" is both the Kafka transactional
+// ID and the name of a small topic that records the relay's progress.
 func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 	r := newRelay(cfg, from)
 	defer func() {

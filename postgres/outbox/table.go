@@ -40,8 +40,8 @@ type storedEvent struct {
 // An Option configures a [Table].
 type Option func(*table)
 
-// Lease sets how long the active relay may be unresponsive before a standby takes over. The default is 10 s. No event
-// is published twice if the old relay resumes.
+// Lease sets the failover timeout for an outbox that has several [Relay] processes. Only one publishes at a time; if it is
+// unresponsive for d, another takes over. The default is 10 s. No event is published twice if the old relay resumes.
 func Lease(d time.Duration) Option { return func(t *table) { t.lease = d } }
 
 // Batch sets the maximum number of events per Kafka transaction. The default is 4000.

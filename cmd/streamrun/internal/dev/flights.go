@@ -65,7 +65,7 @@ func openFlights(ctx context.Context, data, columns string) ([]flights.Flight, e
 	}
 	list, err := flights.Read(bytes.NewReader(table))
 	if err != nil {
-		return nil, fmt.Errorf("flights in %s: %w", data, err)
+		return nil, fmt.Errorf("cannot read flights in %s: %w", data, err)
 	}
 	return list, nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // errRescan signals that a row changed an inferred type or format, so that earlier rows must be parsed again.
-var errRescan = errors.New("the file must be read again")
+var errRescan = errors.New("an inferred column type or format changed, so the file must be read again")
 
 // A numberParser parses the numbers of one file and infers whether they use a decimal point or a decimal comma.
 type numberParser struct {

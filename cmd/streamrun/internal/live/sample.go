@@ -91,7 +91,7 @@ func scrape(ctx context.Context, url string) (sample, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return sample{}, fmt.Errorf("%s: %s", url, resp.Status)
+		return sample{}, fmt.Errorf("metrics request to %s returned HTTP status %s", url, resp.Status)
 	}
 	return parseSample(resp.Body, time.Now())
 }
