@@ -53,12 +53,13 @@ type Definition[V, X, A any] struct {
 }
 
 var (
-	errIncomplete = errors.New("the aggregate is incomplete: it needs Take, Put and Merge")
+	errIncomplete = errors.New("the aggregate is incomplete: it needs Take, Put and Merge functions in its aggregate.Definition")
 	errNil        = errors.New("a function argument is nil")
 	errZero       = errors.New("the aggregate is uninitialized: create it with Sum, All or another function of package aggregate")
 )
 
-// New returns the aggregate that d defines.
+// New creates a custom aggregate from the functions in d. Take, Put and Merge are required; if one is nil, building a
+// topology that uses the aggregate fails.
 func New[V, X, A any](d Definition[V, X, A]) Aggregate[V, A] { return newWithUpdater(nil, d) }
 
 func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggregate[V, A] {
@@ -108,7 +109,8 @@ func (g Aggregate[V, A]) Add(a A, v V, ms int64) A {
 	return g.fold(a, func(c *call[V, A]) { c.step.take(&c.a, v, ms) })
 }
 
-// Inverse reports whether the aggregate supports Remove.
+// Inverse reports whether a value can be subtracted from an accumulator with [Aggregate.Remove]. Aggregating a table
+// requires this, because its rows can be updated or deleted.
 func (g Aggregate[V, A]) Inverse() bool { return g.inverse }
 
 // Remove subtracts a previously added value from the accumulator a and returns the result.
@@ -134,7 +136,8 @@ func (g Aggregate[V, A]) Merge(a, b A) A {
 	return a
 }
 
-// Join is like Merge, but modifies neither argument.
+// Join returns the combination of the accumulators a and b, where b covers later records than a. Unlike
+// [Aggregate.Merge], it modifies neither argument.
 func (g Aggregate[V, A]) Join(a, b A) A {
 	if g.clone != nil {
 		a = g.clone(a)

@@ -11,7 +11,8 @@ var (
 	errSameField    = errors.New("two aggregates write to the same field")
 )
 
-// Into stores an aggregate in one field of the struct S, for use with [All]. field returns a pointer to that field.
+// Into adapts the aggregate a to keep its result in one field of the struct S, so that [All] can compute several
+// aggregates in one struct. The function field must return a pointer to that field of its argument.
 func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 	if field == nil {
 		return invalid[V, S](errNil)

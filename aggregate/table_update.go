@@ -2,12 +2,16 @@ package aggregate
 
 import "math"
 
-// Update applies a change of one table row: it removes before if hadRow, and adds after if hasRow. It is used by the engine;
-// applications do not need it.
+// Update applies the insertion, update or deletion of a table row to the accumulator a. It subtracts the old value,
+// before, if hadRow is true, and adds the new value, after, if hasRow is true. The engine calls it; applications do not
+// need it.
 //
-// Unlike Remove followed by Add, it fails only if the final sum overflows, and it can undo NaN, infinities and huge floats. While
-// the group contains such values it returns extra state, which the caller stores and passes to the next call. It may change extra
-// and what a points to, even if it panics.
+// It returns the new accumulator and extra state, which the caller must store and pass as extra to the next call. The
+// extra state tracks NaN, infinities and very large floats so that they can be subtracted later. It is nil if there are
+// none.
+//
+// An integer sum panics only if its final value overflows. Update may modify extra and memory that a references, even
+// if it panics.
 func (g Aggregate[V, A]) Update(a A, extra []A, before, after V, hadRow, hasRow bool) (A, []A) {
 	c := g.calls.Get().(*call[V, A])
 	c.a, c.change, c.extra = a, rowChange[V]{before, after, hadRow, hasRow}, extra

@@ -47,8 +47,11 @@ func (w Window) Grace(d time.Duration) Window {
 	return w
 }
 
-// KeepTime gives each pair the event time of its record from side s, instead of the later of the two times. The join then
-// holds its output watermark back for as long as a record of that side waits, so that pairs are not late downstream.
+// KeepTime makes each join result use the event time of its input record from side s (Left or Right). By default, a
+// result has the later of the two event times.
+//
+// To keep such results from being late downstream, the join delays its output watermark by the time that a record of
+// side s can wait for a match.
 func (w Window) KeepTime(s Side) Window {
 	w.keepsTime, w.timeSide = true, s
 	return w

@@ -15,7 +15,8 @@ const (
 	Signed
 )
 
-// OrderOf returns the key order of serde s. A custom serde can declare it with an Order() Order method.
+// OrderOf reports whether keys encoded by the serde s sort in the same order as the original keys, which range scans
+// depend on. A custom serde can declare this with an Order() Order method; the default is [Unordered].
 func OrderOf(s any) Order {
 	if o, ok := s.(interface{ Order() Order }); ok {
 		return o.Order()

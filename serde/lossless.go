@@ -9,22 +9,24 @@ import (
 	"sync"
 )
 
-// Lossless returns the serde that state stores and internal topics use for the values of s. The engine applies it; an application
-// needs it only to read such a topic itself.
+// Lossless wraps the serde s so that values keep details that MessagePack and JSON normally drop, such as time zones.
+// The engine applies it to values in state stores and internal topics. An application needs it only to read such a
+// topic directly.
 //
-// For [MsgPack], [JSON] and an [Upcast] of either, it annotates the encoding with what those formats drop, at any nesting:
+// If s is [MsgPack], [JSON] or an [Upcast] of either, the wrapper stores these details as metadata next to the value:
 //
 //   - the location of a time.Time, but not its monotonic clock reading
 //   - the precision, rounding mode and accuracy of a big.Float
 //   - an empty slice or map, or -0, in an omitempty field, and a pointer to nil
-//   - the dynamic type in an interface, if that is a predeclared type, time.Time, time.Duration, json.Number, a pointer to a
-//     math/big number, or a slice or string-keyed map of those
+//   - the dynamic type in an interface, if that is a predeclared type, time.Time, time.Duration, json.Number, a
+//     pointer to a math/big number, or a slice or string-keyed map of those
 //
-// It also sorts map entries, so that equal values have equal bytes. A type that encodes itself is not inspected, and any other
-// serde is returned unchanged.
+// It also sorts map entries, so that equal values have equal bytes. Nested values are covered, except inside types with
+// their own encoding methods. Any other serde is returned unchanged.
 //
-// The result reads everything that s wrote and has the same description. s ignores the annotation of a struct, which is an extra
-// field, and rejects other annotated values. The result cannot encode keys: a key must not depend on a time zone.
+// The wrapper can decode everything that s encoded, and [Describe] returns the same identifier for both. Conversely, s
+// can decode a struct with metadata, which it ignores as an unknown field, but no other value with metadata. The
+// wrapper cannot be used for keys, whose bytes must not depend on a time zone.
 func Lossless[T any](s Serde[T]) Serde[T] {
 	a := newAnnotator(s, reflect.TypeFor[T]())
 	if a == nil {

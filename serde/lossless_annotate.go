@@ -26,8 +26,9 @@ const (
 )
 
 var (
-	errCorruptAnnotation = errors.New("the annotation is corrupt or was written by a newer version of Weir")
-	errTooDeep           = fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
+	errCorruptAnnotation = errors.New("the serde.Lossless metadata stored with the value is corrupt or was written by a newer " +
+		"version of Weir")
+	errTooDeep = fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
 )
 
 // annotate appends the annotation of v, which must be addressable. It appends nothing if v needs none.

@@ -202,7 +202,8 @@ func (c *msgpackCoder) decode(src []byte) (err error) {
 		return decodeError("MessagePack", c.format.typ, len(src), err)
 	}
 	if c.in.off != len(src) {
-		return decodeError("MessagePack", c.format.typ, len(src), fmt.Errorf("the decoder consumed only %d bytes", c.in.off))
+		return decodeError("MessagePack", c.format.typ, len(src), fmt.Errorf("input is left over after the MessagePack value: "+
+			"the decoder consumed only %d bytes", c.in.off))
 	}
 	c.in.src, c.scan.src = nil, nil
 	if c.format.times != nil {

@@ -71,7 +71,7 @@ func (s *msgpSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 		s.release(slot)
 	}
 	if err != nil {
-		return dst, fmt.Errorf("serde: MarshalMsg of %v: %w", s.typ, err)
+		return dst, fmt.Errorf("serde: cannot encode a value with method MarshalMsg of %v: %w", s.typ, err)
 	}
 	return out, nil
 }
@@ -105,7 +105,7 @@ func (s *msgpSerde[T]) unmarshal(u msgUnmarshaler, src []byte) error {
 	}
 	rest, err := u.UnmarshalMsg(src)
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%d trailing bytes", len(rest))
+		err = fmt.Errorf("UnmarshalMsg did not consume %d trailing bytes", len(rest))
 	}
 	if err != nil {
 		return decodeError("MessagePack", s.typ, len(src), err)

@@ -64,7 +64,7 @@ func check(t reflect.Type) *checker {
 func (c *checker) fatal() error {
 	for _, f := range c.findings {
 		if f.fatal {
-			return fmt.Errorf("serde: MessagePack: %s: %s", f.path, f.reason)
+			return fmt.Errorf("serde: MessagePack does not support the type or field %s: %s", f.path, f.reason)
 		}
 	}
 	return nil

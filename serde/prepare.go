@@ -2,7 +2,8 @@ package serde
 
 import "context"
 
-// Use tells a [Preparer] which topic it is used for, and how.
+// Use is the argument of [Preparer.Prepare]. It names the topic that a serde is being set up for, and says whether the
+// serde handles keys or values and whether the app reads or writes them.
 type Use struct {
 	Topic string
 	Key   bool // true for keys, false for values
@@ -20,8 +21,9 @@ type Preparer interface {
 	Prepare(ctx context.Context, u Use) error
 }
 
-// PreparerOf returns s, or a serde that s wraps (such as the key serde of [Windowed]), if it is a [Preparer]. Otherwise
-// it returns nil.
+// PreparerOf finds the part of the serde s that needs per-topic setup, such as schema registration. It returns s itself
+// if s implements [Preparer], or else a wrapped serde that does, such as the key serde of [Windowed]. It returns nil if
+// there is none.
 func PreparerOf(s any) Preparer {
 	for {
 		if p, ok := s.(Preparer); ok {

@@ -1,6 +1,7 @@
 package serde
 
-// TemporaryError wraps a transient serde error; see [Temporary].
+// TemporaryError wraps an encoding or decoding error that a retry may resolve, such as a schema registry outage. The
+// app retries the record instead of applying its error policy. Create one with [Temporary].
 type TemporaryError struct{ Err error }
 
 func (e *TemporaryError) Error() string { return e.Err.Error() }

@@ -10,16 +10,19 @@ import (
 // its argument.
 type Upcaster func(old []byte) ([]byte, error)
 
-// Upcast returns a serde that also reads older schema versions, so that application code handles only the latest. The
-// serde now encodes and decodes the latest version, which is len(up)+1. up[0] converts version 1 to 2, up[1] converts 2
-// to 3, and so on. version extracts the version number from an encoded event.
+// Upcast returns a serde that converts events from older schema versions while decoding, so that application code
+// handles only the latest version. Its parameters are:
+//
+//   - now: the serde for the latest version, whose number is len(up)+1
+//   - version: a function that extracts the version number from an encoded event
+//   - up: the conversions, where up[0] converts version 1 to 2, up[1] converts 2 to 3, and so on
 //
 // Append rejects an event that does not carry the latest version number. Decode rejects unknown versions, and the error
 // policy applies.
 //
 // Stored data is not rewritten: old events are converted on every read, and current events cost one call of version.
-// Dead letters keep their original bytes and are converted when they are redriven. The serde can be used anywhere
-// except for keys in state.
+// Dead letters keep their original bytes and are converted when they are reprocessed. The serde cannot be used for
+// state store keys.
 func Upcast[T any](now Serde[T], version func([]byte) (int, error), up ...Upcaster) Serde[T] {
 	return &upcast[T]{now, version, up}
 }

@@ -45,7 +45,8 @@ func (db *Database[K, V]) Records() []stream.Record[K, V] {
 	return slices.Clone(db.records)
 }
 
-// Check implements [stream.Database].
+// Check implements the startup check of [stream.Database]. It always returns nil, because an in-memory database needs
+// no setup.
 func (db *Database[K, V]) Check(context.Context) error { return nil }
 
 func (db *Database[K, V]) writtenBy() *Driver {
@@ -54,7 +55,9 @@ func (db *Database[K, V]) writtenBy() *Driver {
 	return db.driver
 }
 
-// Claim implements [stream.Database].
+// Claim makes the caller the only writer for log, the Kafka changelog partition whose records are copied to the
+// database. It returns a new epoch, which fences earlier writers, and the last stored offset, or -1 if there is none.
+// It implements [stream.Database].
 func (db *Database[K, V]) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
@@ -68,7 +71,9 @@ func (db *Database[K, V]) Claim(ctx context.Context, log stream.Log) (stream.Cla
 	return claim, nil
 }
 
-// Apply implements [stream.Database].
+// Apply atomically stores a batch of records together with position, the Kafka changelog offset that the batch reaches.
+// claim is the result of [Database.Claim]; if another writer has called Claim for that partition since, Apply stores
+// nothing and returns [stream.ErrFenced]. It implements [stream.Database].
 func (db *Database[K, V]) Apply(_ context.Context, claim stream.Claim, records []stream.Record[K, V], position int64) error {
 	if db.Before != nil {
 		if err := db.Before(records); err != nil {

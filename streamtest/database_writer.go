@@ -52,7 +52,7 @@ func (d *Driver) syncPartition(n *graph.Node, partition int32) error {
 		case errors.As(err, &record), errors.As(err, &permanent):
 			return err
 		case failures == maxDatabaseFailures:
-			return fmt.Errorf("the database of %s has failed %d times: %w", n.Name, failures, err)
+			return fmt.Errorf("writing to database sink %s has failed %d times: %w", n.Name, failures, err)
 		}
 		delete(d.writers[n.ID], partition) // a new claim returns the database's position
 		if err := d.backOff(100); err != nil {

@@ -89,7 +89,7 @@ func (d *Driver) rowsOfGlobal(name string, f func(key, value any) bool) (found, 
 			return more
 		})
 		if err != nil {
-			d.t.Fatalf("streamtest: global table %s: %v", name, err)
+			d.t.Fatalf("streamtest: cannot read global table %s: %v", name, err)
 		}
 	}
 	return found, more

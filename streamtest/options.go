@@ -50,8 +50,8 @@ func Partitions(n int, topics ...string) Option {
 	}
 }
 
-// Workers distributes the tasks over n workers with separate transactions, to simulate several app instances. The
-// default is 1.
+// Workers simulates n app instances: the topology's tasks are distributed over n workers, each with its own
+// transactions. The default is 1.
 func Workers(n int) Option { return func(o *options) { o.workers = n } }
 
 // CommitEvery commits every n steps instead of after each one. A step is a call to Send, SendRecord, SendBytes, Advance

@@ -37,8 +37,8 @@ func (d *Driver) Received[K, V any](t stream.Topic[K, V]) []stream.Record[K, V] 
 	return list
 }
 
-// ReceivedBytes is like [Driver.Received] but returns raw bytes. A nil key is a null key, which Received would return
-// as the zero value. A nil value is a tombstone.
+// ReceivedBytes commits and returns the records written to topic since the test last read it, in write order and
+// without decoding them. A nil key is a null key, and a nil value is a tombstone.
 func (d *Driver) ReceivedBytes(topic string) []stream.Record[[]byte, []byte] {
 	d.t.Helper()
 	d.commit()
@@ -59,7 +59,8 @@ func received[K, V any](r *kgo.Record) stream.Record[K, V] {
 	}
 }
 
-// Values is like [Driver.Received] but returns only the values. A tombstone is returned as the zero value.
+// Values commits and returns the values of the records written to topic t since the test last read it, in write order.
+// A tombstone is returned as the zero value. Use [Driver.Received] to get keys and timestamps too.
 func (d *Driver) Values[K, V any](t stream.Topic[K, V]) []V {
 	d.t.Helper()
 	var list []V
@@ -69,8 +70,8 @@ func (d *Driver) Values[K, V any](t stream.Topic[K, V]) []V {
 	return list
 }
 
-// Latest reads new records like [Driver.Received] and returns the last value of each key, omitting keys whose last
-// record is a tombstone. Use it to check a table's updates.
+// Latest commits, reads the records written to topic t since the test last read it, and returns the last value of each
+// key. Keys whose last record is a tombstone are omitted. Use it to check a table's updates.
 func (d *Driver) Latest[K comparable, V any](t stream.Topic[K, V]) map[K]V {
 	d.t.Helper()
 	rows := map[K]V{}

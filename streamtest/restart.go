@@ -74,7 +74,7 @@ func (d *Driver) lease(n *graph.Node, partition int32) (*state.Partition, error)
 	}
 	if err := d.restore(part, n, d.broker.log(d.plan.ChangelogTopic(n), partition)); err != nil {
 		part.Release()
-		return nil, fmt.Errorf("restore: %w", err)
+		return nil, fmt.Errorf("cannot restore a state store from its changelog: %w", err)
 	}
 	return part, nil
 }
@@ -108,7 +108,8 @@ func (d *Driver) Crash() {
 	d.crash(d.opts.wipe)
 }
 
-// CrashAndWipe is like [Driver.Crash] but also deletes the state directory, so all state is restored from changelogs.
+// CrashAndWipe simulates a crash that also loses the local disk. The app restarts with an empty state directory,
+// restores all state from its changelog topics and reprocesses uncommitted input.
 func (d *Driver) CrashAndWipe() {
 	d.t.Helper()
 	d.bounded = false

@@ -12,15 +12,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Send writes a record with timestamp at to an input topic, partitioned by key, and processes it before returning. An
-// empty string is a valid key; use SendBytes for a null key.
+// Send writes a record to the input topic t and processes it before returning. k is the key, which determines the
+// partition, v is the value, and at is the timestamp. An empty string is a valid key; use [Driver.SendBytes] for a null
+// key.
 func (d *Driver) Send[K, V any](t stream.Topic[K, V], k K, v V, at time.Time) {
 	d.t.Helper()
 	d.SendRecord(t, stream.Record[K, V]{Key: k, Value: v, Time: at})
 }
 
-// SendRecord is like [Driver.Send] but supports headers, tombstones and an explicit partition in r.Origin. If Origin is
-// zero, the topic's partitioner is used; to select partition 0, also set Origin.Topic.
+// SendRecord writes the record r to the input topic t and processes it before returning. Use it to send headers or a
+// tombstone, or to choose the partition with r.Origin.Partition.
+//
+// If r.Origin is zero, the topic's partitioner chooses the partition. To select partition 0, therefore, also set
+// r.Origin.Topic.
 func (d *Driver) SendRecord[K, V any](t stream.Topic[K, V], r stream.Record[K, V]) {
 	d.t.Helper()
 	d.send(encode(d.t, &d.opts, t, r))
@@ -59,8 +63,8 @@ func partitionOf[K, V any](t stream.Topic[K, V], r stream.Record[K, V], key []by
 	return int32(custom.By.(func(K, int) int)(r.Key, int(n)))
 }
 
-// SendBytes is like [Driver.Send] but writes raw bytes to the given partition. A nil key is a null key, and a nil value
-// is a tombstone.
+// SendBytes writes an already encoded record to the given partition of an input topic and processes it before
+// returning. at is the record's timestamp. A nil key is a null key, and a nil value is a tombstone.
 func (d *Driver) SendBytes(topic string, partition int, key, value []byte, at time.Time) {
 	d.t.Helper()
 	d.send(&kgo.Record{Topic: topic, Partition: int32(partition), Key: clone(key), Value: clone(value), Timestamp: at})

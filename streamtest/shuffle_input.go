@@ -34,13 +34,17 @@ type queue struct {
 	steps []int
 }
 
-// Send sends one record, as [Driver.Send] does.
+// Send adds a record for topic t to the input of a [Shuffle] test. k is the key, which determines the partition, v is
+// the value, and at is the timestamp. Shuffle delivers the record later, in varying order relative to records of other
+// partitions.
 func (in *Input) Send[K, V any](t stream.Topic[K, V], k K, v V, at time.Time) {
 	in.t.Helper()
 	in.SendRecord(t, stream.Record[K, V]{Key: k, Value: v, Time: at})
 }
 
-// SendRecord sends one record, as [Driver.SendRecord] does.
+// SendRecord adds the record r for topic t to the input of a [Shuffle] test. Use it to send headers or a tombstone, or
+// to choose the partition with r.Origin. Shuffle delivers the record later, in varying order relative to records of
+// other partitions.
 func (in *Input) SendRecord[K, V any](t stream.Topic[K, V], r stream.Record[K, V]) {
 	in.t.Helper()
 	value := fmt.Sprintf("%+v", r.Value)
@@ -50,7 +54,8 @@ func (in *Input) SendRecord[K, V any](t stream.Topic[K, V], r stream.Record[K, V
 	in.send(encode(in.t, in.opts, t, r), fmt.Sprintf("%v: %s", r.Key, value))
 }
 
-// SendBytes sends one record, as [Driver.SendBytes] does.
+// SendBytes adds an already encoded record for the given topic partition to the input of a [Shuffle] test. at is the
+// record's timestamp. A nil key is a null key, and a nil value is a tombstone.
 func (in *Input) SendBytes(topic string, partition int, key, value []byte, at time.Time) {
 	in.send(&kgo.Record{Topic: topic, Partition: int32(partition), Key: key, Value: value, Timestamp: at}, fmt.Sprintf("%q: %q", key, value))
 }
@@ -70,12 +75,14 @@ func (in *Input) send(r *kgo.Record, text string) {
 // legitimately depend on arrival order, for example to fill a table before sending the stream that joins it.
 func (in *Input) Then() { in.phases = append(in.phases, nil) }
 
-// Advance advances event time, like [Driver.Advance]. Records are not reordered across it.
+// Advance adds a step to a [Shuffle] test that moves the watermark of every source partition to the time at, closing
+// the windows that are due. Records are not reordered across this step.
 func (in *Input) Advance(at time.Time) {
 	in.addBarrier(step{text: "advance to " + at.UTC().Format(time.RFC3339Nano), do: func(d *Driver) { d.Advance(at) }})
 }
 
-// Sleep advances the simulated wall clock, like [Driver.Sleep]. Records are not reordered across it.
+// Sleep adds a step to a [Shuffle] test that advances the simulated wall clock by p, firing wall-clock timers and idle
+// timeouts that are due. Records are not reordered across this step.
 func (in *Input) Sleep(p time.Duration) {
 	in.addBarrier(step{text: "sleep " + p.String(), do: func(d *Driver) { d.Sleep(p) }})
 }

@@ -39,7 +39,7 @@ func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 					return more
 				})
 				if err != nil {
-					d.t.Fatalf("streamtest: store %s: %v", name, err)
+					d.t.Fatalf("streamtest: cannot read state store %s: %v", name, err)
 				}
 				if found = found || has; !more {
 					return

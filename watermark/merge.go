@@ -65,8 +65,9 @@ func (m *Merge) SetIdle(i int, idle bool) {
 	}
 }
 
-// SetAside permanently excludes input i from the minimum. The result still cannot reach [Infinite] before that input
-// does, so a bounded run reads it completely.
+// SetAside permanently excludes input i from the minimum, so that it no longer holds back the task's watermark. The one
+// exception is the end of input: the task's watermark cannot become [Infinite] before that of input i does, so the
+// input is still read completely.
 func (m *Merge) SetAside(i int) {
 	m.SetIdle(i, true)
 	if in := &m.inputs[i]; !in.excluded {

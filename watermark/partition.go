@@ -8,16 +8,17 @@ type Partition struct {
 	ahead     int64 // 0: no limit
 }
 
-// NewPartition returns a tracker that starts at committed, the partition's last committed watermark or None. s must be
-// valid.
+// NewPartition returns a watermark tracker for one source partition, using the strategy s, which must be valid.
+// committed is the initial watermark: the last one committed for the partition, or [None] if there is none.
 func NewPartition(s Strategy, committed int64) *Partition {
 	p := &Partition{bound: s.BoundMs(), ahead: s.MaxAheadMs()}
 	p.Restore(committed)
 	return p
 }
 
-// Observe advances the watermark for a record with event time ts. Read the record's carried watermark with Watermark
-// before this call. The watermark never decreases, and no record can move it to [Infinite].
+// Observe advances the partition's watermark for a record with event time ts, in Unix milliseconds. The watermark never
+// decreases and never reaches [Infinite]. To get the watermark that decides whether this record is late, call Watermark
+// before Observe.
 func (p *Partition) Observe(ts int64) {
 	if ts > p.high {
 		p.high = min(ts, Infinite-1)

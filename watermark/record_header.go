@@ -30,8 +30,9 @@ func KafkaTime(ts int64) int64 {
 	return ts
 }
 
-// AppendCarried appends the header value that encodes the carried watermark of a record with event time ts. The record
-// must be produced with timestamp KafkaTime(ts).
+// AppendCarried encodes the watermark header of a repartition topic record and appends it to dst. ts is the record's
+// event time, and carried is the watermark of its source partition just before the record was read. The record must be
+// produced with timestamp KafkaTime(ts).
 func AppendCarried(dst []byte, ts, carried int64) []byte {
 	var flags byte
 	if ts == noTimestamp {
@@ -48,8 +49,9 @@ func AppendCarried(dst []byte, ts, carried int64) []byte {
 	return binary.AppendUvarint(append(dst, first|0x80), diff)
 }
 
-// ParseCarried decodes a header written by [AppendCarried], given the record's Kafka timestamp. It returns the record's
-// event time and carried watermark, and rejects any other encoding.
+// ParseCarried decodes b, the watermark header of a repartition topic record whose Kafka timestamp is kafkaTs. It
+// returns the record's event time and the watermark of its source partition just before the record was read. It returns
+// an error unless b is in the format of [AppendCarried].
 func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 	if len(b) == 0 {
 		return 0, 0, errors.New("watermark: the record's watermark header is empty")
@@ -85,8 +87,8 @@ func eventTime(flags byte, kafkaTs int64) (int64, error) {
 	case flags&carriedMinusOne == 0:
 		return kafkaTs, nil
 	case kafkaTs != 0:
-		return 0, fmt.Errorf("watermark: a record of an internal topic has timestamp %d but was produced with 0; the topic "+
-			"must use message.timestamp.type=CreateTime", kafkaTs)
+		return 0, fmt.Errorf("watermark: the broker overwrote the timestamp of a record in an internal topic with %d; the "+
+			"topic must use message.timestamp.type=CreateTime", kafkaTs)
 	default:
 		return noTimestamp, nil
 	}

@@ -72,11 +72,11 @@ func ParseControl(b []byte) ([]Progress, error) {
 	ps := make([]Progress, n)
 	for i := range ps {
 		if err := r.progress(&ps[i]); err != nil {
-			return nil, fmt.Errorf("watermark record of %d bytes, entry %d: %w", len(b), i, err)
+			return nil, fmt.Errorf("cannot decode a watermark record of %d bytes, entry %d: %w", len(b), i, err)
 		}
 	}
 	if r.bad {
-		return nil, fmt.Errorf("watermark record of %d bytes: %w", len(b), errMalformed)
+		return nil, fmt.Errorf("cannot decode a watermark record of %d bytes: %w", len(b), errMalformed)
 	}
 	if len(r.b) > 0 {
 		return nil, fmt.Errorf("watermark record of %d bytes has %d trailing bytes", len(b), len(r.b))
@@ -98,7 +98,7 @@ func (r *reader) progress(p *Progress) error {
 	case r.bad:
 		return errMalformed
 	case flags > flagIdle|flagNone:
-		return fmt.Errorf("unknown flags %#x", flags)
+		return fmt.Errorf("unknown flags %#x in a watermark record entry", flags)
 	case tasks > math.MaxInt32 || task >= tasks:
 		return fmt.Errorf("task number %d is invalid for %d tasks", task, tasks)
 	}

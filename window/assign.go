@@ -65,7 +65,9 @@ func (f Fixed) ClosesAt(start int64) int64 {
 	return satAdd(f.EndOf(start), f.grace)
 }
 
-// Late reports whether the window with the given start is already closed at a record's carried watermark.
+// Late reports whether a record arrived too late for the window that begins at start. carried is the watermark of the
+// record's source partition when the record was read. The record is late if that watermark has reached the window's end
+// plus the grace period.
 func (f Fixed) Late(start, carried int64) bool {
 	return f.ClosesAt(start) <= carried
 }

@@ -25,8 +25,9 @@ func Cumulative(step time.Duration, period Fixed) Growing {
 	return Growing{period: period, step: step.Milliseconds(), fractional: fractionalFlags(0).with(fractionalAdvance, step)}
 }
 
-// Steps returns the individual steps as adjacent fixed windows. Each closes together with the cumulative window that
-// has the same end.
+// Steps returns non-overlapping windows that each cover one increment of the cumulative windows. For a day-to-date
+// total that grows every hour, these are the individual hours. Each closes together with the cumulative window that has
+// the same end.
 func (g Growing) Steps() Fixed {
 	steps := g.period
 	if g.period.calendar {
@@ -38,10 +39,12 @@ func (g Growing) Steps() Fixed {
 	return steps
 }
 
-// Start returns the start of the period that contains ts, which is the start of all its cumulative windows.
+// Start returns the common start time of all cumulative windows that contain the timestamp ts, such as midnight for
+// day-to-date windows. Both times are in Unix milliseconds.
 func (g Growing) Start(ts int64) int64 { return g.period.Last(ts) }
 
-// Grace sets the grace period of the windows; see [Fixed.Grace].
+// Grace sets the grace period: each window accepts out-of-order records until the watermark is d past its end. d must
+// be whole milliseconds.
 func (g Growing) Grace(d time.Duration) Growing {
 	g.period = g.period.Grace(d)
 	return g

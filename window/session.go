@@ -48,8 +48,11 @@ func (s Session) ClosesAt(last int64) int64 {
 	return satAdd(satAdd(satAdd(last, s.gap), s.grace), 1)
 }
 
-// Late reports whether a session whose latest timestamp is last is already closed at a record's carried watermark. A
-// record is late if this holds for any session that it would join or, if it joins none, for the new session that it
+// Late reports whether a record arrived too late for the session whose latest timestamp is last. carried is the
+// watermark of the record's source partition when the record was read. The result is true if that watermark closes the
+// session.
+//
+// A record is late if this holds for any session that it would join or, if it joins none, for the new session that it
 // would start.
 func (s Session) Late(last, carried int64) bool {
 	return s.ClosesAt(last) <= carried

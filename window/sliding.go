@@ -61,8 +61,8 @@ func (s Slide) Needed(watermark int64) int64 {
 	return satSub(satSub(s.FirstOpen(watermark), s.size), 1)
 }
 
-// Late reports whether all windows that could contain a record at ts are closed at its carried watermark. The last of
-// these windows starts at ts.
+// Late reports whether a record with timestamp ts arrived after all sliding windows that could contain it had closed.
+// carried is the watermark of the record's source partition when the record was read.
 func (s Slide) Late(ts, carried int64) bool {
 	return s.ClosesAt(satAdd(ts, s.size)) <= carried
 }
