@@ -76,7 +76,8 @@ func (s *scanner) values(n, depth int) error {
 				count *= 2
 			}
 			if count > len(s.src)-s.off {
-				return fmt.Errorf("truncated MessagePack at byte %d: type 0x%02x declares %d values, but only %d bytes follow", start, s.src[start], count, len(s.src)-s.off)
+				return fmt.Errorf("truncated MessagePack at byte %d: type 0x%02x declares %d values, but only %d bytes follow",
+					start, s.src[start], count, len(s.src)-s.off)
 			}
 			if err := s.values(count, depth+1); err != nil {
 				return err
@@ -115,7 +116,8 @@ func (s *scanner) length(start int, c code) int {
 }
 
 func (s *scanner) truncatedError(start, want int) error {
-	return fmt.Errorf("truncated MessagePack at byte %d: type 0x%02x needs %d bytes, but %d are left", start, s.src[start], want, len(s.src)-start)
+	return fmt.Errorf("truncated MessagePack at byte %d: type 0x%02x needs %d bytes, but %d are left",
+		start, s.src[start], want, len(s.src)-start)
 }
 
 // code describes the layout of values that start with a given type byte.

@@ -220,7 +220,7 @@ func TestMarshalMsgMethods(t *testing.T) {
 	require.Equal(t, ownCodec{1, ""}, back, "no data from the previous value may remain")
 
 	_, err = s.Decode([]byte(data + "xyz"))
-	require.ErrorContains(t, err, "MessagePack of 13 bytes as serde_test.ownCodec: 3 trailing bytes")
+	require.ErrorContains(t, err, "MessagePack of 13 bytes as serde_test.ownCodec: UnmarshalMsg did not consume 3 trailing bytes")
 	_, err = s.Decode([]byte(data[:4]))
 	require.ErrorContains(t, err, "needs 5 bytes, but 3 are left")
 	_, err = serde.MsgPack[*ownCodec]().Decode(nil)
