@@ -131,7 +131,7 @@ func checkClientOptions(opts []kgo.Opt) error {
 	for _, opt := range opts {
 		probe, err := kgo.NewClient(append(base[:len(base):len(base)], opt)...)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("Config.Client: %w", err))
+			errs = append(errs, fmt.Errorf("invalid Kafka client option in Config.Client: %w", err))
 			continue
 		}
 		for _, name := range reservedClientOptions {

@@ -11,10 +11,11 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// MapAsync is like [Stream.TryMap] for a function that blocks, such as a call to an external service. Each task runs up
-// to n calls concurrently, in separate goroutines; calls for the same key run sequentially. Results are emitted in
-// input order, so downstream operators see the same output as with TryMap. A slow call delays the records after it, of
-// which up to 4n are buffered.
+// MapAsync replaces each value with the result of f, a function that may block, such as a call to an external service.
+// An error from f is handled by the stream's error policy; see [Stream.OnError]. Each task runs up to n calls
+// concurrently, in separate goroutines; calls for the same key run sequentially. Results are emitted in input order, so
+// downstream operators see the same output as with TryMap. A slow call delays the records after it, of which up to 4n
+// are buffered.
 //
 // If records from another topic reach the same downstream operator (a join, or an aggregation after Merge), they wait
 // for all earlier calls to finish. If the results rejoin another branch of the same input (Split followed by Merge),
@@ -29,8 +30,10 @@ func (s Stream[K, V]) MapAsync[U any](n int, f func(ctx context.Context, v V) (U
 	return Stream[K, U]{mapAsync(s.h, n, f, func(ctx context.Context, _ *flow.Context, _ K, v V) (U, error) { return f(ctx, v) })}
 }
 
-// MapAsyncRecord is like [Stream.MapAsync], but f receives the whole record. Tombstones are forwarded without calling
-// f.
+// MapAsyncRecord replaces each value with the result of f, a function that may block. f receives the whole [Record],
+// including its key, timestamp and headers. Each task runs up to n calls concurrently and emits the results in input
+// order. An error from f is handled by the stream's error policy; see [Stream.OnError]. Tombstones are forwarded
+// without calling f. See [Stream.MapAsync] for commits and cancellation.
 func (s Stream[K, V]) MapAsyncRecord[U any](n int, f func(ctx context.Context, r Record[K, V]) (U, error)) Stream[K, U] {
 	g := func(ctx context.Context, c *flow.Context, k K, v V) (U, error) { return f(ctx, recordOf(c, k, v)) }
 	return Stream[K, U]{mapAsync(s.h, n, f, g).markWindowSeen()}
@@ -52,7 +55,7 @@ func mapAsync[K, V, U any](
 			err = serde.CheckKey(key)
 		}
 		if n < 1 || n > maxAsync {
-			err = errors.Join(err, fmt.Errorf("invalid concurrency %d: must be between 1 and %d", n, maxAsync))
+			err = errors.Join(err, fmt.Errorf("MapAsync has invalid concurrency %d: must be between 1 and %d", n, maxAsync))
 		}
 		return err
 	}

@@ -45,8 +45,9 @@ func (g Grouped[K, V]) Cogroup[A any](add func(A, V) A) Cogrouped[K, A] {
 	return Cogrouped[K, A]{top: g.from.top}.With(g, add)
 }
 
-// With returns a copy of c with g as an additional input. The value type of g may differ from those of the other
-// inputs.
+// With returns a copy of the cogroup with the grouped stream g as an additional input. add folds one value of g into
+// the aggregate that all inputs share, and returns the new aggregate. The value type of g may differ from those of the
+// other inputs.
 func (c Cogrouped[K, A]) With[V any](g Grouped[K, V], add func(A, V) A) Cogrouped[K, A] {
 	from := g.from.at
 	c.inputs = append(c.inputs[:len(c.inputs):len(c.inputs)], cogroupedInput[K, A]{
@@ -90,13 +91,15 @@ func (c Cogrouped[K, A]) Sliding[_ OnDemand](w window.Slide) CogroupedSliding[K,
 	return CogroupedSliding[K, A]{c, newSliding(mergeInputs(c, true), w)}
 }
 
-// Cumulative assigns the records of each key to cumulative windows; see [Cumulative].
+// Cumulative assigns the records of each key, from all input streams, to the cumulative windows w. These share a start
+// time and grow by a fixed step, as in a day-to-date total reported every hour.
 func (c Cogrouped[K, A]) Cumulative[_ OnDemand](w window.Growing) CogroupedCumulative[K, A] {
 	return CogroupedCumulative[K, A]{c, newCumulative(mergeInputs(c, true), w)}
 }
 
-// Forever assigns all records of a key to one global window; see [Grouped.Forever]. [EveryRecords] counts the records
-// of all inputs together.
+// Forever assigns all records of a key, from all input streams, to one global window that never closes. The key's
+// aggregate is emitted whenever one of the given triggers fires. An [EveryRecords] trigger counts the records of all
+// inputs together.
 func (c Cogrouped[K, A]) Forever[_ OnDemand](when ...Trigger) CogroupedForever[K, A] {
 	return CogroupedForever[K, A]{Forever[K, operator.Contribution[A]]{h: mergeInputs(c, false), triggers: when}}
 }

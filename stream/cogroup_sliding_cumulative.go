@@ -8,7 +8,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// CogroupedSliding is a cogroup with sliding windows, ready to be aggregated.
+// CogroupedSliding is a cogroup (several streams that update one aggregate per key) with sliding windows, ready to be
+// aggregated.
 type CogroupedSliding[K, A any] struct {
 	cogroup Cogrouped[K, A]
 	s       Sliding[K, operator.Contribution[A]]
@@ -17,13 +18,21 @@ type CogroupedSliding[K, A any] struct {
 // Aggregate folds the values of each key and window in event-time order, starting from zero(). Each value is stored
 // with the index of its input stream, so adding or removing an input makes the state store incompatible. See
 // [Sliding.Aggregate] for the cost; AggregateMerged is much cheaper if aggregates can be merged.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateSlidingValues(c.s, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
 	requireFuncs(c.s.h.top, t.out.node, zero)
 	return t
 }
 
-// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Sliding.AggregateMerged].
+// AggregateMerged computes one aggregate per key and sliding window from all input streams. It folds each record once
+// into a partial aggregate, and builds each window by merging partial aggregates.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedSliding[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
@@ -39,7 +48,8 @@ func (c CogroupedSliding[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 	return lateOf(c.cogroup, lateStream(c.s.h, c.s.late), g)
 }
 
-// CogroupedCumulative is a cogroup with cumulative windows, ready to be aggregated.
+// CogroupedCumulative is a cogroup (several streams that update one aggregate per key) with cumulative windows, ready
+// to be aggregated.
 type CogroupedCumulative[K, A any] struct {
 	cogroup Cogrouped[K, A]
 	w       Cumulative[K, operator.Contribution[A]]
@@ -47,13 +57,21 @@ type CogroupedCumulative[K, A any] struct {
 
 // Aggregate folds the values of each key and window, starting from zero(). Some values are buffered with the index of
 // their input stream, so adding or removing an input makes the state store incompatible. See [Cumulative.Aggregate].
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateCumulativeValues(c.w, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
 	requireFuncs(c.w.h.top, t.out.node, zero)
 	return t
 }
 
-// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Cumulative.AggregateMerged].
+// AggregateMerged computes one aggregate per key and cumulative window from all input streams. It stores one partial
+// aggregate for each step by which the window grows, and builds each window by merging them.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
@@ -80,25 +98,36 @@ func (c Cogrouped[K, A]) storedSerde() (serde.Serde[operator.Contribution[A]], e
 	return operator.CogroupSerde(streams), errors.Join(errs...)
 }
 
-// CogroupedForever is a cogroup with one global window per key, which never closes.
+// CogroupedForever is a cogroup (several streams that update one aggregate per key) with one global window per key,
+// which never closes.
 type CogroupedForever[K, A any] struct {
 	f Forever[K, operator.Contribution[A]]
 }
 
-// Afresh resets the aggregate of a key after each result; see [Forever.Afresh].
+// Afresh returns a copy of the global window that resets the aggregate of a key each time it is emitted, so that each
+// record contributes to exactly one result.
 func (c CogroupedForever[K, A]) Afresh() CogroupedForever[K, A] {
 	c.f.afresh = true
 	return c
 }
 
 // Aggregate folds the values of each key, starting from zero(), and emits the aggregate when a trigger fires.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedForever[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) Stream[K, A] {
 	s := aggregateForever(c.f, name, cogroupFold(zero, nil), opts)
 	requireFuncs(s.h.top, s.h.at.node, zero)
 	return s
 }
 
-// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Forever.AggregateMerged].
+// AggregateMerged computes one running total per key from all input streams, and emits it when a trigger fires. New
+// records are folded into a partial aggregate, which is merged into the total only then, so a large total is written
+// less often. state.TTL is not supported.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedForever[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) Stream[K, A] {

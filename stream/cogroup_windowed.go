@@ -6,7 +6,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// CogroupedWindows is a cogroup with tumbling, hopping or calendar windows, ready to be aggregated.
+// CogroupedWindows is a cogroup (several streams that update one aggregate per key) with tumbling, hopping or calendar
+// windows, ready to be aggregated.
 type CogroupedWindows[K, A any] struct {
 	cogroup Cogrouped[K, A]
 	w       Windowed[K, operator.Contribution[A]]
@@ -19,7 +20,14 @@ func (c CogroupedWindows[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 	return t
 }
 
-// AggregateMerged is like Aggregate, but combines partial aggregates with merge; see [Windowed.AggregateMerged].
+// AggregateMerged computes one aggregate per key and window from all input streams. Where possible, overlapping
+// (hopping) windows share partial aggregates, so that each record is folded only once; [Windowed.AggregateMerged] lists
+// the conditions.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedWindows[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
@@ -34,7 +42,8 @@ func (c CogroupedWindows[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 	return lateOf(c.cogroup, lateStream(c.w.h, c.w.late), g)
 }
 
-// CogroupedSessions is a cogroup with session windows, ready to be aggregated.
+// CogroupedSessions is a cogroup (several streams that update one aggregate per key) with session windows, ready to be
+// aggregated.
 type CogroupedSessions[K, A any] struct {
 	cogroup Cogrouped[K, A]
 	s       Sessions[K, operator.Contribution[A]]
@@ -42,6 +51,8 @@ type CogroupedSessions[K, A any] struct {
 
 // Aggregate folds the values of each session, starting from zero(). When a record bridges two sessions, merge combines
 // their aggregates, with the earlier session as its first argument. All functions may modify their arguments.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedSessions[K, A]) Aggregate[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

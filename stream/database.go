@@ -6,27 +6,34 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// ErrFenced is returned by [Database.Apply] when a newer claim on the same log has superseded the caller's claim.
+// ErrFenced is the error that [Database.Apply] must return to an outdated writer: one whose topic partition has since
+// been taken over by a newer call of [Database.Claim], for example after a rebalance.
 var ErrFenced = flow.ErrFenced
 
-// Database is an external sink with exactly-once delivery; see [Stream.Into]. It writes records, and the offset that it
-// has reached in their Kafka log, in one database transaction. Its contents therefore always match a prefix of the log,
-// even after a crash.
+// Database is the interface that an external database implements to receive a stream exactly once through
+// [Stream.Into].
 //
-// Methods are called concurrently for different logs. The context of each call times out after two minutes. Any error
-// other than [ErrFenced] or a [Permanent] error is treated as transient and retried indefinitely. After a failed Apply,
-// Weir claims the log again and resumes after the returned position. Batches that fail are retried in smaller batches.
+// Weir first commits the records to an internal Kafka topic, each partition of which is called a [Log]. To copy a
+// partition to the database, Weir calls Claim, which makes it the only writer of that partition, and then Apply for
+// each batch of records. Apply stores the batch and its Kafka offset in one database transaction, so a crash neither
+// loses nor repeats a record.
+//
+// Methods are called concurrently for different partitions. The context of each call times out after two minutes. Any
+// error other than [ErrFenced] or a [Permanent] error is retried indefinitely. After a failed Apply, Weir calls Claim
+// again and resumes after the offset that it returns. Batches that fail are retried in smaller batches.
 type Database[K, V any] interface {
 	// Check verifies that records can be written, for example that the table and its columns exist. A Permanent error
 	// stops the app. Check is called at startup, and again before an Apply failure is attributed to a record.
 	Check(ctx context.Context) error
 
-	// Claim makes the caller the exclusive writer for log, fencing earlier claims, and returns the stored position.
+	// Claim makes the caller the only writer of the topic partition log: Apply must reject earlier writers from now on.
+	// It returns a fencing token that includes the last Kafka offset stored for the partition.
 	Claim(ctx context.Context, log Log) (Claim, error)
 
-	// Apply atomically writes records and position. records may be empty. It must return ErrFenced if the log has been
-	// claimed again, and a [Permanent] error only if the content of a record is rejected. That record is retried on its
-	// own and then handled by the stream's error policy.
+	// Apply writes records, which may be empty, and the Kafka offset position in one database transaction. It must
+	// return ErrFenced if Claim has been called for the partition again since claim was issued. It returns a
+	// [Permanent] error only if the content of a record is rejected; that record is retried on its own and then handled
+	// by the stream's error policy.
 	Apply(ctx context.Context, claim Claim, records []Record[K, V], position int64) error
 }
 
@@ -37,7 +44,8 @@ type Log struct {
 	Partition int32
 }
 
-// Claim is a fencing token that makes its holder the only writer of a [Log] to a [Database].
+// Claim is the fencing token that [Database.Claim] returns. Only the holder of the newest token for a Kafka topic
+// partition may write the records of that partition to the database.
 type Claim struct {
 	Log      Log
 	Epoch    int64 // greater than that of every earlier claim of this log

@@ -40,7 +40,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 		value, verr := valueSerdeOf[V](top)
 		err := errors.Join(kerr, verr)
 		if db == nil {
-			err = errors.Join(err, errors.New("the database is nil"))
+			err = errors.Join(err, errors.New("cannot add a database sink with Into: the database is nil"))
 		}
 		if o.keep < 0 {
 			err = errors.Join(err, fmt.Errorf("KeepLog is %v: must not be negative", o.keep))
@@ -55,7 +55,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 	attach(s.h.at, n, func(task *flow.Task) (flow.Push[K, V], error) {
 		topic, err := task.Out.Topic(task.App + "-" + name + "-changelog")
 		if err != nil {
-			return nil, fmt.Errorf("database sink %s: %w", name, err)
+			return nil, fmt.Errorf("cannot open the changelog topic of database sink %s: %w", name, err)
 		}
 		key, _ := serdeOf[K](top)
 		value, _ := valueSerdeOf[V](top)
@@ -64,14 +64,16 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 	})
 }
 
-// IntoOption configures [Stream.Into].
+// IntoOption is an option, such as [KeepLog], for the database sink that [Stream.Into] creates.
 type IntoOption func(*intoSettings)
 
 type intoSettings struct{ keep time.Duration }
 
-// KeepLog retains records in the Kafka log of a database sink for d after they were written, so that a database
-// restored from a backup up to d old can catch up. By default, records are deleted once the database has them, and the
-// app stops with an error if the database later lacks deleted records.
+// KeepLog sets the retention of the internal Kafka topic through which [Stream.Into] sends records to a database.
+// Records are kept for d after they were written, so that a database restored from a backup up to d old can catch up.
+//
+// By default, records are deleted once the database has them, and the app stops with an error if the database later
+// lacks deleted records.
 func KeepLog(d time.Duration) IntoOption { return func(o *intoSettings) { o.keep = d } }
 
 // databaseAdapter decodes log records and passes them to a typed Database.

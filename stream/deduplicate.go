@@ -12,9 +12,10 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Deduplicate drops a record if one with the same key and ID was already emitted with an event time less than d before
-// or after its own. A record that arrives once the watermark has reached its timestamp + d can no longer be checked,
-// and is dropped as late. Two emitted records with the same key and ID are therefore always at least d apart.
+// Deduplicate drops duplicate records. The function id extracts an ID from each value. A record is a duplicate if one
+// with the same key and ID was already emitted, and their event times are less than d apart. A record that arrives once
+// the watermark has reached its timestamp + d can no longer be checked, and is dropped as late. Two emitted records
+// with the same key and ID are therefore always at least d apart.
 //
 // IDs are kept in the state store called name until 2*d after their timestamp. Records with a null key or value are
 // dropped. All drops are counted in metrics.
@@ -73,7 +74,7 @@ func checkKeyed[K any](top *Topology, n *graph.Node) (serde.Serde[K], error) {
 }
 
 // LatestVersion splits the stream by version number. A record goes to newer if its version is greater than all earlier
-// versions of its key, and to stale otherwise. Records with a null key or value are dropped and counted.
+// versions of its key, and to stale otherwise. Records with a null key or value are dropped and counted in metrics.
 //
 // The highest version of each key is kept in the state store called name: indefinitely, or with state.TTL for that long
 // after it last increased.

@@ -62,12 +62,16 @@ func (f Forever[K, V]) Afresh() Forever[K, V] {
 }
 
 // Count counts the records of each key and emits the count when a trigger fires.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (f Forever[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Stream[K, int64] {
 	return aggregateForever(f, name, countOf[V](), opts)
 }
 
 // Reduce combines the values of each key and emits the result when a trigger fires. combine receives the current
 // aggregate and the new value.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (f Forever[K, V]) Reduce[_ OnDemand](name string, combine func(V, V) V, opts ...state.Option) Stream[K, V] {
 	s := aggregateForever(f, name, reduceOf(combine), opts)
 	requireFuncs(s.h.top, s.h.at.node, combine)
@@ -76,18 +80,23 @@ func (f Forever[K, V]) Reduce[_ OnDemand](name string, combine func(V, V) V, opt
 
 // Aggregate folds the values of each key with add, starting from zero(), and emits the aggregate when a trigger fires.
 // add may modify and return its first argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (f Forever[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) Stream[K, A] {
 	s := aggregateForever(f, name, aggregateOf(zero, add, nil), opts)
 	requireFuncs(s.h.top, s.h.at.node, zero, add)
 	return s
 }
 
-// AggregateMerged is like Aggregate, but accumulates the records since the last result separately and merges them into
-// the total when a trigger fires. A large total is then written once per result instead of once per commit. merge
-// receives the earlier aggregate first, and may modify and return either argument.
+// AggregateMerged computes one running total per key, and emits it when a trigger fires. add folds new values into a
+// partial aggregate, starting from zero(), and merge adds that to the total when the trigger fires. A large total is
+// then written once per result instead of once per commit. merge receives the earlier aggregate first, and may modify
+// and return either argument.
 //
 // It cannot be used with state.TTL, because the total could expire while the key is still active. Use Aggregate
 // instead.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (f Forever[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) Stream[K, A] {

@@ -29,7 +29,9 @@ func (s Stream[K, V]) GroupBy[K2 any](name string, key func(V) K2, opts ...Topic
 	return groupedBy(repartition(selectKey(s.h, key, false, func(_ *flow.Context, _ K, v V) K2 { return key(v) }), name, opts))
 }
 
-// GroupByRecord is like [Stream.GroupBy], but key receives the whole record. Both drop and count tombstones.
+// GroupByRecord groups records by a new key, so that they can be aggregated. The function key computes it, and receives
+// the whole [Record], including its key, timestamp and headers. Records are sent through the repartition topic called
+// name. Tombstones are dropped and counted in metrics.
 func (s Stream[K, V]) GroupByRecord[K2 any](name string, key func(Record[K, V]) K2, opts ...TopicOption) Grouped[K2, V] {
 	f := func(c *flow.Context, k K, v V) K2 { return key(recordOf(c, k, v)) }
 	return groupedBy(repartition(selectKey(s.h, key, false, f).markWindowSeen(), name, opts))

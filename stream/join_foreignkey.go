@@ -37,8 +37,11 @@ func (t Table[K, V]) JoinForeign[K2, V2, R any, F ForeignKey[V, K2]](name string
 	return joinForeign(t, other, "join-foreign", name, fk, f, foreignKeyOfValue[K, V, K2](fk), joiner)
 }
 
-// LeftJoinForeign is like [Table.JoinForeign], but keeps rows that have no foreign key or no matching row. f receives
-// nil for them.
+// LeftJoinForeign is a left foreign-key join: it joins each row of t with the row of other whose key fk returns. f
+// computes the result from both values, and receives nil if the row of t has no foreign key or no match.
+//
+// The result is kept in the state store called name, which also prefixes the join's repartition topics. fk and f must
+// be deterministic. See [Table.JoinForeign] for details.
 func (t Table[K, V]) LeftJoinForeign[K2, V2, R any, F ForeignKey[V, K2]](
 	name string, other Table[K2, V2], fk F, f func(V, *V2) R,
 ) Table[K, R] {

@@ -2,8 +2,11 @@ package stream
 
 import "github.com/weirstream/weir/internal/dataflow/operator"
 
-// JoinForeignRecord is like [Table.JoinForeign], but fk and f also receive the key, timestamp and headers of the row of
-// t.
+// JoinForeignRecord is an inner foreign-key join: it joins each row of t with the row of other whose key fk returns,
+// and f computes the result. Both functions receive the row of t as a [Record], with its key, timestamp and headers.
+//
+// The result is kept in the state store called name, which also prefixes the join's repartition topics. fk and f must
+// be deterministic. See [Table.JoinForeign] for details.
 func (t Table[K, V]) JoinForeignRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	name string, other Table[K2, V2], fk F, f func(Record[K, V], V2) R,
 ) Table[K, R] {
@@ -12,8 +15,12 @@ func (t Table[K, V]) JoinForeignRecord[K2, V2, R any, F ForeignKey[Record[K, V],
 	return joinForeign(t, other, "join-foreign", name, fk, f, foreignKeyOfRecord[K, V, K2](fk), joiner)
 }
 
-// LeftJoinForeignRecord is like [Table.LeftJoinForeign], but fk and f also receive the key, timestamp and headers of
-// the row of t.
+// LeftJoinForeignRecord is a left foreign-key join: it joins each row of t with the row of other whose key fk returns.
+// f computes the result, and receives nil if there is no match. Both functions receive the row of t as a [Record], with
+// its key, timestamp and headers.
+//
+// The result is kept in the state store called name, which also prefixes the join's repartition topics. fk and f must
+// be deterministic. See [Table.JoinForeign] for details.
 func (t Table[K, V]) LeftJoinForeignRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	name string, other Table[K2, V2], fk F, f func(Record[K, V], *V2) R,
 ) Table[K, R] {

@@ -5,8 +5,11 @@ import (
 	"github.com/weirstream/weir/join"
 )
 
-// LeftJoinWhere is LeftJoin with an extra join condition, like SQL's ON clause: two records match only if where returns
-// true. A record of s whose candidates all fail the condition is emitted with nil, which a Filter after LeftJoin cannot do.
+// LeftJoinWhere is a windowed left join of two streams with an extra condition, like SQL's ON clause. It pairs records
+// with the same key whose timestamps are within the window w of each other, and f computes the result of each pair.
+// Both sides are buffered in the state store called name. Two records match only if the function where also returns
+// true for them. A record of s whose candidates all fail the condition is emitted with nil, which a Filter after
+// LeftJoin cannot do.
 //
 // where must not modify its arguments. If it panics and the error policy continues, the pair is dropped and neither
 // record is emitted as unmatched.
@@ -20,7 +23,11 @@ func (s Stream[K, V]) LeftJoinWhere[V2, R any](
 	return out
 }
 
-// OuterJoinWhere is OuterJoin with an extra join condition; see LeftJoinWhere.
+// OuterJoinWhere is a windowed full outer join of two streams with an extra condition, like SQL's ON clause. It pairs
+// records with the same key whose timestamps are within the window w of each other, and f computes the result of each
+// pair. Both sides are buffered in the state store called name. Two records match only if the function where also
+// returns true for them; it must not modify its arguments. For a record without a match, f receives nil for the other
+// side.
 func (s Stream[K, V]) OuterJoinWhere[V2, R any](
 	name string, other Stream[K, V2], w join.Window, where func(V, V2) bool, f func(*V, *V2) R,
 ) Stream[K, R] {

@@ -16,8 +16,8 @@ import (
 // arrives, with the later of the two timestamps and the headers of the left record. Several matches for one record are
 // emitted in timestamp order.
 //
-// All stream joins drop and count records without a key, tombstones and late records. A record is late if its carried
-// watermark is past its join window and grace period.
+// All stream joins drop and count records without a key, tombstones and late records. A record is late if the watermark
+// of its source partition (at the time it was read) is past its join window and grace period.
 //
 // The streams must be co-partitioned; Run fails and reports the partition counts if they differ. A stream may be joined
 // with itself, in which case each record is stored only once.
@@ -25,9 +25,13 @@ func (s Stream[K, V]) Join[V2, R any](name string, other Stream[K, V2], w join.W
 	return joinStreams(s.h, other.h, name, join.Inner, w, f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
-// LeftJoin is like [Stream.Join], but also calls f with nil for each unmatched record of s. That result keeps the
-// record's timestamp and is emitted once, when the watermark passes the timestamp plus the window's after bound and
-// grace period.
+// LeftJoin is a windowed left join of two streams. It pairs records with the same key whose timestamps are within the
+// window w of each other, and f computes the result of each pair. Both sides are buffered in the state store called
+// name.
+//
+// For a record of s without a match, f is called once with nil, when the watermark passes the end of the record's join
+// window plus the grace period. That result keeps the record's timestamp. See [Stream.Join] for partitioning and
+// dropped records.
 func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, *V2) R) Stream[K, R] {
 	return joinStreams(s.h, other.h, name, join.LeftOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
@@ -35,8 +39,13 @@ func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w jo
 	})
 }
 
-// OuterJoin is like [Stream.LeftJoin], but also emits each unmatched record of other, when the watermark passes its
-// timestamp plus the window's before bound and grace period.
+// OuterJoin is a windowed full outer join of two streams. It pairs records with the same key whose timestamps are
+// within the window w of each other, and f computes the result of each pair. Both sides are buffered in the state store
+// called name.
+//
+// For a record of either stream without a match, f is called once with nil for the other side. This happens when the
+// watermark passes the last timestamp that could match the record, plus the grace period. See [Stream.Join] for
+// partitioning and dropped records.
 func (s Stream[K, V]) OuterJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(*V, *V2) R) Stream[K, R] {
 	return joinStreams(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },

@@ -10,7 +10,7 @@ import (
 
 // JoinTable is an inner stream-table join. It looks up the key of each record in the current contents of t. A record
 // without a matching row produces no output, and neither does a change to t. Results keep the key, timestamp, headers
-// and window of the record. Tombstones and records without a key are dropped and counted.
+// and window of the record. Tombstones and records without a key are dropped and counted in metrics.
 //
 // The stream and the table must be co-partitioned; Run fails and reports the partition counts if they differ. Available
 // input is processed in event-time order, so a record sees the table updates up to its own timestamp. The table does
@@ -19,7 +19,9 @@ func (s Stream[K, V]) JoinTable[V2, R any](t Table[K, V2], f func(V, V2) R) Stre
 	return lookup(s.h, t, "join-table", f, f, nil)
 }
 
-// LeftJoinTable is like [Stream.JoinTable], but keeps records without a matching row. f receives nil for them.
+// LeftJoinTable is a left stream-table join. It looks up the key of each record in the current contents of t, and emits
+// the result of f for the record's value and the row. f receives nil if there is no row. The stream and the table must
+// be co-partitioned; see [Stream.JoinTable].
 func (s Stream[K, V]) LeftJoinTable[V2, R any](t Table[K, V2], f func(V, *V2) R) Stream[K, R] {
 	return lookup(s.h, t, "left-join-table", f,
 		func(v V, row V2) R { return f(v, &row) }, func(v V) R { return f(v, nil) })

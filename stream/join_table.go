@@ -19,7 +19,8 @@ func (t Table[K, V]) Join[V2, R any](other Table[K, V2], f func(V, V2) R) Table[
 	return joinTables(t, other, "join-tables", f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
-// LeftJoin is like [Table.Join], but keeps rows of t without a match. f receives nil for the missing side.
+// LeftJoin is a left join of two tables on their primary key: the result has a row for every key of t. f computes it
+// from both values, and receives nil if other lacks the key. The tables must be co-partitioned; see [Table.Join].
 func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) Table[K, R] {
 	return joinTables(t, other, "left-join-tables", f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
@@ -27,7 +28,9 @@ func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) T
 	})
 }
 
-// OuterJoin is like [Table.Join], but keeps unmatched rows of both tables. f receives nil for the missing side.
+// OuterJoin is a full outer join of two tables on their primary key: the result has a row for every key of either
+// table. f computes it from both values, and receives nil for a missing side. The tables must be co-partitioned; see
+// [Table.Join].
 func (t Table[K, V]) OuterJoin[V2, R any](other Table[K, V2], f func(*V, *V2) R) Table[K, R] {
 	return joinTables(t, other, "outer-join-tables", f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },

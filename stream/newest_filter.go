@@ -13,8 +13,9 @@ import (
 // cannot overwrite a newer row or restore a deleted one.
 //
 // The latest timestamp of each key, including tombstones, stays in the state store called name until the watermark
-// passes it by keep. Records more than keep behind their carried watermark can no longer be checked, and are dropped as
-// late. Records without a key are dropped too, and all drops are counted. keep must be a whole number of milliseconds.
+// passes it by keep. Records more than keep behind the watermark of their source partition (at the time they were read)
+// can no longer be checked, and are dropped as late. Records without a key are dropped too, and all drops are counted.
+// keep must be a whole number of milliseconds.
 func (s Stream[K, V]) Newest[_ OnDemand](name string, keep time.Duration) Stream[K, V] {
 	top := s.h.top
 	n := addStateful[K, int64](top, "newest", name, keyValueKind, "", s.h.at.node, nil)

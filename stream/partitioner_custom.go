@@ -18,8 +18,9 @@ func PartitionBy[K any](name string, f func(key K, partitions int) int) TopicOpt
 	return func(s *topicSettings) { s.custom = &graph.CustomPartitioner{Name: name, By: f} }
 }
 
-// PartitionByRecord is like [PartitionBy], but f receives the whole record, which may be a tombstone. Equal keys may
-// then be in different partitions, so Build rejects keyed state downstream until the next Repartition or GroupBy.
+// PartitionByRecord sets a custom partitioner for a repartition topic. f receives the whole record, which may be a
+// tombstone, and returns a partition from 0 to partitions-1. Equal keys may then be in different partitions, so Build
+// rejects keyed state downstream until the next Repartition or GroupBy.
 func PartitionByRecord[K, V any](f func(r Record[K, V], partitions int) int) TopicOption {
 	return func(s *topicSettings) { s.custom = &graph.CustomPartitioner{Scatters: true, By: f} }
 }
@@ -32,8 +33,9 @@ func (t Topic[K, V]) PartitionBy(name string, f func(key K, partitions int) int)
 	return t
 }
 
-// PartitionByRecord is like [Topic.PartitionBy], but f receives the whole record, so equal keys may be in different
-// partitions. See the [PartitionByRecord] option.
+// PartitionByRecord returns a copy of the topic with the custom partitioner f, which receives the whole record and
+// returns a partition from 0 to partitions-1. Equal keys may then be in different partitions, so a stream that reads
+// the topic needs Repartition or GroupBy before any keyed state.
 func (t Topic[K, V]) PartitionByRecord(f func(r Record[K, V], partitions int) int) Topic[K, V] {
 	t.custom = &graph.CustomPartitioner{Scatters: true, By: f}
 	return t

@@ -29,8 +29,8 @@ type Processor[K, V, V2 any] interface {
 // Process adds a custom [Processor]. declare is called to create one processor per task, and also by Build to discover
 // its state variables and timers. All of them are kept in the state store called name.
 //
-// If the processor has state or timers, records without a key are dropped and counted. Tombstones are delivered with
-// Record.Deleted set.
+// If the processor has state or timers, records without a key are dropped and counted in metrics. Tombstones are
+// delivered with Record.Deleted set.
 func (s Stream[K, V]) Process[P Processor[K, V, V2], V2 any](name string, declare func(*Operator) P) Stream[K, V2] {
 	top := s.h.top
 	n := top.graph.Add(graph.Stateful, "process", name, s.h.at.node)

@@ -27,7 +27,8 @@ type Context[V any] struct {
 	naming *flow.IdempotencyScheme // created on the first call of IdempotencyKey
 }
 
-// Value implements context.Context.
+// Value returns the context value associated with key, or nil if there is none. It implements context.Context, and lets
+// [IdempotencyKey] identify the record being processed.
 func (c *Context[V]) Value(key any) any {
 	if key == (callKey{}) {
 		return c.idempotencyKey

@@ -10,9 +10,10 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Schedule registers a periodic per-task callback on event time, like a Kafka Streams punctuator. Starting with the
-// task's first record, it fires whenever the watermark reaches a multiple of every since the Unix epoch, before the
-// next record is processed. If the watermark jumps over several periods, it fires once, for the last of them.
+// Schedule registers a callback that each task calls periodically in event time, like a Kafka Streams punctuator. name
+// must be unique within the processor, and the parameter every is the period. Starting with the task's first record, it
+// fires whenever the watermark reaches a multiple of the period since the Unix epoch, before the next record is
+// processed. If the watermark jumps over several periods, it fires once, for the last of them.
 //
 // Firing is part of the transaction, so it takes effect exactly once, even across crashes. The callback has no current
 // key, but may use [Operator.TaskMap] state.
@@ -20,8 +21,9 @@ func (op *Operator) Schedule[K, V any](name string, every time.Duration, callbac
 	op.schedule(name, state.EventTime, every, callback)
 }
 
-// WallSchedule is like [Operator.Schedule], but fires on wall-clock (processing) time. Its output is timestamped with
-// the current watermark.
+// WallSchedule registers a callback that each task calls periodically in wall-clock (processing) time, like a Kafka
+// Streams punctuator. name must be unique within the processor, and the parameter every is the period. Records that the
+// callback emits are timestamped with the current watermark.
 func (op *Operator) WallSchedule[K, V any](name string, every time.Duration, callback func(ctx *TaskContext[K, V], at time.Time) error) {
 	op.schedule(name, state.WallTime, every, callback)
 }
@@ -69,7 +71,8 @@ func (c *TaskContext[K, V]) SetHeaders(h Headers) { c.inner.SetHeaders(h) }
 // SetTime sets the event time of the records emitted during the rest of this callback; see [Context.SetTime].
 func (c *TaskContext[K, V]) SetTime(t time.Time) { c.inner.SetTime(t) }
 
-// Watermark returns the current watermark; see [Context.Watermark].
+// Watermark returns the current watermark: the event time before which no more records are expected. It is the zero
+// time until a watermark is known.
 func (c *TaskContext[K, V]) Watermark() time.Time { return c.inner.Watermark() }
 
 // Now returns the current wall-clock time. Prefer it to time.Now, because tests can control this clock.

@@ -14,7 +14,7 @@ type Tag[V any] struct{ name string }
 // NewTag returns a tag for the side output called name.
 func NewTag[V any](name string) Tag[V] { return Tag[V]{name} }
 
-var errNoProcessor = errors.New("only the stream that Process returns has side outputs")
+var errNoProcessor = errors.New("invalid call of Side: only the stream that Process returns has side outputs")
 
 // Side returns the stream of values that a processor emits to t. s must be the stream returned by Process. Values
 // emitted to a tag without a Side call are silently discarded.

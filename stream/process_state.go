@@ -31,7 +31,8 @@ type declaredTimer struct {
 	callback any // func(*Context[V], K, time.Time) error
 }
 
-// Value declares a state variable that holds one value per key.
+// Value declares a state variable that holds one value per key. name identifies the variable and must be unique within
+// the processor. opts may set an expiry with state.TTL.
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
 	v := state.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, v, opts)
@@ -39,7 +40,8 @@ func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value
 	return v
 }
 
-// List declares a state variable that holds one list per key.
+// List declares a state variable that holds one list per key. name identifies the variable and must be unique within
+// the processor. opts may set an expiry with state.TTL.
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
 	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
@@ -47,7 +49,8 @@ func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T
 	return l
 }
 
-// Map declares a state variable that holds one map per key.
+// Map declares a state variable that holds one map per key. name identifies the variable and must be unique within the
+// processor. opts may set an expiry with state.TTL.
 func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Map[MK, MV] {
 	key := serdeFor[MK](op, name)
 	if err := serde.CheckKey(key); err != nil {
@@ -61,21 +64,23 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 
 // Timer declares a per-key event-time timer, which calls callback when the watermark reaches the time that it is set
 // to. Due timers fire before the next record is processed, ordered by time, then name, then encoded key. Build verifies
-// that the types of callback match the stream.
+// that the types of callback match the stream. name must be unique within the processor.
 func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.EventTime, callback)
 }
 
-// WallTimer is like [Operator.Timer], but fires on wall-clock (processing) time. Its output is timestamped with the
-// current watermark unless callback calls [Context.SetTime]. After a restart, overdue timers fire only after the task
-// has processed the input that arrived while it was down.
+// WallTimer declares a per-key timer, which calls callback when the wall clock (processing time) reaches the time that
+// it is set to. name must be unique within the processor. Its output is timestamped with the current watermark unless
+// callback calls [Context.SetTime]. After a restart, overdue timers fire only after the task has processed the input
+// that arrived while it was down.
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.WallTime, callback)
 }
 
 // TaskMap declares a map shared by all keys of a task, like a Kafka Streams key-value store. Any record can read any
 // entry, and [Operator.Schedule] callbacks can iterate over it. A task reads one partition of each source, so the map
-// holds data from those partitions only, and moves with the task.
+// holds data from those partitions only, and moves with the task. name identifies the variable and must be unique
+// within the processor. opts may set an expiry with state.TTL.
 func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *state.Map[MK, MV] {
 	key := serdeFor[MK](op, name)
 	if err := serde.CheckKey(key); err != nil {
@@ -87,7 +92,8 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	return m
 }
 
-// Series declares a time series per key. An entry expires when the watermark passes its timestamp plus keep.
+// Series declares a state variable that holds timestamped values for each key. name must be unique within the
+// processor. keep is the retention: an entry expires when the watermark passes its timestamp plus keep.
 func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series[T] {
 	s := state.NewSeries(name, serde.Lossless(serdeFor[T](op, name)), keep)
 	if keep < time.Millisecond {
@@ -121,7 +127,7 @@ func (op *Operator) declare(name string, d state.Declared, opts []state.Option) 
 		op.fail(name, err)
 	}
 	if op.names[name] {
-		op.fail(name, fmt.Errorf("the name is declared twice"))
+		op.fail(name, fmt.Errorf("the name is declared twice in this processor: state variables and timers need unique names"))
 	}
 	op.names[name] = true
 	op.keyed = op.keyed || !state.OfTask(d)
@@ -157,12 +163,13 @@ type Timer struct{ t *state.Timer }
 // fires before the next record. A callback may set its own timer again, to a later time. The timer captures the current
 // correlation ID and trace context.
 //
-// At the end of a bounded run, all event-time timers fire. Timers that they set, and wall-clock timers that are not yet
-// due, are left for a later run.
+// At the end of a bounded run ([App.RunUntilEnd]), all event-time timers fire. Timers that they set, and wall-clock
+// timers that are not yet due, are left for a later run.
 func (t *Timer) Set(at time.Time) { t.t.Set(at.UnixMilli()) }
 
-// Every makes the timer fire at each multiple of period since the Unix epoch, starting after the current event time
-// (for a WallTimer, after Now).
+// Every makes the timer of the current key fire repeatedly, once per period. Firing times are aligned to the Unix
+// epoch, so a period of one hour fires on every full hour (UTC). The first is the next such time after the event time
+// of the record or timer being processed, or after [Context.Now] for a wall-clock timer.
 //
 // If time jumps over several periods, the timer fires only once, for the last of them, and state with a TTL may have
 // expired by then. To act on expiring state, Set a timer for the expiry time, or use a longer TTL and delete the state

@@ -95,7 +95,7 @@ func TestBuildChecksProcessors(t *testing.T) {
 		"process p: the key was changed by SelectKey, so": func(s stream.Stream[string, int64]) {
 			s.SelectKey(text).Process("p", declaring(func(op *stream.Operator) { op.TaskMap[string, int64]("m") })).To(totals)
 		},
-		"count c: scheduled callbacks of processor p (process_test.go:": func(s stream.Stream[string, int64]) {
+		"count c: scheduled callbacks of processor p (processor_test.go:": func(s stream.Stream[string, int64]) {
 			s.Process("p", declaring(func(op *stream.Operator) { op.Schedule("t", time.Second, onSchedule) })).Filter(everything).
 				GroupByKey().Count("c").Updates().To(totals)
 		},

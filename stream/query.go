@@ -67,9 +67,9 @@ func (t Table[K, V]) Queried[_ OnDemand]() Table[K, V] {
 	return t
 }
 
-// Queried marks the table as used by interactive queries (see [App.Windows]), so that Build accepts it without a
-// downstream operator. As with Updates, hopping windows are then stored as one row per window instead of as shared
-// slices.
+// Queried marks the table as used by interactive queries (see [App.Windows]), so that [Topology.Build] does not reject
+// it as unused. Queries need one stored row per window, so overlapping (hopping) windows then no longer share partial
+// aggregates.
 func (t WindowedTable[K, V]) Queried[_ OnDemand]() WindowedTable[K, V] {
 	t.out.rowsAccessed = true
 	t.out.node.Use()
@@ -117,7 +117,8 @@ func (s Store[K, V]) Get(ctx context.Context, key K) (V, bool, error) {
 	return r.Value, ok, err
 }
 
-// GetRecord is like Get, but also returns the timestamp of the latest record that updated the row.
+// GetRecord looks up key in the table. It returns the row as a [Record], whose Time is the timestamp of the latest
+// record that updated it. ok is false if the key does not exist.
 func (s Store[K, V]) GetRecord(ctx context.Context, key K) (r Record[K, V], ok bool, err error) {
 	k, err := s.key.Append([]byte{}, key)
 	if err != nil {
@@ -179,16 +180,19 @@ func (w Windows[K, V]) Fetch(ctx context.Context, key K, from, to time.Time) ite
 	return w.store.rows(ctx, r)
 }
 
-// All is like Fetch for all keys. It iterates partition by partition, ordered by window and then key; sessions are
+// All iterates over the windows of all keys that start in [from, to), or over the sessions that overlap that range. A
+// zero time means unbounded. It iterates partition by partition, ordered by window and then key; sessions are
 // unordered. See [Store.Range] for paging and errors.
 func (w Windows[K, V]) All(ctx context.Context, from, to time.Time) iter.Seq2[Record[K, V], error] {
 	return w.store.rows(ctx, query.Request{Kind: query.All, Start: timeBound(from, math.MinInt64), End: timeBound(to, math.MaxInt64)})
 }
 
-// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+// Stale returns a copy of the query handle that may also read from a standby replica that lags by at most d. Such
+// queries stay available during rebalances and failover.
 func (w Windows[K, V]) Stale(d time.Duration) Windows[K, V] { return Windows[K, V]{w.store.Stale(d)} }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (w Windows[K, V]) After(records ...Origin) Windows[K, V] {
 	return Windows[K, V]{w.store.After(records...)}
 }

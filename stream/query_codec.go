@@ -119,7 +119,7 @@ func parsePosition(text string) ([]byte, error) {
 // decodePosition decodes the position of a list element.
 func decodePosition(b []byte) (any, error) {
 	if len(b) != 8 {
-		return nil, fmt.Errorf("invalid list position %q", b)
+		return nil, fmt.Errorf("invalid list position %q in a processor's List state: must be 8 bytes long", b)
 	}
 	return binary.BigEndian.Uint64(b), nil
 }

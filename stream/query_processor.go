@@ -14,48 +14,58 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// KeptValue runs interactive queries against a processor's Value state; see [App.KeptValue].
+// KeptValue is a read-only handle for querying a running app for the per-key value that a custom processor stores with
+// [Operator.Value]. Create it with [App.KeptValue].
 type KeptValue[K, V any] struct {
 	keySerde serde.Serde[K]
 	store    Store[string, V]
 }
 
-// KeptList runs interactive queries against a processor's List state; see [App.KeptList].
+// KeptList is a read-only handle for querying a running app for the per-key list that a custom processor stores with
+// [Operator.List]. Create it with [App.KeptList].
 type KeptList[K, V any] struct {
 	keySerde serde.Serde[K]
 	store    Store[string, V]
 }
 
-// KeptMap runs interactive queries against a processor's Map or Series state; see [App.KeptMap].
+// KeptMap is a read-only handle for querying a running app for the per-key map or time series that a custom processor
+// stores. K is the record key type; MK and MV are the key and value types of the map. Create it with [App.KeptMap] or
+// [App.KeptSeries].
 type KeptMap[K, MK, MV any] struct {
 	keySerde serde.Serde[K]
 	store    Store[MK, MV]
 }
 
-// KeptValue returns a handle for interactive queries on the Value state called name in the given processor. K is the
-// processor's key type. Queries fail if no such Value is declared or its types differ.
+// KeptValue returns a handle for interactive queries on the per-key value that a custom processor declared with
+// [Operator.Value]. processor is the name passed to [Stream.Process], name is the name of the state variable, and K is
+// the record key type. Queries fail if there is no such variable or its types differ.
 func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: a Value has no entry key
 	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewValue(name, s.value) })}
 }
 
-// KeptList returns a handle for interactive queries on a processor's List state; see [App.KeptValue].
+// KeptList returns a handle for interactive queries on the per-key list that a custom processor declared with
+// [Operator.List]. processor is the name passed to [Stream.Process], name is the name of the state variable, and K is
+// the record key type. Queries fail if there is no such variable or its types differ.
 func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: list positions are not returned
 	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewList(name, s.value) })}
 }
 
-// KeptMap returns a handle for interactive queries on a processor's Map state, whose entries have types MK and MV; see
-// [App.KeptValue].
+// KeptMap returns a handle for interactive queries on the per-key map, from MK to MV, that a custom processor declared
+// with [Operator.Map]. processor is the name passed to [Stream.Process], name is the name of the state variable, and K
+// is the record key type. Queries fail if there is no such variable or its types differ.
 func (a *App) KeptMap[K, MK, MV any](processor, name string) KeptMap[K, MK, MV] {
 	s, keySerde := processorStore[K, MK, MV](a, processor, name)
 	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewMap(name, s.key, s.value) })}
 }
 
-// KeptSeries returns a handle for interactive queries on a processor's Series state, presented as a map keyed by time;
-// see [App.KeptValue].
+// KeptSeries returns a handle for interactive queries on the per-key time series that a custom processor declared with
+// [Operator.Series], presented as a map keyed by time. processor is the name passed to [Stream.Process], name is the
+// name of the state variable, and K is the record key type. Queries fail if there is no such variable or its types
+// differ.
 func (a *App) KeptSeries[K, V any](processor, name string) KeptMap[K, time.Time, V] {
 	s, keySerde := processorStore[K, time.Time, V](a, processor, name)
 	s.key = serde.Time
@@ -130,7 +140,8 @@ func first[K, V any](rows iter.Seq2[Record[K, V], error]) (value V, ok bool, err
 	return value, false, nil
 }
 
-// All iterates over the list of key, in list order. See [Store.Range] for paging and errors.
+// All iterates in order over the elements of the list that the processor stores for key. See [Store.Range] for paging
+// and errors.
 func (l KeptList[K, V]) All(ctx context.Context, key K) iter.Seq2[V, error] {
 	return func(yield func(V, error) bool) {
 		for r, err := range entriesOf(ctx, l.store, l.keySerde, key, storedOrder) {
@@ -157,28 +168,34 @@ func (m KeptMap[K, MK, MV]) All(ctx context.Context, key K) iter.Seq2[Record[MK,
 	return entriesOf(ctx, m.store, m.keySerde, key, m.store.unbounded())
 }
 
-// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+// Stale returns a copy of the query handle that may also read from a standby replica that lags by at most d. Such
+// queries stay available during rebalances and failover.
 func (v KeptValue[K, V]) Stale(d time.Duration) KeptValue[K, V] { v.store.stale = d; return v }
 
-// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+// Stale returns a copy of the query handle that may also read from a standby replica that lags by at most d. Such
+// queries stay available during rebalances and failover.
 func (l KeptList[K, V]) Stale(d time.Duration) KeptList[K, V] { l.store.stale = d; return l }
 
-// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+// Stale returns a copy of the query handle that may also read from a standby replica that lags by at most d. Such
+// queries stay available during rebalances and failover.
 func (m KeptMap[K, MK, MV]) Stale(d time.Duration) KeptMap[K, MK, MV] { m.store.stale = d; return m }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (v KeptValue[K, V]) After(records ...Origin) KeptValue[K, V] {
 	v.store = v.store.After(records...)
 	return v
 }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (l KeptList[K, V]) After(records ...Origin) KeptList[K, V] {
 	l.store = l.store.After(records...)
 	return l
 }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (m KeptMap[K, MK, MV]) After(records ...Origin) KeptMap[K, MK, MV] {
 	m.store = m.store.After(records...)
 	return m

@@ -57,7 +57,7 @@ func (s Store[K, V]) scan(ctx context.Context, r query.Request, bounds scanRange
 	case s.err != nil:
 		return s.errorSeq(s.invalid())
 	case bounds.err != nil:
-		return s.errorSeq(s.wrapError(fmt.Errorf("cannot encode the keys: %w", bounds.err)))
+		return s.errorSeq(s.wrapError(fmt.Errorf("cannot encode the keys that bound the query range: %w", bounds.err)))
 	}
 	return func(yield func(Record[K, V], error) bool) {
 		for from, err := range s.pages(ctx, r, bounds.keys) {

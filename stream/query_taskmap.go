@@ -28,7 +28,8 @@ func (a *App) Shared[K, V any](m SharedMap[K, V]) TaskMap[K, V] {
 	return a.TaskMap[K, V](m.node.Name, sharedEntries)
 }
 
-// Fetch yields the entry for key from each task that has one.
+// Fetch looks up key in the map of every task (there is one task per input partition), and iterates over the entries
+// found. It yields at most one entry per task.
 func (m TaskMap[K, V]) Fetch(ctx context.Context, key K) iter.Seq2[Record[K, V], error] {
 	return m.store.scan(ctx, query.Request{Kind: query.TaskEntries}, m.store.singleKey(key))
 }
@@ -44,10 +45,12 @@ func (m TaskMap[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] {
 	return m.store.scan(ctx, query.Request{Kind: query.TaskEntries}, m.store.unbounded())
 }
 
-// Stale allows reads from standby replicas that lag by at most d; see [Store.Stale].
+// Stale returns a copy of the query handle that may also read from a standby replica that lags by at most d. Such
+// queries stay available during rebalances and failover.
 func (m TaskMap[K, V]) Stale(d time.Duration) TaskMap[K, V] { return TaskMap[K, V]{m.store.Stale(d)} }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (m TaskMap[K, V]) After(records ...Origin) TaskMap[K, V] {
 	return TaskMap[K, V]{m.store.After(records...)}
 }

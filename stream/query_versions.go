@@ -78,7 +78,8 @@ func (v Versions[K, V]) Stale(d time.Duration) Versions[K, V] {
 	return Versions[K, V]{v.store.Stale(d)}
 }
 
-// After makes queries wait until the given input records have been processed; see [Store.After].
+// After returns a copy of the query handle whose queries wait until the app has processed the given input records, each
+// identified by topic, partition and offset. Use it to read your own writes.
 func (v Versions[K, V]) After(records ...Origin) Versions[K, V] {
 	return Versions[K, V]{v.store.After(records...)}
 }

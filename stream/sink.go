@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	errOtherTopology = errors.New("the streams belong to different topologies")
+	errOtherTopology = errors.New("the streams belong to different topologies: create all inputs of an operator from one Topology")
 	errWindowLost    = errors.New("windowed results would be written without their windows: put the window in the key " +
 		"(SelectKeyRecord(stream.WindowKey)) or in the value (MapRecord)")
 )
@@ -44,7 +44,7 @@ func checkWindow(n *graph.Node) error {
 func openSink[K, V any](task *flow.Task, n *graph.Node, t Topic[K, V]) (flow.Push[K, V], error) {
 	topic, err := task.Out.Topic(t.Name)
 	if err != nil {
-		return nil, fmt.Errorf("sink %s: %w", n.Name, err)
+		return nil, fmt.Errorf("cannot open the output topic of sink %s: %w", n.Name, err)
 	}
 	sink := &operator.Sink[K, V]{
 		Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Partitioner: t.Partitioner.flow(), Topic: topic,
@@ -53,8 +53,8 @@ func openSink[K, V any](task *flow.Task, n *graph.Node, t Topic[K, V]) (flow.Pus
 	return sink.Push, nil
 }
 
-// Route writes each record to the topic that the function to returns for it. The topics must exist; a record for a
-// missing topic is handled by the stream's error policy.
+// Route writes each record to a topic chosen at run time: the given function receives the record and returns its
+// destination. The topics must exist; a record for a missing topic is handled by the stream's error policy.
 func (s Stream[K, V]) Route[_ OnDemand](to func(Record[K, V]) Topic[K, V]) {
 	n := s.h.top.graph.Add(graph.Sink, "route", "", s.h.at.node)
 	n.WindowLost = false
@@ -120,14 +120,14 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 			verr = errors.Join(verr, errSkipUnchangedOnStream)
 		}
 		if o.partitions < 0 {
-			verr = errors.Join(verr, fmt.Errorf("invalid partition count %d", o.partitions))
+			verr = errors.Join(verr, fmt.Errorf("invalid partition count %d for a repartition topic: must not be negative", o.partitions))
 		}
 		return errors.Join(kerr, verr, checkCustomPartitioner[K, V](out.CustomPartitioner), checkWindow(n))
 	}
 	attach(s.at, out, func(task *flow.Task) (flow.Push[K, V], error) {
 		topic, err := task.Out.Topic(task.App + "-" + name + "-repartition")
 		if err != nil {
-			return nil, fmt.Errorf("repartition %s: %w", name, err)
+			return nil, fmt.Errorf("cannot open the internal topic of repartition %s: %w", name, err)
 		}
 		key, _ := serdeOf[K](top)
 		value, _ := values()

@@ -27,7 +27,8 @@ func (s Stream[K, V]) Filter[_ OnDemand](keep func(V) bool) Stream[K, V] {
 	})}
 }
 
-// FilterRecord is like [Stream.Filter], but keep receives the whole record and is also called for tombstones.
+// FilterRecord keeps the records for which keep returns true. keep receives the whole [Record], including its key,
+// timestamp and headers. It is also called for tombstones, with Record.Deleted set.
 func (s Stream[K, V]) FilterRecord[_ OnDemand](keep func(Record[K, V]) bool) Stream[K, V] {
 	f := func(c *flow.Context, k K, v V) bool { return keep(recordOf(c, k, v)) }
 	return Stream[K, V]{addStateless(s.h, "filter", keep, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
@@ -42,7 +43,8 @@ func (s Stream[K, V]) Map[U any](f func(V) U) Stream[K, U] {
 	})}
 }
 
-// MapRecord is like [Stream.Map], but f receives the whole record. Tombstones are forwarded without calling f.
+// MapRecord replaces each value with the result of f, which receives the whole [Record], including its key, timestamp
+// and headers. Tombstones are forwarded without calling f.
 func (s Stream[K, V]) MapRecord[U any](f func(Record[K, V]) U) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) U { return f(recordOf(c, k, v)) }
 	return Stream[K, U]{addStateless(s.h, "map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
@@ -50,7 +52,8 @@ func (s Stream[K, V]) MapRecord[U any](f func(Record[K, V]) U) Stream[K, U] {
 	}).markWindowSeen()}
 }
 
-// TryMap is like [Stream.Map], but f may return an error, which is handled by the error policy; see [Stream.OnError].
+// TryMap replaces each value with the result of f, which may fail. The key is unchanged. An error from f is handled by
+// the stream's error policy; see [Stream.OnError].
 func (s Stream[K, V]) TryMap[U any](f func(V) (U, error)) Stream[K, U] {
 	g := func(_ *flow.Context, _ K, v V) (U, error) { return f(v) }
 	return Stream[K, U]{addStateless(s.h, "try-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
@@ -58,7 +61,9 @@ func (s Stream[K, V]) TryMap[U any](f func(V) (U, error)) Stream[K, U] {
 	})}
 }
 
-// TryMapRecord is like [Stream.TryMap], but f receives the whole record. Tombstones are forwarded without calling f.
+// TryMapRecord replaces each value with the result of f, which receives the whole [Record], including its key,
+// timestamp and headers. An error from f is handled by the stream's error policy; see [Stream.OnError]. Tombstones are
+// forwarded without calling f.
 func (s Stream[K, V]) TryMapRecord[U any](f func(Record[K, V]) (U, error)) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) (U, error) { return f(recordOf(c, k, v)) }
 	return Stream[K, U]{addStateless(s.h, "try-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
@@ -75,7 +80,8 @@ func (s Stream[K, V]) FlatMap[U any](f func(V) iter.Seq[U]) Stream[K, U] {
 	})}
 }
 
-// FlatMapRecord is like [Stream.FlatMap], but f receives the whole record and is also called for tombstones.
+// FlatMapRecord replaces each record with the zero or more values that f yields, all with the same key. f receives the
+// whole [Record], including its key, timestamp and headers. It is also called for tombstones, with Record.Deleted set.
 func (s Stream[K, V]) FlatMapRecord[U any](f func(Record[K, V]) iter.Seq[U]) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) iter.Seq[U] { return f(recordOf(c, k, v)) }
 	return Stream[K, U]{addStateless(s.h, "flat-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
@@ -98,12 +104,14 @@ func (s Stream[K, V]) DeleteWhen[_ OnDemand](gone func(V) bool) Stream[K, V] {
 }
 
 // SelectKey replaces each key with one computed from the value, without repartitioning. Tombstones have no value, so
-// they are dropped and counted.
+// they are dropped and counted in metrics.
 func (s Stream[K, V]) SelectKey[K2 any](key func(V) K2) Stream[K2, V] {
 	return Stream[K2, V]{selectKey(s.h, key, false, func(_ *flow.Context, _ K, v V) K2 { return key(v) })}
 }
 
-// SelectKeyRecord is like [Stream.SelectKey], but key receives the whole record and is also called for tombstones.
+// SelectKeyRecord replaces the key of each record, without repartitioning. The function key computes the new key, and
+// receives the whole [Record], including its key, timestamp and headers. It is also called for tombstones, with
+// Record.Deleted set.
 func (s Stream[K, V]) SelectKeyRecord[K2 any](key func(Record[K, V]) K2) Stream[K2, V] {
 	f := func(c *flow.Context, k K, v V) K2 { return key(recordOf(c, k, v)) }
 	return Stream[K2, V]{selectKey(s.h, key, true, f).markWindowSeen()}

@@ -14,51 +14,66 @@ var errNoInverse = errors.New("a table aggregation must be able to remove values
 
 // Summarize applies a built-in aggregate, such as aggregate.Sum, to the values of each key. Use aggregate.All to
 // compute several at once.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
 	t := aggregateByKey(g.from, "aggregate", name, foldOf(a, nil), opts)
 	checkAggregate(g.from.top, t.out.node, a)
 	return t
 }
 
-// Summarize applies an aggregate from package aggregate to each key and window. For hopping windows it is as fast as
-// AggregateMerged.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each key and window. Where
+// possible, overlapping (hopping) windows share partial aggregates, so that each record is added only once.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateWindows(w, "aggregate", name, foldOf(a, a.Merge), operator.Sliced[K, V, A], opts)
 	checkAggregate(w.h.top, t.out.node, a)
 	return t
 }
 
-// Summarize applies an aggregate from package aggregate to each session.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each key and session window.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateSessions(s, "aggregate", name, foldOf(a, a.Join), opts)
 	checkAggregate(s.h.top, t.out.node, a)
 	return t
 }
 
-// Summarize applies an aggregate from package aggregate to each key and window, in event-time order. It is as fast as
-// AggregateMerged.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each key and sliding window, in
+// event-time order. Each record is added only once, however many windows contain it.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregatePartials(s.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Sliding[K, V, A], opts)
 	checkAggregate(s.h.top, t.out.node, a)
 	return t
 }
 
-// Summarize applies an aggregate from package aggregate to each key and window.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each key and cumulative window.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregatePartials(w.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Cumulative[K, V, A], opts)
 	checkAggregate(w.h.top, t.out.node, a)
 	return t
 }
 
-// Summarize applies an aggregate from package aggregate to each key, and emits the result when a trigger fires.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each key, and emits the result
+// whenever a trigger of the global window fires.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (f Forever[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Stream[K, A] {
 	s := aggregateForever(f, name, foldOf(a, nil), opts)
 	checkAggregate(s.h.top, s.h.at.node, a)
 	return s
 }
 
-// Summarize applies an aggregate from package aggregate to the rows of each group. The aggregate must support removing
-// values, as Count, Sum and Average do.
+// Summarize computes a built-in aggregate, such as aggregate.Sum, over the values of each group of table rows. The
+// aggregate must support removing values, as Count, Sum and Average do.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
 	t := aggregateTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Update: a.Update}, opts)
 	checkAggregate(g.from.top, t.out.node, a)

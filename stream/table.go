@@ -78,7 +78,7 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 
 // Table reads topic t as a table, in a state store named after the topic. For each key, the record with the highest
 // offset wins; to order by timestamp instead, see [Stream.Newest]. Tombstones delete rows. Records without a key are
-// dropped and counted.
+// dropped and counted in metrics.
 //
 // Repeated calls for a topic return the same table; Build fails if their serdes, Timestamps functions or options
 // differ.

@@ -23,7 +23,7 @@ type GlobalTable[K, V any] struct {
 
 // GlobalTable reads all partitions of t on every instance and keeps the latest value of each key in the state
 // directory. Use it for small or slowly changing data, preferably in a compacted topic. Tombstones delete rows. Records
-// without a key are dropped and counted.
+// without a key are dropped and counted in metrics.
 //
 // Processing starts only after the table has caught up with the end offsets that t had at startup. Later changes apply
 // as they arrive, without regard to event time, so a record that is reprocessed after a restart may join a different
@@ -94,13 +94,15 @@ func checkGlobal[K, V any](t Topic[K, V], o sourceSettings, n *graph.Node) error
 // JoinGlobal is an inner join with a global table. For each record, it looks up the result of key in the current
 // contents of g. A record without a foreign key or a matching row produces no output, and neither does a change to g.
 //
-// Results keep the key, timestamp, headers and window of the record. Tombstones are dropped and counted. f receives its
-// own copy of the row.
+// Results keep the key, timestamp, headers and window of the record. Tombstones are dropped and counted in metrics. f
+// receives its own copy of the row.
 func (s Stream[K, V]) JoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](g GlobalTable[K2, V2], key F, f func(V, V2) R) Stream[K, R] {
 	return Stream[K, R]{joinGlobal(s.h, asValue, g, "join-global", any(key), f, operator.Joiner[V, V2, R]{Pair: f})}
 }
 
-// JoinGlobalRecord is like [Stream.JoinGlobal], but key and f receive the whole record.
+// JoinGlobalRecord is an inner join of the stream with the global table g, which is replicated on every instance. For
+// each record, the function key returns the key to look up in g, and f computes the result. A record without a matching
+// row produces no output. Each function receives the whole [Record], including its key, timestamp and headers.
 func (s Stream[K, V]) JoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	g GlobalTable[K2, V2], key F, f func(Record[K, V], V2) R,
 ) Stream[K, R] {
@@ -108,14 +110,18 @@ func (s Stream[K, V]) JoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V],
 	return Stream[K, R]{joinGlobal(s.h, asRecord, g, "join-global", any(key), f, joiner).markWindowSeen()}
 }
 
-// LeftJoinGlobal is like [Stream.JoinGlobal], but keeps records without a matching row. f receives nil for them.
+// LeftJoinGlobal is a left join of the stream with the global table g, which is replicated on every instance. For each
+// record, the function key returns the key to look up in g, and f computes the result. f receives nil if there is no
+// matching row. Changes to g produce no output.
 func (s Stream[K, V]) LeftJoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](
 	g GlobalTable[K2, V2], key F, f func(V, *V2) R,
 ) Stream[K, R] {
 	return Stream[K, R]{joinGlobal(s.h, asValue, g, "left-join-global", any(key), f, leftJoiner(f))}
 }
 
-// LeftJoinGlobalRecord is like [Stream.LeftJoinGlobal], but key and f receive the whole record.
+// LeftJoinGlobalRecord is a left join of the stream with the global table g, which is replicated on every instance. For
+// each record, the function key returns the key to look up in g, and f computes the result. f receives nil if there is
+// no matching row. Each function receives the whole [Record], including its key, timestamp and headers.
 func (s Stream[K, V]) LeftJoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	g GlobalTable[K2, V2], key F, f func(Record[K, V], *V2) R,
 ) Stream[K, R] {

@@ -35,7 +35,9 @@ func (t Table[K, V]) GroupBy[K2 any](name string, key func(V) K2, opts ...TopicO
 	return regroup(t, name, key, ofRow[K](key), opts)
 }
 
-// GroupByRecord is like [Table.GroupBy], but the function also receives the row's key, timestamp and headers.
+// GroupByRecord groups the rows of the table by a new key, so that they can be aggregated. Changes are sent through the
+// repartition topic called name. The function key computes the new key and must be deterministic. It receives the whole
+// [Record], including its key, timestamp and headers.
 func (t Table[K, V]) GroupByRecord[K2 any](name string, key func(Record[K, V]) K2, opts ...TopicOption) GroupedTable[K2, V] {
 	return regroup(t, name, key, ofRecord(key), opts)
 }
@@ -74,6 +76,8 @@ func (g GroupedTable[K, V]) Count[_ OnDemand](name string, opts ...state.Option)
 
 // Reduce combines the row values of each group. Both functions receive the current aggregate first: add is called with
 // a value that enters the group, and remove with a value that leaves it.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Reduce[_ OnDemand](name string, add, remove func(V, V) V, opts ...state.Option) Table[K, V] {
 	t := aggregateTable(g, "reduce-table", name, operator.Regrouping[V, V]{
 		First: func(v V) V { return v }, Add: add, Remove: remove,
@@ -85,6 +89,8 @@ func (g GroupedTable[K, V]) Reduce[_ OnDemand](name string, add, remove func(V, 
 // Aggregate maintains one aggregate per group, starting from zero(). When a row changes, remove is called with its old
 // value and then add with its new value; if both are in the same group, the result is updated once. Removing the last
 // row deletes the group without calling remove. Both functions may modify and return the aggregate.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Aggregate[A any](
 	name string, zero func() A, add, remove func(A, V) A, opts ...state.Option,
 ) Table[K, A] {

@@ -13,13 +13,13 @@ type UpdateOption struct {
 	every time.Duration
 }
 
-// Every rate-limits table updates to one per key per d of event time. The first change is emitted immediately. Later
-// changes are suppressed until the watermark has advanced by d; the latest of them is then emitted, timestamped with
-// the end of the interval.
+// Every returns an option for [Table.Updates] that limits the update rate: each key emits at most one update in an
+// event-time interval of length d. The first change is emitted immediately. Later changes are suppressed until the
+// watermark has advanced by d; the latest of them is then emitted, timestamped with the end of the interval.
 //
 // Suppressed updates are kept in the state store called name, so they survive crashes and restarts. They stay there
-// while the watermark is stalled, and are flushed at the end of a bounded run. d must be a whole number of
-// milliseconds.
+// while the watermark is stalled, and are flushed at the end of a bounded run ([App.RunUntilEnd]). d must be a whole
+// number of milliseconds.
 func Every(name string, d time.Duration) UpdateOption { return UpdateOption{name, d} }
 
 // rateLimit applies the Every option o to a stream of table updates.

@@ -13,7 +13,8 @@ func (t Table[K, V]) Filter[_ OnDemand](keep func(V) bool) Table[K, V] {
 	return filterTable(t, keep, ofRow[K](keep))
 }
 
-// FilterRecord is like [Table.Filter], but keep also receives the row's key, timestamp and headers.
+// FilterRecord keeps the rows for which keep returns true. keep receives the whole [Record], including its key,
+// timestamp and headers. A row that stops matching is deleted from the result.
 func (t Table[K, V]) FilterRecord[_ OnDemand](keep func(Record[K, V]) bool) Table[K, V] {
 	return filterTable(t, keep, ofRecord(keep))
 }
@@ -50,7 +51,8 @@ func (t Table[K, V]) Map[U any](f func(V) U) Table[K, U] {
 	return mapTable(t, f, ofRow[K](f))
 }
 
-// MapRecord is like [Table.Map], but f also receives the row's key, timestamp and headers.
+// MapRecord returns a table in which each value is replaced by the result of f. f must be deterministic, and receives
+// the whole [Record], including its key, timestamp and headers.
 func (t Table[K, V]) MapRecord[U any](f func(Record[K, V]) U) Table[K, U] {
 	return mapTable(t, f, ofRecord(f))
 }

@@ -23,8 +23,8 @@ type VersionedTable[K, V any] struct {
 // watermark minus retention, and the last version before that.
 //
 // Versions are ordered by timestamp regardless of arrival order; for equal timestamps, the last record wins. A
-// tombstone ends the previous version at its timestamp. A record more than retention behind its carried watermark is
-// dropped and counted as late.
+// tombstone ends the previous version at its timestamp. A record more than retention behind the watermark of its source
+// partition (at the time it was read) is dropped and counted as late.
 //
 // Each update reads the key's entire history and rewrites the affected chunks, so keep retention short for keys that
 // change often.
@@ -74,13 +74,17 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 // an idle timeout on its source; otherwise records wait for its next update.
 //
 // Results keep the key, timestamp and headers of the record. Records without a key, tombstones and records more than
-// grace behind their carried watermark are dropped and counted. grace must not exceed the retention of t.
+// grace behind the watermark of their source partition (at the time they were read) are dropped and counted in metrics.
+// grace must not exceed the retention of t.
 func (s Stream[K, V]) JoinAsOf[V2, R any](name string, t VersionedTable[K, V2], grace time.Duration, f func(V, V2) R) Stream[K, R] {
 	return joinAsOf(s.h, t, name, grace, true, f, func(v V, row *V2) R { return f(v, *row) })
 }
 
-// LeftJoinAsOf is like [Stream.JoinAsOf], but keeps records whose key had no value at their timestamp. f receives nil
-// for them.
+// LeftJoinAsOf is a left temporal join: it joins each record with the value that its key had in t at the record's
+// timestamp. f computes the result, and receives nil if the key had no value then.
+//
+// To allow for delayed table updates, records wait in the state store called name until the watermark passes their
+// timestamp plus grace. See [Stream.JoinAsOf] for ordering and dropped records.
 func (s Stream[K, V]) LeftJoinAsOf[V2, R any](name string, t VersionedTable[K, V2], grace time.Duration, f func(V, *V2) R) Stream[K, R] {
 	return joinAsOf(s.h, t, name, grace, false, f, f)
 }

@@ -44,8 +44,9 @@ type topicSettings struct {
 // Partitions sets the partition count of a repartition topic. By default it matches the upstream input topics.
 func Partitions(n int) TopicOption { return func(s *topicSettings) { s.partitions = n } }
 
-// SkipUnchanged is an option for [Table.GroupBy] that does not send updates whose new value equals the old one, as when
-// a bid does not change the maximum. Skipped updates do not change the timestamp or headers of their group either.
+// SkipUnchanged is an option for [Table.GroupBy] that reduces repartition traffic: a row update whose new value equals
+// the old one is not sent to the repartition topic. Skipped updates do not change the timestamp or headers of their
+// group either.
 func SkipUnchanged() TopicOption { return func(s *topicSettings) { s.skipsUnchanged = true } }
 
 var errSkipUnchangedOnStream = errors.New("SkipUnchanged applies only to Table.GroupBy, not to streams")

@@ -23,7 +23,8 @@ func NewTopicPattern[K, V any](pattern string, key serde.Serde[K], value serde.S
 	return TopicPattern[K, V]{pattern, NewTopic("", key, value)}
 }
 
-// Timestamps sets the timestamp extractor for all matching topics; see [Topic.Timestamps].
+// Timestamps returns a copy of the pattern in which f extracts the event time from each record's value, for all
+// matching topics. By default, event time is the Kafka record timestamp.
 func (p TopicPattern[K, V]) Timestamps(f func(V) time.Time) TopicPattern[K, V] {
 	p.template = p.template.Timestamps(f)
 	return p

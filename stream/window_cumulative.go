@@ -28,6 +28,8 @@ func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) W
 
 // Reduce combines the values of each key and window with f. f must be associative, because values are reduced within
 // each step before the steps are combined.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
 	t := aggregatePartials(w.partialWindows, "reduce", name, reduceOf(f), operator.Cumulative[K, V, V], opts)
 	requireFuncs(w.h.top, t.out.node, f)
@@ -39,15 +41,22 @@ func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts .
 //
 // A value that arrives while earlier windows are still open is buffered in state until they close; AggregateMerged
 // needs less state. To detect failures early, add is also called once with a fresh zero() when such a value arrives.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateCumulativeValues(w, name, aggregateOf(zero, add, nil), lazyValueSerde[V](w.h.top), opts)
 	requireFuncs(w.h.top, t.out.node, zero, add)
 	return t
 }
 
-// AggregateMerged is like Aggregate, but stores one partial aggregate per step instead of buffering values. merge
-// combines two partial aggregates, the earlier one first, and may modify and return either argument. zero() must be the
-// identity of merge.
+// AggregateMerged computes one aggregate per key and cumulative window. add folds each value into a partial aggregate,
+// one for each step by which the window grows, and windows are built by merging these. Unlike Aggregate, it stores no
+// input values.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -31,6 +31,8 @@ func (w Windowed[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Win
 }
 
 // Reduce combines the values of each key and window. f receives the current aggregate and the new value.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
 	t := aggregateWindows(w, "reduce", name, reduceOf(f), nil, opts)
 	requireFuncs(w.h.top, t.out.node, f)
@@ -45,12 +47,14 @@ func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A,
 	return t
 }
 
-// AggregateMerged is like Aggregate, but faster for hopping windows: each record is folded once into a time slice, and
-// slices are merged when a window closes. This optimization applies if only Final is used and the window size is a
-// multiple of the advance.
+// AggregateMerged computes one aggregate per key and window, folding values in with add. It is optimized for hopping
+// windows: each record is folded once into a time slice that overlapping windows share, and slices are merged when a
+// window closes. This optimization applies if only Final is used and the window size is a multiple of the advance.
 //
 // merge combines two partial aggregates, the earlier one first, so records in different slices are not combined in
 // arrival order. It may modify and return either argument. zero() must be the identity of merge.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

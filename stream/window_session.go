@@ -25,6 +25,8 @@ func (s Sessions[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Win
 
 // Reduce combines the values of each session with f. When a record bridges sessions, their aggregates are combined in
 // time order, and the record's value is added last.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
 	t := aggregateSessions(s, "reduce", name, reduceOf(f), opts)
 	requireFuncs(s.h.top, t.out.node, f)
@@ -33,6 +35,8 @@ func (s Sessions[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...
 
 // Aggregate folds the values of each session with add, starting from zero(). When a record bridges two sessions, merge
 // combines their aggregates, with the earlier session as its first argument. add and merge may modify their arguments.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Aggregate[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {

@@ -27,6 +27,8 @@ func (s Sliding[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Wind
 
 // Reduce combines the values of each key and window in event-time order. f must be associative, because it also
 // combines partial results. It may modify its arguments.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
 	t := aggregatePartials(s.partialWindows, "reduce", name, reduceOf(f), operator.Sliding[K, V, V], opts)
 	requireFuncs(s.h.top, t.out.node, f)
@@ -38,15 +40,21 @@ func (s Sliding[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...s
 //
 // All values are stored, and each window folds all of its values when it closes, so AggregateMerged is much cheaper. To
 // detect failures early, add is also called once with a fresh zero() when a value arrives.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateSlidingValues(s, name, aggregateOf(zero, add, nil), lazyValueSerde[V](s.h.top), opts)
 	requireFuncs(s.h.top, t.out.node, zero, add)
 	return t
 }
 
-// AggregateMerged is like Aggregate, but folds each record only once. A window then costs a few merge calls, regardless
-// of its record count. merge combines two partial aggregates, the earlier one first, and may modify and return either
-// argument. zero() must be the identity of merge.
+// AggregateMerged computes one aggregate per key and sliding window. add folds each value once into a partial
+// aggregate. A window then costs a few merge calls, regardless of its record count.
+//
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates, the
+// earlier one first, and may modify and return either argument.
+//
+// The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
