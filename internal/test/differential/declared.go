@@ -11,21 +11,21 @@ type difference struct {
 }
 
 const (
-	everywhere   = "semantics.md: What holds everywhere"
-	updates      = "semantics.md: Updates of tables"
-	windowed     = "semantics.md: Windows and sessions"
-	processes    = "semantics.md: Process"
-	deduplicated = "semantics.md: Deduplicate"
-	sliding      = "semantics.md: Sliding windows"
-	newest       = "semantics.md: Newest"
-	windowTabled = "semantics-tables.md: Tables of windows"
-	groups       = "semantics-tables.md: GroupBy, Count, Reduce and Aggregate"
-	filters      = "semantics-tables.md: Filter and Map"
-	tableJoins   = "semantics-tables.md: Join, LeftJoin and OuterJoin of tables"
-	joined       = "semantics-joins.md: Stream-stream joins"
-	foreign      = "semantics-joins.md: Foreign-key joins of tables"
-	cogrouped    = "semantics-aggregates.md: Cogroup"
-	asOf         = "semantics-joins.md: As-of joins"
+	everywhere   = "reference/time.md: Watermarks and late records"
+	updates      = "reference/tables.md: Updates"
+	windowed     = "reference/windows.md: Fixed windows and sessions"
+	processes    = "reference/processors.md: Process"
+	deduplicated = "reference/streams.md: Deduplicate"
+	sliding      = "reference/windows.md: Sliding windows"
+	newest       = "reference/streams.md: Newest"
+	windowTabled = "reference/tables.md: Windowed tables"
+	groups       = "reference/aggregations.md: Table aggregates"
+	filters      = "reference/tables.md: Filter and Map"
+	tableJoins   = "reference/joins.md: Table-table joins"
+	joined       = "reference/joins.md: Stream-stream joins"
+	foreign      = "reference/joins.md: Foreign-key joins"
+	cogrouped    = "reference/aggregations.md: Cogroup"
+	asOf         = "reference/joins.md: As-of joins"
 )
 
 var declared = []difference{

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-const page = "../../../docs/from-kafka-streams.md"
+const page = "../../../docs/guides/from-kafka-streams.md"
 
 // classes are those whose methods the page lists, each under a heading.
 var classes = []string{

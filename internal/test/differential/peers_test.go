@@ -39,7 +39,7 @@ func TestDeclaredSections(t *testing.T) {
 	for _, d := range declared {
 		page, heading, ok := strings.Cut(d.section, ": ")
 		require.True(t, ok, d.section)
-		require.True(t, strings.HasPrefix(page, "semantics"), "%s is no page of semantics", page)
+		require.True(t, strings.HasPrefix(page, "reference/"), "%s is not a reference page", page)
 		text, err := os.ReadFile("../../../docs/" + page)
 		require.NoError(t, err)
 		require.True(t, regexp.MustCompile(`(?m)^##+ \Q`+heading+`\E$`).Match(text), "%s has no section %q", page, heading)

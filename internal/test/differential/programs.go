@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// programs are those that docs/from-kafka-streams.md shows, beside their halves in kstreams/Programs.java.
+// programs are those that docs/guides/from-kafka-streams.md shows, beside their halves in kstreams/Programs.java.
 var programs = builds{"program-words": words, "program-busy": busy, "program-changes": customerChanges}
 
 // Words: how often each occurs.

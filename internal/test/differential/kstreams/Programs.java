@@ -16,7 +16,7 @@ import org.apache.kafka.streams.state.Stores;
 
 import static peers.Functions.*;
 
-/** The programs that docs/from-kafka-streams.md shows. */
+/** The programs that docs/guides/from-kafka-streams.md shows. */
 final class Programs {
     static void add(Map<String, Consumer<StreamsBuilder>> all) {
         all.put("program-words", Programs::words);
