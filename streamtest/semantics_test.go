@@ -10,27 +10,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The examples of docs/semantics*.md stand in transcripts, and so are what happens.
-func TestExamplesOfSemantics(t *testing.T) {
-	pages, err := filepath.Glob("../docs/semantics*.md")
-	require.NoError(t, err)
-	var doc strings.Builder
-	for _, p := range pages {
-		text, err := os.ReadFile(p)
+// Every transcript and Go example in docs/reference must be an excerpt of a file that the tests run.
+func TestReferenceExamplesMatchTests(t *testing.T) {
+	read := func(pattern string) string {
+		files, err := filepath.Glob(pattern)
 		require.NoError(t, err)
-		doc.Write(text)
+		var all strings.Builder
+		for _, f := range files {
+			text, err := os.ReadFile(f)
+			require.NoError(t, err)
+			all.Write(text)
+		}
+		return strings.ReplaceAll(all.String(), "\t", "") // the pages indent Go excerpts differently
 	}
-	files, err := filepath.Glob("testdata/scenarios/*.txt")
-	require.NoError(t, err)
-	var transcripts strings.Builder
-	for _, f := range files {
-		text, err := os.ReadFile(f)
-		require.NoError(t, err)
-		transcripts.Write(text)
-	}
-	examples := regexp.MustCompile("(?s)```transcript\n(.*?)```").FindAllStringSubmatch(doc.String(), -1)
-	require.NotEmpty(t, examples)
-	for _, e := range examples {
-		require.True(t, strings.Contains(transcripts.String(), e[1]), "no transcript holds this:\n%s", e[1])
+	pages := read("../docs/reference/*.md")
+	for language, pattern := range map[string]string{"transcript": "testdata/scenarios/*.txt", "go": "example_reference_test.go"} {
+		source := read(pattern)
+		examples := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(pages, -1)
+		require.NotEmpty(t, examples)
+		for _, e := range examples {
+			require.True(t, strings.Contains(source, e[1]), "example not found in %s:\n%s", pattern, e[1])
+		}
 	}
 }
