@@ -72,7 +72,7 @@ func (o KeyOrder) BetweenEncoded(from, to []byte) (k KeyRange, err error) {
 			}
 		}
 		if err != nil {
-			return k, fmt.Errorf("%w: cannot decode a bound of the range: %w", ErrRejected, err)
+			return k, fmt.Errorf("%w: cannot decode the start or end key of the range query: %w", ErrRejected, err)
 		}
 		return o.Between(bounds[0], bounds[1]), nil
 	case o.signed:

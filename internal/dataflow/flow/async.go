@@ -23,7 +23,7 @@ type Holder interface {
 // Inline is a synchronous Executor: each Wait runs one scheduled call.
 type Inline struct{ calls []func() }
 
-var errNoPendingCalls = errors.New("no pending asynchronous call to wait for")
+var errNoPendingCalls = errors.New("internal error: the task waited for an asynchronous call, but none is pending")
 
 // Go implements Executor.
 func (e *Inline) Go(f func()) { e.calls = append(e.calls, f) }

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrFenced is returned for a write under a Claim that a newer claim has superseded.
-var ErrFenced = errors.New("fenced: another instance now writes this partition")
+var ErrFenced = errors.New("fenced: another instance now writes this partition to the sink database")
 
 // A Database is the untyped interface to a database sink. It decodes the sink's changelog records, so callers need not
 // know their types.

@@ -44,7 +44,7 @@ func (c *Context) AppendEntry(dst []byte) []byte {
 // ReadEntry restores the Context from a record of a database sink's changelog.
 func (c *Context) ReadEntry(rec *kgo.Record) error {
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != EntryHeader {
-		return errors.New("the record was not written by this application")
+		return errors.New("database sink changelog lacks Weir's record header: the record was not written by this application")
 	}
 	r := Reader{Rest: rec.Headers[0].Value}
 	flags := r.Byte()

@@ -192,7 +192,8 @@ func (c *Context) decodeMarks(headers []kgo.RecordHeader) (marks []failureMark) 
 		return nil
 	}
 	if err := json.Unmarshal(headers[len(headers)-1].Value, &marks); err != nil {
-		c.Task.Log.Warn("ignoring an invalid value in a reserved header", "header", headerMarks, "record", c.Where(), "error", err)
+		c.Task.Log.Warn("ignoring invalid JSON in the header that records which operators failed on a table row",
+			"header", headerMarks, "record", c.Where(), "error", err)
 		return nil
 	}
 	return marks

@@ -133,7 +133,8 @@ func (c *Context) findRoute() *Route {
 func (c *Context) resolveRoute(header []byte) *Route {
 	var site FailureSite
 	if err := json.Unmarshal(header, &site); err != nil {
-		c.Task.Log.Warn("redriven record has an invalid route header; processing it as a new record", "record", c.Where(), "error", err)
+		c.Task.Log.Warn("a record redriven from a dead-letter topic has an invalid route header; processing it as a new record",
+			"record", c.Where(), "error", err)
 		return nil
 	}
 	if site.App != c.Task.App {
@@ -145,8 +146,8 @@ func (c *Context) resolveRoute(header []byte) *Route {
 			"which may produce duplicates", "record", c.Where(), "operator", site.Operator)
 	}
 	if len(route.Inexact) > 0 {
-		c.Task.Log.Warn("redriven record passes stateful operators that have already processed it; check their results for "+
-			"repeated or missing updates", "record", c.Where(), "operators", route.Inexact)
+		c.Task.Log.Warn("dead-letter redrive: the redriven record passes stateful operators that have already processed it; "+
+			"check their results for repeated or missing updates", "record", c.Where(), "operators", route.Inexact)
 	}
 	return route
 }

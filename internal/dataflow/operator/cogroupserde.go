@@ -34,7 +34,7 @@ func (s cogroupSerde[A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {
 func (s cogroupSerde[A]) Decode(src []byte) (Contribution[A], error) {
 	n, size := binary.Uvarint(src)
 	if size <= 0 || n >= uint64(len(s.streams)) {
-		return nil, fmt.Errorf("stored value belongs to none of the %d cogrouped streams", len(s.streams))
+		return nil, fmt.Errorf("cannot decode cogroup state: the stored value belongs to none of the %d cogrouped streams", len(s.streams))
 	}
 	return s.streams[n].Decode(src[size:])
 }

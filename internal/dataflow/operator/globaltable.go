@@ -57,7 +57,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 	if !g.raw {
 		var err error
 		if key, err = s.Key.Append(nil, k); err != nil {
-			c.Reject(s.Policy, s.Node, flow.Undecodable, fmt.Errorf("cannot re-encode the key: %w", err), 1)
+			c.Reject(s.Policy, s.Node, flow.Undecodable, fmt.Errorf("cannot re-encode the key of a global table record: %w", err), 1)
 			return state.Change{}, false
 		}
 	}
@@ -109,7 +109,7 @@ func (g *Global[K, V]) Each(f func(key, value any) bool) error {
 	return g.spec.Store.All(func(key, row []byte) (bool, error) {
 		k, err := g.spec.Key.Decode(key)
 		if err != nil {
-			return false, fmt.Errorf("cannot decode the key %q: %w", key, err)
+			return false, fmt.Errorf("cannot decode the key %q of a global table row: %w", key, err)
 		}
 		v, err := g.spec.Value.Decode(row)
 		if err != nil {

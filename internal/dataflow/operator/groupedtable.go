@@ -184,12 +184,12 @@ func (op *groupedTable[K, V, A]) foldUpdate(g Group[A], ch Change[V]) Group[A] {
 	}
 	extra, err := op.extra.Decode(flow.View(g.Extra))
 	if err != nil {
-		panic(fmt.Errorf("cannot decode the terms of a floating-point sum: %w", err))
+		panic(fmt.Errorf("cannot decode the stored state of a floating-point sum aggregate: %w", err))
 	}
 	g.Value, extra = op.regrouping.Update(g.Value, extra, ch.Old.Value, ch.New.Value, ch.Old.Present, ch.New.Present)
 	encoded, err := op.extra.Append(nil, extra)
 	if err != nil {
-		panic(fmt.Errorf("cannot encode the terms of a floating-point sum: %w", err))
+		panic(fmt.Errorf("cannot encode the state of a floating-point sum aggregate: %w", err))
 	}
 	g.Extra = string(encoded)
 	return g

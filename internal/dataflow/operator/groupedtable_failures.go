@@ -36,7 +36,8 @@ const ledgerHeader = "weir-failed-change"
 
 func (l ledger[V, A]) check(err error) bool {
 	if err != nil {
-		l.c.Fail(fmt.Errorf("operator %s: cannot track the failed changes of group %q: %w", l.c.Task.Names[l.rows.node], l.group.Key(), err))
+		l.c.Fail(fmt.Errorf("operator %s: cannot track which row updates failed to aggregate for grouping key %q: %w",
+			l.c.Task.Names[l.rows.node], l.group.Key(), err))
 	}
 	return err == nil
 }

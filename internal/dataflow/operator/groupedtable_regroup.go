@@ -107,7 +107,7 @@ func (s ChangeSerde[V]) Decode(src []byte) (ch Change[V], err error) {
 	if flags&hasOld != 0 {
 		var old []byte
 		if old, rest, ch.Old.Present = cutSized(rest); !ch.Old.Present {
-			return ch, errors.New("truncated table change record")
+			return ch, errors.New("cannot decode a table change record: the data is truncated")
 		}
 		if ch.Old.Value, err = s.Value.Decode(old); err != nil {
 			return ch, err

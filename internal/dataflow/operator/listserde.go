@@ -29,7 +29,7 @@ func (s listSerde[V]) Decode(src []byte) (list []V, err error) {
 	for len(src) > 0 {
 		value, rest, ok := cutSized(src)
 		if !ok {
-			return nil, errors.New("truncated list of values")
+			return nil, errors.New("cannot decode a stored list of values: the data is truncated")
 		}
 		v, err := s.of.Decode(value)
 		if err != nil {

@@ -58,14 +58,14 @@ func (s joinRecordSerde[L, R]) Append(dst []byte, w joinRecord[L, R]) ([]byte, e
 // Decode implements serde.Serde.
 func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error) {
 	if len(src) == 0 {
-		return w, errors.New("empty join buffer record")
+		return w, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty")
 	}
 	if src[0]&^knownJoinFlags != 0 {
 		return w, fmt.Errorf("join buffer record has unknown flags %#x: written by a newer version of Weir", src[0])
 	}
 	lag, n := binary.Varint(src[1:])
 	if n <= 0 {
-		return w, errors.New("truncated join buffer record")
+		return w, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated")
 	}
 	w.lag, w.matched = lag, src[0]&isMatched != 0
 	if value := src[1+n:]; src[0]&isRight != 0 {

@@ -135,7 +135,7 @@ func (b *backlog) observe(r *kgo.Record, writers []watermark.Progress) error {
 	for list := r.Headers[0].Value; len(list) > 0; {
 		w, n := binary.Uvarint(list)
 		if n <= 0 {
-			return fmt.Errorf("header %s is not a list of task numbers", flow.ControlHeader)
+			return fmt.Errorf("watermark record header %s is not a list of task numbers", flow.ControlHeader)
 		}
 		behind, list = append(behind, w), list[n:]
 	}

@@ -17,7 +17,7 @@ func (t *Task) LogPendingTimers() {
 		log := t.flow.Log.With("task", t.ID, "operator", o.node.Name)
 		next, deferred, err := store.PendingTimers()
 		if err != nil {
-			log.Warn("cannot read which timers the bounded run leaves pending", "error", err)
+			log.Warn("cannot list the timers that are still pending at the end of the bounded run", "error", err)
 			continue
 		}
 		if next != math.MaxInt64 {

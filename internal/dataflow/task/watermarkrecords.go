@@ -60,7 +60,7 @@ func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 		}
 		topic, err := out.Topic(name)
 		if err != nil {
-			failed = fmt.Errorf("writing watermark records: %w", err)
+			failed = fmt.Errorf("cannot write watermark records to a repartition topic: %w", err)
 			return
 		}
 		value := watermark.AppendControl(nil, ps)

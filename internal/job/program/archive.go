@@ -75,7 +75,7 @@ func Write(file string, job describe.Job, binaries map[string]string) (m *Manife
 	slices.SortFunc(m.Binaries, func(a, b Binary) int { return strings.Compare(a.Platform(), b.Platform()) })
 	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".new-")
 	if err != nil {
-		return nil, fmt.Errorf("cannot write the package: %w", err)
+		return nil, fmt.Errorf("cannot write the job package file: %w", err)
 	}
 	defer func() {
 		if err != nil {
@@ -83,7 +83,7 @@ func Write(file string, job describe.Job, binaries map[string]string) (m *Manife
 		}
 	}()
 	if err := errors.Join(m.write(f, binaries), f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
-		return nil, fmt.Errorf("cannot write the package: %w", err)
+		return nil, fmt.Errorf("cannot write the job package file: %w", err)
 	}
 	return m, os.Rename(f.Name(), file)
 }
@@ -180,7 +180,7 @@ func verify(z *zip.Reader) (*Manifest, error) {
 	for _, b := range m.Binaries {
 		f, err := z.Open(b.File)
 		if err != nil {
-			return nil, fmt.Errorf("%s is missing from the package; rebuild the package", b.File)
+			return nil, fmt.Errorf("binary %s is missing from the package; rebuild the job package with streamrun build", b.File)
 		}
 		h := sha256.New()
 		n, err := io.Copy(h, io.LimitReader(f, maxBinary))
@@ -232,7 +232,7 @@ func (m *Manifest) Extract(file, dir, goos, arch string) (string, error) {
 	h := sha256.New()
 	_, err = io.Copy(io.MultiWriter(to, h), from)
 	if err := errors.Join(err, from.Close(), to.Close()); err != nil {
-		return "", fmt.Errorf("cannot unpack %s: %w", file, err)
+		return "", fmt.Errorf("cannot unpack job package %s: %w", file, err)
 	}
 	if hex.EncodeToString(h.Sum(nil)) != m.Binaries[i].SHA256 {
 		return "", fmt.Errorf("%s: %w", file, errChecksum(m.Binaries[i].File))

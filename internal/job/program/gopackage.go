@@ -42,7 +42,7 @@ func Find(ctx context.Context, target string) (*Package, error) {
 	}
 	var p Package
 	if err := json.Unmarshal(out, &p); err != nil {
-		return nil, fmt.Errorf("%s matches several packages; specify exactly one", target)
+		return nil, fmt.Errorf("path %s matches several packages; specify exactly one Go package", target)
 	}
 	if !slices.Contains(p.Deps, Module+"/stream") {
 		if _, err := goCommand(ctx, dir, "build", "-o", os.DevNull, pattern); err != nil { // a syntax error can hide imports

@@ -54,7 +54,8 @@ func fetchCommitted(
 			for _, p := range t.Partitions {
 				o, err := committed(name, p)
 				if err != nil {
-					return nil, fmt.Errorf("group %s, topic %s, partition %d: committed offset: %w", group, name, p.Partition, err)
+					return nil, fmt.Errorf("group %s, topic %s, partition %d: cannot read the committed offset: %w",
+						group, name, p.Partition, err)
 				}
 				got[name][p.Partition] = o
 			}

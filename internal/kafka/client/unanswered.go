@@ -44,7 +44,8 @@ func (c *Client) Usable() error {
 }
 
 // ErrUnansweredEndTxn means that a producer must be replaced before it begins another transaction.
-var ErrUnansweredEndTxn = errors.New("an EndTxn request got no response and could still end the next transaction")
+var ErrUnansweredEndTxn = errors.New("an EndTxn request got no response; if it reaches the broker late, " +
+	"it could commit or abort the next transaction")
 
 // A TxnGuard protects a transactional producer against late EndTxn requests on brokers without transaction.version 2,
 // where successive transactions share a producer epoch. It must be registered with kgo.WithHooks.

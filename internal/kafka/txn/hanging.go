@@ -154,7 +154,7 @@ func brokerMaxTimeout(ctx context.Context, admin *kadm.Client) (time.Duration, e
 			}
 			ms, err := strconv.ParseInt(c.MaybeValue(), 10, 64)
 			if err != nil {
-				return 0, fmt.Errorf("broker %s: transaction.max.timeout.ms is %q: %w", broker.Name, c.MaybeValue(), err)
+				return 0, fmt.Errorf("broker %s: cannot parse transaction.max.timeout.ms value %q: %w", broker.Name, c.MaybeValue(), err)
 			}
 			longest = max(longest, time.Duration(ms)*time.Millisecond)
 		}
@@ -178,7 +178,7 @@ func Abort(ctx context.Context, admin *kadm.Client, o Open) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write the abort marker: %w", err)
+		return fmt.Errorf("cannot write the abort marker for a hanging transaction: %w", err)
 	}
 	return nil
 }

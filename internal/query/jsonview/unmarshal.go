@@ -36,7 +36,7 @@ func unmarshalSpecial(dec *jsontext.Decoder, pointer any) error {
 			return err
 		}
 		if s.Start == nil || s.End == nil {
-			return errors.New("a window span needs start and end")
+			return errors.New("the JSON object for a time window must have both \"start\" and \"end\" fields")
 		}
 		*p = window.NewSpan(*s.Start, *s.End)
 		return nil

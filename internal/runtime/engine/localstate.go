@@ -43,7 +43,7 @@ func (l *localState) openDB(memoryLimit int64) (err error) {
 	return err
 }
 
-var errRepaired = errors.New("corrupt state was discarded")
+var errRepaired = errors.New("corrupt state was discarded from the local disk and must be restored from the changelogs")
 
 // The first corruption within repairWindow discards the affected partitions. The second discards all local state,
 // because more may be corrupt. The third stops the app, because the disk is unreliable.

@@ -82,7 +82,7 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 		if !e.patterns.changed(ctx) {
 			return err
 		}
-		e.cfg.Log.Info("the matching topics changed during startup; retrying", "error", err)
+		e.cfg.Log.Info("the topics that match the source patterns changed during startup; retrying", "error", err)
 	}
 	e.watch = e.topicManager.Watch(e.layout)
 	e.watch.Every = e.cfg.Replaced.WatchEvery

@@ -90,7 +90,8 @@ func (p *patternWatcher) logRejected(m *topics.Match) {
 	p.rejected.Store(int64(len(m.Rejected)))
 	for topic, cause := range m.Rejected {
 		if _, logged := p.loggedRejections.LoadOrStore(topic+cause.Error(), true); !logged {
-			p.cfg.Log.Error("skipping a topic that matches a source pattern", "topic", topic, "because", cause)
+			p.cfg.Log.Error("skipping a topic that matches a source pattern but cannot be used as an input",
+				"topic", topic, "because", cause)
 		}
 	}
 }
@@ -130,7 +131,8 @@ func (p *patternWatcher) awaitChange(ctx context.Context) bool {
 		}
 		if seen++; seen == matchConfirmations {
 			added, gone := m.Diff(p.matched)
-			p.cfg.Log.Info("the matching topics have changed; committing and restarting the workers", "new", added, "gone", gone)
+			p.cfg.Log.Info("the topics that match the source patterns have changed; committing and restarting the workers",
+				"new", added, "gone", gone)
 			return true
 		}
 		wait = min(every, time.Second)
@@ -164,7 +166,8 @@ func (p *patternWatcher) shouldRestart(ctx, round context.Context, err error) (m
 		if time.Since(p.mismatchSince) > groupMismatchTimeout {
 			return false, err
 		}
-		p.cfg.Log.Info("other group members match different topics than this instance; retrying", "error", err)
+		p.cfg.Log.Info("the source topic patterns match different topics on other group members than on this instance; retrying",
+			"error", err)
 		if sleep.For(ctx, min(p.interval(), time.Second)) != nil {
 			return false, ctx.Err()
 		}
@@ -172,7 +175,8 @@ func (p *patternWatcher) shouldRestart(ctx, round context.Context, err error) (m
 		if err == nil || !p.changed(ctx) {
 			return false, err
 		}
-		p.cfg.Log.Warn("the workers failed and the matching topics have changed; restarting with the new topics", "error", err)
+		p.cfg.Log.Warn("the workers failed and the topics that match the source patterns have changed; restarting with the new topics",
+			"error", err)
 	}
 	return true, nil
 }

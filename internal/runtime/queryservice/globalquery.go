@@ -41,7 +41,8 @@ func (s *Service) awaitGlobal(ctx context.Context, store query.Store, records []
 				break
 			}
 			if sleep.For(ctx, pause) != nil {
-				return fmt.Errorf("%w: offset %d of topic %s, partition %d has not been read yet: %w",
+				return fmt.Errorf("%w: the query requires offset %d of topic %s, partition %d, "+
+					"which the global table has not read yet: %w",
 					query.ErrNotReady, o.Offset, o.Topic, o.Partition, ctx.Err())
 			}
 		}

@@ -77,7 +77,7 @@ func (s *Service) awaitSubtopology(ctx context.Context, stage graph.Leg, need re
 			break
 		}
 		if sleep.For(ctx, pause) != nil {
-			return fmt.Errorf("%w: still waiting for %s: %w", query.ErrNotReady, pending, ctx.Err())
+			return fmt.Errorf("%w: the read-your-writes query is still waiting for %s: %w", query.ErrNotReady, pending, ctx.Err())
 		}
 	}
 	ends, err := s.res.Admin.ListEndOffsets(ctx, stage.Onward...) // high watermarks, since last stable offsets may lag
@@ -136,13 +136,14 @@ func (s *Service) awaitView(ctx context.Context, store query.Store, partition in
 			return nil
 		}
 		if s.res.DB.View(store.Name, partition) != v {
-			return fmt.Errorf("%w: its task was revoked or is being reopened", query.ErrNotReady)
+			return fmt.Errorf("%w: the task that hosts the store was revoked or is being reopened", query.ErrNotReady)
 		}
 		if at == nil {
 			s.cfg.Workers.RequestViews()
 		}
 		if sleep.For(ctx, pause) != nil {
-			return fmt.Errorf("%w: its task has not processed the requested offsets yet: %w", query.ErrNotReady, ctx.Err())
+			return fmt.Errorf("%w: the task that hosts the store has not processed the requested offsets yet: %w",
+				query.ErrNotReady, ctx.Err())
 		}
 	}
 }

@@ -243,5 +243,5 @@ func (f *follower) fetchError(fetches kgo.Fetches) (err error) {
 
 // wrapError adds the sink name, topic and partition to a database error.
 func (f *follower) wrapError(what string, err error) error {
-	return fmt.Errorf("database of %s: %s (topic %s, partition %d): %w", f.node.Name, what, f.topic, f.partition, err)
+	return fmt.Errorf("database sink %s: %s (topic %s, partition %d): %w", f.node.Name, what, f.topic, f.partition, err)
 }

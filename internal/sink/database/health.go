@@ -24,7 +24,8 @@ func (h *health) markFailing(partition int32, err error) {
 	defer h.mu.Unlock()
 	if len(h.failing) == 0 {
 		h.since = time.Now()
-		h.log.Warn("database sink write failed; records remain in the log topic and will be retried", "into", h.name, "error", err)
+		h.log.Warn("database sink write failed; the records remain in the sink's Kafka changelog and will be retried",
+			"into", h.name, "error", err)
 	}
 	h.failing[partition] = err
 }
@@ -53,7 +54,8 @@ func (h *health) err() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, err := range h.failing {
-		return fmt.Errorf("the database of %s, failing since %s: %w", h.name, h.since.UTC().Format(time.RFC3339), err)
+		return fmt.Errorf("the database of %s (a sink operator), where writes have been failing since %s: %w",
+			h.name, h.since.UTC().Format(time.RFC3339), err)
 	}
 	return nil
 }

@@ -58,8 +58,8 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 		return err
 	}
 	if from.At < 0 {
-		f.manager.cfg.Log.Error("database sink log was truncated at an unknown offset, losing applied records; continuing from "+
-			"the database's position",
+		f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated at an unknown offset and lost records that were "+
+			"already written to the database; resuming at the offset stored in the database",
 			"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next)
 		return nil
 	}
@@ -68,8 +68,9 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 		return f.wrapError("cannot rewind after log truncation", err)
 	}
 	f.manager.cfg.Metrics.Truncations.WithLabelValues(f.topic).Inc()
-	f.manager.cfg.Log.Error("database sink log was truncated; resuming at the divergence offset, and rows from the lost records "+
-		"remain in the database", "into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
+	f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated; resuming at the divergence offset, "+
+		"and rows from the lost records remain in the database",
+		"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
 	claim.Position, f.epochs = from.At-1, epochHistory{}
 	return nil
 }

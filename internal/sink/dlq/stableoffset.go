@@ -31,8 +31,8 @@ func awaitStable(ctx context.Context, admin *kadm.Client, topic string) error {
 	for p, end := range ends[topic] {
 		for backoff := time.Duration(0); stable[topic][p].Offset < end.Offset; backoff = 100 * time.Millisecond {
 			if err := sleep.For(ctx, backoff); err != nil {
-				return fmt.Errorf("topic %s, partition %d: an open transaction hides which dead letters are closed; "+
-					"try again when it has ended (streamrun txn list --topic %s shows it): %w", topic, p, topic, err)
+				return fmt.Errorf("topic %s, partition %d: an open transaction hides which dead letters were already redriven or "+
+					"purged; try again when it has ended (streamrun txn list --topic %s shows it): %w", topic, p, topic, err)
 			}
 			stable, err = admin.ListCommittedOffsets(ctx, topic)
 			if err = cmp.Or(err, stable.Error()); err != nil && ctx.Err() == nil {

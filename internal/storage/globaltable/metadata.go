@@ -47,7 +47,7 @@ func (r *Reader) detail(ctx context.Context, name string) (kadm.TopicDetail, err
 	case err == kerr.UnknownTopicOrPartition:
 		err = flow.NoTopic(name)
 	case err != nil:
-		err = fmt.Errorf("cannot list topic %s: %w", name, err)
+		err = fmt.Errorf("cannot fetch the metadata of global table topic %s: %w", name, err)
 	}
 	return details[name], err
 }

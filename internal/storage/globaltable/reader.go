@@ -34,7 +34,7 @@ type Reader struct {
 const defaultCheckInterval = 30 * time.Second
 
 // errStartAdvanced means that the log start offset moved past the read position.
-var errStartAdvanced = errors.New("records were deleted before they were read")
+var errStartAdvanced = errors.New("records were deleted before they were read into the global table")
 
 // errTruncated means that log truncation removed records that had been read.
 var errTruncated = errors.New("log truncation removed records that were already read")
@@ -205,7 +205,8 @@ func (r *Reader) fetchErrors(fetches kgo.Fetches) (fatal error) {
 			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table: %w",
 				topic, partition, errTruncated, err)
 		case errors.Is(err, kgo.ErrMaxDecompress): // franz-go stops fetching the partition
-			fatal = fmt.Errorf("global table of topic %s, partition %d: raise kgo.MaxDecompressBatchBytes in Config.Client: %w",
+			fatal = fmt.Errorf("global table of topic %s, partition %d: a record batch is too large to decompress; "+
+				"raise kgo.MaxDecompressBatchBytes in Config.Client: %w",
 				topic, partition, err)
 		default:
 			r.Log.Warn("global table fetch failed; retrying", "topic", topic, "partition", partition, "error", err)

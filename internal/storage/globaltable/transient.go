@@ -24,7 +24,7 @@ func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartit
 		err := t.Take(p.Partition, p.Records, p.LastStableOffset)
 		if !flow.IsTransient(err) {
 			if retry.Err != nil && err == nil {
-				r.Log.Info("global table serde recovered", "table", t.Node.Name)
+				r.Log.Info("global table serde recovered from a transient error", "table", t.Node.Name)
 			}
 			return err
 		}

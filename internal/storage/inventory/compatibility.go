@@ -86,7 +86,8 @@ func (t Topic) checkCompatible(name string, stored Topic) error {
 		return fmt.Errorf("topic %s was written by a newer version of Weir, in format %d, and this one reads formats up to %d: run that "+
 			"version, or reset the application", name, stored.Format, state.Format)
 	case t.Role != stored.Role:
-		return fmt.Errorf("topic %s is now the %s of %s, but was previously a %s; rename the operator or reset the application", name, t.Role,
+		return fmt.Errorf("internal topic %s is now the %s of %s, but was previously a %s; rename the operator or reset the application",
+			name, t.Role,
 			t.Store, stored.Role)
 	case t.Role == DatabaseLog && (t.Key != stored.Key || t.Value != stored.Value):
 		return fmt.Errorf("database sink %s: log topic %s has key and value encodings %q and %q, but the topology uses %q and "+

@@ -122,7 +122,7 @@ func decode(topic string, value []byte) (*Inventory, error) {
 	return &inv, nil
 }
 
-var errNoLayout = errors.New("missing layout version")
+var errNoLayout = errors.New("the internal-topic metadata record has no layout version")
 
 // descriptor converts a changelog entry to a state store descriptor.
 func (t Topic) descriptor() state.Descriptor {

@@ -129,7 +129,8 @@ func (l *Log) Update(ctx context.Context, change func(*Inventory) (*Inventory, e
 			return current, false, errors.Join(changeErr, err)
 		}
 	}
-	return nil, false, fmt.Errorf("topic %s: cannot update the inventory: too many conflicting writes by other instances", l.Topic)
+	return nil, false, fmt.Errorf("topic %s: cannot update the list of internal topics stored there: too many conflicting writes by "+
+		"other instances", l.Topic)
 }
 
 // isProducerStateError reports whether err concerns the producer's ID, epoch or sequence. A retry is safe: it rereads

@@ -238,7 +238,7 @@ func (r *Restorer) logProgress(jobs []*job) {
 
 // ErrStartAdvanced is returned when a changelog's log start offset passes the read position. Tombstones may have been
 // missed, so the next Restore starts from scratch.
-var ErrStartAdvanced = errors.New("log start offset advanced during restoration")
+var ErrStartAdvanced = errors.New("the changelog's log start offset advanced past the read position during state restoration")
 
 // fetchError returns the first fetch error other than a context error.
 func fetchError(fetches kgo.Fetches) (err error) {

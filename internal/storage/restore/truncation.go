@@ -14,7 +14,7 @@ import (
 )
 
 // ErrTruncated is returned when a changelog is truncated during restoration. The next Restore starts from scratch.
-var ErrTruncated = errors.New("log was truncated during restoration")
+var ErrTruncated = errors.New("the changelog was truncated during state restoration")
 
 // clearIfTruncated clears the local state if it contains changes that the changelog has lost, since replay would not
 // undo them.

@@ -84,7 +84,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 			changelogs = append(changelogs, name)
 			continue
 		case inventory.DatabaseLog:
-			k.Log.Warn("database sink log is no longer used; unapplied records are skipped unless the operator's previous name is restored",
+			k.Log.Warn("the Kafka changelog of a removed or renamed database sink is no longer used; "+
+				"records not yet written to the database are skipped unless the operator's previous name is restored",
 				"into", inv.Topics[name].Store, "topic", name)
 			continue
 		}

@@ -151,4 +151,4 @@ func (c *groupCache) run(current *refresh, before *Group) {
 	close(current.done)
 }
 
-var errNoOwner = errors.New("the partition has no known owner")
+var errNoOwner = errors.New("the partition has no known owner in the consumer group")

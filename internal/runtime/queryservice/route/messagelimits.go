@@ -22,10 +22,10 @@ func checkLimits(message []byte) error {
 	in := bytes.NewReader(message) // an io.ByteScanner, so the decoder does not read ahead
 	c := limitChecker{in: in, dec: msgpack.NewDecoder(in)}
 	if err := c.value(0); err != nil {
-		return fmt.Errorf("byte %d of %d: %w", len(message)-in.Len(), len(message), err)
+		return fmt.Errorf("invalid MessagePack data at byte %d of %d: %w", len(message)-in.Len(), len(message), err)
 	}
 	if in.Len() > 0 {
-		return fmt.Errorf("%d bytes follow the message", in.Len())
+		return fmt.Errorf("%d unexpected bytes follow the end of the query message", in.Len())
 	}
 	return nil
 }
@@ -43,9 +43,9 @@ func (c *limitChecker) value(depth int) error {
 	case err != nil:
 		return io.ErrUnexpectedEOF
 	case depth > maxNesting:
-		return fmt.Errorf("nested deeper than %d", maxNesting)
+		return fmt.Errorf("the query message is nested deeper than %d levels", maxNesting)
 	case msgpcode.IsExt(code):
-		return errors.New("unexpected extension type")
+		return errors.New("unexpected MessagePack extension type in the query message")
 	case msgpcode.IsString(code), msgpcode.IsBin(code):
 		n, err := c.length(c.dec.DecodeBytesLen())
 		if err == nil {
@@ -55,7 +55,7 @@ func (c *limitChecker) value(depth int) error {
 	case msgpcode.IsFixedArray(code), code == msgpcode.Array16, code == msgpcode.Array32:
 		children, err = c.length(c.dec.DecodeArrayLen())
 		if c.elements += children; c.elements > maxElements {
-			return fmt.Errorf("more than %d array elements", maxElements)
+			return fmt.Errorf("the query message has more than %d array elements", maxElements)
 		}
 	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
 		children, err = c.length(c.dec.DecodeMapLen())
@@ -72,7 +72,8 @@ func (c *limitChecker) value(depth int) error {
 // length rejects a declared length that the rest of the message cannot fill.
 func (c *limitChecker) length(n int, err error) (int, error) {
 	if err == nil && (n < 0 || n > c.in.Len()) {
-		return 0, fmt.Errorf("declared length %d exceeds the remaining %d bytes", uint32(n), c.in.Len())
+		return 0, fmt.Errorf("a MessagePack value's declared length %d exceeds the remaining %d bytes of the query message",
+			uint32(n), c.in.Len())
 	}
 	return n, err
 }

@@ -64,7 +64,7 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+Path, bytes.NewReader(body))
 	if err != nil {
-		return query.Result{}, fmt.Errorf("an instance advertises the invalid address %q: %w", address, err)
+		return query.Result{}, fmt.Errorf("a peer instance advertises the invalid address %q for queries: %w", address, err)
 	}
 	req.Header.Set("Content-Type", contentType)
 	req.Header.Set("Idempotency-Key", "question") // lets net/http retry if an idle connection was closed
@@ -80,7 +80,7 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 	case len(text) > maxReplyBytes:
 		return query.Result{}, fmt.Errorf("the query result exceeds %d bytes; request fewer rows per page", maxReplyBytes)
 	case resp.Header.Get("Content-Type") != contentType:
-		return query.Result{}, fmt.Errorf("%w: HTTP status %s", errWrongPeer, resp.Status)
+		return query.Result{}, fmt.Errorf("%w: the forwarded query returned HTTP status %s", errWrongPeer, resp.Status)
 	}
 	var got reply
 	if err := decode(text, &got); err != nil {

@@ -53,7 +53,7 @@ func replyTo(app, instance string, local query.Holder, w http.ResponseWriter, r 
 		return replyOf(query.Result{}, err)
 	}
 	if q.App != app || q.Instance != instance {
-		return replyOf(query.Result{}, fmt.Errorf("%w: instance %s of app %s", errWrongPeer, instance, app))
+		return replyOf(query.Result{}, fmt.Errorf("%w: the query reached instance %s of app %s", errWrongPeer, instance, app))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), handlerTimeout)
 	defer cancel()

@@ -154,7 +154,7 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 	case !isOwned:
 	case owner.Instance == r.cfg.Instance(): // the brokers know an assignment before the worker does, and keep it over a restart
 		if !opening {
-			cause = fmt.Errorf("%w: this instance has not started the task yet", query.ErrNotReady)
+			cause = fmt.Errorf("%w: this instance has not yet started the task that hosts the store", query.ErrNotReady)
 		}
 	case owner.Address == "" && !r.isCurrent(group):
 		cause = fmt.Errorf("%w: the group is rebalancing; the task's previous owner was instance %s", query.ErrNotReady, owner.Instance)

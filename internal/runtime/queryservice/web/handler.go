@@ -35,7 +35,7 @@ func (h Handler) Mux() http.Handler {
 				body, err := serve(r)
 				write(w, body, err)
 			default:
-				write(w, nil, fmt.Errorf("%w: the limit per instance is %d", route.ErrBusy, h.MaxConcurrent))
+				write(w, nil, fmt.Errorf("%w: the limit per instance is %d concurrent queries", route.ErrBusy, h.MaxConcurrent))
 			}
 		})
 	}
