@@ -2,7 +2,7 @@
 //
 // A copy includes unexported fields and the contents of interfaces. Pointers and maps that are identical in the original
 // are identical in the copy, so cycles and indexes survive. Immutable values and handles to resources are shared: see
-// special.go. A type overrides all of this with a method DeepCopy that returns its own type.
+// special_types.go. A type overrides all of this with a method DeepCopy that returns its own type.
 //
 // Each type is analyzed once. Types without references get no copy function at all, so callers can skip the work.
 package deepcopy

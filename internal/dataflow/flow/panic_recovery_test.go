@@ -28,7 +28,7 @@ func TestPanicStackShowsOnlyUserFrames(t *testing.T) {
 		stack := panicStack(t, f)
 		require.NotContains(t, stack, "flow.catchPanic", name)
 		require.NotContains(t, stack, "runtime.", name)
-		require.Contains(t, strings.SplitN(stack, "\n", 3)[1], "panic_test.go:", name)
+		require.Contains(t, strings.SplitN(stack, "\n", 3)[1], "panic_recovery_test.go:", name)
 		require.Regexp(t, regexp.MustCompile(`^\S+\n\t\S+:\d+\n`), stack, name)
 	}
 	require.Contains(t, panicStack(t, func() { _ = divide(1, divide(0, 1)) }), "weir/internal/dataflow/flow.divide\n")

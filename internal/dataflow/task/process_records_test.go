@@ -182,7 +182,7 @@ func TestPanicsNameOperatorAndRecord(t *testing.T) {
 	tk.Add("left", []*kgo.Record{rec("left", 4, 10)}, 5)
 	_, err := tk.Step(1)
 	require.ErrorContains(t, err, `operator map-1: left, partition 0, offset 4, key "k": panic: no`)
-	require.ErrorContains(t, err, "step_test.go", "the stack leads to the function")
+	require.ErrorContains(t, err, "process_records_test.go", "the stack leads to the function")
 }
 
 // Inputs are merged by extracted event time, falling back to the Kafka timestamp if extraction fails.

@@ -50,7 +50,7 @@ func checkTopology(topology []SubTopology) error {
 			n := sub.count(topic)
 			full = full || n == sub.Partitions
 			if n <= 0 || n > sub.Partitions {
-				errs = append(errs, fmt.Errorf("assign: topic %q has %d partitions, but sub-topology %d, which reads it, has %d tasks",
+				errs = append(errs, fmt.Errorf("assign: topic %q has %d partitions, but sub-topology %d has %d tasks",
 					topic, n, sub.ID, sub.Partitions))
 			}
 		}

@@ -16,9 +16,9 @@ func TestTopologyValidation(t *testing.T) {
 		"\"in\" is read by sub-topologies 0 and 1": {
 			{Topics: []string{"in"}, Partitions: 1}, {ID: 1, Topics: []string{"in"}, Partitions: 1},
 		},
-		"\"in\" has 3 partitions, but sub-topology 0, which reads it, has 2": {{Topics: []string{"in", "b"}, Partitions: 2, Counts: map[string]int32{"in": 3}}},
-		"sub-topology 0 has no source topic with 2 partitio":                 {{Topics: []string{"in"}, Partitions: 2, Counts: map[string]int32{"in": 1}}},
-		"sub-topology 4 has no source topic":                                 {{ID: 4, Partitions: 2}},
+		"\"in\" has 3 partitions, but sub-topology 0 has 2":  {{Topics: []string{"in", "b"}, Partitions: 2, Counts: map[string]int32{"in": 3}}},
+		"sub-topology 0 has no source topic with 2 partitio": {{Topics: []string{"in"}, Partitions: 2, Counts: map[string]int32{"in": 1}}},
+		"sub-topology 4 has no source topic":                 {{ID: 4, Partitions: 2}},
 	} {
 		_, err := New(Config{Topology: topology})
 		require.ErrorContains(t, err, want)
