@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// Participant is a task that takes part in a commit.
+// Participant is the interface through which a task (the processing of one input partition) takes part in a Kafka
+// commit. [Interval.Commit] flushes its state changes, collects its input offsets and notifies it of success.
 type Participant interface {
 	// Flush emits the task's dirty rows as changelog records and table updates.
 	Flush(commit int64) error
@@ -47,7 +48,8 @@ const (
 // Hook is a test callback that runs at each [Point]. Returning an error simulates a crash of the worker.
 type Hook func(Point) error
 
-// Reach calls h, unless it is nil, and wraps any error in a [CrashError].
+// Reach tells the test hook h that the commit protocol has arrived at step p. If the hook returns an error, Reach wraps
+// it in a [CrashError] to simulate a crash at that step. A nil hook does nothing.
 func (h Hook) Reach(p Point) error {
 	if h == nil {
 		return nil
@@ -64,7 +66,7 @@ type CrashError struct {
 	Err   error
 }
 
-func (e *CrashError) Error() string { return fmt.Sprintf("crash %s: %v", e.Point, e.Err) }
+func (e *CrashError) Error() string { return fmt.Sprintf("simulated crash %s: %v", e.Point, e.Err) }
 func (e *CrashError) Unwrap() error { return e.Err }
 
 // NotCommittedError reports that a commit failed or that its outcome is unknown. The tasks must be reopened from the
@@ -125,7 +127,7 @@ func (i *Interval) Commit(ctx context.Context) (bool, error) {
 
 func (i *Interval) end(ctx context.Context, offsets []Offset) error {
 	if err := i.Log.Flush(ctx); err != nil {
-		return &NotCommittedError{Err: fmt.Errorf("cannot produce all records: %w", err)}
+		return &NotCommittedError{Err: fmt.Errorf("cannot produce all output and changelog records to Kafka: %w", err)}
 	}
 	if err := errors.Join(i.Hook.Reach(AfterFlush), i.Hook.Reach(BeforeOffsets)); err != nil {
 		return err

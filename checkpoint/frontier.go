@@ -5,8 +5,12 @@ import (
 	"fmt"
 )
 
-// Frontier is the event time up to which a state store has closed its windows, expressed as the equivalent watermark
-// with no grace period. Unlike the task's watermark, it stays valid when the grace period or upstream operators change.
+// Frontier records the event time up to which one state store has closed its windows. It is committed with the input
+// offsets, so that closed windows stay closed after a restart.
+//
+// The time excludes the grace period. It therefore stays valid when a new version of the application changes the grace
+// period or the upstream operators.
+//
 // Used by the engine; applications do not need it.
 type Frontier struct {
 	Store  uint64 // FNV-1a hash of the store's name, so that long names cannot overflow the metadata
@@ -14,7 +18,8 @@ type Frontier struct {
 	Target int64  // goal of a partly finished pass of closing windows; equal to Closed if there is none
 }
 
-// MaxFrontiers is the number of frontiers that is guaranteed to fit in [MaxMeta] bytes while Meta.Stores is empty.
+// MaxFrontiers is the number of state stores whose [Frontier] (window closing time) is guaranteed to fit in the
+// metadata of one committed Kafka offset, provided that Meta.Stores is empty.
 const MaxFrontiers = 150
 
 // Frontiers are encoded as an extra entry of Meta.Stores, under a name that no store can have. Readers of format 1 reject
@@ -38,7 +43,7 @@ func decodeFrontiers(list string, fired int64) ([]Frontier, error) {
 	for d := (reader{b: []byte(list)}); len(d.b) > 0; {
 		store, closed, pending := d.take(8), fired+d.varint(), d.varint()
 		if d.err != nil {
-			return nil, fmt.Errorf("list of store frontiers: %w", d.err)
+			return nil, fmt.Errorf("cannot decode the store frontiers (window closing times): %w", d.err)
 		}
 		frontiers = append(frontiers, Frontier{Store: binary.BigEndian.Uint64(store), Closed: closed, Target: closed + pending})
 	}

@@ -60,7 +60,8 @@ const (
 // ErrMetaTooLong is returned by [Meta.Encode] if the result would exceed [MaxMeta].
 var ErrMetaTooLong = errors.New("window closing progress exceeds the size limit of offset metadata")
 
-// Encode returns the base64 string that is committed with the offset.
+// Encode serializes m as a base64 string for the metadata field of a Kafka offset commit. It returns [ErrMetaTooLong]
+// if the string would exceed [MaxMeta] bytes.
 func (m Meta) Encode() (string, error) {
 	b := []byte{metaVersion}
 	for _, w := range []int64{m.Partition, m.Task, m.Fired} {
@@ -120,7 +121,7 @@ func DecodeMeta(text string) (Meta, error) {
 		}
 	}
 	if d.err == nil && len(d.b) > 0 {
-		d.err = errors.New("unexpected trailing bytes")
+		d.err = errors.New("unexpected trailing bytes after the last metadata field")
 	}
 	if d.err != nil {
 		return NoMeta, fmt.Errorf("offset metadata %.40q: %w", text, d.err)
@@ -137,7 +138,7 @@ type reader struct {
 func (r *reader) take(n uint64) []byte {
 	if n > uint64(len(r.b)) {
 		if r.err == nil {
-			r.err = errors.New("data is truncated")
+			r.err = errors.New("the offset metadata is truncated")
 		}
 		r.b = nil
 		return make([]byte, min(n, 1))

@@ -10,8 +10,8 @@ type Progress struct {
 	After  string // key at which a Close at a later watermark was interrupted, or empty
 }
 
-// Time returns the window start or session end at which Close was interrupted, in Unix milliseconds. It returns false
-// if Close was not interrupted.
+// Time returns the event time, in Unix milliseconds, at which a store paused while closing windows in batches: the
+// start of the window, or the end of the session, that it was closing. It returns false if closing was not paused.
 func (p Progress) Time() (int64, bool) {
 	if len(p.After) < 8 {
 		return 0, false

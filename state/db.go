@@ -200,8 +200,9 @@ func (d *DB) closePebble() (err error) {
 // Checkpoint flushes the memtables, which makes all previous writes durable.
 func (d *DB) Checkpoint() error { return d.health.wait(pebbleOf(d).Flush) }
 
-// Look checks that the database directory still exists and fails the database if it does not. Writes alone do not
-// detect this, because open files stay writable after deletion.
+// Look checks that the database directory still exists. If it was deleted, Look marks the database as failed, which
+// closes the channel returned by [DB.Failed]. Writes alone do not detect this, because open files stay writable after
+// deletion.
 func (d *DB) Look() { d.health.checkDirMissing() }
 
 // Failed returns a channel that is closed when the database fails. Failure returns the cause.
@@ -210,8 +211,9 @@ func (d *DB) Failed() <-chan struct{} { return d.health.failed }
 // Failure returns the error that made the database unusable, or nil if it is healthy.
 func (d *DB) Failure() *Failure { return d.health.firstFailure() }
 
-// Close releases all leases, then flushes and closes the database. No store may be in use. If the database has failed,
-// unflushed rows are lost and are restored from the changelog when next needed.
+// Close releases all store partitions, then flushes and closes the database. No state store may be in use. If the
+// database has failed, unflushed rows are lost locally and are restored from their Kafka changelog topic when next
+// needed.
 func (d *DB) Close() error {
 	d.releaseAll()
 	var err error
@@ -244,8 +246,9 @@ func (d *DB) DiskBytes() uint64 {
 	return pebbleOf(d).Metrics().DiskSpaceUsage() + uint64(d.spilled.Load())
 }
 
-// Lease grants exclusive use of a store partition. It returns ErrLeased if the partition already has an owner, and an
-// error if desc is incompatible with the recorded descriptor.
+// Lease gives the caller exclusive use of one partition of the state store described by desc, until
+// [Partition.Release]. It returns ErrLeased if another task is using the partition, and another error if the store's
+// data on disk was written with an incompatible kind or encoding.
 func (d *DB) Lease(desc Descriptor, partition int32) (*Partition, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -28,10 +28,12 @@ type Descriptor struct {
 	TTL    int64            // retention after the last write, in ms; 0 is unlimited; may change between runs
 }
 
-// GrowingKind is the Descriptor.Kind of a Window store for cumulative windows, which has one row per step.
+// GrowingKind is the value of Descriptor.Kind for a state store of cumulative windows, which share a start time and
+// grow by a fixed step. The store has one row per step.
 const GrowingKind = "cumulative"
 
-// Mismatch describes how d is incompatible with the recorded descriptor. It returns "" if they are compatible.
+// Mismatch compares d, the current definition of a state store, with recorded, the definition saved with its data. It
+// returns a description of the incompatible differences, such as a changed key encoding, or "" if there are none.
 func (d Descriptor) Mismatch(recorded Descriptor) string {
 	var diffs []string
 	diff := func(what, is, was string) {
@@ -211,15 +213,17 @@ func incompatibleError(desc, recorded Descriptor) error {
 		desc.Name, desc.Mismatch(recorded))
 }
 
-// Format is the version that the inventory records for internal topics: the lowest format that a version of Weir must support to
-// start on them. It grows when an earlier version would misread what this one writes. Lower formats are always read.
+// Format is the data format version that an application records for its changelog and repartition topics. A release of
+// Weir must support this version to start on those topics. It increases when an earlier release would misread newly
+// written data. Lower versions can always be read.
 //
 //	1: the rows of each kind of store, and the records of repartition topics
 //	2: format 1 with extensions, listed in docs/reference/state-format.md
 //
-// This version reads and writes format 2, but records 1. An extension is written only into the rows and records that need it, and
-// a format 1 reader either ignores it or stops with an error. Applications that need no extension can therefore be rolled back.
+// This release supports the extensions of format 2 but still records version 1, so that applications that use no
+// extension can be rolled back. An extension is written only where needed, and a format 1 reader either ignores it or
+// stops with an error.
 //
-// Offset metadata and watermark records carry their own version, since instances
-// of two versions exchange them.
+// Offset metadata and watermark records are versioned separately, because different releases exchange them during a
+// rolling upgrade.
 const Format = 1

@@ -20,9 +20,11 @@ import (
 // A keySpan is an inclusive key range.
 type keySpan struct{ first, last []byte }
 
-// Mend repairs the database after a Failure that reports corruption. It discards the partitions with rows in the
-// corrupt file, or the whole database if everything is set or a partial repair is impossible. Discarded partitions are
-// logged, and are restored from their changelogs when next leased. No store may be in use.
+// Mend repairs a corrupt local database by deleting the store partitions that have rows in the corrupt file. Each
+// deleted partition is logged, and is restored from its changelog topic when next used.
+//
+// If the everything argument is true, or a partial repair is impossible, Mend deletes the whole database. Call it after
+// [DB.Failure] reports corruption, while no store is in use.
 func (d *DB) Mend(everything bool) error {
 	d.releaseAll()
 	failure := d.health.firstFailure()

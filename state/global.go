@@ -9,7 +9,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// GlobalKind is the Descriptor.Kind of a Global.
+// GlobalKind is the value of Descriptor.Kind for the store of a global table: a topic that every instance reads in
+// full.
 const GlobalKind = "global"
 
 // A Global stores a global table: a topic that every instance reads in full. The topic serves as the changelog. Rows go
@@ -22,7 +23,8 @@ type Global struct {
 	rows atomic.Int64
 }
 
-// An Extent records how much of its source topic a Global contains.
+// An Extent records how far a global table (a local copy of a whole topic) has read its source topic, so that reading
+// can resume there.
 //
 // Used by the engine; applications do not need it.
 type Extent struct {
@@ -37,8 +39,9 @@ type Extent struct {
 // extentKey is the key of the Extent under positionKind.
 const extentKey = "extent"
 
-// OpenGlobal leases the global table of a topic. The Extent is empty if nothing has been read yet. The table does not
-// collide with an operator that has the same name as the topic.
+// OpenGlobal opens the global table (the full local copy) of topic for a single writer. The returned Extent holds the
+// offsets read so far, and is empty for a new table. Global tables have their own namespace, so an operator may have
+// the same name as the topic.
 func (d *DB) OpenGlobal(topic string) (*Global, Extent, error) {
 	part, err := d.Lease(Descriptor{Name: globalName(topic), Kind: GlobalKind}, 0)
 	if err != nil {
@@ -57,13 +60,15 @@ func (d *DB) OpenGlobal(topic string) (*Global, Extent, error) {
 
 func globalName(topic string) string { return "global/" + topic }
 
-// Close releases the lease. Afterwards, only methods of the table's View may still be called.
+// Close gives up exclusive use of the global table, so that it can be opened again. Its rows stay on disk. Afterwards,
+// only methods of the table's query [View] may be called.
 func (g *Global) Close() { g.part.Release() }
 
 // Rows returns the number of rows. It is safe for concurrent use.
 func (g *Global) Rows() int64 { return g.rows.Load() }
 
-// Write atomically applies the changes in order and saves e, the resulting extent. It computes e.Rows itself.
+// Write applies changes to the global table in order. In the same atomic batch it saves e, which holds the source topic
+// offsets after those changes. The caller need not set e.Rows; Write computes the row count.
 func (g *Global) Write(changes []Change, e Extent) error {
 	b := g.part.newBatch()
 	exists := make(map[string]bool, len(changes)) // by key, after the changes so far
@@ -111,7 +116,8 @@ func (g *Global) Write(changes []Change, e Extent) error {
 	return nil
 }
 
-// Clear removes all rows and the extent. The table cannot be queried until Show is called.
+// Clear deletes all rows of the global table and its saved source topic offsets. Interactive queries cannot read the
+// table until [Global.Show] is called.
 func (g *Global) Clear() error {
 	g.part.view.current.Store(nil)
 	g.rows.Store(0)

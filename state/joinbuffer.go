@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A Wait defines how long a Buffer retains rows, in milliseconds. A row closes (expires) when the watermark passes the
-// row's timestamp plus the Reach of its side plus Grace.
+// A Wait defines how long a stream-stream join buffers each record while waiting for matches. A record expires when the
+// watermark passes its timestamp + Reach[side] + Grace, where side identifies the join input, 0 or 1. Durations are in
+// milliseconds.
 //
 // Used by the engine; applications do not need it.
 type Wait struct {
@@ -29,7 +30,8 @@ type Wait struct {
 // due returns the end of a row's join window, excluding the grace period.
 func (w Wait) due(side int, ms int64) int64 { return saturatingAdd(ms, w.Reach[side]) }
 
-// OverAt returns the watermark at which a row with the given side and timestamp expires.
+// OverAt returns the watermark at which a buffered join record expires. side is the join input, 0 or 1, and ms is the
+// record's timestamp in Unix milliseconds.
 func (w Wait) OverAt(side int, ms int64) int64 { return w.closesAt(w.due(side, ms)) }
 
 // closesAt returns the watermark that closes a row whose join window ends at ms.
@@ -80,13 +82,15 @@ type Buffered[V any] struct {
 	inline [2][1]*Row[V] // backing array while a side has a single row
 }
 
-// JoinKind is the Descriptor.Kind of a Buffer.
+// JoinKind is the value of Descriptor.Kind for a [Buffer], the state store of a stream-stream join.
 const JoinKind = "join"
 
 // joinKeySuffixLen is the length of side ‖ time ‖ sequence number at the end of a row key.
 const joinKeySuffixLen = 1 + 8 + 4
 
-// OpenBuffer opens a join buffer on a restored partition and deletes the rows that at reports as closed.
+// OpenBuffer opens the state store of a stream-stream join. p is the store partition, already restored from its
+// changelog. log receives the store's changes, and value serializes its values. w defines how long records are
+// buffered. at is the expiry progress saved by the last commit; records that had expired by then are deleted.
 func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait, at Progress) (*Buffer[V], error) {
 	wb, err := newWriteback(p, log, value)
 	if err != nil {
@@ -191,8 +195,12 @@ func (s *Buffer[V]) uncacheIfEmpty(g *Buffered[V]) {
 	}
 }
 
-// Insert adds a zero-valued row to one side of g, after any rows with the same timestamp. The caller must then call
-// Touch. The row must not be expired already; see ClosedAt.
+// Insert adds an empty row for a join record to g, the buffered records of one key, and returns it. side is the join
+// input, 0 or 1, and ms is the record's timestamp in Unix milliseconds. The row is placed after any rows with the same
+// timestamp.
+//
+// The caller must set the row's value and pass the row to Touch, so that it is saved. The record must not have expired
+// already, which [Buffer.ClosedAt] checks.
 func (s *Buffer[V]) Insert(g *Buffered[V], side int, ms int64) *Row[V] {
 	rows, number := g.Rows[side], uint32(0)
 	i := len(rows)
@@ -289,7 +297,9 @@ func (s *Buffer[V]) All(f func(key string, r *Row[V]) bool) error {
 	})
 }
 
-// Add inserts a zero-valued row without loading the other rows of its key. It replaces Insert when Wait.Apart is set.
+// Add inserts an empty row for a join record with the given key and returns it, without loading the key's other rows
+// from disk. side is the join input, 0 or 1, and ms is the record's timestamp in Unix milliseconds. Use Add instead of
+// Insert when rows are cached individually (Wait.Apart is true).
 func (s *Buffer[V]) Add(key []byte, side int, ms int64) (*Row[V], error) {
 	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
 	s.scratch = keys.AppendTime(append(s.scratch, byte(side)), ms)

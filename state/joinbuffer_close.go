@@ -7,7 +7,8 @@ import (
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// ClosedAt reports whether a row with the given side and timestamp has already expired in this store.
+// ClosedAt reports whether a join record is too old to buffer, because the store has already expired records of that
+// age. side is the join input, 0 or 1, and ms is the record's timestamp in Unix milliseconds.
 func (s *Buffer[V]) ClosedAt(side int, ms int64) bool {
 	return s.waits.closesAt(s.waits.due(side, ms)) <= s.closedTo
 }
@@ -50,7 +51,8 @@ func (s *Buffer[V]) Deadline() int64 {
 	return d
 }
 
-// Resume returns the lowest watermark at which an interrupted Close can resume, or MinInt64 if none was interrupted.
+// Resume returns the lowest watermark to pass to [Buffer.Close] to continue removing expired rows after an earlier call
+// stopped at its limit. It returns math.MinInt64 if there is no unfinished call.
 func (s *Buffer[V]) Resume() int64 {
 	if due, ok := s.Progress().Time(); ok {
 		return s.waits.closesAt(due)
@@ -58,16 +60,19 @@ func (s *Buffer[V]) Resume() int64 {
 	return math.MinInt64
 }
 
-// Progress returns the point up to which Close has removed rows.
+// Progress returns how far the join buffer has got in removing expired rows. The result is saved with each commit, so
+// that the store can resume from there after a restart.
 func (s *Buffer[V]) Progress() Progress {
 	return Progress{Closed: s.closedTo, After: s.lastClosedKey()}
 }
 
-// Close removes every row that expires at or before the watermark and passes it to visit, ordered by due time, then by
-// key. For a side with Wait.Quiet set, only cached rows are visited; if both sides are quiet, none are.
+// Close removes the buffered join records that expire at or before watermark; it does not close the store. It calls
+// visit for each one, ordered by expiry time, then by key. visit reports whether it emitted a join result.
 //
-// visit reports whether it emitted a result. After limit results Close returns true, and must be called again before
-// any other change to the store.
+// After limit results, Close stops and returns true. It must then be called again before any other change to the store.
+//
+// If Wait.Quiet is true for one join input, only the cached records of that input are visited. If it is true for both,
+// no records are visited.
 func (s *Buffer[V]) Close(watermark int64, limit int, visit func(*Row[V]) (bool, error)) (bool, error) {
 	if s.quiet(watermark) {
 		s.closeQuietly(watermark)

@@ -34,7 +34,8 @@ type KeyValue[V any] struct {
 	onUncache func(*Row[V])       // a row was removed from the cache
 }
 
-// OpenKeyValue opens a key-value store on a restored partition.
+// OpenKeyValue opens a key-value state store. p is the store partition, already restored from its changelog. log
+// receives the store's changes, and value serializes its values.
 func OpenKeyValue[V any](p *Partition, log Changelog, value serde.Serde[V]) (*KeyValue[V], error) {
 	w, err := newWriteback(p, log, value)
 	if err != nil {
@@ -81,8 +82,11 @@ func (s *KeyValue[V]) IsExpired(r *Row[V], watermark int64) bool {
 	return ttl > 0 && saturatingAdd(r.Time, ttl) <= watermark
 }
 
-// Due returns the row with the earliest deadline on clock c at or before time, and that deadline. The row is nil if
-// none is due. The same row is returned until it is changed, deleted or dismissed.
+// Due returns the row whose deadline (TTL expiry or timer firing time) is earliest, and that deadline. The row is nil
+// if no deadline is at or before time, in Unix milliseconds. c selects the kind of deadline: TTL expiry, event-time
+// timer or wall-clock timer.
+//
+// Due keeps returning the same row until it is changed, deleted or passed to Dismiss.
 func (s *KeyValue[V]) Due(c Clock, time int64) (*Row[V], int64, error) {
 	if s.due == nil {
 		return nil, 0, nil
@@ -90,10 +94,12 @@ func (s *KeyValue[V]) Due(c Clock, time int64) (*Row[V], int64, error) {
 	return s.due.first(s, c, time)
 }
 
-// Dismiss stops Due from returning r again until r is changed or reloaded. r must be the row that Due just returned.
+// Dismiss marks the elapsed deadline of row r as handled without deleting the row, so that [KeyValue.Due] moves on to
+// the next row. r must be the row that Due just returned. It becomes due again if it is changed or reloaded from disk.
 func (s *KeyValue[V]) Dismiss(r *Row[V]) { s.due.dismiss(r) }
 
-// NextDue returns a lower bound for the next deadline on clock c, or MaxInt64 if there is none.
+// NextDue returns a lower bound for the earliest deadline of any row, in Unix milliseconds, or math.MaxInt64 if no row
+// has one. c selects the kind of deadline: TTL expiry, event-time timer or wall-clock timer.
 func (s *KeyValue[V]) NextDue(c Clock) int64 {
 	if s.due == nil {
 		return math.MaxInt64
@@ -101,7 +107,8 @@ func (s *KeyValue[V]) NextDue(c Clock) int64 {
 	return s.due.next(c)
 }
 
-// Get returns the row of key, or nil. A caller that modifies the row must call Touch.
+// Get returns the row stored under key, or nil if there is none. A caller that modifies the row must pass it to Touch,
+// so that the change is saved.
 func (s *KeyValue[V]) Get(key []byte) (*Row[V], error) {
 	r, err := s.find(key)
 	if err != nil || r == nil || r.Deleted {
@@ -110,8 +117,9 @@ func (s *KeyValue[V]) Get(key []byte) (*Row[V], error) {
 	return r, nil
 }
 
-// Upsert returns the row of key, creating a zero-valued one if necessary, and reports whether it existed. The caller
-// must then call Touch, or Undo to discard a new row.
+// Upsert returns the row stored under key, creating an empty one if necessary, and reports whether it already existed.
+// The caller must set the row's value and pass the row to Touch, so that it is saved. To discard a newly created row
+// instead, call Undo.
 func (s *KeyValue[V]) Upsert(key []byte) (*Row[V], bool, error) {
 	r, err := s.find(key)
 	if err != nil {
@@ -127,7 +135,8 @@ func (s *KeyValue[V]) Upsert(key []byte) (*Row[V], bool, error) {
 	return r, existed, nil
 }
 
-// Undo discards a row that Upsert created and that has not been passed to Touch.
+// Undo cancels the insertion of r, a row that Upsert has just created. The row must not have been marked as changed
+// with Touch.
 func (s *KeyValue[V]) Undo(r *Row[V]) {
 	var zero V
 	r.Value, r.Deleted = zero, true
@@ -148,7 +157,7 @@ func (s *KeyValue[V]) Delete(key []byte) (*Row[V], error) {
 	return r, nil
 }
 
-// Remove is Delete for a row that the caller already holds.
+// Remove deletes row r, which the caller obtained from this store, without looking up its key again.
 func (s *KeyValue[V]) Remove(r *Row[V]) {
 	var zero V
 	r.Value, r.Deleted = zero, true

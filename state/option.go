@@ -8,7 +8,7 @@ import (
 // An Option configures an operator's state store or a processor's Value, List or Map.
 type Option func(*Settings)
 
-// Settings hold the result of applying Options.
+// Settings is the configuration of a state store or state variable, built from options such as [TTL].
 //
 // Used by the engine; applications do not need it.
 type Settings struct {
@@ -31,8 +31,12 @@ func (s Settings) Validate() error {
 	return nil
 }
 
-// TTL expires an entry d after its last write, in event time: when the watermark reaches the timestamp of the latest
-// record that updated it, plus d. Whether a record sees the entry depends on the watermark carried by that record, not
-// on when the entry is physically deleted. d must be at least a millisecond. Windows and sessions expire on their own
-// and accept no TTL.
+// TTL sets the time to live of state entries: an entry expires d after its last write. d must be at least a
+// millisecond.
+//
+// The TTL is measured in event time. An entry expires when the watermark reaches d past the timestamp of the latest
+// record that updated it. Records processed at or after that watermark do not see the entry, even if it has not been
+// physically deleted yet.
+//
+// Windows and sessions expire on their own and accept no TTL.
 func TTL(d time.Duration) Option { return func(s *Settings) { s.TTL = d } }

@@ -42,7 +42,8 @@ func (p *Partition) Name() string { return p.name }
 // Number returns the partition number.
 func (p *Partition) Number() int32 { return p.number }
 
-// Release waits for reads and writes in progress, then releases the lease.
+// Release ends the exclusive use of the store partition that [DB.Lease] granted, so that another task can open it. It
+// waits for reads and writes in progress. Later writes fail.
 func (p *Partition) Release() {
 	p.mu.Lock()
 	held := p.held
@@ -130,7 +131,7 @@ func (p *Partition) Rows(f func(key, row []byte) error) error {
 	return p.scan(rowKind, "", "", func(k, v []byte) (bool, error) { return true, f(k, v) })
 }
 
-// Clear removes every row and the position, in one batch.
+// Clear atomically deletes all local rows of the store partition and its saved changelog offset.
 func (p *Partition) Clear() error {
 	p.mark, p.savedMark = Mark{}, Mark{}
 	b := p.newBatch()
@@ -202,7 +203,7 @@ func (b *batch) commit(pos *Position) error {
 	b.p.mu.RLock()
 	defer b.p.mu.RUnlock()
 	if !b.p.held {
-		return b.discard(b.p.fail("write", errors.New("the partition lease was released")))
+		return b.discard(b.p.fail("write", errors.New("the partition lease was released, so this task no longer owns the state")))
 	}
 	if err := b.p.db.health.commit(b.b); err != nil {
 		return b.p.storageError("write", err)

@@ -24,7 +24,8 @@ const markKey = "mark"
 
 const markBytes = 18
 
-// Mark returns the Mark saved with the partition's rows, or the zero Mark if there is none.
+// Mark returns the offset and producer of the newest changelog record that the partition's local rows may reflect, or
+// the zero Mark if none was saved. Comparing it with the changelog topic detects log truncation.
 func (p *Partition) Mark() (Mark, error) {
 	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, markKey))
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -34,15 +35,16 @@ func (p *Partition) Mark() (Mark, error) {
 	}
 	defer closer.Close()
 	if len(v) != markBytes {
-		return Mark{}, p.fail("read the changelog truncation marker", fmt.Errorf("got %d bytes, want %d", len(v), markBytes))
+		return Mark{}, p.fail("read the changelog truncation marker", fmt.Errorf("the stored marker has %d bytes, want %d", len(v), markBytes))
 	}
 	return Mark{
 		Next: int64(binary.BigEndian.Uint64(v)), Producer: int64(binary.BigEndian.Uint64(v[8:])), Epoch: int16(binary.BigEndian.Uint16(v[16:])),
 	}, nil
 }
 
-// Reach advances the partition's Mark to m. It is saved with the next write. Reach must not be called concurrently with
-// other uses of the partition.
+// Reach records m as the newest changelog record that the partition's local rows may reflect, for detecting log
+// truncation later. m is saved with the next write to disk. Reach must not be called concurrently with other uses of
+// the partition.
 func (p *Partition) Reach(m Mark) {
 	if m.Next > p.mark.Next {
 		p.mark = m

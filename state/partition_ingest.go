@@ -49,8 +49,8 @@ const bulkEntryBytes = 16
 // maxBulk limits the bytes sorted at a time. Larger sizes gain little.
 const maxBulk = 64 << 20
 
-// Bulk returns a bulk loader for the partition that buffers approximately the given number of bytes. sessions must be
-// true for a session store.
+// Bulk returns a loader that restores changelog records into the partition by sstable ingestion. bytes is the
+// approximate size of its memory buffer. sessions must be true if the partition belongs to a session window store.
 func (p *Partition) Bulk(sessions bool, bytes int64) *Bulk {
 	return &Bulk{p: p, sessions: sessions, limit: min(bytes, maxBulk)}
 }
@@ -213,7 +213,7 @@ func (p *Partition) ingest(paths []string) error {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !p.held {
-		return errors.New("the partition lease was released")
+		return errors.New("the partition lease was released, so this task no longer owns the state")
 	}
 	p.closeReader()
 	return p.db.health.wait(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })

@@ -25,14 +25,15 @@ func (p Position) encode() []byte {
 
 func decodePosition(b []byte) (Position, error) {
 	if len(b) != 16 && len(b) != 32 {
-		return Position{}, fmt.Errorf("recorded position has %d bytes, want 32", len(b))
+		return Position{}, fmt.Errorf("corrupt changelog checkpoint: the recorded position has %d bytes, want 32", len(b))
 	}
 	p := Position{Offset: int64(binary.BigEndian.Uint64(b)), Wall: int64(binary.BigEndian.Uint64(b[8:]))}
 	copy(p.Log[:], b[16:]) // missing from 16-byte positions, which forces a restore
 	return p, nil
 }
 
-// Position returns the recorded changelog position, and whether there is one.
+// Position returns the changelog offset up to which the partition's local data is complete, which is where a restore
+// resumes. The boolean is false if none has been saved.
 func (p *Partition) Position() (Position, bool, error) {
 	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, ""))
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -45,6 +46,7 @@ func (p *Partition) Position() (Position, bool, error) {
 	return pos, err == nil, err
 }
 
-// Follow sets the changelog topic ID that is saved with subsequent positions. It must not be called concurrently with
-// other uses of the partition.
+// Follow sets log as the Kafka topic ID of the partition's changelog. The ID is saved with each later changelog offset,
+// so that a deleted and recreated topic can be detected. Follow must not be called concurrently with other uses of the
+// partition.
 func (p *Partition) Follow(log [16]byte) { p.log = log }

@@ -75,7 +75,7 @@ func sessionEnd(key string, row []byte) (int64, error) {
 	}
 	d := rowcodec.Decoder{Rest: row}
 	if flags := d.Begin(); flags&rowcodec.HasLast == 0 {
-		return 0, errors.Join(d.Err, errors.New("row is not a session row"))
+		return 0, errors.Join(d.Err, errors.New("the changelog record does not contain a valid session window row"))
 	}
 	d.Varint() // skip the timestamp
 	last := keys.DecodeTime(key[len(key)-8:]) + d.Varint()

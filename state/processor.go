@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Processing is the Descriptor.Kind of a processor's store; see Pieces.
+// Processing is the value of Descriptor.Kind for the state store of a custom processor, which holds its values, lists,
+// maps and timers.
 const Processing = "processor"
 
-// A Piece describes one state variable of a processor.
+// A Piece describes the kind (such as value, list, map or timer) and encoding of one state variable of a custom
+// processor.
 //
 // Used by the engine; applications do not need it.
 type Piece struct {
@@ -114,7 +116,9 @@ type undoEntry struct {
 	existed bool
 }
 
-// OpenPieces opens a processor's store on a restored partition and binds the declared state variables to it.
+// OpenPieces opens the state store of a custom processor on partition p, which must already be restored from its
+// changelog. log receives the store's changes. declared lists the processor's state variables (values, lists, maps and
+// timers), which then read and write this store.
 func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, error) {
 	kv, err := OpenKeyValue[cell](p, log, cellSerde{})
 	if err != nil {
@@ -130,18 +134,23 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 	return s, kv.enableDeadlines(func(r *Row[cell]) (Deadline, bool) { return r.Value.deadline(r.Time) })
 }
 
-// Join binds an additional handle of an already declared state variable to the store.
+// Join connects the state variable d to this store. A variable of the same name must have been passed to [OpenPieces];
+// both then access the same data. It is unrelated to stream joins.
 func (s *Pieces) Join(d Declared) { d.base().store = s }
 
-// Begin starts a processor call for the given key and event time. now is the watermark for TTL checks, and revocable
-// enables rollback with Revoke. If key is nil, only task-scoped state variables may be used.
+// Begin prepares the store for one invocation of a processor, which lasts until [Pieces.End].
+//
+// key is the encoded record key whose state is accessed; if it is nil, only state shared by the whole task may be used.
+// time is the record's event time, and now is the watermark against which TTLs are checked, both in Unix milliseconds.
+// If revocable is true, [Pieces.Revoke] can roll back the invocation's changes.
 func (s *Pieces) Begin(key []byte, time, now int64, revocable bool) {
 	s.firing, s.rejected, s.scans = nil, nil, s.scans[:0]
 	s.key = append(binary.AppendUvarint(s.key[:0], uint64(len(key))), key...)
 	s.time, s.now, s.active, s.journaled, s.keyless = time, now, true, revocable, key == nil
 }
 
-// Clock sets the current wall-clock time, in Unix milliseconds.
+// Clock tells the store the current wall-clock time, in Unix milliseconds. Periodic wall-clock timers compute their
+// first firing time from it.
 func (s *Pieces) Clock(now int64) { s.wall = now }
 
 // Broken returns the *Error of a failed state read, or nil. After such an error, the results of the current call must
@@ -158,7 +167,8 @@ func (s *Pieces) reject(err error) {
 	}
 }
 
-// Revoke rolls back all state changes since Begin.
+// Revoke rolls back the state changes of the current processor invocation, which must have been started by
+// [Pieces.Begin] with revocable set to true.
 func (s *Pieces) Revoke() {
 	for _, c := range slices.Backward(s.journal) {
 		if !c.existed {
@@ -344,7 +354,11 @@ func (s *Pieces) Each(varName string, f func(key string, value any) bool) error 
 	return s.Entries(varName, func(key string, _, value any) bool { return f(key, value) })
 }
 
-// Entries is like Each, but also passes own: the map key for entries of task-scoped maps, and nil for per-key state.
+// Entries calls f for every stored entry of the processor state variable varName, or of all variables if varName is
+// empty, until f returns false.
+//
+// f receives the encoded record key and the decoded value. For a map shared by the whole task, own is the entry's map
+// key; for per-key state, own is nil.
 func (s *Pieces) Entries(varName string, f func(key string, own, value any) bool) error {
 	var bad error
 	err := s.All(func(rowKey string, r *Row[cell]) bool {

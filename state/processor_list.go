@@ -9,20 +9,25 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A List is an append-only list scoped to the current key. Each element is stored separately and expires separately
-// under a TTL. As with Value, its methods return no errors and may be called only from Process and timer callbacks.
+// A List is processor state that holds one append-only list per record key. Its methods access the list of the key
+// being processed. With a [TTL], each element expires separately.
+//
+// Call its methods only from Process and timer callbacks. They return no errors: if a read fails, the task stops after
+// the callback, and nothing from that callback is committed.
 type List[T any] struct {
 	variable
 	serde serde.Serde[T]
 	copy  *deepcopy.Func[T] // a pointer keeps the struct comparable
 }
 
-// NewList declares a List with the given name. Processors should use Operator.List, which also selects the serde.
+// NewList creates a state variable that holds one list per record key. name identifies its stored data and must be
+// unique within the processor. s serializes the elements, and opts may set a [TTL]. Applications should use
+// stream.Operator.List, which also selects the serde.
 func NewList[T any](name string, s serde.Serde[T], opts ...Option) *List[T] {
 	return &List[T]{newVariable(name, "list", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
 }
 
-// Append adds t at the end.
+// Append adds t to the end of the list of the record key being processed.
 func (l *List[T]) Append(t T) {
 	next := uint64(0)
 	if r := l.get(""); r != nil {
@@ -39,7 +44,7 @@ func (l *List[T]) All() iter.Seq[T] {
 	}
 }
 
-// Clear removes all elements.
+// Clear removes all elements from the list of the record key being processed.
 func (l *List[T]) Clear() {
 	l.each(l, fullRange, false, func(suffix string, _ cell) bool {
 		l.remove(suffix)
@@ -67,7 +72,7 @@ func (counterSerde) Append(dst []byte, n uint64) ([]byte, error) {
 func (counterSerde) Decode(src []byte) (uint64, error) {
 	n, size := binary.Uvarint(src)
 	if size <= 0 || size != len(src) {
-		return 0, fmt.Errorf("malformed list length %q", src)
+		return 0, fmt.Errorf("cannot decode the stored length of a state list from bytes %q", src)
 	}
 	return n, nil
 }

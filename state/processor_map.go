@@ -8,9 +8,11 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// A Map is a map scoped to the current key, or to the whole task if created by NewTaskMap. Each entry is stored
-// separately and expires separately under a TTL. As with Value, its methods return no errors and may be called only
-// from Process and timer callbacks.
+// A Map is processor state that holds one map per record key. Its methods access the map of the key being processed. A
+// Map created by [NewTaskMap] is instead shared by all keys of a task. With a [TTL], each entry expires separately.
+//
+// Call its methods only from Process and timer callbacks. They return no errors: if a read fails, the task stops after
+// the callback, and nothing from that callback is committed.
 type Map[K, V any] struct {
 	variable
 	key   serde.Serde[K]
@@ -18,13 +20,16 @@ type Map[K, V any] struct {
 	copy  *deepcopy.Func[V] // a pointer keeps the struct comparable
 }
 
-// NewMap declares a Map with the given name. Processors should use Operator.Map, which also selects the serdes.
+// NewMap creates a state variable that holds one map per record key. name identifies its stored data and must be unique
+// within the processor. k and v serialize the map's keys and values, and opts may set a [TTL]. Applications should use
+// stream.Operator.Map, which also selects the serdes.
 func NewMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts ...Option) *Map[K, V] {
 	return &Map[K, V]{newVariable(name, "map", serde.Describe(k)+":"+serde.Describe(v), opts), k, v, new(deepcopy.ForStored[V](v))}
 }
 
-// NewTaskMap declares a Map that all keys of a task share. Processors use
-// Operator.TaskMap.
+// NewTaskMap creates a state variable that holds a single map shared by all record keys of a task (one input
+// partition). name identifies its stored data and must be unique within the processor. k and v serialize the map's keys
+// and values, and opts may set a [TTL]. Applications should use stream.Operator.TaskMap.
 func NewTaskMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts ...Option) *Map[K, V] {
 	m := NewMap(name, k, v, opts...)
 	m.Kind, m.taskScoped = "task-map", true
@@ -50,7 +55,7 @@ func (m *Map[K, V]) Put(k K, v V) {
 	}
 }
 
-// Delete removes k.
+// Delete removes the map entry with key k, if there is one.
 func (m *Map[K, V]) Delete(k K) {
 	if suffix, ok := m.keySuffix(k); ok {
 		m.remove(suffix)

@@ -9,14 +9,17 @@ import (
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A MapRange is a key range of a Map. It initially covers the whole map; each bounding method returns a narrower copy.
+// A MapRange selects the entries of a [Map] whose keys lie between optional bounds. Start with [Map.Range], add bounds,
+// and iterate with All. Each method that adds a bound returns a new range:
 //
-// Numbers, strings, byte slices, booleans, UUIDs, times and types with a Compare or Cmp method are in natural order. If
-// the serde does not preserve that order (see serde.OrderOf) and is not serde.Float64, the whole map is read once for
-// every 16,384 entries yielded.
+//	for k, v := range m.Range().From(low).Before(high).All() { ... }
 //
-// Other keys, such as plain structs, are unordered: From, After, Before, Through and Prefix stop the task with an
-// error, while All and Backward use the order of the encoded bytes.
+// Bounds require an ordered key type: a number, string, byte slice, boolean, UUID, time, or a type with a Compare or
+// Cmp method. With any other key type, such as a plain struct, a bound stops the task with an error. Such a map can
+// still be iterated without bounds, in the order of its encoded keys.
+//
+// Iteration is efficient if the key serde preserves sort order (see serde.OrderOf) or is serde.Float64. Otherwise, the
+// whole map is read once for every 16,384 entries returned.
 type MapRange[K, V any] struct {
 	m        *Map[K, V]
 	lo, hi   string // the range [lo, hi), in order-preserving encoding
@@ -27,7 +30,8 @@ type MapRange[K, V any] struct {
 	err      error
 }
 
-// Range returns a range that covers the whole map.
+// Range starts a range query over the map's keys. The result covers all entries; narrow it with methods such as From
+// and Before, then iterate with All.
 func (m *Map[K, V]) Range() MapRange[K, V] { return MapRange[K, V]{m: m, decoded: m.needsDecoding()} }
 
 // From restricts the range to keys >= k.
@@ -71,7 +75,7 @@ func (r MapRange[K, V]) Prefix(k K) MapRange[K, V] {
 	}
 	at, err := r.ordered(k)
 	if err == nil && serde.OrderOf(r.m.key) == serde.Signed {
-		err = fmt.Errorf("keys encoded as %s do not support Prefix", serde.Describe(r.m.key))
+		err = fmt.Errorf("map keys encoded as %s do not support Prefix; use string or []byte keys", serde.Describe(r.m.key))
 	}
 	r = r.from(at, err)
 	if end := keys.PrefixEnd(at); end != "" {
@@ -119,7 +123,7 @@ func (r MapRange[K, V]) ordered(k K) (string, error) {
 	b, err := r.m.key.Append(nil, k)
 	switch order := serde.OrderOf(r.m.key); {
 	case err != nil:
-		return "", fmt.Errorf("cannot encode a key: %w", err)
+		return "", fmt.Errorf("cannot encode the map key given as a range bound: %w", err)
 	case order == serde.Unordered:
 		return "", fmt.Errorf("keys encoded as %s are unordered; use a string, integer or time as the key, or iterate over the whole map",
 			serde.Describe(r.m.key))

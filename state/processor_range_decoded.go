@@ -47,7 +47,7 @@ func (r MapRange[K, V]) withBound(kind boundKind, k K) MapRange[K, V] {
 		key.Encoded = string(b)
 	}
 	if _, ok := keyText(k); kind == boundPrefix && !ok {
-		r.err = fmt.Errorf("keys of type %T do not support Prefix", k)
+		r.err = fmt.Errorf("map keys of type %T do not support Prefix; use string or []byte keys", k)
 	}
 	r.bounds = &keyBound{kind, key, r.bounds}
 	return r

@@ -13,8 +13,9 @@ import (
 //	for at, v := range s.Range().From(start).Before(end).All() { ... }
 type Series[V any] struct{ *Map[time.Time, V] }
 
-// NewSeries declares a Series with the given name and the retention period keep. Processors should use Operator.Series,
-// which also selects the serde.
+// NewSeries creates a state variable that holds one time series per record key. name identifies its stored data and
+// must be unique within the processor. s serializes the values, and keep is how long an entry is retained after its
+// timestamp, in event time. Applications should use stream.Operator.Series, which also selects the serde.
 func NewSeries[V any](name string, s serde.Serde[V], keep time.Duration) *Series[V] {
 	m := NewMap(name, serde.Time, s, TTL(keep))
 	m.Kind = "series"

@@ -19,8 +19,9 @@ type Timer struct {
 	every int64 // period of a schedule, ms; 0 for a per-key timer
 }
 
-// NewTimer declares a Timer with the given name on the EventTime or WallTime clock. Processors should use
-// Operator.Timer or Operator.WallTimer.
+// NewTimer creates a durable timer with one firing time per record key. name identifies its stored data and must be
+// unique within the processor. c is EventTime to fire as the watermark advances, or WallTime to fire by the system
+// clock. Applications should use stream.Operator.Timer or stream.Operator.WallTimer.
 func NewTimer(name string, c Clock) *Timer {
 	kind := "timer"
 	if c == WallTime {
@@ -29,8 +30,10 @@ func NewTimer(name string, c Clock) *Timer {
 	return &Timer{variable: newVariable(name, kind, "", nil), clock: c}
 }
 
-// NewSchedule declares a schedule (punctuator): a task-scoped Timer that fires at multiples of every, in milliseconds.
-// Processors should use Operator.Schedule or Operator.WallSchedule.
+// NewSchedule creates a periodic timer that belongs to a whole task instead of a key, like a Kafka Streams punctuator.
+// name identifies its stored data and must be unique within the processor. c is EventTime or WallTime. every is the
+// period in milliseconds; firing times are aligned to the Unix epoch. Applications should use stream.Operator.Schedule
+// or stream.Operator.WallSchedule.
 func NewSchedule(name string, c Clock, every int64) *Timer {
 	t := NewTimer(name, c)
 	t.taskScoped, t.every = true, every
@@ -62,7 +65,11 @@ func (s *Pieces) Arm(time int64) error {
 // Set sets the timer to fire at the given Unix millisecond, replacing any previous setting.
 func (t *Timer) Set(at int64) { t.set(&timerCell{timer: t, at: at}) }
 
-// Every sets the timer to fire at every multiple of period, in milliseconds, starting with the next one.
+// Every makes the timer fire repeatedly for the current key, every period milliseconds, replacing any previous setting.
+// period must be positive.
+//
+// Firing times are aligned to the Unix epoch: a period of 60,000 fires on each full minute. The first firing is the
+// next such time after the current event time or, for a wall-clock timer, after the current system time.
 func (t *Timer) Every(period int64) {
 	t.rowKey("") // panics outside of a call
 	from := t.store.time
@@ -143,9 +150,12 @@ type Alarm struct {
 	Headers []kgo.RecordHeader // the correlation IDs and trace context of the call that set it
 }
 
-// Ring returns the next timer that is due on clock c at or before now, or false if there is none. It first deletes up
-// to limit entries whose TTL expires before that timer, and returns their count. After Ending, entries do not expire,
-// and timers newly set by timer callbacks do not fire.
+// Ring finds the next timer to fire. It returns the earliest timer on clock c (EventTime or WallTime) that is due at or
+// before now, in Unix milliseconds; ok is false if it found none.
+//
+// Ring first deletes up to limit state entries whose TTL ends before that timer, and returns their number as forgotten.
+// Once [Pieces.Ending] has signaled the end of the input, entries no longer expire, and timers newly set by timer
+// callbacks do not fire.
 func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotten int, err error) {
 	for forgotten < limit {
 		timer, at, err := s.Due(c, now)
@@ -206,8 +216,11 @@ func (a *timerCell) latestDue(now int64, ending bool) int64 {
 	return a.at + (now-a.at)/a.period*a.period
 }
 
-// Take is like Begin for the callback of a timer returned by Ring; ms is the event time of the call. It clears the
-// timer, or advances a periodic one. Revoke does not undo that.
+// Take prepares the store for running the callback of a, a due timer returned by [Pieces.Ring]. It clears the timer or,
+// if it is periodic, sets its next firing time.
+//
+// ms is the callback's event time, and now is the watermark against which TTLs are checked, both in Unix milliseconds.
+// If revocable is true, [Pieces.Revoke] can roll back the callback's changes, but the timer still counts as fired.
 func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
 	set := a.row.Value.(*timerCell)
 	if set.period == 0 {
@@ -220,7 +233,8 @@ func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
 	s.firing, s.firedAt = a.Timer, a.At
 }
 
-// Ending signals that a bounded run has reached the end of its input. See Ring for the effect on timers.
+// Ending tells the store that a run over bounded input has processed its last record. From then on, state entries no
+// longer expire, and timers newly set by timer callbacks do not fire, so that the run can finish.
 func (s *Pieces) Ending() { s.ending = true }
 
 // PendingTimers returns what is left at the end of a bounded run: when the first wall-clock timer is due (MaxInt64 if

@@ -14,7 +14,10 @@ import (
 // maxTimerHeaders leaves room for all correlation IDs of an aggregate, and its trace context. The last ones are kept.
 const maxTimerHeaders = 18
 
-// UseHeaders sets where timers find the headers of the current call. Used by the engine; applications do not need it.
+// UseHeaders gives the store a pointer to the Kafka headers of the record being processed. When a processor sets a
+// timer, the tracing headers in *current are saved with the timer.
+//
+// Used by the engine; applications do not need it.
 func (s *Pieces) UseHeaders(current *[]kgo.RecordHeader) { s.callHeaders = current }
 
 // encodeTimerHeaders encodes the tracing headers among all as a row's headers are encoded; empty if there are none.

@@ -18,12 +18,14 @@ type Value[T any] struct {
 	copy  *deepcopy.Func[T] // a pointer keeps the struct comparable
 }
 
-// NewValue declares a Value with the given name. Processors should use Operator.Value, which also selects the serde.
+// NewValue creates a state variable that holds one value per record key. name identifies its stored data and must be
+// unique within the processor. s serializes the value, and opts may set a [TTL]. Applications should use
+// stream.Operator.Value, which also selects the serde.
 func NewValue[T any](name string, s serde.Serde[T], opts ...Option) *Value[T] {
 	return &Value[T]{newVariable(name, "value", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
 }
 
-// Get returns the value and whether it is set.
+// Get returns a copy of the value stored for the record key being processed, and whether there is one.
 func (v *Value[T]) Get() (t T, ok bool) {
 	if r := v.get(""); r != nil {
 		return v.copy.Of(valueOf[T](r)), true
@@ -31,11 +33,14 @@ func (v *Value[T]) Get() (t T, ok bool) {
 	return t, false
 }
 
-// Set stores t.
+// Set stores a copy of t for the record key being processed, replacing any previous value.
 func (v *Value[T]) Set(t T) { Adopt(v, v.copy.Of(t)) }
 
-// Borrow returns a pointer to the stored value, or nil if there is none. It is for the engine's own operators: a change
-// through the pointer must be followed by Adopt, and is not rolled back if the call fails.
+// Borrow returns a pointer to the value that v holds for the current record key, without copying it, or nil if there is
+// none. After modifying the value, pass it to [Adopt] to save it. Such a modification is not rolled back if processing
+// the record fails.
+//
+// Used by the engine; applications do not need it.
 func Borrow[T any](v *Value[T]) *T {
 	if r := v.get(""); r != nil {
 		return &r.Value.(*valueCell[T]).value
@@ -43,10 +48,13 @@ func Borrow[T any](v *Value[T]) *T {
 	return nil
 }
 
-// Adopt stores t without copying it. It is for the engine's own operators.
+// Adopt stores t in v for the current record key. Unlike [Value.Set], it makes no copy, so the store takes ownership of
+// any memory that t references.
+//
+// Used by the engine; applications do not need it.
 func Adopt[T any](v *Value[T], t T) { v.put("", &valueCell[T]{t, v.serde, v.ttl}) }
 
-// Clear removes the value.
+// Clear deletes the value stored for the record key being processed.
 func (v *Value[T]) Clear() { v.remove("") }
 
 func (v *Value[T]) decode(_ string, raw []byte) (cell, error) {

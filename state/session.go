@@ -42,8 +42,8 @@ type Session[V any] struct {
 	trimmed       string    // index entries below this are deleted
 }
 
-// Sessions holds the open sessions of one key, ordered by start time. Only the owning operator may modify Rows, and it
-// must call Of again for every record.
+// Sessions holds the open session windows of one key, ordered by start time. Only the operator that owns the store may
+// modify Rows. It must fetch the Sessions again with [Session.Of] for every record.
 //
 // Used by the engine; applications do not need it.
 type Sessions[V any] struct {
@@ -56,7 +56,9 @@ type Sessions[V any] struct {
 	recent  bool // accessed since the last eviction sweep
 }
 
-// OpenSession opens a session store on a restored partition and deletes the sessions that at reports as closed.
+// OpenSession opens the state store for the session windows defined by w. p is the store partition, already restored
+// from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
+// closed by the last commit; rows that only those windows needed are deleted.
 func OpenSession[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Session, at Progress) (*Session[V], error) {
 	wb, err := newWriteback(p, log, value)
 	if err != nil {
@@ -147,7 +149,9 @@ func (s *Session[V]) uncacheIfEmpty(g *Sessions[V]) {
 	}
 }
 
-// Insert adds a zero-valued session that spans first to last. The caller must then call Touch.
+// Insert adds an empty session to g, the open sessions of one key, and returns its row. first and last are the
+// timestamps of the session's first and last records, in Unix milliseconds. The caller must set the row's value and
+// pass the row to Touch, so that it is saved.
 func (s *Session[V]) Insert(g *Sessions[V], first, last int64) *Row[V] {
 	k := string(keys.AppendTime([]byte(g.key), first))
 	r := &Row[V]{Start: first, Last: last, Shown: Unshown, key: k, size: s.sizes.estimate(k, nil)}
@@ -156,8 +160,8 @@ func (s *Session[V]) Insert(g *Sessions[V], first, last int64) *Row[V] {
 	return r
 }
 
-// Remove deletes a session, for example after a merge. If the session was already flushed, the next Flush emits a
-// tombstone for it.
+// Remove deletes session r from g, the open sessions of one key, for example after merging it into another session. If
+// r was already written to the changelog, the next Flush writes a tombstone for it.
 func (s *Session[V]) Remove(g *Sessions[V], r *Row[V]) {
 	i := slices.Index(g.Rows, r)
 	g.Rows = slices.Delete(g.Rows, i, i+1)

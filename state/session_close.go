@@ -29,7 +29,8 @@ func (s *Session[V]) Deadline() int64 {
 	return d
 }
 
-// Progress returns the point up to which sessions have been closed.
+// Progress returns how far the store has got in closing session windows. The result is saved with each commit, so that
+// the store can resume from there after a restart.
 func (s *Session[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.lastClosed} }
 
 // Close removes every session that closes at or before the watermark and passes it to visit, ordered by end, then by

@@ -15,8 +15,9 @@ import (
 // isMarker reports whether a session store's row is a marker.
 func (r *Row[V]) isMarker() bool { return r.Start == math.MinInt64 }
 
-// Reaches reports whether a record with timestamp ms precedes, or is within the gap of, an already closed session of
-// the key.
+// Reaches reports whether a record is late because of a session that has already closed. g holds the sessions of the
+// record's key, and ms is its timestamp in Unix milliseconds. The record is late if it is no newer than the end of the
+// closed session, or follows it within the inactivity gap.
 func (s *Session[V]) Reaches(g *Sessions[V], ms int64) bool {
 	return g.marker != nil && (ms <= g.marker.Time || s.window.Touches(g.marker.Time, g.marker.Time, ms))
 }

@@ -12,16 +12,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Sliding is the state store for sliding windows. It has one row per key and record timestamp. Windows are not
-// stored; they are computed from the rows when they close. Row keys are key ‖ time, so the rows of a key are
-// adjacent.
+// A Sliding is the state store for sliding window aggregations. It keeps one row per record key and timestamp, and
+// computes each window from those rows when the window closes. On disk, the rows of a key are adjacent, and an index by
+// timestamp finds the rows of the windows that close next.
 //
-// A record can be late for windows that are still open in this store because another input partition lags, and must not
-// count toward them. Its row key is then key ‖ time ‖ from, where from is the end of the first window that may
-// include it.
-//
-// Each row in Pebble has a time index entry, time ‖ row key, which locates the row when a window that it defines
-// closes.
+// A lagging input partition can keep a window open although a record from another partition is already too late for it.
+// Such a record gets a separate row, whose key also contains the end of the first window that may include it.
 //
 // Used by the engine; applications do not need it.
 type Sliding[V any] struct {
@@ -45,7 +41,7 @@ type Sliding[V any] struct {
 	trimmed       int64 // watermark up to which the index has been trimmed
 }
 
-// Times holds the rows of one key in a Sliding store.
+// Times holds the rows of one record key in a sliding window store, ordered by timestamp.
 //
 // Used by the engine; applications do not need it.
 type Times[V any] struct {
@@ -74,10 +70,12 @@ type Times[V any] struct {
 // never is the window end that means "no window".
 const never = math.MaxInt64
 
-// SlidingKind is the Descriptor.Kind of a Sliding store.
+// SlidingKind is the value of Descriptor.Kind for the state store of a sliding window aggregation.
 const SlidingKind = "sliding"
 
-// OpenSliding opens a sliding window store on a restored partition and deletes the rows that no open window needs.
+// OpenSliding opens the state store for the sliding windows defined by w. p is the store partition, already restored
+// from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
+// closed by the last commit; rows that only those windows needed are deleted.
 func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Slide, at Progress) (*Sliding[V], error) {
 	wb, err := newWriteback(p, log, value)
 	if err != nil {
@@ -196,7 +194,8 @@ func (s *Sliding[V]) uncacheIfEmpty(g *Times[V]) {
 	}
 }
 
-// Weigh sets the estimated memory of g.Memo, for cache accounting, to the size of the given number of rows.
+// Weigh updates the cache's memory estimate for g.Memo, the data that the operator caches for one key. rows expresses
+// the size of that data as an equivalent number of store rows.
 func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
 	if !g.cached { // a temporary copy
 		return
@@ -209,8 +208,11 @@ func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
 	g.memoBytes = weight
 }
 
-// Find returns the row for a record with timestamp ms that counts toward windows ending at or after from, or nil.
-// Windows ending before open are closed, so all values of from up to open are equivalent.
+// Find returns the existing row into which a record should be aggregated, or nil if there is none. g holds the rows of
+// the record's key, and ms is its timestamp.
+//
+// from is the end of the first window that may include the record. open is the earliest window end that has not closed
+// yet; a smaller from is treated as equal to it. All times are in Unix milliseconds.
 func (s *Sliding[V]) Find(g *Times[V], ms, from, open int64) *Row[V] {
 	i := len(g.Rows)
 	if i == 0 || g.latest < ms {
@@ -232,7 +234,9 @@ func search[V any](rows []*Row[V], ms, last int64) int {
 	return i
 }
 
-// Insert adds a zero-valued row after Find has returned nil. The caller must then call Touch.
+// Insert adds an empty row to g, the rows of one key, when [Sliding.Find] found none for a record. ms is the record's
+// timestamp, and from is the end of the first window that may include it, both in Unix milliseconds. The caller must
+// set the row's value and pass the row to Touch, so that it is saved.
 func (s *Sliding[V]) Insert(g *Times[V], ms, from int64) *Row[V] {
 	s.scratch = keys.AppendTime(append(s.scratch[:0], g.key...), ms)
 	if from > ms {

@@ -42,7 +42,8 @@ func (s *Sliding[V]) nextEnd() int64 {
 	return last
 }
 
-// Progress returns the point up to which windows have been closed.
+// Progress returns how far the store has got in closing sliding windows. The result is saved with each commit, so that
+// the store can resume from there after a restart.
 func (s *Sliding[V]) Progress() Progress {
 	if s.lastKey == "" {
 		return Progress{Closed: s.closedTo}
@@ -50,7 +51,8 @@ func (s *Sliding[V]) Progress() Progress {
 	return Progress{Closed: s.closedTo, After: keys.EncodeTime(s.last) + s.lastKey}
 }
 
-// In returns the rows whose timestamps fall within the window being visited.
+// In returns the key's rows whose timestamps fall within the current sliding window. Call it from the callback of
+// [Sliding.Close] or [Sliding.Windows], which runs once per window.
 func (g *Times[V]) In() []*Row[V] { return g.Rows[:g.past] }
 
 // nextOf returns the end of a key's next window. Each row defines two windows: one that ends with it, unless the row
@@ -90,8 +92,11 @@ func (s *Sliding[V]) advanceKey(g *Times[V], last int64) []*Row[V] {
 // isNew reports whether a row was created since the last flush.
 func isNew[V any](r *Row[V]) bool { return r.queuePos == 0 && !r.status.has(written) }
 
-// Windows calls f for each open window of a key, ordered by end, until f returns false. last is the window end and
-// g.In() returns its candidate rows. g is valid only during the call.
+// Windows calls f for each open sliding window of one key, ordered by end time, until f returns false. The argument
+// named of holds that key's rows.
+//
+// In f, last is the window's end in Unix milliseconds, and g.In() returns the rows with timestamps in the window. f
+// must not retain g.
 func (s *Sliding[V]) Windows(of *Times[V], f func(g *Times[V], last int64) bool) {
 	g := *of
 	g.Memo, g.cached = nil, false

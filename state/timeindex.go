@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A Clock selects the time domain of a deadline.
+// A Clock identifies the kind of a deadline: a TTL expiry, an event-time timer or a wall-clock timer.
 //
 // Used by the engine; applications do not need it.
 type Clock byte

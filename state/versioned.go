@@ -52,12 +52,14 @@ func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*V
 	})
 }
 
-// TooOld reports whether v was already older than the history retention when it arrived.
+// TooOld reports whether version v arrived too late: its timestamp was already outside the period for which the store
+// retains history.
 func (s *Versioned[V]) TooOld(v Version[V]) bool {
 	return saturatingAdd(v.Time, s.retention) < v.Carried
 }
 
-// Put adds a version to key and drops the versions that no lookup at or after horizon can return.
+// Put adds version v to the history of key and returns the key's row. horizon is the earliest timestamp, in Unix
+// milliseconds, that lookups can still ask for; versions superseded by then are deleted.
 func (s *Versioned[V]) Put(key []byte, v Version[V], horizon int64) (*Row[[]Version[V]], error) {
 	r, _, err := s.Upsert(key)
 	if err != nil {

@@ -55,7 +55,7 @@ func readChunkLink(d *rowcodec.Decoder) (l chunkLink, flags byte) {
 	return l, flags &^ (hasOlderChunk | isHistoryChunk)
 }
 
-var errChunkCycle = errors.New("the chunks of a history form a cycle: the changelog is corrupt")
+var errChunkCycle = errors.New("the changelog is corrupt: the linked rows that store a key's version history form a cycle")
 
 // A cycleCheck detects a cycle in a list of IDs by Brent's algorithm.
 type cycleCheck struct{ steps, saved uint32 }
@@ -122,7 +122,12 @@ func (s *Versioned[V]) trim(head *Row[[]Version[V]], horizon int64) error {
 	})
 }
 
-// Due is KeyValue.Due. It drops the older versions of the deleted key that it returns, so that removing the row leaves nothing.
+// Due returns the row of the next deleted key whose history retention has ended at or before time, in Unix
+// milliseconds, and the time at which it ended. The row is nil if there is none. c selects the kind of deadline,
+// normally Expiry.
+//
+// Due also deletes the extra rows that hold the key's older versions, so the caller only has to remove the returned
+// row.
 func (s *Versioned[V]) Due(c Clock, time int64) (*Row[[]Version[V]], int64, error) {
 	r, at, err := s.KeyValue.Due(c, time)
 	if r != nil && err == nil {
@@ -131,7 +136,8 @@ func (s *Versioned[V]) Due(c Clock, time int64) (*Row[[]Version[V]], int64, erro
 	return r, at, err
 }
 
-// All is KeyValue.All. The row of a long history has only its newest versions.
+// All calls f with each key and its row of versions, in encoded key order, until f returns false. Uncommitted changes
+// are visible. If a long history is split across several rows, f receives only the row with the newest versions.
 func (s *Versioned[V]) All(f func(key string, r *Row[[]Version[V]]) bool) error {
 	return s.KeyValue.All(func(key string, r *Row[[]Version[V]]) bool { return linkOf(r.Value).isChunk || f(key, r) })
 }

@@ -81,7 +81,7 @@ const (
 // ended.
 var (
 	ErrUnseen   = errors.New("the store is not ready for queries yet")
-	ErrReleased = errors.New("the store partition was released")
+	ErrReleased = errors.New("the state store partition was released by its task and can no longer be queried")
 )
 
 // enable makes the store queryable.
@@ -196,7 +196,8 @@ func (v *View) release() {
 	v.notify(ErrReleased)
 }
 
-// Opened returns a channel that is closed when a query that failed with ErrUnseen can be retried.
+// Opened returns a channel for waiting until the store is ready for queries. After a query fails with [ErrUnseen] (not
+// ready yet), wait for the channel to close, then retry.
 func (v *View) Opened() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -214,8 +215,9 @@ func (v *View) Opened() <-chan struct{} {
 // isWanted reports whether the view has been queried but is not open.
 func (v *View) isWanted() bool { return !v.complete && v.layout != nil && v.lastQuery.Load() != 0 }
 
-// Show performs one step of opening the partition's View for interactive queries, and reports whether more steps are
-// needed. It does nothing if the view has not been queried or the store has uncommitted changes.
+// Show prepares the store for interactive queries by copying a batch of committed rows from its cache to its query
+// [View]. It returns true if it must be called again to finish. It does nothing until a query has been attempted, or
+// while the store has uncommitted changes.
 func (w *Writeback[V]) Show() (more bool) {
 	v := &w.part.view
 	if !v.isWanted() || !w.allCommitted() {
@@ -252,13 +254,15 @@ func (w *Writeback[V]) Show() (more bool) {
 	return true
 }
 
-// Passed sets the watermark and input offsets that queries report. Call it when the task opens and before each
-// Committed. It retains inputs.
+// Passed records the task's watermark and its input partition offsets, which tell interactive queries how up to date
+// the state is. Call it when the task opens and before each call to the store's Committed method. The inputs slice is
+// retained and must not be modified afterwards.
 func (p *Partition) Passed(watermark int64, inputs []int64) {
 	p.view.watermark, p.view.offsets = watermark, inputs
 }
 
-// Reached returns the task's input offsets as of the commit visible to queries, or nil if the view is not open.
+// Reached returns the input partition offsets up to which query results reflect the input. It returns nil if the store
+// is not ready for queries.
 func (v *View) Reached() []int64 {
 	v.lastQuery.Store(time.Now().UnixMilli())
 	if m := v.current.Load(); m != nil {
@@ -267,8 +271,8 @@ func (v *View) Reached() []int64 {
 	return nil
 }
 
-// CopyView returns a View of a standby replica, whose committed rows are all in Pebble. at and watermark determine
-// which closed or expired rows are hidden.
+// CopyView returns a View for querying p, a standby replica of a store partition. l describes the store's row key
+// format. Queries omit windows that are closed according to at, and rows that have expired at watermark.
 func CopyView(p *Partition, l Layout, at Progress, watermark int64) *View {
 	v := &View{part: p}
 	v.current.Store(&viewSnapshot{
@@ -283,7 +287,8 @@ type viewKey struct {
 	number int32
 }
 
-// View returns the query view of a store partition, or nil if the partition is not leased.
+// View returns the handle through which interactive queries read one partition of the named store, or nil if that
+// partition is not open on this instance.
 func (d *DB) View(store string, partition int32) *View {
 	v, _ := d.views.Load(viewKey{store, partition})
 	view, _ := v.(*View)

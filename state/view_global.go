@@ -10,8 +10,8 @@ import (
 // GlobalView returns the query view of a topic's global table, or nil if the table is not open.
 func (d *DB) GlobalView(topic string) *View { return d.View(globalName(topic), 0) }
 
-// Show makes the global table available to interactive queries. View.Reached then returns the offsets in e, indexed by
-// partition.
+// Show makes the global table available to interactive queries. e holds the source topic offsets that the table has
+// read up to, which [View.Reached] then reports, indexed by partition.
 func (g *Global) Show(e Extent) {
 	v := &g.part.view
 	m := &viewSnapshot{watermark: math.MinInt64, layout: globalRows{}, rows: btreemap.New[string, []byte](viewDegree, strings.Compare)}

@@ -153,7 +153,7 @@ func nonNil(row []byte) []byte {
 }
 
 // errScanTimeout ends a scan that has exceeded maxScanTime. The scan can resume after the current key.
-var errScanTimeout = errors.New("the scan exceeded its time limit")
+var errScanTimeout = errors.New("the state store scan exceeded its time limit")
 
 func (it *viewIterator) checkDeadline() error {
 	if it.steps++; it.steps%clockCheckSteps != 0 {

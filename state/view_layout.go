@@ -25,13 +25,14 @@ type Layout interface {
 	decode(r *Selected, row []byte) error
 }
 
-// RowsByKey returns the Layout of a key-value store whose Descriptor.TTL is ttl.
+// RowsByKey returns the row format that queries need to read a key-value store. ttl is the store's time to live in
+// milliseconds, or 0 if rows never expire.
 func RowsByKey(ttl int64) Layout { return plainRows{ttl: ttl} }
 
-// RowsByWindow returns the Layout of a window store.
+// RowsByWindow returns the row format that queries need to read a store of the fixed-size windows defined by w.
 func RowsByWindow(w window.Fixed) Layout { return windowRows{fixed: w} }
 
-// RowsBySession returns the Layout of a session store.
+// RowsBySession returns the row format that queries need to read a store of the session windows defined by w.
 func RowsBySession(w window.Session) Layout { return sessionRows{window: w} }
 
 // plainRows is the Layout whose row key is the record key.
@@ -158,8 +159,9 @@ func (s sessionRows) hides(at Progress, _ int64) func(string, []byte) bool {
 	}
 }
 
-// RowsByPiece returns the Layout of a processor's store, given its Descriptor.Pieces. Selection.Piece names the state
-// variable to query, and Selected.Key is then the key of a list or map entry.
+// RowsByPiece returns the row format that queries need to read the store of a custom processor. pieces describes the
+// processor's state variables by name. A query names one variable in Selection.Piece; the key of each result then
+// identifies a list element or map entry.
 func RowsByPiece(pieces map[string]Piece) Layout { return processorRows{variables: pieces} }
 
 // processorRows is the Layout variable name ‖ 0 ‖ uvarint(len) ‖ key ‖ entry.
@@ -192,7 +194,8 @@ func (p processorRows) hides(_ Progress, watermark int64) func(string, []byte) b
 	}
 }
 
-// RowsByVersion returns the Layout of a Versioned store. Use History to decode Selected.Value.
+// RowsByVersion returns the row format that queries need to read a versioned key-value store. Each value that such a
+// query returns is the encoded version history of a key, which [History] decodes.
 func RowsByVersion() Layout { return versionRows{} }
 
 // A Past is a historical value of a key, with the time interval in which it was valid.
@@ -223,8 +226,9 @@ func History(row []byte, from, to int64) ([]Past, error) {
 	return list, nil
 }
 
-// Since returns the earliest timestamp for which a Versioned store has complete history at the watermark. The final
-// watermark of a bounded run (MaxInt64) expires no history.
+// Since returns the earliest timestamp for which a versioned store still has complete history, given its current
+// watermark and its history retention period. All values are in milliseconds. A watermark of math.MaxInt64, which marks
+// the end of bounded input, does not cause history to expire.
 func Since(watermark, retention int64) int64 {
 	if watermark < math.MinInt64+retention || watermark == math.MaxInt64 {
 		return math.MinInt64

@@ -52,8 +52,11 @@ type Page struct {
 	Watermark int64  // watermark at that commit, ms; math.MinInt64 if there was none
 }
 
-// Select returns a page of committed rows in storage order: by key, or by window and key. It returns ErrUnseen if the
-// view is not open yet. The task's goroutine must then call Show, and the caller can wait on Opened and retry.
+// Select runs a query and returns one page of the committed rows that match s. Rows are ordered by key or, in a window
+// store, by window and then key. To get the next page, set s.After to the returned Page.Next.
+//
+// It returns [ErrUnseen] if the store is not ready for queries yet. The task that owns the store must then prepare it
+// with [Writeback.Show]; wait on the channel from [View.Opened] and retry.
 func (v *View) Select(ctx context.Context, s Selection) (Page, error) {
 	if s.Limit <= 0 || s.Limit > MaxSelected {
 		s.Limit = MaxSelected
@@ -66,7 +69,9 @@ func (v *View) Select(ctx context.Context, s Selection) (Page, error) {
 	return p, errors.Join(err, it.close())
 }
 
-// Get looks up a single key in a key-value store. It returns the same errors as Select.
+// Get looks up an encoded key in a key-value store. The returned page holds the key's committed row, or no rows if the
+// key does not exist. Get returns [ErrUnseen] if the store is not ready for queries yet, and [ErrReleased] if its task
+// has released the partition.
 func (v *View) Get(key string) (p Page, err error) {
 	err = v.get(key, func(m *viewSnapshot, row []byte) error {
 		p.Watermark = m.watermark

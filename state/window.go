@@ -40,7 +40,9 @@ type pane[V any] struct {
 	order  []*Row[V] // slices only: rows in key order, cached across the slice's windows
 }
 
-// OpenWindow opens a window store on a restored partition and deletes the windows that at reports as closed.
+// OpenWindow opens the state store for the fixed-size windows defined by w. p is the store partition, already restored
+// from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
+// closed by the last commit; rows that only those windows needed are deleted.
 func OpenWindow[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) (*Window[V], error) {
 	s := &Window[V]{}
 	return s, s.init(p, log, value, w, at)
@@ -119,8 +121,9 @@ func (s *Window[V]) Closed(start int64) bool {
 	return s.fixed.ClosesAt(start) <= s.closedTo || s.lastClosed != "" && start < keys.DecodeTime(s.lastClosed)
 }
 
-// Upsert returns the row of a window and key, creating a zero-valued one if necessary, and reports whether it existed.
-// The caller must then call Touch, or Forget to discard a new row. The window must be open.
+// Upsert returns the row for key in the open window that begins at start, in Unix milliseconds. It creates an empty row
+// if necessary, and reports whether the row already existed. The caller must set the row's value and pass the row to
+// Touch, so that it is saved. To discard a newly created row instead, call Forget.
 func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 	p := s.recent
 	if p == nil || p.start != start {
@@ -159,7 +162,8 @@ func (s *Window[V]) Key(r *Row[V]) string { return r.key[8:] }
 // StartOf returns the start of the window of the row.
 func (s *Window[V]) StartOf(r *Row[V]) int64 { return r.Start }
 
-// Forget discards a row that Upsert created and that has not been passed to Touch.
+// Forget cancels the insertion of r, a row that Upsert has just created. The row must not have been marked as changed
+// with Touch.
 func (s *Window[V]) Forget(r *Row[V]) {
 	if p := s.panes[r.Start]; p != nil {
 		delete(p.rows, r.key)
@@ -188,7 +192,9 @@ func paneUpperBound(start int64) string {
 	return keys.EncodeTime(start + 1)
 }
 
-// Committed calls Writeback.Committed and schedules the windows closed in this commit for deletion from Pebble.
+// Committed tells the store that the Kafka commit with sequence number commit succeeded, and that the changelog now
+// ends at pos. The rows of that commit may now be written to disk, and the windows that it closed are scheduled for
+// deletion.
 func (s *Window[V]) Committed(commit int64, pos Position) {
 	s.toDelete = append(s.toDelete, s.closed...)
 	s.closed = s.closed[:0]

@@ -16,7 +16,8 @@ func (s *Window[V]) Deadline() int64 {
 	return s.fixed.ClosesAt(s.starts[0])
 }
 
-// Progress returns the point up to which windows have been closed.
+// Progress returns how far the store has got in closing windows. The result is saved with each commit, so that the
+// store can resume from there after a restart.
 func (s *Window[V]) Progress() Progress { return Progress{Closed: s.closedTo, After: s.lastClosed} }
 
 // Close removes the rows of every window that closes at or before the watermark and passes them to visit, ordered by
@@ -48,9 +49,9 @@ func (s *Window[V]) closedUpTo(watermark int64) {
 	s.closedTo, s.lastClosed = max(s.closedTo, watermark), ""
 }
 
-// Discard is a cheaper Close for operators that emit no final results. It removes every window that closes at or before
-// the watermark, but visits only dirty rows, in order of first change. It neither sorts rows nor reads them from
-// Pebble.
+// Discard removes every window that closes at or before watermark, for operators that emit no final result per window.
+// It calls visit only for rows changed since the last Flush, in order of first change. It is cheaper than
+// [Window.Close] because it neither sorts rows nor reads them from disk.
 func (s *Window[V]) Discard(watermark int64, visit func(*Row[V]) error) error {
 	if s.Deadline() > watermark {
 		s.closedUpTo(watermark)

@@ -10,13 +10,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Slices is the state store for overlapping (hopping) windows with mergeable aggregates. A record updates a single row,
-// that of its slice: the interval between two consecutive window starts. A window is merged from its slices when it
-// closes.
+// Slices is the state store for overlapping (hopping) windows with mergeable aggregates. It divides time into slices,
+// the intervals between consecutive window starts. A record updates only the partial aggregate of its slice. When a
+// window closes, its result is merged from its slices.
 //
-// A record can be late for windows that are still open in this store because another input partition lags, and must not
-// count toward them. Rows are therefore stored under slice start + missed, in ms, where missed is the number of the
-// slice's earliest windows that exclude the row.
+// A record that is too late for the first n windows of its slice must count only toward the others. It is aggregated in
+// a separate row, stored under the slice's start time plus n milliseconds.
 //
 // Used by the engine; applications do not need it.
 type Slices[V any] struct {
@@ -32,18 +31,24 @@ type Slices[V any] struct {
 	dueValid bool  // false after a slice is added or removed
 }
 
-// BySlices is the suffix of Descriptor.Window for a Slices store.
+// BySlices is appended to the window description in Descriptor.Window when a store keeps partial aggregates per time
+// slice (see [Slices]) instead of one aggregate per window.
 const BySlices = ", by slices"
 
-// Sliceable reports whether w can use a Slices store: the windows must overlap, and the number of windows per record
-// must not exceed the advance in milliseconds.
+// Sliceable reports whether the windows defined by w can be computed by merging non-overlapping time slices, using a
+// [Slices] store. The windows must overlap. The row key format also requires that the number of windows containing a
+// record is at most the number of milliseconds between window starts.
 func Sliceable(w window.Fixed) bool {
 	n, advance := w.Overlap()
 	return n > 1 && n <= advance
 }
 
-// OpenSlices opens a Slices store on a restored partition and deletes the slices that at reports as closed. merge may
-// modify and return its first argument, which comes from zero or merge. It must not modify the second.
+// OpenSlices opens a state store that computes the hopping windows w from partial aggregates per time slice. p is the
+// store partition, already restored from its changelog. log receives the store's changes, and value serializes its
+// values. at records which windows had closed by the last commit; rows that only those windows needed are deleted.
+//
+// zero creates an empty aggregate, and merge combines two aggregates. merge may modify and return its first argument,
+// but must not modify the second.
 func OpenSlices[V any](
 	p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, zero func() V, merge func(a, b V) V, at Progress,
 ) (*Slices[V], error) {
@@ -52,8 +57,10 @@ func OpenSlices[V any](
 	return s, s.init(p, log, value, w, at)
 }
 
-// Add is like Upsert for the slice of a record with timestamp ms. missed is the number of windows for which the record
-// is late. At least one of its windows must be open.
+// Add returns the row into which a record should be aggregated, creating it if necessary, and reports whether it
+// already existed. key is the record's encoded key, and ms is its timestamp in Unix milliseconds. missed is the number
+// of windows for which the record is too late; at least one of its windows must still be open. The caller must set the
+// row's value and pass the row to Touch, so that it is saved.
 func (s *Slices[V]) Add(ms, missed int64, key []byte) (*Row[V], bool, error) {
 	pane := s.fixed.Last(ms)
 	if pane <= math.MaxInt64-missed { // avoid overflow
@@ -104,7 +111,10 @@ func (s *Slices[V]) Deadline() int64 {
 	return s.due
 }
 
-// Close is like Window.Close, but visits temporary rows merged from the slices. Their Start is the window start.
+// Close finalizes every window that closes at or before watermark. For each window and key, in that order, it merges
+// the partial aggregates into a temporary row, whose Start is the window start, and passes it to visit.
+//
+// After limit rows, Close stops and returns true. It must then be called again before records are added.
 func (s *Slices[V]) Close(watermark int64, limit int, visit func(*Row[V]) error) (bool, error) {
 	defer func() { s.dueValid = false }()
 	for {

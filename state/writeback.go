@@ -105,11 +105,12 @@ func (w *Writeback[V]) Unwritten() int {
 	return w.queue.len() + w.packed.Unwritten() + len(w.closedKeys)
 }
 
-// Flush passes each dirty row to visit, if not nil, and appends it to the changelog, in order of first change. visit
-// must not call Touch on this store.
+// Flush appends every row changed since the previous Flush to the changelog, in order of first change. If visit is not
+// nil, it is called with each row first; it must not mark rows of this store as changed.
 //
-// Commit numbers must be positive and increasing, but Flush may be called repeatedly for one commit. No rows may be
-// closed between the last Flush of a commit and Committed.
+// commit is the sequence number of the upcoming Kafka commit. It must be positive and increase from one commit to the
+// next, but Flush may be called repeatedly for one commit. No windows may be closed between a commit's last Flush and
+// the call to Committed.
 func (w *Writeback[V]) Flush(commit int64, visit func(*Row[V]) error) error {
 	if commit <= w.committed || commit < w.flushed {
 		return w.part.fail("flush", fmt.Errorf("commit number %d is out of order after %d", commit, max(w.committed, w.flushed)))
@@ -221,9 +222,12 @@ func (w *Writeback[V]) Committed(commit int64, pos Position) {
 	w.Show()
 }
 
-// WriteBehind writes up to limit rows to Pebble whose oldest unwritten change is from commit due or earlier, and
-// returns their count. It also deletes closed rows and saves the resulting changelog position. The store must have no
-// uncommitted changes.
+// WriteBehind writes committed rows from the cache to the local Pebble database and returns how many it wrote. It
+// writes at most limit rows. due is a commit sequence number: only rows that have been waiting since that commit or an
+// earlier one are written.
+//
+// It also deletes the rows of closed windows and saves the changelog offset that Pebble now covers. The store must have
+// no uncommitted changes.
 func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
 	if !w.allCommitted() {
 		return 0, w.part.fail("write cached rows to disk", fmt.Errorf("changes since commit %d are not committed", w.committed))

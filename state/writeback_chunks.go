@@ -32,7 +32,7 @@ type chunkDetacher[V any] interface {
 func (w *Writeback[V]) shrink(commit int64, r *Row[V], encoded []byte) ([]byte, error) {
 	changed, err := w.hooks.split(commit, r)
 	if err != nil {
-		return nil, fmt.Errorf("cannot split the row of key %q: %w", r.key, err)
+		return nil, fmt.Errorf("cannot split the large state value of key %q into chunks: %w", r.key, err)
 	}
 	if !changed {
 		return encoded, nil

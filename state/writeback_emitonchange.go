@@ -12,8 +12,9 @@ import (
 // before using the store.
 func (s *KeyValue[V]) TellChanges() { s.emitOnChange = true }
 
-// TellChangesOf enables emit-on-change like TellChanges, but compares only the bytes that part extracts from the
-// encoded value. If part returns nil, the row counts as absent.
+// TellChangesOf makes the store emit an update downstream only when a selected part of a row's value has changed. part
+// receives the encoded value and returns the bytes to compare, or nil to treat the row as absent. Call it before using
+// the store.
 func (s *KeyValue[V]) TellChangesOf(part func(value []byte) []byte) {
 	s.emitOnChange, s.comparedPart = true, part
 }

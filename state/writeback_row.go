@@ -13,8 +13,9 @@ import (
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// A Row is one entry of a state store. The owning operator modifies Value, Time, Headers and (for sessions) Last in
-// place, then calls the store's Touch.
+// A Row is one entry of a state store: a value with its timestamp and record headers. An operator modifies Value, Time,
+// Headers and, for session windows, Last in place. It then passes the row to the store's Touch method, so that the
+// change is saved.
 //
 // Used by the engine; applications do not need it.
 type Row[V any] struct {

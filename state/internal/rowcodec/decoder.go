@@ -39,7 +39,7 @@ func (d *Decoder) Begin() byte {
 
 func (d *Decoder) truncated() {
 	if d.Err == nil {
-		d.Err = fmt.Errorf("row is truncated")
+		d.Err = fmt.Errorf("the encoded state row is truncated")
 	}
 	d.Rest = nil
 }
