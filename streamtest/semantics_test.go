@@ -11,7 +11,7 @@ import (
 )
 
 // Every transcript and Go example in docs/reference must be an excerpt of a file that the tests run.
-func TestReferenceExamplesMatchTests(t *testing.T) {
+func TestExamplesOfSemantics(t *testing.T) {
 	read := func(pattern string) string {
 		files, err := filepath.Glob(pattern)
 		require.NoError(t, err)
