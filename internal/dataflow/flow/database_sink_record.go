@@ -44,12 +44,13 @@ func (c *Context) AppendEntry(dst []byte) []byte {
 // ReadEntry restores the Context from a record of a database sink's changelog.
 func (c *Context) ReadEntry(rec *kgo.Record) error {
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != EntryHeader {
-		return errors.New("database sink changelog lacks Weir's record header: the record was not written by this application")
+		return errors.New("a record in the database sink's changelog lacks Weir's record header: the record was not written by " +
+			"this application")
 	}
 	r := Reader{Rest: rec.Headers[0].Value}
 	flags := r.Byte()
 	if flags&^entryFlags != 0 {
-		return errors.New("the record was written by a newer version of Weir: run that version")
+		return errors.New("the record was written by a newer version of Weir; upgrade Weir to read it")
 	}
 	c.Time, c.Window, c.Source = r.Varint(), window.Span{}, nil
 	if flags&entryWindow != 0 {

@@ -146,8 +146,8 @@ func (c *Context) resolveRoute(header []byte) *Route {
 			"which may produce duplicates", "record", c.Where(), "operator", site.Operator)
 	}
 	if len(route.Inexact) > 0 {
-		c.Task.Log.Warn("dead-letter redrive: the redriven record passes stateful operators that have already processed it; "+
-			"check their results for repeated or missing updates", "record", c.Where(), "operators", route.Inexact)
+		c.Task.Log.Warn("a record redriven from a dead-letter topic will pass through stateful operators a second time; check "+
+			"their results for repeated or missing updates", "record", c.Where(), "operators", route.Inexact)
 	}
 	return route
 }
@@ -173,8 +173,8 @@ func (c *Context) fitRoute(t *Topic, key, value []byte, headers []kgo.RecordHead
 		return headers
 	}
 	if headers = withoutRoute(headers); RecordSize(key, value, headers) <= int(t.MaxBytes) {
-		c.Task.Log.Warn("route header omitted from an oversized dead letter, so a redrive will rely on the operator name; "+
-			"raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
+		c.Task.Log.Warn("dead letter is too large, so the header that records its path through the topology was omitted and a "+
+			"redrive will rely on the operator name; raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
 	}
 	return headers
 }

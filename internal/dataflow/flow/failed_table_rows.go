@@ -175,8 +175,8 @@ func (c *Context) markedNode(m failureMark) int {
 	node, ok := c.Task.marks.nodes[id]
 	if !ok {
 		if node = c.Task.Router.MarkedNode(m.Table, m.Site); node < 0 {
-			c.Task.Log.Warn("table rows failed at an operator that is no longer in the topology; if it was replaced, "+
-				"rebuild the aggregates downstream of it", "table", m.Table, "operator", m.Site.Operator)
+			c.Task.Log.Warn("an operator that failed to process some table rows is no longer in the topology; if the operator "+
+				"was replaced, rebuild its downstream aggregates", "table", m.Table, "operator", m.Site.Operator)
 		}
 		if len(c.Task.marks.nodes) < maxCachedMarks {
 			c.Task.marks.nodes[id] = node

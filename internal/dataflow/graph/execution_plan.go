@@ -76,7 +76,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 			n.Policy = defaultPolicy
 		}
 		if n.Kind != Sink && n.Kind != RepartitionSink && n.Kind != Database && !n.used {
-			report(n, errors.New(cmp.Or(n.Unused, "the operator's output is unused: end the chain with To")))
+			report(n, errors.New(cmp.Or(n.Unused, "the operator's output is unused: write it to a topic with To")))
 		}
 		if n.Check != nil {
 			report(n, n.Check(n))
@@ -95,10 +95,9 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 		}
 		for _, n := range s.Repartitions {
 			if p.feedsItself(n) {
-				report(n, errors.New("the repartition topic's output is combined with its own input, for example by Merge, so "+
-					"the watermark could never advance: write to a regular topic and read it back instead; to join "+
-					"a table with a table derived from it, pass one through a separate topic with Updates, "+
-					"Repartition, ToTable"))
+				report(n, errors.New("a repartitioned stream is combined with its own input (for example, by Merge), so the "+
+					"watermark could never advance; write to a regular topic and read it back instead. To join a "+
+					"table with a table derived from it, first call Updates, Repartition, ToTable on one of them"))
 			}
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-var errPartMissing = errors.New("the redriven record no longer produces the output that failed; " +
-	"redrive this dead letter to process all of its outputs, or purge it")
+var errPartMissing = errors.New("cannot retry only the failed output of a dead-lettered record, because the record no longer " +
+	"produces that output; redrive the new dead letter to process all outputs, or purge it")
 
 // Gate keeps redriven records off the edge between two nodes, unless it is on their route.
 func Gate[K, V any](from, to int, next flow.Push[K, V]) flow.Push[K, V] {

@@ -55,7 +55,7 @@ func Provided[K, V any](t *flow.Task, node int, s Visibility) View[K, V] {
 		if view == nil {
 			views, ok := t.Provided(node).(func(Visibility) View[K, V])
 			if !ok {
-				c.Fail(fmt.Errorf("operator %s: the table that it produces is not part of task %d_%d", t.Names[node], t.Sub, t.Partition))
+				c.Fail(fmt.Errorf("internal error: the table of operator %s is not available in task %d_%d", t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
 			}
 			view = views(s)

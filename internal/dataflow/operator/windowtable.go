@@ -30,7 +30,7 @@ func ByWindowView[K, V any](t *flow.Task, node int, keys serde.Serde[K], s Visib
 		if view == nil {
 			views, ok := t.Provided(node).(func(Visibility) WindowView[V])
 			if !ok {
-				c.Fail(fmt.Errorf("operator %s: the windowed table that it produces is not part of task %d_%d",
+				c.Fail(fmt.Errorf("internal error: the windowed table of operator %s is not available in task %d_%d",
 					t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
 			}

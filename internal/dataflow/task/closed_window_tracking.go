@@ -134,12 +134,12 @@ func (t *Task) trackFrontiers() {
 		}
 	}
 	if len(missing) > 0 {
-		t.flow.Log.Info("the last commit does not record which windows these stores have closed: they are new, or were written by an "+
-			"earlier version of Weir. Assuming that their grace periods are unchanged", "task", t.ID, "stores", missing)
+		t.flow.Log.Info("cannot detect grace period changes for window stores that are new or were written by an earlier "+
+			"version of Weir; assuming that their grace periods are unchanged", "task", t.ID, "stores", missing)
 	}
 	if len(untracked) > 0 {
-		t.flow.Log.Warn("too many windowed stores and processors for the offset metadata of one task: do not change the grace period of "+
-			"these stores, or of operators upstream of them", "task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
+		t.flow.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
+			"metadata; do not change the grace period of the listed stores or their upstream operators", "task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
 	}
 }
 

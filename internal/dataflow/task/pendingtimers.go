@@ -25,8 +25,8 @@ func (t *Task) LogPendingTimers() {
 				"next_due", formatTime(next))
 		}
 		if deferred > 0 {
-			log.Info("the bounded run leaves event-time timers pending that were set by its last timers; a later run fires them when "+
-				"its watermark reaches them", "timers", deferred)
+			log.Info("the bounded run leaves event-time timers pending because timer callbacks set them at the end of the "+
+				"input; they will fire in a later run", "timers", deferred)
 		}
 	}
 }

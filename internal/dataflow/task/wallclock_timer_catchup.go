@@ -111,7 +111,7 @@ func (t *Task) warnOfWaitingTimers() {
 	}
 	t.catchUp.warnAt = t.clock + catchUpWarnAfter
 	in := t.inputs[slices.IndexFunc(t.inputs, (*Input).catchingUp)]
-	t.flow.Log.Warn("overdue wall-clock timers are waiting for the task to process the input that arrived before it started",
+	t.flow.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog",
 		"task", t.ID, "topic", in.Topic, "partition", in.Partition, "offset", in.next, "end_offset", in.backlog.end,
 		"upstream_tasks_catching_up", len(in.backlog.writers))
 }

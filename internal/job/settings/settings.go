@@ -98,23 +98,23 @@ func (s Setting) Check(text string) error {
 	case Duration:
 		var d time.Duration
 		if d, err = time.ParseDuration(text); err == nil && d <= 0 {
-			err = errors.New("it must be positive")
+			err = errors.New("the value must be positive")
 		} else if err != nil {
-			err = errors.New("it must be a duration, such as 100ms or 1m30s")
+			err = errors.New("the value must be a duration, such as 100ms or 1m30s")
 		}
 	case Bytes:
 		_, err = ParseBytes(text)
 	case Number:
 		if n, nerr := strconv.Atoi(text); nerr != nil || n < 0 {
-			err = errors.New("it must be a whole number, 0 or more")
+			err = errors.New("the value must be a whole number, 0 or more")
 		}
 	case Switch:
 		if _, berr := strconv.ParseBool(text); berr != nil {
-			err = errors.New("it must be true or false")
+			err = errors.New("the value must be true or false")
 		}
 	case Choice:
 		if !slices.Contains(s.Choices, text) {
-			err = fmt.Errorf("it must be %s", or(s.Choices))
+			err = fmt.Errorf("the value must be %s", or(s.Choices))
 		}
 	}
 	return err
@@ -136,7 +136,7 @@ func ParseBytes(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n < 0 || n > (1<<62)/unit {
-		return 0, errors.New("it must be a number of bytes, such as 536870912 or 512MiB")
+		return 0, errors.New("the value must be a number of bytes, such as 536870912 or 512MiB")
 	}
 	return n * unit, nil
 }

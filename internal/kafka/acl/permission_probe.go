@@ -194,7 +194,7 @@ var topicProbes = map[kmsg.ACLOperation]func(context.Context, *kgo.Client, []str
 		}
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
-			return nil, fmt.Errorf("validating topic creation: %w", err)
+			return nil, fmt.Errorf("cannot check the permission to create topics: %w", err)
 		}
 		for _, t := range resp.Topics {
 			if denied(t.ErrorCode) {

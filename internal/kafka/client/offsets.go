@@ -41,12 +41,12 @@ func fetchCommitted(
 	req.Groups = append(req.Groups, g)
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("cannot fetch the committed offsets of group %s: %w", group, err)
+		return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
 	}
 	got := map[string]map[int32]checkpoint.Offset{}
 	for _, g := range resp.Groups {
 		if err := kerr.ErrorForCode(g.ErrorCode); err != nil {
-			return nil, fmt.Errorf("cannot fetch the committed offsets of group %s: %w", group, err)
+			return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
 		}
 		for _, t := range g.Topics {
 			name := catalog.Name(t.Topic, t.TopicID)
@@ -54,7 +54,7 @@ func fetchCommitted(
 			for _, p := range t.Partitions {
 				o, err := committed(name, p)
 				if err != nil {
-					return nil, fmt.Errorf("group %s, topic %s, partition %d: cannot read the committed offset: %w",
+					return nil, fmt.Errorf("consumer group %s, topic %s, partition %d: cannot read the committed offset: %w",
 						group, name, p.Partition, err)
 				}
 				got[name][p.Partition] = o
@@ -64,7 +64,7 @@ func fetchCommitted(
 	for topic, ps := range parts {
 		for _, p := range ps {
 			if _, ok := got[topic][p]; !ok {
-				return nil, fmt.Errorf("group %s: OffsetFetch response omits topic %s, partition %d", group, topic, p)
+				return nil, fmt.Errorf("consumer group %s: OffsetFetch response omits topic %s, partition %d", group, topic, p)
 			}
 		}
 	}

@@ -33,7 +33,8 @@ func (u *unanswered) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ t
 
 // ErrUnansweredCommit means that a client must be replaced before anything more is committed. No producer epoch fences
 // a plain OffsetCommit, so a late one would move offsets back. A new client gets a new member ID, which does fence it.
-var ErrUnansweredCommit = errors.New("an OffsetCommit request got no response and may still arrive; the worker must rejoin to fence it")
+var ErrUnansweredCommit = errors.New("an OffsetCommit request got no response and may still arrive; the worker must rejoin the " +
+	"consumer group so that the broker rejects the late request")
 
 // Usable returns ErrUnansweredCommit if the client must be replaced, and nil otherwise.
 func (c *Client) Usable() error {

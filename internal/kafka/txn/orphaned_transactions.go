@@ -94,7 +94,7 @@ func (h *OrphanFencer) members(ctx context.Context, admin *kadm.Client) (map[str
 		err = described[h.Group].Err
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot describe group %s: %w", h.Group, err)
+		return nil, fmt.Errorf("cannot describe consumer group %s: %w", h.Group, err)
 	}
 	if h.seen == nil {
 		h.seen = map[string]bool{}

@@ -44,7 +44,7 @@ func checkDatabase(ctx context.Context, cfg *Config, n *graph.Node) error {
 		case err == nil:
 			return nil
 		case errors.As(err, &permanent):
-			return fmt.Errorf("startup check of a database sink failed: the database of %s cannot store the stream: %w", n.Name, err)
+			return fmt.Errorf("startup check of a database sink failed: the database of %s cannot store the stream's records: %w", n.Name, err)
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case !logged:

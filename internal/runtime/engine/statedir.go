@@ -112,7 +112,7 @@ func (d *directory) identify(app, instance string, workers int) error {
 		}
 	}
 	if stored.App != "" && stored.App != app {
-		return fmt.Errorf("it contains the state of app %s, but this app is %s; each app needs its own directory", stored.App, app)
+		return fmt.Errorf("the directory contains the state of app %s, but this app is %s; each app needs its own directory", stored.App, app)
 	}
 	d.owned, d.stableID = stored.App != "", instance != "" || stored.Instance != ""
 	switch {

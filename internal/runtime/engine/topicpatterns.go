@@ -166,7 +166,7 @@ func (p *patternWatcher) shouldRestart(ctx, round context.Context, err error) (m
 		if time.Since(p.mismatchSince) > groupMismatchTimeout {
 			return false, err
 		}
-		p.cfg.Log.Info("the source topic patterns match different topics on other group members than on this instance; retrying",
+		p.cfg.Log.Info("consumer group members disagree on which topics match the source patterns; retrying",
 			"error", err)
 		if sleep.For(ctx, min(p.interval(), time.Second)) != nil {
 			return false, ctx.Err()

@@ -122,7 +122,7 @@ func (w *Worker) endSession(runCtx context.Context, err error) error {
 		ctx, end := finalStepContext(ctx)
 		defer end()
 		if lerr := cl.Leave(ctx, &w.joins); lerr != nil {
-			w.cfg.Log.Warn("could not leave the group at shutdown; the broker will remove this consumer when its session times out",
+			w.cfg.Log.Warn("could not leave the consumer group at shutdown; the broker will remove this consumer when its session times out",
 				"worker", w.cfg.Client.Instance, "error", lerr)
 		} else {
 			w.status.left.Store(committed)

@@ -45,7 +45,7 @@ func permanent(err error) error {
 func (w *Worker) fatalFetchError(topic string, partition int32, err error) error {
 	err = w.session.client.Explain(w.session.ctx, err)
 	if topic == "" {
-		return fmt.Errorf("worker %s cannot join group %s: %w", w.cfg.Client.Instance, w.cfg.Client.Group, err)
+		return fmt.Errorf("worker %s cannot join consumer group %s: %w", w.cfg.Client.Instance, w.cfg.Client.Group, err)
 	}
 	return fmt.Errorf("topic %s, partition %d: cannot fetch records: %w", topic, partition, err)
 }

@@ -30,7 +30,7 @@ func (w *Worker) handleFencedInstance(cause error) error {
 			return &rebuildError{cause}
 		}
 	}
-	return fmt.Errorf("group %s: another process has joined as instance %s: instance IDs must be unique: %w", group, name, cause)
+	return fmt.Errorf("consumer group %s: another process has joined as instance %s: instance IDs must be unique: %w", group, name, cause)
 }
 
 func isMember(g kadm.DescribedGroup, instance string) bool {

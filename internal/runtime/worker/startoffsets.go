@@ -57,8 +57,8 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, watermark.None, 0
 			o.needsCommit = true
 		case recreated:
-			return fmt.Errorf("group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d was "+
-				"committed, so offsets and state refer to records that no longer exist; reset the application",
+			return fmt.Errorf("consumer group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d "+
+				"was committed, so offsets and state refer to records that no longer exist; reset the application",
 				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
 		case at.Offset < 0:
 			if at.Offset, err = s.initialOffset(ctx, id, in, start, stores); err != nil {
@@ -66,12 +66,12 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			}
 			o.needsCommit = true
 		case at.Offset > end && at.Offset > s.highWatermark(ctx, in):
-			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: the topic "+
-				"was recreated or lost records; reset the application", s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: "+
+				"the topic was recreated or lost records; reset the application", s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
 		case at.Offset < start:
-			return fmt.Errorf("group %s: topic %s, partition %d: committed offset %d is below the log start offset %d: records "+
-				"were deleted before they were processed; reset the application, or reset its offsets to accept the "+
-				"loss",
+			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is below the log start offset "+
+				"%d: records were deleted before they were processed; reset the application, or reset its offsets "+
+				"to accept the loss",
 				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start)
 		}
 		at.Meta.Topic, at.Meta.Partitions = topic, cmp.Or(at.Meta.Partitions, s.cfg.Layout.Partitions(in.Topic))
@@ -131,9 +131,9 @@ func (s *startOffsets) checkFirstStart(ctx context.Context, id task.ID, in *task
 	if err != nil || evidence == "" {
 		return err
 	}
-	return fmt.Errorf("group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were lost "+
-		"(brokers expire the offsets of an empty group after offsets.retention.minutes), or another application "+
-		"uses the same internal topic name; reset the application to reprocess all input, or rename it",
+	return fmt.Errorf("consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were "+
+		"lost (brokers expire the offsets of an empty group after offsets.retention.minutes), or another "+
+		"application uses the same internal topic name; reset the application to reprocess all input, or rename it",
 		s.cfg.Client.Group, in.Topic, in.Partition, evidence)
 }
 
@@ -167,9 +167,9 @@ func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.I
 			return err
 		}
 	}
-	return fmt.Errorf("topic %s, partition %d and all other inputs of its task are new, but changelog %s holds state, so the "+
-		"watermark of that state is unknown; rename the operator to start with empty state, or reset the "+
-		"application",
+	return fmt.Errorf("cannot recover the watermark of the task that reads topic %s, partition %d: none of its inputs has a "+
+		"committed offset, but changelog %s holds state; rename the operator to start with empty state, or reset "+
+		"the application",
 		in.Topic, in.Partition, changelog)
 }
 

@@ -67,7 +67,7 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 		err = w.commit(w.session.ctx)
 	}
 	if err != nil {
-		w.cfg.Log.Warn("cannot commit the remaining tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)
+		w.cfg.Log.Warn("cannot commit the healthy tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)
 	}
 	return original
 }

@@ -54,7 +54,7 @@ func (h *health) err() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, err := range h.failing {
-		return fmt.Errorf("the database of %s (a sink operator), where writes have been failing since %s: %w",
+		return fmt.Errorf("the database of sink %s, where writes have been failing since %s: %w",
 			h.name, h.since.UTC().Format(time.RFC3339), err)
 	}
 	return nil

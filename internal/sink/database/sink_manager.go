@@ -112,7 +112,7 @@ func (k *Manager) checkOwner(ctx context.Context, id task.ID) error {
 			return nil
 		}
 	}
-	return &brokersError{fmt.Errorf("group %s no longer contains the worker that was assigned task %v", k.cfg.Plan.App, id)}
+	return &brokersError{fmt.Errorf("consumer group %s no longer contains the worker that was assigned task %v", k.cfg.Plan.App, id)}
 }
 
 // startFollower starts the follower goroutine of a partition. The caller must hold k.mu.

@@ -23,7 +23,7 @@ func awaitStable(ctx context.Context, admin *kadm.Client, topic string) error {
 	defer cancel()
 	ends, err := admin.ListEndOffsets(ctx, topic)
 	if err = cmp.Or(err, ends.Error()); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return fmt.Errorf("there is no topic %s", topic)
+		return fmt.Errorf("topic %s does not exist", topic)
 	} else if err != nil {
 		return fmt.Errorf("topic %s: cannot read its high watermarks: %w", topic, err)
 	}
@@ -31,8 +31,9 @@ func awaitStable(ctx context.Context, admin *kadm.Client, topic string) error {
 	for p, end := range ends[topic] {
 		for backoff := time.Duration(0); stable[topic][p].Offset < end.Offset; backoff = 100 * time.Millisecond {
 			if err := sleep.For(ctx, backoff); err != nil {
-				return fmt.Errorf("topic %s, partition %d: an open transaction hides which dead letters were already redriven or "+
-					"purged; try again when it has ended (streamrun txn list --topic %s shows it): %w", topic, p, topic, err)
+				return fmt.Errorf("topic %s, partition %d: cannot tell which dead letters were already redriven or purged "+
+					"while a transaction is open; try again when the transaction has ended (streamrun txn list "+
+					"--topic %s shows it): %w", topic, p, topic, err)
 			}
 			stable, err = admin.ListCommittedOffsets(ctx, topic)
 			if err = cmp.Or(err, stable.Error()); err != nil && ctx.Err() == nil {

@@ -74,7 +74,7 @@ func (t *Topic) bounds(ctx context.Context) (start, end map[int32]int64, err err
 	}
 	if err := errors.Join(err, eerr); err != nil {
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return nil, nil, fmt.Errorf("there is no topic %s", t.Name)
+			return nil, nil, fmt.Errorf("topic %s does not exist", t.Name)
 		}
 		return nil, nil, fmt.Errorf("topic %s: %w", t.Name, err)
 	}

@@ -113,7 +113,7 @@ func decode(topic string, value []byte) (*Inventory, error) {
 			"about internal topics: delete it, and the next start recreates it", topic, cmp.Or(err, errNoLayout))
 	}
 	if inv.Layout > layout {
-		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (layout %d, this one reads %d): run that version",
+		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",
 			topic, inv.Layout, layout)
 	}
 	if inv.Topics == nil {
@@ -122,7 +122,7 @@ func decode(topic string, value []byte) (*Inventory, error) {
 	return &inv, nil
 }
 
-var errNoLayout = errors.New("the internal-topic metadata record has no layout version")
+var errNoLayout = errors.New("the internal-topic metadata record has no format version")
 
 // descriptor converts a changelog entry to a state store descriptor.
 func (t Topic) descriptor() state.Descriptor {

@@ -83,16 +83,16 @@ func (inv *Inventory) Reconcile(want map[string]Topic, ids map[string]string) (*
 func (t Topic) checkCompatible(name string, stored Topic) error {
 	switch {
 	case stored.Format > state.Format:
-		return fmt.Errorf("topic %s was written by a newer version of Weir, in format %d, and this one reads formats up to %d: run that "+
-			"version, or reset the application", name, stored.Format, state.Format)
+		return fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d); "+
+			"upgrade Weir, or reset the application", name, stored.Format, state.Format)
 	case t.Role != stored.Role:
 		return fmt.Errorf("internal topic %s is now the %s of %s, but was previously a %s; rename the operator or reset the application",
 			name, t.Role,
 			t.Store, stored.Role)
 	case t.Role == DatabaseLog && (t.Key != stored.Key || t.Value != stored.Value):
-		return fmt.Errorf("database sink %s: log topic %s has key and value encodings %q and %q, but the topology uses %q and "+
-			"%q, so unapplied records would be misread; let the previous version drain the topic and rename the "+
-			"operator, or reset the application", t.Store, name, stored.Key, stored.Value, t.Key, t.Value)
+		return fmt.Errorf("database sink %s: changelog topic %s has key and value encodings %q and %q, but the topology uses "+
+			"%q and %q, so unapplied records would be misread; let the previous version drain the topic and rename "+
+			"the operator, or reset the application", t.Store, name, stored.Key, stored.Value, t.Key, t.Value)
 	case t.Role == DatabaseLog:
 		return nil
 	case t.Role == Changelog:
@@ -112,8 +112,8 @@ func (t Topic) checkCompatible(name string, stored Topic) error {
 			name, partitionerName(stored.Placed),
 			partitionerName(t.Placed))
 	case t.Writers > 0 && t.Writers < stored.Writers:
-		return fmt.Errorf("repartition topic %s was written by %d tasks reading %v, but is now written by %d reading %v, so "+
-			"its watermark would wait for the removed tasks; let the previous version drain the topic and rename "+
+		return fmt.Errorf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
+			"so its watermark would wait for the removed tasks; let the previous version drain the topic and rename "+
 			"the operator, or reset the application",
 			name, stored.Writers, stored.From, t.Writers, t.From)
 	}

@@ -37,7 +37,7 @@ func (k *Manager) awaitTopics(ctx context.Context, names []string) error {
 		}
 		if !logged {
 			logged = true
-			k.Log.Info("waiting for topics that do not exist, in case they were just created", "topics", names)
+			k.Log.Info("required topics were not found; waiting in case they were just created", "topics", names)
 		}
 		select {
 		case <-ctx.Done():

@@ -38,9 +38,9 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 		return err
 	}
 	k.inventoryDenied = true
-	k.Log.Warn("cannot maintain the inventory topic, so only instances with local state will detect incompatible topology "+
-		"changes; grant Create, Read and Write on the topic, or create it with one partition and "+
-		"cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
+	k.Log.Warn("cannot maintain the inventory topic (Weir's list of internal topics), so only instances with local state will "+
+		"detect incompatible topology changes; grant Create, Read and Write on the topic, or create it with one "+
+		"partition and cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
 	return nil
 }
 

@@ -63,8 +63,8 @@ func (k *Manager) createTopic(ctx context.Context, w topicSpec) error {
 	delete(configs, maxMessageBytes)
 	err := create()
 	if err == nil {
-		k.Log.Warn("broker rejected the max.message.bytes of the source topics for an internal topic; using the broker's default, "+
-			"so larger records will fail until an administrator raises it", "topic", w.name, "wanted", w.sourceBytes, "error", rejected)
+		k.Log.Warn("cannot set max.message.bytes of an internal topic to match the source topics; records above the broker's "+
+			"default limit will fail until an administrator raises it", "topic", w.name, "wanted", w.sourceBytes, "error", rejected)
 	}
 	return err
 }

@@ -33,12 +33,12 @@ func (k *Manager) checkReplacedInputs(ctx context.Context, l *Layout) error {
 		// Offsets are read last: a task that is starting on another instance commits them before it writes any state.
 		offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
 		if err = errors.Join(err, offsets.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return fmt.Errorf("cannot read the committed offsets of group %s: %w", k.Plan.App, err)
+			return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
 		}
 		if !slices.ContainsFunc(inputs, func(topic string) bool { return len(offsets[topic]) > 0 }) {
-			return fmt.Errorf("topic %s and all other inputs of its state stores are new, but changelog %s already holds state "+
-				"whose watermark is unknown; rename the stateful operator to start with empty state, or reset the "+
-				"application", inputs[0], changelog)
+			return fmt.Errorf("source topic %s is new, but changelog %s already holds state from previous inputs, so the "+
+				"watermark cannot be recovered; rename the stateful operator to start with empty state, or reset "+
+				"the application", inputs[0], changelog)
 		}
 	}
 	return nil

@@ -107,8 +107,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 func (k *Manager) warnReused(reused []string, want map[string]inventory.Topic) {
 	for _, name := range reused {
 		if t := want[name]; t.Role == inventory.Changelog {
-			k.Log.Warn("state store is in use again but lacks the records processed while it was removed from the topology; "+
-				"rename the operator to start with empty state", "store", t.Store, "topic", name)
+			k.Log.Warn("state store was removed from the topology and added back, so it lacks the records processed in "+
+				"between; rename the operator to start with empty state", "store", t.Store, "topic", name)
 		}
 	}
 }

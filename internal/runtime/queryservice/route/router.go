@@ -157,7 +157,7 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 			cause = fmt.Errorf("%w: this instance has not yet started the task that hosts the store", query.ErrNotReady)
 		}
 	case owner.Address == "" && !r.isCurrent(group):
-		cause = fmt.Errorf("%w: the group is rebalancing; the task's previous owner was instance %s", query.ErrNotReady, owner.Instance)
+		cause = fmt.Errorf("%w: the consumer group is rebalancing; the task's previous owner was instance %s", query.ErrNotReady, owner.Instance)
 	default:
 		if a, err = r.queryMember(ctx, owner, partition, q); err == nil || !isRetryable(err) && !errors.Is(err, errNoEndpoint) {
 			return a, err
