@@ -49,11 +49,11 @@ sasl-password: [[]]
 `)
 	_, err := v.File(name)
 	require.EqualError(t, err, name+`:3: unknown setting "comit-interval"; did you mean commit-interval?
-`+name+`:4: workers is "many": it must be a whole number, 0 or more
-`+name+`:6: guarantee is "maybe": it must be exactly_once or at_least_once
+`+name+`:4: workers is "many": the value must be a whole number, 0 or more
+`+name+`:6: guarantee is "maybe": the value must be exactly_once or at_least_once
 `+name+`:7: workers is already set on line 4
 `+name+`:8: tls: must be a scalar value or a list
-`+name+`:9: replication is "-1": it must be a whole number, 0 or more
+`+name+`:9: replication is "-1": the value must be a whole number, 0 or more
 `+name+`:10: sasl-password: list items must be scalar values`)
 	_, err = v.File(file(t, "just text"))
 	require.ErrorContains(t, err, ":1: expected settings")

@@ -292,6 +292,6 @@ func TestRandomCommandsMatchModel(t *testing.T) {
 func TestMissingTopic(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	_, err := Open(t.Context(), kafkatest.NewClient(t, addrs), "nowhere")
-	require.ErrorContains(t, err, "there is no topic nowhere")
+	require.ErrorContains(t, err, "topic nowhere does not exist")
 	require.False(t, errors.Is(err, ErrStop))
 }

@@ -94,7 +94,8 @@ func TestReconcileDatabaseLog(t *testing.T) {
 	_, err = has.Reconcile(of(inventory.DatabaseLog, "string", "json"), ids)
 	require.NoError(t, err)
 	_, err = has.Reconcile(of(inventory.DatabaseLog, "string", "int64"), ids)
-	require.ErrorContains(t, err, `database sink rows: log topic log has key and value encodings "string" and "json", but the topology uses`)
+	require.ErrorContains(t, err,
+		`database sink rows: changelog topic log has key and value encodings "string" and "json", but the topology uses`)
 	_, err = has.Reconcile(of(inventory.Changelog, "string", "json"), ids)
 	require.ErrorContains(t, err, "topic log is now the changelog of rows, but was previously a database-log")
 }
@@ -107,8 +108,8 @@ func TestReconcileRejectsNewerFormat(t *testing.T) {
 	newer.Format, newer.ID = 99, "1"
 	has.Topics["app-counts-changelog"] = newer
 	_, err = has.Reconcile(want, map[string]string{"app-counts-changelog": "1"})
-	require.ErrorContains(t, err, "topic app-counts-changelog was written by a newer version of Weir, in format 99, and this one "+
-		"reads formats up to 1")
+	require.ErrorContains(t, err, "topic app-counts-changelog was written by a newer version of Weir (format 99; this version "+
+		"supports up to 1)")
 }
 
 // A topic missing from the metadata was either deleted or just created, possibly by an instance with an incompatible
