@@ -93,7 +93,8 @@ func (c *Config) check() error {
 func (c *Config) queryAddress() (*route.Address, error) {
 	if c.Queries == "" {
 		if c.QueriesAddress != "" {
-			return nil, errors.New("Config.QueriesAddress has no effect without Config.Queries")
+			return nil, errors.New("Config.QueriesAddress (the advertised query address) has no effect without Config.Queries " +
+				"(the listen address)")
 		}
 		return nil, nil
 	}

@@ -74,7 +74,7 @@ var invalidTopologies = []struct {
 	}, "the topic pattern is empty"},
 	{"pattern without serdes", func(top *stream.Topology) {
 		top.StreamPattern(stream.TopicPattern[string, int64]{}).To(totals) // pattern without serdes
-	}, "the pattern has no serde for keys or for values: create it with NewTopicPattern"},
+	}, "the topic pattern is missing its key or value serde: create it with NewTopicPattern"},
 	{"twice", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("n").Updates().To(totals)
 		top.Stream(orders).ToTable("n") // twice
@@ -96,7 +96,7 @@ var invalidTopologies = []struct {
 	}, "repartition repartition-"},
 	{"group that expires", func(top *stream.Topology) {
 		top.Table(orders).GroupBy("by", text).Count("c", state.TTL(time.Hour)).Updates().To(totals) // group that expires
-	}, "count-table c: a table aggregation does not support a TTL, because a group must not expire before its rows"},
+	}, "count-table c: a table aggregation does not support a TTL, because an aggregate could expire while its input rows still exist"},
 	{"nil function", func(top *stream.Topology) {
 		top.Stream(orders).Map[int64](nil).To(totals) // nil function
 	}, "map map-1: a function argument is nil"},
@@ -219,7 +219,7 @@ var invalidTopologies = []struct {
 	}, "repartition by-func: serde: no default for"},
 	{"late without aggregation", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Windowed(window.Tumbling(time.Second)).Late().To(totals) // late without aggregation
-	}, "late late-1: the windows have no aggregation"},
+	}, "late late-1: cannot read late records from windows that have no aggregation"},
 	{"other topology", func(top *stream.Topology) {
 		elsewhere := stream.New("elsewhere")
 		s := elsewhere.Stream(orders)
@@ -249,7 +249,7 @@ var invalidTopologies = []struct {
 		w := top.Stream(orders).GroupByKey().Cogroup(plus).Windowed(window.Tumbling(time.Second))
 		w.Aggregate("sums", zero).Final().SelectKeyRecord(windowText).To(totals)
 		w.Late(top.Stream(orders).Filter(everything).GroupByKey()).To(totals) // late for another cogroup
-	}, "late-of late-of-8: the stream is not an input of this cogroup"},
+	}, "late-of late-of-8: cannot read late records of a stream that is not an input of this cogroup"},
 	{"cogroup without aggregate", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Cogroup(plus).Windowed(window.Tumbling(time.Second)) // cogroup without aggregate
 	}, "cogroup cogroup-1: the cogroup is never aggregated: add Aggregate"},
@@ -281,7 +281,7 @@ var invalidTopologies = []struct {
 	{"aggregate without inverse", func(top *stream.Topology) {
 		t := top.Table(orders).GroupBy("by", text).Summarize("s", aggregate.Max(half)) // aggregate without inverse
 		t.Updates().Map(aggregate.Pick[int64].Get).To(totals)
-	}, "aggregate-table s: a table aggregation must be able to remove values, and this aggregate cannot"},
+	}, "aggregate-table s: this aggregate function cannot be used on a table, because it cannot subtract"},
 	{"aggregate of lossy values", func(top *stream.Topology) {
 		first := aggregate.First(func(int64) hidden { return hidden{} })
 		t := top.Stream(orders).GroupByKey().Summarize("s", first) // aggregate of lossy values
@@ -294,7 +294,7 @@ var invalidTopologies = []struct {
 	{"options twice", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.Stream(orders, stream.From(time.Unix(1, 0))).To(totals) // options twice
-	}, "topic orders is declared with a different start time (From) at build_test.go:"},
+	}, "topic orders is already declared with a different start time (From) at build_test.go:"},
 	{"two serdes", func(top *stream.Topology) {
 		top.Stream(orders).To(totals)
 		top.Use(serde.Int64)
@@ -336,11 +336,11 @@ var invalidTopologies = []struct {
 	{"join with unequal retention", func(top *stream.Topology) {
 		longer := stream.ByWindow(perSecond(top, "longer", time.Minute))
 		longer.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // join with unequal retention
-	}, "left-join-tables left-join-tables-5: one windowed table expires its rows while the other can still change"},
+	}, "left-join-tables left-join-tables-5: cannot join windowed tables with different retention"},
 	{"join of windowed and plain table", func(top *stream.Topology) {
 		rows := top.Table(fromStreams)
 		rows.LeftJoin(stream.ByWindow(perSecond(top, "counts", 0)), plusAny).Updates().To(perWindow) // join of windowed and plain table
-	}, "left-join-tables left-join-tables-5: one windowed table expires its rows"},
+	}, "left-join-tables left-join-tables-5: cannot join windowed tables with different retention"},
 	{"windowed partitioner mismatch", func(top *stream.Topology) {
 		rows := top.Table(fromStreams.PlacedBy(stream.Murmur2))
 		rows.Join(stream.ByWindow(perSecond(top, "counts", 0)), plus).Updates().To(perWindow) // windowed partitioner mismatch
@@ -348,7 +348,7 @@ var invalidTopologies = []struct {
 	{"windowed sink without InnerKey", func(top *stream.Topology) {
 		to := perWindow.PlacedBy(stream.Murmur2)
 		stream.ByWindow(perSecond(top, "counts", 0)).Updates().To(to) // windowed sink without InnerKey
-	}, "sink per-window: the rows are partitioned by key without the window"},
+	}, "sink per-window: partitioning mismatch would break joins on this topic"},
 	{"InnerKey sink of plain keys", func(top *stream.Topology) {
 		top.Stream(orders).To(totals.PlacedBy(stream.InnerKey)) // InnerKey sink of plain keys
 	}, "sink totals: key serde string cannot be used with stream.InnerKey"},
@@ -362,7 +362,7 @@ var invalidTopologies = []struct {
 	{"group that expires before its windows close", func(top *stream.Topology) {
 		t := stream.ByWindow(perSecond(top, "counts", time.Second)).GroupBy("by", text)
 		t.Count("c", state.TTL(1999*time.Millisecond)).Updates().To(totals) // group that expires before its windows close
-	}, "count-table c: a group must not expire while its rows can still change: the input windows stay open for 2s"},
+	}, "count-table c: the aggregation's state TTL is too short: the input windows stay open for 2s"},
 	{"windows joined with themselves", func(top *stream.Topology) {
 		counts := perSecond(top, "counts", 0)
 		stream.ByWindow(counts).Join(stream.ByWindow(counts), plus).Updates().To(perWindow) // windows joined with themselves

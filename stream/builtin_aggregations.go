@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-var errNoInverse = errors.New("a table aggregation must be able to remove values, and this aggregate cannot: use " +
-	"aggregate.Count, Sum or Average")
+var errNoInverse = errors.New("this aggregate function cannot be used on a table, because it cannot subtract updated or " +
+	"deleted rows: use aggregate.Count, Sum or Average")
 
 // Summarize applies a built-in aggregate, such as aggregate.Sum, to the values of each key. Use aggregate.All to
 // compute several at once.

@@ -67,9 +67,11 @@ type RowsOption struct {
 	keep time.Duration
 }
 
-// KeepRows retains rows for d after their window closes, so that later joins still find them. The rows are kept in the
-// state store called name, which contains only rows that changed after the option was added. d must be a whole number
-// of milliseconds.
+// KeepRows returns an option for [ByWindow] that retains each window's results for d after the window closes, so that
+// later joins still find them. d must be a whole number of milliseconds.
+//
+// The results are kept in the state store called name. If the option is added to an existing app, only results that
+// change from then on are retained.
 func KeepRows(name string, d time.Duration) RowsOption { return RowsOption{name, d} }
 
 // keepRows adds the KeepRows state store downstream of a windowed table.
@@ -192,9 +194,9 @@ func (o *tableOutlets[K, V]) retentionMs() int64 {
 	return o.retention()
 }
 
-var errRetentionMismatch = errors.New("one windowed table expires its rows while the other can still change, so earlier join results " +
-	"could not be retracted: retain both for equally long (stream.KeepRows), or materialize the rows with Updates " +
-	"and ToTable")
+var errRetentionMismatch = errors.New("cannot join windowed tables with different retention, because rows of one would expire " +
+	"while the other can still change: give both the same retention with stream.KeepRows, or materialize them with " +
+	"Updates().ToTable(name)")
 
 var errWindowedForeignKeyJoin = errors.New("a foreign-key join cannot use a windowed table, because its rows expire without tombstones " +
 	"and the join state would never be deleted: materialize it first, for example with Updates().ToTable(name, " +

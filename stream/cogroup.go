@@ -36,7 +36,8 @@ type cogroupedInput[K, A any] struct {
 
 var (
 	errCogroupedTwice = errors.New("the same stream is cogrouped twice: combine the two add functions into one")
-	errNotCogrouped   = errors.New("the stream is not an input of this cogroup: pass Late a stream that was used with Cogroup or With")
+	errNotCogrouped   = errors.New("cannot read late records of a stream that is not an input of this cogroup: use a stream " +
+		"that was added with Cogroup or With")
 )
 
 // Cogroup starts an aggregation over several streams; add the others with [Cogrouped.With]. add folds a value of this

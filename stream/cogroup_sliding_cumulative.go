@@ -55,10 +55,11 @@ type CogroupedCumulative[K, A any] struct {
 	w       Cumulative[K, operator.Contribution[A]]
 }
 
-// Aggregate folds the values of each key and window, starting from zero(). Some values are buffered with the index of
-// their input stream, so adding or removing an input makes the state store incompatible. See [Cumulative.Aggregate].
+// Aggregate folds the values of all input streams into one aggregate per key and cumulative window, starting from
+// zero(). It keeps its state in the state store called name, which opts configure.
 //
-// The aggregation keeps its state in the state store called name, which opts configure.
+// A value that arrives while earlier windows are still open is buffered in the store, tagged with the index of its
+// input stream. Adding or removing an input therefore makes existing state incompatible.
 func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateCumulativeValues(c.w, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
 	requireFuncs(c.w.h.top, t.out.node, zero)
@@ -81,8 +82,8 @@ func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	return t
 }
 
-// Late returns the records of input g that arrived after the last window of their period had closed. g must be a stream
-// that was used with Cogroup or With.
+// Late returns a stream of the records of g that were not aggregated because all cumulative windows containing their
+// timestamp had already closed. g must be an input of this cogroup.
 func (c CogroupedCumulative[K, A]) Late[V any](g Grouped[K, V]) Stream[K, V] {
 	return lateOf(c.cogroup, lateStream(c.w.h, c.w.late), g)
 }

@@ -43,7 +43,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			err = errors.Join(err, errors.New("cannot add a database sink with Into: the database is nil"))
 		}
 		if o.keep < 0 {
-			err = errors.Join(err, fmt.Errorf("KeepLog is %v: must not be negative", o.keep))
+			err = errors.Join(err, fmt.Errorf("invalid topic retention %v in the database sink's KeepLog option: must not be negative", o.keep))
 		}
 		if err != nil {
 			return err

@@ -12,10 +12,10 @@ import (
 // timestamps are kept. Use it before ToTable to order a table by timestamp instead of offset, so that a delayed record
 // cannot overwrite a newer row or restore a deleted one.
 //
-// The latest timestamp of each key, including tombstones, stays in the state store called name until the watermark
-// passes it by keep. Records more than keep behind the watermark of their source partition (at the time they were read)
-// can no longer be checked, and are dropped as late. Records without a key are dropped too, and all drops are counted.
-// keep must be a whole number of milliseconds.
+// The state store called name holds the latest timestamp of each key, including deleted keys. The parameter keep is the
+// retention of these timestamps in event time, and must be a whole number of milliseconds. A record that, when read,
+// lags its partition's watermark by more than the retention is dropped as late. Records without a key are dropped too.
+// All drops are counted in metrics.
 func (s Stream[K, V]) Newest[_ OnDemand](name string, keep time.Duration) Stream[K, V] {
 	top := s.h.top
 	n := addStateful[K, int64](top, "newest", name, keyValueKind, "", s.h.at.node, nil)

@@ -43,8 +43,8 @@ func (g Grouped[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Tabl
 	return aggregateByKey(g.from, "count", name, countOf[V](), opts)
 }
 
-// Reduce combines the values of each key in the state store called name. f receives the current aggregate and the new
-// value.
+// Reduce combines the values of each key with f, which receives the current aggregate and the new value. It returns a
+// table of the results, kept in the state store called name.
 func (g Grouped[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) Table[K, V] {
 	t := aggregateByKey(g.from, "reduce", name, reduceOf(f), opts)
 	requireFuncs(g.from.top, t.out.node, f)

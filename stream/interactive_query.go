@@ -68,8 +68,8 @@ func (t Table[K, V]) Queried[_ OnDemand]() Table[K, V] {
 }
 
 // Queried marks the table as used by interactive queries (see [App.Windows]), so that [Topology.Build] does not reject
-// it as unused. Queries need one stored row per window, so overlapping (hopping) windows then no longer share partial
-// aggregates.
+// it as unused. This can make hopping windows slower: queries need the complete aggregate of each window, so every
+// record must update all windows that contain it.
 func (t WindowedTable[K, V]) Queried[_ OnDemand]() WindowedTable[K, V] {
 	t.out.rowsAccessed = true
 	t.out.node.Use()

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// ForeignKey is a function that extracts the key of another table from a value. The two-result form returns false if
-// the value has no foreign key.
+// ForeignKey is the type constraint for a join's key extractor, which returns the key to look up in the other table.
+// The extractor is either a func(V) K2, or a func(V) (K2, bool) that returns false if the value has no foreign key.
 type ForeignKey[V, K2 any] interface {
 	func(V) K2 | func(V) (K2, bool)
 }

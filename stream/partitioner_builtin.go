@@ -27,8 +27,8 @@ const (
 
 func (p Partitioner) flow() flow.Partitioner { return flow.Partitioner(p) }
 
-// PlacedBy declares the partitioner that all producers of the topic use. Use [InnerKey] for topics with windowed keys
-// that Kafka Streams writes, or reads as tables.
+// PlacedBy returns a copy of the topic which declares that all its producers use the partitioner p. The default is
+// Murmur2. Use [InnerKey] if the topic has windowed keys and a Kafka Streams app writes it or reads it as a table.
 func (t Topic[K, V]) PlacedBy(p Partitioner) Topic[K, V] { t.Partitioner = p; return t }
 
 // PlacedBy sets the partitioner of a repartition topic, so that it is co-partitioned with topics that do not use the
@@ -64,9 +64,10 @@ func isWindowed[K any]() bool {
 	return t.PkgPath() == reflect.TypeFor[window.Span]().PkgPath() && strings.HasPrefix(t.Name(), "Key[")
 }
 
-var errNeedsInnerKey = errors.New("the rows are partitioned by key without the window, but the topic is partitioned by key and " +
-	"window, so neither Weir nor Kafka Streams could join it: declare the topic with PlacedBy(stream.InnerKey), or " +
-	"keep its partitioning by adding a SelectKeyRecord that returns each record's key")
+var errNeedsInnerKey = errors.New("partitioning mismatch would break joins on this topic: the windowed results are partitioned " +
+	"by key only, but the topic by key and window. To partition by key only, declare the topic with " +
+	"PlacedBy(stream.InnerKey); to keep the topic's partitioning, add a SelectKeyRecord that returns the key " +
+	"unchanged")
 
 // checkInnerKey returns an error if p is InnerKey and key is not a serde for windowed keys.
 func checkInnerKey(p flow.Partitioner, key any) error {

@@ -25,9 +25,10 @@ func PartitionByRecord[K, V any](f func(r Record[K, V], partitions int) int) Top
 	return func(s *topicSettings) { s.custom = &graph.CustomPartitioner{Scatters: true, By: f} }
 }
 
-// PartitionBy declares that all producers of the topic use the custom partitioner f instead of Topic.Partitioner. To
-// and Route use f when they write to it. The topic is co-partitioned only with topics whose partitioner has the same
-// name. See the [PartitionBy] option.
+// PartitionBy returns a copy of the topic which declares that all its producers use the custom partitioner f instead of
+// Topic.Partitioner. Weir also uses f when it writes to the topic. f must be deterministic and return a partition from
+// 0 to partitions-1. name identifies the partitioner: topics count as co-partitioned only if their partitioner names
+// match.
 func (t Topic[K, V]) PartitionBy(name string, f func(key K, partitions int) int) Topic[K, V] {
 	t.custom = &graph.CustomPartitioner{Name: name, By: f}
 	return t

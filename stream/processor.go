@@ -183,7 +183,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 func callOpen(t *flow.Task, n *graph.Node, p any) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("processor %s: Open: %w", n.Name, flow.Recovered(r))
+			err = fmt.Errorf("processor %s panicked in its Open method: %w", n.Name, flow.Recovered(r))
 		}
 	}()
 	if c, ok := p.(interface{ Close() error }); ok {
@@ -191,7 +191,7 @@ func callOpen(t *flow.Task, n *graph.Node, p any) (err error) {
 	}
 	if o, ok := p.(interface{ Open(context.Context) error }); ok {
 		if err := o.Open(t.Life); err != nil {
-			return fmt.Errorf("processor %s: Open: %w", n.Name, err)
+			return fmt.Errorf("cannot open processor %s: %w", n.Name, err)
 		}
 	}
 	return nil

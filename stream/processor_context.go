@@ -71,7 +71,7 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	}
 	typed, ok := send.(*sideOutput[U])
 	if !ok {
-		c.call.Fail(fmt.Errorf("side output %s is declared with a type other than %T", t.name, v))
+		c.call.Fail(fmt.Errorf("cannot emit to side output %s: value type %T does not match the output's declared type", t.name, v))
 		return
 	}
 	key, own := c.key, typed.copyValue.Of(v)

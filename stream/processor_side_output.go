@@ -11,10 +11,11 @@ import (
 // Tag identifies a typed side output of a processor; see [Context.EmitTo] and [Stream.Side].
 type Tag[V any] struct{ name string }
 
-// NewTag returns a tag for the side output called name.
+// NewTag returns a tag that identifies a processor's side output (an additional output stream) called name, with values
+// of type V. Write to the output with [Context.EmitTo] and read it with [Stream.Side].
 func NewTag[V any](name string) Tag[V] { return Tag[V]{name} }
 
-var errNoProcessor = errors.New("invalid call of Side: only the stream that Process returns has side outputs")
+var errNoProcessor = errors.New("cannot read a side output from this stream: only the stream that Process returns has side outputs")
 
 // Side returns the stream of values that a processor emits to t. s must be the stream returned by Process. Values
 // emitted to a tag without a Side call are silently discarded.

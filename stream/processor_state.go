@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Operator is used by a [Processor] to declare its state variables and timers; see [Stream.Process]. Each needs a name
-// that is unique within the processor. Later versions may add names, and the data of a name that is no longer declared
-// is retained.
+// Operator is passed to the constructor of a custom [Processor], which uses it to declare state variables and timers;
+// see [Stream.Process]. Each variable and timer needs a name that is unique within the processor. A later version of
+// the app may declare more of them. Removing a declaration does not delete its stored data.
 type Operator struct {
 	top       *Topology
 	names     map[string]bool

@@ -216,7 +216,7 @@ func TestOpenAndClose(t *testing.T) {
 type expectOpenFailure struct{ *testing.T }
 
 func (s expectOpenFailure) Fatalf(format string, args ...any) {
-	require.Contains(s.T, args[0].(error).Error(), "processor p: Open: no connection")
+	require.Contains(s.T, args[0].(error).Error(), "cannot open processor p: no connection")
 	panic("stopped")
 }
 

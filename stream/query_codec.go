@@ -105,7 +105,7 @@ func parseFunc[T any](getSerde func() (serde.Serde[T], error)) func(string) ([]b
 
 // parseNoKey is the key parser for Value state, which has no entry keys.
 func parseNoKey(string) ([]byte, error) {
-	return nil, errors.New("an entry key is only valid for map and list state")
+	return nil, errors.New("the query specifies a map key or list index, but the state variable holds a single value")
 }
 
 func decodeNoKey([]byte) (any, error) { return nil, nil }

@@ -128,7 +128,7 @@ func entriesOf[K, MK, MV any](
 	return s.scan(ctx, query.Request{Kind: query.Entries, Key: k}, keys)
 }
 
-// Get returns the value for key and whether it exists.
+// Get returns the value that the processor has stored for the given record key. ok is false if there is none.
 func (v KeptValue[K, V]) Get(ctx context.Context, key K) (value V, ok bool, err error) {
 	return first(entriesOf(ctx, v.store, v.keySerde, key, storedOrder))
 }
@@ -152,7 +152,8 @@ func (l KeptList[K, V]) All(ctx context.Context, key K) iter.Seq2[V, error] {
 	}
 }
 
-// Get looks up entry in the map that belongs to key, and returns its value and whether it exists.
+// Get reads one entry of the processor's per-key map state: key is the record key that selects the map, and entry is
+// the key within that map. ok is false if there is no such entry.
 func (m KeptMap[K, MK, MV]) Get(ctx context.Context, key K, entry MK) (value MV, ok bool, err error) {
 	return first(entriesOf(ctx, m.store, m.keySerde, key, m.store.singleKey(entry)))
 }
@@ -163,7 +164,8 @@ func (m KeptMap[K, MK, MV]) Range(ctx context.Context, key K, from, to MK) iter.
 	return entriesOf(ctx, m.store, m.keySerde, key, m.store.between(from, to))
 }
 
-// All iterates in order over all entries of the map that belongs to key.
+// All iterates over all entries of the map that the processor stores for the given record key. See [Store.Range] for
+// ordering, paging and errors.
 func (m KeptMap[K, MK, MV]) All(ctx context.Context, key K) iter.Seq2[Record[MK, MV], error] {
 	return entriesOf(ctx, m.store, m.keySerde, key, m.store.unbounded())
 }

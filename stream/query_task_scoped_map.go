@@ -13,8 +13,9 @@ import (
 // may return the same key several times. See [App.TaskMap] and [App.Shared].
 type TaskMap[K, V any] struct{ store Store[K, V] }
 
-// TaskMap returns a handle for interactive queries on the TaskMap called name in the given processor. Queries fail if
-// no such map is declared or its types differ.
+// TaskMap returns a handle for interactive queries on the per-task key-value store that a custom processor declared
+// with [Operator.TaskMap]. processor is the name passed to [Stream.Process], and name is the name of the map. Queries
+// fail if there is no such map or its key and value types are not K and V.
 func (a *App) TaskMap[K, V any](processor, name string) TaskMap[K, V] {
 	s, _ := processorStore[K, K, V](a, processor, name)
 	return TaskMap[K, V]{s.validated(a, nil, func() state.Declared { return state.NewTaskMap(name, s.key, s.value) })}

@@ -10,8 +10,9 @@ import (
 	"github.com/weirstream/weir/internal/query"
 )
 
-// Versions runs interactive queries against a versioned table, including point-in-time lookups. History reaches back
-// from the committed watermark by the table's retention; querying an earlier time is an error.
+// Versions is a read-only handle for querying the current and past values of a versioned table in a running app. Create
+// it with [App.Versions]. The earliest time that can be queried is the committed watermark minus the table's history
+// retention; looking up an earlier time returns an error.
 type Versions[K, V any] struct{ store Store[K, V] }
 
 // Version is a value of a key in a versioned table, with the interval in which it was valid.
@@ -72,8 +73,8 @@ func (v Versions[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] 
 	return v.store.All(ctx)
 }
 
-// Stale allows latest values to be read from standby replicas that lag by at most d; see [Store.Stale]. Historical
-// queries always need the active task.
+// Stale returns a copy of the query handle that may read the latest value of a key from a standby replica that lags by
+// at most d. Queries for past versions are always served by the active task.
 func (v Versions[K, V]) Stale(d time.Duration) Versions[K, V] {
 	return Versions[K, V]{v.store.Stale(d)}
 }

@@ -55,8 +55,8 @@ func WindowKey[K, V any](r Record[K, V]) window.Key[K] {
 	return window.Key[K]{Key: r.Key, Span: r.Window}
 }
 
-// Identity returns its argument; GroupBy("by-word", stream.Identity) groups by
-// value.
+// Identity returns its argument unchanged. Pass it as a key function to use each record's value as its key, as in
+// GroupBy("by-word", stream.Identity).
 func Identity[T any](v T) T { return v }
 
 // recordOf builds the Record that is passed to user functions.

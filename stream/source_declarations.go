@@ -46,7 +46,8 @@ func redeclare[K, V any](top *Topology, t Topic[K, V], opts []SourceOption) *out
 	first := all[0]
 	d := declare(t, first.settings, opts)
 	if what := d.consumerConflict(first); what != "" {
-		top.graph.Errorf("topic %s is declared with a different %s at %s: a topic is consumed once, so its declarations must agree on that",
+		top.graph.Errorf("topic %s is already declared with a different %s at %s: use the same setting in both declarations, "+
+			"because they share one consumer",
 			t.Name, what, first.node.Where)
 	}
 	if i := slices.IndexFunc(all, d.identical); i >= 0 {

@@ -91,11 +91,11 @@ func checkGlobal[K, V any](t Topic[K, V], o sourceSettings, n *graph.Node) error
 	return err
 }
 
-// JoinGlobal is an inner join with a global table. For each record, it looks up the result of key in the current
-// contents of g. A record without a foreign key or a matching row produces no output, and neither does a change to g.
+// JoinGlobal is an inner join of the stream with the global table g, which is replicated on every instance. For each
+// record, the function key returns the key to look up in g, and f computes the result from the record's value and a
+// copy of the row. A record without a lookup key or a matching row produces no output. Changes to g produce no output.
 //
-// Results keep the key, timestamp, headers and window of the record. Tombstones are dropped and counted in metrics. f
-// receives its own copy of the row.
+// Results keep the key, timestamp, headers and window of the record. Tombstones are dropped and counted in metrics.
 func (s Stream[K, V]) JoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](g GlobalTable[K2, V2], key F, f func(V, V2) R) Stream[K, R] {
 	return Stream[K, R]{joinGlobal(s.h, asValue, g, "join-global", any(key), f, operator.Joiner[V, V2, R]{Pair: f})}
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-var errGroupTTL = errors.New("a table aggregation does not support a TTL, because a group must not expire before its rows: set " +
-	"the TTL on the input table, for example with ToTable(name, state.TTL(d))")
+var errGroupTTL = errors.New("a table aggregation does not support a TTL, because an aggregate could expire while its input " +
+	"rows still exist: set the TTL on the input table instead, for example with ToTable(name, state.TTL(d))")
 
 // errGroupTTLTooShort reports a TTL shorter than the time that the input windows stay open. Both arguments are in
 // milliseconds.
 func errGroupTTLTooShort(ttl, open int64) error {
-	return fmt.Errorf("a group must not expire while its rows can still change: the input windows stay open for %v, but the TTL is only %v",
+	return fmt.Errorf("the aggregation's state TTL is too short: the input windows stay open for %v, but the TTL is only %v",
 		time.Duration(open)*time.Millisecond, time.Duration(ttl)*time.Millisecond)
 }
 
@@ -29,8 +29,11 @@ type GroupedTable[K, V any] struct {
 	mutableFor func() int64 // see tableOutlets
 }
 
-// GroupBy groups rows by a new key, using the repartition topic called name. Each change carries the old and the new
-// row, so that the old row can be subtracted from its group. key must be deterministic.
+// GroupBy groups the rows of the table by a new key, so that they can be aggregated. The function key computes the new
+// key from a row's value and must be deterministic.
+//
+// Changes are sent through the repartition topic called name. Each carries the old and the new row, so that the old row
+// can be subtracted from its aggregate.
 func (t Table[K, V]) GroupBy[K2 any](name string, key func(V) K2, opts ...TopicOption) GroupedTable[K2, V] {
 	return regroup(t, name, key, ofRow[K](key), opts)
 }
@@ -65,7 +68,8 @@ func regroup[K, V, K2 any](
 	return GroupedTable[K2, V]{mutableFor: t.out.mutableFor, from: from}
 }
 
-// Count counts the rows of each group in the state store called name.
+// Count returns a table with the number of rows for each grouping key. The counts are kept in the state store called
+// name, which opts configure.
 func (g GroupedTable[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Table[K, int64] {
 	return aggregateTable(g, "count-table", name, operator.Regrouping[V, int64]{
 		Zero:   func() int64 { return 0 },

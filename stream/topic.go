@@ -45,8 +45,8 @@ type topicSettings struct {
 func Partitions(n int) TopicOption { return func(s *topicSettings) { s.partitions = n } }
 
 // SkipUnchanged is an option for [Table.GroupBy] that reduces repartition traffic: a row update whose new value equals
-// the old one is not sent to the repartition topic. Skipped updates do not change the timestamp or headers of their
-// group either.
+// the old one is not sent to the repartition topic. A skipped update does not change the timestamp or headers of the
+// downstream aggregate.
 func SkipUnchanged() TopicOption { return func(s *topicSettings) { s.skipsUnchanged = true } }
 
 var errSkipUnchangedOnStream = errors.New("SkipUnchanged applies only to Table.GroupBy, not to streams")

@@ -72,7 +72,7 @@ func (top *Topology) StreamPattern[K, V any](p TopicPattern[K, V], opts ...Sourc
 
 func checkPattern[K, V any](p TopicPattern[K, V], o sourceSettings) error {
 	if p.template.Key == nil || p.template.Value == nil {
-		return errors.New("the pattern has no serde for keys or for values: create it with NewTopicPattern")
+		return errors.New("the topic pattern is missing its key or value serde: create it with NewTopicPattern")
 	}
 	if serde.PreparerOf(p.template.Key) != nil || serde.PreparerOf(p.template.Value) != nil {
 		return fmt.Errorf("serdes %s and %s cannot be used with a topic pattern, because they must be prepared for each topic "+

@@ -45,9 +45,10 @@ func New(name string) *Topology {
 
 // Stream reads topic t as a stream of events.
 //
-// A topic may be declared several times and is still consumed once. Each declaration uses its own serdes, Timestamps
-// function and options, and inherits omitted options from the first. All declarations must agree on key and value
-// types, partitioner, From and idleness. They share one watermark per partition, which follows the slowest of them.
+// Stream may be called several times for one topic, which is still consumed only once. Each call uses its own serdes,
+// timestamp extractor and options; omitted options are inherited from the first call. All calls must use the same key
+// and value types, partitioner, start position ([From]) and idle-partition settings. The resulting streams share one
+// watermark per partition: the minimum of their individual watermarks.
 func (top *Topology) Stream[K, V any](t Topic[K, V], opts ...SourceOption) Stream[K, V] {
 	if old, ok := top.sources[t.Name]; ok {
 		if _, same := old.outlet.(*outlet[K, V]); !same {

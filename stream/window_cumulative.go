@@ -7,12 +7,13 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Cumulative is a grouped stream with cumulative windows, which share a start and grow by a fixed step, such as a
-// day-to-date total reported every hour. A key has a result for the first window that contains one of its records, and
-// for every later window of the same period.
+// Cumulative is a grouped stream with cumulative windows, which share a start time and grow by a fixed step, such as a
+// day-to-date total reported every hour. In that example, a key has a result for every hour from its first record until
+// the end of the day.
 //
-// Each record is folded once, regardless of how many windows contain it. Updates costs more than Final, because every
-// window that contains a new record is emitted at the next commit.
+// Each record is aggregated once, however many windows contain it. Intermediate results ([WindowedTable.Updates]) cost
+// more than final ones ([WindowedTable.Final]), because every window that contains a new record is emitted at the next
+// commit.
 type Cumulative[K, V any] struct {
 	partialWindows[K, V, window.Growing]
 }
@@ -26,8 +27,8 @@ func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) W
 	return aggregatePartials(w.partialWindows, "count", name, countOf[V](), operator.Cumulative[K, V, int64], opts)
 }
 
-// Reduce combines the values of each key and window with f. f must be associative, because values are reduced within
-// each step before the steps are combined.
+// Reduce combines the values of each key and cumulative window with f. f must be associative, because it also merges
+// partial results: one for each time interval by which the window grows.
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
@@ -65,7 +66,8 @@ func (w Cumulative[K, V]) AggregateMerged[A any](
 	return t
 }
 
-// Late returns the records that arrived after the last window of their period had closed, keyed by the grouping key.
+// Late returns a stream of the records that were not aggregated because all cumulative windows containing their
+// timestamp had already closed. The records are keyed by the grouping key.
 func (w Cumulative[K, V]) Late[_ OnDemand]() Stream[K, V] { return lateStream(w.h, w.late) }
 
 // aggregateCumulativeValues adds a cumulative aggregation without a merge function. value supplies the serde for

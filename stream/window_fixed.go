@@ -48,11 +48,12 @@ func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A,
 }
 
 // AggregateMerged computes one aggregate per key and window, folding values in with add. It is optimized for hopping
-// windows: each record is folded once into a time slice that overlapping windows share, and slices are merged when a
-// window closes. This optimization applies if only Final is used and the window size is a multiple of the advance.
+// windows: each record is added once to a partial aggregate that overlapping windows share, and these are merged when a
+// window closes. The optimization applies if results are read only through [WindowedTable.Final] and the window size is
+// a multiple of the advance interval.
 //
-// merge combines two partial aggregates, the earlier one first, so records in different slices are not combined in
-// arrival order. It may modify and return either argument. zero() must be the identity of merge.
+// zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates in
+// event-time order (not arrival order), and may modify and return either argument.
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) AggregateMerged[A any](

@@ -36,9 +36,9 @@ func EveryRecords(n int) Trigger {
 	return t
 }
 
-// EveryPeriod returns a trigger that fires when the watermark reaches a multiple of d since the Unix epoch, for each
-// key that changed since its last result. That multiple is the timestamp of the result. d must be a whole number of
-// milliseconds.
+// EveryPeriod returns a trigger that fires periodically in event time: whenever the watermark reaches a multiple of d
+// since the Unix epoch. Each firing emits the aggregates that changed since they were last emitted, timestamped with
+// the firing time. d must be a whole number of milliseconds.
 func EveryPeriod(d time.Duration) Trigger {
 	t := Trigger{period: d}
 	if d < time.Millisecond || d%time.Millisecond != 0 {
@@ -146,5 +146,5 @@ func aggregateForeverMerged[K, V, A any](f Forever[K, V], name string, fold oper
 	return s
 }
 
-var errMergedTTL = errors.New("AggregateMerged does not support a TTL, because the total is written only when a trigger fires " +
-	"and could expire while the key is active: use Aggregate")
+var errMergedTTL = errors.New("AggregateMerged does not support a TTL on a global window, because the aggregate could expire " +
+	"between trigger firings: use Aggregate instead")

@@ -16,7 +16,8 @@ type Sessions[K, V any] struct {
 	late *lateOutlet[K, V]
 }
 
-var errLateWithoutAggregation = errors.New("the windows have no aggregation, which Late requires: add Count, Reduce or Aggregate")
+var errLateWithoutAggregation = errors.New("cannot read late records from windows that have no aggregation: call Count, Reduce " +
+	"or Aggregate on the same windowed stream")
 
 // Count counts the records of each session in the state store called name.
 func (s Sessions[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {

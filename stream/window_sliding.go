@@ -7,11 +7,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Sliding is a grouped stream with sliding windows. There is one window for each distinct set of a key's records that
-// fall within the window size of each other.
+// Sliding is a grouped stream with sliding windows, ready to be aggregated. The windows have a fixed size, and their
+// bounds follow the record timestamps: a key has one window for each distinct set of records that fits in that size.
 //
-// The state store holds one partial aggregate per key and timestamp, and a window is assembled from these when it
-// closes. Updates costs more than Final, because each commit visits all open windows of every changed key.
+// The state store holds one partial aggregate per key and timestamp, and these are merged when a window closes.
+// Intermediate results ([WindowedTable.Updates]) cost more than final ones ([WindowedTable.Final]), because each commit
+// visits all open windows of every changed key.
 type Sliding[K, V any] struct {
 	partialWindows[K, V, window.Slide]
 }
