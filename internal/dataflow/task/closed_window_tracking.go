@@ -139,7 +139,8 @@ func (t *Task) trackFrontiers() {
 	}
 	if len(untracked) > 0 {
 		t.flow.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
-			"metadata; do not change the grace period of the listed stores or their upstream operators", "task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
+			"metadata; do not change the grace period of the listed stores or their upstream operators",
+			"task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
 	}
 }
 

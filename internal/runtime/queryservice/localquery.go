@@ -72,7 +72,8 @@ func (s *Service) QueryPartition(ctx context.Context, partition int32, r query.R
 		a, err = query.ReadView(ctx, store, v, r, s.cfg.Workers.RequestViews)
 	}
 	if _, confirmed := s.cfg.Workers.Owns(t); err == nil && !confirmed { // a new owner may have committed newer state
-		err = fmt.Errorf("%w: this instance cannot confirm that it is still in the consumer group, or the task is being reassigned", query.ErrNotReady)
+		err = fmt.Errorf("%w: this instance cannot confirm that it is still in the consumer group, or the task is being reassigned",
+			query.ErrNotReady)
 	}
 	if err != nil {
 		return query.Result{}, fmt.Errorf("store %s, partition %d: %w", store.Name, partition, err)

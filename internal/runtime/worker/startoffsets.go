@@ -167,9 +167,9 @@ func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.I
 			return err
 		}
 	}
-	return fmt.Errorf("cannot recover the watermark of the task that reads topic %s, partition %d: none of its inputs has a "+
-		"committed offset, but changelog %s holds state; rename the operator to start with empty state, or reset "+
-		"the application",
+	return fmt.Errorf("cannot recover the watermark of the task that reads topic %s, partition %d: all of its inputs are new, "+
+		"but changelog %s already holds state; rename the operator to start with empty state, or reset the "+
+		"application",
 		in.Topic, in.Partition, changelog)
 }
 

@@ -26,7 +26,7 @@ func TestReconcileTopologyChanges(t *testing.T) {
 			`topic app-by-repartition has key and value encodings "string" and "msgpack-map", but the topology uses "string" and "json"`},
 		"more writers": {edit(by, func(t *inventory.Topic) { t.Writers = 3 }), ids, ""},
 		"fewer writers": {edit(by, func(t *inventory.Topic) { t.Writers, t.From = 1, []string{"new"} }), ids,
-			"was written by 2 tasks reading [in], but is now written by 1 reading [new]"},
+			"was written by 2 tasks reading [in], but is now written by 1 tasks reading [new]"},
 		"another partitioner": {edit(by, func(t *inventory.Topic) { t.Placed = "country" }), ids,
 			`the keys of repartition topic app-by-repartition were partitioned by their hash, but are now partitioned by the partitioner "country"`},
 		"other sources":   {edit(by, func(t *inventory.Topic) { t.From = []string{"in", "more"} }), ids, ""},

@@ -36,9 +36,9 @@ func (k *Manager) checkReplacedInputs(ctx context.Context, l *Layout) error {
 			return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
 		}
 		if !slices.ContainsFunc(inputs, func(topic string) bool { return len(offsets[topic]) > 0 }) {
-			return fmt.Errorf("source topic %s is new, but changelog %s already holds state from previous inputs, so the "+
-				"watermark cannot be recovered; rename the stateful operator to start with empty state, or reset "+
-				"the application", inputs[0], changelog)
+			return fmt.Errorf("cannot recover the watermark of the stateful operator that reads topic %s: all of its inputs "+
+				"are new, but changelog %s already holds state; rename the stateful operator to start with empty "+
+				"state, or reset the application", inputs[0], changelog)
 		}
 	}
 	return nil
