@@ -36,8 +36,9 @@ type call[V, A any] struct {
 	extra  []A
 }
 
-// Definition defines a custom aggregate; see [New]. V is the input value, A the accumulator, and X the change that Take
-// computes and Put applies.
+// Definition holds the functions of a custom aggregate; pass it to [New]. A value is added in two phases, so that a
+// failure leaves the accumulator unchanged: Take computes a change, and Put applies it. V is the type of the input
+// values, X of the change, and A of the accumulator.
 type Definition[V, X, A any] struct {
 	// Take computes the change for adding v, whose event time is ms, in Unix milliseconds. It must not modify a. If it
 	// panics, the error policy handles the record.
@@ -103,8 +104,8 @@ func (g Aggregate[V, A]) Err() error {
 	return g.err
 }
 
-// Add adds v, whose event time is ms in Unix milliseconds, to the accumulator a and returns the result. It may modify
-// memory that a references, but leaves it unchanged if it panics.
+// Add adds the value v to the accumulator a and returns the updated accumulator. ms is the event time of v in Unix
+// milliseconds. Slices and maps in a may be modified in place. If Add panics, for example on overflow, a is unchanged.
 func (g Aggregate[V, A]) Add(a A, v V, ms int64) A {
 	return g.fold(a, func(c *call[V, A]) { c.step.take(&c.a, v, ms) })
 }
@@ -113,7 +114,8 @@ func (g Aggregate[V, A]) Add(a A, v V, ms int64) A {
 // requires this, because its rows can be updated or deleted.
 func (g Aggregate[V, A]) Inverse() bool { return g.inverse }
 
-// Remove subtracts a previously added value from the accumulator a and returns the result.
+// Remove subtracts the previously added value v from the accumulator a and returns the updated accumulator. Call it
+// only if [Aggregate.Inverse] returns true.
 func (g Aggregate[V, A]) Remove(a A, v V) A {
 	return g.fold(a, func(c *call[V, A]) { c.step.takeOut(&c.a, v) })
 }
@@ -130,7 +132,8 @@ func (g Aggregate[V, A]) fold(a A, take func(*call[V, A])) A {
 	return a
 }
 
-// Merge combines two accumulators, where b covers later records than a. It may modify memory that a references.
+// Merge returns the combination of the accumulators a and b, where b covers later records than a. Slices and maps in a
+// may be modified in place; use [Aggregate.Join] to keep a unchanged.
 func (g Aggregate[V, A]) Merge(a, b A) A {
 	g.merge(&a, b)
 	return a

@@ -60,7 +60,7 @@ type Ranking[T any, N cmp.Ordered] struct {
 	Dropped int64         // number of values that are not in Places
 }
 
-// Place is one entry of a [Ranking].
+// Place is one entry of a top-N [Ranking]: a value and the score that determines its rank.
 type Place[T any, N cmp.Ordered] struct {
 	Value T
 	Score N

@@ -11,12 +11,15 @@ type Row struct {
 // partition had already reached the record's expiry time ([Window.OverAt]).
 func (w Window) Late(r Row) bool { return w.OverAt(r.Side, r.Time) <= r.Carried }
 
-// Meet reports whether the records a and b are joined. They must come from opposite sides of the join, and neither may
-// be late.
+// Meet reports whether the records a and b produce a join result. They must come from opposite sides of the join, and
+// neither may be late (see [Window.Late]). The result is true if all of the following hold:
 //
-// They are joined if their timestamps are within the window and neither had expired at the watermark with which the
-// other was read (Row.Carried). The result does not depend on arrival order. Records within the window are always
-// joined if both are at most the grace period behind their watermarks.
+//   - Their timestamps are within the join window.
+//   - a had not expired at b.Carried, the watermark of b's source partition when b was read.
+//   - b had not expired at a.Carried.
+//
+// Arrival order does not matter. The last two conditions hold for records within the window if each is at most the
+// grace period behind its own watermark.
 func (w Window) Meet(a, b Row) bool {
 	if a.Side == Right {
 		a, b = b, a
@@ -40,12 +43,12 @@ func (k Kind) Keeps(s Side) bool { return k == FullOuter || k == LeftOuter && s 
 // String returns "inner", "left" or "outer".
 func (k Kind) String() string { return [...]string{"inner", "left", "outer"}[k] }
 
-// HoldMs returns how many milliseconds the output watermark of a join of kind k lags its input watermark. The lag keeps
-// downstream operators from treating delayed join results as late.
+// HoldMs returns how many milliseconds a join of kind k delays its output watermark, so that downstream operators do
+// not drop its results as late.
 //
-// The lag is the grace period, plus the time that a record can wait for a match ([Window.ReachMs]) if it is then
-// emitted with its own timestamp. That applies to the outer sides of a join and to the side passed to
-// [Window.KeepTime]; the longest wait counts.
+// The delay is at least the grace period. Some results keep the timestamp of a record that waited for a match:
+// unmatched records of an outer join, and all results if [Window.KeepTime] is set. In those cases, the longest such
+// wait ([Window.ReachMs]) is added.
 func (w Window) HoldMs(k Kind) int64 {
 	reach := int64(0)
 	for s := Left; s <= Right; s++ {

@@ -59,11 +59,12 @@ func (w Window) KeepTime(s Side) Window {
 
 func isFractional(d time.Duration) bool { return d%time.Millisecond != 0 }
 
-// GraceMs returns the grace period in milliseconds.
+// GraceMs returns how many extra milliseconds the join buffers records to wait for out-of-order matches, as set by
+// [Window.Grace].
 func (w Window) GraceMs() int64 { return w.grace }
 
-// ReachMs returns how many milliseconds the window extends past the timestamp of a record of side s, or zero if only
-// earlier records can match.
+// ReachMs returns how far ahead in event time, in milliseconds, a record from side s of the join can find a match. For
+// Between(before, after), that is after for the left side and before for the right side, but never less than zero.
 func (w Window) ReachMs(s Side) int64 {
 	if s == Left {
 		return max(w.after, 0)
@@ -77,7 +78,8 @@ func (w Window) Matches(left, right int64) bool {
 	return lo <= right && right <= hi
 }
 
-// Range returns the inclusive range of timestamps on the other side that match a record of side s with timestamp ms.
+// Range returns the timestamps that a record can be joined with. A record from side s with timestamp ms matches records
+// from the opposite side whose timestamps are in [lo, hi]. All times are in Unix milliseconds.
 func (w Window) Range(s Side, ms int64) (lo, hi int64) {
 	before, after := w.before, w.after
 	if s == Right {
@@ -86,8 +88,8 @@ func (w Window) Range(s Side, ms int64) (lo, hi int64) {
 	return satAdd(ms, -before), satAdd(ms, after)
 }
 
-// OverAt returns the watermark at which a record of side s with timestamp ms expires, because no more matches are
-// expected and the grace period has passed: ms + ReachMs + GraceMs + 1.
+// OverAt returns the watermark at which a buffered record expires and can no longer be joined. s is the record's side
+// of the join, and ms is its timestamp in Unix milliseconds. The result is ms + ReachMs(s) + GraceMs() + 1.
 func (w Window) OverAt(s Side, ms int64) int64 {
 	return satAdd(satAdd(ms, w.ReachMs(s)+w.grace), 1)
 }
@@ -111,13 +113,13 @@ func (w Window) Validate() error {
 		errs = append(errs, fmt.Errorf("join: the window from %v before to %v after is empty", ms(w.before), ms(w.after)))
 	}
 	if w.grace < 0 {
-		errs = append(errs, fmt.Errorf("join: grace %v is negative", ms(w.grace)))
+		errs = append(errs, fmt.Errorf("join: grace period %v is negative", ms(w.grace)))
 	}
 	if w.timeSide > Right {
 		errs = append(errs, fmt.Errorf("join: invalid KeepTime side %d: use join.Left or join.Right", w.timeSide))
 	}
 	if w.fractional {
-		errs = append(errs, errors.New("join: before, after or grace is not a whole number of milliseconds"))
+		errs = append(errs, errors.New("join: a window bound or the grace period is not a whole number of milliseconds"))
 	}
 	return errors.Join(errs...)
 }

@@ -69,7 +69,7 @@ func TestValidate(t *testing.T) {
 	require.ErrorContains(t, join.Between(-2*time.Second, time.Second).Validate(), "the window from -2s before to 1s after is empty")
 	require.ErrorContains(t, join.Within(-1).Validate(), "whole number of milliseconds")
 	require.ErrorContains(t, join.Within(1).Grace(1).Validate(), "whole number of milliseconds")
-	require.ErrorContains(t, join.Within(time.Second).Grace(-time.Second).Validate(), "grace -1s is negative")
+	require.ErrorContains(t, join.Within(time.Second).Grace(-time.Second).Validate(), "grace period -1s is negative")
 }
 
 func TestString(t *testing.T) {

@@ -28,7 +28,7 @@ const (
 var (
 	errCorruptAnnotation = errors.New("the serde.Lossless metadata stored with the value is corrupt or was written by a newer " +
 		"version of Weir")
-	errTooDeep = fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
+	errTooDeep = fmt.Errorf("the value is nested deeper than %d levels or contains a reference cycle", maxDepth)
 )
 
 // annotate appends the annotation of v, which must be addressable. It appends nothing if v needs none.
@@ -39,7 +39,7 @@ func (p *plan) annotate(dst []byte, v reflect.Value, depth int) ([]byte, error) 
 	case depth > maxDepth:
 		return dst, errTooDeep
 	case p.lost != nil && v.Len() > 0:
-		return dst, fmt.Errorf("JSON would lose the %v in the values of %v; use *%[1]v", p.lost, p.typ)
+		return dst, fmt.Errorf("JSON cannot preserve a %v stored by value in the map type %v; use *%[1]v", p.lost, p.typ)
 	case p.typ == timeType:
 		return appendZone(dst, *v.Addr().Interface().(*time.Time)), nil
 	case p.typ == bigFloatType:

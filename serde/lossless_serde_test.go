@@ -138,7 +138,7 @@ func TestLosslessRejectsCycles(t *testing.T) {
 	cycle := map[string]any{}
 	cycle["self"] = cycle
 	_, err := serde.Lossless(serde.MsgPack[richValue]()).Append(nil, richValue{Any: cycle})
-	require.ErrorContains(t, err, "contains itself")
+	require.ErrorContains(t, err, "contains a reference cycle")
 }
 
 func FuzzLossless(f *testing.F) {

@@ -9,7 +9,7 @@ import (
 // overflow the encoder's stack. It is called only for recursive types, and descends only into the types in parts.
 func checkDepth(v reflect.Value, parts map[reflect.Type]bool, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf("the value is nested deeper than %d, or contains itself", maxDepth)
+		return fmt.Errorf("the value is nested deeper than %d levels or contains a reference cycle", maxDepth)
 	}
 	if !parts[v.Type()] {
 		return nil

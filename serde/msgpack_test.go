@@ -177,13 +177,13 @@ func TestMsgPackRejectsCycles(t *testing.T) {
 	loop := list{}
 	loop.Next = &loop
 	out, err := s.Append([]byte("kept"), loop)
-	require.ErrorContains(t, err, "contains itself")
+	require.ErrorContains(t, err, "contains a reference cycle")
 	require.Equal(t, "kept", string(out))
 
 	forest := tree{Kids: map[string][]tree{}}
 	forest.Kids["self"] = []tree{forest}
 	_, err = serde.MsgPack[tree]().Append(nil, forest)
-	require.ErrorContains(t, err, "contains itself")
+	require.ErrorContains(t, err, "contains a reference cycle")
 
 	// Append and Decode have the same depth limit.
 	deep := list{}

@@ -82,7 +82,8 @@ func (s *upcast[T]) Decode(src []byte) (v T, err error) {
 func (s *upcast[T]) Describe() string { return Describe(s.Serde) }
 
 func (s *upcast[T]) checkKey() error {
-	return fmt.Errorf("serde: Upcast cannot be used for keys in state: different versions of the same key would have different bytes")
+	return fmt.Errorf("serde: Upcast cannot be used for keys in state stores: different schema versions of the same key would " +
+		"encode to different bytes")
 }
 
 func (s *upcast[T]) inner() any { return s.Serde }

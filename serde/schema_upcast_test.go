@@ -73,5 +73,5 @@ func TestUpcastInState(t *testing.T) {
 	require.Equal(t, serde.Describe(serde.Bytes), serde.Describe(s))
 	require.False(t, serde.Canonical(s))
 	require.False(t, serde.Total(s))
-	require.ErrorContains(t, serde.CheckKey(s), "different versions of the same key would have different bytes")
+	require.ErrorContains(t, serde.CheckKey(s), "different schema versions of the same key would encode to different bytes")
 }

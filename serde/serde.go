@@ -42,9 +42,9 @@ func Describe(s any) string {
 	return fmt.Sprintf("%T", s)
 }
 
-// CheckKey returns an error if s cannot be used for keys. Equal keys must encode to equal bytes, or their records would
-// be split across groups. For example, MessagePack encodes maps other than map[string]string and map[string]bool in
-// nondeterministic order.
+// CheckKey returns an error if the serde s is unsuitable for keys because equal keys could encode to different bytes,
+// and so be partitioned and aggregated separately. For example, MessagePack encodes maps in nondeterministic order,
+// except for map[string]string and map[string]bool.
 func CheckKey(s any) error {
 	if c, ok := s.(interface{ checkKey() error }); ok {
 		return c.checkKey()

@@ -138,8 +138,7 @@ func (d *Driver) crash(wipe bool) {
 	d.runUntilIdle(d.pending == 0)
 }
 
-// Rescale commits and spreads the tasks over n workers, as when instances join
-// or leave.
+// Rescale simulates scaling the app to n instances: it commits pending work and redistributes the tasks over n workers.
 func (d *Driver) Rescale(n int) {
 	d.t.Helper()
 	d.commit()

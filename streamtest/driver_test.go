@@ -58,7 +58,8 @@ func TestDriverReportsMisuse(t *testing.T) {
 		"value of an empty store": {"store counts holds int64, not string", func(t testing.TB) {
 			streamtest.New(t, finals(window.Tumbling(millis(10)))).Store[window.Key[string], string]("counts")
 		}},
-		"serde of output": {"topic out is written with key serde string and value serde int64, not with string and int32", func(t testing.TB) {
+		"serde of output": {"topic out is written with key serde string and value serde int64, " +
+			"but the test reads it with key serde string and value serde int32", func(t testing.TB) {
 			d := streamtest.New(t, passThrough())
 			d.Send(in, "a", 1, at(0))
 			d.Received(stream.NewTopic("out", serde.String, serde.Int32))

@@ -13,7 +13,8 @@ type appRuntime struct{ d *Driver }
 
 // Run implements hooks.Runtime.
 func (appRuntime) Run(context.Context, bool) error {
-	return errors.New("streamtest: the Driver runs this app; use Topology.Build for one that connects to Kafka")
+	return errors.New("streamtest: cannot run the app returned by Driver.App, which is simulated; use Topology.Build to create " +
+		"an app that connects to Kafka")
 }
 
 // Leave implements hooks.Runtime. There is no consumer group to leave.

@@ -25,7 +25,8 @@ type Database[K, V any] struct {
 	driver  *Driver // the driver that writes to the database, if any
 }
 
-// NewDatabase returns an empty database.
+// NewDatabase returns an empty in-memory database that stands in for a real database sink in tests. Pass it to
+// [stream.Stream.Into], and check what the topology wrote with [Database.Records]. It needs no cleanup.
 func NewDatabase[K, V any]() *Database[K, V] {
 	return &Database[K, V]{claims: map[stream.Log]stream.Claim{}}
 }

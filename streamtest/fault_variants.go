@@ -52,7 +52,8 @@ func (s *observer) check(t testing.TB) {
 	switch {
 	case t.Failed() || t.Skipped() || s.seen || slices.ContainsFunc(s.drivers, received):
 	case len(s.drivers) == 0:
-		t.Errorf("streamtest: there was nothing to compare: no Driver was created with the vary option; pass it to New")
+		t.Errorf("streamtest: there was nothing to compare: the test function given to Variants must pass its Option argument " +
+			"to streamtest.New")
 	default:
 		t.Errorf("streamtest: there was nothing to compare: the test read no output record, store row or drop count. If " +
 			"results depend on event time, call Advance")

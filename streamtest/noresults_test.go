@@ -26,7 +26,7 @@ func countedIn10() *stream.Topology { return finals(window.Tumbling(millis(10)))
 
 func TestVariantsNeedResults(t *testing.T) {
 	for want, test := range map[string]func(t testing.TB, vary streamtest.Option){
-		"no Driver was created with the vary option": func(t testing.TB, _ streamtest.Option) {
+		"must pass its Option argument to streamtest.New": func(t testing.TB, _ streamtest.Option) {
 			streamtest.New(t, passThrough()).Send(in, "a", 1, at(1))
 		},
 		"the test read no output record": func(t testing.TB, vary streamtest.Option) {

@@ -6,7 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// An Option configures a Driver.
+// An Option configures the simulated environment of a test, such as its partition counts or commit frequency. Pass
+// options to [New] or [Shuffle].
 type Option func(*options)
 
 type options struct {

@@ -71,8 +71,9 @@ func (in *Input) send(r *kgo.Record, text string) {
 	})
 }
 
-// Then adds an ordering barrier: records sent after it never arrive before records sent earlier. Use it when results
-// legitimately depend on arrival order, for example to fill a table before sending the stream that joins it.
+// Then adds an ordering barrier to a [Shuffle] test: all records sent before the call are delivered before any record
+// sent after it. Use Then when results legitimately depend on arrival order, for example to fill a table before sending
+// the stream that is joined with it.
 func (in *Input) Then() { in.phases = append(in.phases, nil) }
 
 // Advance adds a step to a [Shuffle] test that moves the watermark of every source partition to the time at, closing

@@ -116,7 +116,7 @@ func (w *worker) commit() (bool, error) {
 	}
 	active, err := interval.Commit(context.Background())
 	if err != nil {
-		return false, fmt.Errorf("cannot commit: %w", err)
+		return false, fmt.Errorf("cannot commit the simulated transaction: %w", err)
 	}
 	w.number++
 	for _, t := range w.tasks {

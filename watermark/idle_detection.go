@@ -28,7 +28,8 @@ const (
 	maxProbeInterval = 5000
 )
 
-// NewIdleness returns the idleness detector for a partition that is assigned at nowMs.
+// NewIdleness returns a detector that decides when a source partition is idle, using the idle timeout of s. Call it
+// when the partition is assigned. The timeout starts at nowMs, the current time in milliseconds.
 func NewIdleness(s Strategy, nowMs int64) *Idleness {
 	d := &Idleness{timeout: s.IdleMs()}
 	d.restart(nowMs)
@@ -84,9 +85,11 @@ func (d *Idleness) interval() int64 {
 	return min(max(d.timeout, minProbeInterval), maxProbeInterval)
 }
 
-// Answer handles the response to an end offset request and reports whether the partition is idle. sentAtMs is a clock
-// reading taken no later than the request was sent, and position is the current position. Responses may be delayed or
-// reordered. Do not call it for a failed request; Observe schedules a retry.
+// Answer processes the response to the ListOffsets request that [Idleness.Observe] asked for, and reports whether the
+// partition is now idle. sentAtMs is the time just before the request was sent, endOffset is the offset that the broker
+// returned, and position is the next offset to process.
+//
+// Responses may be delayed or reordered. Do not call Answer for a failed request; Observe schedules a retry.
 func (d *Idleness) Answer(sentAtMs, endOffset, position int64) bool {
 	if d.pendingSince == None || sentAtMs < d.pendingSince {
 		return d.idle
@@ -96,7 +99,8 @@ func (d *Idleness) Answer(sentAtMs, endOffset, position int64) bool {
 	return d.idle
 }
 
-// Idle reports whether the partition is currently confirmed to be idle.
+// Idle reports whether the partition is idle: no records arrived during the idle timeout, and the broker confirmed that
+// there is nothing left to read.
 func (d *Idleness) Idle() bool {
 	return d.idle
 }

@@ -19,9 +19,9 @@ type input struct {
 	excluded  bool
 }
 
-// NewMerge returns a Merge over the given number of inputs, indexed from zero. It starts at committed, the task's last
-// committed watermark or None. Each input starts active at None, and blocks progress until it is set. A Merge without
-// inputs is idle.
+// NewMerge returns a [Merge] that combines the watermarks of a task's inputs, which are numbered 0 to inputs-1.
+// committed is the initial watermark: the last one that the task committed, or [None]. The inputs cannot advance it
+// until each has reported a watermark or become idle. A Merge without inputs is idle.
 func NewMerge(inputs int, committed int64) *Merge {
 	m := &Merge{tree: make([]int64, 2*inputs), inputs: make([]input, inputs), active: inputs, watermark: committed}
 	for i := range m.tree {
@@ -65,9 +65,9 @@ func (m *Merge) SetIdle(i int, idle bool) {
 	}
 }
 
-// SetAside permanently excludes input i from the minimum, so that it no longer holds back the task's watermark. The one
-// exception is the end of input: the task's watermark cannot become [Infinite] before that of input i does, so the
-// input is still read completely.
+// SetAside permanently stops input i from holding back the task's watermark. The task still reads that input to its
+// end: the task's watermark becomes [Infinite], which signals the end of all input, only after the watermark of input i
+// does.
 func (m *Merge) SetAside(i int) {
 	m.SetIdle(i, true)
 	if in := &m.inputs[i]; !in.excluded {
@@ -100,7 +100,8 @@ func (m *Merge) raiseToMin() {
 	}
 }
 
-// Watermark returns the watermark of the task.
+// Watermark returns the task's current watermark in Unix milliseconds, or [None] if there is none yet. The watermark
+// follows the minimum of the non-idle inputs, but never decreases.
 func (m *Merge) Watermark() int64 {
 	return m.watermark
 }

@@ -26,7 +26,8 @@ func (p *Partition) Observe(ts int64) {
 	}
 }
 
-// Watermark returns the partition's watermark, None before the first record.
+// Watermark returns the partition's current watermark in Unix milliseconds, or [None] if no record has been observed
+// and no watermark restored.
 func (p *Partition) Watermark() int64 {
 	return p.watermark
 }
@@ -37,8 +38,8 @@ func (p *Partition) TooFarAhead(ts, nowMs int64) bool {
 	return p.ahead > 0 && ts > satAdd(nowMs, p.ahead)
 }
 
-// Restore resets the watermark to w, even if that is lower. It returns to the committed watermark after a transaction
-// aborts.
+// Restore sets the watermark to w, even if that moves it backward. Call Restore with the last committed watermark after
+// a transaction aborts.
 func (p *Partition) Restore(w int64) {
 	p.watermark = w
 	p.high = satAdd(w, p.bound)

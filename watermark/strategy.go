@@ -42,13 +42,15 @@ func (s Strategy) MaxAhead(d time.Duration) Strategy {
 	return s
 }
 
-// BoundMs returns the out-of-order bound in milliseconds.
+// BoundMs returns how many milliseconds a partition's watermark trails its highest event time, as set by [Bounded].
 func (s Strategy) BoundMs() int64 { return s.bound.Milliseconds() }
 
-// IdleMs returns the idle timeout in milliseconds, or 0 for never.
+// IdleMs returns how many milliseconds a partition must go without records before it can be marked idle. Zero means
+// that idle detection is disabled.
 func (s Strategy) IdleMs() int64 { return s.idle.Milliseconds() }
 
-// Advances reports whether [Strategy.AdvanceWhenIdle] is set.
+// Advances reports whether the watermark follows the wall clock while all inputs are idle; see
+// [Strategy.AdvanceWhenIdle].
 func (s Strategy) Advances() bool { return s.advance }
 
 // MaxAheadMs returns the [Strategy.MaxAhead] limit in milliseconds, or 0 for no limit.
@@ -69,7 +71,7 @@ func (s Strategy) Validate() error {
 		}
 	}
 	if s.advance && s.idle == 0 {
-		errs = append(errs, errors.New("watermark: AdvanceWhenIdle has no effect without Idle: no partition is ever idle"))
+		errs = append(errs, errors.New("watermark: AdvanceWhenIdle has no effect without an idle timeout; set one with Strategy.Idle"))
 	}
 	return errors.Join(errs...)
 }

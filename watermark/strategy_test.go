@@ -38,7 +38,7 @@ func TestStrategyValidate(t *testing.T) {
 		{watermark.Bounded(0).Idle(-ms), "watermark: idle timeout -1ms is negative"},
 		{watermark.Bounded(0).Idle(1), "watermark: idle timeout 1ns is not a whole number of milliseconds"},
 		{watermark.Bounded(0).MaxAhead(-ms).AdvanceWhenIdle(), "watermark: MaxAhead -1ms is negative\n" +
-			"watermark: AdvanceWhenIdle has no effect without Idle: no partition is ever idle"},
+			"watermark: AdvanceWhenIdle has no effect without an idle timeout; set one with Strategy.Idle"},
 	} {
 		if c.want == "" {
 			require.NoError(t, c.s.Validate(), c.s.String())

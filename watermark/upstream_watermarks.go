@@ -9,15 +9,18 @@ type Upstreams struct {
 	reported []bool
 }
 
-// NewUpstreams returns a tracker for the given number of upstream tasks. The watermark stays at floor, the reading
-// task's committed watermark or None, until all of them have reported.
+// NewUpstreams returns a watermark tracker for one partition of a repartition topic. tasks is the number of upstream
+// tasks that write to the partition. Until all of them have reported, the watermark stays at floor; pass the consuming
+// task's last committed watermark, or [None].
 func NewUpstreams(tasks int, floor int64) *Upstreams {
 	return &Upstreams{merge: NewMerge(tasks, floor), reported: make([]bool, tasks)}
 }
 
-// Hear applies a progress report from an upstream task. A lower watermark than before, which can follow a restart, is
-// ignored. p.Tasks may be below the current task count if the source has gained partitions since. If it is higher, or
-// p.Task is out of range, Hear returns an error and changes nothing.
+// Hear records the watermark and idle status that an upstream task reported in p. A watermark below the task's previous
+// one, which can follow a restart, is ignored.
+//
+// Hear returns an error and changes nothing if the task number p.Task is out of range, or if the task count p.Tasks is
+// higher than expected. A lower count is accepted, because the report may predate new source partitions.
 func (u *Upstreams) Hear(p Progress) error {
 	tasks := len(u.reported)
 	if int(p.Tasks) > tasks {
@@ -44,8 +47,8 @@ func (u *Upstreams) Idle() bool {
 	return u.merge.Idle()
 }
 
-// Holder returns the non-idle upstream task with the lowest watermark, or -1 if all are idle, and whether that task has
-// reported yet.
+// Holder returns the upstream task that is holding back the watermark: the non-idle task with the lowest watermark, or
+// -1 if all tasks are idle. reported is false if no watermark has been received from that task yet.
 func (u *Upstreams) Holder() (task int, reported bool) {
 	task = u.merge.Holder()
 	return task, task >= 0 && u.reported[task]

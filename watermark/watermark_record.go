@@ -32,8 +32,9 @@ const (
 	minEntry = 3 // bytes of the shortest entry
 )
 
-// AppendControl appends the payload of a watermark record, which a worker writes to each partition of a repartition
-// topic with one entry per upstream task. It does not validate the entries; [ParseControl] does.
+// AppendControl encodes the task watermarks ps as the payload of a control record and appends it to dst. Workers write
+// such records to every partition of a repartition topic to pass their watermarks downstream. The entries are not
+// validated until [ParseControl] decodes them.
 func AppendControl(dst []byte, ps []Progress) []byte {
 	dst = append(dst, controlVersion)
 	dst = binary.AppendUvarint(dst, uint64(len(ps)))

@@ -50,7 +50,8 @@ func (g Growing) Grace(d time.Duration) Growing {
 	return g
 }
 
-// GraceMs returns the grace period in milliseconds.
+// GraceMs returns how many milliseconds a window stays open after its end to accept out-of-order records, as set by
+// [Growing.Grace].
 func (g Growing) GraceMs() int64 { return g.period.grace }
 
 // Validate returns all problems with the window definition as one joined error, or nil. An invalid definition must not

@@ -87,11 +87,13 @@ func (f Fixed) Grace(d time.Duration) Fixed {
 	return f
 }
 
-// GraceMs returns the grace period in milliseconds.
+// GraceMs returns how many milliseconds a window stays open after its end to accept out-of-order records, as set by
+// [Fixed.Grace].
 func (f Fixed) GraceMs() int64 { return f.grace }
 
-// Overlap returns the number of windows that contain each timestamp, and the advance in milliseconds. The number is
-// reported as 1 unless f is a hopping window whose size is a multiple of its advance.
+// Overlap returns how many hopping windows contain each timestamp, and the interval between window starts in
+// milliseconds. For example, one-hour windows that start every 15 minutes give (4, 900000). The count is 1 for tumbling
+// and calendar windows, and also if the size is not a multiple of the interval.
 func (f Fixed) Overlap() (windows, advance int64) {
 	if f.advance <= 0 || f.size%f.advance != 0 {
 		return 1, f.advance

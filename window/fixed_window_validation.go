@@ -17,7 +17,7 @@ func (f Fixed) Validate() error {
 		errs = f.validateSizes()
 	}
 	if f.grace < 0 {
-		errs = append(errs, fmt.Errorf("window: grace %v is negative", duration(f.grace)))
+		errs = append(errs, fmt.Errorf("window: grace period %v is negative", duration(f.grace)))
 	}
 	return errors.Join(append(errs, f.fractional.validate()...)...)
 }

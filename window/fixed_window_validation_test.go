@@ -54,8 +54,8 @@ func TestFixedValidate(t *testing.T) {
 		{tumbling.Offset(ns), []string{"offset is not"}},
 		{tumbling.Grace(ms + ns), []string{"grace is not"}},
 		{tumbling.Grace(ms + ns).Grace(ms), nil},
-		{tumbling.Grace(-time.Second), []string{"grace -1s is negative"}},
-		{window.Calendar(0, nil).Grace(-ms), []string{"unit(0)", "no time zone", "grace -1ms"}},
+		{tumbling.Grace(-time.Second), []string{"grace period -1s is negative"}},
+		{window.Calendar(0, nil).Grace(-ms), []string{"unit(0)", "no time zone", "grace period -1ms"}},
 		{window.Calendar(6, time.UTC), []string{"unit(6)"}},
 		{window.Calendar(window.Day, time.Local), []string{"time.Local"}},
 	} {

@@ -31,10 +31,11 @@ func (s Session) Grace(d time.Duration) Session {
 	return s
 }
 
-// GapMs returns the gap in milliseconds.
+// GapMs returns the inactivity gap in milliseconds: the longest time between consecutive records of one session.
 func (s Session) GapMs() int64 { return s.gap }
 
-// GraceMs returns the grace period in milliseconds.
+// GraceMs returns how many milliseconds a session stays open after its inactivity gap to accept out-of-order records,
+// as set by [Session.Grace].
 func (s Session) GraceMs() int64 { return s.grace }
 
 // Touches reports whether a record at ts would join the session [first, last]: ts is inside it, or at most one gap from
@@ -43,17 +44,17 @@ func (s Session) Touches(first, last, ts int64) bool {
 	return satSub(first, s.gap) <= ts && ts <= satAdd(last, s.gap)
 }
 
-// ClosesAt returns the watermark that closes a session whose latest timestamp is last: last + gap + grace + 1.
+// ClosesAt returns the watermark at which a session closes: 1 ms after its inactivity gap and grace period have both
+// passed. last is the timestamp of the session's newest record. Both times are in Unix milliseconds.
 func (s Session) ClosesAt(last int64) int64 {
 	return satAdd(satAdd(satAdd(last, s.gap), s.grace), 1)
 }
 
-// Late reports whether a record arrived too late for the session whose latest timestamp is last. carried is the
-// watermark of the record's source partition when the record was read. The result is true if that watermark closes the
-// session.
+// Late reports whether a session had already closed when an incoming record was read. last is the newest timestamp in
+// the session, and carried is the watermark of the record's source partition at the time of the read.
 //
-// A record is late if this holds for any session that it would join or, if it joins none, for the new session that it
-// would start.
+// Call Late for each session that the record would join; the record is late if any call returns true. If the record
+// would start a new session, pass its own timestamp as last.
 func (s Session) Late(last, carried int64) bool {
 	return s.ClosesAt(last) <= carried
 }
@@ -66,7 +67,7 @@ func (s Session) Validate() error {
 		errs = append(errs, fmt.Errorf("window: session gap %v must be at least one millisecond", duration(s.gap)))
 	}
 	if s.grace < 0 {
-		errs = append(errs, fmt.Errorf("window: grace %v is negative", duration(s.grace)))
+		errs = append(errs, fmt.Errorf("window: grace period %v is negative", duration(s.grace)))
 	}
 	if s.fractional&fractionalSize != 0 {
 		errs = append(errs, errors.New("window: session gap is not a whole number of milliseconds"))

@@ -124,7 +124,7 @@ func TestSessionValidateAndString(t *testing.T) {
 		{window.Gap(-ms), []string{"gap -1ms"}},
 		{window.Gap(ms + 1), []string{"gap is not a whole"}},
 		{window.Gap(ms).Grace(ms + 1), []string{"grace is not a whole"}},
-		{window.Gap(ms + 1).Grace(-ms), []string{"grace -1ms is negative", "gap is not a whole"}},
+		{window.Gap(ms + 1).Grace(-ms), []string{"grace period -1ms is negative", "gap is not a whole"}},
 	} {
 		requireErrors(t, c.s.Validate(), c.want, c.s.String())
 	}

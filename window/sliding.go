@@ -32,31 +32,39 @@ func (s Slide) Grace(d time.Duration) Slide {
 	return s
 }
 
-// GraceMs returns the grace period in milliseconds.
+// GraceMs returns how many milliseconds a window stays open after its end to accept out-of-order records, as set by
+// [Slide.Grace].
 func (s Slide) GraceMs() int64 { return s.grace }
 
-// Ends returns the inclusive ends of the two windows that a record at ts creates: the window that ends at ts, and the
-// window that starts just after ts. The second exists only if it contains a record. Every sliding window is created in
-// one of these two ways.
+// Ends returns the end times of the two sliding windows that a record with timestamp ts can create:
+//
+//   - with is the end of the earliest window that includes the record, and equals ts.
+//   - after is the end of the window that starts 1 ms after the record. That window exists only if another record
+//     falls into it.
+//
+// Both end times are inclusive and in Unix milliseconds.
 func (s Slide) Ends(ts int64) (with, after int64) {
 	return ts, satAdd(satAdd(ts, s.size), 1)
 }
 
-// EndingAt returns the window whose last millisecond is last.
+// EndingAt returns the time range of the sliding window that ends at the timestamp last (inclusive, in Unix
+// milliseconds).
 func (s Slide) EndingAt(last int64) Span {
 	return Span{start: satSub(last, s.size), end: satAdd(last, 1)}
 }
 
-// ClosesAt returns the watermark that closes the window with inclusive end last: last + grace + 1.
+// ClosesAt returns the watermark at which a sliding window closes: 1 ms after its grace period ends. last is the
+// window's inclusive end. Both times are in Unix milliseconds.
 func (s Slide) ClosesAt(last int64) int64 {
 	return satAdd(satAdd(last, s.grace), 1)
 }
 
-// FirstOpen returns the inclusive end of the earliest window that is still open at watermark.
+// FirstOpen returns the end time (inclusive, in Unix milliseconds) of the earliest sliding window that can still be
+// open at the given watermark. All windows that end earlier are closed.
 func (s Slide) FirstOpen(watermark int64) int64 { return satSub(watermark, s.grace) }
 
-// Needed returns the earliest record timestamp that can still create an open window at watermark. Older records can be
-// discarded.
+// Needed returns the oldest record timestamp, in Unix milliseconds, that must stay in state at the given watermark.
+// Older records affect only closed windows and can be deleted.
 func (s Slide) Needed(watermark int64) int64 {
 	return satSub(satSub(s.FirstOpen(watermark), s.size), 1)
 }
@@ -75,7 +83,7 @@ func (s Slide) Validate() error {
 		errs = append(errs, fmt.Errorf("window: size %v of sliding windows must be at least one millisecond", duration(s.size)))
 	}
 	if s.grace < 0 {
-		errs = append(errs, fmt.Errorf("window: grace %v is negative", duration(s.grace)))
+		errs = append(errs, fmt.Errorf("window: grace period %v is negative", duration(s.grace)))
 	}
 	if s.fractional&fractionalSize != 0 {
 		errs = append(errs, errors.New("window: size of sliding windows is not a whole number of milliseconds"))

@@ -96,7 +96,7 @@ func TestSlidingDescriptions(t *testing.T) {
 	}{
 		{window.Sliding(ms), nil},
 		{window.Slide{}, []string{"size 0s"}},
-		{window.Sliding(-ms).Grace(-ms), []string{"size -1ms", "grace -1ms"}},
+		{window.Sliding(-ms).Grace(-ms), []string{"size -1ms", "grace period -1ms"}},
 		{window.Sliding(ms + 1).Grace(1), []string{"size of sliding windows is not a whole", "grace is not a whole"}},
 	} {
 		requireErrors(t, c.s.Validate(), c.want, c.s.String())

@@ -44,7 +44,8 @@ func (f Fixed) Last(ts int64) int64 {
 	return start
 }
 
-// Next returns the start of the next window after start, or math.MaxInt64 if there is none.
+// Next takes the start time of a window and returns the start time of the following window, or math.MaxInt64 if there
+// is none. Times are in Unix milliseconds.
 func (f Fixed) Next(start int64) int64 {
 	if f.advance <= 0 {
 		return f.calendarEnd(start)

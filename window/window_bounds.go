@@ -30,7 +30,7 @@ func (s Span) StartMs() int64 { return s.start }
 // EndMs returns the exclusive end in Unix milliseconds.
 func (s Span) EndMs() int64 { return s.end }
 
-// IsZero reports whether s is the zero Span.
+// IsZero reports whether s is the zero Span, which means "no window".
 func (s Span) IsZero() bool { return s == Span{} }
 
 // Contains reports whether the time ms, in milliseconds since the epoch, lies in the span.

@@ -32,13 +32,14 @@ func (s Set) MarshalBinary() ([]byte, error) {
 	return c.MarshalBinary()
 }
 
-// UnmarshalBinary implements encoding.BinaryUnmarshaler.
+// UnmarshalBinary replaces s with the set that [Set.MarshalBinary] encoded in data. Empty data yields an empty set. On
+// error, s is left empty.
 func (s *Set) UnmarshalBinary(data []byte) error {
 	if s.s = nil; len(data) == 0 {
 		return nil
 	}
 	if len(data) < 2 || len(data) > maxEncodedBytes || data[1] != setPrecision {
-		return fmt.Errorf("cannot decode a set of distinct values: %d bytes are not a sketch of precision %d", len(data), setPrecision)
+		return fmt.Errorf("cannot decode a set of distinct values: the %d-byte input is not a HyperLogLog sketch of precision %d", len(data), setPrecision)
 	}
 	sketch := hyperloglog.New()
 	if err := sketch.UnmarshalBinary(data); err != nil {

@@ -67,7 +67,8 @@ func (q Quantiles) MarshalBinary() ([]byte, error) {
 
 var errDecode = errors.New("cannot decode quantiles: the data is truncated or corrupt")
 
-// UnmarshalBinary implements encoding.BinaryUnmarshaler.
+// UnmarshalBinary replaces q with the sketch that [Quantiles.MarshalBinary] encoded in data. Empty data yields an empty
+// sketch. On error, q is left empty.
 func (q *Quantiles) UnmarshalBinary(data []byte) (err error) {
 	if q.s = nil; len(data) == 0 {
 		return nil
