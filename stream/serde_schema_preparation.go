@@ -56,7 +56,8 @@ func prepareSerdes(ctx context.Context, plan *graph.Plan, log *slog.Logger) erro
 		case !flow.IsTransient(err):
 			return err
 		case time.Since(start) > prepareTimeout:
-			return fmt.Errorf("a service that the serdes depend on, such as a schema registry, is still unavailable after %v: %w", prepareTimeout, err)
+			return fmt.Errorf("a service that the serdes depend on, such as a schema registry, is still unavailable after %v: %w",
+				prepareTimeout, err)
 		}
 		if time.Since(lastLogged) > prepareLogInterval {
 			lastLogged = time.Now()
