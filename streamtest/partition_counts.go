@@ -91,7 +91,8 @@ func (l *layout) checkSerdes(topic, key, value string) error {
 	if written == nil {
 		return nil // the topology does not write it
 	}
-	return fmt.Errorf("topic %s is written with %s, but the test reads it with key serde %s and value serde %s", topic, strings.Join(written, " or "), key, value)
+	return fmt.Errorf("topic %s is written with %s, but the test reads it with key serde %s and value serde %s",
+		topic, strings.Join(written, " or "), key, value)
 }
 
 // reads reports whether topic feeds a source or a global table.

@@ -39,7 +39,8 @@ func (s *Set) UnmarshalBinary(data []byte) error {
 		return nil
 	}
 	if len(data) < 2 || len(data) > maxEncodedBytes || data[1] != setPrecision {
-		return fmt.Errorf("cannot decode a set of distinct values: the %d-byte input is not a HyperLogLog sketch of precision %d", len(data), setPrecision)
+		return fmt.Errorf("cannot decode a set of distinct values: the %d-byte input is not a HyperLogLog sketch of precision %d",
+			len(data), setPrecision)
 	}
 	sketch := hyperloglog.New()
 	if err := sketch.UnmarshalBinary(data); err != nil {
