@@ -44,6 +44,6 @@ func TestTruncatedFrontiersAreRejected(t *testing.T) {
 		text, err := Meta{Stores: []StoreProgress{{Store: frontiersEntry, After: string(make([]byte, n))}}}.Encode()
 		require.NoError(t, err)
 		_, err = DecodeMeta(text)
-		require.ErrorContains(t, err, "store frontiers")
+		require.ErrorContains(t, err, "cannot decode the window closing times")
 	}
 }

@@ -18,7 +18,8 @@ type Participant interface {
 	Committed(commit, wall int64)
 }
 
-// Log is the target of a commit: a Kafka client with at most one open transaction, or a test fake.
+// Log is the interface through which [Interval.Commit] flushes produced records and commits input offsets. It is
+// implemented by a Kafka client with at most one open transaction, and by fakes in tests.
 type Log interface {
 	// Flush waits until all produced records are acknowledged, and returns the first error.
 	Flush(ctx context.Context) error
@@ -85,7 +86,8 @@ func (e *NotCommittedError) Error() string {
 
 func (e *NotCommittedError) Unwrap() error { return e.Err }
 
-// Interval is the work of all tasks of a worker between two commits, which is committed as one transaction.
+// Interval represents one commit interval of a worker: the output, state changes and input offsets that its tasks have
+// accumulated since the previous commit. [Interval.Commit] commits them together.
 type Interval struct {
 	Number   int64
 	Tasks    []Participant

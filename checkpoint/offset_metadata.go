@@ -58,7 +58,7 @@ const (
 )
 
 // ErrMetaTooLong is returned by [Meta.Encode] if the result would exceed [MaxMeta].
-var ErrMetaTooLong = errors.New("window closing progress exceeds the size limit of offset metadata")
+var ErrMetaTooLong = errors.New("the offset commit metadata, which records how far windows have closed, exceeds its size limit")
 
 // Encode serializes m as a base64 string for the metadata field of a Kafka offset commit. It returns [ErrMetaTooLong]
 // if the string would exceed [MaxMeta] bytes.

@@ -128,7 +128,7 @@ func (d *DB) lockDir() (err error) {
 	}
 	var file *fs.PathError
 	if engineOf(d).lock, err = pebble.LockDirectory(d.pebbleDir(), d.fs); err != nil && !errors.As(err, &file) {
-		err = fmt.Errorf("%w; is it in use by another process? Each needs a directory of its own", err)
+		err = fmt.Errorf("%w; is the state directory in use by another process? Each process needs its own", err)
 	}
 	return err
 }

@@ -78,7 +78,8 @@ func (f *Failure) advice() string {
 	return "check the disk or use another directory, " + after
 }
 
-// AtDirectory adds the path of the state directory to err. For a disk error it also adds the remedy.
+// AtDirectory wraps err with dir, the path of the state directory. An operating system error, such as a full disk, is
+// returned as a [*Failure], whose message also tells the user how to recover.
 func AtDirectory(dir string, err error) error {
 	if isOSError(err) {
 		return &Failure{Dir: dir, Err: err}

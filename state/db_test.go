@@ -33,7 +33,7 @@ func TestOneProcessPerDirectory(t *testing.T) {
 	dir := t.TempDir()
 	db, err := Open(Options{Dir: dir, MemoryLimit: 4 << 20})
 	require.NoError(t, err)
-	const message = "is it in use by another process? Each needs a directory of its own"
+	const message = "is the state directory in use by another process? Each process needs its own"
 
 	_, err = Open(Options{Dir: dir})
 	require.ErrorContains(t, err, message)

@@ -10,12 +10,12 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Slices is the state store for overlapping (hopping) windows with mergeable aggregates. It divides time into slices,
-// the intervals between consecutive window starts. A record updates only the partial aggregate of its slice. When a
-// window closes, its result is merged from its slices.
+// Slices is the state store for overlapping (hopping) windows with mergeable aggregates. It keeps one partial aggregate
+// per key and time slice, where a slice is the interval between two consecutive window starts. A record thus updates
+// one row instead of one per window. When a window closes, the partial aggregates that it covers are merged.
 //
-// A record that is too late for the first n windows of its slice must count only toward the others. It is aggregated in
-// a separate row, stored under the slice's start time plus n milliseconds.
+// A late record may have missed some of its windows. Such records are aggregated in separate rows, so that they count
+// only toward the remaining windows. The time in such a row's key is the slice start plus the number of missed windows.
 //
 // Used by the engine; applications do not need it.
 type Slices[V any] struct {
@@ -35,9 +35,11 @@ type Slices[V any] struct {
 // slice (see [Slices]) instead of one aggregate per window.
 const BySlices = ", by slices"
 
-// Sliceable reports whether the windows defined by w can be computed by merging non-overlapping time slices, using a
-// [Slices] store. The windows must overlap. The row key format also requires that the number of windows containing a
-// record is at most the number of milliseconds between window starts.
+// Sliceable reports whether the windows defined by w can use a [Slices] store, which shares partial aggregates between
+// overlapping windows.
+//
+// The windows must overlap, and their size must be a multiple of their advance. The store's key format also limits the
+// number of windows per record to the advance in milliseconds.
 func Sliceable(w window.Fixed) bool {
 	n, advance := w.Overlap()
 	return n > 1 && n <= advance

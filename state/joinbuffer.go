@@ -37,11 +37,11 @@ func (w Wait) OverAt(side int, ms int64) int64 { return w.closesAt(w.due(side, m
 // closesAt returns the watermark that closes a row whose join window ends at ms.
 func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, w.Grace), 1) }
 
-// A Buffer is the state store of a stream-stream join. It holds the records of both sides until their join windows
-// close. Row keys are key ‖ side ‖ time ‖ sequence number, so the rows of a key are adjacent and may share a
-// timestamp.
+// A Buffer is the state store of a stream-stream join. It holds the records of both inputs until their join windows
+// close.
 //
-// Each row in Pebble has a time index entry, side ‖ time ‖ row key, which locates the row when it expires.
+// Rows are sorted by record key, join input, timestamp and sequence number, so the records of one key are adjacent. A
+// secondary index, sorted by join input and timestamp, finds the rows that expire next.
 //
 // Used by the engine; applications do not need it.
 type Buffer[V any] struct {
@@ -68,7 +68,8 @@ type Buffer[V any] struct {
 	trimmed       int64 // watermark up to which the index has been trimmed
 }
 
-// Buffered holds the buffered join records of one key.
+// Buffered holds the records with one key that a stream-stream join retains while waiting for matches. [Buffer.Of]
+// returns it.
 //
 // Used by the engine; applications do not need it.
 type Buffered[V any] struct {
@@ -224,7 +225,7 @@ func (s *Buffer[V]) newRow(side int, ms int64) *Row[V] {
 	return &Row[V]{Start: ms, Time: ms, Last: s.waits.due(side, ms), key: k, size: s.sizes.estimate(k, nil)}
 }
 
-// Key returns the encoded key of a row.
+// Key returns the encoded record key of row r: its storage key without the join input, timestamp and sequence number.
 func (s *Buffer[V]) Key(r *Row[V]) string { return bufferedKey(r.key) }
 
 func bufferedKey(rowKey string) string {
@@ -232,7 +233,7 @@ func bufferedKey(rowKey string) string {
 	return rowKey[l : len(rowKey)-joinKeySuffixLen]
 }
 
-// Side returns the join side of a row, 0 or 1.
+// Side returns the index, 0 or 1, of the join input from which the buffered record r came.
 func (s *Buffer[V]) Side(r *Row[V]) int { return sideOf(r.key) }
 
 func sideOf(rowKey string) int { return int(rowKey[len(rowKey)-joinKeySuffixLen]) }

@@ -51,8 +51,8 @@ func (s *Buffer[V]) Deadline() int64 {
 	return d
 }
 
-// Resume returns the lowest watermark to pass to [Buffer.Close] to continue removing expired rows after an earlier call
-// stopped at its limit. It returns math.MinInt64 if there is no unfinished call.
+// Resume returns the watermark at which [Buffer.Close] reached its batch limit and stopped removing expired records. To
+// continue, call Close with at least this watermark. The result is math.MinInt64 if no removal is unfinished.
 func (s *Buffer[V]) Resume() int64 {
 	if due, ok := s.Progress().Time(); ok {
 		return s.waits.closesAt(due)
@@ -67,12 +67,12 @@ func (s *Buffer[V]) Progress() Progress {
 }
 
 // Close removes the buffered join records that expire at or before watermark; it does not close the store. It calls
-// visit for each one, ordered by expiry time, then by key. visit reports whether it emitted a join result.
+// visit for each record, ordered by expiry time, then by key. visit reports whether it emitted a join result.
 //
-// After limit results, Close stops and returns true. It must then be called again before any other change to the store.
+// After limit results, Close stops and returns true. Call it again before making any other change to the store.
 //
-// If Wait.Quiet is true for one join input, only the cached records of that input are visited. If it is true for both,
-// no records are visited.
+// Wait.Quiet marks a join input whose records produce no result on expiry. Such records are visited only if they are in
+// memory, and not at all if both inputs are marked.
 func (s *Buffer[V]) Close(watermark int64, limit int, visit func(*Row[V]) (bool, error)) (bool, error) {
 	if s.quiet(watermark) {
 		s.closeQuietly(watermark)

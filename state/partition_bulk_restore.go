@@ -17,12 +17,12 @@ import (
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
-// A Bulk restores a long changelog into a partition by sorting the changes in memory and ingesting them as an sstable,
-// which is much cheaper than write batches.
+// A Bulk restores a long changelog into a store partition. It sorts the records in memory and ingests them into Pebble
+// as an sstable, which is much cheaper than write batches.
 //
-// A crash does not preserve the order of ingestions relative to batches. This is safe: an sstable is durable before its
-// position is written, and replaying rows newer than the position is idempotent. Only a preceding Clear must not be
-// lost, so the memtable is flushed before the first ingestion.
+// A restore is safe against crashes: each sstable is durable before its changelog offset is saved, and replaying
+// records is idempotent. The memtable is flushed before the first ingestion, so that a crash cannot undo an earlier
+// [Partition.Clear].
 //
 // Used by the engine; applications do not need it.
 type Bulk struct {
@@ -189,7 +189,7 @@ func (b *Bulk) indexEntries() ([]string, error) {
 		}
 		entry, ok, err := b.p.indexKeyOf(b.sessions, string(key), value)
 		if err != nil {
-			return nil, fmt.Errorf("key %q: %w", key, err)
+			return nil, fmt.Errorf("cannot build the time index entry for restored key %q: %w", key, err)
 		}
 		if ok {
 			entries = append(entries, entry)

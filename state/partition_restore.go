@@ -16,9 +16,12 @@ type Change struct {
 	Value []byte
 }
 
-// Restore applies changelog records in order and saves pos, the position after the last one. Replaying records is
-// idempotent. Outdated time index entries are left in place and removed later. sessions must be true for a session
+// Restore writes changelog records to the store partition in order and saves pos, the changelog position after the last
+// record. Applying the same records twice is safe. sessions must be true if the partition belongs to a session window
 // store.
+//
+// When a record replaces a row, the old row's entry in the index by timestamp is not deleted here; the store removes it
+// later.
 func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error {
 	b := p.newBatch()
 	for _, c := range changes {

@@ -83,7 +83,8 @@ func (f *spillFile) disableOnError(err error) {
 		return
 	}
 	f.failed = true
-	f.part.db.log.Warn("spill file failed; rows that do not fit in memory will be read from Pebble, which is slower",
+	f.part.db.log.Warn("cannot use the state cache's disk spill file; rows that do not fit in memory will be read from Pebble, "+
+		"which is slower",
 		"store", f.part.name, "partition", f.part.number, "path", f.path, "error", err)
 }
 

@@ -125,7 +125,7 @@ func (r MapRange[K, V]) ordered(k K) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("cannot encode the map key given as a range bound: %w", err)
 	case order == serde.Unordered:
-		return "", fmt.Errorf("keys encoded as %s are unordered; use a string, integer or time as the key, or iterate over the whole map",
+		return "", fmt.Errorf("map keys encoded as %s have no sort order; use string, integer or time keys, or iterate over the whole map",
 			serde.Describe(r.m.key))
 	case order == serde.Signed && len(b) > 0:
 		b[0] ^= 0x80

@@ -183,7 +183,7 @@ func TestMapRangePrefix(t *testing.T) {
 	pairs.Put([2]int{1, 2}, 1)
 	require.Len(t, maps.Collect(pairs.Range().Backward().All()), 1)
 	require.Empty(t, maps.Collect(pairs.Range().From([2]int{}).All()))
-	require.ErrorContains(t, s.End(), "store p, partition 0: cannot scan a range of map f: keys encoded as json are unordered")
+	require.ErrorContains(t, s.End(), "store p, partition 0: cannot scan a range of map f: map keys encoded as json have no sort order")
 	s.err = nil
 	s.Begin([]byte("k"), 0, 0, false)
 	require.Empty(t, maps.Collect(numbers.Range().Prefix(0).All()))

@@ -36,7 +36,8 @@ func NewTaskMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts 
 	return m
 }
 
-// Get returns the value of k and whether it exists.
+// Get returns a copy of the value stored under map key k. If there is no such entry, it returns the zero value and
+// false.
 func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 	suffix, ok := m.keySuffix(k)
 	if !ok {
@@ -48,7 +49,7 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool) {
 	return v, false
 }
 
-// Put stores v under k.
+// Put stores a copy of v under map key k, replacing any previous value.
 func (m *Map[K, V]) Put(k K, v V) {
 	if suffix, ok := m.keySuffix(k); ok {
 		m.put(suffix, &valueCell[V]{m.copy.Of(v), m.value, m.ttl})

@@ -109,7 +109,7 @@ func (s *Pieces) nextBatch(sc *scan, size int) (found []element, more bool, err 
 		c, suffix := was.value, r.key[len(sc.prefix):]
 		if untyped, ok := c.(rawCell); ok {
 			if c, err = sc.variable.decode(suffix, []byte(untyped)); err != nil {
-				return false, fmt.Errorf("decode the row of key %q: %w", r.key, err)
+				return false, fmt.Errorf("cannot decode the processor state stored under key %q: %w", r.key, err)
 			}
 		}
 		found, last = append(found, element{suffix, c}), r.key

@@ -14,8 +14,8 @@ import (
 // maps and timers.
 const Processing = "processor"
 
-// A Piece describes the kind (such as value, list, map or timer) and encoding of one state variable of a custom
-// processor.
+// A Piece is the schema of one state variable of a user-defined processor: the variable's kind (such as value, list,
+// map or timer) and how its data is serialized.
 //
 // Used by the engine; applications do not need it.
 type Piece struct {
@@ -50,7 +50,8 @@ func newVariable(name, kind, encoding string, opts []Option) variable {
 
 func (p *variable) base() *variable { return p }
 
-// Name returns the name and description of a state variable.
+// Name returns the name under which the processor state variable d was declared, and a [Piece] holding the variable's
+// kind (such as value, list or map) and serialization format.
 func Name(d Declared) (string, Piece) { return d.base().name, d.base().Piece }
 
 // OfTask reports whether a state variable is shared by the whole task instead of being scoped to a key.
@@ -78,8 +79,11 @@ func (r rawCell) encode(dst []byte) ([]byte, error) { return append(dst, r...), 
 func (r rawCell) inspect() any                      { return []byte(r) }
 func (rawCell) deadline(int64) (Deadline, bool)     { return Deadline{}, false }
 
-// Pieces is the state store that holds all state variables of a processor. Row keys are name ‖ 0 ‖
-// uvarint(len(key)) ‖ key ‖ suffix, where the suffix identifies a list element or map entry.
+// Pieces is the state store of a user-defined processor. It holds all of the processor's state variables: values,
+// lists, maps and timers.
+//
+// A row key consists of the variable name, a zero byte, the record key prefixed with its uvarint length, and a suffix
+// that identifies the list element or map entry.
 //
 // Used by the engine; applications do not need it.
 type Pieces struct {
@@ -134,8 +138,8 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 	return s, kv.enableDeadlines(func(r *Row[cell]) (Deadline, bool) { return r.Value.deadline(r.Time) })
 }
 
-// Join connects the state variable d to this store. A variable of the same name must have been passed to [OpenPieces];
-// both then access the same data. It is unrelated to stream joins.
+// Join binds the processor state variable d to this store, so that d's methods read and write the store. Use Join for a
+// second handle to a variable: one with the same name must already have been passed to [OpenPieces].
 func (s *Pieces) Join(d Declared) { d.base().store = s }
 
 // Begin prepares the store for one invocation of a processor, which lasts until [Pieces.End].
@@ -149,16 +153,17 @@ func (s *Pieces) Begin(key []byte, time, now int64, revocable bool) {
 	s.time, s.now, s.active, s.journaled, s.keyless = time, now, true, revocable, key == nil
 }
 
-// Clock tells the store the current wall-clock time, in Unix milliseconds. Periodic wall-clock timers compute their
-// first firing time from it.
+// Clock sets the store's current wall-clock time to now, in Unix milliseconds. The store does not read the system
+// clock, so call Clock before invoking the processor. A periodic wall-clock timer started by the processor first fires
+// at the next multiple of its period after now.
 func (s *Pieces) Clock(now int64) { s.wall = now }
 
-// Broken returns the *Error of a failed state read, or nil. After such an error, the results of the current call must
-// be discarded.
+// Broken returns an [*Error] if the store failed to read state, and nil otherwise. State accessors such as [Value.Get]
+// return no errors, so check Broken after running a processor callback, and discard the callback's results on failure.
 func (s *Pieces) Broken() error { return s.err }
 
-// Refused returns the error of the first invalid state operation in the current call, such as a map key that cannot be
-// encoded, or nil.
+// Refused returns the first error caused by invalid use of state, such as a map key that cannot be encoded, since
+// [Pieces.Begin] started the current processor invocation. It returns nil if there was none.
 func (s *Pieces) Refused() error { return s.rejected }
 
 func (s *Pieces) reject(err error) {
@@ -347,9 +352,11 @@ func isCollection(d Declared) bool {
 	return false
 }
 
-// Each calls f with the encoded key and the value of every row of the named state variable, in row key order, until f
-// returns false. An empty name selects all variables. Lists and maps yield each entry, and timers yield their firing
-// time.
+// Each calls f for every stored entry of the processor state variable varName, in storage order, until f returns false.
+// An empty varName selects all variables.
+//
+// f receives the encoded record key and the decoded value. It is called once per list element or map entry. For a
+// timer, the value is the firing time.
 func (s *Pieces) Each(varName string, f func(key string, value any) bool) error {
 	return s.Entries(varName, func(key string, _, value any) bool { return f(key, value) })
 }

@@ -43,8 +43,9 @@ func NewSchedule(name string, c Clock, every int64) *Timer {
 	return t
 }
 
-// Arm starts the schedules (punctuators) that are not running yet or whose period has changed. It is called with the
-// event time of the first record after a task opens.
+// Arm starts the periodic timers created by [NewSchedule]. A timer that is already running is restarted only if its
+// period has changed. Call Arm when a newly opened task receives its first record; time is that record's timestamp in
+// Unix milliseconds.
 func (s *Pieces) Arm(time int64) error {
 	for _, d := range s.declared {
 		t, ok := d.(*Timer)
@@ -62,7 +63,8 @@ func (s *Pieces) Arm(time int64) error {
 	return nil
 }
 
-// Set sets the timer to fire at the given Unix millisecond, replacing any previous setting.
+// Set schedules the timer to fire once for the record key being processed, replacing any earlier schedule for that key.
+// at is the firing time in Unix milliseconds.
 func (t *Timer) Set(at int64) { t.set(&timerCell{timer: t, at: at}) }
 
 // Every makes the timer fire repeatedly for the current key, every period milliseconds, replacing any previous setting.
@@ -86,7 +88,8 @@ func (t *Timer) Every(period int64) {
 
 func modulo(a, b int64) int64 { return ((a % b) + b) % b }
 
-// Cancel cancels the timer for the current key.
+// Cancel stops the timer from firing for the record key being processed. It does nothing if the timer is not set for
+// that key.
 func (t *Timer) Cancel() { t.remove("") }
 
 func (t *Timer) set(a *timerCell) {
@@ -150,12 +153,11 @@ type Alarm struct {
 	Headers []kgo.RecordHeader // the correlation IDs and trace context of the call that set it
 }
 
-// Ring finds the next timer to fire. It returns the earliest timer on clock c (EventTime or WallTime) that is due at or
-// before now, in Unix milliseconds; ok is false if it found none.
+// Ring returns the earliest timer that is due at or before now, in Unix milliseconds; ok is false if none was found. c
+// selects EventTime or WallTime timers. Pass the result to [Pieces.Take] before running the timer's callback.
 //
-// Ring first deletes up to limit state entries whose TTL ends before that timer, and returns their number as forgotten.
-// Once [Pieces.Ending] has signaled the end of the input, entries no longer expire, and timers newly set by timer
-// callbacks do not fire.
+// Ring also deletes up to limit state entries that expire before that timer; forgotten is the number deleted. See
+// [Pieces.Ending] for the behavior at the end of bounded input.
 func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotten int, err error) {
 	for forgotten < limit {
 		timer, at, err := s.Due(c, now)
@@ -237,8 +239,11 @@ func (s *Pieces) Take(a Alarm, ms, now int64, revocable bool) {
 // longer expire, and timers newly set by timer callbacks do not fire, so that the run can finish.
 func (s *Pieces) Ending() { s.ending = true }
 
-// PendingTimers returns what is left at the end of a bounded run: when the first wall-clock timer is due (MaxInt64 if
-// none is set), and the number of event-time timers. Used by the engine; applications do not need it.
+// PendingTimers reports the timers that have not fired when a run over bounded input ends. nextWall is the firing time
+// of the earliest wall-clock timer in Unix milliseconds, or math.MaxInt64 if there is none. deferred is the number of
+// event-time timers left unfired.
+//
+// Used by the engine; applications do not need it.
 func (s *Pieces) PendingTimers() (nextWall int64, deferred int, err error) {
 	first, at, err := s.Due(WallTime, math.MaxInt64)
 	if first == nil {

@@ -86,7 +86,7 @@ func decodeValueCell[T any](raw []byte, s serde.Serde[T], ttl int64) (cell, erro
 func safeDecode[T any](s serde.Serde[T], raw []byte) (t T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("serde panicked: %v", p)
+			err = fmt.Errorf("serde panicked while decoding stored state: %v", p)
 		}
 	}()
 	return s.Decode(raw)

@@ -159,9 +159,9 @@ func (s sessionRows) hides(at Progress, _ int64) func(string, []byte) bool {
 	}
 }
 
-// RowsByPiece returns the row format that queries need to read the store of a custom processor. pieces describes the
-// processor's state variables by name. A query names one variable in Selection.Piece; the key of each result then
-// identifies a list element or map entry.
+// RowsByPiece returns the [Layout] that interactive queries use to locate and decode rows in the state store of a
+// user-defined processor. pieces maps the name of each of the processor's state variables (values, lists, maps and
+// timers) to its kind and serialization format.
 func RowsByPiece(pieces map[string]Piece) Layout { return processorRows{variables: pieces} }
 
 // processorRows is the Layout variable name ‖ 0 ‖ uvarint(len) ‖ key ‖ entry.

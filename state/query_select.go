@@ -9,7 +9,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Selection specifies the rows that View.Select returns.
+// A Selection holds the parameters of a state store query run by [View.Select]: a key or key range, a time range for
+// window stores, and pagination.
 //
 // Used by the engine; applications do not need it.
 type Selection struct {

@@ -11,12 +11,12 @@ import (
 	"github.com/RaduBerinde/btreemap"
 )
 
-// A View gives interactive queries read access to the committed rows of a partition while its task keeps running. Its
-// exported methods are safe for concurrent use.
+// A View gives interactive queries read access to the committed rows of a store partition while the owning task keeps
+// running. Its exported methods are safe for concurrent use.
 //
-// Pebble lacks the committed rows that are still in the write-back cache, where the task modifies them in place. The
-// view therefore keeps an overlay with encoded copies of those rows. It is opened on the first query and closed when
-// idle.
+// Recently committed rows may exist only in the task's cache, which queries cannot read safely. The View therefore
+// keeps its own copies of those rows and reads all others from Pebble. The copies are made after the first query and
+// freed when queries stop.
 //
 // Used by the engine; applications do not need it.
 type View struct {
@@ -215,9 +215,9 @@ func (v *View) Opened() <-chan struct{} {
 // isWanted reports whether the view has been queried but is not open.
 func (v *View) isWanted() bool { return !v.complete && v.layout != nil && v.lastQuery.Load() != 0 }
 
-// Show prepares the store for interactive queries by copying a batch of committed rows from its cache to its query
-// [View]. It returns true if it must be called again to finish. It does nothing until a query has been attempted, or
-// while the store has uncommitted changes.
+// Show makes cached rows visible to interactive queries by copying one batch of committed rows to the store's [View].
+// Call Show again while it returns true. Nothing is copied before the first query arrives, or while the store has
+// uncommitted changes.
 func (w *Writeback[V]) Show() (more bool) {
 	v := &w.part.view
 	if !v.isWanted() || !w.allCommitted() {
@@ -271,8 +271,11 @@ func (v *View) Reached() []int64 {
 	return nil
 }
 
-// CopyView returns a View for querying p, a standby replica of a store partition. l describes the store's row key
-// format. Queries omit windows that are closed according to at, and rows that have expired at watermark.
+// CopyView returns a [View] for querying p, a standby replica of a store partition. l describes the store's row key
+// format.
+//
+// The last two arguments hide obsolete rows from queries: at records which windows have closed, and watermark is the
+// event time against which row expiry is checked.
 func CopyView(p *Partition, l Layout, at Progress, watermark int64) *View {
 	v := &View{part: p}
 	v.current.Store(&viewSnapshot{

@@ -15,9 +15,9 @@ import (
 // isMarker reports whether a session store's row is a marker.
 func (r *Row[V]) isMarker() bool { return r.Start == math.MinInt64 }
 
-// Reaches reports whether a record is late because of a session that has already closed. g holds the sessions of the
-// record's key, and ms is its timestamp in Unix milliseconds. The record is late if it is no newer than the end of the
-// closed session, or follows it within the inactivity gap.
+// Reaches reports whether a record is too late to aggregate because a session of its key has already closed. This is
+// the case unless the record follows that session's end by more than the inactivity gap. g holds the sessions of the
+// record's key, and ms is the record's timestamp in Unix milliseconds.
 func (s *Session[V]) Reaches(g *Sessions[V], ms int64) bool {
 	return g.marker != nil && (ms <= g.marker.Time || s.window.Touches(g.marker.Time, g.marker.Time, ms))
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Session is the state store for session windows. Row keys are key ‖ session start, so the sessions of a key are
-// adjacent.
+// A Session is the state store for session windows. Rows are sorted by record key and session start time, so the
+// sessions of one key are adjacent.
 //
-// Each row in Pebble has a time index entry, session end ‖ row key, which locates the row when it closes. An entry is
-// stale if its session has been extended or removed.
+// A secondary index, sorted by session end time, finds the sessions that close next. The index may contain stale
+// entries for sessions that have been extended or removed.
 //
 // Used by the engine; applications do not need it.
 type Session[V any] struct {
@@ -82,7 +82,8 @@ func OpenSession[V any](p *Partition, log Changelog, value serde.Serde[V], w win
 	return s, s.dropClosed()
 }
 
-// Of returns the open sessions of a key.
+// Of returns the open session windows of the encoded record key, loading them from disk if necessary. If the key has
+// none, the result is empty but not nil.
 func (s *Session[V]) Of(key []byte) (*Sessions[V], error) {
 	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
 	return s.group(s.scratch)

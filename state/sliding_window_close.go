@@ -92,11 +92,11 @@ func (s *Sliding[V]) advanceKey(g *Times[V], last int64) []*Row[V] {
 // isNew reports whether a row was created since the last flush.
 func isNew[V any](r *Row[V]) bool { return r.queuePos == 0 && !r.status.has(written) }
 
-// Windows calls f for each open sliding window of one key, ordered by end time, until f returns false. The argument
-// named of holds that key's rows.
+// Windows takes the rows of one record key and calls f for each of that key's open sliding windows, ordered by end
+// time, until f returns false.
 //
-// In f, last is the window's end in Unix milliseconds, and g.In() returns the rows with timestamps in the window. f
-// must not retain g.
+// Within f, last is the window's end in Unix milliseconds, and g.In() returns the rows in the window. f must not retain
+// g.
 func (s *Sliding[V]) Windows(of *Times[V], f func(g *Times[V], last int64) bool) {
 	g := *of
 	g.Memo, g.cached = nil, false

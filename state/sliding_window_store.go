@@ -16,8 +16,8 @@ import (
 // computes each window from those rows when the window closes. On disk, the rows of a key are adjacent, and an index by
 // timestamp finds the rows of the windows that close next.
 //
-// A lagging input partition can keep a window open although a record from another partition is already too late for it.
-// Such a record gets a separate row, whose key also contains the end of the first window that may include it.
+// A record can be too late for a window that a slower input partition still holds open. To exclude the record from that
+// window, the store gives it a separate row, tagged with the end time of the first window that it counts toward.
 //
 // Used by the engine; applications do not need it.
 type Sliding[V any] struct {
@@ -194,8 +194,8 @@ func (s *Sliding[V]) uncacheIfEmpty(g *Times[V]) {
 	}
 }
 
-// Weigh updates the cache's memory estimate for g.Memo, the data that the operator caches for one key. rows expresses
-// the size of that data as an equivalent number of store rows.
+// Weigh charges g.Memo, the data that the aggregation operator caches for one record key, to the store's memory usage.
+// rows is the size of that data, measured in store rows. Call Weigh when the size changes.
 func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
 	if !g.cached { // a temporary copy
 		return
@@ -208,11 +208,12 @@ func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
 	g.memoBytes = weight
 }
 
-// Find returns the existing row into which a record should be aggregated, or nil if there is none. g holds the rows of
-// the record's key, and ms is its timestamp.
+// Find returns the existing row into which a record should be aggregated, or nil if the caller must create one with
+// [Sliding.Insert]. g holds the rows of the record's key. The other arguments are times in Unix milliseconds:
 //
-// from is the end of the first window that may include the record. open is the earliest window end that has not closed
-// yet; a smaller from is treated as equal to it. All times are in Unix milliseconds.
+//   - ms is the record's timestamp.
+//   - from is the end of the first window that may include the record.
+//   - open is the end of the earliest open window, and acts as a lower bound on from.
 func (s *Sliding[V]) Find(g *Times[V], ms, from, open int64) *Row[V] {
 	i := len(g.Rows)
 	if i == 0 || g.latest < ms {
@@ -257,7 +258,7 @@ func (s *Sliding[V]) Insert(g *Times[V], ms, from int64) *Row[V] {
 	return r
 }
 
-// Key returns the encoded record key of g.
+// Key returns the encoded record key shared by all rows in g.
 func (s *Sliding[V]) Key(g *Times[V]) string {
 	_, n := binary.Uvarint([]byte(g.key[:min(len(g.key), binary.MaxVarintLen64)]))
 	return g.key[n:]

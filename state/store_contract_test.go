@@ -49,8 +49,8 @@ func TestWriteBehindNeedsACommit(t *testing.T) {
 		refused := func() {
 			t.Helper()
 			_, err := s.WriteBehind(9, math.MaxInt)
-			require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write cached rows to disk: changes since "+
-				"commit 0 are not committed")
+			require.ErrorContains(t, err, "store "+k.name+"s, partition 0: cannot write cached rows to disk: "+
+				"the store has uncommitted changes (its last commit was number 0)")
 		}
 		_, err := k.put(s, "a", "1")
 		require.NoError(t, err)
@@ -65,7 +65,7 @@ func TestWriteBehindNeedsACommit(t *testing.T) {
 
 func TestFlushRequiresIncreasingCommitNumbers(t *testing.T) {
 	forKinds(t, func(t *testing.T, _ storeKind, _ *Partition, s store) {
-		require.ErrorContains(t, s.Flush(0, nil), "cannot flush: commit number 0 is out of order after 0")
+		require.ErrorContains(t, s.Flush(0, nil), "cannot flush: commit sequence numbers must increase: got 0 after 0")
 		commit(t, s, 3)
 		require.Error(t, s.Flush(3, nil))
 		require.NoError(t, s.Flush(5, nil))

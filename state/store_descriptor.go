@@ -153,7 +153,7 @@ func (d *DB) updateDescriptor(m storeMeta, desc Descriptor) error {
 	if reindex { // force a restore from the changelog, which rebuilds the index
 		err := d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
 		if err != nil {
-			return fmt.Errorf("store %s: %w", desc.Name, err)
+			return fmt.Errorf("cannot delete the local data of store %s to rebuild its index: %w", desc.Name, err)
 		}
 	}
 	return d.saveDescriptor(storeMeta{m.ID, desc})
@@ -167,7 +167,7 @@ func (d *DB) saveDescriptor(m storeMeta) error {
 		return err
 	}
 	if err := d.write(func(b pebbleBatch) error { return b.Set(storeKey(desc.Name), v, nil) }); err != nil {
-		return fmt.Errorf("store %s: %w", desc.Name, err)
+		return fmt.Errorf("cannot save the definition of store %s: %w", desc.Name, err)
 	}
 	d.stores[desc.Name] = m
 	return nil
@@ -182,8 +182,11 @@ func (d *DB) write(fill func(pebbleBatch) error) error {
 	return d.health.commit(b)
 }
 
-// Fit checks that a store's local data is compatible with desc. log is the topic ID of the store's changelog.
-// Incompatible data is deleted if it came from an earlier topic of the same name; otherwise Fit returns an error.
+// Fit checks that the data on disk is compatible with desc, the current definition of a state store, and returns an
+// error if not.
+//
+// log is the Kafka topic ID of the store's changelog. If the ID shows that the topic has been recreated, incompatible
+// data is obsolete, so Fit deletes the data instead of failing.
 func (d *DB) Fit(desc Descriptor, log [16]byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -202,7 +205,7 @@ func (d *DB) Fit(desc Descriptor, log [16]byte) error {
 	}
 	err = d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
 	if err != nil {
-		return fmt.Errorf("store %s: %w", desc.Name, err)
+		return fmt.Errorf("cannot delete the obsolete local data of store %s: %w", desc.Name, err)
 	}
 	return d.saveDescriptor(storeMeta{m.ID, desc})
 }

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// A Partition is the key range of one store partition in the database. One task at a time holds its lease; after
-// Release, writes fail.
+// A Partition is a handle to the on-disk data of one partition of a state store. A task obtains exclusive use of it
+// from [DB.Lease]. Writes fail after [Partition.Release].
 //
 // Used by the engine; applications do not need it.
 type Partition struct {
@@ -36,10 +36,10 @@ const (
 	positionKind = 'p' // the changelog position and other metadata
 )
 
-// Name returns the store name.
+// Name returns the name of the state store that this partition belongs to.
 func (p *Partition) Name() string { return p.name }
 
-// Number returns the partition number.
+// Number returns the zero-based index of this partition within its state store.
 func (p *Partition) Number() int32 { return p.number }
 
 // Release ends the exclusive use of the store partition that [DB.Lease] granted, so that another task can open it. It

@@ -23,7 +23,7 @@ func SettingsOf(opts []Option) (s Settings) {
 	return s
 }
 
-// Validate returns an error if the settings are invalid.
+// Validate returns an error unless the TTL is zero (no expiry) or at least one millisecond.
 func (s Settings) Validate() error {
 	if s.TTL < 0 || s.TTL > 0 && s.TTL < time.Millisecond {
 		return fmt.Errorf("invalid TTL %v: must be at least a millisecond", s.TTL)

@@ -122,12 +122,11 @@ func (s *Versioned[V]) trim(head *Row[[]Version[V]], horizon int64) error {
 	})
 }
 
-// Due returns the row of the next deleted key whose history retention has ended at or before time, in Unix
-// milliseconds, and the time at which it ended. The row is nil if there is none. c selects the kind of deadline,
-// normally Expiry.
+// Due finds the next deleted key whose version history can be purged, because its retention period ended at or before
+// time, in Unix milliseconds. It returns the key's row and the expiry time, or a nil row if there is no such key. c is
+// normally [Expiry].
 //
-// Due also deletes the extra rows that hold the key's older versions, so the caller only has to remove the returned
-// row.
+// The caller must remove the returned row. If the history spans additional rows, Due deletes those itself.
 func (s *Versioned[V]) Due(c Clock, time int64) (*Row[[]Version[V]], int64, error) {
 	r, at, err := s.KeyValue.Due(c, time)
 	if r != nil && err == nil {

@@ -13,7 +13,8 @@ import (
 // superseded version or a deleted key is kept.
 const Versions = "versioned"
 
-// A Version is the value of a key from Time until the next version.
+// A Version is one entry in a key's history in a versioned store. Its Value is valid from its Time until the Time of
+// the key's next version.
 //
 // Used by the engine; applications do not need it.
 type Version[V any] struct {
@@ -38,7 +39,8 @@ type Versioned[V any] struct {
 	retention int64
 }
 
-// OpenVersioned opens a versioned store on a restored partition.
+// OpenVersioned opens a versioned key-value store, which keeps the past values of each key. p is the store partition,
+// already restored from its changelog. log receives the store's changes, and value serializes its values.
 func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*Versioned[V], error) {
 	kv, err := OpenKeyValue[[]Version[V]](p, log, historySerde[V]{value})
 	if err != nil {
@@ -103,8 +105,11 @@ func dropSuperseded[V any](h []Version[V], horizon int64) []Version[V] {
 	return h
 }
 
-// AsOf returns the version of key that was valid at timestamp ms, ignoring versions that arrived after the watermark.
-// It returns nil if the key had no value.
+// AsOf returns the version of key that was valid at ms, a time in Unix milliseconds, or nil if the key had no value
+// then.
+//
+// Each version stores the watermark of the record that wrote it. AsOf ignores versions whose stored watermark is
+// greater than the watermark argument.
 func (s *Versioned[V]) AsOf(key []byte, ms, watermark int64) (*Version[V], error) {
 	r, err := s.Get(key)
 	if err != nil || r == nil {

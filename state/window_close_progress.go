@@ -10,8 +10,11 @@ type Progress struct {
 	After  string // key at which a Close at a later watermark was interrupted, or empty
 }
 
-// Time returns the event time, in Unix milliseconds, at which a store paused while closing windows in batches: the
-// start of the window, or the end of the session, that it was closing. It returns false if closing was not paused.
+// Time returns the event time, in Unix milliseconds, at which the store must resume closing windows. Stores close
+// windows in batches, so a commit can happen partway through.
+//
+// The result is the start time of the window being closed or, for a session window, its end time. The boolean is false
+// if there is nothing to resume.
 func (p Progress) Time() (int64, bool) {
 	if len(p.After) < 8 {
 		return 0, false

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// A Window is the state store for fixed-size windows, with one row per window and key. Row keys are window start ‖
-// key, so closing a window iterates over one map and deletes one key range.
+// A Window is the state store for fixed-size windows, with one row per window and record key. Each row key begins with
+// the window's start time, so a closed window can be removed with a single range deletion.
 //
 // Used by the engine; applications do not need it.
 type Window[V any] struct {
@@ -156,10 +156,10 @@ func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 	return r, false, nil
 }
 
-// Key returns the encoded key of the row, without its window.
+// Key returns the encoded record key of row r: its storage key without the window start time prefix.
 func (s *Window[V]) Key(r *Row[V]) string { return r.key[8:] }
 
-// StartOf returns the start of the window of the row.
+// StartOf returns the start time, in Unix milliseconds, of the window that row r belongs to.
 func (s *Window[V]) StartOf(r *Row[V]) int64 { return r.Start }
 
 // Forget cancels the insertion of r, a row that Upsert has just created. The row must not have been marked as changed
@@ -258,8 +258,8 @@ func (s *Window[V]) All(f func(key string, r *Row[V]) bool) error {
 	})
 }
 
-// Get returns the row of a window and key, nil if there is none or if the window
-// is closed.
+// Get returns the row for key in the window that begins at start, in Unix milliseconds. It returns nil if there is no
+// such row or the window has closed.
 func (s *Window[V]) Get(start int64, key []byte) (*Row[V], error) {
 	p := s.panes[start]
 	if p == nil || s.Closed(start) {

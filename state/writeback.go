@@ -113,7 +113,7 @@ func (w *Writeback[V]) Unwritten() int {
 // the call to Committed.
 func (w *Writeback[V]) Flush(commit int64, visit func(*Row[V]) error) error {
 	if commit <= w.committed || commit < w.flushed {
-		return w.part.fail("flush", fmt.Errorf("commit number %d is out of order after %d", commit, max(w.committed, w.flushed)))
+		return w.part.fail("flush", fmt.Errorf("commit sequence numbers must increase: got %d after %d", commit, max(w.committed, w.flushed)))
 	}
 	w.flushed, w.closing = commit, false
 	for i, r := range w.dirty {
@@ -207,7 +207,8 @@ func (w *Writeback[V]) encode(r *Row[V]) ([]byte, error) {
 	return value, nil
 }
 
-// Committed records that a commit succeeded and that the changelog now ends at pos.
+// Committed tells the store that the Kafka commit with sequence number commit succeeded, so that the rows flushed for
+// that commit may be written to disk. pos is the end of the changelog after the commit.
 func (w *Writeback[V]) Committed(commit int64, pos Position) {
 	pos.Offset = max(pos.Offset, w.commits[len(w.commits)-1].at.Offset) // pos may be lower if nothing was appended
 	e := commitPoint{commit: commit, at: pos}
@@ -230,7 +231,7 @@ func (w *Writeback[V]) Committed(commit int64, pos Position) {
 // no uncommitted changes.
 func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
 	if !w.allCommitted() {
-		return 0, w.part.fail("write cached rows to disk", fmt.Errorf("changes since commit %d are not committed", w.committed))
+		return 0, w.part.fail("write cached rows to disk", fmt.Errorf("the store has uncommitted changes (its last commit was number %d)", w.committed))
 	}
 	b := w.part.newBatch()
 	n, err := w.fill(b, due, limit)
@@ -368,13 +369,14 @@ func (w *Writeback[V]) position() (Position, bool) {
 	return w.commits[0].at, true
 }
 
-// NeededFrom returns the first changelog offset that a restore still needs; earlier records can be purged. All windows
-// up to the watermark must have been closed as of the last commit.
+// NeededFrom returns the first changelog offset that is still needed to restore the store; earlier records can be
+// purged. The caller must pass a watermark up to which the store has already closed its windows and committed the
+// results.
 func (w *Writeback[V]) NeededFrom(watermark int64) int64 { return w.segments.neededFrom(watermark) }
 
 // errLayout reports a changelog that was written with the other window layout.
-var errLayout = errors.New("the row was written with a different window layout (whole windows or slices, depending on whether " +
-	"windows overlap and whether updates are emitted); rename the operator or reset the application")
+var errLayout = errors.New("the stored window state is incompatible because the window overlap or the emit mode (every update " +
+	"or final results only) has changed; rename the operator or reset the application")
 
 // load decodes an encoded row into a new Row.
 func (w *Writeback[V]) load(key string, value []byte) (*Row[V], error) {

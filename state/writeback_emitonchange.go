@@ -6,10 +6,11 @@ import (
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-// TellChanges enables emit-on-change: Flush visits a row only if its value differs from the last emitted one, and a
-// deletion only if the row was emitted. The last emitted value is the committed value, so this also holds across
-// restarts. Values are compared by a 64-bit hash, kept in Row.Shown; the risk of a collision is negligible. Call it
+// TellChanges enables emit-on-change, which suppresses downstream updates that leave a row's value unchanged. Call it
 // before using the store.
+//
+// Flush then skips its callback for a row whose value equals the last emitted value, and for the deletion of a row that
+// was never emitted. This also holds across restarts. Values are compared by a 64-bit hash, kept in Row.Shown.
 func (s *KeyValue[V]) TellChanges() { s.emitOnChange = true }
 
 // TellChangesOf makes the store emit an update downstream only when a selected part of a row's value has changed. part
