@@ -40,7 +40,7 @@ func (b *bench) start(w runSpec, args childArgs) (*child, error) {
 	c.cmd.Stdout, c.cmd.Stderr = &c.log, &c.log
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := c.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %v: %w", w, err)
+		return nil, fmt.Errorf("cannot start benchmark subprocess %v: %w", w, err)
 	}
 	go func() {
 		c.err = c.cmd.Wait()
@@ -91,10 +91,10 @@ func (c *child) stop() error {
 	case <-time.After(time.Minute):
 		_ = c.cmd.Process.Kill()
 		<-c.exited
-		return fmt.Errorf("the process did not stop after SIGTERM; its output:\n%s", c.tail())
+		return fmt.Errorf("the benchmark subprocess did not stop after SIGTERM; its output:\n%s", c.tail())
 	}
 	if c.err != nil && !wasTerminated(c.cmd.ProcessState) {
-		return fmt.Errorf("the process failed: %w; its output:\n%s", c.err, c.tail())
+		return fmt.Errorf("the benchmark subprocess failed: %w; its output:\n%s", c.err, c.tail())
 	}
 	return nil
 }

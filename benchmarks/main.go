@@ -91,7 +91,7 @@ func main() {
 	}
 }
 
-var errFailed = errors.New("not every run succeeded: see above")
+var errFailed = errors.New("one or more benchmark runs failed; see the errors above")
 
 // benchmark starts a broker and runs the selected benchmarks.
 func benchmark(ctx context.Context, s settings) error {

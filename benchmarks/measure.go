@@ -99,7 +99,7 @@ func (m *meter) wait(ctx context.Context, is func(reading) bool) (r reading, err
 		case <-tick.C:
 		}
 		if slices.ContainsFunc(m.procs, (*child).ended) {
-			return r, fmt.Errorf("the process exited after %d of %d records", r.records, m.total)
+			return r, fmt.Errorf("the benchmark subprocess exited after processing only %d of %d records", r.records, m.total)
 		}
 		now, err := m.read(ctx)
 		if err != nil {

@@ -137,7 +137,7 @@ func (b *bench) loadEvents(ctx context.Context, events nexmark.Events, prefix st
 		err = cl.Flush(ctx)
 	}
 	if err = cmp.Or(context.Cause(ctx), err); err != nil {
-		return fmt.Errorf("load the topics of %s: %w", prefix, err)
+		return fmt.Errorf("cannot populate the Nexmark input topics for %s: %w", prefix, err)
 	}
 	return nil
 }

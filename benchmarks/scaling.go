@@ -91,7 +91,7 @@ func (b *bench) drawCurves(ctx context.Context) error {
 			}
 			y, err := b.measurePoint(ctx, p)
 			if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("scaling benchmark %s failed at value %v: %w", c.name, p.x, err))
+				failed = errors.Join(failed, fmt.Errorf("scaling benchmark %s failed with its parameter set to %v: %w", c.name, p.x, err))
 				continue
 			}
 			if c.multiplyByX {

@@ -65,7 +65,7 @@ func (b *bench) restore(ctx context.Context, system string) (r restoreResult, er
 		return r, err
 	}
 	if _, err := b.runTo(ctx, w, args, int64(rows.N)); err != nil {
-		return r, fmt.Errorf("fill the store: %w", err)
+		return r, fmt.Errorf("cannot populate the state store for the restore benchmark: %w", err)
 	}
 	if err := os.RemoveAll(args.Dir); err != nil {
 		return r, err

@@ -110,7 +110,8 @@ func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g group
 		}
 		n := binary.BigEndian.Uint64(r.Value)
 		if n > uint64(want[i]) || n <= uint64(last[i]) || final && n != uint64(want[i]) {
-			return fmt.Errorf("offset %d: key %q has count %d after %d; expected final count is %d", r.Offset, r.Key, n, last[i], want[i])
+			return fmt.Errorf("wrong count at output offset %d for key %q: got %d (previous count was %d, expected final count is %d)",
+				r.Offset, r.Key, n, last[i], want[i])
 		}
 		last[i] = uint16(n)
 		return nil
@@ -125,7 +126,7 @@ func (b *bench) verifyCounts(ctx context.Context, d dataset, out string, g group
 		}
 	}
 	if wrong > 0 {
-		return fmt.Errorf("the expected final value was not reached by %d of %d counts: %w", wrong, len(want), errMissing)
+		return fmt.Errorf("%d of %d keys did not reach their expected final count: %w", wrong, len(want), errMissing)
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (b *bench) verifyEach(ctx context.Context, d dataset, out string, changed f
 		}
 		buf = append(append(buf[:0], r.Key...), r.Value...)
 		if hash := maphash.Bytes(seed, buf) | 1; want[seq] != hash {
-			return fmt.Errorf("offset %d: record %d is duplicated or incorrect: %q %q", r.Offset, seq, r.Key, r.Value)
+			return fmt.Errorf("output offset %d: record %d is duplicated or incorrect (key %q, value %q)", r.Offset, seq, r.Key, r.Value)
 		}
 		want[seq] = 0
 		found++
@@ -138,7 +138,7 @@ func (b *bench) readAll(ctx context.Context, topic string, f func(*kgo.Record) e
 				continue
 			}
 			if err := f(r); err != nil {
-				return fmt.Errorf("%s, partition %d: %w", topic, r.Partition, err)
+				return fmt.Errorf("cannot verify topic %s, partition %d: %w", topic, r.Partition, err)
 			}
 		}
 	}

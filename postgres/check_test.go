@@ -52,7 +52,7 @@ func TestCheck(t *testing.T) {
 		{"good", []TableOption{Newer("name")}, "version column name has type text, but must be an integer, date or timestamp"},
 		{"good", []TableOption{Newer("id")}, "column id is part of the key"},
 		{"good", []TableOption{Newer("version")}, "has no field for column version"},
-		{"good", []TableOption{Once("x", func(string) EventID { return EventID{} })}, "postgres.Once was given a func(string)"},
+		{"good", []TableOption{Once("x", func(string) EventID { return EventID{} })}, "postgres.Once has type func(string)"},
 	} {
 		err := Upsert(New(pool), c.table, func(stream.Record[string, int]) row { return row{} }, c.opts...).Check(context.Background())
 		if c.want == "" {

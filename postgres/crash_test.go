@@ -226,7 +226,7 @@ func TestRestoredBackupIsDetected(t *testing.T) {
 		_, err = pool.Exec(t.Context(), "UPDATE weir_positions SET position = 3")
 		require.NoError(t, err)
 		err = db.Apply(t.Context(), claim, make(records, 1), 6)
-		require.ErrorContains(t, err, "unexpected position in PostgreSQL for")
+		require.ErrorContains(t, err, "PostgreSQL stores the wrong Kafka offset for")
 		require.False(t, isPermanent(err))
 		again, err := db.Claim(t.Context(), log)
 		require.NoError(t, err)

@@ -72,7 +72,7 @@ func newInbox[V any](o tableOptions) (i inbox[V], err error) {
 	}
 	event, ok := o.event.(func(V) EventID)
 	if !ok {
-		return i, fmt.Errorf("postgres.Once was given a %T, but the stream's value type requires a %T", o.event, event)
+		return i, fmt.Errorf("the function passed to postgres.Once has type %T, but this stream requires %T", o.event, event)
 	}
 	return inbox[V]{o.consumer, event}, nil
 }

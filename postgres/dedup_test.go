@@ -47,7 +47,7 @@ func TestOnce(t *testing.T) {
 		return toRow(r)
 	}, Once("history", toEvent))
 	err := try(late, record{Key: "c", Value: 4}, record{Key: "c", Value: 5})
-	require.ErrorContains(t, err, "another task processed one of the events concurrently")
+	require.ErrorContains(t, err, "a concurrent transaction already recorded the same event ID")
 	require.False(t, isPermanent(err))
 	write(t, late, record{Key: "c", Value: 4}, record{Key: "c", Value: 5})
 	require.Equal(t, "c5", one[string](t, pool, "SELECT string_agg(page || views, ' ') FROM log WHERE page = 'c'"))

@@ -88,7 +88,8 @@ func (db *DB) guardError(ctx context.Context, q querier, c stream.Claim, positio
 	case err == nil && epoch == c.Epoch && actual == position:
 		return nil // an earlier attempt committed, but its response was lost
 	}
-	return fmt.Errorf("unexpected position in PostgreSQL for %s-%d: expected offset %d, found %d; was the database restored from a backup?",
+	return fmt.Errorf("PostgreSQL stores the wrong Kafka offset for %s-%d: expected offset %d, found %d; was the database "+
+		"restored from a backup?",
 		c.Log.Topic, c.Log.Partition, db.expectedPosition(c), actual)
 }
 

@@ -87,7 +87,7 @@ func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records 
 		case err == nil:
 			return nil
 		case isDuplicateEvent(err):
-			return fmt.Errorf("table %s: another task processed one of the events concurrently: %v", t.name, err)
+			return fmt.Errorf("table %s: a concurrent transaction already recorded the same event ID: %v", t.name, err)
 		}
 		t.setLayout(nil) // the table may have been changed
 		return fmt.Errorf("table %s: %w", t.name, classifyWriteError(err))
@@ -135,7 +135,7 @@ func (t *tableSink[K, V, R]) encode(
 ) (s statement, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = stream.Permanent(fmt.Errorf("the row or event ID function panicked: %v\n%s", r, debug.Stack()))
+			err = stream.Permanent(fmt.Errorf("the callback passed to postgres.Upsert, Insert or Once panicked: %v\n%s", r, debug.Stack()))
 		}
 	}()
 	records, events, err := filterProcessed(ctx, conn, t.inbox, records)

@@ -131,7 +131,7 @@ func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 		at, rest, err := header.DecodeIndex(src, maxMessageIndexes)
 		switch {
 		case err != nil:
-			return v, fmt.Errorf("invalid message index: %w", err)
+			return v, fmt.Errorf("invalid message index in the record's Confluent Protobuf header: %w", err)
 		case !slices.Equal(at, want):
 			return v, fmt.Errorf("wrong Protobuf message type: the record has message index %v, but %s has index %v", at, name, want)
 		}

@@ -124,7 +124,8 @@ func (s *registered[T]) setHeader(id int) error {
 		return err
 	}
 	if !s.header.CompareAndSwap(nil, &header) && string(*s.header.Load()) != string(header) {
-		return fmt.Errorf("the schema has ID %d here but a different ID for another topic; use a separate serde for each topic", id)
+		return fmt.Errorf("the registry assigned schema ID %d, but this serde already uses a different ID for another topic; "+
+			"use a separate serde for each topic", id)
 	}
 	return nil
 }

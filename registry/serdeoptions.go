@@ -2,7 +2,7 @@ package registry
 
 import "github.com/weirstream/weir/serde"
 
-// A SerdeOption configures a serde.
+// A SerdeOption overrides a serde's schema or subject naming strategy. Pass it to [Avro], [JSON] or [Protobuf].
 type SerdeOption func(*settings)
 
 type settings struct {

@@ -26,13 +26,16 @@ type Bid struct {
 // Records are encoded as 8-byte big-endian integers followed by strings with 2-byte length prefixes. This format is
 // cheap in any language, so the benchmark compares engines rather than serialization libraries.
 
-// PersonSerde encodes persons.
+// PersonSerde serializes a [Person] in binary: the integer fields as big-endian int64 values, then the strings, each
+// with a 2-byte length prefix.
 type PersonSerde struct{}
 
-// AuctionSerde encodes auctions.
+// AuctionSerde serializes an [Auction] in binary: the integer fields as big-endian int64 values, then the strings, each
+// with a 2-byte length prefix.
 type AuctionSerde struct{}
 
-// BidSerde encodes bids.
+// BidSerde serializes a [Bid] in binary: the integer fields as big-endian int64 values, then the Extra string with a
+// 2-byte length prefix.
 type BidSerde struct{}
 
 // Append implements serde.Serde.
@@ -95,7 +98,7 @@ func appendTexts(dst []byte, ts ...string) []byte {
 	return dst
 }
 
-var errLength = errors.New("nexmark: the record has the wrong length")
+var errLength = errors.New("nexmark: cannot decode record: the data is truncated or has trailing bytes")
 
 // A reader decodes the fields of a record. After a short read, it returns zero values.
 type reader struct {

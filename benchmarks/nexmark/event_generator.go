@@ -44,7 +44,8 @@ var (
 	}()
 )
 
-// Events describes a deterministic sequence of Nexmark events.
+// Events configures the Nexmark event generator: the event count, start time and rate. Equal configurations generate
+// identical events. Call [Events.Each] to generate them.
 type Events struct {
 	N      int   // events, bids included
 	Base   int64 // Unix ms of the first event
@@ -59,7 +60,7 @@ type Visitor struct {
 	Bid     func(Bid) error
 }
 
-// End returns the first millisecond after the last event.
+// End returns the exclusive upper bound of the generated events' timestamps, in Unix milliseconds.
 func (e Events) End() int64 { return e.at(e.N-1) + 1 }
 
 func (e Events) at(i int) int64 { return e.Base + int64(i)*1000/e.rate() }

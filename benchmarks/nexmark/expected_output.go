@@ -10,7 +10,8 @@ type Answer struct {
 	All  map[[2]string]int
 }
 
-// Expected computes the expected output of the named query.
+// Expected computes, without using Weir, the output that a Nexmark query must produce for the events e. query is a name
+// such as "q5"; Expected panics if the name is unknown.
 func Expected(query string, e Events) Answer {
 	a := &answers{Answer: Answer{Last: map[string]string{}, All: map[[2]string]int{}}}
 	compute := map[string]func(*answers, Events){

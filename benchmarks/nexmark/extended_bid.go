@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// An Offer is a bid extended with its channel and page URL.
+// An Offer is a [Bid] with two extra fields that some Nexmark queries need: the referring channel, such as "Google",
+// and the URL of the item's page.
 type Offer struct {
 	Bid
 	Channel, URL string
@@ -16,7 +17,8 @@ const channels = 10_000
 
 var popular = []string{"Google", "Facebook", "Baidu", "Apple"}
 
-// OfferOf deterministically derives an Offer from a bid, so that the bids and offers topics describe the same events.
+// OfferOf returns b extended with a pseudorandom referring channel and page URL. The same bid always yields the same
+// result.
 func OfferOf(b Bid) Offer {
 	r := rand.New(rand.NewPCG(uint64(b.Time), uint64(b.Price)<<32|uint64(uint32(b.Bidder))))
 	if r.IntN(2) == 0 {
@@ -45,7 +47,8 @@ func page(n int) string {
 	return string(url) + "item.htm?query=1"
 }
 
-// OfferSerde encodes offers.
+// OfferSerde serializes an [Offer] as its bid in [BidSerde] format, followed by Channel and URL as length-prefixed
+// strings.
 type OfferSerde struct{}
 
 // Append implements serde.Serde.
@@ -68,13 +71,13 @@ func (r *reader) offer() (o Offer) {
 	return o
 }
 
-// A Sale is an auction with an offer for it.
+// A Sale is a join result that pairs an auction with one of the bids placed on that auction.
 type Sale struct {
 	Auction Auction
 	Offer   Offer
 }
 
-// SaleSerde encodes sales: the auction, then the offer.
+// SaleSerde serializes a [Sale] by concatenating the [AuctionSerde] and [OfferSerde] encodings of its two fields.
 type SaleSerde struct{}
 
 // Append implements serde.Serde.
@@ -93,5 +96,6 @@ func (SaleSerde) Decode(src []byte) (s Sale, err error) {
 // SideRows is the number of rows in the side input, the lookup table of query 13.
 const SideRows = 10_000
 
-// SideRow returns the side input's value for key.
+// SideRow returns the value for key in the static lookup table that Nexmark query 13 joins bids with. The value is
+// computed from the key alone.
 func SideRow(key int64) string { return "side " + strconv.FormatInt(key*key, 10) }

@@ -8,13 +8,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A Row is the output of q13, q14, q21 and q22: a bid with query-specific derived columns. Unused fields are zero.
+// A Row is the output record of Nexmark queries 13, 14, 21 and 22: a bid plus the columns that the query computes from
+// it. Fields that a query does not compute are zero.
 type Row struct {
 	Auction, Bidder, Price, Time, Count int64
 	Texts                               [4]string
 }
 
-// RowSerde encodes rows.
+// RowSerde serializes a [Row], the output record of Nexmark queries 13, 14, 21 and 22, as big-endian integers and
+// length-prefixed strings.
 type RowSerde struct{}
 
 // Append implements serde.Serde.

@@ -8,11 +8,11 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Prices is the output of query 17: total bids, bids by price range (as in Day), then the minimum, maximum, average and
-// sum of the prices.
+// Prices holds one auction's daily bid statistics, the output of Nexmark query 17. Its elements are the total bid
+// count, the counts of low-, medium- and high-priced bids, and the minimum, maximum, average and sum of the prices.
 type Prices [8]int64
 
-// PricesSerde encodes the numbers of Prices, 8 bytes each.
+// PricesSerde serializes [Prices], the auction statistics of Nexmark query 17, as eight big-endian int64 values.
 type PricesSerde struct{}
 
 // Append implements serde.Serde.
@@ -51,13 +51,15 @@ func q17(top *stream.Topology, in func(string) string, out string) {
 		To(stream.NewTopic(out, serde.TimeWindowed(serde.Int64, DayLong), PricesSerde{}))
 }
 
-// InChannel is a key of query 16: a channel combined with a bidder ID, an auction ID or the start of a day.
+// InChannel is the composite grouping key of Nexmark query 16. Channel is the site that referred a bid, such as
+// "Google". Number is a bidder or auction ID in the first aggregation, and the day's start time in the second.
 type InChannel struct {
 	Number  int64
 	Channel string
 }
 
-// InChannelSerde encodes keys of query 16.
+// InChannelSerde serializes an [InChannel] grouping key as a big-endian int64 (Number) followed by a length-prefixed
+// string (Channel).
 type InChannelSerde struct{}
 
 // Append implements serde.Serde.
@@ -72,8 +74,9 @@ func (InChannelSerde) Decode(src []byte) (k InChannel, err error) {
 	return k, r.end()
 }
 
-// A Report is the output of query 16. It has four counters (the total and three price ranges, as in Day) each for bids,
-// distinct bidders and distinct auctions. The last element is the time of the last bid, truncated to seconds.
+// A Report holds the daily bid statistics that Nexmark query 16 outputs for one referring site. Elements 0-3 count
+// bids: all, low-priced, medium-priced and high-priced. Elements 4-7 count distinct bidders, and 8-11 distinct
+// auctions, in the same categories. Element 12 is the last bid's time in Unix milliseconds, rounded down to a second.
 type Report [13]int64
 
 const (
@@ -81,7 +84,7 @@ const (
 	latest        = len(Report{}) - 1 // index of the last bid's time, in Unix ms
 )
 
-// ReportSerde encodes the numbers of a Report, 8 bytes each.
+// ReportSerde serializes a [Report], the bid statistics of Nexmark query 16, as 13 big-endian int64 values.
 type ReportSerde struct{}
 
 // Append implements serde.Serde.

@@ -2,13 +2,14 @@ package nexmark
 
 import "github.com/weirstream/weir/aggregate"
 
-// Sold is an auction with the highest price that was offered.
+// Sold is the outcome of an auction: its ID, seller ID, closing time and highest bid price.
 type Sold struct{ Auction, Seller, Closes, Price int64 }
 
-// SoldSerde encodes a Sold.
+// SoldSerde serializes an auction outcome ([Sold]) as four big-endian int64 values, in field order.
 type SoldSerde struct{}
 
-// LastSoldSerde encodes a slice of Sold by concatenation.
+// LastSoldSerde serializes a seller's most recent auction outcomes as consecutive 32-byte [SoldSerde] values. Empty
+// input decodes to an empty slice.
 type LastSoldSerde struct{}
 
 // Append implements serde.Serde.
@@ -43,7 +44,7 @@ func (LastSoldSerde) Decode(src []byte) ([]Sold, error) {
 	return all, r.end()
 }
 
-// Highest is the ranking of an auction's highest offers.
+// Highest holds the top bids of one auction, ranked by price.
 type Highest = aggregate.Ranking[Offer, int64]
 
 // HighestSerde serializes a [Highest], the top bids of an auction. It writes the number of bids that fell out of the ranking,

@@ -1,6 +1,7 @@
 package nexmark
 
-// A Pair holds two integers whose meaning depends on the query.
+// A Pair is a tuple of two integers, such as a bid's price and timestamp. Nexmark queries use it for small intermediate
+// and output values.
 type Pair [2]int64
 
 // A Day is the output of Nexmark query 15 for one day: the number of bids, the number of bids in each of three price ranges,
@@ -37,10 +38,10 @@ func rank(price int64) int {
 	return High
 }
 
-// PairSerde encodes the numbers of a Pair, 8 bytes each.
+// PairSerde serializes a [Pair] as two big-endian int64 values. Decoding fails unless the input is exactly 16 bytes.
 type PairSerde struct{}
 
-// DaySerde encodes the numbers of a Day, 8 bytes each.
+// DaySerde serializes a [Day], the daily bid statistics of Nexmark query 15, as six big-endian int64 values.
 type DaySerde struct{}
 
 // Append implements serde.Serde.

@@ -8,9 +8,9 @@ import (
 )
 
 // ErrMissing indicates that expected outputs have not arrived yet, so a later check may succeed.
-var ErrMissing = errors.New("results are missing")
+var ErrMissing = errors.New("some expected query results have not arrived in the output topic")
 
-// A Check compares a query's output with the expected output.
+// A Check verifies the output of a Nexmark query. Pass every output record to [Check.Record], then call [Check.Done].
 type Check struct {
 	want   Answer
 	last   map[string]string
@@ -23,7 +23,8 @@ func NewCheck(q Query, e Events) *Check {
 	return &Check{want: Expected(q.Name, e), last: map[string]string{}, all: map[[2]string]int{}, ignore: e.End()}
 }
 
-// Again resets the Check so that the output can be read again.
+// Again discards the output records added so far but keeps the expected results. Call it before rereading the output
+// topic from the beginning.
 func (c *Check) Again() {
 	clear(c.last)
 	clear(c.all)
@@ -45,7 +46,7 @@ func (c *Check) Record(key, value []byte) error {
 	pair := [2]string{string(key), string(value)}
 	c.all[pair]++
 	if should := c.want.All[pair]; c.all[pair] > should {
-		return fmt.Errorf("output record %x %x occurs %d times, want %d", key, value, c.all[pair], should)
+		return fmt.Errorf("output record with key %x and value %x occurs %d times, want %d", key, value, c.all[pair], should)
 	}
 	return nil
 }
@@ -64,7 +65,7 @@ func (c *Check) Done() error {
 		}
 	}
 	if all := len(c.want.Last) + len(c.want.All); wrong > 0 || all == 0 {
-		return fmt.Errorf("%d of %d expected query outputs are absent or have another value: %w", wrong, all, ErrMissing)
+		return fmt.Errorf("%d of %d expected query results are missing or incorrect: %w", wrong, all, ErrMissing)
 	}
 	return nil
 }

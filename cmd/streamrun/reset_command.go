@@ -95,7 +95,7 @@ func (r *reset) run(ctx context.Context, dirs []string) error {
 		if r.execute {
 			deleted, err := r.Admin.DeleteGroup(ctx, r.App)
 			if err = errors.Join(err, deleted.Err); err != nil {
-				return fmt.Errorf("cannot delete the offsets of group %s: %w", r.App, err)
+				return fmt.Errorf("cannot delete the offsets of consumer group %s: %w", r.App, err)
 			}
 		}
 		fmt.Fprintf(r.out, "%s the committed offsets of group %s\n", verb, r.App)
@@ -149,7 +149,7 @@ func (r *reset) awaitEmptyGroup(ctx context.Context) (hasOffsets bool, err error
 	case errors.Is(g.Err, kerr.GroupIDNotFound):
 		return false, nil
 	case g.Err != nil:
-		return false, fmt.Errorf("cannot describe group %s: %w", r.App, g.Err)
+		return false, fmt.Errorf("cannot describe consumer group %s: %w", r.App, g.Err)
 	case len(g.Members) > 0:
 		return false, fmt.Errorf("application %s is running: its consumer group has %d members; stop all instances first (a "+
 			"stopped instance stays in the group until its session times out, 10 s by default)", r.App, len(g.Members))

@@ -55,7 +55,8 @@ const (
 	Pause    = 30 * time.Minute
 )
 
-// Topology returns the job's topology.
+// Topology builds the pipeline that reads [Clicks] and writes per-minute page view counts to [Views] and visitor
+// sessions to [Visits].
 func Topology() *stream.Topology {
 	top := stream.New("clickstream")
 
@@ -90,7 +91,8 @@ func (c Click) ByPage() string { return c.Page }
 // ByVisitor returns the visitor, for use as a grouping key.
 func (c Click) ByVisitor() string { return c.Visitor }
 
-// Checked returns c, with a permanent error if its visitor or page is missing.
+// Checked validates the click and returns it unchanged. If Visitor or Page is empty, Checked also returns a
+// non-retryable error, which sends the record to the dead-letter topic.
 func (c Click) Checked() (Click, error) {
 	if c.Visitor == "" || c.Page == "" {
 		return c, stream.Permanent(errors.New("a click needs a visitor and a page"))

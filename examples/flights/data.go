@@ -40,12 +40,12 @@ func Open(data string) ([]Flight, error) {
 	var r io.Reader = bytes.NewReader(raw)
 	if strings.HasSuffix(name, ".gz") {
 		if r, err = gzip.NewReader(r); err != nil {
-			return nil, fmt.Errorf("flights in %s: %w", name, err)
+			return nil, fmt.Errorf("cannot read flights in %s: %w", name, err)
 		}
 	}
 	list, err := Read(r)
 	if err != nil {
-		return nil, fmt.Errorf("flights in %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read flights in %s: %w", name, err)
 	}
 	return list, nil
 }

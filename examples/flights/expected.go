@@ -25,7 +25,8 @@ type Answer struct {
 	Tally
 }
 
-// A Tally summarizes the output of a windowed count as record counts and a checksum.
+// A Tally summarizes the job's windowed output as record counts and a checksum, so that actual and expected results can
+// be compared without storing every record.
 type Tally struct {
 	Records int64  `json:"records"` // counted or late
 	Finals  int64  `json:"finals"`
@@ -86,7 +87,8 @@ func findAnswer(params Answer) (Tally, bool) {
 	return Tally{}, false
 }
 
-// A Counter accumulates the job's results into a Tally.
+// A Counter computes record counts and a checksum of the job's output, for comparison with the expected results. Add
+// each output record, then call [Counter.Tally].
 type Counter struct {
 	lines   []string
 	counted int64
@@ -109,7 +111,7 @@ func (c *Counter) add(key string, start, end time.Time, n int64) {
 	c.counted += n
 }
 
-// Tally summarizes the results added so far.
+// Tally returns the record counts and checksum of the output added to c so far.
 func (c *Counter) Tally() Tally {
 	lines := slices.Sorted(slices.Values(c.lines))
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))

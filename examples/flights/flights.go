@@ -7,7 +7,7 @@ package flights
 
 import "time"
 
-// A Flight is one departure.
+// A Flight is the job's input record: one departure from a New York airport, with its scheduled time and delay.
 type Flight struct {
 	Number    string    `json:"number"` // carrier and flight number, such as UA1545
 	Origin    string    `json:"origin"` // airport

@@ -40,7 +40,7 @@ func (j Job) LateForHour() stream.Topic[string, Flight] {
 	return stream.NewTopic(j.Prefix+"late-for-hour", serde.String, serde.JSON[Flight]())
 }
 
-// Sessions returns the output topic of aircraft sessions.
+// Sessions returns the output topic that receives each aircraft's departure count per session window.
 func (j Job) Sessions() stream.Topic[string, Session] {
 	return stream.NewTopic(j.Prefix+"aircraft-sessions", serde.String, serde.JSON[Session]())
 }
@@ -55,7 +55,8 @@ func (j Job) Topics() []string {
 	return []string{j.Flights().Name, j.Hours().Name, j.LateForHour().Name, j.Sessions().Name, j.LateForSession().Name}
 }
 
-// Topology returns the job's topology.
+// Topology builds the pipeline that counts departures per airport in hourly windows and per aircraft in session
+// windows. Late records go to separate topics.
 func (j Job) Topology() *stream.Topology {
 	top := stream.New(j.Name)
 	departures := top.Stream(j.Flights(), stream.Watermarks(watermark.Bounded(j.Bound)))

@@ -11,23 +11,25 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A Payment is one use of a card.
+// A Payment is a credit card charge, the input record of the fraud detection job.
 type Payment struct {
 	ID    string
 	Card  string
 	Cents int64
 }
 
-// ByCard returns the card, for use as a key.
+// ByCard returns the ID of the charged card, for use as a partitioning key.
 func (p Payment) ByCard() string { return p.Card }
 
 // Identity returns the ID used to deduplicate payments.
 func (p Payment) Identity() string { return p.ID }
 
-// An Alert holds the IDs of a suspicious payment and of the test payment that preceded it.
+// An Alert reports likely card fraud: a tiny charge, made to test a stolen card, soon followed by a large one. Test and
+// Payment are the IDs of the tiny and the large charge, respectively.
 type Alert struct{ Payment, Test string }
 
-// Tried is the watch list entry for a card with repeated test payments.
+// Tried reports a card with repeated tiny charges, a sign that a thief is testing the card. Tests is the number of
+// charges, and Since is the time of the first.
 type Tried struct {
 	Tests int
 	Since time.Time
@@ -50,7 +52,8 @@ const (
 
 var watched = stream.NewTag[Tried]("watched")
 
-// Topology returns the job's topology.
+// Topology builds the fraud detection pipeline, which reads [Payments] and writes suspicious activity to [Alerts] and
+// [Watched].
 func Topology() *stream.Topology {
 	top := stream.New("fraud")
 

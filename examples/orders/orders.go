@@ -32,7 +32,7 @@ type Customer struct {
 	Name string `json:"name"`
 }
 
-// A Receipt is an order that was paid.
+// A Receipt is the job's output for a paid order: the order, its payment method and the customer's name.
 type Receipt struct {
 	Order  Order  `json:"order"`
 	Method string `json:"method"`
@@ -61,7 +61,8 @@ const (
 	Repeats  = 7 * 24 * time.Hour // Kafka's default retention
 )
 
-// Topology returns the job's topology.
+// Topology builds the pipeline that joins [Orders] with [Payments] and [Customers] to produce [Receipts]. Unmatched
+// orders and payments go to separate topics.
 func Topology() *stream.Topology {
 	top := stream.New("orders")
 	inTime := stream.Watermarks(watermark.Bounded(Disorder).Idle(time.Minute))

@@ -33,7 +33,7 @@ func readRows(name string) ([][]string, error) {
 	return rows[min(1, len(rows)):], nil
 }
 
-// OpenAirlines returns the names of airlines, by code.
+// OpenAirlines reads the bundled airline data set and returns a map from airline code, such as "UA", to airline name.
 func OpenAirlines() (map[string]string, error) {
 	rows, err := readRows("airlines.csv.gz")
 	names := map[string]string{}
@@ -43,7 +43,7 @@ func OpenAirlines() (map[string]string, error) {
 	return names, err
 }
 
-// OpenAirports returns airports, by code.
+// OpenAirports reads the bundled airport data set and returns the airports keyed by code, such as "JFK".
 func OpenAirports() (map[string]Airport, error) {
 	rows, err := readRows("airports.csv.gz")
 	airports := map[string]Airport{}

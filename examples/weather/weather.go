@@ -87,7 +87,8 @@ func (j Job) Topics() []string {
 	return []string{j.Flights().Name, j.Observations().Name, j.Airlines().Name, j.Airports().Name, j.Departures().Name}
 }
 
-// Topology returns the job's topology.
+// Topology builds the pipeline that enriches each flight with the weather at its scheduled departure, its airline's
+// name and its destination airport.
 func (j Job) Topology() *stream.Topology {
 	top := stream.New(j.Name)
 	airlines, airports := top.GlobalTable(j.Airlines()), top.GlobalTable(j.Airports())

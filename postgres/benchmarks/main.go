@@ -88,7 +88,7 @@ func benchmark(ctx context.Context, reps, n int, only []string) error {
 		}
 	}
 	if n < minRows {
-		return fmt.Errorf("%d rows are too few to measure: -n has to be %d or more", n, minRows)
+		return fmt.Errorf("invalid -n %d: the benchmark needs at least %d rows", n, minRows)
 	}
 	if why := kafkatest.Missing() + pgtest.Missing(); why != "" {
 		return errors.New(why)
@@ -125,7 +125,7 @@ func benchmark(ctx context.Context, reps, n int, only []string) error {
 	}
 	table(os.Stderr, results)
 	if slices.ContainsFunc(results, func(r result) bool { return !r.OK }) {
-		return errors.New("not every run succeeded: see above")
+		return errors.New("one or more benchmark runs failed; see the errors above")
 	}
 	return nil
 }

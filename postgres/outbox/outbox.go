@@ -84,7 +84,7 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	var b pgx.Batch
 	for _, e := range events {
 		if e.Topic == "" || e.AggregateID == "" {
-			return fmt.Errorf("event %s of %s %q has no topic or no AggregateID", e.Type, e.Aggregate, e.AggregateID)
+			return fmt.Errorf("outbox event %s (aggregate %s, ID %q) must have both Topic and AggregateID set", e.Type, e.Aggregate, e.AggregateID)
 		}
 		if e.ID == uuid.Nil() {
 			e.ID = uuid.NewV7()

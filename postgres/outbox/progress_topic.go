@@ -92,7 +92,7 @@ func (n *progressLog) read(ctx context.Context, from, end int64) (number int64, 
 				continue
 			}
 			if number, err = strconv.ParseInt(string(r.Value), 10, 64); err != nil {
-				return 0, fmt.Errorf("topic %s contains a record that is not a relay batch number: %w", n.topic, err)
+				return 0, fmt.Errorf("cannot read the outbox relay's progress from topic %s: the record value is not an integer: %w", n.topic, err)
 			}
 		}
 	}

@@ -37,7 +37,7 @@ type storedEvent struct {
 	at time.Time
 }
 
-// An Option configures a [Table].
+// An Option configures how the outbox table is read. Pass options such as [Batch] and [Lease] to [Table].
 type Option func(*table)
 
 // Lease sets the failover timeout for an outbox that has several [Relay] processes. Only one publishes at a time; if it is

@@ -23,7 +23,7 @@ func (s *Server) replace(from, to string) error {
 		return err
 	}
 	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		return fmt.Errorf("pgtest: copy the server's data: %w\n%s", err, out)
+		return fmt.Errorf("pgtest: cannot copy the PostgreSQL data directory: %w\n%s", err, out)
 	}
 	return s.start()
 }

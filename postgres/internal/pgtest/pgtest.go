@@ -23,7 +23,7 @@ import (
 // Missing describes what must be installed to run a server, or returns "" if nothing is missing.
 func Missing() string {
 	if _, err := program("initdb"); err != nil {
-		return "a real PostgreSQL needs Debian's package postgresql: " + err.Error()
+		return "PostgreSQL is not installed (on Debian, install the postgresql package): " + err.Error()
 	}
 	return ""
 }

@@ -42,7 +42,7 @@ func Launch(settings ...string) (*Server, error) {
 	s := &Server{home: home, settings: settings}
 	if s.guard, err = startGuard(home); err != nil {
 		os.RemoveAll(home)
-		return nil, fmt.Errorf("pgtest: start the server's guard: %w", err)
+		return nil, fmt.Errorf("pgtest: cannot start the process that cleans up PostgreSQL after the tests exit: %w", err)
 	}
 	if err := s.initialize(); err != nil {
 		s.Close()
@@ -121,7 +121,7 @@ func (s *Server) start() error {
 	cmd := s.command(postgres, "-D", s.data())
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("pgtest: start the server: %w", err)
+		return fmt.Errorf("pgtest: cannot start the PostgreSQL server: %w", err)
 	}
 	s.process, s.ended = cmd, make(chan struct{})
 	go func(ended chan struct{}) {

@@ -139,7 +139,8 @@ func (j *flightsJob) summarize(w io.Writer, ended bool) error {
 	case err != nil:
 		return err
 	case hours.Records != n || sessions.Records != n:
-		return fmt.Errorf("the input has %d records, but hourly windows account for %d and sessions for %d", n, hours.Records, sessions.Records)
+		return fmt.Errorf("record count mismatch: the input has %d flights, the hourly results cover %d, and the session results cover %d",
+			n, hours.Records, sessions.Records)
 	}
 	if !known && j.partitions > 1 {
 		fmt.Fprintln(w, "\nSessions were not verified: an aircraft's flights span several partitions, so which records are late depends")

@@ -58,7 +58,7 @@ func (j *userJob) topics() []string {
 }
 
 func (j *userJob) records(int32) ([]*kgo.Record, string, error) {
-	return nil, "", errors.New("only built-in examples include input records")
+	return nil, "", errors.New("no sample input is available for a custom job; supply input files with --load")
 }
 
 func (j *userJob) show(r *kgo.Record) error {

@@ -145,7 +145,7 @@ func TestInvalidAndAmbiguousFileErrors(t *testing.T) {
 		{"no time", "s.csv", with("2025-12-21T10:00:00Z", "soon"), "", `line 2: column at: "soon" is not a valid timestamp`},
 		{"day or month", "s.csv", "code,at\na,01/02/2025\n", "", "set ?dates=dmy or ?dates=mdy"},
 		{"two units", "s.csv", "code,at\na,1766311200\nb,1766311200000\n", "",
-			"line 3: column at: timestamp 1766311200000 appears to be in milliseconds, but 1766311200 on line 2 in seconds"},
+			"line 3: column at: inconsistent timestamp units: 1766311200000 looks like milliseconds, but 1766311200 on line 2 looks like seconds"},
 		{"quote", "s.csv", with("Zoë", `Zo"ë`), "", `line 2: bare " in an unquoted field`},
 		{"nothing", "s.csv", "code,at\n", "", "the file contains no records"},
 		{"empty file", "s.jsonl", "", "", "the file contains no records"},

@@ -124,7 +124,7 @@ func NameColumns(specs []Spec, names string) error {
 		}
 	}
 	if !isUsed {
-		return errors.New("none of the loaded files is CSV; remove the flag")
+		return errors.New("none of the loaded files is CSV; remove --columns, which applies only to CSV files")
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func (c *timeParser) number(at occurrence) (time.Time, error) {
 	if !c.explicitUnit && n.Sign() != 0 {
 		unit = unitOf(n)
 		if c.unitFrom.line > 0 && c.unit != unit {
-			return time.Time{}, fmt.Errorf("timestamp %s appears to be in %s, but %s on line %d in %s: set the unit, for example ?unit=ms",
+			return time.Time{}, fmt.Errorf("inconsistent timestamp units: %s looks like %s, but %s on line %d looks like %s: "+
+				"set the unit, for example ?unit=ms",
 				at.text, units[unit], c.unitFrom.text, c.unitFrom.line, units[c.unit])
 		}
 		c.unit, c.unitFrom = unit, first(c.unitFrom, at)

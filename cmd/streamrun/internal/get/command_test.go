@@ -93,7 +93,7 @@ func TestGet(t *testing.T) {
 		"shop carts ann --kept all":              "all of store carts is shared by all keys of a task; query it without a key",
 		"shop carts --kept items":                "items of store carts is stored per key; specify a key",
 		"shop carts ann":                         "select a state variable with --kept; available variables: all, items, owner",
-		"shop names pen --kept items":            "store names is not processor state",
+		"shop names pen --kept items":            "store names does not belong to a custom processor",
 	} {
 		var out bytes.Buffer
 		c := Command()

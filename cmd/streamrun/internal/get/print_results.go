@@ -76,7 +76,8 @@ func (o *options) print(ctx context.Context, out io.Writer, client *queryClient)
 	case len(s.variables()) > 0:
 		return o.printVariable(ctx, out, client, s)
 	case o.isSet("kept"):
-		return fmt.Errorf("store %s is not processor state, so --kept does not apply", s.Name)
+		return fmt.Errorf("store %s does not belong to a custom processor, so --kept (which selects a processor's state "+
+			"variable) does not apply", s.Name)
 	case s.has("row") && !s.has("versions") && (o.isSet("start") || o.isSet("end")):
 		return fmt.Errorf("store %s is not windowed, so --start and --end do not apply", s.Name)
 	case !s.has("versions") && o.isSet("as-of"):
@@ -165,10 +166,10 @@ func (o *options) printValue(ctx context.Context, out io.Writer, client *queryCl
 func (o *options) printVariable(ctx context.Context, out io.Writer, client *queryClient, s store) error {
 	switch {
 	case !slices.Contains(s.variables(), o.kept):
-		return fmt.Errorf("store %s is processor state: select a state variable with --kept; available variables: %s",
+		return fmt.Errorf("store %s belongs to a custom processor: select a state variable with --kept; available variables: %s",
 			s.Name, cli.List(s.variables()))
 	case o.isSet("start") || o.isSet("end") || o.isSet("as-of"):
-		return fmt.Errorf("store %s is processor state, so --start, --end and --as-of do not apply", s.Name)
+		return fmt.Errorf("store %s belongs to a custom processor and keeps no history, so --start, --end and --as-of do not apply", s.Name)
 	}
 	return o.printRows(ctx, out, client, "/stores/"+url.PathEscape(s.Name)+"/kept/"+url.PathEscape(o.kept), false)
 }
