@@ -72,7 +72,7 @@ func TestVerify(t *testing.T) {
 	for _, workload := range []string{"b", "c"} {
 		require.NoError(t, verify(workload, counts(workload)), workload)
 		require.ErrorIs(t, verify(workload, slices.Delete(counts(workload), small.N-1, small.N)), errMissing, workload)
-		require.ErrorContains(t, verify(workload, append(counts(workload), counts(workload)[small.N-1])), "after", workload)
+		require.ErrorContains(t, verify(workload, append(counts(workload), counts(workload)[small.N-1])), "previous count", workload)
 		wrong := counts(workload)
 		wrong[small.N-1].Value[7]++
 		require.ErrorContains(t, verify(workload, wrong), "expected final count is", workload)
@@ -111,7 +111,7 @@ func TestVerifyFinals(t *testing.T) {
 		closing := &kgo.Record{Key: append([]byte("closer"), make([]byte, 8)...), Value: make([]byte, 8)}
 		require.NoError(t, verify("right", append(finals, closing)...), name)
 		require.ErrorIs(t, verify("missing", finals[1:]...), errMissing, name)
-		require.ErrorContains(t, verify("twice", append(finals, finals[7])...), "after", name)
+		require.ErrorContains(t, verify("twice", append(finals, finals[7])...), "previous count", name)
 		early := &kgo.Record{Key: finals[0].Key, Value: make([]byte, 8)}
 		early.Value[7] = finals[0].Value[7] - 1
 		require.ErrorContains(t, verify("early", append([]*kgo.Record{early}, finals...)...), "expected final count is", name)
