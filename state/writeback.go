@@ -231,7 +231,8 @@ func (w *Writeback[V]) Committed(commit int64, pos Position) {
 // no uncommitted changes.
 func (w *Writeback[V]) WriteBehind(due int64, limit int) (int, error) {
 	if !w.allCommitted() {
-		return 0, w.part.fail("write cached rows to disk", fmt.Errorf("the store has uncommitted changes (its last commit was number %d)", w.committed))
+		return 0, w.part.fail("write cached rows to disk",
+			fmt.Errorf("the store has uncommitted changes (its last commit was number %d)", w.committed))
 	}
 	b := w.part.newBatch()
 	n, err := w.fill(b, due, limit)
