@@ -24,16 +24,26 @@ func TestEarlierVersions(t *testing.T) {
 	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
 }
 
-func testUpgrade(t *testing.T, name string, internalTopics int) {
-	j := job.Jobs[name]
-	fresh := kafkatest.Fake(t).ListenAddrs()
+// newBroker starts an embedded broker with the job's topics.
+func newBroker(t *testing.T, j job.Job) []string {
+	addrs := kafkatest.Fake(t).ListenAddrs()
 	for _, topic := range j.Topics {
-		kafkatest.CreateTopic(t, fresh, topic, job.Partitions, nil)
+		kafkatest.CreateTopic(t, addrs, topic, job.Partitions, nil)
 	}
+	return addrs
+}
+
+func uninterruptedResults(t *testing.T, j job.Job) map[string][]string {
+	fresh := newBroker(t, j)
 	produce(t, fresh, j.Input(0, job.All))
 	_, err := run(t, fresh, j.Topology(), t.TempDir())
 	require.NoError(t, err)
-	want := results(t, fresh)
+	return results(t, fresh)
+}
+
+func testUpgrade(t *testing.T, name string, internalTopics int) {
+	j := job.Jobs[name]
+	want := uninterruptedResults(t, j)
 
 	files, err := filepath.Glob("testdata/*-" + name + ".tar.gz")
 	require.NoError(t, err)
