@@ -42,7 +42,7 @@ var invalidTopologies = []struct {
 }{
 	{"dangling", func(top *stream.Topology) {
 		top.Stream(orders).Filter(everything) // dangling
-	}, "filter filter-1: the operator's output is unused: end the chain with To"},
+	}, "filter filter-1: the operator's output is unused: write it to a topic with To"},
 	{"dangling count", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Count("counts") // dangling count
 	}, "count counts: the table is never used: add Updates and To"},
@@ -370,7 +370,7 @@ var invalidTopologies = []struct {
 	{"cycle", func(top *stream.Topology) {
 		s := top.Stream(orders)
 		s.Merge(s.Repartition("round")).To(totals) // cycle
-	}, "repartition round: the repartition topic's output is combined with its own input"},
+	}, "repartition round: a repartitioned stream is combined with its own input"},
 }
 
 // Topics with windowed keys.

@@ -107,7 +107,7 @@ func TestJoinForeignBuildErrors(t *testing.T) {
 		return err
 	}
 	for want, f := range map[string]func(top *stream.Topology) stream.Table[string, string]{
-		"through a separate topic with Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
+		"first call Updates, Repartition, ToTable": func(top *stream.Topology) stream.Table[string, string] {
 			l := top.Table(towns)
 			return l.JoinForeign("located", top.Table(countries), ref, pair).Join(l, pair)
 		},

@@ -305,7 +305,7 @@ func TestIntoChecksFirst(t *testing.T) {
 	db := failingCheckDB{streamtest.NewDatabase[string, string](), make(chan error, 1)}
 	db.errs <- stream.Permanent(errors.New("there is no table people"))
 	i := start(t, &instance{cfg: configOf(addrs), top: copied(db, stream.Fail())}, (*stream.App).RunUntilEnd)
-	require.ErrorContains(t, i.wait(), "the database of rows cannot store the stream: there is no table people")
+	require.ErrorContains(t, i.wait(), "the database of rows cannot store the stream's records: there is no table people")
 	r, ctx := reader(t, addrs)
 	topics, err := r.Admin().ListTopics(ctx)
 	require.NoError(t, err)

@@ -42,11 +42,11 @@ func TestMissingOrOutOfRangeOffsetsAreFatal(t *testing.T) {
 		{"all lost", func(ctx context.Context, a *kadm.Client) error {
 			_, err := a.DeleteGroup(ctx, "job")
 			return err
-		}, `^task (0|1)_\d cannot start: group job has no committed offset for topic (in|job-by-user-repartition), partition \d, ` +
+		}, `^task (0|1)_\d cannot start: consumer group job has no committed offset for topic (in|job-by-user-repartition), partition \d, ` +
 			`but .*(changelog job-chains-changelog holds state|some of its records were already processed|` +
 			`repartition topic job-by-user-repartition holds records)`},
 		{"lost for the stateful task", deleteOffset("job-by-user-repartition", 1),
-			"^task 1_1 cannot start: group job has no committed offset for topic job-by-user-repartition, partition 1, but "},
+			"^task 1_1 cannot start: consumer group job has no committed offset for topic job-by-user-repartition, partition 1, but "},
 		{"before the log", func(ctx context.Context, a *kadm.Client) error {
 			o := kadm.Offsets{}
 			o.AddOffset(in.Name, 2, 3, -1)
@@ -55,13 +55,13 @@ func TestMissingOrOutOfRangeOffsetsAreFatal(t *testing.T) {
 			d.AddOffset(in.Name, 2, 10, -1)
 			_, derr := a.DeleteRecords(ctx, d)
 			return errors.Join(err, derr)
-		}, "^task 0_2 cannot start: group job: topic in, partition 2: committed offset 3 is below the log start offset 10: "},
+		}, "^task 0_2 cannot start: consumer group job: topic in, partition 2: committed offset 3 is below the log start offset 10: "},
 		{"after the log", func(ctx context.Context, a *kadm.Client) error {
 			o := kadm.Offsets{}
 			o.AddOffset(in.Name, 0, 1_000_000, -1)
 			_, err := a.CommitOffsets(ctx, "job", o)
 			return err
-		}, "^task 0_0 cannot start: group job: topic in, partition 0: committed offset 1000000 is beyond the end of the log"},
+		}, "^task 0_0 cannot start: consumer group job: topic in, partition 0: committed offset 1000000 is beyond the end of the log"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -271,7 +271,7 @@ func TestRenamingWarnsOfMissedRecords(t *testing.T) {
 	renamed.store = "renamed"
 	again(renamed, 10)
 	log := again(first(), 100)
-	require.Contains(t, log, "lacks the records processed while it was removed")
+	require.Contains(t, log, "lacks the records processed in between")
 	require.Contains(t, log, "store=amounts topic=shop-amounts-changelog")
 	require.Equal(t, "101", last(t, addrs)["ann"])
 
@@ -294,7 +294,7 @@ func TestNewApplicationIDStartsFresh(t *testing.T) {
 	_, err := run(t, addrs, first().topology(), dir)
 	require.NoError(t, err)
 	_, err = run(t, addrs, first().topology(), dir, id)
-	require.ErrorContains(t, err, "it contains the state of app shop, but this app is other")
+	require.ErrorContains(t, err, "the directory contains the state of app shop, but this app is other")
 	produce(t, addrs, []*kgo.Record{amount("orders", 7, 2)})
 	_, err = run(t, addrs, first().topology(), t.TempDir(), id)
 	require.NoError(t, err)
