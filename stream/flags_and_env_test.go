@@ -18,6 +18,7 @@ import (
 func TestMainDescribes(t *testing.T) {
 	t.Setenv(describe.Request, "1")
 	t.Setenv("WEIR_ID", "lengths-2")
+	t.Setenv("WEIR_SASL_PASSWORD", "dummy") // incomplete without a mechanism
 	own := flags()
 	mine := own.String("mine", "no", "something of the job's")
 	var out bytes.Buffer

@@ -83,14 +83,16 @@ func runMain(
 	var level slog.Level
 	_ = level.UnmarshalText([]byte(v.Text("log-level"))) // already validated
 	log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: level}))
-	var cfg Config
+	cfg, describing := Config{}, os.Getenv(describe.Request) != ""
 	if err == nil {
-		cfg, err = configOf(v)
+		if cfg, err = configOf(v); describing {
+			err = nil // describing needs no connection, so the TLS and SASL settings may be incomplete
+		}
 	}
 	switch {
 	case err != nil:
 		err = &usageError{err}
-	case os.Getenv(describe.Request) != "":
+	case describing:
 		if err := describeJob(stdout, topology(), &cfg, m.jobFlags); err != nil {
 			fmt.Fprintln(stderr, err) // streamrun shows this to the user
 			return &usageError{err}
