@@ -55,7 +55,7 @@ func checkDefault(t reflect.Type) error {
 	}
 	if err := check(t).err(); err != nil {
 		return fmt.Errorf("serde: no default for %v, because encoding would lose data:\n%w\nChange the type (for example, export "+
-			"its fields), implement EncodeMsgpack and DecodeMsgpack, or register a serde with Topology.Use. "+
+			"its fields), implement EncodeMsgpack and DecodeMsgpack, or register a serde with Topology.Use.\n"+
 			"serde.JSON has the same limits for unexported fields, map keys and map values", t, err)
 	}
 	return nil

@@ -120,7 +120,7 @@ func TestDefaultRejectsUnsupportedKinds(t *testing.T) {
 }
 
 func TestDefaultRejectsInconsistentMethods(t *testing.T) {
-	requireRejected[textOnly](t, "half a codec", "encode it by MarshalText but decode it by its fields or kind")
+	requireRejected[textOnly](t, "half a codec", "encode the type by MarshalText but decode it by its fields or kind")
 	requireRejected[twoViews](t, "two codecs", "may be encoded in two ways")
 	requireRejected[map[string]ptrText](t, "codec of the pointer in a map",
 		"[value]: MarshalText and UnmarshalText are methods of *serde_test.ptrText")

@@ -38,8 +38,8 @@ const BySlices = ", by slices"
 // Sliceable reports whether the windows defined by w can use a [Slices] store, which shares partial aggregates between
 // overlapping windows.
 //
-// The windows must overlap, and their size must be a multiple of their advance. The store's key format also limits the
-// number of windows per record to the advance in milliseconds.
+// The windows must overlap, and their size must be a multiple of their advance. The store's key format also requires
+// size <= advance*advance, both in milliseconds: windows that advance by 100 ms can be up to 10 s long.
 func Sliceable(w window.Fixed) bool {
 	n, advance := w.Overlap()
 	return n > 1 && n <= advance

@@ -18,6 +18,6 @@ func shareMemory(v settings.Values, count int, containerLimit func() (int64, str
 	}
 	each := cgroup.ForApp(limit, count)
 	v["memory-limit"] = settings.Value{Text: strconv.FormatInt(each, 10), Origin: file}
-	log.Info("dividing the container memory limit among instances because neither memory-limit nor GOMEMLIMIT is set",
+	log.Info("dividing the container memory limit among the job processes, because neither memory-limit nor GOMEMLIMIT is set",
 		"container", limit, "file", file, "memory_limit_of_each", each)
 }

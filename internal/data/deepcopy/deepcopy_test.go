@@ -96,6 +96,8 @@ func TestInteriorPointers(t *testing.T) {
 	require.Equal(t, 39, original.order.Back().Value)
 	require.Same(t, &c.items[1], c.best)
 	require.Equal(t, 5, cap(c.items))
+	c.best.n++
+	require.Zero(t, original.best.n)
 }
 
 type service struct {

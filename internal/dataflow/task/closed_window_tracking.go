@@ -139,7 +139,7 @@ func (t *Task) trackFrontiers() {
 	}
 	if len(untracked) > 0 {
 		t.flow.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
-			"metadata; do not change the grace period of the listed stores or their upstream operators",
+			"metadata; changing the grace period of the listed stores, or upstream of them, would lose or repeat final results",
 			"task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
 	}
 }

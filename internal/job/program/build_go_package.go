@@ -48,7 +48,7 @@ func Find(ctx context.Context, target string) (*Package, error) {
 		if _, err := goCommand(ctx, dir, "build", "-o", os.DevNull, pattern); err != nil { // a syntax error can hide imports
 			return nil, fmt.Errorf("%s is not a Go package that can be built:\n%w", target, err)
 		}
-		return nil, fmt.Errorf("Go package %s is not a Weir job: it does not import %s/stream", target, Module)
+		return nil, fmt.Errorf("package %s is not a Weir job: it does not import %s/stream", target, Module)
 	}
 	return &p, nil
 }

@@ -111,7 +111,7 @@ func checkExecutable(path string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("Go executable %s is not a Weir job: it does not use %s", path, Module)
+	return fmt.Errorf("executable %s is not a Weir job: it does not use %s", path, Module)
 }
 
 // describeTimeout is how long a job binary may take to print its description.

@@ -58,7 +58,7 @@ func (a *connector) connect(ctx context.Context) (*kmsg.ApiVersionsResponse, err
 		}
 		if i == len(connectWarnings)-1 {
 			return nil, fmt.Errorf("no broker in %v responded within %v: %w; check that Kafka is running there (-brokers, "+
-				"WEIR_BROKERS or Config.Brokers)",
+				"WEIR_BROKERS or Config.Brokers); if it closes the connection, check the SASL settings and credentials",
 				a.brokers, timeout, err)
 		}
 		a.log.Warn(fmt.Sprintf("no broker has responded yet; giving up in %v", timeout-at), "brokers", a.brokers, "error", err)

@@ -39,7 +39,8 @@ func TestConnectTimesOutWithoutBroker(t *testing.T) {
 		began := time.Now()
 		logged, err := waitFor(t.Context(), neverRespond)
 		require.EqualError(t, err, "no broker in [kafka:9092] responded within 1m0s: dial tcp: connection refused; check that "+
-			"Kafka is running there (-brokers, WEIR_BROKERS or Config.Brokers)")
+			"Kafka is running there (-brokers, WEIR_BROKERS or Config.Brokers); "+
+			"if it closes the connection, check the SASL settings and credentials")
 		require.Equal(t, time.Minute, time.Since(began))
 		require.Equal(t, 6, strings.Count(logged, "\n"), logged)
 		require.Contains(t, logged, "no broker has responded yet; giving up in 59s")

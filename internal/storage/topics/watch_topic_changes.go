@@ -112,5 +112,7 @@ func (w *Watch) growthRemedy(count func(topic string) int32) string {
 	if err == nil && !slices.ContainsFunc(w.manager.internal(l), unfit) {
 		return "restart the application to read the new partitions from the beginning"
 	}
-	return "keys no longer map to the partitions that hold their state; reset the application, then start it"
+	return "keys no longer map to the partitions that hold their state; reset the application, then start it. " +
+		"If every state store is downstream of a GroupBy or Repartition, you can instead keep the state: give those " +
+		"operators their current partition count with stream.Partitions, and restart"
 }

@@ -107,7 +107,7 @@ func TestIntoDatabaseOutage(t *testing.T) {
 	more(t, addrs, 20, 200)
 	kafkatest.Eventually(t, waitTimeout, func() error {
 		err := i.ready()
-		if err == nil || !strings.Contains(err.Error(), "the database of rows") || !strings.Contains(err.Error(), "nobody listens") {
+		if err == nil || !strings.Contains(err.Error(), "the database of sink rows") || !strings.Contains(err.Error(), "nobody listens") {
 			return fmt.Errorf("readiness does not report the database outage: %w", err)
 		}
 		return nil

@@ -75,7 +75,7 @@ func TestRequestLimits(t *testing.T) {
 		{"\x81\xa1X" + strings.Repeat("\x91", 1<<20) + "\xc0", "nested deeper than 16"},
 		{"\x81\xa7Request\x81\xa5After\xdd\x00\x10\x00\x00" + strings.Repeat("\xc0", 1<<20), "more than 100000 array elements"},
 		{"\x81\xa1X\xc9\x7f\xff\xff\xff\x01", "extension"},
-		{"\x80\x80", "1 bytes follow"},
+		{"\x80\x80", "1 unexpected bytes follow"},
 		{strings.Repeat("\x00", maxRequestBytes+1), "too large"},
 	} {
 		require.Contains(t, post(t, []byte(c.body)).Text, c.want)
