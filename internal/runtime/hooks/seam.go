@@ -29,10 +29,15 @@ var AppOf func(topology any, plan *graph.Plan, router query.Router, runtime Runt
 
 // Runtime is the part of the engine that a stream.App uses. Package streamtest has a second implementation.
 type Runtime interface {
+	// Run processes records until ctx is done, or until the end of the input if toEnd is set.
 	Run(ctx context.Context, toEnd bool) error
+	// Leave makes the instance leave the consumer group when it stops.
 	Leave()
+	// Ready returns nil while all tasks run.
 	Ready() error
+	// Healthy returns nil unless the process needs a restart.
 	Healthy() error
+	// Answers serves interactive queries.
 	Answers() http.Handler
 }
 

@@ -39,7 +39,7 @@ var storageModes = []struct {
 func run(t *testing.T, job *workload.Job, commitPerRecord bool, opts ...streamtest.Option) {
 	t.Helper()
 	if len(job.Scenarios()) == 0 {
-		t.Skip("-workload.only matches no scenario of this job")
+		kafkatest.Skip(t, "-workload.only matches no scenario of this job")
 	}
 	job.ResetFaults()
 	d := streamtest.New(t, job.Topology(), opts...)
