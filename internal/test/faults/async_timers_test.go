@@ -113,6 +113,11 @@ func TestKilledWithCallsInFlight(t *testing.T) {
 	require.NoError(t, i.wait())
 	require.Less(t, last.made.Load(), int64(records), "the killed runs committed nothing")
 
+	// Restored wall-clock timers wait for the backlog, which sets them again, so all of them can outlast the bounded run.
+	i = start(t, &instance{cfg: configOf(addrs), fs: fs, top: last.top}, (*stream.App).Run)
+	awaitWallTimers(t, addrs, keys)
+	require.NoError(t, i.stop())
+
 	r, ctx := reader(t, addrs)
 	got, _ := history(ctx, t, r, "answered")
 	require.NoError(t, answers.Same(got))
@@ -134,6 +139,24 @@ func TestKilledWithCallsInFlight(t *testing.T) {
 		require.Equal(t, 1, fired[what], "number of times that %s fired", what)
 	}
 	require.Len(t, fired, len(due))
+}
+
+// awaitWallTimers waits until a wall-clock timer has fired for each key.
+func awaitWallTimers(t *testing.T, addrs []string, keys int) {
+	kafkatest.Eventually(t, waitTimeout, func() error {
+		fired := map[string]bool{}
+		for _, partition := range kafkatest.ReadAll(t, addrs, "reminded", kgo.ReadCommitted()) {
+			for _, r := range partition {
+				if string(r.Value) == "wall" {
+					fired[string(r.Key)] = true
+				}
+			}
+		}
+		if len(fired) < keys {
+			return fmt.Errorf("wall-clock timers have fired for %d of %d keys", len(fired), keys)
+		}
+		return nil
+	})
 }
 
 // ended returns an error if the instance has exited.
