@@ -5,6 +5,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/internal/kafka/txn"
 )
 
 // Config holds the connection settings and group identity of a Client.
@@ -53,9 +53,6 @@ type Client struct {
 	commitInDoubt bool // see ErrUnansweredCommit
 }
 
-// decodeOverhead is the approximate ratio of a fetched record's memory use to its wire size.
-const decodeOverhead = 4
-
 // New creates a client, which immediately starts joining the group.
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment()}
@@ -63,34 +60,8 @@ func New(cfg Config) (*Client, error) {
 	c.out.init(c)
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
-	opts := append([]kgo.Opt{
-		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries), kgo.MaxVersions(cfg.versions()),
-	}, cfg.Common...)
-	opts = append(opts,
-		kgo.ConsumerGroup(cfg.Group), kgo.InstanceID(cfg.Instance), kgo.Balancers(cfg.Balancer), kgo.ConsumeTopics(cfg.Topics...),
-		kgo.SessionTimeout(cfg.SessionTimeout), kgo.RebalanceTimeout(30*time.Second),
-		kgo.HeartbeatInterval(min(time.Second, cfg.SessionTimeout/4)),
-		kgo.BlockRebalanceOnPoll(), kgo.DisableAutoCommit(), kgo.KeepControlRecords(),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		// The worker sets offsets before it resumes a partition. An automatic reset could skip or repeat records.
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.AdjustFetchOffsetsFn(placeholderOffsets),
-		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
-		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
-		kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytesFn(cfg.Catalog.MaxBytes), kgo.MaxBufferedRecords(1<<20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
-		kgo.ProducerLinger(5*time.Millisecond),
-		kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsLost(c.lost),
-		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { c.parts.remove(parts) }),
-		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { cfg.Blocked() }),
-		kgo.WithHooks(c.beat, &c.offsetCommits), Pools(cfg.BufferBytes/2),
-	)
-	if cfg.Transactional {
-		opts = append(opts, kgo.TransactionalID(txn.ID(cfg.Group, cfg.Instance)), kgo.TransactionTimeout(cfg.TransactionTimeout))
-	}
 	var err error
-	c.kgo, err = kgo.NewClient(append(opts, cfg.Last...)...)
+	c.kgo, err = kgo.NewClient(slices.Concat(c.options(life), []kgo.Opt{kgo.MaxVersions(cfg.versions())}, cfg.Last)...)
 	return c, err
 }
 
