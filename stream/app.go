@@ -57,7 +57,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		Standbys: cfg.Standbys, Zone: cfg.Zone, StandbyRate: cfg.StandbyRate,
 		Workers: cfg.Workers, MemoryLimit: cfg.MemoryLimit, FetchMaxBytes: cfg.FetchMaxBytes, Replication: int16(cfg.Replication),
 		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
-		Queries: queries,
+		Queries: queries, InternalTopicConfig: cfg.InternalTopicConfig,
 	})
 	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router()}, nil
 }

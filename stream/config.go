@@ -34,6 +34,9 @@ type Config struct {
 	FetchMaxBytes      int32         // maximum bytes per partition in one fetch; default: 1 MiB
 	StateRetention     time.Duration // how long local state is kept after its task moves to another instance; default: 1 h
 
+	// InternalTopicConfig overrides topic configs, such as segment.bytes, of the internal topics that the app creates.
+	InternalTopicConfig map[string]string
+
 	// Standbys is the number of standby replicas of each task's state on other instances, which allow failover without
 	// a restore. Even with 0, a task that is moved between live instances keeps running until a warm-up replica has
 	// caught up.

@@ -57,6 +57,8 @@ type Config struct {
 	Metrics            prometheus.Registerer
 	Tracer             trace.TracerProvider
 	Replaced           hooks.Replacements
+
+	InternalTopicConfig map[string]string // the user's overrides
 }
 
 // Engine runs one instance of an app. Run must be called only once; the other exported methods are safe for concurrent use.
