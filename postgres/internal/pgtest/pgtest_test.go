@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
 
@@ -26,4 +27,15 @@ func TestServer(t *testing.T) {
 	s.Close()
 	_, err := os.Stat(s.home)
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+func TestBouncerSharesSessionsBetweenClients(t *testing.T) {
+	s := Shared(t)
+	direct, bouncer := s.Pool(t, "CREATE TABLE t (n int)"), s.Bouncer(t, "default_pool_size=1")
+	var sessions [2]int
+	for i := range sessions {
+		pool := bouncer.Pool(t, direct, pgx.QueryExecModeExec)
+		require.NoError(t, pool.QueryRow(t.Context(), "INSERT INTO t VALUES (pg_backend_pid()) RETURNING n").Scan(&sessions[i]))
+	}
+	require.Equal(t, sessions[0], sessions[1])
 }

@@ -35,6 +35,16 @@ type Server struct {
 // Launch is like [Start] for programs other than tests. The caller must close the server. If the calling process dies
 // first, the server is killed and its directory removed.
 func Launch(settings ...string) (*Server, error) {
+	return launch(settings, func(s *Server) error {
+		if err := s.createData("initdb", "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8"); err != nil {
+			return err
+		}
+		return s.configure()
+	})
+}
+
+// launch starts a server in a new directory, after initialize has created its data.
+func launch(settings []string, initialize func(*Server) error) (*Server, error) {
 	home, err := os.MkdirTemp("", "weir-pg-")
 	if err != nil {
 		return nil, err
@@ -44,7 +54,7 @@ func Launch(settings ...string) (*Server, error) {
 		os.RemoveAll(home)
 		return nil, fmt.Errorf("pgtest: cannot start the process that cleans up PostgreSQL after the tests exit: %w", err)
 	}
-	if err := s.initialize(); err != nil {
+	if err := initialize(s); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -62,8 +72,9 @@ func (s *Server) URL(database string) string {
 	return "postgres:///" + database + "?user=postgres&host=" + url.QueryEscape(s.home)
 }
 
-func (s *Server) initialize() error {
-	initdb, err := program("initdb")
+// createData creates the data directory with initdb or pg_basebackup.
+func (s *Server) createData(name string, args ...string) error {
+	path, err := program(name)
 	if err != nil {
 		return err
 	}
@@ -72,13 +83,18 @@ func (s *Server) initialize() error {
 			return err
 		}
 	}
-	cmd := s.command(initdb, "-D", s.data(), "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync")
+	cmd := s.command(path, append(args, "-D", s.data(), "-U", "postgres", "--no-sync")...)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("pgtest: initdb: %w\n%s", err, out)
+		return fmt.Errorf("pgtest: %s: %w\n%s", name, err, out)
 	}
+	return nil
+}
+
+// configure writes the server's settings, followed by extra ones.
+func (s *Server) configure(extra ...string) error {
 	// Written data survives a process kill without fsync; only a machine crash would lose it.
 	conf := []string{"listen_addresses=''", "fsync=off", "max_connections=60", "unix_socket_directories='" + s.home + "'"}
-	conf = append(conf, s.settings...)
+	conf = append(append(conf, s.settings...), extra...)
 	return os.WriteFile(filepath.Join(s.data(), "postgresql.auto.conf"), []byte(strings.Join(conf, "\n")+"\n"), 0o644)
 }
 
