@@ -30,7 +30,12 @@ type batchSink[K, V any] struct {
 	f  func(context.Context, pgx.Tx, []stream.Record[K, V]) error
 }
 
-func (f *batchSink[K, V]) Check(ctx context.Context) error { return f.db.check(ctx) }
+func (f *batchSink[K, V]) Check(ctx context.Context) error {
+	if err := f.db.check(ctx); err != nil {
+		return err
+	}
+	return f.db.processed.check(ctx, f.db)
+}
 
 func (f *batchSink[K, V]) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	return f.db.claim(ctx, log)

@@ -17,6 +17,7 @@ type DB struct {
 	positions tableName // table of applied offsets, by log partition
 	noDDL     bool      // see WithoutDDL
 	idle      time.Duration
+	processed processedTable // see dedup_table.go
 
 	mu sync.Mutex
 	// known holds the last position that this process saw for each log, guarded by mu. Writes check it to detect a

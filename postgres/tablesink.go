@@ -42,7 +42,7 @@ type tableSink[K, V, R any] struct {
 	name       tableName
 	row        func(stream.Record[K, V]) R
 	options    tableOptions
-	inbox      inbox[V]
+	dedup      deduplicator[K, V]
 	optionErr  error // reported by Check
 	plan       func(reflect.Type, *table, tableOptions) (*layout, error)
 	privileges []string
@@ -58,10 +58,8 @@ func (t *tableSink[K, V, R]) Check(ctx context.Context) error {
 	if err := t.db.check(ctx); err != nil {
 		return err
 	}
-	if t.inbox.event != nil {
-		if err := t.db.checkProcessed(ctx); err != nil {
-			return err
-		}
+	if err := t.dedup.check(ctx); err != nil {
+		return err
 	}
 	return t.db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 		_, err := t.describe(ctx, conn.Conn())
@@ -86,7 +84,7 @@ func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records 
 		switch {
 		case err == nil:
 			return nil
-		case isDuplicateEvent(err):
+		case t.dedup.isDuplicate(err):
 			return fmt.Errorf("table %s: a concurrent transaction already recorded the same event ID: %v", t.name, err)
 		}
 		t.setLayout(nil) // the table may have been changed
@@ -138,7 +136,7 @@ func (t *tableSink[K, V, R]) encode(
 			err = stream.Permanent(fmt.Errorf("the callback passed to postgres.Upsert, Insert or Once panicked: %v\n%s", r, debug.Stack()))
 		}
 	}()
-	records, events, err := filterProcessed(ctx, conn, t.inbox, records)
+	records, events, err := t.dedup.filter(ctx, conn, records)
 	if err != nil {
 		return s, err
 	}
@@ -152,5 +150,6 @@ func (t *tableSink[K, V, R]) encode(
 		}
 	}
 	s = b.statement()
-	return s, s.markProcessed(conn.TypeMap(), t.inbox.consumer, events)
+	err = t.dedup.mark(&s, conn.TypeMap(), events)
+	return s, err
 }

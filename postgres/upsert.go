@@ -47,6 +47,6 @@ func newTableSink[K, V, R any](db *DB, table string, row func(stream.Record[K, V
 	for _, opt := range opts {
 		opt(&t.options)
 	}
-	t.inbox, t.optionErr = newInbox[V](t.options)
+	t.dedup, t.optionErr = newDeduplicator[K, V](db, t.options)
 	return t
 }
