@@ -67,9 +67,9 @@ func (a *partitionAdder) reset() {
 }
 
 // startAddPartitions adds the regularly written partitions in the background. It does nothing with a single broker,
-// where there is no gain.
+// where there is no gain, or under TxnV1, where franz-go adds the partitions and must know of each.
 func (o *output) startAddPartitions() {
-	if o.hold.on || len(o.c.kgo.DiscoveredBrokers()) < 2 {
+	if o.c.protocol == TxnV1 || o.hold.on || len(o.c.kgo.DiscoveredBrokers()) < 2 {
 		return
 	}
 	var topics []kmsg.AddPartitionsToTxnRequestTopic

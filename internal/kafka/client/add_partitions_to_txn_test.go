@@ -80,18 +80,25 @@ func TestPartitionsAreAddedBeforehand(t *testing.T) {
 
 // connect returns a client that reads topics of one partition each.
 func connect(t *testing.T, addrs []string, admin *kadm.Client, assigned func(map[string][]int32), topics ...string) *Client {
+	return connectWith(t, addrs, admin, func(cfg *Config) { cfg.Assigned = assigned }, topics...)
+}
+
+func connectWith(t *testing.T, addrs []string, admin *kadm.Client, adjust func(*Config), topics ...string) *Client {
 	catalog := NewCatalog(admin)
 	require.NoError(t, catalog.Load(t.Context(), "in", "out"))
 	balancer, err := assignor.New(assignor.Config{
 		Instance: "one", Topology: []assignor.SubTopology{{Topics: topics, Partitions: 1}},
 	})
 	require.NoError(t, err)
-	c, err := New(Config{
+	cfg := Config{
 		Context: t.Context(), Common: []kgo.Opt{kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(50 * time.Millisecond)},
 		Group: "app", Instance: "one.0", Balancer: balancer, Topics: topics, Catalog: catalog, Transactional: true,
+		Brokers:        capabilities(t, kafkatest.NewClient(t, addrs)),
 		SessionTimeout: 10 * time.Second, TransactionTimeout: 30 * time.Second, FetchMaxBytes: 1 << 20, BufferBytes: 8 << 20,
-		Assigned: assigned, Blocked: func() {},
-	})
+		Assigned: func(map[string][]int32) {}, Blocked: func() {},
+	}
+	adjust(&cfg)
+	c, err := New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	require.NoError(t, c.Init(context.Background()))

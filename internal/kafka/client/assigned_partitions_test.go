@@ -91,8 +91,10 @@ func TestUnknownTopicIDDoesNotBlockFetching(t *testing.T) {
 // The newest OffsetFetch version is used if the brokers no longer support version 6.
 func TestVersionOfOffsetFetch(t *testing.T) {
 	for oldest, want := range map[int16]int16{1: 6, 6: 6, 7: offsetFetchOf(t, kversion.Stable())} {
-		cfg := Config{OffsetFetch: oldest}
-		require.Equal(t, want, offsetFetchOf(t, cfg.versions()), oldest)
+		brokers := Capabilities{allowed: kversion.Stable(), brokers: map[kmsg.Key]kmsg.ApiVersionsResponseApiKey{
+			kmsg.OffsetFetch: {MinVersion: oldest},
+		}}
+		require.Equal(t, want, offsetFetchOf(t, brokers.workerVersions(TxnV2)), oldest)
 	}
 }
 

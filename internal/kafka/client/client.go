@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/assignor"
@@ -27,13 +26,13 @@ type Config struct {
 	Balancer *assignor.Balancer
 	Topics   []string // topics to consume
 	Catalog  *Catalog
+	Brokers  *Capabilities
 
 	Transactional      bool
 	SessionTimeout     time.Duration
 	TransactionTimeout time.Duration
 	FetchMaxBytes      int32                    // per partition
 	BufferBytes        int64                    // size of the fetch buffer and of the produce buffer
-	OffsetFetch        int16                    // lowest OffsetFetch version that the brokers support
 	Assigned           func(map[string][]int32) // called before fetching begins
 	Blocked            func()                   // called when a rebalance is waiting for the worker
 }
@@ -49,33 +48,22 @@ type Client struct {
 
 	parts *assignment
 
-	offsetCommits unanswered
-	commitInDoubt bool // see ErrUnansweredCommit
+	protocol TxnProtocol // fixed for the life of the client
+	requests requestCounts
+	unusable error // see ErrUnusable
 }
 
 // New creates a client, which immediately starts joining the group.
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment()}
-	c.offsetCommits.key = kmsg.OffsetCommit
+	c.protocol = cfg.Brokers.TxnProtocol()
 	c.out.init(c)
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
+	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests)}
 	var err error
-	c.kgo, err = kgo.NewClient(slices.Concat(c.options(life), []kgo.Opt{kgo.MaxVersions(cfg.versions())}, cfg.Last)...)
+	c.kgo, err = kgo.NewClient(slices.Concat(c.options(life), cfg.Last, protocol)...)
 	return c, err
-}
-
-// versions caps OffsetFetch at version 6 if the brokers still support it. franz-go fetches the committed offsets of all
-// newly assigned partitions in one request and consumes none until it returns, although the worker sets its own
-// positions. Newer versions block while any offset is in an open transaction, and omit topics whose IDs a broker does
-// not know yet.
-func (cfg *Config) versions() *kversion.Versions {
-	const neverWaits = 6
-	v := kversion.Stable()
-	if cfg.OffsetFetch <= neverWaits {
-		v.SetMaxKeyVersion(int16(kmsg.OffsetFetch), neverWaits)
-	}
-	return v
 }
 
 // Init initializes the transactional producer. This fences the previous producer with the same ID and ends its open

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -87,6 +86,11 @@ func (f Fence) allowed() (member string, generation int32, err error) {
 
 // txnCommit adds offsets to the open transaction. Unlike franz-go's commit, it works while a join is pending.
 func (c *Client) txnCommit(ctx context.Context, offsets []checkpoint.Offset, member string, generation int32) error {
+	if c.protocol == TxnV1 { // otherwise the transaction would commit without the offsets
+		if err := c.addOffsets(ctx); err != nil {
+			return fmt.Errorf("cannot add consumer group %s to the transaction: %w", c.cfg.Group, err)
+		}
+	}
 	id, epoch, err := c.kgo.ProducerID(ctx)
 	if err != nil {
 		return err
@@ -110,6 +114,10 @@ func (c *Client) txnCommit(ctx context.Context, offsets []checkpoint.Offset, mem
 		t.Partitions = append(t.Partitions, p)
 	}
 	resp, err := req.RequestWith(ctx, c.kgo)
+	if c.protocol == TxnV1 && (err != nil || c.requests.unanswered(kmsg.TxnOffsetCommit) > 0) {
+		c.unusable = errLateTxnOffsetCommit
+		err = errors.Join(err, c.unusable)
+	}
 	if err != nil {
 		return err
 	}
@@ -143,8 +151,9 @@ func (c *Client) plainCommit(ctx context.Context, offsets []checkpoint.Offset, m
 		t.Partitions = append(t.Partitions, p)
 	}
 	resp, err := req.RequestWith(ctx, c.kgo)
-	// A request that was canceled may not have been counted yet.
-	c.commitInDoubt = err != nil || c.offsetCommits.count.Load() > 0
+	if err != nil || c.requests.unanswered(kmsg.OffsetCommit) > 0 { // a canceled request may not have been counted yet
+		c.unusable = errLateOffsetCommit
+	}
 	if err != nil {
 		return err
 	}
@@ -156,43 +165,4 @@ func (c *Client) plainCommit(ctx context.Context, offsets []checkpoint.Offset, m
 		}
 	}
 	return nil
-}
-
-// End implements checkpoint.Log.
-func (c *Client) End(ctx context.Context) error {
-	if !c.out.open {
-		return nil
-	}
-	if c.cfg.Transactional {
-		if err := c.kgo.EndTransaction(ctx, kgo.TryCommit); err != nil {
-			return err
-		}
-	}
-	c.out.committed()
-	c.out.reset()
-	return nil
-}
-
-// Abort discards buffered records and aborts the transaction. After an error the client must be replaced; Init on the
-// new client resolves the transaction.
-func (c *Client) Abort(ctx context.Context) error {
-	if !c.out.open {
-		return nil
-	}
-	if c.out.adder.begun() {
-		c.out.adder.reset()
-		c.out.release() // without a produce call, franz-go would not send EndTxn
-	}
-	err := c.kgo.AbortBufferedRecords(ctx)
-	if c.cfg.Transactional {
-		err = errors.Join(err, c.kgo.EndTransaction(ctx, kgo.TryAbort))
-		// After a fatal producer error, EndTransaction does nothing and returns nil, so the transaction may still be
-		// open.
-		_, _, failed := c.kgo.ProducerID(ctx)
-		err = errors.Join(err, failed)
-	}
-	if err == nil {
-		c.out.reset()
-	}
-	return err
 }

@@ -40,6 +40,8 @@ type output struct {
 	trackers map[*flow.Topic][]*tracker // by partition
 	tracked  map[string][]*tracker      // the same trackers by topic name
 
+	requestsBefore int64 // txnRequests written before the transaction began
+
 	hold  produceBuffer
 	adder partitionAdder
 
@@ -140,7 +142,11 @@ func (o *output) copy(b []byte) []byte {
 }
 
 func (o *output) begin() {
-	o.open = true
+	o.open, o.requestsBefore = true, o.c.requests.written(txnRequests...)
+	if err := o.c.unusable; err != nil {
+		o.fail(err)
+		return
+	}
 	if o.c.cfg.Transactional {
 		if err := o.c.kgo.BeginTransaction(); err != nil {
 			o.fail(fmt.Errorf("cannot begin a transaction: %w", err))

@@ -1,8 +1,8 @@
 package client
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -10,68 +10,54 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// unanswered is a client hook that counts the requests of one type that were written and got no response. Such a request
-// may still reach the broker at any time. Returned errors do not reveal it: franz-go resends it and reports success.
-type unanswered struct {
-	key   kmsg.Key
-	count atomic.Int64
+// requestCounts is a client hook that counts requests and responses by type. A request without a response may still reach
+// the broker at any time. Returned errors do not reveal it: franz-go resends it and reports success.
+type requestCounts struct {
+	byKey [kmsg.MaxKey + 1]struct{ written, unanswered atomic.Int64 }
 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
-func (u *unanswered) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if kmsg.Key(key) == u.key {
-		u.count.Add(1)
-	}
+func (r *requestCounts) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	r.byKey[key].written.Add(1)
+	r.byKey[key].unanswered.Add(1)
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
-func (u *unanswered) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if kmsg.Key(key) == u.key && err == nil {
-		u.count.Add(-1)
+func (r *requestCounts) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if err == nil {
+		r.byKey[key].unanswered.Add(-1)
 	}
 }
 
-// ErrUnansweredCommit means that a client must be replaced before anything more is committed. No producer epoch fences
-// a plain OffsetCommit, so a late one would move offsets back. A new client gets a new member ID, which does fence it.
-var ErrUnansweredCommit = errors.New("an OffsetCommit request got no response and may still arrive; the worker must rejoin the " +
-	"consumer group so that the broker rejects the late request")
-
-// Usable returns ErrUnansweredCommit if the client must be replaced, and nil otherwise.
-func (c *Client) Usable() error {
-	if c.commitInDoubt {
-		return ErrUnansweredCommit
+func (r *requestCounts) written(keys ...kmsg.Key) (n int64) {
+	for _, key := range keys {
+		n += r.byKey[key].written.Load()
 	}
-	return nil
+	return n
 }
 
-// ErrUnansweredEndTxn means that a producer must be replaced before it begins another transaction.
-var ErrUnansweredEndTxn = errors.New("an EndTxn request got no response; if it reaches the broker late, " +
-	"it could commit or abort the next transaction")
-
-// A TxnGuard protects a transactional producer against late EndTxn requests on brokers without transaction.version 2,
-// where successive transactions share a producer epoch. It must be registered with kgo.WithHooks.
-type TxnGuard struct {
-	unanswered
-
-	// As of the beginning of the previous transaction.
-	id     int64
-	epoch  int16
-	before int64 // unanswered requests
+func (r *requestCounts) unanswered(keys ...kmsg.Key) (n int64) {
+	for _, key := range keys {
+		n += r.byKey[key].unanswered.Load()
+	}
+	return n
 }
 
-// NewTxnGuard returns a guard for one producer.
-func NewTxnGuard() *TxnGuard { return &TxnGuard{unanswered: unanswered{key: kmsg.EndTxn}} }
+// ErrUnusable means that a client must be replaced before anything more is produced or committed, because one of its
+// requests may still reach a broker. The new client's member ID and producer epoch make the broker reject that request.
+var ErrUnusable = errors.New("a new Kafka client must fence requests that may still arrive")
 
-// Begin begins a transaction, unless an EndTxn request of the same epoch may still arrive.
-func (g *TxnGuard) Begin(ctx context.Context, producer *kgo.Client) error {
-	id, epoch, err := producer.ProducerID(ctx)
-	if err != nil {
-		return err
-	}
-	count := g.count.Load()
-	if count > g.before && id == g.id && epoch == g.epoch {
-		return ErrUnansweredEndTxn
-	}
-	g.id, g.epoch, g.before = id, epoch, count
-	return producer.BeginTransaction()
-}
+// The reasons for ErrUnusable.
+var (
+	// No producer epoch fences a plain OffsetCommit, so a late one would move offsets back.
+	errLateOffsetCommit = fmt.Errorf("an OffsetCommit request got no response; %w", ErrUnusable)
+	// TxnOffsetCommit has no sequence number, so a late one would overwrite the offsets of the next transaction.
+	errLateTxnOffsetCommit = fmt.Errorf("a TxnOffsetCommit request got no response; %w", ErrUnusable)
+	// A late EndTxn would commit or abort the next transaction.
+	errLateEndTxn  = fmt.Errorf("an EndTxn request failed or had to be resent; %w", ErrUnusable)
+	errEpochBumped = fmt.Errorf("a transaction with unanswered requests was aborted; %w", ErrUnusable)
+	errNoEpochBump = fmt.Errorf("the brokers no longer use transaction.version 2; %w", ErrUnusable)
+)
+
+// Usable returns an error that wraps ErrUnusable if the client must be replaced, and nil otherwise.
+func (c *Client) Usable() error { return c.unusable }

@@ -78,12 +78,12 @@ type Engine struct {
 	openSlots chan struct{} // semaphore that limits concurrent task opens
 
 	// Set once by prepare, before any worker starts.
-	client      *kgo.Client  // for metadata and admin requests
-	admin       *kadm.Client // wraps client
-	catalog     *client.Catalog
-	offsetFetch int16 // oldest OffsetFetch version that the brokers support
-	metrics     *metrics.App
-	orphans     *txn.OrphanFencer // nil without exactly-once
+	client  *kgo.Client  // for metadata and admin requests
+	admin   *kadm.Client // wraps client
+	catalog *client.Catalog
+	brokers *client.Capabilities
+	metrics *metrics.App
+	orphans *txn.OrphanFencer // nil without exactly-once
 
 	// Replaced by the goroutine of Run between rounds, and read-only during a round.
 	topicManager *topics.Manager

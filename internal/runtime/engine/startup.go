@@ -143,14 +143,7 @@ func (e *Engine) clientOptions() []kgo.Opt {
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 
-// Minimum supported broker versions, which correspond to Kafka 4.0.
-const (
-	minTxnOffsetCommitVersion = 5
-	minTransactionVersion     = 2
-)
-
-// checkBrokers connects to the cluster and rejects brokers that are too old. Exactly-once requires transaction.version
-// 2 (KIP-890), which prevents a delayed request of one transaction from ending the next.
+// checkBrokers connects to the cluster, checks that it supports the required requests, and selects the transaction protocol.
 func (e *Engine) checkBrokers(ctx context.Context, conn *connector) error {
 	e.health.connecting.Store(true) // the connector logs connection errors itself
 	resp, err := conn.connect(ctx)
@@ -158,24 +151,13 @@ func (e *Engine) checkBrokers(ctx context.Context, conn *connector) error {
 	if err != nil {
 		return err
 	}
-	commit := int16(-1)
-	for _, k := range resp.ApiKeys {
-		switch kmsg.Key(k.ApiKey) {
-		case kmsg.TxnOffsetCommit:
-			commit = k.MaxVersion
-		case kmsg.OffsetFetch:
-			e.offsetFetch = k.MinVersion
-		}
+	e.brokers = client.NewCapabilities(e.client, resp)
+	if err := e.brokers.Check(e.cfg.ExactlyOnce); err != nil || !e.cfg.ExactlyOnce {
+		return err
 	}
-	version := int16(0)
-	for _, f := range resp.FinalizedFeatures {
-		if f.Name == "transaction.version" {
-			version = f.MaxVersionLevel
-		}
-	}
-	if commit < minTxnOffsetCommitVersion || e.cfg.ExactlyOnce && version < minTransactionVersion {
-		return fmt.Errorf("the brokers are too old: Kafka 4.0 or newer is needed, with transaction.version %d (it is %d; "+
-			"kafka-features.sh upgrade --feature transaction.version=2) for exactly-once", minTransactionVersion, version)
+	e.cfg.Log.Info("selected the transaction protocol", "protocol", e.brokers.TxnProtocol())
+	if warning := e.brokers.TxnWarning(); warning != "" {
+		e.cfg.Log.Warn(warning)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
-			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), OffsetFetch: e.offsetFetch,
+			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), Brokers: e.brokers,
 		},
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
 		CacheBytes: cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),

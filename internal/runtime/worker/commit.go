@@ -178,6 +178,9 @@ func (w *Worker) abortAndReopen(ctx context.Context) error {
 	if err := w.session.client.Abort(actx); err != nil {
 		return &rebuildError{err}
 	}
+	if err := w.session.client.Usable(); err != nil {
+		return &rebuildError{err}
+	}
 	w.resetInterval()
 	w.tasks.invalidate()
 	if err := w.tasks.reconcile(ctx); err != nil {

@@ -21,7 +21,7 @@ func isRetryable(err error) bool {
 		return true
 	case errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.RebalanceInProgress):
 		return true
-	case flow.IsTransient(err), errors.Is(err, client.ErrUnansweredCommit):
+	case flow.IsTransient(err), errors.Is(err, client.ErrUnusable):
 		return true
 	case errors.Is(err, restore.ErrStartAdvanced), errors.Is(err, restore.ErrTruncated):
 		return true
