@@ -90,7 +90,7 @@ func (a *Actor) Close(ctx context.Context, l *Letter, records ...*kgo.Record) er
 	return nil
 }
 
-// Commit writes the marks and records of all pending Close calls in one transaction.
+// Commit writes the marks and records of all pending Close calls in one transaction. After an error, only End may be called.
 func (a *Actor) Commit(ctx context.Context) error {
 	if a.count == 0 {
 		return nil
@@ -104,12 +104,10 @@ func (a *Actor) Commit(ctx context.Context) error {
 		return fmt.Errorf("topic %s: cannot begin a transaction; run the command again for the remaining dead letters: %w", a.Name, err)
 	}
 	err := a.producer.ProduceSync(ctx, a.batch...).FirstErr()
-	end := kgo.TryCommit
-	if err != nil {
-		end = kgo.TryAbort
-	}
-	if eerr := a.producer.EndTransaction(ctx, end); eerr != nil {
-		err = errors.Join(err, eerr)
+	if err == nil {
+		err = a.producer.EndTransaction(ctx, kgo.TryCommit)
+	} else {
+		err = errors.Join(err, clients.AbortByEpochBump(ctx, a.producer))
 	}
 	switch {
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
