@@ -91,6 +91,9 @@ func (c cell) String() string {
 	return fmt.Sprintf("%s-%s-%s-%s", c.phase, c.key.Name(), c.kind, c.load)
 }
 
+// perRow is the number of cells in a row.
+var perRow = 2 * len(faultnet.Kinds)
+
 func allCells() (cells []cell) {
 	for _, r := range rows {
 		for _, kind := range faultnet.Kinds {

@@ -4,8 +4,10 @@
 //
 // A cell fails if its fault did not fire, or if a running instance sends a request type that the matrix does not list.
 //
+// The matrix runs under both transaction protocols, and while transaction.version is raised from 0 to 2.
+//
 //	WEIR_TESTS=thorough go test ./internal/test/faultmatrix -run Embedded           # all cells, in simulated time
-//	WEIR_TESTS=thorough go test ./internal/test/faultmatrix -run Kafka -timeout 2h  # all cells, on three real brokers
+//	WEIR_TESTS=thorough go test ./internal/test/faultmatrix -run Kafka -timeout 4h  # all cells, on three real brokers of each version
 //	go test ./internal/test/faultmatrix -run Embedded/commit-OffsetCommit-late      # cells by name
 //	go run ./internal/test/sim/mistakes -matrix                                # bugs that the matrix must find
 package faultmatrix

@@ -18,12 +18,12 @@ func TestSourceGrowthEmbedded(t *testing.T) {
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		for _, kind := range []faultnet.Kind{noFault, faultnet.Rejected, faultnet.Lost} {
 			t.Run(fmt.Sprint(guarantee, "-", kind), func(t *testing.T) {
-				simulate(t, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, guarantee: guarantee}, kind) })
+				simulate(t, v2, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, guarantee: guarantee}, kind) })
 			})
 		}
 	}
 	t.Run("pattern", func(t *testing.T) {
-		simulate(t, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, byPattern: true}, noFault) })
+		simulate(t, v2, func(brokers cluster) error { return runGrowth(&run{cluster: brokers, byPattern: true}, noFault) })
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
-	"golang.org/x/sync/errgroup"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/kafka/embedded"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -28,6 +28,7 @@ var essential = []string{
 	"commit-TxnOffsetCommit-late-sparse",
 	"commit-Produce-late-sparse",
 	"commit-EndTxn-no-response-steady",
+	"commit-EndTxn-late-steady",
 	"rebalance-InitProducerID-late-sparse",
 	"replay-Fetch-rejected-sparse",
 }
@@ -37,50 +38,20 @@ func runsAll() bool {
 	return kafkatest.Thorough || strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 }
 
-func TestMatrixEmbedded(t *testing.T) {
-	cells := allCells()
-	perRow := len(cells) / len(rows)
-	columns := tier.Size(1, perRow)
-	for i, c := range cells {
+func TestMatrixEmbedded(t *testing.T)         { runEmbedded(t, v2, tier.Size(1, perRow)) }
+func TestMatrixEmbeddedV1(t *testing.T)       { runEmbedded(t, v1, tier.Size(0, perRow)) }
+func TestMatrixEmbeddedUpgraded(t *testing.T) { runEmbedded(t, upgraded, tier.Size(0, 1)) }
+
+// runEmbedded runs the essential cells, and the given number of cells of each row.
+func runEmbedded(t *testing.T, s setup, columns int) {
+	for i, c := range allCells() {
 		onDiagonal := (i-i/perRow)%perRow < columns // each row begins at another column
-		if runsAll() || onDiagonal || slices.Contains(essential, c.String()) {
+		if s.includes(c) && (runsAll() || onDiagonal || slices.Contains(essential, c.String())) {
 			t.Run(c.String(), func(t *testing.T) {
-				simulate(t, func(brokers cluster) error { return runCell(brokers, c) })
+				simulate(t, s, func(brokers cluster) error { return runCell(brokers, c) })
 			})
 		}
 	}
-}
-
-func TestMatrixKafka(t *testing.T) {
-	addrs := kafkatest.StartCluster(t, 3).Addrs()
-	runOnKafka(t, addrs)
-	t.Run("source-growth", func(t *testing.T) {
-		if err := runGrowth(&run{cluster: cluster{addrs: addrs}}, noFault); err != nil {
-			t.Errorf("\nwrong: %v", err)
-		}
-	})
-}
-
-// runOnKafka runs cells concurrently, since they mostly wait. Each has its own topics, group and connections.
-func runOnKafka(t *testing.T, addrs []string) {
-	var running errgroup.Group
-	running.SetLimit(4)
-	for _, c := range allCells() {
-		// Exhausting an epoch takes 32,000 replicated writes, so real brokers get only the hardest of those cells.
-		slow := c.phase == overflow && c.String() != "overflow-EndTxn-no-response-sparse"
-		if slow || !runsAll() && !slices.Contains(essential, c.String()) {
-			continue
-		}
-		running.Go(func() error {
-			t.Run(c.String(), func(t *testing.T) {
-				if err := runCell(cluster{addrs: addrs}, c); err != nil {
-					t.Errorf("\nwrong: %v", err)
-				}
-			})
-			return nil
-		})
-	}
-	_ = running.Wait()
 }
 
 // stallTimeout is the real time after which a simulated clock that has not advanced counts as stalled.
@@ -88,7 +59,7 @@ const stallTimeout = 10 * time.Second
 
 // simulate runs a test on three embedded brokers in simulated time. That clock stalls if a goroutine waits for a mutex whose
 // holder waits for a timer, which franz-go can do while it retries. The test is then repeated in real time.
-func simulate(t *testing.T, test func(cluster) error) {
+func simulate(t *testing.T, s setup, test func(cluster) error) {
 	var ticks atomic.Int64
 	result := make(chan error, 1)
 	go func() {
@@ -106,7 +77,7 @@ func simulate(t *testing.T, test func(cluster) error) {
 					ticks.Add(1)
 				}
 			}()
-			err = onEmbedded(test)
+			err = onEmbedded(s, test)
 			cancel()
 			<-time.After(time.Minute) // closed clients finish in the background
 		})
@@ -119,7 +90,7 @@ func simulate(t *testing.T, test func(cluster) error) {
 		case <-time.After(stallTimeout):
 			if ticks.Load() == last {
 				t.Log("simulated time stalled; repeating in real time")
-				err, done = onEmbedded(test), true
+				err, done = onEmbedded(s, test), true
 			}
 			last = ticks.Load()
 		}
@@ -129,12 +100,22 @@ func simulate(t *testing.T, test func(cluster) error) {
 	}
 }
 
-func onEmbedded(test func(cluster) error) error {
+func onEmbedded(s setup, test func(cluster) error) error {
 	var network kfake.VirtualNetwork
-	brokers, err := embedded.Start(kfake.NumBrokers(3), kfake.Ports(9092, 9093, 9094), kfake.ListenFn(network.Listen))
+	opts := []kfake.Opt{kfake.NumBrokers(3), kfake.Ports(9092, 9093, 9094), kfake.ListenFn(network.Listen)}
+	if s == v1 {
+		opts = append(opts, kfake.MaxVersions(kversion.V3_9_0()))
+	}
+	brokers, err := embedded.Start(opts...)
 	if err != nil {
 		return err
 	}
 	defer brokers.Close()
-	return test(cluster{addrs: brokers.ListenAddrs(), dial: network.DialContext, embedded: brokers})
+	c := cluster{addrs: brokers.ListenAddrs(), dial: network.DialContext, embedded: brokers, setup: s, upgrade: upgradeNow}
+	if s == upgraded {
+		if err := c.downgrade(); err != nil {
+			return err
+		}
+	}
+	return test(c)
 }

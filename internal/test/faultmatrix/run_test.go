@@ -26,6 +26,8 @@ type cluster struct {
 	addrs    []string
 	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil for TCP
 	embedded *kfake.Cluster                                                       // nil for real brokers
+	setup    setup
+	upgrade  func(context.Context, *kgo.Client) error // raises transaction.version, in the upgraded setup
 }
 
 // A run is one execution of a scenario.
@@ -50,6 +52,8 @@ type run struct {
 	admin      *kadm.Client
 	disks      map[string]*vfs.MemFS
 	stopFeeder func()
+
+	endedByV1, endedByV2 atomic.Bool // an EndTxn request of that protocol was sent
 
 	mu     sync.Mutex
 	inputs map[string][]string // values of the counted records, by key
@@ -91,11 +95,11 @@ func (r *run) execute(scenario func()) error {
 	return nil
 }
 
-func (r *run) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
-	if r.dial != nil {
-		opts = append(opts, kgo.Dialer(r.dial))
+func (c cluster) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	if c.dial != nil {
+		opts = append(opts, kgo.Dialer(c.dial))
 	}
-	return kgo.NewClient(append(opts, kgo.SeedBrokers(r.addrs...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+	return kgo.NewClient(append(opts, kgo.SeedBrokers(c.addrs...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.DisableClientMetrics())...)
 }
 

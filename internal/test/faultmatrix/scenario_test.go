@@ -33,6 +33,11 @@ func (r *run) scenario() {
 	r.during(func() { first = r.start("first") }, firstStart)
 	if r.phase != firstStart { // further commits would overwrite a late initial offset
 		r.process(0, "a", counted)
+	}
+	if r.setup == upgraded { // the first instance keeps the original protocol until it restarts; the second uses the new one
+		r.must(r.upgrade(r.ctx, r.client))
+	}
+	if r.phase != firstStart {
 		r.process(0, "a", counted)
 		r.during(func() {
 			r.process(1, "b", counted)
@@ -63,6 +68,7 @@ func (r *run) scenario() {
 	r.drain()
 	r.stop(first)
 	r.verify()
+	r.verifyProtocols()
 }
 
 func (r *run) processBoth() {
@@ -93,6 +99,7 @@ func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 	if !seen.started {
 		return nil
 	}
+	r.observeProtocol(req)
 	if !isListed(key) && !r.byPattern { // a pattern source repeats the startup requests when its topics change
 		r.fail(fmt.Errorf("instance %s sent %s, which the matrix does not list: add a row for it", i.name, key.Name()))
 	}

@@ -1,0 +1,93 @@
+package faultmatrix
+
+import (
+	"context"
+	"flag"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+var (
+	kafka3 = flag.String("kafka3", "3.9.2", "Kafka version of TestMatrixKafka3")
+	atOnce = flag.Int("cells", 4, "number of cells that run concurrently on real brokers; they mostly wait")
+)
+
+func TestMatrixKafka(t *testing.T) {
+	brokers := cluster{addrs: kafkatest.StartCluster(t, 3).Addrs(), setup: v2}
+	runOnKafka(t, brokers)
+	t.Run("source-growth", func(t *testing.T) {
+		if err := runGrowth(&run{cluster: brokers}, noFault); err != nil {
+			t.Errorf("\nwrong: %v", err)
+		}
+	})
+}
+
+func TestMatrixKafka3(t *testing.T) {
+	runOnKafka(t, cluster{addrs: kafkatest.StartCluster(t, 3, kafkatest.Version(*kafka3)).Addrs(), setup: v1})
+}
+
+// The feature level belongs to the cluster, so cells run in batches that share one upgrade.
+func TestMatrixKafkaUpgraded(t *testing.T) {
+	if !runsAll() {
+		t.Skip("set WEIR_TESTS=thorough; TestMatrixEmbeddedUpgraded runs the same scenario")
+	}
+	brokers := cluster{addrs: kafkatest.StartCluster(t, 3).Addrs(), setup: upgraded}
+	for batch := range slices.Chunk(cellsForKafka(upgraded), *atOnce) {
+		require.NoError(t, brokers.downgrade())
+		var arrived, running sync.WaitGroup
+		arrived.Add(len(batch))
+		var once sync.Once
+		var err error
+		for _, c := range batch {
+			running.Go(func() {
+				arrive := sync.OnceFunc(arrived.Done)
+				defer arrive() // the cell may fail early or be filtered out
+				brokers := brokers
+				brokers.upgrade = func(ctx context.Context, client *kgo.Client) error {
+					arrive()
+					arrived.Wait()
+					once.Do(func() { err = upgradeNow(ctx, client) })
+					return err
+				}
+				runSubtest(t, brokers, c)
+			})
+		}
+		running.Wait()
+	}
+}
+
+// runOnKafka runs cells concurrently. Each has its own topics, group and connections.
+func runOnKafka(t *testing.T, brokers cluster) {
+	var running errgroup.Group
+	running.SetLimit(*atOnce)
+	for _, c := range cellsForKafka(brokers.setup) {
+		running.Go(func() error {
+			runSubtest(t, brokers, c)
+			return nil
+		})
+	}
+	_ = running.Wait()
+}
+
+func cellsForKafka(s setup) []cell {
+	return slices.DeleteFunc(allCells(), func(c cell) bool {
+		// Exhausting an epoch takes 32,000 replicated writes, so real brokers get only the hardest of those cells.
+		slow := c.phase == overflow && c.String() != "overflow-EndTxn-no-response-sparse"
+		return slow || !s.includes(c) || !runsAll() && !slices.Contains(essential, c.String())
+	})
+}
+
+func runSubtest(t *testing.T, brokers cluster, c cell) {
+	t.Run(c.String(), func(t *testing.T) {
+		if err := runCell(brokers, c); err != nil {
+			t.Errorf("\nwrong: %v", err)
+		}
+	})
+}
