@@ -38,6 +38,9 @@ type settings struct {
 	restore bool   // run the restore benchmark
 	limits  bool   // run the memory limit benchmark
 	tuning  clientTuning
+
+	kafka              string // broker version
+	transactionVersion int    // -1 keeps the default
 }
 
 // defaultRecords is the default of -n.
@@ -65,6 +68,9 @@ func main() {
 	flag.BoolVar(&s.restore, "restore", false, "measure state restore time; -n sets the row count (default 10 million)")
 	flag.BoolVar(&s.limits, "limits", false, "measure memory use under several memory limits, with 1 and 10 million live keys")
 	flag.StringVar(&s.profile, "cpuprofile", "", "directory for CPU profiles of Weir's runs")
+	flag.StringVar(&s.kafka, "kafka", "", "Kafka `version` of the broker, such as 3.9.2")
+	flag.IntVar(&s.transactionVersion, "transaction-version", -1, "transaction.version `level` of a Kafka 4 broker; below 2 selects "+
+		"the original transaction protocol")
 	s.tuning.register(flag.CommandLine)
 	flag.Parse()
 	if s.curves != "" || s.latency || s.restore || s.limits {
@@ -103,7 +109,7 @@ func benchmark(ctx context.Context, s settings) error {
 			return err
 		}
 	}
-	opts := []kafkatest.Option{kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000")}
+	opts := []kafkatest.Option{kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000"), kafkatest.Version(s.kafka)}
 	if s.curves != "" { // let all instances join the first rebalance
 		opts = append(opts, kafkatest.Set("group.initial.rebalance.delay.ms=3000"))
 	}
@@ -117,6 +123,11 @@ func benchmark(ctx context.Context, s settings) error {
 		return err
 	}
 	defer b.close()
+	if s.transactionVersion >= 0 {
+		if err := kafkatest.SetTransactionVersion(ctx, b.client, int16(s.transactionVersion)); err != nil {
+			return err
+		}
+	}
 	if s.curves != "" {
 		return b.drawCurves(ctx)
 	}

@@ -4,29 +4,32 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/chaos/process"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// kafkaVersion is the latest release whose guarantees hold under these faults. 4.3.0 and 4.4.0 can lose transaction
+// defaultKafka is the latest release whose guarantees hold under these faults. 4.3.0 and 4.4.0 can lose transaction
 // markers when a killed or paused broker leaves partitions briefly leaderless (KAFKA-20734). All other tests run on
 // 4.4.
-const kafkaVersion = "4.2.2"
+const defaultKafka = "4.2.2"
 
 // lagLimit is replica.lag.time.max.ms. The default of 30 s would exceed the transaction timeout used here.
 const lagLimit = 10 * time.Second
 
 // launchKafka starts the brokers. If from is set, they start with the data that keepKafka saved there.
-func launchKafka(nodes int, from string) (*kafkatest.Cluster, error) {
-	opts := []kafkatest.Option{kafkatest.Version(kafkaVersion)}
+func launchKafka(version string, nodes int, from string) (*kafkatest.Cluster, error) {
+	opts := []kafkatest.Option{kafkatest.Version(version)}
 	if from != "" {
 		var kept []string
 		for n := range nodes {
@@ -39,6 +42,17 @@ func launchKafka(nodes int, from string) (*kafkatest.Cluster, error) {
 	}
 	return kafkatest.LaunchCluster(nodes, append(opts, kafkatest.Severable(),
 		kafkatest.Set(fmt.Sprint("replica.lag.time.max.ms=", lagLimit.Milliseconds())))...)
+}
+
+// setTransactionVersion changes the cluster's transaction.version. It retries, because a broker may be recovering from a fault.
+func (g *harness) setTransactionVersion(ctx context.Context, level int16) error {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(g.kafka.Addrs()...))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	g.report.logf("setting transaction.version to %d", level)
+	return client.Retry(ctx, slog.Default(), func() error { return kafkatest.SetTransactionVersion(ctx, cl, level) })
 }
 
 func keptBroker(dir string, n int) string { return filepath.Join(dir, fmt.Sprint("broker-", n+1)) }

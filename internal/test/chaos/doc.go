@@ -5,7 +5,8 @@
 //	go run ./internal/test/chaos -job smoke -seconds 300 -seed 7
 //
 // With -nodes 3, it also injects controlled shutdowns, network partitions, and leader and coordinator changes. All
-// replicas are back in sync before the next broker fault, so no acknowledged record may be lost.
+// replicas are back in sync before the next broker fault, so no acknowledged record may be lost. -kafka selects the Kafka
+// version, and -upgrade changes the transaction protocol during the run.
 //
 // Each job provides a topology, an input generator and an oracle: views (a table, windows and sessions), smoke (a dozen
 // operators with closed-form results, asynchronous calls, timers), slow (smoke with a delay of 1 to 50 ms per record),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,6 +35,8 @@ type options struct {
 	keep    bool          // keep logs and state after the run
 	from    string        // directory of a saved run to resume
 	nodes   int           // brokers
+	version string        // of Kafka
+	upgrade bool          // raise transaction.version from 0 to 2 during the run
 
 	standbys int             // standby replicas per task
 	seen     map[string]bool // kinds of faults that have happened in any of the jobs
@@ -56,6 +59,8 @@ func main() {
 	f.DurationVar(&o.age, "age", 10*time.Second, "the application's checkpoint age")
 	f.DurationVar(&o.transaction, "transaction", 15*time.Second, "the application's transaction timeout")
 	f.IntVar(&o.nodes, "nodes", 1, "number of brokers; 3 adds controlled shutdowns, network partitions and leader changes")
+	f.StringVar(&o.version, "kafka", defaultKafka, "Kafka version of the brokers")
+	f.BoolVar(&o.upgrade, "upgrade", false, "start with transaction.version 0, and raise it to 2 halfway through each job")
 	f.IntVar(&o.standbys, "standbys", -1, "standby replicas per task; -1 means 1 for odd seeds and 0 for even seeds")
 	f.BoolVar(&o.keep, "keep", false, "keep the directory with logs and state")
 	f.StringVar(&o.from, "from", "", "finish and verify the run saved in this directory, using one instance")
@@ -126,7 +131,7 @@ func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s su
 		_ = os.RemoveAll(dir)
 	}()
 	r.logf("%s: seed %d, %.0f s of faults, %d records, %d standbys", a.Name, o.seed, o.seconds, o.records, o.standbys)
-	kafka, err := launchKafka(o.nodes, o.from)
+	kafka, err := launchKafka(cmp.Or(o.version, defaultKafka), o.nodes, o.from)
 	if err != nil {
 		return s, err
 	}
@@ -174,6 +179,11 @@ func (g *harness) runAndVerify(ctx context.Context, reader *verify.Reader) error
 
 // runWithFaults loads the input, starts the application, injects faults and waits for recovery.
 func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*recovery, error) {
+	if g.upgrade {
+		if err := g.setTransactionVersion(ctx, 0); err != nil {
+			return nil, err
+		}
+	}
 	if err := g.monitor.createTopics(ctx); err != nil {
 		return nil, err
 	}

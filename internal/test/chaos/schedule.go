@@ -50,7 +50,7 @@ func overtime(seconds float64, nodes int) float64 {
 
 // script injects faults until the time is over, every quota is met and, in a long run, every kind has happened; or overtime is over.
 func (g *harness) script(ctx context.Context) error {
-	began := time.Now()
+	began, upgradePending := time.Now(), g.upgrade
 	for n := 1; ; n++ {
 		if len(g.living()) == 0 {
 			if err := g.start(g.instances[0]); err != nil {
@@ -58,6 +58,12 @@ func (g *harness) script(ctx context.Context) error {
 			}
 		}
 		elapsed := time.Since(began).Seconds()
+		if upgradePending && elapsed >= g.seconds/2 {
+			if err := g.setTransactionVersion(ctx, 2); err != nil {
+				return err
+			}
+			upgradePending = false
+		}
 		behind := g.behind(elapsed)
 		if elapsed >= g.seconds && behind == "" && g.rare(g.seen) == nil || elapsed >= g.seconds+overtime(g.seconds, g.nodes) {
 			return nil
