@@ -3,7 +3,9 @@ package acl_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -85,6 +87,36 @@ func TestMissingReportsEachAbsentACL(t *testing.T) {
 	require.ErrorContains(t, err, "Create, Read, Write, DescribeConfigs on topics job-by-word-repartition, job-counts-changelog; ")
 	require.ErrorContains(t, err, "Read on group job; ")
 	require.ErrorContains(t, err, "Write on transactional ids job.one.0, job.one.1.")
+}
+
+// Some brokers accept InitProducerID with any timeout, which would fence the instance that uses the transactional ID.
+func TestMissingSendsNoRequestThatChangesTheCluster(t *testing.T) {
+	c := kafkatest.Fake(t, kfake.SeedTopics(1, "in", "out", "both", "dead"))
+	producer := kafkatest.NewClient(t, c.ListenAddrs(), kgo.TransactionalID(app.IDs[0]))
+	require.NoError(t, producer.BeginTransaction())
+	require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "out"}).FirstErr())
+
+	sent := &requestKeys{}
+	_, _, err := acl.Missing(t.Context(), kafkatest.NewClient(t, c.ListenAddrs(), kgo.WithHooks(sent)), app)
+	require.NoError(t, err)
+	require.Subset(t, []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata, kmsg.Heartbeat, kmsg.DescribeGroups, kmsg.AddOffsetsToTxn}, sent.list())
+
+	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+	require.Len(t, kafkatest.ReadAll(t, c.ListenAddrs(), "out", kgo.ReadCommitted())[0], 1)
+}
+
+// requestKeys is a client hook that records the types of the requests sent.
+type requestKeys struct{ seen sync.Map }
+
+func (r *requestKeys) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	r.seen.Store(kmsg.Key(key), true)
+}
+
+func (r *requestKeys) list() (keys []kmsg.Key) {
+	for key := range r.seen.Range {
+		keys = append(keys, key.(kmsg.Key))
+	}
+	return keys
 }
 
 func TestTopicPatternsUsePrefixedACLs(t *testing.T) {

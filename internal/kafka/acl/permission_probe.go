@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -32,8 +33,9 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Pe
 		topics, topicsErr = topicsLacking(ctx, cl, perms, lacks)
 		return nil
 	})
+	broker := sync.OnceValues(func() (*kgo.Broker, error) { return respondingBroker(ctx, cl) })
 	for i, r := range perms {
-		probe := map[kmsg.ACLResourceType]func(context.Context, *kgo.Client, string) error{
+		probe := map[kmsg.ACLResourceType]func(ctx context.Context, to *kgo.Broker, group, name string) error{
 			kmsg.ACLResourceTypeGroup: probeGroupRead, kmsg.ACLResourceTypeTransactionalId: probeTxnIDWrite,
 		}[r.Kind]
 		if probe == nil {
@@ -41,7 +43,10 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Pe
 		}
 		for _, name := range r.Of {
 			g.Go(func() error {
-				err := probe(ctx, cl, name)
+				to, err := broker()
+				if err == nil {
+					err = probe(ctx, to, app.Name, name)
+				}
 				mu.Lock()
 				defer mu.Unlock()
 				if errors.Is(err, kinds[r.Kind].refusal) {
@@ -69,30 +74,53 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Pe
 	return needed, useful, errors.Join(append(errs, topicsErr)...)
 }
 
-// probeGroupRead checks Read on a group by sending a heartbeat for a nonexistent member.
-func probeGroupRead(ctx context.Context, cl *kgo.Client, group string) error {
-	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group = group
-	resp, err := req.RequestWith(ctx, cl)
-	if err != nil {
-		return err
-	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return err
-	}
-	return nil // any other error means that authorization succeeded
+// respondingBroker returns a broker that is up. Probes need not go to a coordinator, because brokers authorize a request before
+// they check whether they are responsible for it. Looking a coordinator up would make a new cluster create its internal topics.
+func respondingBroker(ctx context.Context, cl *kgo.Client) (*kgo.Broker, error) {
+	answer := cl.RequestSharded(ctx, kmsg.NewPtrApiVersionsRequest())[0] // there is always at least one shard
+	return cl.Broker(int(answer.Meta.NodeID)), answer.Err
 }
 
-// probeTxnIDWrite checks Write on a transactional ID by sending InitProducerId with a zero timeout, which brokers
-// always reject.
-func probeTxnIDWrite(ctx context.Context, cl *kgo.Client, id string) error {
-	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = &id, 0
-	resp, err := req.RequestWith(ctx, cl)
+// probeGroupRead checks Read on a group by sending a heartbeat for a nonexistent member.
+func probeGroupRead(ctx context.Context, to *kgo.Broker, _, group string) error {
+	req := kmsg.NewPtrHeartbeatRequest()
+	req.Group = group
+	resp, err := to.RetriableRequest(ctx, req)
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+	if err := kerr.ErrorForCode(resp.(*kmsg.HeartbeatResponse).ErrorCode); errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return err
+	}
+	// On Kafka, any other error means that authorization succeeded. Other brokers may look for the group first, so also check
+	// Describe, which Read implies.
+	describe := kmsg.NewPtrDescribeGroupsRequest()
+	describe.Groups = []string{group}
+	if resp, err = to.RetriableRequest(ctx, describe); err != nil {
+		return err
+	}
+	for _, g := range resp.(*kmsg.DescribeGroupsResponse).Groups {
+		if g.ErrorCode == kerr.GroupAuthorizationFailed.Code {
+			return kerr.GroupAuthorizationFailed
+		}
+	}
+	return nil
+}
+
+// ProbeProducerID is the producer ID in probes. Brokers assign IDs counting up from 0, so no producer has it.
+const ProbeProducerID = math.MaxInt64
+
+// probeTxnIDWrite checks Write on a transactional ID by sending AddOffsetsToTxn for a nonexistent producer. Unlike InitProducerID,
+// this request cannot bump the epoch, and so cannot fence a running instance, whatever a broker fails to validate.
+func probeTxnIDWrite(ctx context.Context, to *kgo.Broker, group, id string) error {
+	req := kmsg.NewPtrAddOffsetsToTxnRequest()
+	req.TransactionalID, req.Group, req.ProducerID = id, group, ProbeProducerID
+	resp, err := to.RetriableRequest(ctx, req)
+	if err != nil {
+		return err
+	}
+	err = kerr.ErrorForCode(resp.(*kmsg.AddOffsetsToTxnResponse).ErrorCode)
+	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 		return err
 	}
 	return nil
