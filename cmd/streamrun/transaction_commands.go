@@ -58,9 +58,9 @@ transaction.max.timeout.ms.`,
 }
 
 func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, topics []string, all bool) error {
-	listed, err := a.Admin.ListTransactions(ctx, nil, nil)
-	if err != nil {
-		return fmt.Errorf("cannot list transactions: %w", err)
+	listed, partial := txn.List(ctx, a.Admin, txn.ListTimeout, nil, nil)
+	if partial != nil && !errors.Is(partial, txn.ErrPartial) {
+		return partial
 	}
 	var ids []string
 	for _, id := range listed.TransactionalIDs() {
@@ -70,6 +70,7 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 	}
 	var described kadm.DescribedTransactions
 	if len(ids) > 0 { // an empty list would describe all transactions
+		var err error
 		if described, err = a.Admin.DescribeTransactions(ctx, ids...); err != nil {
 			return fmt.Errorf("cannot describe transactions: %w", err)
 		}
@@ -93,13 +94,13 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 		if err := t.Flush(); err != nil {
 			return err
 		}
-	} else {
+	} else if partial == nil {
 		fmt.Fprintln(w, "no open transactions")
 	}
 	if len(topics) == 0 {
-		return nil
+		return partial
 	}
-	return a.listHanging(ctx, w, topics)
+	return errors.Join(partial, a.listHanging(ctx, w, topics))
 }
 
 // listHanging prints the open transactions in topics that no coordinator tracks.

@@ -80,7 +80,8 @@ func open(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet) (f
 	}
 	for _, p := range described.SortedPartitions() {
 		if p.Err != nil {
-			return nil, fmt.Errorf("cannot describe the producers of topic %s, partition %d: %w", p.Topic, p.Partition, p.Err)
+			return nil, fmt.Errorf("cannot describe the producers of topic %s, partition %d: %w", p.Topic, p.Partition,
+				&kadm.ErrAndMessage{Err: p.Err, ErrMessage: p.ErrMessage})
 		}
 	}
 	for _, p := range described.SortedProducers() {
@@ -100,9 +101,13 @@ func checkCoordinators(ctx context.Context, admin *kadm.Client, found []Open) er
 	for _, o := range found {
 		ids[o.Producer] = ""
 	}
-	listed, err := admin.ListTransactions(ctx, slices.Collect(maps.Keys(ids)), nil)
-	if err != nil { // a partial response would make live transactions look lost
-		return fmt.Errorf("cannot list transactions: %w", err)
+	listed, err := List(ctx, admin, ListTimeout, slices.Collect(maps.Keys(ids)), nil)
+	for _, l := range listed {
+		ids[l.ProducerID] = l.TxnID
+	}
+	// A partial listing suffices if it has every producer. Otherwise it would make live transactions look lost.
+	if err != nil && slices.ContainsFunc(found, func(o Open) bool { return ids[o.Producer] == "" }) {
+		return err
 	}
 	if len(listed) == 0 {
 		for i := range found {
@@ -113,9 +118,6 @@ func checkCoordinators(ctx context.Context, admin *kadm.Client, found []Open) er
 	described, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
 	if err != nil {
 		return fmt.Errorf("cannot describe transactions: %w", err)
-	}
-	for _, l := range listed {
-		ids[l.ProducerID] = l.TxnID
 	}
 	for i := range found {
 		o := &found[i]

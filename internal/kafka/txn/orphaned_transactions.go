@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,17 +46,32 @@ func (h *OrphanFencer) AbortOrphans(ctx context.Context) (aborted []string, err 
 		return nil, err
 	}
 	defer h.mu.unlock()
+	// A departed member and a failed broker often coincide, for example in a zone outage. The first round does not let that
+	// broker delay the transactions of the other coordinators. The second gives a slow broker more time.
+	aborted, err = h.abortListed(ctx, firstListTimeout)
+	if !errors.Is(err, ErrPartial) && !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+		return aborted, err
+	}
+	more, err := h.abortListed(ctx, ListTimeout)
+	return append(aborted, more...), err
+}
+
+// firstListTimeout is how long the first round of AbortOrphans waits for all brokers.
+const firstListTimeout = time.Second
+
+// abortListed aborts the orphans on the coordinators that respond within timeout.
+func (h *OrphanFencer) abortListed(ctx context.Context, timeout time.Duration) (aborted []string, _ error) {
 	admin := kadm.NewClient(h.Client)
-	open, err := h.open(ctx, admin)
-	if err != nil {
-		return nil, err
+	open, listErr := h.open(ctx, admin, timeout)
+	if listErr != nil && len(open) == 0 {
+		return nil, listErr
 	}
 	// List members after transactions: a live member joined before it began its transaction, so it cannot be missed.
 	present, err := h.members(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
-	var errs []error
+	errs := []error{listErr}
 	for _, d := range open {
 		if present[d.TxnID] || !h.seen[d.TxnID] && !slices.ContainsFunc(h.Topics, func(t string) bool { return d.Topics[t] != nil }) {
 			continue
@@ -69,29 +85,35 @@ func (h *OrphanFencer) AbortOrphans(ctx context.Context) (aborted []string, err 
 	return aborted, errors.Join(errs...)
 }
 
-// open returns the open transactions whose IDs have the group's prefix.
-func (h *OrphanFencer) open(ctx context.Context, admin *kadm.Client) (open []kadm.DescribedTransaction, err error) {
+// open returns the open transactions whose IDs have the group's prefix. If some brokers fail, it returns those of the others
+// along with the error.
+func (h *OrphanFencer) open(ctx context.Context, admin *kadm.Client, timeout time.Duration) ([]kadm.DescribedTransaction, error) {
 	const ongoing = "Ongoing"
-	listed, err := admin.ListTransactions(ctx, nil, []string{ongoing})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list transactions: %w", err)
-	}
+	listed, listErr := List(ctx, admin, timeout, nil, []string{ongoing})
 	ids := slices.DeleteFunc(listed.TransactionalIDs(), func(id string) bool { return !strings.HasPrefix(id, ID(h.Group, "")) })
 	if len(ids) == 0 {
-		return nil, nil
+		return nil, listErr
 	}
 	described, err := admin.DescribeTransactions(ctx, ids...)
-	if err != nil {
-		return nil, fmt.Errorf("cannot describe transactions: %w", err)
+	var open []kadm.DescribedTransaction
+	for _, d := range described.Sorted() {
+		if d.Err == nil && d.State == ongoing {
+			open = append(open, d)
+		} else if errors.Is(d.Err, kerr.UnsupportedVersion) {
+			err = &kadm.ShardErrors{Name: kmsg.DescribeTransactions.Name(), Errs: []kadm.ShardError{{Err: d.Err}}}
+		}
 	}
-	return slices.DeleteFunc(described.Sorted(), func(d kadm.DescribedTransaction) bool { return d.Err != nil || d.State != ongoing }), nil
+	if err != nil {
+		err = fmt.Errorf("cannot describe transactions: %w", err)
+	}
+	return open, errors.Join(listErr, err)
 }
 
 // members returns the transactional IDs of the current members and adds them to h.seen.
 func (h *OrphanFencer) members(ctx context.Context, admin *kadm.Client) (map[string]bool, error) {
 	described, err := admin.DescribeGroups(ctx, h.Group)
-	if err == nil {
-		err = described[h.Group].Err
+	if g := described[h.Group]; err == nil && g.Err != nil {
+		err = &kadm.ErrAndMessage{Err: g.Err, ErrMessage: g.ErrMessage}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot describe consumer group %s: %w", h.Group, err)
