@@ -23,7 +23,8 @@ func (t *limitChecker) checkLimits(c *flow.Context, to *flow.Topic, key, value [
 	}
 	t.now = c.Task.Now()
 	rejection = to.CheckRecord(key, value, c.Headers, c.Time, t.now)
-	if rejection != nil && mayBeFiredEarly(c) {
+	// A repartition topic has the event time only in the Kafka timestamp, which therefore must not be changed.
+	if rejection != nil && mayBeFiredEarly(c) && !isRepartitionTopic(c, to.Name) {
 		return t.now + min(to.Ahead, 0), nil
 	}
 	return c.Time, rejection
@@ -36,8 +37,11 @@ func mayBeFiredEarly(c *flow.Context) bool {
 		return c.Bounded
 	}
 	r := c.Source
-	return len(r.Headers) > 0 && r.Headers[0].Key == flow.CarriedHeader && strings.HasPrefix(r.Topic, c.Task.App+"-") &&
-		strings.HasSuffix(r.Topic, "-repartition")
+	return len(r.Headers) > 0 && r.Headers[0].Key == flow.CarriedHeader && isRepartitionTopic(c, r.Topic)
+}
+
+func isRepartitionTopic(c *flow.Context, topic string) bool {
+	return strings.HasPrefix(topic, c.Task.App+"-") && strings.HasSuffix(topic, "-repartition")
 }
 
 // rejectOutput applies the error policy to a record that its topic would reject. If a computed result has no store key,

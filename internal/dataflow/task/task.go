@@ -226,7 +226,7 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 	if err != nil {
 		return nil, nil, state.Progress{}, err
 	}
-	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out}
+	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out, clock: t.flow.Now}
 	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Holds[node]))
 	t.ops = append(t.ops, &op{node: n, hold: t.sub.Holds[node], log: log, resumed: resumed})
 	return part, log, resumed.Progress, nil
@@ -289,11 +289,19 @@ type changelog struct {
 	topic     *flow.Topic
 	partition int32
 	out       Output
+	clock     func() int64
+	now       int64 // latest reading of clock
 }
 
-// Append implements state.Changelog.
+// Append implements state.Changelog. Restoration reads event time from the row, never from the Kafka timestamp, so the
+// timestamp can be clamped to the topic's limits.
 func (l *changelog) Append(key string, value []byte, ms int64) {
-	l.out.Send(l.topic, l.partition, flow.View(key), value, max(ms, 0), nil)
+	ms = max(ms, 0)
+	if l.topic.Timed && (l.topic.Behind < math.MaxInt64 || ms-l.now > l.topic.Ahead/2) { // an old reading is safe for Ahead
+		l.now = l.clock()
+		ms = l.topic.Clamp(ms, l.now)
+	}
+	l.out.Send(l.topic, l.partition, flow.View(key), value, ms, nil)
 }
 
 // ahead returns w + hold, saturating: the task watermark at which an operator's input reaches w.
