@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -94,7 +96,7 @@ func (r *reset) run(ctx context.Context, dirs []string) error {
 	if hasOffsets {
 		if r.execute {
 			deleted, err := r.Admin.DeleteGroup(ctx, r.App)
-			if err = errors.Join(err, deleted.Err); err != nil {
+			if err = client.WithMessage(cmp.Or(err, deleted.Err), deleted.ErrMessage); err != nil {
 				return fmt.Errorf("cannot delete the offsets of consumer group %s: %w", r.App, err)
 			}
 		}
@@ -193,7 +195,7 @@ func (r *reset) deleteAll(ctx context.Context, topics []string) error {
 	var errs []error
 	for _, d := range deleted.Sorted() {
 		if d.Err != nil {
-			errs = append(errs, fmt.Errorf("cannot delete topic %s: %w", d.Topic, d.Err))
+			errs = append(errs, fmt.Errorf("cannot delete topic %s: %w", d.Topic, client.WithMessage(d.Err, d.ErrMessage)))
 		}
 	}
 	if len(errs) > 0 {

@@ -4,16 +4,35 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // FindTruncated detects log truncation, as after an unclean leader election, by comparing leader epochs (KIP-320). read
 // holds the consumed offsets with the epoch of the last record; partitions without an epoch are skipped. For each log
 // that diverges before the consumed offset, the result has the divergence offset and the preceding epoch, or -1 if
-// unknown.
+// unknown. On brokers without OffsetForLeaderEpoch, the result is empty.
 func FindTruncated(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
+	truncated, err := compareEpochs(ctx, admin, read)
+	if IsUnsupported(err) {
+		return kadm.Offsets{}, nil
+	}
+	return truncated, err
+}
+
+// FindTruncated is like the function FindTruncated, but warns once if the brokers lack OffsetForLeaderEpoch.
+func (c *Catalog) FindTruncated(ctx context.Context, log *slog.Logger, read kadm.Offsets) (kadm.Offsets, error) {
+	truncated, err := compareEpochs(ctx, c.admin, read)
+	if c.WarnIfUnsupported(log, kmsg.OffsetForLeaderEpoch, err) {
+		return kadm.Offsets{}, nil
+	}
+	return truncated, err
+}
+
+func compareEpochs(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
 	req := kadm.OffsetForLeaderEpochRequest{}
 	read.Each(func(o kadm.Offset) {
 		if o.At > 0 && o.LeaderEpoch >= 0 {

@@ -1,11 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,26 +21,33 @@ import (
 // safe for concurrent use.
 type Catalog struct {
 	admin *kadm.Client
+	limit func(*flow.Topic) // lowers a topic's MaxBytes to what the client may send; see LimitTo
 
-	mu              sync.Mutex
-	topics          map[string]*flow.Topic
-	ids             map[string]kadm.TopicID
-	names           map[kadm.TopicID]string
-	deleteRetention map[string]time.Duration
-	logAppendTime   map[string]bool // topics with message.timestamp.type=LogAppendTime
-	denied          map[string]bool // keyed by operation and topic; see MarkDenied
-	clockSkew       int64           // estimated from rejected timestamps, in ms
+	mu        sync.Mutex
+	topics    map[string]*flow.Topic
+	ids       map[string]kadm.TopicID
+	names     map[kadm.TopicID]string
+	configs   map[string]topicConfigs
+	denied    map[string]bool // keyed by operation and topic; see MarkDenied
+	clockSkew int64           // estimated from rejected timestamps, in ms
+}
+
+// topicConfigs is the outcome of describing one topic.
+type topicConfigs struct {
+	values map[string]string // read-only; omits configs without a value
+	err    error
 }
 
 // NewCatalog returns an empty catalog.
 func NewCatalog(admin *kadm.Client) *Catalog {
 	return &Catalog{
 		admin: admin, topics: map[string]*flow.Topic{}, ids: map[string]kadm.TopicID{}, names: map[kadm.TopicID]string{},
-		deleteRetention: map[string]time.Duration{}, denied: map[string]bool{}, logAppendTime: map[string]bool{},
+		configs: map[string]topicConfigs{}, denied: map[string]bool{}, limit: func(*flow.Topic) {},
 	}
 }
 
-// Load fetches and caches the metadata and configuration of topics. It skips topics that do not exist.
+// Load fetches and caches the metadata and configuration of topics. It skips topics that do not exist. A topic whose
+// configuration the brokers do not provide is cached without limits; Configs returns the reason.
 func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	if len(names) == 0 {
 		return nil
@@ -59,7 +68,7 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	if len(exist) == 0 {
 		return nil
 	}
-	configs, err := c.admin.DescribeTopicConfigs(ctx, exist...)
+	configs, err := c.fetchConfigs(ctx, exist)
 	if err != nil {
 		return fmt.Errorf("cannot read the configuration of topics: %w", err)
 	}
@@ -68,12 +77,46 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	for _, name := range exist {
 		d := details[name]
 		t := &flow.Topic{Name: name, Partitions: int32(len(d.Partitions)), Limits: flow.Unlimited}
-		if r, err := configs.On(name, nil); err == nil {
-			c.describe(t, r.Configs)
+		if configs[name].err == nil || c.configs[name].values == nil || c.ids[name] != d.ID { // otherwise keep what is known
+			c.configs[name] = configs[name]
 		}
+		c.describe(t, c.configs[name].values)
+		c.limit(t)
 		c.topics[name], c.ids[name], c.names[d.ID] = t, d.ID, name
 	}
 	return nil
+}
+
+// fetchConfigs describes topics. Brokers that lack DescribeConfigs yield an error for each topic.
+func (c *Catalog) fetchConfigs(ctx context.Context, names []string) (map[string]topicConfigs, error) {
+	described, err := c.admin.DescribeTopicConfigs(ctx, names...)
+	if err != nil && !IsUnsupported(err) {
+		return nil, err
+	}
+	all := make(map[string]topicConfigs, len(names))
+	for _, name := range names {
+		all[name] = topicConfigs{err: cmp.Or(err, error(kerr.UnknownTopicOrPartition))}
+	}
+	for _, r := range described {
+		got := topicConfigs{err: WithMessage(r.Err, r.ErrMessage)}
+		if got.err == nil {
+			got.values = make(map[string]string, len(r.Configs))
+			for _, kv := range r.Configs {
+				if kv.MaybeValue() != "" {
+					got.values[kv.Key] = *kv.Value
+				}
+			}
+		}
+		all[r.Name] = got
+	}
+	return all, nil
+}
+
+// Configs returns the configs of a cached topic, which the caller must not change, or the reason why they are unknown.
+func (c *Catalog) Configs(name string) (map[string]string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.configs[name].values, c.configs[name].err
 }
 
 // IsMetadataUnavailable reports whether a topic's error in a Metadata response is transient, as during a leader election.
@@ -82,23 +125,21 @@ func IsMetadataUnavailable(err error) bool {
 	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition)
 }
 
-// describe applies a topic's configuration to t and to the catalog. The caller must hold c.mu.
-func (c *Catalog) describe(t *flow.Topic, configs []kadm.Config) {
-	for _, kv := range configs {
-		n, err := strconv.ParseInt(kv.MaybeValue(), 10, 64)
+// describe applies a topic's configuration to t. The caller must hold c.mu.
+func (c *Catalog) describe(t *flow.Topic, configs map[string]string) {
+	for key, value := range configs {
+		n, err := strconv.ParseInt(value, 10, 64)
 		switch {
-		case kv.Key == "max.message.bytes" && err == nil:
-			t.MaxBytes = int32(n)
-		case kv.Key == "message.timestamp.type":
-			c.logAppendTime[t.Name] = kv.MaybeValue() == "LogAppendTime"
-		case kv.Key == "delete.retention.ms" && err == nil:
-			c.deleteRetention[t.Name] = time.Duration(min(n, math.MaxInt64/1_000_000)) * time.Millisecond
-		case kv.Key == "retention.ms" && err == nil && n >= 0:
+		case key == "max.message.bytes" && err == nil:
+			t.MaxBytes = int32(min(n, math.MaxInt32))
+		case key == "retention.ms" && err == nil && n >= 0:
 			t.RetentionMs = max(t.RetentionMs, n)
-		case kv.Key == "retention.ms" && err == nil, kv.Key == "cleanup.policy" && kv.MaybeValue() == "compact":
+		case key == "retention.ms" && err == nil, key == "cleanup.policy" && value == "compact":
 			t.RetentionMs = flow.Forever
+		case strings.HasPrefix(key, "message.timestamp.") && n < 0:
+			continue // no limit; Kafka itself allows no negative value
 		}
-		t.Limits.Read(kv.Key, kv.MaybeValue())
+		t.Limits.Read(key, value)
 	}
 	t.Limits.Narrow(c.clockSkew)
 }
@@ -124,7 +165,7 @@ func (c *Catalog) find(ctx context.Context, name string) (*flow.Topic, error) {
 func (c *Catalog) UsesLogAppendTime(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.logAppendTime[name]
+	return c.configs[name].values["message.timestamp.type"] == "LogAppendTime"
 }
 
 // MarkDenied records that a background operation on a topic failed permanently, for example for lack of an ACL. It
@@ -151,11 +192,31 @@ func (c *Catalog) ID(name string) kadm.TopicID {
 	return c.ids[name]
 }
 
+// Recreated reports whether two IDs that were seen for one topic name belong to different topics. Brokers without topic IDs
+// report zero, and may begin to report IDs after an upgrade.
+func Recreated(was, is kadm.TopicID) bool {
+	return was != is && was != kadm.TopicID{} && is != kadm.TopicID{}
+}
+
 // DeleteRetention returns how long a compacted topic retains tombstones (delete.retention.ms).
 func (c *Catalog) DeleteRetention(name string) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.deleteRetention[name]
+	return ParseDeleteRetention(c.configs[name].values["delete.retention.ms"])
+}
+
+// ParseDeleteRetention interprets a value of delete.retention.ms. Negative means forever, as on Redpanda. If the brokers
+// report no number, Kafka's default is assumed.
+func ParseDeleteRetention(value string) time.Duration {
+	const kafkaDefault, forever = 24 * time.Hour, time.Duration(math.MaxInt64)
+	switch ms, err := strconv.ParseInt(value, 10, 64); {
+	case err != nil:
+		return kafkaDefault
+	case ms < 0 || ms > forever.Milliseconds():
+		return forever
+	default:
+		return time.Duration(ms) * time.Millisecond
+	}
 }
 
 // Name returns name, or looks it up by id if it is empty, as it is in newer protocol versions.
@@ -174,5 +235,7 @@ func (c *Catalog) MaxBytes(topic string) int32 {
 	if t := c.Known(topic); t != nil && t.MaxBytes > 0 {
 		return min(max(t.MaxBytes, least), most)
 	}
-	return byDefault
+	unknown := flow.Topic{Name: topic, MaxBytes: byDefault}
+	c.limit(&unknown)
+	return unknown.MaxBytes
 }

@@ -33,7 +33,7 @@ func (c *Client) PartitionCounts(ctx context.Context, topics []string) (map[stri
 		case t.Topic == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
 		case err != nil:
 			return nil, fmt.Errorf("cannot fetch the partition count of topic %s: %w", *t.Topic, err)
-		case t.TopicID == c.cfg.Catalog.ID(*t.Topic):
+		case !Recreated(c.cfg.Catalog.ID(*t.Topic), t.TopicID):
 			counts[*t.Topic] = int32(len(t.Partitions))
 		}
 	}

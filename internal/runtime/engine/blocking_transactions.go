@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
@@ -81,6 +82,7 @@ func warnOfBlockingTxns(
 ) {
 	holders, err := txn.Holders(ctx, admin, stalled)
 	if err != nil {
+		catalog.WarnIfUnsupported(cfg.Log, kmsg.DescribeProducers, err)
 		if catalog.MarkDenied("DESCRIBE", "transactions") && ctx.Err() == nil {
 			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
 		}

@@ -11,7 +11,8 @@ import (
 
 func (e *Engine) newTopicManager() *topics.Manager {
 	k := &topics.Manager{
-		Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Replication: e.cfg.Replication,
+		Client: e.client, Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log,
+		Replication: e.cfg.Replication, Overrides: e.cfg.InternalTopicConfig,
 		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}
 	if e.local.db != nil {

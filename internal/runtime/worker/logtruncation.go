@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // findTruncated returns the divergence offsets of inputs whose logs were truncated below the committed offset.
@@ -18,7 +17,7 @@ func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]m
 			read.AddOffset(topic, p, o.Offset, o.Epoch)
 		}
 	}
-	return client.FindTruncated(ctx, s.cfg.Admin, read)
+	return s.cfg.Catalog.FindTruncated(ctx, s.cfg.Log, read)
 }
 
 // rewindToDivergence moves at back to the divergence offset, so that the replacement records are processed. It returns

@@ -3,6 +3,8 @@ package worker
 import (
 	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const abortOrphansTimeout = 10 * time.Second
@@ -23,7 +25,7 @@ func (m *taskManager) abortOrphans(ctx context.Context) {
 			m.cfg.Log.Info("aborted the open transactions of departed group members; their uncommitted input will be reprocessed",
 				"transactional_id", aborted)
 		}
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && !m.cfg.Catalog.WarnIfUnsupported(m.cfg.Log, kmsg.ListTransactions, err) {
 			m.cfg.Log.Warn("cannot abort the transactions of departed group members; their tasks may be blocked until the "+
 				"transaction timeout", "error", err)
 		}

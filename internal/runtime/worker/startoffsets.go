@@ -48,7 +48,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			return fmt.Errorf("topic %s, partition %d: cannot list the start and end offsets: %w", in.Topic, id.Partition, err)
 		}
 		topic := s.cfg.Catalog.ID(in.Topic)
-		recreated := at.Offset >= 0 && at.Meta.Partitions > 0 && at.Meta.Topic != topic
+		recreated := at.Offset >= 0 && at.Meta.Partitions > 0 && client.Recreated(at.Meta.Topic, topic)
 		if from, ok := truncated.Lookup(in.Topic, id.Partition); ok && !recreated && s.rewindToDivergence(&at, from, end) {
 			o.needsCommit = true
 		}

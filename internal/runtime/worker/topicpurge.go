@@ -3,10 +3,13 @@ package worker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -60,9 +63,8 @@ func (p *purger) purge(running []*task.Task) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		done, err := p.cfg.Admin.DeleteRecords(ctx, before)
-		if err != nil {
+		if err != nil && !p.cfg.Catalog.WarnIfUnsupported(p.cfg.Log, kmsg.DeleteRecords, err) {
 			p.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later", "error", err)
-			return
 		}
 		done.Each(func(r kadm.DeleteRecordsResponse) {
 			if r.Err != nil {
@@ -79,7 +81,13 @@ func (p *purger) purge(running []*task.Task) {
 
 // warnIfDenied warns once per topic about a permanent purge failure. It ignores transient errors.
 func (p *purger) warnIfDenied(topic string, err error) {
-	if !client.Permanent(err) || !p.cfg.Catalog.MarkDenied("DELETE", topic) {
+	if p.cfg.Catalog.WarnIfUnsupported(p.cfg.Log, kmsg.DeleteRecords, err) || !client.Permanent(err) ||
+		!p.cfg.Catalog.MarkDenied("DELETE", topic) {
+		return
+	}
+	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		p.cfg.Log.Warn("an internal topic will grow without limit because the brokers reject the deletion of its records",
+			"topic", topic, "error", err)
 		return
 	}
 	p.cfg.Log.Warn("an internal topic will grow without limit because the app is not authorized to delete its records; grant "+

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // topic fetches the ID, offset ranges and tombstone retention of a topic.
@@ -52,21 +52,17 @@ func (r *Reader) detail(ctx context.Context, name string) (kadm.TopicDetail, err
 	return details[name], err
 }
 
-// defaultDeleteRetention is Kafka's default for delete.retention.ms.
-const defaultDeleteRetention = 24 * time.Hour
-
 // deleteRetention returns a topic's tombstone retention. It logs a warning if the topic also deletes live records by
 // age.
 func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration {
 	configs, err := r.Admin.DescribeTopicConfigs(ctx, name)
-	if err != nil {
-		return defaultDeleteRetention // the DescribeConfigs ACL may be missing
-	}
-	found, err := configs.On(name, nil)
-	if err != nil {
-		r.Log.Warn("not authorized to read the configuration of a global table's topic; local state older than 12 hours is treated as stale",
-			"topic", name, "right", "DESCRIBE_CONFIGS", "error", err)
-		return defaultDeleteRetention
+	found, _ := configs.On(name, nil)
+	if err = cmp.Or(err, client.WithMessage(found.Err, found.ErrMessage)); err != nil {
+		if !client.IsUnsupported(err) && ctx.Err() == nil { // otherwise reported at startup
+			r.Log.Warn("cannot read the configuration of a global table's topic; local state older than 12 hours is treated as stale",
+				"topic", name, "error", err)
+		}
+		return client.ParseDeleteRetention("")
 	}
 	values := map[string]string{}
 	for _, kv := range found.Configs {
@@ -76,10 +72,7 @@ func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration
 		r.Log.Warn("global table topic deletes records by age, so instances that start later will miss rows; set cleanup.policy=compact",
 			"topic", name, "cleanup_policy", policy, "retention_ms", kept)
 	}
-	if ms, err := strconv.ParseInt(values["delete.retention.ms"], 10, 64); err == nil {
-		return time.Duration(ms) * time.Millisecond
-	}
-	return defaultDeleteRetention
+	return client.ParseDeleteRetention(values["delete.retention.ms"])
 }
 
 // checkTopics starts consuming new partitions, and returns an error if a topic was recreated.

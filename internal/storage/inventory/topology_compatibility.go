@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
 )
@@ -55,6 +57,9 @@ func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
 	return slices.Compact(names)
 }
 
+// noID is the ID of every topic on brokers without topic IDs.
+var noID = kadm.TopicID{}.String()
+
 // Reconcile returns a copy of the inventory updated with want, and an error that names each incompatible topic. ids
 // holds the IDs of the existing topics; entries recorded under another ID are replaced. Topics that do not exist yet
 // are recorded without an ID and must be reconciled again after creation.
@@ -68,7 +73,7 @@ func (inv *Inventory) Reconcile(want map[string]Topic, ids map[string]string) (*
 			// The topic was either deleted or is too new to be in the metadata. Keep the entry until its ID is known.
 			continue
 		}
-		if stored.Role != "" && t.ID != "" && (stored.ID == "" || stored.ID == t.ID) {
+		if stored.Role != "" && t.ID != "" && (stored.ID == "" || stored.ID == noID || stored.ID == t.ID) {
 			if err := t.checkCompatible(name, stored); err != nil {
 				errs = append(errs, err)
 			}

@@ -218,9 +218,8 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 
 // reader returns a read_committed consumer for changelogs.
 func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
-	opts := append([]kgo.Opt{}, r.Options...)
-	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxPartitionBytes(4<<20),
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(4 << 20)}, r.Options...)
+	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	return kgo.NewClient(append(opts, more...)...)
 }
 

@@ -21,12 +21,13 @@ import (
 )
 
 // newManager returns a Manager for the topics of top.
-func newManager(t *testing.T, addrs []string, top *stream.Topology, log slog.Handler) *topics.Manager {
+func newManager(t *testing.T, addrs []string, top *stream.Topology, log slog.Handler, opts ...kgo.Opt) *topics.Manager {
 	t.Helper()
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(t, err)
-	admin := kadm.NewClient(kafkatest.NewClient(t, addrs))
-	return &topics.Manager{Admin: admin, Catalog: client.NewCatalog(admin), Plan: plan, Log: slog.New(log), Replication: -1}
+	cl := kafkatest.NewClient(t, addrs, opts...)
+	admin := kadm.NewClient(cl)
+	return &topics.Manager{Client: cl, Admin: admin, Catalog: client.NewCatalog(admin), Plan: plan, Log: slog.New(log), Replication: -1}
 }
 
 // onLog is a log handler that calls do for each message.

@@ -1,8 +1,10 @@
 package topics_test
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,24 +37,33 @@ func TestInternalTopicConfigValidation(t *testing.T) {
 	for _, test := range []struct {
 		topic    string
 		settings []string // keys and values
-		want     string   // expected error; empty if accepted
+		want     string   // expected error, or warning if it says "instead of"; empty if accepted silently
 	}{
-		{rows, []string{"cleanup.policy", "delete"}, "has cleanup.policy=delete and needs compact: state would be lost"},
+		{rows, []string{"cleanup.policy", "delete", "retention.ms", "1000"}, "has cleanup.policy=delete and needs compact: state would be lost"},
+		{rows, []string{"cleanup.policy", "delete"}, "has cleanup.policy=delete instead of compact: every update is kept"},
 		{rows, []string{"cleanup.policy", "compact,delete"}, ""},
 		{rows, []string{"cleanup.policy", "compact,delete", "retention.ms", "1000"}, "has retention.ms=1000 and needs -1: "},
 		{rows, []string{"cleanup.policy", "delete,compact", "retention.bytes", "9"}, "has retention.bytes=9 and needs -1: "},
 		{rows, []string{"retention.ms", "1000", "retention.bytes", "9"}, ""}, // ignored by compact-only topics
 		{rows, []string{"delete.retention.ms", "86400000"}, ""},
+		{rows, []string{"delete.retention.ms", "-1"}, ""},
 		{rows, []string{"delete.retention.ms", "1000"}, "has delete.retention.ms=1000 and needs 604800000: tombstones could expire"},
-		{rows, []string{"message.timestamp.type", "LogAppendTime"}, "has message.timestamp.type=LogAppendTime and needs CreateTime: event times"},
-		{windows, []string{"cleanup.policy", "compact"}, "has cleanup.policy=compact and needs compact,delete: "},
+		{rows, []string{"message.timestamp.type", "LogAppendTime"}, ""},
+		{rows, []string{"message.timestamp.after.max.ms", "3600000", "message.timestamp.before.max.ms", "60000"}, ""},
+		{rows, []string{"message.timestamp.after.max.ms", "0"}, "has message.timestamp.after.max.ms=0 and needs 9223"},
+		{windows, []string{"cleanup.policy", "compact"}, "has cleanup.policy=compact instead of compact,delete: obsolete records cannot"},
 		{windows, []string{"cleanup.policy", "delete,compact"}, ""},
 		{windows, []string{"retention.ms", "1000"}, "has retention.ms=1000 and needs -1: "},
+		{windows, []string{"retention.ms", "9223372036854775807"}, ""},
 		{windows, []string{"retention.bytes", "9"}, "has retention.bytes=9 and needs -1: "},
 		{records, []string{"cleanup.policy", "compact,delete"}, "has cleanup.policy=compact,delete and needs delete: "},
 		{records, []string{"retention.ms", "1000"}, "has retention.ms=1000 and needs -1: "},
+		{records, []string{"retention.ms", "0"}, "has retention.ms=0 and needs -1: "},
+		{records, []string{"delete.retention.ms", "0"}, ""},
+		{records, []string{"message.timestamp.type", "LogAppendTime"}, "has message.timestamp.type=LogAppendTime and needs CreateTime: event"},
 		{records, []string{"message.timestamp.before.max.ms", "1000"}, "has message.timestamp.before.max.ms=1000 and needs 9223"},
-		{records, []string{"message.timestamp.after.max.ms", "3600000"}, "has message.timestamp.after.max.ms=3600000 and needs 9223"},
+		{records, []string{"message.timestamp.after.max.ms", "9223372036854"}, ""},
+		{records, []string{"message.timestamp.after.max.ms", "3600000"}, "has message.timestamp.after.max.ms=3600000 instead of 9223"},
 	} {
 		before := settingsOf(t, admin, test.topic)
 		var set, back []kadm.AlterConfig
@@ -63,14 +74,27 @@ func TestInternalTopicConfigValidation(t *testing.T) {
 			back = append(back, kadm.AlterConfig{Name: key, Value: &was})
 		}
 		alter(t, admin, test.topic, set)
-		_, err := manager.Prepare(context.Background())
-		if test.want == "" {
+		log := &warnings{}
+		_, err := newManager(t, addrs, top, log.handler()).Prepare(context.Background())
+		switch want := "internal topic " + test.topic + " " + test.want; {
+		case test.want == "":
 			require.NoError(t, err, "%s %v", test.topic, test.settings)
-		} else {
-			require.ErrorContains(t, err, "internal topic "+test.topic+" "+test.want)
+			require.Empty(t, log.String(), "%s %v", test.topic, test.settings)
+		case strings.Contains(test.want, "instead of"):
+			require.NoError(t, err, "%s %v", test.topic, test.settings)
+			require.Contains(t, log.String(), want)
+		default:
+			require.ErrorContains(t, err, want)
 		}
 		alter(t, admin, test.topic, back)
 	}
+}
+
+// warnings collects the warnings of a Manager, which logs from one goroutine.
+type warnings struct{ bytes.Buffer }
+
+func (w *warnings) handler() slog.Handler {
+	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn})
 }
 
 func settingsOf(t *testing.T, admin *kadm.Client, topic string) map[string]string {

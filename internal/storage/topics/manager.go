@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -23,10 +22,12 @@ import (
 
 // Manager creates and validates the topics of an application.
 type Manager struct {
-	Admin       *kadm.Client
+	Client      *kgo.Client
+	Admin       *kadm.Client // wraps Client
 	Catalog     *client.Catalog
 	Plan        *graph.Plan
-	Replication int16 // -1 for the brokers' default
+	Replication int16             // -1 for the brokers' default
+	Overrides   map[string]string // the user's topic configs, which CheckOverrides has accepted
 
 	Log *slog.Logger
 	// Inventory stores the descriptions of the internal topics. Fit checks a store's local state against its descriptor
@@ -36,13 +37,22 @@ type Manager struct {
 
 	current         *inventory.Inventory
 	inventoryDenied bool // the inventory is inaccessible, and a warning was logged
+	warned          map[Problem]bool
 }
 
 // Prepare waits for the user topics, validates existing internal topics and creates the missing ones.
 func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
+	if err := k.checkRequests(ctx); err != nil {
+		return nil, err
+	}
 	names := k.userTopics()
 	if err := k.awaitTopics(ctx, names); err != nil {
 		return nil, err
+	}
+	for _, name := range names {
+		if _, err := k.Catalog.Configs(name); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			k.warnOfUnknownConfigs(name, err)
+		}
 	}
 	layout, err := NewLayout(k.Plan, func(topic string) int32 {
 		t, _ := k.Catalog.Topic(topic)
@@ -77,24 +87,36 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 	return layout, nil
 }
 
-// checkAll validates the existing internal topics and returns the missing ones.
-func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topicSpec, err error) {
+// checkRequests warns about the optional requests that the brokers lack, and rejects overrides that only make sense without them.
+func (k *Manager) checkRequests(ctx context.Context) error {
+	missing, err := client.MissingRequests(ctx, k.Client)
+	if err != nil {
+		return err
+	}
+	for _, r := range missing {
+		k.Catalog.WarnUnsupported(k.Log, r.Key)
+	}
+	return k.report(retentionOverrideProblems(k.Overrides, missing))
+}
+
+// checkAll validates the existing internal topics and returns the missing ones. The error covers all unusable topics.
+func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topicSpec, _ error) {
+	var errs []error
 	for _, w := range all {
 		t, err := k.find(ctx, w.name)
-		if err == nil && t != nil && w.grows && t.Partitions < w.partitions {
+		if err == nil && t != nil && w.grows() && t.Partitions < w.partitions {
 			t, err = k.grow(ctx, w)
 		}
-		if err == nil && t != nil {
-			err = k.check(ctx, w, t)
-		}
-		if err != nil {
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		if t == nil {
+		case t == nil:
 			missing = append(missing, w)
+		default:
+			errs = append(errs, k.check(ctx, w, t))
 		}
 	}
-	return missing, nil
+	return missing, errors.Join(errs...)
 }
 
 // userTopics lists the topics that the topology names, and dead-letter topics.
@@ -112,97 +134,27 @@ func (k *Manager) userTopics() []string {
 	return slices.Compact(names)
 }
 
-// topicSpec is the required partition count and configuration of an internal topic.
-type topicSpec struct {
-	name       string
-	partitions int32
-	configs    map[string]string
-	policy     string // cleanup.policy
-	grows      bool   // partitions may be added, because the topic is not partitioned by key
-
-	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
-}
-
-func (k *Manager) internal(l *Layout) (list []topicSpec) {
-	add := func(n *graph.Node, w topicSpec) {
-		w.sourceBytes = k.sourceMaxBytes(n)
-		list = append(list, w)
-	}
-	for i, s := range k.Plan.Subs {
-		for _, n := range s.Stores {
-			policy := "compact"
-			if n.Store.Kind != "key-value" && n.Store.Kind != state.Processing && n.Store.Kind != state.Versions {
-				policy = "compact,delete"
-			}
-			add(n, newTopicSpec(k.Plan.ChangelogTopic(n), l.Tasks[i], policy))
-		}
-		for _, n := range s.Databases {
-			w := newTopicSpec(k.Plan.ChangelogTopic(n), l.Tasks[i], "delete")
-			w.grows = true
-			add(n, w)
-		}
-		for _, n := range s.Repartitions {
-			add(n, newTopicSpec(k.Plan.RepartitionTopic(n), l.Counts[k.Plan.RepartitionTopic(n)], "delete"))
-		}
-	}
-	return list
-}
-
-// newTopicSpec returns the spec of an internal topic. Retention is unlimited: timestamps are event times, so time-based
-// retention could delete live state. Obsolete records are purged with DeleteRecords.
-func newTopicSpec(name string, partitions int32, policy string) topicSpec {
-	far := strconv.FormatInt(math.MaxInt64, 10)
-	w := topicSpec{name: name, partitions: partitions, policy: policy, configs: map[string]string{
-		"cleanup.policy":                  policy,
-		"retention.ms":                    "-1",
-		"retention.bytes":                 "-1",
-		"message.timestamp.type":          "CreateTime",
-		"message.timestamp.before.max.ms": far,
-		"message.timestamp.after.max.ms":  far,
-	}}
-	if policy != "delete" {
-		w.configs["delete.retention.ms"] = "604800000" // 7 days: local state older than half of it is not trusted
-	}
-	return w
-}
-
-// create creates internal topics, tolerating concurrent creation by other instances, and waits for their metadata.
-func (k *Manager) create(ctx context.Context, missing ...topicSpec) error {
-	for _, w := range missing {
-		switch err := k.createTopic(ctx, w); {
-		case errors.Is(err, kerr.TopicAlreadyExists): // created concurrently by another instance
-		case err != nil:
-			return fmt.Errorf("cannot create internal topic %s: %w", w.name, err)
-		default:
-			k.Log.Info("created internal topic", "topic", w.name, "partitions", w.partitions, "cleanup_policy", w.policy)
-		}
-	}
-	for _, w := range missing {
-		t, err := k.awaitCreated(ctx, w.name)
-		if err == nil {
-			err = k.check(ctx, w, t)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // grow adds partitions to a topic, tolerating a concurrent increase by another instance.
 func (k *Manager) grow(ctx context.Context, w topicSpec) (*flow.Topic, error) {
 	resp, err := k.Admin.UpdatePartitions(ctx, int(w.partitions), w.name)
 	if err == nil {
-		err = resp.Error()
+		err = client.WithMessage(resp[w.name].Err, resp[w.name].ErrMessage)
+	}
+	failed := func() error {
+		return fmt.Errorf("cannot increase internal topic %s to %d partitions, one per task: %w; an administrator can do so with: %s",
+			w.name, w.partitions, err, w.growCommand())
 	}
 	if err != nil && !errors.Is(err, kerr.InvalidPartitions) {
-		return nil, fmt.Errorf("cannot increase internal topic %s to %d partitions, one per task; use kafka-topics.sh --alter "+
-			"--partitions: %w", w.name, w.partitions, err)
+		return nil, failed()
 	}
+	rejected := err != nil // by a limit of the cluster, or because another instance was first
 	for began := time.Now(); ; {
 		t, err := k.find(ctx, w.name)
-		if err != nil || t != nil && t.Partitions >= w.partitions || time.Since(began) > metadataTimeout {
+		switch late := time.Since(began) > metadataTimeout; {
+		case err != nil || t != nil && t.Partitions >= w.partitions || late && !rejected:
 			return t, err
+		case late:
+			return nil, failed()
 		}
 		if err := sleep.For(ctx, 20*time.Millisecond); err != nil {
 			return nil, err

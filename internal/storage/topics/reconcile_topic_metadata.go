@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -18,12 +19,7 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 	if err := k.checkLocalState(); err != nil {
 		return err
 	}
-	want, ids := inventory.Of(k.Plan, l.Tasks), map[string]string{}
-	for name := range want {
-		if k.Catalog.Known(name) != nil {
-			ids[name] = k.Catalog.ID(name).String()
-		}
-	}
+	want, ids := k.wantedInventory(l)
 	err := k.ensureInventoryTopic(ctx, len(want) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
@@ -42,6 +38,17 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 		"detect incompatible topology changes; grant Create, Read and Write on the topic, or create it with one "+
 		"partition and cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
 	return nil
+}
+
+// wantedInventory returns the inventory entries of the topology, and the IDs of those topics that exist.
+func (k *Manager) wantedInventory(l *Layout) (want map[string]inventory.Topic, ids map[string]string) {
+	want, ids = inventory.Of(k.Plan, l.Tasks), map[string]string{}
+	for name := range want {
+		if k.Catalog.Known(name) != nil {
+			ids[name] = k.Catalog.ID(name).String()
+		}
+	}
+	return want, ids
 }
 
 // added lists the inputs that no version of the topology has read before.
@@ -73,13 +80,10 @@ func (k *Manager) checkLocalState() error {
 
 // ensureInventoryTopic validates the inventory topic, or creates it if needed. Any partition count is accepted.
 func (k *Manager) ensureInventoryTopic(ctx context.Context, needed bool) error {
-	for _, name := range k.userTopics() {
-		if name == k.Inventory.Topic {
-			return fmt.Errorf("the topology reads or writes topic %s, which is reserved for Weir's metadata about internal "+
-				"topics; use another topic", name)
-		}
+	if err := k.report(k.reservedNameProblems()); err != nil {
+		return err
 	}
-	w := newTopicSpec(k.Inventory.Topic, 1, "compact")
+	w := k.inventorySpec()
 	t, err := k.find(ctx, w.name)
 	switch {
 	case err != nil:
@@ -91,6 +95,15 @@ func (k *Manager) ensureInventoryTopic(ctx context.Context, needed bool) error {
 		return k.create(ctx, w)
 	}
 	return nil
+}
+
+// reservedNameProblems reports a topology that uses the inventory topic as one of its own.
+func (k *Manager) reservedNameProblems() []Problem {
+	if !slices.Contains(k.userTopics(), k.Inventory.Topic) {
+		return nil
+	}
+	return []Problem{{Topic: k.Inventory.Topic, Kind: Inventory, Fix: "use another topic", Text: fmt.Sprintf(
+		"the topology reads or writes topic %s, which is reserved for Weir's metadata about internal topics", k.Inventory.Topic)}}
 }
 
 // denied reports whether err is a permanent rejection by an ACL, policy or size limit. The application then runs

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // Watch detects topics that are deleted, recreated or given more partitions while the application runs. The client
@@ -82,7 +84,7 @@ func (w *Watch) changed(found kadm.TopicDetails) error {
 		case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
 			errs = append(errs, fmt.Errorf("topic %s was deleted while the application was running: %s", t.Topic, w.deletionRemedy(t.Topic)))
 		case t.Err != nil: // transient; checked again in the next round
-		case t.ID != w.ids[t.Topic]:
+		case client.Recreated(w.ids[t.Topic], t.ID):
 			errs = append(errs, fmt.Errorf("topic %s was deleted and recreated while the application was running (its ID "+
 				"changed from %v to %v): %s",
 				t.Topic, w.ids[t.Topic], t.ID, w.deletionRemedy(t.Topic)))
@@ -107,7 +109,7 @@ func (w *Watch) growthRemedy(count func(topic string) int32) string {
 	l, err := NewLayout(w.manager.Plan, count)
 	unfit := func(t topicSpec) bool {
 		has := count(t.name)
-		return t.partitions != has && !(t.grows && t.partitions > has)
+		return t.partitions != has && !(t.grows() && t.partitions > has)
 	}
 	if err == nil && !slices.ContainsFunc(w.manager.internal(l), unfit) {
 		return "restart the application to read the new partitions from the beginning"

@@ -1,0 +1,140 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+)
+
+// Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
+// nothing and does not wait for missing topics. If the inspection cannot finish, it returns the problems so far and an error.
+func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
+	missing, err := client.MissingRequests(ctx, k.Client)
+	if err != nil {
+		return nil, err
+	}
+	problems = retentionOverrideProblems(k.Overrides, missing)
+	names := k.userTopics()
+	if err := k.Catalog.Load(ctx, names...); err != nil {
+		return problems, err
+	}
+	for _, name := range names {
+		if k.Catalog.Known(name) == nil {
+			problems = append(problems, Problem{Topic: name, Kind: MissingTopic,
+				Text: fmt.Sprintf("topic %s does not exist, or the application may not describe it", name),
+				Fix:  "create it; Weir creates only its own internal topics"})
+		}
+	}
+	layout, err := NewLayout(k.Plan, func(topic string) int32 {
+		if t := k.Catalog.Known(topic); t != nil {
+			return t.Partitions
+		}
+		return 0
+	})
+	sourceIsMissing := slices.ContainsFunc(k.Plan.Nodes, func(n *graph.Node) bool {
+		return n.Kind == graph.Source && k.Catalog.Known(n.Topic) == nil
+	})
+	if !sourceIsMissing { // otherwise the errors are mere consequences
+		problems = append(problems, problemsOf(Partitioning, "", err)...)
+	}
+	countsAreKnown := err == nil && !sourceIsMissing
+	for _, w := range k.internal(layout) {
+		found, err := k.inspectTopic(ctx, w, countsAreKnown)
+		if problems = append(problems, found...); err != nil {
+			return problems, err
+		}
+	}
+	found, err := k.inspectInventory(ctx, layout, countsAreKnown)
+	return append(problems, found...), err
+}
+
+// inspectTopic judges an internal topic, or if it is missing, makes a dry run of its creation.
+func (k *Manager) inspectTopic(ctx context.Context, w topicSpec, countIsKnown bool) (problems []Problem, _ error) {
+	t, err := k.find(ctx, w.name)
+	switch {
+	case err != nil:
+		return nil, err
+	case t == nil && !countIsKnown:
+		return nil, nil
+	case t == nil:
+		_, _, err := k.validateRequired(ctx, w)
+		if client.Permanent(err) {
+			return []Problem{k.creationProblem(w, err)}, nil
+		}
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return nil, fmt.Errorf("cannot check whether internal topic %s can be created: %w", w.name, err)
+		}
+		return nil, nil
+	case !countIsKnown:
+	case w.grows() && t.Partitions < w.partitions:
+		problems = append(problems, Problem{Topic: w.name, Kind: Partitioning, Warning: true,
+			Text: fmt.Sprintf("internal topic %s has %d partitions, and the next start increases it to %d", w.name, t.Partitions, w.partitions),
+			Fix:  "if the application lacks the Alter ACL, run: " + w.growCommand()})
+	default:
+		problems = w.partitionProblems(t.Partitions)
+	}
+	has, err := k.configsOf(ctx, w.name)
+	if cannotDescribe(err) {
+		return append(problems, Problem{Topic: w.name, Kind: Config, Warning: true,
+			Text: fmt.Sprintf("cannot read the configuration of internal topic %s: %v", w.name, err),
+			Fix:  "verify with the service's own tools that it matches: " + w.createCommand(k.Replication, w.required(w.policy()))}), nil
+	}
+	if err != nil {
+		return problems, fmt.Errorf("cannot read the configuration of internal topic %s: %w", w.name, err)
+	}
+	return append(problems, w.configProblems(has)...), nil
+}
+
+// inspectInventory judges the inventory topic, and the topology against its contents.
+func (k *Manager) inspectInventory(ctx context.Context, l *Layout, countsAreKnown bool) ([]Problem, error) {
+	if k.Inventory == nil {
+		return nil, nil
+	}
+	if problems := k.reservedNameProblems(); len(problems) > 0 {
+		return problems, nil
+	}
+	w := k.inventorySpec()
+	t, err := k.find(ctx, w.name)
+	if err != nil || t == nil && len(k.internal(l)) == 0 {
+		return nil, err
+	}
+	if t != nil {
+		w.partitions = t.Partitions
+	} else if _, _, err := k.validateRequired(ctx, w); denied(err) {
+		p := k.creationProblem(w, err)
+		p.Warning, p.Text = true, p.Text+"; without it, only instances with local state detect incompatible topology changes"
+		return []Problem{p}, nil
+	}
+	problems, err := k.inspectTopic(ctx, w, true)
+	if err != nil || t == nil || !countsAreKnown {
+		return problems, err
+	}
+	has, _, _, err := k.Inventory.Read(ctx)
+	if denied(err) {
+		return append(problems, Problem{Topic: w.name, Kind: Inventory, Warning: true, Text: err.Error(),
+			Fix: "grant Read and Write on the topic"}), nil
+	}
+	if err != nil {
+		return problems, err
+	}
+	_, err = has.Reconcile(k.wantedInventory(l))
+	return append(problems, problemsOf(Inventory, w.name, err)...), nil
+}
+
+// problemsOf converts joined errors, which include their remedies, to one problem each.
+func problemsOf(kind Kind, topic string, err error) (problems []Problem) {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, e := range joined.Unwrap() {
+			problems = append(problems, problemsOf(kind, topic, e)...)
+		}
+	} else if err != nil {
+		problems = append(problems, Problem{Topic: topic, Kind: kind, Text: err.Error()})
+	}
+	return problems
+}
