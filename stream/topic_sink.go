@@ -48,7 +48,7 @@ func openSink[K, V any](task *flow.Task, n *graph.Node, t Topic[K, V]) (flow.Pus
 	}
 	sink := &operator.Sink[K, V]{
 		Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Partitioner: t.Partitioner.flow(), Topic: topic,
-		Place: sinkPartitioner[K, V](t.custom), Window: serde.WindowBytes(t.Key),
+		Place: sinkPartitioner[K, V](t.custom), Window: serde.WindowBytes(t.Key), Schemas: operator.SchemaHeadersOf(t.Key, t.Value),
 	}
 	return sink.Push, nil
 }

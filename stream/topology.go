@@ -88,7 +88,7 @@ func readerOf[K, V any](top *Topology, n *graph.Node, t Topic[K, V], o sourceSet
 		}
 		source := &operator.Source[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Time: t.time,
-			Strategy: o.watermarks, Raw: raw, Now: task.Now,
+			Strategy: o.watermarks, Raw: raw, Now: task.Now, Schemas: operator.SchemaHeadersOf(t.Key, t.Value),
 		}
 		keys := flow.KeysOf(task, n.ID)
 		if n.InnerKey {

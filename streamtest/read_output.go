@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -18,17 +19,18 @@ func (d *Driver) Received[K, V any](t stream.Topic[K, V]) []stream.Record[K, V] 
 		d.t.Fatalf("streamtest: %v", err)
 	}
 	d.commit()
+	schemas := operator.SchemaHeadersOf(t.Key, t.Value)
 	var list []stream.Record[K, V]
 	for _, e := range d.unread(t.Name) {
 		r := received[K, V](e.rec)
 		var err error
 		if e.rec.Key != nil {
-			if r.Key, err = t.Key.Decode(e.rec.Key); err != nil {
+			if r.Key, err = t.Key.Decode(schemas.Key(e.rec)); err != nil {
 				d.t.Fatalf("streamtest: %s, partition %d, offset %d: cannot decode the key: %v", e.rec.Topic, e.rec.Partition, e.rec.Offset, err)
 			}
 		}
 		if !r.Deleted {
-			if r.Value, err = t.Value.Decode(e.rec.Value); err != nil {
+			if r.Value, err = t.Value.Decode(schemas.Value(e.rec)); err != nil {
 				d.t.Fatalf("streamtest: %s, partition %d, offset %d: cannot decode the value: %v", e.rec.Topic, e.rec.Partition, e.rec.Offset, err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -47,7 +48,8 @@ func encode[K, V any](test testing.TB, o *options, t stream.Topic[K, V], r strea
 	if r.Origin == (stream.Origin{}) {
 		partition = partitionOf(t, r, key, o.topic(t.Name).Partitions)
 	}
-	return &kgo.Record{Topic: t.Name, Partition: partition, Key: key, Value: value, Timestamp: r.Time, Headers: cloneHeaders(r.Headers)}
+	headers := operator.SchemaHeadersOf(t.Key, t.Value).Remove(cloneHeaders(r.Headers))
+	return &kgo.Record{Topic: t.Name, Partition: partition, Key: key, Value: value, Timestamp: r.Time, Headers: headers}
 }
 
 // partitionOf applies the topic's partitioner to a record.

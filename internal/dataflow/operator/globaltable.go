@@ -23,14 +23,15 @@ type GlobalSpec[K, V any] struct {
 // A Global implements flow.Global: it holds the latest value of each key in all partitions of a topic. Rows are stored
 // in Pebble in the topic's encoding, and recently used rows are cached in decoded form.
 type Global[K, V any] struct {
-	spec  GlobalSpec[K, V]
-	raw   bool // the key serde is canonical, so keys need no re-encoding
-	cache *rowCache[V]
+	spec    GlobalSpec[K, V]
+	schemas *SchemaHeaders
+	raw     bool // the key serde is canonical, so keys need no re-encoding
+	cache   *rowCache[V]
 }
 
 // NewGlobal returns a global table backed by s.Store.
 func NewGlobal[K, V any](s GlobalSpec[K, V]) *Global[K, V] {
-	return &Global[K, V]{spec: s, raw: serde.Canonical(s.Key), cache: newRowCache[V](s.Bytes)}
+	return &Global[K, V]{spec: s, schemas: SchemaHeadersOf(s.Key, s.Value), raw: serde.Canonical(s.Key), cache: newRowCache[V](s.Bytes)}
 }
 
 // Change implements flow.Global. Records with null keys are dropped and counted. Records are decoded here to apply the
@@ -46,7 +47,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 	if policy.Action == flow.Stop {
 		policy = stopPolicy
 	}
-	k, _, ok := decode(c, s.Node, policy, rec, s.Key, s.Value)
+	k, _, ok := decode(c, s.Node, policy, rec, g.schemas, s.Key, s.Value)
 	if !ok {
 		if c.Err != nil && !flow.IsTransient(c.Err) {
 			c.Err = fmt.Errorf("%w; check the serde of topic %s, or skip such records with stream.OnError(stream.Skip())", c.Err, rec.Topic)
@@ -61,7 +62,8 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 			return state.Change{}, false
 		}
 	}
-	return state.Change{Key: string(key), Value: rec.Value}, true
+	// Rows have no headers, so a schema ID from a header is stored as a prefix.
+	return state.Change{Key: string(key), Value: g.schemas.Value(rec)}, true
 }
 
 // Write implements flow.Global.

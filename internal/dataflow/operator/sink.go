@@ -16,6 +16,7 @@ type Sink[K, V any] struct {
 	Policy      *flow.Policy
 	Key         serde.Serde[K]
 	Value       serde.Serde[V]
+	Schemas     *SchemaHeaders
 	Partitioner flow.Partitioner
 	Topic       *flow.Topic
 	Place       PartitionFunc[K, V]     // overrides Partitioner if not nil
@@ -91,7 +92,7 @@ func (s *Sink[K, V]) partition(c *flow.Context, k K, v V, key []byte) (partition
 }
 
 func (s *Sink[K, V]) send(c *flow.Context, partition int32, key, value []byte, ms int64) {
-	headers := c.Task.Trace.Create(s.Topic.Name, partition, c.Headers)
+	headers := c.Task.Trace.Create(s.Topic.Name, partition, s.Schemas.Remove(c.Headers))
 	if s.Internal {
 		c.Task.Out.SendCarried(s.Topic, partition, key, value, c.Time, c.Carried, headers)
 		return

@@ -20,6 +20,7 @@ type Source[K, V any] struct {
 	Policy   *flow.Policy
 	Key      serde.Serde[K]
 	Value    serde.Serde[V]
+	Schemas  *SchemaHeaders
 	Time     func(V) time.Time // timestamp extractor; nil uses the Kafka timestamp
 	Strategy watermark.Strategy
 	Raw      bool         // the topic's key bytes equal the store encoding
@@ -60,7 +61,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 		return ms
 	}
 	defer func() { _ = recover() }()
-	v, err := s.Value.Decode(rec.Value)
+	v, err := s.Value.Decode(s.Schemas.Value(rec))
 	if flow.IsTransient(err) {
 		s.peeked.rec, s.peeked.value, s.peeked.err = rec, v, err
 		return math.MinInt64
@@ -79,11 +80,12 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	ms := rec.Timestamp.UnixMilli()
 	begin(c, rec, ms)
+	c.Headers = s.Schemas.Remove(c.Headers)
 	value := s.Value
 	if s.peeked.rec == rec {
 		value = &s.peeked
 	}
-	k, v, ok := decode(c, s.Node, s.Policy, rec, s.Key, value)
+	k, v, ok := decode(c, s.Node, s.Policy, rec, s.Schemas, s.Key, value)
 	s.peeked.rec = nil // the record may be recycled
 	if !ok {
 		return ms, false
@@ -151,17 +153,17 @@ func begin(c *flow.Context, rec *kgo.Record, ms int64) {
 
 // decode deserializes the key and value. On failure it applies the error policy.
 func decode[K, V any](
-	c *flow.Context, node int32, p *flow.Policy, rec *kgo.Record, key serde.Serde[K], value serde.Serde[V],
+	c *flow.Context, node int32, p *flow.Policy, rec *kgo.Record, schemas *SchemaHeaders, key serde.Serde[K], value serde.Serde[V],
 ) (k K, v V, ok bool) {
 	var err error
 	if !c.NullKey {
-		if k, err = key.Decode(rec.Key); err != nil {
+		if k, err = key.Decode(schemas.Key(rec)); err != nil {
 			reject(c, node, p, "key", rec, err)
 			return k, v, false
 		}
 	}
 	if !c.Deleted {
-		if v, err = value.Decode(rec.Value); err != nil {
+		if v, err = value.Decode(schemas.Value(rec)); err != nil {
 			reject(c, node, p, "value", rec, err)
 			return k, v, false
 		}
@@ -212,7 +214,7 @@ func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64,
 		return 0, false
 	}
 	c.Time, c.Carried, c.Headers = ms, carried, c.Headers[1:]
-	k, v, ok := decode(c, s.Node, stopPolicy, rec, s.Key, s.Value)
+	k, v, ok := decode(c, s.Node, stopPolicy, rec, nil, s.Key, s.Value)
 	if !ok {
 		return 0, false
 	}
