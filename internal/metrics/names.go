@@ -3,6 +3,7 @@ package metrics
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -66,9 +67,9 @@ var All = []Metric{
 	{"query_seconds", "histogram", nil, "Latency of interactive queries, including unsuccessful ones."},
 }
 
-// find returns the metric of that name, which must be in All.
+// find returns the metric of that name, which must be in All or Relay.
 func find(name string) Metric {
-	for _, m := range All {
+	for _, m := range slices.Concat(All, Relay) {
 		if m.Name == name {
 			return m
 		}
@@ -88,16 +89,26 @@ See also the [alerting rules](../alerts.yaml), the [Grafana dashboard](../dashbo
 [cost of a scrape](../results/performance.md). The tests check the rules and the dashboard with Prometheus's own code
 and make each alert fire. This page is generated from internal/metrics/names.go.
 
-| Metric | Type | Labels | Description |
-|---|---|---|---|
 `)
-	for _, m := range All {
+	writeTable(&b, All)
+	b.WriteString(`
+## Outbox relay
+
+The [relay](../guides/outbox.md#monitoring) has these metrics instead. Its ID is the value of ` + "`app`" + `.
+
+`)
+	writeTable(&b, Relay)
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func writeTable(b *strings.Builder, list []Metric) {
+	b.WriteString("| Metric | Type | Labels | Description |\n|---|---|---|---|\n")
+	for _, m := range list {
 		labels := ""
 		if len(m.Labels) > 0 {
 			labels = "`" + strings.Join(m.Labels, "`, `") + "`"
 		}
-		fmt.Fprintf(&b, "| `weir_%s` | %s | %s | %s |\n", m.Name, m.Type, labels, m.Help)
+		fmt.Fprintf(b, "| `weir_%s` | %s | %s | %s |\n", m.Name, m.Type, labels, m.Help)
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }

@@ -6,16 +6,16 @@
 //		return outbox.Write(ctx, tx, outbox.Event{Topic: "orders", Aggregate: "order", AggregateID: id, Version: 7, Payload: payload})
 //	})
 //
-// [Relay] publishes them to Kafka exactly once and in order. See docs/guides/databases.md for the behavior on failure.
+// [Relay] publishes them to Kafka exactly once and in order. See docs/guides/outbox.md for the behavior on failure.
 package outbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"uuid"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/stream"
 )
@@ -27,7 +27,7 @@ type Event struct {
 	Version                        int64     // version of the aggregate after the event
 	Type                           string
 	Topic                          string // destination topic; required, and must exist
-	Payload                        []byte
+	Payload                        []byte // record value; nil publishes a tombstone, whereas []byte{} publishes an empty value
 	Headers                        stream.Headers
 	Correlation, Causation         string // optional correlation and causation IDs
 }
@@ -93,13 +93,11 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 		for i, h := range e.Headers {
 			keys[i], values[i] = h.Key, h.Value
 		}
+		id := pgtype.UUID{Bytes: e.ID, Valid: true} // pgx can encode this type without asking the server for the parameter types
 		b.Queue(`INSERT INTO weir_outbox (id, tenant, aggregate, aggregate_id, version, type, topic, payload, header_keys, header_values,
-			correlation, causation) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`, [16]byte(e.ID), e.Tenant, e.Aggregate,
+			correlation, causation) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`, id, e.Tenant, e.Aggregate,
 			e.AggregateID, e.Version, e.Type, e.Topic, e.Payload, keys, values, e.Correlation, e.Causation)
 	}
 	b.Queue("SELECT pg_notify('weir_outbox', '') FROM weir_relays WHERE asleep")
 	return tx.SendBatch(ctx, &b).Close()
 }
-
-// errFenced is returned by a [Source] after another relay has taken over the lease.
-var errFenced = errors.New("another relay has taken over publishing the outbox")

@@ -32,12 +32,18 @@ func relayUntilEmpty(t *testing.T, pool *pgxpool.Pool, id string, opts ...Option
 	go func() {
 		ended <- Relay(ctx, stream.Config{Brokers: kafkatest.Shared(t).Addrs(), ID: id}, Table(pool, opts...))
 	}()
+	awaitEmpty(t, pool)
+	stop()
+	require.NoError(t, <-ended)
+}
+
+// awaitEmpty waits until all events have been published and deleted.
+func awaitEmpty(t *testing.T, pool *pgxpool.Pool) {
+	t.Helper()
 	require.Eventually(t, func() bool {
 		var left int
 		return pool.QueryRow(t.Context(), "SELECT count(*) FROM weir_outbox").Scan(&left) == nil && left == 0
 	}, time.Minute, 10*time.Millisecond)
-	stop()
-	require.NoError(t, <-ended)
 }
 
 // Relays of different databases can share a name, for example the default one.
@@ -50,11 +56,7 @@ func TestSameNamedRelaysTrackProgressSeparately(t *testing.T) {
 	one, other := pgtest.Shared(t).Pool(t, Schema), pgtest.Shared(t).Pool(t, Schema)
 
 	writeEvents(t, one, event("one", 1))
-	killed := Table(one, Lease(time.Millisecond)).(*table)
-	_, err := killed.claim(t.Context(), "namesakes")
-	require.NoError(t, err)
-	_, err = killed.next(t.Context(), 0) // choose a batch without publishing it
-	require.NoError(t, err)
+	killed, _ := chooseBatch(t, one, "namesakes")
 	killed.release(t.Context())
 
 	writeEvents(t, other, event("other", 1), event("other", 2), event("other", 3))

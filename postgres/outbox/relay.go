@@ -6,15 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/stream"
 )
@@ -23,16 +20,48 @@ import (
 // once, and the events of one aggregate (a business entity, such as an order) stay in order. Relay retries transient errors. It
 // returns permanent errors, such as a missing Write ACL, rather than skipping an event.
 //
-// Relay uses the Brokers, Client, ID, Replication, TransactionTimeout and Logger fields of cfg. ID defaults to "outbox". Among
-// relays with the same ID, one is active and the others stand by. The ID with the suffix "-relay" is both the Kafka transactional
-// ID and the name of a small topic that records the relay's progress.
+// Among the relays of one outbox, one is active and the others stand by, whatever their IDs. See [Ready] for probes.
+//
+// Relay uses the Brokers, Client, ID, Instance, Replication, InternalTopicConfig, TransactionTimeout, Logger and Metrics fields
+// of cfg. ID defaults to "outbox". The ID with the suffix "-relay" is both the Kafka transactional ID and the name of a small topic
+// that records the relay's progress.
 func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 	r := newRelay(cfg, from)
+	if err := errors.Join(from.validate(), checkClientOptions(r.cfg), topics.CheckOverrides(cfg.InternalTopicConfig)); err != nil {
+		from.status().fail(err)
+		return fmt.Errorf("outbox: %w", err)
+	}
+	from.status().fail(errNotStarted)
+	defer r.metrics.start(ctx, cfg, r.log)()
 	defer func() {
-		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
 		from.release(release)
 	}()
+	err := r.run(ctx)
+	from.status().fail(cmp.Or(err, errStopped))
+	return err
+}
+
+type relay struct {
+	cfg     stream.Config // with defaults
+	from    Source
+	log     *slog.Logger
+	metrics *relayMetrics
+	warned  map[string]bool // see warnOnce
+}
+
+func newRelay(cfg stream.Config, from Source) *relay {
+	cfg.ID, cfg.Replication = cmp.Or(cfg.ID, "outbox"), cmp.Or(cfg.Replication, -1)
+	cfg.TransactionTimeout = cmp.Or(cfg.TransactionTimeout, 30*time.Second)
+	return &relay{
+		cfg: cfg, from: from, log: cmp.Or(cfg.Logger, slog.Default()).With("relay", cfg.ID),
+		metrics: newRelayMetrics(cfg.ID, cfg.Instance, from), warned: map[string]bool{},
+	}
+}
+
+// run starts sessions until ctx is done or an error is permanent.
+func (r *relay) run(ctx context.Context) error {
 	for {
 		err := r.session(ctx)
 		switch {
@@ -41,6 +70,8 @@ func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 		case isPermanent(err):
 			return fmt.Errorf("outbox: %w", err)
 		}
+		r.from.status().fail(fmt.Errorf("the outbox relay is recovering from an error: %w", err))
+		r.metrics.restarts.Add(1)
 		r.log.Warn("outbox relay failed; restarting it", "error", err)
 		if sleep.For(ctx, time.Second) != nil {
 			return nil
@@ -48,194 +79,105 @@ func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 	}
 }
 
-type relay struct {
-	name        string
-	from        Source
-	log         *slog.Logger
-	options     []kgo.Opt // Kafka client options
-	timeout     time.Duration
-	replication int16
-	progress    progressLog
-	topics      *client.Catalog  // provides the topics' size limits
-	guard       *client.TxnGuard // of the session's producer
-}
-
-func newRelay(cfg stream.Config, from Source) *relay {
-	r := &relay{
-		name: cmp.Or(cfg.ID, "outbox"), from: from, log: cmp.Or(cfg.Logger, slog.Default()),
-		options: append(slices.Clone(cfg.Client), kgo.SeedBrokers(cfg.Brokers...)),
-		timeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), replication: cmp.Or(int16(cfg.Replication), -1),
-	}
-	r.progress = progressLog{topic: r.name + "-relay", options: r.options}
-	return r
-}
-
 // session relays events until an error occurs. It first resolves any unknown outcome of the previous session, in this
 // order: the claim stops other relays from choosing batches, the new producer epoch ends open transactions, and the
 // last batch number in Kafka then shows what was published.
 func (r *relay) session(ctx context.Context) error {
-	id, err := r.from.claim(ctx, r.name)
+	if err := r.from.open(ctx, r.cfg.ID); err != nil {
+		return err
+	}
+	kafka, err := connect(r.cfg, r.warnOnce)
 	if err != nil {
 		return err
 	}
-	r.progress.id = id
-	adminClient, err := kgo.NewClient(r.options...)
+	defer kafka.close()
+	// Before the claim, so that a relay that cannot reach Kafka leaves the lease to one that can.
+	if err := kafka.ensureProgressTopic(ctx, identity{name: r.cfg.ID}.kafkaName()); err != nil {
+		return err
+	}
+	taken, err := r.claim(ctx)
 	if err != nil {
 		return err
 	}
-	defer adminClient.Close()
-	admin := kadm.NewClient(adminClient)
-	r.topics, r.guard = client.NewCatalog(admin), client.NewTxnGuard()
-	producer, err := kgo.NewClient(append(slices.Clone(r.options), kgo.TransactionalID(r.name+"-relay"), kgo.TransactionTimeout(r.timeout),
-		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytesFn(r.topics.MaxBytes), kgo.WithHooks(r.guard))...)
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
-	if err := r.progress.create(ctx, admin, r.replication); err != nil {
-		return err
-	}
-	if err := r.initProducer(ctx, producer); err != nil {
-		return err
-	}
-	published, err := r.progress.last(ctx, admin)
-	if err == nil {
-		r.log.Info("relaying events", "relay", r.name, "batches_so_far", published)
-	}
-	for err == nil {
-		var b batch
-		if b, err = r.from.next(ctx, published); err == nil {
-			err = r.publish(ctx, producer, b)
-			published = b.number
+	for _, b := range taken.inherited {
+		if err := r.finish(ctx, kafka, b); err != nil {
+			return fmt.Errorf("cannot finish batch %d of relay %s, which was active before; this needs that relay's ACLs, or else "+
+				"run a relay with ID %[2]s until it is ready: %w", b.number, b.from.name, err)
 		}
 	}
-	return err
+	p, err := kafka.startPublisher(ctx, taken.own)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	r.log.Info("relaying events", "batches_so_far", p.published)
+	for {
+		b, err := r.from.next(ctx, p.published)
+		if err == nil {
+			err = r.publish(ctx, p, b)
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
-// initProducer fences the previous producer and ends its open transaction. The timeout is needed because franz-go would
-// retry indefinitely.
-func (r *relay) initProducer(ctx context.Context, producer *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
-	defer cancel()
-	if _, _, err := producer.ProducerID(ctx); err != nil {
-		return fmt.Errorf("initialize the transactional producer: %w", err)
+// claim stands by until the relay holds the lease.
+func (r *relay) claim(ctx context.Context) (takeover, error) {
+	logged := ""
+	return r.from.claim(ctx, func(holder string) {
+		r.from.status().confirm(standby)
+		if holder != logged {
+			logged = holder
+			r.log.Info("standing by; another relay is publishing this outbox", "active", holder)
+		}
+	})
+}
+
+// finish completes a batch that a relay with another ID left behind. It does so under that relay's identity, whose
+// transactional ID fences the relay and whose progress topic shows whether the batch was published. If that relay
+// resumes, it finds the batch in its progress topic and does not publish it again.
+func (r *relay) finish(ctx context.Context, kafka *cluster, b inheritedBatch) error {
+	if err := kafka.ensureProgressTopic(ctx, b.from.kafkaName()); err != nil {
+		return err
 	}
+	p, err := kafka.startPublisher(ctx, b.from)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	r.log.Info("finishing the last batch of another relay", "other", b.from.name, "already_published", b.number <= p.published)
+	if b.number > p.published {
+		if err := r.publish(ctx, p, b.batch); err != nil {
+			return err
+		}
+	}
+	return r.from.discard(ctx, b)
+}
+
+func (r *relay) publish(ctx context.Context, p *publisher, b batch) error {
+	if b.number > p.published+1 {
+		r.log.Warn("the progress topic lacks earlier batches; if its records were deleted after a crash, this batch may be a duplicate",
+			"topic", p.id.kafkaName(), "batch", b.number, "last_recorded", p.published)
+	}
+	if err := p.publish(ctx, b); err != nil {
+		return err
+	}
+	r.metrics.published.Add(int64(len(b.events)))
 	return nil
 }
 
-// publish writes a batch and its number in one transaction.
-func (r *relay) publish(ctx context.Context, producer *kgo.Client, b batch) error {
-	inTime, cancel := context.WithTimeout(ctx, r.timeout)
-	defer cancel()
-	if err := r.loadTopics(inTime, b); err != nil {
-		return err
-	}
-	if err := r.guard.Begin(inTime, producer); err != nil {
-		return err
-	}
-	if err := r.produce(inTime, producer, b); err != nil {
-		abort(producer)
-		return err
-	}
-	// Commit even during shutdown, because an open transaction would block consumers.
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.timeout)
-	defer cancel()
-	return producer.EndTransaction(ending, kgo.TryCommit)
-}
-
-// loadTopics fetches the metadata of the batch's topics that are not cached yet.
-func (r *relay) loadTopics(ctx context.Context, b batch) error {
-	var fresh []string
-	for _, e := range b.events {
-		if r.topics.Known(e.Topic) == nil && !slices.Contains(fresh, e.Topic) {
-			fresh = append(fresh, e.Topic)
-		}
-	}
-	return r.topics.Load(ctx, fresh...)
-}
-
-func (r *relay) produce(ctx context.Context, producer *kgo.Client, b batch) error {
-	records := []*kgo.Record{r.progress.record(b.number)}
-	for i := range b.events {
-		records = append(records, b.events[i].record())
-	}
-	results, err := write(ctx, producer, records)
-	if err != nil {
-		return err
-	}
-	for _, result := range results {
-		if result.Err == nil {
-			continue
-		}
-		if i := slices.Index(records, result.Record); i > 0 {
-			return &publishError{&b.events[i-1].Event, result.Err}
-		}
-		return result.Err
-	}
-	return nil
-}
-
-// write produces records and returns their results. An idempotent producer cannot cancel in-flight records, so write
-// abandons them a grace period after ctx is done; the session then closes the client.
-func write(ctx context.Context, producer *kgo.Client, records []*kgo.Record) (kgo.ProduceResults, error) {
-	written := make(chan kgo.ProduceResults, 1)
-	go func() { written <- producer.ProduceSync(ctx, records...) }()
-	select {
-	case results := <-written:
-		return results, nil
-	case <-ctx.Done():
-	}
-	select {
-	case results := <-written:
-		return results, nil
-	case <-time.After(grace):
-		return nil, fmt.Errorf("no response to produce requests: %w", ctx.Err())
+// warnOnce logs a warning the first time that it is called with its message.
+func (r *relay) warnOnce(message string, args ...any) {
+	if !r.warned[message] {
+		r.warned[message] = true
+		r.log.Warn(message, args...)
 	}
 }
-
-// grace is how long the producer may take to finish or abort in-flight work.
-const grace = 5 * time.Second
-
-// abort aborts a failed transaction. If that fails too, the next session or the transaction timeout aborts it.
-func abort(producer *kgo.Client) {
-	ctx, cancel := context.WithTimeout(context.Background(), grace)
-	defer cancel()
-	if producer.AbortBufferedRecords(ctx) == nil {
-		_ = producer.EndTransaction(ctx, kgo.TryAbort)
-	}
-}
-
-// publishError identifies an event that could not be produced.
-type publishError struct {
-	event *Event
-	err   error
-}
-
-func (r *publishError) Error() string {
-	return fmt.Sprintf("event %s (%s of %s %s) cannot be written to topic %s: %v",
-		r.event.ID, r.event.Type, r.event.Aggregate, r.event.AggregateID, r.event.Topic, r.err)
-}
-
-func (r *publishError) Unwrap() error { return r.err }
 
 // isPermanent reports whether err needs operator action. An unknown topic is permanent only for events, because the
 // progress topic may just have been created.
 func isPermanent(err error) bool {
 	var rejected *publishError
-	var setting *settingError
-	return errors.As(err, &setting) || client.Permanent(err) || errors.As(err, &rejected) && errors.Is(err, kerr.UnknownTopicOrPartition)
-}
-
-func (e *storedEvent) record() *kgo.Record {
-	r := &kgo.Record{Topic: e.Topic, Key: []byte(e.AggregateID), Value: e.Payload, Timestamp: e.at, Headers: slices.Clone(e.Headers)}
-	for _, h := range []struct{ key, value string }{
-		{IDHeader, e.ID.String()}, {TypeHeader, e.Type}, {TenantHeader, e.Tenant}, {AggregateHeader, e.Aggregate},
-		{VersionHeader, strconv.FormatInt(e.Version, 10)}, {CorrelationHeader, e.Correlation}, {CausationHeader, e.Causation},
-	} {
-		if h.value != "" {
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.key, Value: []byte(h.value)})
-		}
-	}
-	return r
+	return client.Permanent(err) || errors.As(err, &rejected) && errors.Is(err, kerr.UnknownTopicOrPartition)
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -52,6 +53,14 @@ const aggregates = 50
 // Eight writers commit and roll back changes while relays are killed and paused and one early transaction stays open.
 // Each version of each aggregate must be published once and in order.
 func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
+	t.Run("one ID", func(t *testing.T) { relayUnderFaults(t, "things", []string{"killed"}, false) })
+	t.Run("three IDs behind PgBouncer", func(t *testing.T) {
+		relayUnderFaults(t, "pooled-things", []string{"killed-a", "killed-b", "killed-c"}, true)
+	})
+}
+
+// relayUnderFaults gives each new relay the next of the IDs.
+func relayUnderFaults(t *testing.T, name string, ids []string, pooled bool) {
 	broker := kafkatest.Shared(t)
 	server := pgtest.Start(t)
 	database := server.Database(t)
@@ -63,7 +72,10 @@ func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
 		_, err := pool.Exec(t.Context(), statement)
 		require.NoError(t, err)
 	}
-	kafkatest.CreateTopic(t, broker.Addrs(), "things", 3, nil)
+	kafkatest.CreateTopic(t, broker.Addrs(), name, 3, nil)
+	if pooled {
+		database = server.Bouncer(t, "server_login_retry=1").URL(pool.Config().ConnConfig.Database)
+	}
 
 	faults := 4
 	if kafkatest.Thorough {
@@ -71,15 +83,15 @@ func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
 	}
 	open, err := pool.Begin(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, change(t.Context(), open, aggregates)) // nobody else changes it
+	require.NoError(t, change(t.Context(), open, name, aggregates)) // nobody else changes it
 
-	relay := startRelay(t, broker.Addr(), database, "killed")
+	relay := startRelay(t, broker.Addr(), database, ids[0])
 	var writers sync.WaitGroup
 	errs := make(chan error, 8)
 	for range 8 {
-		writers.Go(func() { errs <- changeMany(t.Context(), pool, faults*50) })
+		writers.Go(func() { errs <- changeMany(t.Context(), pool, name, faults*50) })
 	}
-	topic := follow(t, broker.Addr(), "things")
+	topic := follow(t, broker.Addr(), name)
 	var paused []*exec.Cmd
 	for i := range faults {
 		topic.until(t, (i+1)*200)
@@ -89,7 +101,7 @@ func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
 			require.NoError(t, relay.Process.Signal(syscall.SIGSTOP))
 			paused = append(paused, relay)
 		}
-		relay = startRelay(t, broker.Addr(), database, "killed")
+		relay = startRelay(t, broker.Addr(), database, ids[(i+1)%len(ids)])
 	}
 	topic.until(t, faults*200+100)
 	for _, p := range paused { // they resume and find themselves fenced
@@ -110,12 +122,10 @@ func TestRelayIsExactlyOnceUnderFaults(t *testing.T) {
 	require.NoError(t, server.Kill9())
 	require.NoError(t, server.Restart())
 	pool.Reset()
-	require.NoError(t, changeMany(t.Context(), pool, 20))
+	require.NoError(t, changeMany(t.Context(), pool, name, 20))
 	topic.until(t, changes())
-	require.Eventually(t, func() bool {
-		var left int
-		return pool.QueryRow(t.Context(), "SELECT count(*) FROM weir_outbox").Scan(&left) == nil && left == 0
-	}, time.Minute, 10*time.Millisecond, "published events are deleted")
+	awaitEmpty(t, pool)
+	require.Len(t, slices.Concat(kafkatest.ReadAll(t, broker.Addrs(), name, kgo.ReadCommitted())...), changes())
 }
 
 // An unpublishable event stops the relay with an error that names it, and stays in the outbox.
@@ -133,21 +143,21 @@ func TestNoSuchTopic(t *testing.T) {
 }
 
 // change increments an aggregate's version and writes the event.
-func change(ctx context.Context, tx pgx.Tx, thing int) error {
+func change(ctx context.Context, tx pgx.Tx, topic string, thing int) error {
 	id := strconv.Itoa(thing)
 	var version int64
 	if err := tx.QueryRow(ctx, "UPDATE things SET version = version + 1 WHERE id = $1 RETURNING version", id).Scan(&version); err != nil {
 		return err
 	}
-	return Write(ctx, tx, Event{Aggregate: "thing", AggregateID: id, Version: version, Type: "changed", Topic: "things", Payload: []byte(id)})
+	return Write(ctx, tx, Event{Aggregate: "thing", AggregateID: id, Version: version, Type: "changed", Topic: topic, Payload: []byte(id)})
 }
 
 var errRollBack = errors.New("not this time")
 
-func changeMany(ctx context.Context, pool *pgxpool.Pool, n int) error {
+func changeMany(ctx context.Context, pool *pgxpool.Pool, topic string, n int) error {
 	for range n {
 		err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-			if err := change(ctx, tx, rand.IntN(aggregates)); err != nil {
+			if err := change(ctx, tx, topic, rand.IntN(aggregates)); err != nil {
 				return err
 			}
 			if rand.IntN(4) == 0 {

@@ -31,7 +31,7 @@ func (h logLines) Write(line []byte) (int, error) {
 
 func (h logLines) await(t *testing.T, text string) {
 	t.Helper()
-	late := time.After(20 * time.Second)
+	late := time.After(time.Minute)
 	for {
 		select {
 		case line := <-h:
@@ -72,9 +72,11 @@ func TestRelayReconnectsAfterDatabaseTimeout(t *testing.T) {
 
 	require.NoError(t, server.Pause())
 	logs.await(t, "outbox relay failed; restarting")
+	require.ErrorContains(t, Ready(from), "recovering from an error")
 	require.NoError(t, server.Resume())
 	writeEvents(t, pool, Event{Topic: "events", AggregateID: "7", Version: 2})
 	topic.until(t, 2)
+	awaitRole(t, from, active)
 }
 
 func TestRelayRetriesWhilePreviousTransactionIsStuck(t *testing.T) {

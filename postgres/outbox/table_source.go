@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 	"uuid"
@@ -14,29 +13,6 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Source supplies outbox events to a [Relay]. Use [Table] to create one.
-type Source interface {
-	// claim blocks until the caller holds the relay's lease. The returned ID distinguishes this source from relays with
-	// the same name in other databases.
-	claim(ctx context.Context, relay string) (id string, err error)
-	// next discards batches up to published and blocks until the next one is available. A batch keeps its number and
-	// content until it is published, even across crashes.
-	next(ctx context.Context, published int64) (batch, error)
-	// release gives up the lease, so that another relay can take over immediately.
-	release(ctx context.Context)
-}
-
-// batch is a set of events published in one Kafka transaction.
-type batch struct {
-	number int64
-	events []storedEvent
-}
-
-type storedEvent struct {
-	Event
-	at time.Time
-}
-
 // An Option configures how the outbox table is read. Pass options such as [Batch] and [Lease] to [Table].
 type Option func(*table)
 
@@ -47,83 +23,70 @@ func Lease(d time.Duration) Option { return func(t *table) { t.lease = d } }
 // Batch sets the maximum number of events per Kafka transaction. The default is 4000.
 func Batch(n int) Option { return func(t *table) { t.size = n } }
 
-// settingError reports an invalid option.
-type settingError struct{ text string }
-
-func (e *settingError) Error() string { return e.text }
-
-// maxBytes is the total payload size at which a batch stops growing.
-const maxBytes = 16 << 20
-
-// queryTimeout bounds one database call. TCP takes about 15 minutes to detect a dead host, and never does behind a
-// proxy that keeps the connection open.
-const queryTimeout = 2 * time.Minute
+const (
+	// maxBytes is the total payload size at which a batch stops growing.
+	maxBytes = 16 << 20
+	// queryTimeout bounds one database call. TCP takes about 15 minutes to detect a dead host, and never does behind a
+	// proxy that keeps the connection open.
+	queryTimeout = 2 * time.Minute
+	// pollInterval is how often an idle relay looks for events if it cannot receive notifications.
+	pollInterval = 50 * time.Millisecond
+	// maxCounted bounds the cost of measuring the backlog.
+	maxCounted = 1_000_000
+)
 
 // Table returns a Source that reads the events stored by [Write] and deletes them once published. It holds one
-// connection from the pool.
+// connection from the pool, and briefly uses a second one if the relay has metrics. The pool may use any query mode, and
+// may connect to a pooler in transaction mode, such as PgBouncer.
 func Table(pool *pgxpool.Pool, opts ...Option) Source {
 	t := &table{pool: pool, owner: uuid.New().String(), lease: 10 * time.Second, size: 4000, timeout: queryTimeout}
 	for _, opt := range opts {
 		opt(t)
 	}
+	t.state.validFor = t.lease
 	return t
 }
 
 type table struct {
-	pool  *pgxpool.Pool
-	owner string
-	lease time.Duration
-	size  int
-
+	pool    *pgxpool.Pool
+	owner   string
+	lease   time.Duration
+	size    int
 	timeout time.Duration // per database call
+	state   status
 
-	conn   *pgxpool.Conn // listens for notifications; nil before the claim
-	relay  string
-	epoch  int64
-	number int64   // number of the latest batch
-	seqs   []int64 // sequence numbers of its events
+	// The remaining fields belong to the relay's goroutine.
+	conn      *pgxpool.Conn // nil before open
+	listening bool          // conn receives notifications
+	claimed   bool          // the lease may be held
+	relay     string
+	epoch     int64
+	number    int64   // number of the latest batch
+	seqs      []int64 // sequence numbers of its events, until they are deleted
+	published int64   // number of the last batch that is known to be in Kafka
 }
 
-func (t *table) claim(ctx context.Context, relay string) (id string, err error) {
+func (t *table) status() *status { return &t.state }
+
+func (t *table) validate() error {
 	if t.size < 1 || t.lease <= 0 {
-		return "", &settingError{fmt.Sprintf("Batch is %d and Lease is %v: both must be positive", t.size, t.lease)}
+		return fmt.Errorf("invalid options: Batch is %d and Lease is %v, but both must be positive", t.size, t.lease)
 	}
+	return nil
+}
+
+func (t *table) open(ctx context.Context, relay string) (err error) {
 	t.disconnect()
-	if err := t.prepare(ctx, relay); err != nil {
-		return "", err
-	}
-	for {
-		if id, err = t.acquireLease(ctx, relay); !errors.Is(err, pgx.ErrNoRows) {
-			t.relay = relay
-			return id, err
-		}
-		if err := sleep.For(ctx, t.lease/4); err != nil {
-			return "", err
-		}
-	}
-}
-
-// acquireLease takes the lease unless another relay renewed it recently. The clock affects only failover time, not
-// correctness.
-func (t *table) acquireLease(ctx context.Context, relay string) (id string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.timeout)
-	defer cancel()
-	err = t.conn.QueryRow(ctx, `UPDATE weir_relays SET owner = $2, epoch = epoch + 1, seen_at = clock_timestamp()
-		WHERE name = $1 AND (owner = $2 OR seen_at < clock_timestamp() - $3::interval) RETURNING id::text, epoch, number, seqs`,
-		relay, t.owner, t.lease).Scan(&id, &t.epoch, &t.number, &t.seqs)
-	return id, err
-}
-
-// prepare connects and creates the tables and the relay's row if necessary.
-func (t *table) prepare(ctx context.Context, relay string) (err error) {
+	t.relay = relay
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	if t.conn, err = t.pool.Acquire(ctx); err != nil {
 		return err
 	}
 	var exists bool
-	if err := t.conn.QueryRow(ctx, "SELECT to_regclass('weir_outbox') IS NOT NULL AND to_regclass('weir_relays') IS NOT NULL").
-		Scan(&exists); err != nil {
+	var backend uint32
+	if err := queryRow(ctx, t.conn.Conn(), query(`SELECT to_regclass('weir_outbox') IS NOT NULL AND to_regclass('weir_relays') IS NOT NULL,
+		pg_backend_pid()`), &exists, &backend); err != nil {
 		return err
 	}
 	if !exists {
@@ -131,110 +94,112 @@ func (t *table) prepare(ctx context.Context, relay string) (err error) {
 			return fmt.Errorf("create the outbox tables (outbox.Schema): %w", err)
 		}
 	}
-	// Commits must be durable: if a crash undid the choice of a published batch, its events would be published again.
-	if _, err := t.conn.Exec(ctx, `LISTEN weir_outbox;
-		SELECT set_config('synchronous_commit', 'local', false) WHERE current_setting('synchronous_commit') = 'off'`); err != nil {
-		return err
+	// A pooler announces a process ID of its own. Behind one, LISTEN would send the notifications to other clients.
+	if t.listening = backend == t.conn.Conn().PgConn().PID(); t.listening {
+		_, err = t.conn.Exec(ctx, "LISTEN weir_outbox")
 	}
-	_, err = t.conn.Exec(ctx, `INSERT INTO weir_relays (name, owner, epoch, number, seqs, asleep, seen_at)
-		VALUES ($1, '', 0, 0, '{}', false, '-infinity') ON CONFLICT DO NOTHING`, relay)
 	return err
+}
+
+// run executes statements in one transaction on the relay's connection.
+func (t *table) run(ctx context.Context, statements ...statement) (result, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	return transact(ctx, t.conn.Conn(), statements...)
 }
 
 func (t *table) next(ctx context.Context, published int64) (batch, error) {
+	t.published = published
 	for t.number <= published || len(t.seqs) == 0 {
-		if err := t.choose(ctx, max(t.number, published)); err != nil {
+		err := t.advance(ctx)
+		if err == nil && len(t.seqs) == 0 {
+			err = t.wait(ctx)
+		}
+		if err != nil {
 			return batch{}, err
 		}
 	}
-	events, err := t.read(ctx)
+	events, err := t.read(ctx, t.seqs)
 	return batch{t.number, events}, err
 }
 
-// choose waits for events and assigns them to batch after+1.
+// advance deletes the events of the published batch, renews the lease and chooses the next batch, in one transaction to
+// save fsyncs. If there are no events, it asks writers to notify the relay.
 //
 // It takes the visible events in sequence order. Writers lock their aggregate, so its events become visible in order. A
 // slow transaction delays only its own events.
-func (t *table) choose(ctx context.Context, after int64) error {
-	for asleep := false; ; asleep = true {
-		if found, err := t.replace(ctx, after+1); found || err != nil {
-			return err
-		}
-		if err := t.markIdle(ctx); err != nil {
-			return err
-		}
-		if !asleep {
-			continue // recheck: writers that committed before markIdle sent no notification
-		}
-		if err := t.wait(ctx); err != nil {
-			return err
-		}
+func (t *table) advance(ctx context.Context) error {
+	statements := []statement{beginWrite, t.renewOthers()}
+	if len(t.seqs) > 0 {
+		statements = append(statements, deleteEvents(t.relay, t.number, t.seqs))
 	}
-}
-
-// markIdle renews the lease and asks writers to notify the relay of new events.
-func (t *table) markIdle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, t.timeout)
-	defer cancel()
-	tag, err := t.conn.Exec(ctx, `UPDATE weir_relays SET asleep = true, seen_at = clock_timestamp() WHERE name = $1 AND epoch = $2`,
-		t.relay, t.epoch)
-	if err == nil && tag.RowsAffected() == 0 {
+	chosen, err := t.run(ctx, append(statements, query(`UPDATE weir_relays r
+		SET number = CASE WHEN b.seqs IS NULL THEN r.number ELSE $5 END, seqs = coalesce(b.seqs, '{}'),
+			asleep = b.seqs IS NULL AND $8, seen_at = clock_timestamp()
+		FROM (SELECT array_agg(seq ORDER BY seq) AS seqs FROM (
+			SELECT seq, sum(size) OVER (ORDER BY seq) - size AS before FROM (
+				SELECT seq, coalesce(octet_length(payload), 0) AS size FROM weir_outbox ORDER BY seq LIMIT $6) f) f
+			WHERE before < $7) b
+		WHERE r.name = $1 AND r.epoch = $2 AND r.number = $3 AND NOT EXISTS (SELECT FROM weir_relays WHERE owner NOT IN ('', $4))
+		RETURNING r.number, r.seqs`,
+		t.relay, t.epoch, t.number, t.owner, max(t.number, t.published)+1, int64(t.size), int64(maxBytes), t.listening))...)
+	if err != nil {
+		return err
+	}
+	if len(chosen.Rows) == 0 {
 		return errFenced
 	}
+	t.state.confirm(active)
+	return chosen.scan(0, &t.number, &t.seqs)
+}
+
+// deleteEvents deletes the events of a published batch. It does nothing if the database does not know the batch: after a
+// failover to a lagging replica, the same sequence numbers may belong to other events.
+func deleteEvents(relay string, number int64, seqs []int64) statement {
+	return query("DELETE FROM weir_outbox WHERE seq = ANY($3) AND EXISTS (SELECT FROM weir_relays WHERE name = $1 AND number = $2)",
+		relay, number, seqs)
+}
+
+// forgetBatch records that the events of a batch were deleted.
+func forgetBatch(relay string, number int64) statement {
+	return query("UPDATE weir_relays SET seqs = '{}' WHERE name = $1 AND number = $2", relay, number)
+}
+
+func (t *table) discard(ctx context.Context, b inheritedBatch) error {
+	_, err := t.run(ctx, beginWrite, t.renewOthers(), deleteEvents(b.from.name, b.number, b.seqs), forgetBatch(b.from.name, b.number))
 	return err
 }
 
-// replace deletes the events of the published batch and chooses the next batch, in one transaction to save an fsync.
-func (t *table) replace(ctx context.Context, number int64) (found bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.timeout)
-	defer cancel()
-	var b pgx.Batch
-	b.Queue("DELETE FROM weir_outbox WHERE seq = ANY($1)", t.seqs)
-	b.Queue(`UPDATE weir_relays r SET number = $3, seqs = b.seqs, asleep = false, seen_at = clock_timestamp()
-		FROM (SELECT array_agg(seq ORDER BY seq) AS seqs FROM (
-			SELECT seq, sum(size) OVER (ORDER BY seq) - size AS before FROM (
-				SELECT seq, coalesce(octet_length(payload), 0) AS size FROM weir_outbox ORDER BY seq LIMIT $4) f) f
-			WHERE before < $5) b
-		WHERE r.name = $1 AND r.epoch = $2 AND b.seqs IS NOT NULL RETURNING r.seqs`,
-		t.relay, t.epoch, number, t.size, maxBytes)
-	results := t.conn.SendBatch(ctx, &b)
-	_, err = results.Exec()
-	var seqs []int64
-	if err == nil {
-		if err = results.QueryRow().Scan(&seqs); errors.Is(err, pgx.ErrNoRows) {
-			err = nil
-		}
-	}
-	if committed := results.Close(); err == nil {
-		err = committed
-	}
-	if err != nil {
-		return false, err
-	}
-	if t.seqs = seqs; len(seqs) > 0 {
-		t.number = number
-	}
-	return len(seqs) > 0, nil
-}
-
-// wait blocks until a notification arrives, but at most a second, because transactions that began before markIdle do
-// not notify.
+// wait blocks until there are events, but at most a second: the lease must be renewed, and transactions that wrote
+// their events while the relay was busy do not notify it.
 func (t *table) wait(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, min(time.Second, t.lease/4))
 	defer cancel()
-	_, err := t.conn.Conn().WaitForNotification(short)
-	if ctx.Err() == nil && short.Err() != nil {
-		return nil
+	for {
+		first, err := t.run(ctx, query("SELECT seq FROM weir_outbox ORDER BY seq LIMIT 1"))
+		if err != nil || len(first.Rows) > 0 {
+			return err
+		}
+		if t.listening {
+			_, err = t.conn.Conn().WaitForNotification(short)
+		} else {
+			err = sleep.For(short, pollInterval)
+		}
+		if short.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
 }
 
-// read returns the events of the current batch without locking rows.
-func (t *table) read(ctx context.Context) ([]storedEvent, error) {
+// read returns the events of a batch without locking rows.
+func (t *table) read(ctx context.Context, seqs []int64) ([]storedEvent, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	rows, err := t.conn.Query(ctx, `SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload, header_keys, header_values,
-		correlation, causation, created_at FROM weir_outbox WHERE seq = ANY($1) ORDER BY seq`, t.seqs)
+	rows, err := queryRows(ctx, t.conn.Conn(), query(`SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload,
+		header_keys, header_values, correlation, causation, created_at FROM weir_outbox WHERE seq = ANY($1) ORDER BY seq`, seqs))
 	if err != nil {
 		return nil, err
 	}
@@ -244,23 +209,29 @@ func (t *table) read(ctx context.Context) ([]storedEvent, error) {
 		var values [][]byte
 		err = row.Scan(&id, &e.Tenant, &e.Aggregate, &e.AggregateID, &e.Version, &e.Type, &e.Topic, &e.Payload, &keys, &values,
 			&e.Correlation, &e.Causation, &e.at)
-		e.ID = id
-		for i, key := range keys {
-			e.Headers = append(e.Headers, stream.Header{Key: key, Value: values[i]})
+		if e.ID = id; err == nil && len(keys) != len(values) {
+			return e, fmt.Errorf("event %s in weir_outbox has %d header_keys but %d header_values; correct the row", e.ID, len(keys), len(values))
+		}
+		for i := 0; err == nil && i < len(keys); i++ {
+			e.Headers = append(e.Headers, stream.Header{Key: keys[i], Value: values[i]})
 		}
 		return e, err
 	})
 }
 
-func (t *table) release(ctx context.Context) {
-	if t.conn != nil {
-		_, _ = t.conn.Exec(ctx, `UPDATE weir_relays SET asleep = false, seen_at = '-infinity' WHERE name = $1 AND epoch = $2`, t.relay, t.epoch)
-	}
-	t.disconnect()
+func (t *table) backlog(ctx context.Context) (b backlog, err error) {
+	err = t.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		var seconds float64
+		err := queryRow(ctx, conn.Conn(), query(`SELECT (SELECT count(*) FROM (SELECT FROM weir_outbox LIMIT $1) counted),
+			greatest((SELECT extract(epoch FROM clock_timestamp() - created_at) FROM weir_outbox ORDER BY seq LIMIT 1), 0)::float8`,
+			int64(maxCounted)), &b.events, &seconds)
+		b.oldest = time.Duration(seconds * float64(time.Second))
+		return err
+	})
+	return b, err
 }
 
-// disconnect closes the connection instead of returning it to the pool, because it is still listening for
-// notifications.
+// disconnect closes the connection instead of returning it to the pool, because it may be listening for notifications.
 func (t *table) disconnect() {
 	if t.conn != nil {
 		_ = t.conn.Conn().Close(context.Background())
