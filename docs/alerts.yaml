@@ -81,3 +81,26 @@ groups:
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} records: {{ $labels.reason }}"
           description: "Give the stream a dead-letter topic to keep them."
+  - name: weir-relay
+    rules:
+      - alert: WeirOutboxBehind
+        expr: max by (app) (weir_relay_oldest_event_seconds) > 60
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "the oldest event in the outbox of relay {{ $labels.app }} has waited for {{ $value }} seconds"
+          description: "The relays' logs and /readyz show the cause. Events stay in the outbox until they are published."
+      - alert: WeirRelayDown
+        # A relay that has exited exports nothing, so the rule remembers the relays of the last day.
+        expr: max by (app) (max_over_time(weir_relay_active[1d])) unless on (app) weir_relay_backlog_events
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "no relay {{ $labels.app }} is running and able to read its outbox"
+          description: "A relay exits if Kafka rejects an event, and names the event. If it is running, check its database connection."
+      - alert: WeirRelayRestarts
+        expr: sum by (app) (increase(weir_relay_restarts_total[15m])) > 5
+        labels: {severity: warn}
+        annotations:
+          summary: "relay {{ $labels.app }} restarted {{ $value }} times in 15 minutes"
+          description: "No event is lost or duplicated. The log has the errors. Relays of different databases need different IDs."

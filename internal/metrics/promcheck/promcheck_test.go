@@ -143,6 +143,30 @@ var scenarios = map[string]scenario{
 		good:   `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30`,
 		labels: `{app="a", operator="parse", reason="failed"}`,
 	},
+	"WeirOutboxBehind": {
+		bad: `weir_relay_oldest_event_seconds{app="a", instance_id="i"} 0+60x30
+			weir_relay_oldest_event_seconds{app="b", instance_id="i"} 0x30`,
+		good: `weir_relay_oldest_event_seconds{app="a", instance_id="i"} 600x20 2x10
+			weir_relay_backlog_events{app="a", instance_id="i"} 90000x30`,
+		labels: `{app="a"}`,
+	},
+	"WeirRelayDown": {
+		bad: `weir_relay_active{app="a", instance_id="i"} 1x10
+			weir_relay_backlog_events{app="a", instance_id="i"} 0x10
+			weir_relay_backlog_events{app="b", instance_id="i"} 0x30`,
+		good: `weir_relay_active{app="a", instance_id="replaced"} 1x10
+			weir_relay_backlog_events{app="a", instance_id="replaced"} 0x10
+			weir_relay_active{app="a", instance_id="i"} 0x10 1x20
+			weir_relay_backlog_events{app="a", instance_id="i"} 0x30
+			weir_relay_active{app="standby", instance_id="i"} 0x30
+			weir_relay_backlog_events{app="standby", instance_id="i"} 0x30`,
+		labels: `{app="a"}`,
+	},
+	"WeirRelayRestarts": {
+		bad:    `weir_relay_restarts_total{app="a", instance_id="i"} 0+1x30`,
+		good:   `weir_relay_restarts_total{app="a", instance_id="i"} 0x20 2x10`,
+		labels: `{app="a"}`,
+	},
 }
 
 // TestAlerts evaluates each alert against its scenario.

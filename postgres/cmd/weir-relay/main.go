@@ -1,18 +1,24 @@
 // Command weir-relay publishes events from a PostgreSQL outbox table to Kafka until it is interrupted. Configure Kafka
 // with WEIR_BROKERS, WEIR_ID, WEIR_TLS and the other variables of stream.FromEnv. Configure the database with
-// DATABASE_URL or the PG* variables.
+// DATABASE_URL or the PG* variables. With WEIR_HTTP set to host:port, it serves /healthz, /readyz and /metrics.
+// WEIR_LOG_LEVEL sets the log level. See docs/guides/outbox.md.
 package main
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/postgres/outbox"
 	"github.com/weirstream/weir/stream"
 )
@@ -20,13 +26,14 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx); err != nil {
+	context.AfterFunc(ctx, stop) // a second signal terminates the process at once
+	if err := run(ctx, os.Stderr); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context) error {
+func run(ctx context.Context, logs io.Writer) error {
 	cfg, err := stream.FromEnv()
 	if err != nil {
 		return err
@@ -34,10 +41,28 @@ func run(ctx context.Context) error {
 	if len(cfg.Brokers) == 0 {
 		return errors.New("no brokers: set WEIR_BROKERS, as in WEIR_BROKERS=localhost:9092")
 	}
+	env := settings.Values{}
+	if err := env.Env(os.LookupEnv); err != nil {
+		return err
+	}
+	var level slog.Level
+	_ = level.UnmarshalText([]byte(env.Text("log-level"))) // already validated
+	cfg.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: level}))
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	if err != nil {
 		return fmt.Errorf("DATABASE_URL: %w", err)
 	}
 	defer pool.Close()
-	return outbox.Relay(ctx, cfg, outbox.Table(pool))
+	source := outbox.Table(pool)
+	if address := env.Text("http"); address != "" {
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+		cfg.Metrics = registry
+		stop, err := serve(address, handler(source, registry), cfg.Logger)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	return outbox.Relay(ctx, cfg, source)
 }
