@@ -33,7 +33,7 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Pe
 		topics, topicsErr = topicsLacking(ctx, cl, perms, lacks)
 		return nil
 	})
-	broker := sync.OnceValues(func() (*kgo.Broker, error) { return respondingBroker(ctx, cl) })
+	broker, brokerErr := respondingBroker(ctx, cl)
 	for i, r := range perms {
 		probe := map[kmsg.ACLResourceType]func(ctx context.Context, to *kgo.Broker, group, name string) error{
 			kmsg.ACLResourceTypeGroup: probeGroupRead, kmsg.ACLResourceTypeTransactionalId: probeTxnIDWrite,
@@ -43,9 +43,9 @@ func Missing(ctx context.Context, cl *kgo.Client, app *App) (needed, useful []Pe
 		}
 		for _, name := range r.Of {
 			g.Go(func() error {
-				to, err := broker()
+				err := brokerErr
 				if err == nil {
-					err = probe(ctx, to, app.Name, name)
+					err = probe(ctx, broker, app.Name, name)
 				}
 				mu.Lock()
 				defer mu.Unlock()
