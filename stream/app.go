@@ -10,9 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/engine"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -49,6 +48,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		return nil, errNoStateDir
 	}
 	cfg.applyDefaults()
+	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
 	e := engine.New(engine.Config{
 		Plan: plan, Brokers: cfg.Brokers, Client: cfg.Client, Instance: cfg.Instance, StateDir: cfg.StateDir,
@@ -86,7 +86,7 @@ func (c *Config) check() error {
 	if _, err := c.queryAddress(); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, checkClientOptions(c.Client))...)
+	return errors.Join(append(errs, client.CheckOptions(c.Client))...)
 }
 
 // queryAddress parses the address of the interactive query endpoint. It returns nil if the endpoint is disabled.
@@ -109,41 +109,6 @@ const (
 	minMemory     = cgroup.MinBudget // smallest valid MemoryLimit, in bytes
 	defaultMemory = 512 << 20        // default MemoryLimit, in bytes
 )
-
-// reservedClientOptions lists the kgo options that Weir sets itself.
-var reservedClientOptions = []string{
-	"SeedBrokers", "ConsumerGroup", "InstanceID", "TransactionalID", "TransactionTimeout", "ConsumeTopics",
-	"ConsumePartitions", "ConsumeRegex",
-	"Balancers", "SessionTimeout", "RebalanceTimeout", "HeartbeatInterval", "RecordPartitioner", "FetchIsolationLevel",
-	"ConsumeResetOffset",
-	"RequiredAcks", "DisableIdempotentWrite", "AutoCommitMarks", "GreedyAutoCommit", "ShareGroup",
-}
-
-// checkClientOptions rejects reserved kgo options, because overriding them would break the processing guarantees.
-func checkClientOptions(opts []kgo.Opt) error {
-	// kgo allocates these defaults per client, so they only compare equal if both clients are given the same values.
-	base := []kgo.Opt{kgo.Balancers(kgo.CooperativeStickyBalancer()), kgo.RecordPartitioner(kgo.ManualPartitioner())}
-	plain, err := kgo.NewClient(base...)
-	if err != nil {
-		return err
-	}
-	defer plain.Close()
-	var errs []error
-	for _, opt := range opts {
-		probe, err := kgo.NewClient(append(base[:len(base):len(base)], opt)...)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("invalid Kafka client option in Config.Client: %w", err))
-			continue
-		}
-		for _, name := range reservedClientOptions {
-			if fmt.Sprint(plain.OptValues(name)) != fmt.Sprint(probe.OptValues(name)) {
-				errs = append(errs, fmt.Errorf("Config.Client must not contain kgo.%s: Weir sets this option itself", name))
-			}
-		}
-		probe.Close()
-	}
-	return errors.Join(errs...)
-}
 
 // applyDefaults sets every unset field to its default.
 func (c *Config) applyDefaults() {

@@ -14,7 +14,7 @@ import (
 // Config configures an instance of an app. Use keyed fields in literals, because fields may be added.
 type Config struct {
 	Brokers        []string              // bootstrap brokers, as host:port
-	Client         []kgo.Opt             // extra client options, such as TLS and SASL; Build rejects options that Weir sets itself
+	Client         []kgo.Opt             // extra client options, such as TLS and SASL; Build names any that Weir cannot honor
 	ID             string                // application ID, unique per cluster; default: the topology name
 	Instance       string                // stable, unique instance ID, such as a pod name; default: generated and saved in StateDir
 	StateDir       string                // local state directory, locked while the app runs; required for stateful topologies

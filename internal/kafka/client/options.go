@@ -15,8 +15,14 @@ const decodeOverhead = 4
 // options returns the franz-go options of a worker's client, except for those that depend on the brokers' capabilities.
 func (c *Client) options(life context.Context) []kgo.Opt {
 	cfg := &c.cfg
+	// Defaults come before the user's options. Only options that the user cannot set may follow them.
 	opts := append([]kgo.Opt{
 		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries),
+		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
+		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
+		kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(5 * time.Millisecond),
+		kgo.MaxBufferedRecords(1 << 20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
 	}, cfg.Common...)
 	opts = append(opts,
 		kgo.ConsumerGroup(cfg.Group), kgo.InstanceID(cfg.Instance), kgo.Balancers(cfg.Balancer), kgo.ConsumeTopics(cfg.Topics...),
@@ -27,12 +33,8 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 		// The worker sets offsets before it resumes a partition. An automatic reset could skip or repeat records.
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.AdjustFetchOffsetsFn(placeholderOffsets),
-		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
-		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
-		kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytesFn(cfg.Catalog.MaxBytes), kgo.MaxBufferedRecords(1<<20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
-		kgo.ProducerLinger(5*time.Millisecond),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytesFn(cfg.Catalog.MaxBytes), // includes the user's limit; see Catalog.LimitTo
 		kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsLost(c.lost),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { c.parts.remove(parts) }),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { cfg.Blocked() }),
