@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -21,7 +22,7 @@ const (
 )
 
 // Reach pings the brokers until one responds or ctx is done. It fails early if client and broker disagree on the use of
-// TLS.
+// TLS, or if the broker requires SASL and the client has no credentials.
 func Reach(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -35,16 +36,20 @@ func Reach(ctx context.Context, client *kgo.Client) error {
 		if other := Mismatch(ctx, client); other != nil {
 			return other
 		}
-		return err
+		return cmp.Or(MissingSASL(ctx, client), err)
 	case <-time.After(probeDelay):
 	}
 	if err := Mismatch(ctx, client); err != nil {
 		return err
 	}
-	return <-answer
+	if err := <-answer; err != nil {
+		return cmp.Or(MissingSASL(ctx, client), err)
+	}
+	return nil
 }
 
-// MismatchError reports that a broker expects TLS and the client uses plaintext, or vice versa.
+// MismatchError reports that a broker expects TLS and the client uses plaintext, or vice versa, or that the
+// client lacks SASL credentials.
 type MismatchError struct{ text string }
 
 func (e *MismatchError) Error() string { return e.text }

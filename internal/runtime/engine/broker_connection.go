@@ -39,11 +39,16 @@ func (a *connector) connect(ctx context.Context) (*kmsg.ApiVersionsResponse, err
 		resp, err := a.retryUntil(ctx, began.Add(at))
 		switch {
 		case err == nil:
-			return resp, nil
+			if cl := a.dials.client.Load(); cl != nil {
+				err = client.MissingSASL(ctx, cl)
+			}
+			return resp, err
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism):
 			return nil, fmt.Errorf("authentication with brokers %v failed: %w", a.brokers, err)
+		case errors.Is(err, kerr.IllegalSaslState):
+			return nil, fmt.Errorf("brokers %v do not use SASL on this port; remove the sasl settings or use the SASL port: %w", a.brokers, err)
 		case isTLSError(err):
 			return nil, fmt.Errorf("brokers %v use a different security protocol or an untrusted certificate; check -tls and "+
 				"-tls-ca, or kgo.DialTLSConfig in Config.Client: %w", a.brokers, err)
