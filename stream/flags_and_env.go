@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/job/settings"
 )
@@ -17,11 +18,13 @@ import (
 //   - Processing: WEIR_GUARANTEE (exactly_once or at_least_once), WEIR_COMMIT_INTERVAL (such as 100ms),
 //     WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or such as 512MiB), WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT
 //   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
-//     WEIR_ZONE, WEIR_STANDBY_RATE
+//     WEIR_ZONE, WEIR_STANDBY_RATE, WEIR_INTERNAL_TOPIC_CONFIG (key=value,...)
 //   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS
 //   - TLS: WEIR_TLS (true), and the files WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY
-//   - SASL: WEIR_SASL (plain, scram-sha-256, scram-sha-512 or oauthbearer), WEIR_SASL_USER and WEIR_SASL_PASSWORD
-//     (the client ID and secret for oauthbearer), WEIR_SASL_TOKEN_URL, WEIR_SASL_SCOPE
+//   - SASL: WEIR_SASL (plain, scram-sha-256, scram-sha-512, oauthbearer or aws-msk-iam), WEIR_SASL_USER and
+//     WEIR_SASL_PASSWORD (the client ID and secret for oauthbearer), WEIR_SASL_TOKEN_URL, WEIR_SASL_SCOPE,
+//     WEIR_SASL_TOKEN_FILE, WEIR_SASL_EXTENSIONS, WEIR_AWS_CREDENTIALS_COMMAND, WEIR_AWS_CREDENTIALS_FILE
+//   - Kafka client: WEIR_COMPRESSION, WEIR_MAX_REQUEST_SIZE, WEIR_RACK
 func FromEnv() (Config, error) {
 	v := settings.Values{}
 	if err := v.Env(os.LookupEnv); err != nil {
@@ -38,8 +41,8 @@ func configOf(v settings.Values) (Config, error) {
 		CommitInterval: v.Duration("commit-interval"), Workers: v.Number("workers"), MemoryLimit: v.Bytes("memory-limit"),
 		Replication: v.Number("replication"), SessionTimeout: v.Duration("session-timeout"),
 		TransactionTimeout: v.Duration("transaction-timeout"), CheckpointAge: v.Duration("checkpoint-age"),
-		StateRetention: v.Duration("state-retention"),
-		Standbys:       v.Number("standbys"), Zone: v.Text("zone"), StandbyRate: v.Bytes("standby-rate"),
+		StateRetention: v.Duration("state-retention"), InternalTopicConfig: v.Pairs("internal-topic-config"),
+		Standbys: v.Number("standbys"), Zone: v.Text("zone"), StandbyRate: v.Bytes("standby-rate"),
 		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"),
 	}
 	if _, given := v["memory-limit"]; !given {
@@ -55,8 +58,8 @@ func configOf(v settings.Values) (Config, error) {
 type mainFlags struct {
 	once, verbose bool
 	config        string
-	texts         map[string]*string // flag values by setting name
-	jobFlags      []*flag.Flag       // flags defined by the job itself
+	settings      map[string]*flag.Flag // flags by setting name
+	jobFlags      []*flag.Flag          // flags defined by the job itself
 }
 
 // register defines Weir's flags, skipping names that the job already uses. Those settings remain available through the
@@ -64,14 +67,19 @@ type mainFlags struct {
 func (m *mainFlags) register(flags *flag.FlagSet) {
 	flags.VisitAll(func(f *flag.Flag) { m.jobFlags = append(m.jobFlags, f) })
 	isFree := func(name string) bool { return flags.Lookup(name) == nil }
-	m.texts = map[string]*string{}
+	m.settings = map[string]*flag.Flag{}
 	for _, s := range settings.All {
 		if isFree(s.Name) {
 			help := s.Help + "; or " + s.Env()
 			if s.Default != "" {
 				help += " (default " + s.Default + ")"
 			}
-			m.texts[s.Name] = flags.String(s.Name, "", help)
+			if s.Kind == settings.Switch {
+				flags.Var(new(switchFlag), s.Name, help)
+			} else {
+				flags.String(s.Name, "", help)
+			}
+			m.settings[s.Name] = flags.Lookup(s.Name)
 		}
 	}
 	if isFree("once") {
@@ -85,6 +93,34 @@ func (m *mainFlags) register(flags *flag.FlagSet) {
 	}
 }
 
+// switchFlag is a boolean flag that keeps its text, so that package settings validates it.
+type switchFlag string
+
+func (s *switchFlag) String() string   { return string(*s) }
+func (s *switchFlag) IsBoolFlag() bool { return true }
+func (s *switchFlag) Set(text string) error {
+	*s = switchFlag(text)
+	return nil
+}
+
+// joinSwitchValues rewrites "-tls true" as "-tls=true". Package flag accepts either that form or a bare "-tls" for one
+// flag, but not both.
+func joinSwitchValues(flags *flag.FlagSet, args []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i+1 < len(args) && strings.HasPrefix(args[i], "-") && args[i] != "--"; i++ {
+		f := flags.Lookup(strings.TrimLeft(args[i], "-"))
+		if f == nil { // it includes its value, or is unknown
+			continue
+		}
+		if _, ok := f.Value.(*switchFlag); ok && !strings.HasPrefix(args[i+1], "-") {
+			args = slices.Replace(args, i, i+2, args[i]+"="+args[i+1])
+		} else if b, ok := f.Value.(interface{ IsBoolFlag() bool }); !ok || !b.IsBoolFlag() {
+			i++ // skip its value
+		}
+	}
+	return args
+}
+
 // values reads the settings. Flags override the environment, which overrides the configuration file.
 func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 	v := settings.Values{}
@@ -92,8 +128,8 @@ func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 	given := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) {
 		given[f.Name] = true
-		if text := m.texts[f.Name]; text != nil {
-			errs = append(errs, v.Set(f.Name, *text, "flag -"+f.Name))
+		if m.settings[f.Name] != nil {
+			errs = append(errs, v.Set(f.Name, f.Value.String(), "flag -"+f.Name))
 		}
 	})
 	errs = append(errs, v.Env(os.LookupEnv))

@@ -73,7 +73,7 @@ func runMain(
 ) error {
 	var m mainFlags
 	m.register(flags)
-	if err := flags.Parse(args); err != nil {
+	if err := flags.Parse(joinSwitchValues(flags, args)); err != nil {
 		return &usageError{err}
 	}
 	v, err := m.values(flags)
@@ -85,7 +85,7 @@ func runMain(
 	log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: level}))
 	cfg, describing := Config{}, os.Getenv(describe.Request) != ""
 	if err == nil {
-		if cfg, err = configOf(v); describing {
+		if cfg, err = configOf(v); describing && os.Getenv("WEIR_DIAGNOSE") == "" {
 			err = nil // describing needs no connection, so the TLS and SASL settings may be incomplete
 		}
 	}

@@ -57,7 +57,7 @@ directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 			s.Program, s.Out, s.ErrOut = p, cmd.OutOrStdout(), cli.NewWriter(cmd.ErrOrStderr())
 			s.Log = slog.New(slog.NewTextHandler(s.ErrOut, nil))
 			jobArgs, err := jobFlags(p.Job, own)
-			if err != nil {
+			if err := errors.Join(err, checkSupported(p.Job, v)); err != nil {
 				return err
 			}
 			jobArgs = append(jobArgs, args[1:]...)
@@ -94,6 +94,20 @@ func validateRunFlags(s *supervise.Supervisor, count int) error {
 	for name, d := range map[string]time.Duration{"crash-window": s.Window, "backoff": s.Backoff, "stop-timeout": s.StopTimeout} {
 		if d <= 0 {
 			errs = append(errs, fmt.Errorf("invalid --%s %v: must be positive", name, d))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkSupported rejects settings that the job's version of Weir does not have. The job would ignore them, and might
+// run without the security that they ask for.
+func checkSupported(job *describe.Job, v settings.Values) error {
+	var errs []error
+	for _, s := range settings.All {
+		known := slices.ContainsFunc(job.Settings, func(has settings.Setting) bool { return has.Name == s.Name })
+		if value := v[s.Name]; value.Text != "" && !known {
+			errs = append(errs, fmt.Errorf("%s: the job was built with Weir %s, which has no setting %s; rebuild the job with a newer version",
+				value.Origin, job.Weir, s.Name))
 		}
 	}
 	return errors.Join(errs...)

@@ -17,6 +17,8 @@ type Limits struct {
 	Timed  bool  // the broker validates timestamps against its clock
 	Behind int64 // maximum timestamp age, in ms
 	Ahead  int64 // maximum timestamp lead, in ms
+
+	ClientLimited bool // Topic.MaxBytes is the client's limit, which is lower than the topic's
 }
 
 // Unlimited is the Limits value of a topic that accepts any record.
@@ -67,6 +69,10 @@ func (e *RejectionError) Error() string { return "the record " + e.Text }
 // CheckRecord returns the reason why the topic would reject a record, or nil if the record is acceptable.
 func (t *Topic) CheckRecord(key, value []byte, headers []kgo.RecordHeader, ms, now int64) *RejectionError {
 	if size := RecordSize(key, value, headers); t.MaxBytes > 0 && size > int(t.MaxBytes) {
+		if t.ClientLimited {
+			return &RejectionError{TooLarge, fmt.Sprintf("has %d bytes, but the client sends at most %d to topic %s "+
+				"(max-request-size, or a size option in Config.Client)", size, t.MaxBytes, t.Name)}
+		}
 		return &RejectionError{TooLarge,
 			fmt.Sprintf("has %d bytes, but topic %s accepts at most %d (max.message.bytes)", size, t.Name, t.MaxBytes)}
 	}

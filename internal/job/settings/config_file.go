@@ -42,6 +42,9 @@ func (v Values) File(path string) (own Values, err error) {
 			})...)
 		}
 		text, err := scalar(value)
+		if s, _ := Find(name); s.Kind == Pairs && value.Kind == yaml.MappingNode {
+			text, err = pairs(value)
+		}
 		if err != nil {
 			return located(origin, name, err)
 		}
@@ -92,4 +95,17 @@ func scalar(n *yaml.Node) (string, error) {
 		return strings.Join(items, ","), nil
 	}
 	return "", errors.New("must be a scalar value or a list")
+}
+
+// pairs returns a YAML mapping as "key=value,key=value".
+func pairs(n *yaml.Node) (string, error) {
+	var items []string
+	for i := 0; i < len(n.Content); i += 2 {
+		value, err := scalar(n.Content[i+1])
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", n.Content[i].Value, err)
+		}
+		items = append(items, n.Content[i].Value+"="+value)
+	}
+	return strings.Join(items, ","), nil
 }

@@ -4,20 +4,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/weirstream/weir/internal/kafka/client"
 )
-
-// Client returns the Kafka client options for the TLS and SASL settings.
-func (v Values) Client() ([]kgo.Opt, error) {
-	secure, terr := v.tls()
-	login, serr := v.sasl()
-	return append(secure, login...), errors.Join(terr, serr)
-}
 
 func (v Values) tls() ([]kgo.Opt, error) {
 	ca, cert, key := v.Text("tls-ca"), v.Text("tls-cert"), v.Text("tls-key")
@@ -52,31 +47,51 @@ func (v Values) tls() ([]kgo.Opt, error) {
 	}))}, nil
 }
 
+// saslSettings maps each SASL setting to the mechanisms that use it.
+var saslSettings = map[string][]string{
+	"sasl-user":               {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"},
+	"sasl-password":           {"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"},
+	"sasl-token-url":          {"oauthbearer"},
+	"sasl-token-file":         {"oauthbearer"},
+	"sasl-extensions":         {"oauthbearer"},
+	"aws-credentials-command": {"aws-msk-iam"},
+	"aws-credentials-file":    {"aws-msk-iam"},
+}
+
 func (v Values) sasl() ([]kgo.Opt, error) {
-	user, password, tokens := v.Text("sasl-user"), v.Text("sasl-password"), v.Text("sasl-token-url")
-	mechanism := v.Text("sasl")
-	switch {
-	case mechanism == "" && user+password+tokens == "":
+	name := v.Text("sasl")
+	for _, s := range Connection {
+		switch users := saslSettings[s.Name]; {
+		case users == nil || v.Text(s.Name) == "" || slices.Contains(users, name):
+		case name == "":
+			return nil, fmt.Errorf("%s: %s has no effect without sasl: set it to %s", v[s.Name].Origin, s.Name, or(users))
+		default:
+			return nil, fmt.Errorf("%s: %s has no effect with sasl=%s: it is for %s", v[s.Name].Origin, s.Name, name, or(users))
+		}
+	}
+	if name == "" {
 		return nil, nil
-	case mechanism == "":
-		s, _ := Find("sasl")
-		return nil, fmt.Errorf("sasl-user and sasl-password have no effect without sasl: set it to %s", or(s.Choices))
-	case (mechanism == "oauthbearer") != (tokens != ""):
-		return nil, fmt.Errorf("%s: sasl=oauthbearer and sasl-token-url must be set together", v["sasl"].Origin)
+	}
+	mechanism, err := v.mechanism(name)
+	if err != nil {
+		return nil, err
+	}
+	return []kgo.Opt{kgo.SASL(mechanism)}, nil
+}
+
+func (v Values) mechanism(name string) (sasl.Mechanism, error) {
+	user, password := v.Text("sasl-user"), v.Text("sasl-password")
+	switch {
+	case name == "aws-msk-iam":
+		return v.awsIAM()
+	case name == "oauthbearer":
+		return v.oauthBearer()
 	case user == "" || password == "":
 		return nil, fmt.Errorf("%s: sasl needs sasl-user and sasl-password", v["sasl"].Origin)
+	case name == "scram-sha-256":
+		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism(), nil
+	case name == "scram-sha-512":
+		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism(), nil
 	}
-	switch mechanism {
-	case "oauthbearer":
-		t, err := newTokenSource(tokens, user, password, v.Text("sasl-scope"))
-		if err != nil {
-			return nil, fmt.Errorf("%s: sasl-token-url: %w", v["sasl-token-url"].Origin, err)
-		}
-		return []kgo.Opt{kgo.SASL(t.mechanism())}, nil
-	case "scram-sha-256":
-		return []kgo.Opt{kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism())}, nil
-	case "scram-sha-512":
-		return []kgo.Opt{kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}, nil
-	}
-	return []kgo.Opt{kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())}, nil
+	return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 }

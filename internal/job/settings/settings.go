@@ -23,7 +23,8 @@ const (
 	Bytes    Kind = "bytes"    // integer with an optional KiB, MiB or GiB suffix
 	Number   Kind = "number"   // non-negative integer
 	Switch   Kind = "switch"   // true or false
-	Choice   Kind = "choice"   // one of Choices
+	Choice   Kind = "choice"   // one of Choices, in any letter case
+	Pairs    Kind = "pairs"    // comma-separated key=value, or a YAML mapping in a file
 )
 
 // Setting describes one configuration option. Name is both the flag name and the key in configuration files.
@@ -37,7 +38,9 @@ type Setting struct {
 }
 
 // All lists the settings that every job accepts.
-var All = []Setting{
+var All = slices.Concat(general, Connection)
+
+var general = []Setting{
 	{Name: "brokers", Kind: List, Help: "Kafka bootstrap servers, as `host:port,...`"},
 	{Name: "id", Kind: Text, Help: "application `id`, to run a topology more than once on a cluster (default: the topology name)"},
 	{Name: "instance", Kind: Text, Help: "stable, unique `id` of this instance (default: generated and saved in the state directory)"},
@@ -49,6 +52,7 @@ var All = []Setting{
 	{Name: "memory-limit", Kind: Bytes, Default: "512MiB",
 		Help: "memory budget for caches, state stores and fetch buffers, in `bytes` or as 512MiB; a container limit overrides the default"},
 	{Name: "replication", Kind: Number, Help: "replication factor (`number` of replicas) of internal topics (default: the broker default)"},
+	{Name: "internal-topic-config", Kind: Pairs, Help: "topic configs for new internal topics, as `key=value,...`"},
 	{Name: "session-timeout", Kind: Duration, Default: "10s", Help: "`duration` without heartbeats after which an instance loses its tasks"},
 	{Name: "leave", Kind: Switch, Help: "leave the consumer group on shutdown so that tasks move immediately, as when scaling down"},
 	{Name: "transaction-timeout", Kind: Duration, Default: "30s",
@@ -66,17 +70,32 @@ var All = []Setting{
 		Help: "`host` or host:port advertised to other instances for queries, such as a pod IP (default: the queries address)"},
 	{Name: "log-level", Kind: Choice, Choices: []string{"debug", "info", "warn", "error"}, Default: "info",
 		Help: "minimum log `level`: debug, info, warn or error"},
+}
+
+// Connection lists the settings that configure a Kafka client, apart from brokers. See [Values.Client].
+var Connection = []Setting{
 	{Name: "tls", Kind: Switch, Help: "use TLS for broker connections"},
 	{Name: "tls-ca", Kind: Text, Help: "PEM `file` of trusted CA certificates (default: system roots); reloaded for each connection"},
 	{Name: "tls-cert", Kind: Text, Help: "PEM `file` of the client certificate for mutual TLS; reloaded for each connection"},
 	{Name: "tls-key", Kind: Text, Help: "PEM `file` of the client certificate's private key"},
-	{Name: "sasl", Kind: Choice, Choices: []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer"},
-		Help: "SASL `mechanism`: plain, scram-sha-256, scram-sha-512 or oauthbearer"},
+	{Name: "sasl", Kind: Choice, Choices: []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "aws-msk-iam"},
+		Help: "SASL `mechanism`: plain, scram-sha-256, scram-sha-512, oauthbearer or aws-msk-iam"},
 	{Name: "sasl-user", Kind: Text, Help: "SASL user `name`, or the OAuth client ID for oauthbearer"},
 	{Name: "sasl-password", Kind: Text, Secret: true,
 		Help: "SASL `password`, or the OAuth client secret for oauthbearer; prefer the environment variable to the flag"},
 	{Name: "sasl-token-url", Kind: Text, Help: "`URL` of the OAuth token endpoint for oauthbearer"},
 	{Name: "sasl-scope", Kind: Text, Help: "space-separated OAuth `scopes` to request for oauthbearer"},
+	{Name: "sasl-token-file", Kind: Text, Help: "`file` that holds the token for oauthbearer; reloaded for each connection"},
+	{Name: "sasl-extensions", Kind: Pairs, Help: "SASL extensions for oauthbearer, as `key=value,...`"},
+	{Name: "aws-credentials-command", Kind: Text,
+		Help: "`command` that prints credentials for aws-msk-iam, like an AWS credential_process; run again before they expire"},
+	{Name: "aws-credentials-file", Kind: Text,
+		Help: "AWS credentials `file` for aws-msk-iam; reloaded for each connection (default: the AWS environment variables)"},
+	{Name: "compression", Kind: Choice, Choices: []string{"none", "gzip", "snappy", "lz4", "zstd"},
+		Help: "`codec` for produced records: none, gzip, snappy, lz4 or zstd (default: none in jobs, lz4 in the outbox relay)"},
+	{Name: "max-request-size", Kind: Bytes,
+		Help: "maximum size of a request to a broker, in `bytes` or as 1MiB; also limits batches and records (default: 100MiB)"},
+	{Name: "rack", Kind: Text, Help: "`rack` of this client, for fetching from the nearest replica"},
 }
 
 // Find returns the setting of that name.
@@ -113,15 +132,30 @@ func (s Setting) Check(text string) error {
 			err = errors.New("the value must be true or false")
 		}
 	case Choice:
-		if !slices.Contains(s.Choices, text) {
+		if s.choice(text) == "" {
 			err = fmt.Errorf("the value must be %s", or(s.Choices))
 		}
+	case Pairs:
+		_, err = parsePairs(text)
 	}
 	return err
 }
 
+// choice returns the choice that text names, or "". It accepts Kafka's spellings, such as PLAIN and AWS_MSK_IAM.
+func (s Setting) choice(text string) string {
+	for _, choice := range s.Choices {
+		if strings.EqualFold(strings.ReplaceAll(choice, "_", "-"), strings.ReplaceAll(text, "_", "-")) {
+			return choice
+		}
+	}
+	return ""
+}
+
 func or(list []string) string {
 	last := len(list) - 1
+	if last == 0 {
+		return list[0]
+	}
 	return strings.Join(list[:last], ", ") + " or " + list[last]
 }
 
@@ -198,7 +232,7 @@ func (v Values) Set(name, text, origin string) error {
 		}
 		return fmt.Errorf("%s: %s is %s: %w", origin, name, shown, err)
 	}
-	v[name] = Value{text, origin}
+	v[name] = Value{cmp.Or(s.choice(text), text), origin}
 	return nil
 }
 

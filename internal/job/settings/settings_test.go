@@ -98,7 +98,7 @@ func TestSecurityOptionValidation(t *testing.T) {
 		{map[string]string{"tls": "true", "tls-cert": "x"}, 0, "must be set together"},
 		{map[string]string{"sasl": "plain"}, 0, "here: sasl needs sasl-user and sasl-password"},
 		{map[string]string{"sasl-user": "me"}, 0, "no effect without sasl"},
-		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p"}, 0, "here: sasl=oauthbearer and sasl-token-url must"},
+		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p"}, 0, "here: sasl=oauthbearer needs either"},
 		{map[string]string{"sasl": "oauthbearer", "sasl-user": "me", "sasl-password": "p", "sasl-token-url": "login"}, 0,
 			`here: sasl-token-url: "login" is not a valid URL`},
 		{map[string]string{"sasl": "scram-sha-512", "sasl-user": "me", "sasl-password": "p", "tls": "true"}, 2, ""},

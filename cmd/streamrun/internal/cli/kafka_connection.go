@@ -31,7 +31,7 @@ type Connection struct {
 
 // AddConnection adds the broker connection flags to cmd and returns an unopened Connection that uses them.
 func AddConnection(cmd *cobra.Command) *Connection {
-	return &Connection{flags: AddSettings(cmd, append(connectionSettings, "id")...)}
+	return &Connection{flags: AddSettings(cmd, append(connectionSettings(), "id")...)}
 }
 
 // Connect creates the Kafka clients and checks that a broker responds within 10 seconds.

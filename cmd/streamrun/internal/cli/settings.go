@@ -11,8 +11,14 @@ import (
 	"github.com/weirstream/weir/internal/job/settings"
 )
 
-// connectionSettings names the settings needed to connect to brokers.
-var connectionSettings = []string{"brokers", "tls", "tls-ca", "tls-cert", "tls-key", "sasl", "sasl-user", "sasl-password"}
+// connectionSettings returns the names of the settings needed to connect to brokers.
+func connectionSettings() []string {
+	names := []string{"brokers"}
+	for _, s := range settings.Connection {
+		names = append(names, s.Name)
+	}
+	return names
+}
 
 // Settings reads a command's settings from flags, environment variables and the configuration file.
 type Settings struct {
@@ -23,6 +29,15 @@ type Settings struct {
 
 // AddSettings adds a flag to cmd for each named setting, or for every setting if names is empty.
 func AddSettings(cmd *cobra.Command, names ...string) *Settings {
+	s := addFlags(cmd, names)
+	s.flags.StringVar(&s.config, "config", "", "YAML configuration `file` whose keys are flag names; env WEIR_CONFIG")
+	return s
+}
+
+// AddClientSettings adds the flags of settings.Connection to a command that defines --brokers itself.
+func AddClientSettings(cmd *cobra.Command) *Settings { return addFlags(cmd, connectionSettings()[1:]) }
+
+func addFlags(cmd *cobra.Command, names []string) *Settings {
 	s := &Settings{flags: cmd.Flags(), names: names}
 	for _, setting := range settings.All {
 		if len(names) > 0 && !slices.Contains(names, setting.Name) {
@@ -39,7 +54,6 @@ func AddSettings(cmd *cobra.Command, names ...string) *Settings {
 		}
 		s.flags.String(setting.Name, "", help)
 	}
-	s.flags.StringVar(&s.config, "config", "", "YAML configuration `file` whose keys are flag names; env WEIR_CONFIG")
 	return s
 }
 

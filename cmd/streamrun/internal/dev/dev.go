@@ -16,8 +16,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -38,11 +40,15 @@ type options struct {
 	loads          []string
 	columns        string
 	speed          float64
+
+	connection settings.Values // the settings.Connection values for --brokers; empty for the embedded broker
+	client     []kgo.Opt       // made from connection
 }
 
 // Command returns the streamrun dev command.
 func Command() *cobra.Command {
 	var o options
+	var clientFlags *cli.Settings
 	cmd := &cobra.Command{
 		Use:   "dev [flights|wordcount|JOB] [flags] [-- the job's own flags]",
 		Short: "Run a job on an embedded broker, with files as input, and show its results",
@@ -62,7 +68,7 @@ Two built-in examples include their own data:
 columns with --columns (all files) or '?columns=' (one file).
 
 A second run with the same --state-dir resumes where the first one stopped. With --brokers, the job runs on a
-Kafka cluster (4.0 or newer) instead of the embedded broker.`,
+Kafka cluster instead of the embedded broker, and the TLS, SASL and other client settings apply.`,
 		Example: `  streamrun dev --once                          # process January 2013 and verify the results
   streamrun dev --once --data full              # process the whole year
   streamrun dev --data full --state-dir ./demo  # keep state across restarts
@@ -76,7 +82,7 @@ Kafka cluster (4.0 or newer) instead of the embedded broker.`,
 		},
 		ValidArgs: []string{"flights", "wordcount"},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(cmd); err != nil {
+			if err := errors.Join(o.validate(cmd), o.readConnection(cmd, clientFlags)); err != nil {
 				return err
 			}
 			name := "flights"
@@ -96,6 +102,7 @@ Kafka cluster (4.0 or newer) instead of the embedded broker.`,
 		},
 	}
 	o.register(cmd.Flags())
+	clientFlags = cli.AddClientSettings(cmd)
 	return cmd
 }
 
@@ -158,6 +165,29 @@ func (o *options) validate(cmd *cobra.Command) error {
 		errs = append(errs, errors.New("--columns is empty: list all column names, for example id,at,name"))
 	}
 	return errors.Join(errs...)
+}
+
+// readConnection reads the Kafka client settings. The embedded broker needs none, so it ignores those in the environment.
+func (o *options) readConnection(cmd *cobra.Command, flags *cli.Settings) error {
+	o.connection = settings.Values{}
+	if len(o.brokers) == 0 {
+		for _, s := range settings.Connection {
+			if cmd.Flags().Changed(s.Name) {
+				return fmt.Errorf("--%s requires --brokers", s.Name)
+			}
+			o.connection[s.Name] = settings.Value{} // hides the environment variable from the job
+		}
+		return nil
+	}
+	v, _, err := flags.Values()
+	if err != nil {
+		return err
+	}
+	for _, s := range settings.Connection {
+		o.connection[s.Name] = v[s.Name]
+	}
+	o.client, err = o.connection.Client()
+	return err
 }
 
 func (o *options) parseGuarantee() (stream.Guarantee, error) {

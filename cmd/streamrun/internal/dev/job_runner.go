@@ -70,7 +70,7 @@ func (s *session) run(ctx context.Context) error {
 	defer stopHTTP()
 	s.printBanner(loaded, url)
 
-	v, err := newViewer(s.brokers, s.job)
+	v, err := newViewer(s.brokers, s.job, s.o.client...)
 	if err != nil {
 		return err
 	}
@@ -119,8 +119,8 @@ func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 			return nil, err
 		}
 	}
-	s.client, err = kgo.NewClient(kgo.SeedBrokers(s.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.ClientID("streamrun"))
+	s.client, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MetadataMinAge(100 * time.Millisecond), kgo.ClientID("streamrun")}, s.o.client...)...)
 	if err != nil {
 		stop()
 		return nil, fmt.Errorf("--brokers: %w", err)
@@ -168,7 +168,7 @@ func (s *session) build() (*stream.App, *live.SnapshotRegistry, error) {
 	}
 	app, err := s.job.topology().Build(stream.Config{
 		Brokers: s.brokers, StateDir: filepath.Join(s.dir, "state"), Guarantee: guarantee, CommitInterval: s.o.commitInterval,
-		Workers: s.o.workers, Logger: log, Metrics: registry,
+		Client: s.o.client, Workers: s.o.workers, Logger: log, Metrics: registry,
 	})
 	return app, registry, err
 }

@@ -26,11 +26,11 @@ type viewer struct {
 }
 
 // newViewer starts displaying the job's results.
-func newViewer(brokers []string, j job) (*viewer, error) {
-	client, err := kgo.NewClient(
+func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
+	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"), fetchwakeup.Opt(),
-	)
+	}, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("--brokers: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -152,7 +153,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	address := l.Addr().String()
 	l.Close()
 	s.printJobBanner(top, loaded, address)
-	v, err := newViewer(s.brokers, s.job)
+	v, err := newViewer(s.brokers, s.job, s.o.client...)
 	if err != nil {
 		return err
 	}
@@ -166,6 +167,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 		"guarantee": {Text: s.o.guarantee}, "commit-interval": {Text: s.o.commitInterval.String()},
 		"workers": {Text: fmt.Sprint(s.o.workers)}, "http": {Text: address}, "log-level": {Text: "warn"},
 	}
+	maps.Copy(own, s.o.connection)
 	if s.o.once {
 		args = append(slices.Clone(args), "-once")
 	}
