@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/runtime/engine"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
+	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/cgroup"
 	"github.com/weirstream/weir/internal/sys/version"
 )
@@ -83,6 +84,9 @@ func (c *Config) check() error {
 	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second: must not be negative", c.StandbyRate)
 	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)
 	bad(strings.ContainsAny(c.Instance, " \t\n/"), "Instance %q must not contain whitespace or a slash", c.Instance)
+	if err := topics.CheckOverrides(c.InternalTopicConfig); err != nil {
+		errs = append(errs, fmt.Errorf("invalid Config.InternalTopicConfig (internal-topic-config): %w", err))
+	}
 	if _, err := c.queryAddress(); err != nil {
 		errs = append(errs, err)
 	}

@@ -26,6 +26,17 @@ func RequestSize(bytes int32) []kgo.Opt {
 	return opts
 }
 
+// LimitTo lowers the size limit of every topic to the largest batch that cl's options allow, so that larger records are
+// rejected before they are produced. Call it before the catalog is used concurrently.
+func (c *Catalog) LimitTo(cl *kgo.Client) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.limit = sizeLimit(cl)
+	for _, t := range c.topics {
+		c.limit(t)
+	}
+}
+
 // sizeLimit returns a function that lowers a topic's MaxBytes to the largest batch that cl's options allow.
 func sizeLimit(cl *kgo.Client) func(*flow.Topic) {
 	request, _ := cl.OptValue(kgo.BrokerMaxWriteBytes).(int32)

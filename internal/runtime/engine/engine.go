@@ -159,6 +159,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	if err := e.prepare(ctx); err != nil {
 		return errors.Join(outcome(ctx, bounded, err), e.close(false))
 	}
+	e.catalog.LimitTo(e.client)
 	crashed := false
 	defer func() { err = errors.Join(err, e.close(crashed)) }()
 	stopServing, err := e.queries.Start(queryservice.Resources{

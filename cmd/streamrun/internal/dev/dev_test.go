@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/test/kafkatest"
@@ -42,6 +43,17 @@ func TestDevOnceCountsWords(t *testing.T) {
 	p := streamruntest.Start(t, "dev", "wordcount", "--once")
 	require.NoError(t, p.Wait(t))
 	require.Contains(t, p.Out.String(), "16 lines, 151 distinct words: matches a batch computation")
+}
+
+func TestDevUsesClientSettingsWithBrokers(t *testing.T) {
+	broker := kafkatest.Fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "dev", "dummy")).ListenAddrs()[0]
+	p := streamruntest.Start(t, "dev", "wordcount", "--once", "--brokers", broker)
+	require.Error(t, p.Wait(t))
+	require.Contains(t, p.Err.String(), "requires SASL authentication")
+	p = streamruntest.Start(t, "dev", "wordcount", "--once", "--brokers", broker,
+		"--sasl", "PLAIN", "--sasl-user", "dev", "--sasl-password", "dummy", "--compression", "lz4", "--max-request-size", "64KiB")
+	require.NoError(t, p.Wait(t))
+	require.Contains(t, p.Out.String(), "matches a batch computation")
 }
 
 func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
