@@ -139,7 +139,7 @@ func TestAWSCredentialsRefreshBeforeTheyExpire(t *testing.T) {
 			return awsCredentials{AccessKeyID: fmt.Sprint(loads), SecretAccessKey: "s", Expiration: time.Now().Add(100 * time.Second)}, failure
 		}}
 		keyAfter := func(d time.Duration) string {
-			time.Sleep(d)
+			<-time.After(d) // on the fake clock
 			auth, err := s.auth(t.Context())
 			if err != nil {
 				return err.Error()
