@@ -32,7 +32,7 @@ func runMatrix(ctx context.Context, only string) (bool, error) {
 		return false, err
 	}
 	test := func(mistake string) ([]byte, error) {
-		c := exec.CommandContext(ctx, binary, "-test.run=Embedded$", "-test.failfast")
+		c := exec.CommandContext(ctx, binary, "-test.run=MatrixEmbedded|GrowthEmbedded", "-test.failfast")
 		c.Env = append(os.Environ(), "WEIR_TESTS=quick", mistakeEnv+"="+mistake)
 		return c.CombinedOutput()
 	}
