@@ -85,9 +85,14 @@ type cell struct {
 	row
 	kind faultnet.Kind
 	load load
+	// once delays only the first request. The client resends it and sees no error, whereas an outage fails the resend too.
+	once bool
 }
 
 func (c cell) String() string {
+	if c.once {
+		return fmt.Sprintf("%s-%s-%s-once-%s", c.phase, c.key.Name(), c.kind, c.load)
+	}
 	return fmt.Sprintf("%s-%s-%s-%s", c.phase, c.key.Name(), c.kind, c.load)
 }
 
@@ -97,7 +102,12 @@ var perRow = 2 * len(faultnet.Kinds)
 func allCells() (cells []cell) {
 	for _, r := range rows {
 		for _, kind := range faultnet.Kinds {
-			cells = append(cells, cell{r, kind, sparse}, cell{r, kind, steady})
+			cells = append(cells, cell{r, kind, sparse, false}, cell{r, kind, steady, false})
+		}
+	}
+	for _, r := range rows {
+		if r.phase == commit && r.key != kmsg.Metadata && r.key != kmsg.Fetch { // a late read changes nothing
+			cells = append(cells, cell{r, faultnet.Late, sparse, true}, cell{r, faultnet.Late, steady, true})
 		}
 	}
 	return cells

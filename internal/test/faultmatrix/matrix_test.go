@@ -28,7 +28,8 @@ var essential = []string{
 	"commit-TxnOffsetCommit-late-sparse",
 	"commit-Produce-late-sparse",
 	"commit-EndTxn-no-response-steady",
-	"commit-EndTxn-late-steady",
+	"commit-TxnOffsetCommit-late-once-sparse",
+	"commit-EndTxn-late-once-steady",
 	"rebalance-InitProducerID-late-sparse",
 	"replay-Fetch-rejected-sparse",
 }

@@ -17,6 +17,9 @@ const outage = 1200 * time.Millisecond
 func runCell(brokers cluster, c cell) error {
 	r := &run{cell: c, cluster: brokers, name: c.String(), partitions: 2}
 	r.fault = &faultnet.Fault{Kind: c.kind, Code: c.code, Duration: outage}
+	if c.once {
+		r.fault.Duration = 0
+	}
 	r.coordinatorMoved = &faultnet.Fault{Kind: faultnet.Rejected, Code: kerr.NotCoordinator}
 	return r.execute(r.scenario)
 }
@@ -88,7 +91,10 @@ func (r *run) during(step func(), phases ...phase) {
 	r.await("the fault to fire", r.fault.Over)
 	r.armed.Store(false)
 	r.log.Info("the fault is over", "requests", r.fault.Fired())
-	r.deliverInTxn.Store(r.fault.Held() > 2)
+	if r.once && r.crashes() {
+		return // the only copy arrives in the transaction that the crash interrupts
+	}
+	r.deliverInTxn.Store(r.once || r.fault.Held() > 2)
 	r.process(1, "b", counted)
 	r.must(r.fault.Deliver(max(r.fault.Held()-1, 1)))
 }
