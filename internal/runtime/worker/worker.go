@@ -149,7 +149,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer w.status.blockedOn.Store("")
 	backoff := 100 * time.Millisecond
 	for {
-		began := time.Now()
+		began, interval := time.Now(), w.txn.interval
 		err := w.runSession(ctx)
 		var rebuild *rebuildError
 		if !errors.As(err, &rebuild) {
@@ -161,7 +161,8 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		w.cfg.Log.Warn("restarting the worker with a new Kafka client", "worker", w.cfg.Client.Instance, "because", err)
 		w.cfg.Metrics.Rebuilds.Inc()
-		if time.Since(began) > time.Minute {
+		// Fencing late requests is routine on an unreliable network, and no reason to wait longer while commits succeed.
+		if time.Since(began) > time.Minute || errors.Is(err, client.ErrUnusable) && w.txn.interval > interval {
 			backoff = 100 * time.Millisecond
 		}
 		if sleep.For(ctx, backoff/2+rand.N(backoff/2)) != nil {
