@@ -25,6 +25,9 @@ type plan struct {
 	standbys int           // standby replicas per task
 }
 
+// onKafka3 reports whether the broker offers only the original transaction protocol.
+func (p plan) onKafka3() bool { return p.seed%3 == 0 }
+
 // A runSpec describes one run of a process, from start to exit.
 type runSpec struct {
 	after      time.Duration // delay after the previous run
@@ -92,8 +95,8 @@ func (t fault) String() string {
 
 func (p plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %s, %d records in %v, transaction markers delayed by %v, %d standbys\n",
-		p.seed, p.kind, p.records, p.duration, p.markers, p.standbys)
+	fmt.Fprintf(&b, "seed %d: %s, %d records in %v, transaction markers delayed by %v, %d standbys, Kafka 3: %t\n",
+		p.seed, p.kind, p.records, p.duration, p.markers, p.standbys, p.onKafka3())
 	for i, runs := range p.runs {
 		for _, l := range runs {
 			fmt.Fprintf(&b, "  process %d %v\n", i, l)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/disk"
@@ -46,7 +47,11 @@ type savedDisk struct {
 func simulate(p plan) (w *world, err error) {
 	w = &world{plan: p, job: jobs[p.kind](rand.New(rand.NewPCG(p.seed, 2)), p.records), began: time.Now()}
 	w.log.h = slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelInfo})
-	if w.broker, err = kfake.NewCluster(kfake.Ports(9092), kfake.ListenFn(w.net.Listen)); err != nil {
+	opts := []kfake.Opt{kfake.Ports(9092), kfake.ListenFn(w.net.Listen)}
+	if p.onKafka3() {
+		opts = append(opts, kfake.MaxVersions(kversion.V3_9_0()))
+	}
+	if w.broker, err = kfake.NewCluster(opts...); err != nil {
 		return w, err
 	}
 	defer w.broker.Close()
