@@ -45,6 +45,7 @@ type Actor struct {
 // partitioner. The caller must call End.
 func Begin(ctx context.Context, client *kgo.Client, topic, status string) (*Actor, error) {
 	catalog := clients.NewCatalog(kadm.NewClient(client))
+	catalog.LimitTo(client)
 	guard := clients.NewTxnGuard()
 	producer, err := kgo.NewClient(append(slices.Clone(client.Opts()), kgo.WithHooks(guard),
 		kgo.TransactionalID(transactionalID(topic)), kgo.ProducerBatchMaxBytesFn(catalog.MaxBytes))...)
