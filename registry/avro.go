@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -15,22 +16,48 @@ import (
 // string. The schema is derived from T by [avro.SchemaFor], unless [Schema] provides one.
 //
 // Values written with other schema versions follow Avro schema resolution: fields match by name or alias, unknown
-// fields are ignored, and missing fields take their default, as in `avro:"tip,default=0"`.
+// fields are ignored, and missing fields take their default, as in `avro:"tip,default=0"`. Times and decimals are read
+// in the unit and scale of the writer's schema. A value that T cannot hold exactly is an error.
 func Avro[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	s := settingsOf(opts)
-	f := &avroFormat[T]{}
-	if s.schema != "" {
-		f.schema, f.invalid = avro.Parse(s.schema)
-	} else {
-		f.schema, f.invalid = schemaOf[T]()
+	return newSerde(r, s, func(explicit resolvedSchema) format[T] {
+		f := &avroFormat[T]{text: explicit}
+		f.invalid = f.init(s.exactTimes)
+		return f
+	})
+}
+
+type avroFormat[T any] struct {
+	text    resolvedSchema
+	schema  *avro.Schema
+	encoder *avro.Schema
+	root    *avroType
+	record  string
+
+	invalid                error // error from parsing or deriving the schema
+	unreadable, unwritable error // mismatches between T and an explicit schema
+}
+
+func (f *avroFormat[T]) init(exactTimes bool) (err error) {
+	explicit := f.text.Schema.Schema != ""
+	if explicit {
+		f.schema, err = parseAvro(f.text)
+	} else if f.schema, err = schemaOf[T](); err == nil {
+		f.text.Schema.Schema = f.schema.String()
 	}
-	if f.invalid == nil && f.schema.Root().Type == "bytes" {
-		f.invalid = errors.New("a top-level bytes schema is not supported because Java's serializers encode it differently; use serde.Bytes")
+	if err != nil {
+		return err
 	}
-	if f.invalid == nil {
-		f.record = nameOf(f.schema)
+	if f.root = typeGraph(f.schema); f.root.kind == "bytes" {
+		return errors.New("a top-level bytes schema is not supported because Java's serializers encode it differently; use serde.Bytes")
 	}
-	return newSerde(r, f, s)
+	f.record = nameOf(f.schema)
+	binding := newAvroBinding(true)
+	if t := concrete(reflect.TypeFor[T]()); explicit {
+		f.unreadable, f.unwritable = newAvroBinding(false).bind(f.root, t, ""), binding.bind(f.root, t, "")
+	}
+	f.encoder, err = binding.encoder(f.schema, exactTimes)
+	return err
 }
 
 // schemaOf derives an Avro schema from T, which need not be a struct.
@@ -51,39 +78,32 @@ func schemaOf[T any]() (*avro.Schema, error) {
 // nameOf returns the fully qualified name of a schema's root type.
 func nameOf(s *avro.Schema) string {
 	root := s.Root()
-	switch {
-	case root.Name == "":
+	if root.Name == "" {
 		return root.Type
-	case root.Namespace == "":
-		return root.Name
 	}
-	return root.Namespace + "." + root.Name
+	return qualify(root.Namespace, root.Name)
 }
 
-type avroFormat[T any] struct {
-	schema  *avro.Schema
-	record  string
-	invalid error // error from parsing or deriving the schema
-}
+func (f *avroFormat[T]) own() (resolvedSchema, string, error) { return f.text, f.record, f.invalid }
 
-func (f *avroFormat[T]) own() (resolvedSchema, string, error) {
-	if f.invalid != nil {
-		return resolvedSchema{}, "", f.invalid
+func (f *avroFormat[T]) mismatch(write bool) error {
+	if write {
+		return f.unwritable
 	}
-	return resolvedSchema{Schema: sr.Schema{Type: sr.TypeAvro, Schema: f.schema.String()}}, f.record, nil
+	return f.unreadable
 }
 
 func (f *avroFormat[T]) index() []int { return nil }
 
 func (f *avroFormat[T]) append(dst []byte, v T) ([]byte, error) {
-	out, err := f.schema.AppendEncode(dst, &v)
+	out, err := f.encoder.AppendEncode(dst, &v)
 	if err != nil {
 		return dst, fmt.Errorf("registry: cannot encode %v as Avro: %w", reflect.TypeFor[T](), err)
 	}
 	return out, nil
 }
 
-func (f *avroFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
+func (f *avroFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], error) {
 	if f.invalid != nil {
 		return nil, f.invalid
 	}
@@ -91,16 +111,67 @@ func (f *avroFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	resolved, err := avro.Resolve(writer, f.schema)
+	if root := writer.Root(); root.Type == "union" && f.root.kind == "record" {
+		return f.unionReader(root, check)
+	}
+	return f.typeReader(writer, check)
+}
+
+var skipUnknown = []avro.Opt{avro.SkipUnknown()}
+
+func (f *avroFormat[T]) typeReader(writer *avro.Schema, check typeCheck) (decoder[T], error) {
+	switch name := nameOf(writer); {
+	case f.root.kind == "record":
+		if err := check.require(sr.TypeAvro, append([]string{f.record}, f.root.node.Aliases...), name); err != nil {
+			return nil, err
+		}
+	case check.strict && name != f.record:
+		return nil, wrongRecord(name, []string{f.record})
+	}
+	resolved, err := resolveAvro(writer, f.schema, reflect.TypeFor[T]())
 	if err != nil {
 		return nil, err
 	}
 	return func(src []byte) (v T, err error) {
-		rest, err := resolved.Decode(src, &v)
+		rest, err := resolved.Decode(src, &v, skipUnknown...)
 		if err == nil && len(rest) > 0 {
 			err = fmt.Errorf("%d unexpected bytes after the value in the Avro payload", len(rest))
 		}
 		return v, err
+	}, nil
+}
+
+// unionReader reads a top-level union, with which one subject describes several event types. Records of the other
+// branches are errors.
+func (f *avroFormat[T]) unionReader(union *avro.SchemaNode, check typeCheck) (decoder[T], error) {
+	check.onlyType = nil
+	readers, others := make([]decoder[T], len(union.Branches)), make([]error, len(union.Branches))
+	found := false
+	for i := range union.Branches {
+		branch, err := union.Branches[i].Schema(laxNames)
+		if err != nil {
+			return nil, err
+		}
+		if readers[i], others[i] = f.typeReader(branch, check); others[i] != nil && !isWrongType(others[i]) {
+			return nil, others[i]
+		}
+		if others[i] == nil && found && f.record == f.root.node.Name && len(check.aliases) == 0 {
+			return nil, fmt.Errorf("the writer's union has several records named %s; select one by its full name with registry.Alias", f.record)
+		}
+		found = found || others[i] == nil
+	}
+	if !found {
+		return nil, wrongTypef("the writer's union has no record %s", f.record)
+	}
+	return func(src []byte) (v T, err error) {
+		i, size := binary.Varint(src)
+		switch {
+		case size <= 0 || i < 0 || i >= int64(len(readers)):
+			return v, errors.New("invalid union index in the Avro payload")
+		case others[i] != nil:
+			return v, others[i]
+		}
+		return readers[i](src[size:])
 	}, nil
 }
 
@@ -114,17 +185,4 @@ func (f *avroFormat[T]) conflict(writer, reader resolvedSchema) error {
 		return err
 	}
 	return avro.CheckCompatibility(from, to)
-}
-
-func parseAvro(w resolvedSchema) (*avro.Schema, error) {
-	if w.Type != sr.TypeAvro {
-		return nil, fmt.Errorf("schema type is %v, not AVRO", w.Type)
-	}
-	var types avro.SchemaCache
-	for _, ref := range w.refs {
-		if _, err := types.Parse(ref.schema); err != nil {
-			return nil, fmt.Errorf("referenced schema %s: %w", ref.name, err)
-		}
-	}
-	return types.Parse(w.Schema.Schema)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"github.com/weirstream/weir/registry"
+	"github.com/weirstream/weir/registry/internal/fake"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -52,16 +53,27 @@ var levels = map[sr.CompatibilityLevel]string{
 
 // An incompatible schema fails Prepare with an error that names the field, and is not registered.
 func TestCompatibility(t *testing.T) {
+	for name, dialect := range dialects {
+		t.Run(name, func(t *testing.T) { testCompatibility(t, dialect) })
+	}
+}
+
+var dialects = map[string]fake.Dialect{"Confluent": fake.Confluent, "Karapace": fake.Karapace, "Redpanda": fake.Redpanda}
+
+func testCompatibility(t *testing.T, dialect fake.Dialect) {
 	for level, letter := range levels {
 		for _, e := range evolutions {
 			t.Run(fmt.Sprintf("%v/%s", level, e.name), func(t *testing.T) {
 				s := newServer(t, srfake.WithGlobalCompat(level))
+				s.Dialect = dialect
 				before := e.versions[:len(e.versions)-1]
 				for i, text := range before {
 					s.SeedSchema("payments-value", i+1, i+1, sr.Schema{Schema: text})
 				}
 				payments := registry.Avro[map[string]any](s.open(), registry.Schema(e.versions[len(e.versions)-1]))
-				err := serde.PreparerOf(payments).Prepare(t.Context(), serde.Use{Topic: "payments", Write: true})
+				dry := serde.PreparerOf(payments).Prepare(t.Context(), serde.Use{Topic: "payments", Write: true, Dry: true})
+				err := prepareWrite(t, payments, "payments")
+				require.Equal(t, err == nil, dry == nil, "dry run: %v", dry)
 				_, isNew := s.GetSchema("payments-value", len(before)+1)
 				if level == sr.CompatNone || strings.Contains(" "+e.allowed+" ", " "+letter+" ") {
 					require.NoError(t, err)
@@ -85,6 +97,15 @@ func TestIncompatibilityErrorQuotesRegistry(t *testing.T) {
 	payments := registry.JSON[order](s.open())
 	err := serde.PreparerOf(payments).Prepare(t.Context(), serde.Use{Topic: "payments", Write: true})
 	require.ErrorContains(t, err, "at level BACKWARD: PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL at #/properties/tip")
+}
+
+func TestCompatibilityOptionOnNewSubjectOfEachRegistry(t *testing.T) {
+	for name, dialect := range dialects {
+		s := newServer(t)
+		s.Dialect = dialect
+		require.NoError(t, prepareWrite(t, registry.Avro[order](s.open(registry.Compatibility(sr.CompatFull))), "new"), name)
+		require.Equal(t, sr.CompatFull, s.client().Compatibility(t.Context(), "new-value")[0].Level, name)
+	}
 }
 
 func TestCompatibilityOptionSetsOnlyNewSubjects(t *testing.T) {

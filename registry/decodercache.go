@@ -22,16 +22,16 @@ const (
 // decoderCache caches decoders by writer schema ID. It is safe for concurrent use; mu guards known.
 type decoderCache[T any] struct {
 	limit int
-	load  func(ctx context.Context, id int) (decoder[T], error)
+	load  func(ctx context.Context, id schemaID) (decoder[T], error)
 
 	last  atomic.Pointer[cacheEntry[T]] // fast path: consecutive records usually share a schema
 	mu    sync.Mutex
-	known map[int]*cacheEntry[T]
+	known map[schemaID]*cacheEntry[T]
 }
 
 // cacheEntry is the result of looking up one schema ID.
 type cacheEntry[T any] struct {
-	id      int
+	id      schemaID
 	done    chan struct{} // closed once the fields below are set
 	read    decoder[T]
 	err     error
@@ -40,15 +40,19 @@ type cacheEntry[T any] struct {
 }
 
 // get returns the decoder for a schema ID.
-func (rs *decoderCache[T]) get(id int) (decoder[T], error) {
+func (rs *decoderCache[T]) get(id schemaID) (decoder[T], error) {
 	if r := rs.last.Load(); r != nil && r.id == id {
 		return r.read, nil
 	}
 	r := rs.find(id)
 	select {
-	case <-r.done:
-	case <-time.After(maxBlock):
-		return nil, serde.Temporary(errors.New("schema registry lookup is still pending"))
+	case <-r.done: // saves the timer in topics that alternate between schemas
+	default:
+		select {
+		case <-r.done:
+		case <-time.After(maxBlock):
+			return nil, serde.Temporary(errors.New("schema registry lookup is still pending"))
+		}
 	}
 	if r.err == nil {
 		rs.last.Store(r)
@@ -57,7 +61,7 @@ func (rs *decoderCache[T]) get(id int) (decoder[T], error) {
 }
 
 // find returns the entry for an ID, starting a background lookup if it is missing or expired.
-func (rs *decoderCache[T]) find(id int) *cacheEntry[T] {
+func (rs *decoderCache[T]) find(id schemaID) *cacheEntry[T] {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	old := rs.known[id]
@@ -66,7 +70,7 @@ func (rs *decoderCache[T]) find(id int) *cacheEntry[T] {
 	}
 	r := &cacheEntry[T]{id: id, done: make(chan struct{}), missing: old != nil && old.missing}
 	if rs.known == nil || len(rs.known) >= rs.limit {
-		rs.known = map[int]*cacheEntry[T]{} // evict everything; IDs still in use are fetched again
+		rs.known = map[schemaID]*cacheEntry[T]{} // evict everything; IDs still in use are fetched again
 	}
 	rs.known[id] = r
 	go func() {
@@ -91,14 +95,13 @@ func (r *cacheEntry[T]) isStale() bool {
 // setExpiry decides how long an error is cached. An ID counts as unknown only after a second lookup, because a registry
 // follower may lag behind the leader.
 func (r *cacheEntry[T]) setExpiry(now time.Time) {
-	var temporary *serde.TemporaryError
 	switch {
-	case errors.As(r.err, &temporary):
+	case isTransient(r.err):
 		r.until = now.Add(retryDelay)
 	case !errors.Is(r.err, errUnknown):
 	case !r.missing:
 		r.missing, r.until = true, now.Add(replicationDelay)
-		r.err = serde.Temporary(fmt.Errorf("%w yet", errUnknown))
+		r.err = serde.Temporary(fmt.Errorf("%w yet", r.err))
 	default:
 		r.until = now.Add(unknownIDTTL)
 	}

@@ -31,10 +31,10 @@ func offline[T any](t testing.TB, s serde.Serde[T]) func([]byte) error {
 	r := s.(*registered[T])
 	schema, _, err := r.format.own()
 	require.NoError(t, err)
-	read, err := r.format.reader(schema)
+	read, err := r.format.reader(schema, typeCheck{})
 	require.NoError(t, err)
-	r.decoders.load = func(context.Context, int) (decoder[T], error) { return read, nil }
-	r.decoders.last.Store(&cacheEntry[T]{id: 1, read: read})
+	r.decoders.load = func(context.Context, schemaID) (decoder[T], error) { return read, nil }
+	r.decoders.last.Store(&cacheEntry[T]{id: schemaID{number: 1}, read: read})
 	return func(data []byte) error {
 		_, err := s.Decode(data)
 		return err

@@ -3,11 +3,11 @@ package registry
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
-	"strings"
 
-	infer "github.com/google/jsonschema-go/jsonschema"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -15,68 +15,118 @@ import (
 )
 
 // JSON returns a serde compatible with Confluent's KafkaJsonSchemaSerializer: the schema ID followed by the
-// encoding/json form of T. The schema is derived from T, unless [Schema] provides one. Fields without omitempty are
-// required, so adding one breaks compatibility.
+// encoding/json form of T. The schema is derived from T, unless [Schema] provides one, against which each encoded value
+// is then validated. Fields without omitempty are required, so adding one breaks compatibility.
 //
 // Decoding validates each value against its writer schema, which costs about as much as the decoding itself. Unknown
-// properties are ignored, and missing fields are left zero.
+// properties are ignored, and missing fields are left zero. In a topic with several event types, a record whose schema
+// has another title than T is an error; see [OneOf] and [Alias].
 func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
-	s := settingsOf(opts)
-	f := &jsonFormat[T]{body: serde.JSON[T](), text: s.schema}
-	var title struct {
-		Title string `json:"title"`
-	}
-	if f.text == "" {
-		f.text, f.invalid = inferJSON[T]()
-	}
-	if f.invalid == nil {
-		_, f.invalid = compileJSON(resolvedSchema{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}})
-	}
-	if f.invalid == nil {
-		_ = json.Unmarshal([]byte(f.text), &title) // a schema may also be true or false
-	}
-	f.record = title.Title
-	return newSerde(r, f, s)
-}
-
-// inferJSON derives a JSON Schema from T.
-func inferJSON[T any]() (string, error) {
-	schema, err := infer.For[T](nil)
-	if err != nil {
-		return "", err
-	}
-	schema.Title = reflect.TypeFor[T]().Name()
-	text, err := json.Marshal(schema)
-	return string(text), err
+	return newSerde(r, settingsOf(opts), func(explicit resolvedSchema) format[T] {
+		f := &jsonFormat[T]{body: serde.JSON[T](), text: explicit}
+		f.text.Type = sr.TypeJSON
+		f.invalid = f.init()
+		return f
+	})
 }
 
 type jsonFormat[T any] struct {
-	body    serde.Serde[T]
-	text    string
-	record  string
-	invalid error // error from compiling or deriving the schema
+	body     serde.Serde[T]
+	text     resolvedSchema
+	record   string
+	names    []string           // the titles that stand for T; empty if T can hold any event type
+	inferred string             // the schema derived from T; empty if there is none
+	legacy   string             // see legacyJSONSchema; empty if it equals inferred
+	explicit *jsonschema.Schema // nil unless the Schema option is set
+	defaults bool               // T omits required properties that have defaults
+
+	invalid    error // error from compiling or deriving the schema
+	unwritable error // mismatch between T and an explicit schema
 }
 
-func (f *jsonFormat[T]) own() (resolvedSchema, string, error) {
-	return resolvedSchema{Schema: sr.Schema{Type: sr.TypeJSON, Schema: f.text}}, f.record, f.invalid
+func (f *jsonFormat[T]) init() error {
+	t := reflect.TypeFor[T]()
+	inferred, err := inferJSON(t)
+	if legacy := legacyJSONSchema(t); err == nil && legacy != inferred {
+		f.legacy = legacy
+	}
+	f.inferred = inferred
+	explicit := f.text.Schema.Schema != ""
+	if !explicit {
+		if err != nil {
+			return err
+		}
+		f.text.Schema.Schema = inferred
+	}
+	compiled, err := compileJSON(f.text)
+	if err != nil {
+		return err
+	}
+	f.record = recordName(f.text.Schema)
+	if explicit && f.record != "" {
+		f.names = append(f.names, f.record)
+	}
+	if t := concrete(t); isKind(t, reflect.Struct) && t.Name() != "" && !hasJSONUnmarshaler(t) {
+		f.names = append(f.names, t.Name())
+	}
+	if explicit {
+		f.explicit = compiled
+		f.defaults, f.unwritable = bindJSON(inferred, compiled)
+	}
+	return nil
+}
+
+func (f *jsonFormat[T]) own() (resolvedSchema, string, error) { return f.text, f.record, f.invalid }
+
+func (f *jsonFormat[T]) mismatch(write bool) error {
+	if write {
+		return f.unwritable
+	}
+	return nil // decoding uses the writer's schema
 }
 
 func (f *jsonFormat[T]) index() []int { return nil }
 
-func (f *jsonFormat[T]) append(dst []byte, v T) ([]byte, error) { return f.body.Append(dst, v) }
+func (f *jsonFormat[T]) append(dst []byte, v T) ([]byte, error) {
+	out, err := f.body.Append(dst, v)
+	if err != nil || f.explicit == nil {
+		return out, err
+	}
+	value, err := parseJSONValue(out[len(dst):])
+	if err == nil && f.defaults {
+		addDefaults(value, f.explicit)
+		text, _ := json.Marshal(value) // decoded JSON can be encoded
+		out = append(out[:len(dst)], text...)
+	}
+	if err == nil {
+		err = f.explicit.Validate(value)
+	}
+	if err != nil {
+		return dst, fmt.Errorf("registry: a value of type %v violates its JSON Schema: %w", reflect.TypeFor[T](), err)
+	}
+	return out, nil
+}
 
-func (f *jsonFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
-	schema, err := compileJSON(w)
+func parseJSONValue(src []byte) (any, error) {
+	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(src))
+	if err != nil {
+		return nil, err
+	}
+	return value, checkJSONLimits(value, 0)
+}
+
+func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], error) {
+	if w.Type != sr.TypeJSON {
+		return nil, wrongTypef("schema type is %v, not JSON", w.Type)
+	}
+	validate, err := f.validator(w, check)
 	if err != nil {
 		return nil, err
 	}
 	return func(src []byte) (v T, err error) {
-		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(src))
+		value, err := parseJSONValue(src)
 		if err == nil {
-			err = checkJSONLimits(value, 0)
-		}
-		if err == nil {
-			err = schema.Validate(value)
+			err = validate(value)
 		}
 		if err != nil {
 			return v, err
@@ -85,37 +135,53 @@ func (f *jsonFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 	}, nil
 }
 
-// conflict implements format. JSON Schema compatibility is left to the registry.
-func (f *jsonFormat[T]) conflict(_, _ resolvedSchema) error { return nil }
-
-// jsonBase is the base URL for resolving references in a schema without an $id.
-const jsonBase = "registry:///schema"
-
-func compileJSON(w resolvedSchema) (*jsonschema.Schema, error) {
-	if w.Type != sr.TypeJSON {
-		return nil, fmt.Errorf("schema type is %v, not JSON", w.Type)
+// validator returns a function that checks that a value conforms to the writer's schema and is of T's event type.
+func (f *jsonFormat[T]) validator(w resolvedSchema, check typeCheck) (func(value any) error, error) {
+	schema, err := compileJSON(w)
+	if err != nil {
+		if !isSingleJSONType(w.Schema.Schema) {
+			return nil, err
+		}
+		// The registry accepted the schema, and decoding into T still checks the types of the fields.
+		slog.Warn("cannot compile a JSON Schema from the registry; its records are decoded without validation",
+			"schema", w.id.String(), "error", shorten(err.Error()))
+		return func(any) error { return nil }, f.checkTitle(recordName(w.Schema), check)
 	}
-	text, err := jsonschema.UnmarshalJSON(strings.NewReader(w.Schema.Schema))
+	isOwnType, err := f.typeFilter(schema, check)
 	if err != nil {
 		return nil, err
 	}
-	c := jsonschema.NewCompiler()
-	c.UseLoader(referenceLoader(w.refs))
-	if err := c.AddResource(jsonBase, text); err != nil {
-		return nil, err
-	}
-	return c.Compile(jsonBase)
-}
-
-// referenceLoader resolves $ref URLs from a schema's registered references only, never from files or the network.
-type referenceLoader []reference
-
-// Load implements jsonschema.URLLoader.
-func (r referenceLoader) Load(url string) (any, error) {
-	for _, s := range r {
-		if url == s.name || strings.HasSuffix(url, "/"+s.name) {
-			return jsonschema.UnmarshalJSON(strings.NewReader(s.schema))
+	corrected := correctLegacySchema(w, f.legacy, f.inferred)
+	return func(value any) error {
+		if err := schema.Validate(value); err != nil && (corrected == nil || corrected.Validate(value) != nil) {
+			return err
 		}
-	}
-	return nil, fmt.Errorf("%s is not among the schema's registered references", url)
+		return isOwnType(value)
+	}, nil
 }
+
+// checkTitle returns an error if a schema's title names another event type than T.
+func (f *jsonFormat[T]) checkTitle(title string, check typeCheck) error {
+	names := f.namesFor(check)
+	switch {
+	case check.strict && (title == "" || len(names) == 0):
+		return wrongTypeError{errors.New("OneOf requires a title in the record's JSON Schema and a name for the Go type")}
+	case title == "" || len(names) == 0:
+		return nil
+	}
+	return check.require(sr.TypeJSON, names, title)
+}
+
+// namesFor returns the names of T's event type. A map or a type with UnmarshalJSON can hold any, unless it is restricted.
+func (f *jsonFormat[T]) namesFor(check typeCheck) []string {
+	switch {
+	case len(f.names) > 0:
+		return f.names
+	case check.strict && f.record != "":
+		return []string{f.record}
+	}
+	return check.aliases
+}
+
+// conflict implements format. JSON Schema compatibility is left to the registry.
+func (f *jsonFormat[T]) conflict(_, _ resolvedSchema) error { return nil }

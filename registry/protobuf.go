@@ -37,7 +37,7 @@ func Protobuf[T proto.Message](r *Registry, opts ...SerdeOption) serde.Serde[T] 
 	default:
 		f.message = none.ProtoReflect().Descriptor()
 	}
-	return newSerde(r, f, s)
+	return newSerde(r, s, func(resolvedSchema) format[T] { return f })
 }
 
 type protobufFormat[T proto.Message] struct {
@@ -59,6 +59,8 @@ func (f *protobufFormat[T]) own() (w resolvedSchema, record string, err error) {
 	err = imports(file, &w)
 	return w, string(f.message.FullName()), err
 }
+
+func (f *protobufFormat[T]) mismatch(bool) error { return nil }
 
 // imports adds the transitive imports of file to w's references.
 func imports(file protoreflect.FileDescriptor, w *resolvedSchema) error {
@@ -113,7 +115,7 @@ func (f *protobufFormat[T]) index() (at []int) {
 
 func (f *protobufFormat[T]) append(dst []byte, v T) ([]byte, error) { return f.body.Append(dst, v) }
 
-func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
+func (f *protobufFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], error) {
 	if f.invalid != nil {
 		return nil, f.invalid
 	}
@@ -122,9 +124,16 @@ func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 		return nil, err
 	}
 	name := string(f.message.FullName())
-	want := find(file.GetMessageType(), strings.TrimPrefix(name, file.GetPackage()+"."))
+	var want [][]int
+	for _, accepted := range append([]string{name}, check.aliases...) {
+		// A message without a package also reads its namesake in a package, unless the topic has several types.
+		relative, inPackage := strings.CutPrefix(accepted, file.GetPackage()+".")
+		if at := find(file.GetMessageType(), relative); at != nil && (inPackage || file.GetPackage() == "" || check.onlyType != nil) {
+			want = append(want, at)
+		}
+	}
 	if want == nil {
-		return nil, fmt.Errorf("the Protobuf schema has no message %s", name)
+		return nil, wrongTypef("the Protobuf schema has no message %s", name)
 	}
 	return func(src []byte) (v T, err error) {
 		var header sr.ConfluentHeader
@@ -132,8 +141,8 @@ func (f *protobufFormat[T]) reader(w resolvedSchema) (decoder[T], error) {
 		switch {
 		case err != nil:
 			return v, fmt.Errorf("invalid message index in the record's Confluent Protobuf header: %w", err)
-		case !slices.Equal(at, want):
-			return v, fmt.Errorf("wrong Protobuf message type: the record has message index %v, but %s has index %v", at, name, want)
+		case !slices.ContainsFunc(want, func(index []int) bool { return slices.Equal(at, index) }):
+			return v, wrongTypef("wrong Protobuf message type: the record has message index %v, but %s has index %v", at, name, want[0])
 		}
 		return f.body.Decode(rest)
 	}, nil
@@ -162,7 +171,7 @@ func (f *protobufFormat[T]) conflict(_, _ resolvedSchema) error { return nil }
 // parseProtobuf reads a file: its source text, or its descriptor in base64.
 func parseProtobuf(w resolvedSchema) (*descriptorpb.FileDescriptorProto, error) {
 	if w.Type != sr.TypeProtobuf {
-		return nil, fmt.Errorf("schema type is %v, not PROTOBUF", w.Type)
+		return nil, wrongTypef("schema type is %v, not PROTOBUF", w.Type)
 	}
 	text := w.Schema.Schema
 	if data, err := base64.StdEncoding.DecodeString(text); err == nil {

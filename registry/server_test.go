@@ -1,6 +1,8 @@
 package registry_test
 
 import (
+	"encoding/binary"
+	"errors"
 	"net"
 	"net/http"
 	"sync"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/registry"
 	"github.com/weirstream/weir/registry/internal/fake"
+	"github.com/weirstream/weir/serde"
 )
 
 // A server is a schema registry that can be stopped and started again.
@@ -60,4 +63,55 @@ func (s *server) client() *sr.Client {
 
 func (s *server) open(opts ...registry.Option) *registry.Registry {
 	return registry.Open(s.client(), opts...)
+}
+
+// add registers a schema as another client would, and returns its ID.
+func (s *server) add(subject string, kind sr.SchemaType, text string, refs ...sr.SchemaReference) int {
+	id, _, err := s.RegisterSchema(subject, sr.Schema{Type: kind, Schema: text, References: refs})
+	require.NoError(s.t, err)
+	return id
+}
+
+func withID(id int, payload []byte) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), payload...)
+}
+
+func prepareRead(t *testing.T, s any, topic string) error {
+	return serde.PreparerOf(s).Prepare(t.Context(), serde.Use{Topic: topic})
+}
+
+func prepareWrite(t *testing.T, s any, topic string) error {
+	return serde.PreparerOf(s).Prepare(t.Context(), serde.Use{Topic: topic, Write: true})
+}
+
+// decode retries transient errors, such as a slow lookup, as the engine does.
+func decode[T any](s serde.Serde[T], data []byte) (v T, err error) {
+	var temporary *serde.TemporaryError
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		if v, err = s.Decode(data); !errors.As(err, &temporary) || time.Now().After(deadline) {
+			return v, err
+		}
+	}
+}
+
+func requireDecodes[T any](t *testing.T, s serde.Serde[T], data []byte, want T) {
+	t.Helper()
+	got, err := decode(s, data)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
+func requireRejects[T any](t *testing.T, s serde.Serde[T], data []byte, want string) {
+	t.Helper()
+	_, err := decode(s, data)
+	require.ErrorContains(t, err, want)
+}
+
+// encode prepares a serde for a topic and encodes one value.
+func encode[T any](t *testing.T, s serde.Serde[T], topic string, v T) []byte {
+	t.Helper()
+	prepare(t, s, topic)
+	data, err := s.Append(nil, v)
+	require.NoError(t, err)
+	return data
 }

@@ -22,11 +22,14 @@ import (
 type Registry struct {
 	*srfake.Registry
 	Refuse string // if set, non-Avro schemas are rejected with this message; set before the first request
+	// Dialect selects the registry whose routes are served; set before the first request.
+	Dialect Dialect
 }
 
 // New returns a registry without a server.
 func New(opts ...srfake.Option) *Registry {
 	r := &Registry{Registry: srfake.NewRegistry(opts...)}
+	r.Intercept(r.serveDialect)
 	r.Intercept(r.checkCompatibility)
 	return r
 }
@@ -63,8 +66,22 @@ func (r *Registry) checkCompatibility(w http.ResponseWriter, req *http.Request) 
 			"error_code": 409, "message": fmt.Sprintf("Schema being registered is incompatible with an earlier schema for subject %q", subject),
 		})
 	default:
+		return r.register(w, req, subject, schema)
+	}
+	return true
+}
+
+// register responds as Confluent's 8.x registry does, with the GUID that srfake omits. It leaves errors to srfake.
+func (r *Registry) register(w http.ResponseWriter, req *http.Request, subject string, schema sr.Schema) bool {
+	if strings.HasPrefix(req.URL.Path, "/contexts/") {
 		return false
 	}
+	_, version, err := r.RegisterSchema(subject, schema)
+	registered, ok := r.GetSchema(subject, version)
+	if err != nil || !ok {
+		return false
+	}
+	respond(w, http.StatusOK, registered)
 	return true
 }
 
@@ -75,6 +92,9 @@ func (r *Registry) conflict(subject string, schema sr.Schema) error {
 			return nil
 		}
 		return errors.New(r.Refuse)
+	}
+	if _, ok := r.GetSchema(subject, 1); !ok || len(schema.References) > 0 {
+		return nil
 	}
 	next, err := avro.Parse(schema.Schema)
 	if err != nil {
