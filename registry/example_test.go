@@ -1,10 +1,12 @@
 package registry_test
 
 import (
+	"context"
 	"fmt"
 	"log"
 
 	"github.com/twmb/franz-go/pkg/sr"
+	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"github.com/weirstream/weir/registry"
 	"github.com/weirstream/weir/serde"
@@ -36,4 +38,23 @@ func Example() {
 	_, err = job().Build(stream.Config{Brokers: []string{"localhost:9092"}})
 	fmt.Println(err)
 	// Output: <nil>
+}
+
+func ExampleOneOf() {
+	schemas := srfake.New()
+	defer schemas.Close()
+	client, err := sr.NewClient(sr.URLs(schemas.URL()))
+	if err != nil {
+		log.Fatal(err)
+	}
+	r := registry.Open(client)
+	events := registry.OneOf[Event](
+		registry.JSON[Paid](r, registry.ByTopicAndRecord()),
+		registry.JSON[Refunded](r, registry.ByTopicAndRecord()),
+	)
+
+	// A topology prepares the serdes of its topics at startup.
+	err = serde.PreparerOf(events).Prepare(context.Background(), serde.Use{Topic: "payments", Write: true})
+	fmt.Println(err, schemas.SubjectExists("payments-Paid"), schemas.SubjectExists("payments-Refunded"))
+	// Output: <nil> true true
 }

@@ -17,7 +17,7 @@ type eventBranch struct {
 	own    bool // the branch describes the serde's type
 }
 
-// typeFilter returns a function that rejects the values of other event types. It fails if the schema has no others.
+// typeFilter returns a function that rejects the values of other event types. It fails if the schema describes only others.
 func (f *jsonFormat[T]) typeFilter(schema *jsonschema.Schema, check typeCheck) (func(value any) error, error) {
 	names := f.namesFor(check)
 	title, root := titleOf(schema), followRefs(schema)

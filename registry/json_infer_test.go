@@ -224,7 +224,7 @@ func TestInferredJSONSchemaIsStable(t *testing.T) {
 	}
 }
 
-// legacyReceipt is the schema that commit 535911c registers for receipt.
+// legacyReceipt is the schema that release 535911c registers for receipt.
 const legacyReceipt = `{"type":"object","properties":{"id":{"type":"array","items":{"type":"integer","minimum":0,"maximum":255},` +
 	`"minItems":16,"maxItems":16},"raw":{"type":["null","array"],"items":{"type":"integer","minimum":0,"maximum":255}},` +
 	`"cents":{"type":"integer"},"tags":{"type":"object","additionalProperties":{"type":"string"}}},"title":"receipt",` +
