@@ -34,7 +34,7 @@ func foreign(t *testing.T, s *server, schema string, v any) []byte {
 func readAs[T any](t *testing.T, writer string, v any, reader string) (T, error) {
 	t.Helper()
 	s := newServer(t)
-	got, err := decode(registry.Avro[box[T]](s.open(), registry.Schema(boxOf(reader))), foreign(t, s, boxOf(writer), box[any]{v}))
+	got, err := decode(t, registry.Avro[box[T]](s.open(), registry.Schema(boxOf(reader))), foreign(t, s, boxOf(writer), box[any]{v}))
 	return got.V, err
 }
 

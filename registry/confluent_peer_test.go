@@ -110,7 +110,7 @@ func exchange[T any](t *testing.T, p *peer, request peerRequest, writer, reader 
 	require.NoError(t, prepareRead(t, reader, request.Topic), request.Schema)
 	for _, w := range response.Written {
 		require.Equal(t, request.Header, len(w.Headers) == 1)
-		v, err := decode(reader, operator.SchemaHeadersOf(nil, reader).Value(&kgo.Record{Value: w.Value, Headers: w.Headers}))
+		v, err := decode(t, reader, operator.SchemaHeadersOf(nil, reader).Value(&kgo.Record{Value: w.Value, Headers: w.Headers}))
 		require.NoError(t, err, request.Schema)
 		ours = append(ours, v)
 	}

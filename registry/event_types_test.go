@@ -106,11 +106,12 @@ func TestOneOf(t *testing.T) {
 
 	messages := registry.OneOf[proto.Message](registry.Protobuf[*shop.Order](r, subjects), registry.Protobuf[*shop.Customer](r, subjects))
 	for _, m := range []proto.Message{&shop.Order{Id: "a"}, &shop.Customer{Name: "a"}} {
-		got, err := decode(messages, encode(t, messages, "proto", m))
+		got, err := decode(t, messages, encode(t, messages, "proto", m))
 		require.NoError(t, err)
 		require.True(t, proto.Equal(m, got), "%T", got)
 	}
-	requireRejects(t, registry.Protobuf[*shop.Order](r), encode[proto.Message](t, messages, "proto", &shop.Customer{}), "wrong Protobuf message")
+	customer := encode[proto.Message](t, messages, "proto", &shop.Customer{})
+	requireRejects(t, registry.Protobuf[*shop.Order](r), customer, "wrong Protobuf message")
 }
 
 func TestOneOfRejectsInvalidMembers(t *testing.T) {

@@ -161,7 +161,7 @@ func TestJSONSchemasThatRegistriesAcceptAreReadable(t *testing.T) {
 		id, orders := s.add("t-value", sr.TypeJSON, schema), registry.JSON[order](s.open())
 		require.NoError(t, prepareRead(t, orders, "t"), schema)
 		requireDecodes(t, orders, withID(id, []byte(`{"id":"aa","total":1}`)), order{"aa", 1})
-		_, err := decode(orders, withID(id, []byte(invalid)))
+		_, err := decode(t, orders, withID(id, []byte(invalid)))
 		require.Error(t, err, schema)
 	}
 }

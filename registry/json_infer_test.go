@@ -266,7 +266,7 @@ func TestLegacyJSONSchemaKeepsWorking(t *testing.T) {
 				Added int               `json:"added,omitempty"`
 			}
 			requireDecodes(t, registry.JSON[part](s.open()), withID(1, body), part{ID: aReceipt.ID, Raw: aReceipt.Raw, Cents: 5})
-			_, err = decode(receipts, withID(1, []byte(`{"raw":null}`)))
+			_, err = decode(t, receipts, withID(1, []byte(`{"raw":null}`)))
 			require.ErrorContains(t, err, "missing properties")
 		})
 	}

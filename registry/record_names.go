@@ -146,7 +146,9 @@ func (r *Registry) isOnlyType(ctx context.Context, subjects []string, w resolved
 	return only, err
 }
 
-func (r *Registry) anyHasOnlyName(ctx context.Context, subjects []string, format sr.SchemaType, name string) (only, exists bool, err error) {
+func (r *Registry) anyHasOnlyName(
+	ctx context.Context, subjects []string, format sr.SchemaType, name string,
+) (only, exists bool, err error) {
 	for _, subject := range subjects {
 		// Records outlive the soft deletion of their schema.
 		versions, err := r.client.Schemas(sr.WithParams(ctx, sr.ShowDeleted), subject)

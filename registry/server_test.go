@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/registry"
 	"github.com/weirstream/weir/registry/internal/fake"
 	"github.com/weirstream/weir/serde"
@@ -85,25 +86,27 @@ func prepareWrite(t *testing.T, s any, topic string) error {
 }
 
 // decode retries transient errors, such as a slow lookup, as the engine does.
-func decode[T any](s serde.Serde[T], data []byte) (v T, err error) {
+func decode[T any](t *testing.T, s serde.Serde[T], data []byte) (v T, err error) {
 	var temporary *serde.TemporaryError
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if v, err = s.Decode(data); !errors.As(err, &temporary) || time.Now().After(deadline) {
-			return v, err
+	kafkatest.Eventually(t, time.Minute, func() error {
+		if v, err = s.Decode(data); errors.As(err, &temporary) {
+			return err
 		}
-	}
+		return nil
+	})
+	return v, err
 }
 
 func requireDecodes[T any](t *testing.T, s serde.Serde[T], data []byte, want T) {
 	t.Helper()
-	got, err := decode(s, data)
+	got, err := decode(t, s, data)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
 
 func requireRejects[T any](t *testing.T, s serde.Serde[T], data []byte, want string) {
 	t.Helper()
-	_, err := decode(s, data)
+	_, err := decode(t, s, data)
 	require.ErrorContains(t, err, want)
 }
 
