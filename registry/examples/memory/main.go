@@ -10,7 +10,10 @@ import (
 )
 
 func main() {
-	server := http.Server{Addr: "localhost:8081", Handler: fake.New().Handler(), ReadHeaderTimeout: time.Minute}
+	server := http.Server{
+		Addr: "localhost:8081", Handler: fake.New().Handler(), ReadHeaderTimeout: time.Minute,
+		ReadTimeout: time.Minute, WriteTimeout: time.Minute, IdleTimeout: time.Minute,
+	}
 	log.Printf("schema registry listening on http://%s", server.Addr)
 	log.Fatal(server.ListenAndServe())
 }
