@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	clients "github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
@@ -231,4 +232,13 @@ func TestOAuthOnKafka(t *testing.T) {
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()))
 	require.EqualValues(t, 1, s.issued.Load())
+
+	tokens, err := newTokenSource(s.URL, "job", "hush", "kafka read")
+	require.NoError(t, err)
+	issued, err := tokens.auth(t.Context())
+	require.NoError(t, err)
+	opts = options(t, "sasl", "oauthbearer", "sasl-token-file", file(t, issued.Token+"\n"), "sasl-extensions", "logicalCluster=lkc-1")
+	require.NoError(t, kafkatest.NewClient(t, b.Addrs(), opts...).Ping(t.Context()))
+	err = clients.Reach(t.Context(), kafkatest.NewClient(t, b.Addrs()))
+	require.ErrorContains(t, err, "requires SASL authentication and offers OAUTHBEARER")
 }
