@@ -153,7 +153,9 @@ func serve(addr string, h http.Handler, log *slog.Logger) (stop func(), err erro
 		return nil, fmt.Errorf("cannot serve HTTP on %s, choose another address with -http or WEIR_HTTP: %w", addr, err)
 	}
 	log.Info("serving /healthz, /readyz and /metrics", "address", l.Addr())
-	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{
+		Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
+	}
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("HTTP server for health checks and metrics stopped", "error", err)

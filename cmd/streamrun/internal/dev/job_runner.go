@@ -180,7 +180,9 @@ func (s *session) serve(h http.Handler) (url string, stop func(), err error) {
 		return "", nil, fmt.Errorf("cannot serve metrics on %s: choose another --metrics-addr, or 127.0.0.1:0 for any free port (%w)",
 			s.o.metricsAddr, err)
 	}
-	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{
+		Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute,
+	}
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			s.log.Error("metrics server failed", "error", err)
