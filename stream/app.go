@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/engine"
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/cgroup"
@@ -48,6 +50,9 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	if plan.HasState() && cfg.StateDir == "" {
 		return nil, errNoStateDir
 	}
+	if err := checkExposedStores(plan, cfg.QueriesStores); err != nil {
+		return nil, err
+	}
 	cfg.applyDefaults()
 	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
@@ -59,6 +64,8 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		Workers: cfg.Workers, MemoryLimit: cfg.MemoryLimit, FetchMaxBytes: cfg.FetchMaxBytes, Replication: int16(cfg.Replication),
 		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
 		Queries: queries, InternalTopicConfig: cfg.InternalTopicConfig,
+		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: slices.Clone(cfg.QueriesStores),
+		QueriesClientLimit: cfg.QueriesClientLimit,
 	})
 	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router()}, nil
 }
@@ -83,6 +90,7 @@ func (c *Config) check() error {
 	bad(c.Standbys < 0, "Standbys is %d: must not be negative", c.Standbys)
 	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second: must not be negative", c.StandbyRate)
 	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)
+	bad(c.QueriesClientLimit < 0, "QueriesClientLimit is %d: must not be negative", c.QueriesClientLimit)
 	bad(strings.ContainsAny(c.Instance, " \t\n/"), "Instance %q must not contain whitespace or a slash", c.Instance)
 	if err := topics.CheckOverrides(c.InternalTopicConfig); err != nil {
 		errs = append(errs, fmt.Errorf("invalid Config.InternalTopicConfig (internal-topic-config): %w", err))
@@ -90,7 +98,7 @@ func (c *Config) check() error {
 	if _, err := c.queryAddress(); err != nil {
 		errs = append(errs, err)
 	}
-	return errors.Join(append(errs, client.CheckOptions(c.Client))...)
+	return errors.Join(append(errs, c.checkQuerySecurity(), client.CheckOptions(c.Client))...)
 }
 
 // queryAddress parses the address of the interactive query endpoint. It returns nil if the endpoint is disabled.

@@ -46,12 +46,19 @@ type Config struct {
 
 	// Queries is the host:port on which the instance serves interactive queries, both to other instances and to HTTP
 	// clients as JSON. If it is empty, no port is opened. Without a host, as in ":8090", it listens on localhost only.
-	// The endpoint is unauthenticated: anyone who can reach it can read all state. See
-	// docs/guides/interactive-queries.md.
+	// Without QueriesSecurity, anyone who can reach it can read all state. See docs/guides/interactive-queries.md.
 	Queries string
 	// QueriesAddress is the host or host:port advertised to other instances, such as the pod IP. It defaults to
 	// Queries.
 	QueriesAddress string
+	// QueriesSecurity adds TLS and authentication to the port of Queries.
+	QueriesSecurity QuerySecurity
+	// QueriesStores names the stores that the port of Queries and App.QueryHandler expose. Nil exposes all, and an empty
+	// slice none. Queries in Go can read the others too, but across instances only with QuerySecurity.PeerTokens.
+	QueriesStores []string
+	// QueriesClientLimit is how many queries one client of the port may have in progress, out of the instance's 1,024.
+	// Clients are told apart by IP address and client certificate. The default is 256.
+	QueriesClientLimit int
 
 	testHooks hooks.Replacements // set only by tests
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/job/settings"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 )
 
 // FromEnv reads a Config from environment variables. Unset variables keep their defaults, and an invalid value returns
@@ -19,7 +20,10 @@ import (
 //     WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or such as 512MiB), WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT
 //   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
 //     WEIR_ZONE, WEIR_STANDBY_RATE, WEIR_INTERNAL_TOPIC_CONFIG (key=value,...)
-//   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS
+//   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS, WEIR_QUERIES_STORES, WEIR_QUERIES_CLIENT_LIMIT
+//   - Query security: WEIR_QUERIES_TLS_CERT, WEIR_QUERIES_TLS_KEY, WEIR_QUERIES_TLS_CA, WEIR_QUERIES_TLS_NAME,
+//     WEIR_QUERIES_TOKEN, WEIR_QUERIES_TOKEN_FILE, WEIR_QUERIES_CLIENT_CA, WEIR_QUERIES_PEER_TOKEN,
+//     WEIR_QUERIES_PEER_TOKEN_FILE, WEIR_QUERIES_OPTIONAL
 //   - TLS: WEIR_TLS (true), and the files WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY
 //   - SASL: WEIR_SASL (plain, scram-sha-256, scram-sha-512, oauthbearer or aws-msk-iam), WEIR_SASL_USER and
 //     WEIR_SASL_PASSWORD (the client ID and secret for oauthbearer), WEIR_SASL_TOKEN_URL, WEIR_SASL_SCOPE,
@@ -43,7 +47,11 @@ func configOf(v settings.Values) (Config, error) {
 		TransactionTimeout: v.Duration("transaction-timeout"), CheckpointAge: v.Duration("checkpoint-age"),
 		StateRetention: v.Duration("state-retention"), InternalTopicConfig: v.Pairs("internal-topic-config"),
 		Standbys: v.Number("standbys"), Zone: v.Text("zone"), StandbyRate: v.Bytes("standby-rate"),
-		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"),
+		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"), QueriesSecurity: QuerySecurity(access.FromSettings(v)),
+		QueriesStores: v.List("queries-stores"), QueriesClientLimit: v.Number("queries-client-limit"),
+	}
+	if slices.Equal(c.QueriesStores, []string{"none"}) {
+		c.QueriesStores = []string{}
 	}
 	if _, given := v["memory-limit"]; !given {
 		c.MemoryLimit = defaultMemoryLimit(false)

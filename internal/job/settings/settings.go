@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // Kind is the value type of a setting.
@@ -35,6 +36,8 @@ type Setting struct {
 	Default string   `json:"default,omitempty"`
 	Help    string   `json:"help"` // the value's placeholder is in backquotes, as in package flag
 	Secret  bool     `json:"secret,omitempty"`
+
+	notEmpty bool // an empty value is an error, because it would leave the query port open by mistake
 }
 
 // All lists the settings that every job accepts.
@@ -68,6 +71,21 @@ var general = []Setting{
 	{Name: "queries", Kind: Text, Help: "serve interactive queries on `host:port`; without a host, on localhost only"},
 	{Name: "queries-address", Kind: Text,
 		Help: "`host` or host:port advertised to other instances for queries, such as a pod IP (default: the queries address)"},
+	{Name: "queries-stores", Kind: List, notEmpty: true, Help: "`names` of the stores to expose over HTTP, or none (default: all)"},
+	{Name: "queries-client-limit", Kind: Number, Default: "256", Help: "`number` of queries that one client may have in progress"},
+	{Name: "queries-tls-cert", Kind: Text, Help: "PEM `file` of the certificate to present on query connections"},
+	{Name: "queries-tls-key", Kind: Text, Help: "PEM `file` of the private key of queries-tls-cert"},
+	{Name: "queries-tls-ca", Kind: Text, Help: "PEM `file` of the CAs that sign the instances' certificates (default: system roots)"},
+	{Name: "queries-tls-name", Kind: Text, Help: "`name` that the instances' certificates must have (default: the host connected to)"},
+	{Name: "queries-token", Kind: List, Secret: true, notEmpty: true,
+		Help: "bearer `tokens` for queries: all are accepted, the first is sent; prefer the environment variable to the flag"},
+	{Name: "queries-token-file", Kind: Text, notEmpty: true, Help: "`file` of bearer tokens for queries, one per line"},
+	{Name: "queries-client-ca", Kind: Text, notEmpty: true, Help: "PEM `file` of the CAs whose client certificates may query"},
+	{Name: "queries-peer-token", Kind: List, Secret: true, notEmpty: true,
+		Help: "`tokens` with which instances query each other's unexposed stores; prefer the environment variable to the flag"},
+	{Name: "queries-peer-token-file", Kind: Text, notEmpty: true, Help: "`file` of peer tokens, one per line"},
+	{Name: "queries-optional", Kind: Choice, Choices: []string{"tls", "auth", "both"},
+		Help: "`security` that the query port offers but does not yet require, during a rolling restart: tls, auth or both"},
 	{Name: "log-level", Kind: Choice, Choices: []string{"debug", "info", "warn", "error"}, Default: "info",
 		Help: "minimum log `level`: debug, info, warn or error"},
 }
@@ -112,6 +130,9 @@ func (s Setting) Env() string { return "WEIR_" + strings.ToUpper(strings.Replace
 
 // Check returns an error if text is not a valid value for the setting.
 func (s Setting) Check(text string) error {
+	if s.notEmpty && strings.TrimFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) == "" {
+		return errors.New("the value must not be empty")
+	}
 	var err error
 	switch s.Kind {
 	case Duration:

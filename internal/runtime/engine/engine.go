@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/runtime/queryservice"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/sink/database"
@@ -59,6 +60,10 @@ type Config struct {
 	Replaced           hooks.Replacements
 
 	InternalTopicConfig map[string]string // the user's overrides
+
+	QueriesSecurity    access.Config
+	QueriesStores      []string // nil exposes all stores
+	QueriesClientLimit int      // 0 for the default
 }
 
 // Engine runs one instance of an app. Run must be called only once; the other exported methods are safe for concurrent use.
@@ -116,6 +121,7 @@ func New(cfg Config) *Engine {
 	e.patterns = &patternWatcher{cfg: &cfg, health: e.health, declared: cfg.Plan}
 	e.queries = queryservice.New(queryservice.Config{
 		App: cfg.Plan.App, Address: cfg.Queries, Log: cfg.Log, Workers: e.workers, Standbys: e.standbys.Load,
+		Security: cfg.QueriesSecurity, Stores: cfg.QueriesStores, ClientLimit: cfg.QueriesClientLimit,
 	})
 	return e
 }

@@ -26,8 +26,10 @@ func (s *Service) Stores() ([]query.Store, error) {
 }
 
 // Store implements query.Stores.
-func (s *Service) Store(name string) (query.Store, error) {
-	stores, err := s.Stores()
+func (s *Service) Store(name string) (query.Store, error) { return findStore(s, name) }
+
+func findStore(in query.Stores, name string) (query.Store, error) {
+	stores, err := in.Stores()
 	if err != nil {
 		return query.Store{}, err
 	}

@@ -1,6 +1,7 @@
 package queryservice
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/runtime/queryservice/web"
 )
@@ -18,12 +21,20 @@ const (
 	shutdownTimeout      = time.Second // grace period for running queries
 )
 
+// Limits per client. A larger Config.ClientLimit raises the other two.
+const (
+	defaultClientLimit = maxConcurrentQueries / 4
+	// forwardedLimit applies to the forwarded queries from one instance, which acts for many clients.
+	forwardedLimit  = maxConcurrentQueries * 3 / 4
+	connectionLimit = 2 * maxConcurrentQueries // per IP address, including idle connections
+)
+
 // maxURLBytes bounds the request line and headers. Keys and cursors are part of the URL.
 const maxURLBytes = 1 << 20
 
-// Handler returns the JSON query API.
+// Handler returns the JSON query API for the exposed stores, without authentication.
 func (s *Service) Handler() http.Handler {
-	return web.Handler{Stores: s, Router: s.router, MaxConcurrent: maxConcurrentQueries}.Mux()
+	return web.Handler{Stores: exposedStores{s}, Router: s.router, MaxConcurrent: maxConcurrentQueries}.Mux()
 }
 
 // Address returns the address to advertise to other instances, or "" if there is no query server. Call it after Start.
@@ -37,24 +48,27 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	if s.cfg.Address == nil {
 		return s.router.Close, nil
 	}
+	if err := s.credentials.Load(); err != nil {
+		return nil, fmt.Errorf("cannot secure the query port: %w", err)
+	}
 	listener, err := net.Listen("tcp", s.cfg.Address.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
 			s.cfg.Address.Listen, err)
 	}
 	s.address = s.cfg.Address.Advertised(listener.Addr())
-	mux := http.NewServeMux()
-	mux.Handle("POST "+route.Path, route.Handler(s.cfg.App, res.Instance, s, maxConcurrentQueries))
-	mux.Handle("/", s.Handler())
-	var handler http.Handler = mux
-	if s.cfg.Address.OnlyLocal() {
-		handler = web.OnlyLocal(mux)
-	}
+	warn := &warnings{to: s.cfg.Log, last: map[string]time.Time{}}
+	listener = s.credentials.Listener(listener, max(connectionLimit, 2*s.cfg.ClientLimit), func(address string) {
+		warn.log("closed a connection to the query port because the client has too many", "client", address)
+	})
 	server := &http.Server{
-		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
+		Handler: s.portHandler(warn), ConnContext: access.ConnContext,
+		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
 		IdleTimeout: time.Minute, MaxHeaderBytes: maxURLBytes, ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
 	}
-	s.cfg.Log.Info("serving interactive queries", "at", listener.Addr(), "others_ask_at", s.address)
+	s.cfg.Log.Info("serving interactive queries", "at", listener.Addr(), "others_ask_at", s.address,
+		"tls", s.cfg.Security.ServesTLS(), "authentication", s.cfg.Security.Authenticates())
+	warnOfWeakSecurity(&s.cfg, listener.Addr().String())
 	go func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			s.cfg.Log.Error("the query server failed; interactive queries are no longer served", "error", err)
@@ -68,4 +82,47 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 		}
 		s.router.Close()
 	}, nil
+}
+
+// portHandler returns the handler of the query port: the JSON API, and the endpoint for forwarded queries.
+func (s *Service) portHandler(warn *warnings) http.Handler {
+	limit := cmp.Or(s.cfg.ClientLimit, defaultClientLimit)
+	forwarded := func(stores query.Holder) http.Handler {
+		return route.Handler(s.cfg.App, s.res.Instance, stores, maxConcurrentQueries)
+	}
+	api, mux := s.Handler(), http.NewServeMux()
+	mux.Handle("/", &guard{
+		credentials: s.credentials, warnings: warn, active: map[string]*clientLoad{},
+		limit: limit, refuse: web.Refuse, clients: api, peers: api,
+	})
+	mux.Handle("POST "+route.Path, &guard{
+		credentials: s.credentials, warnings: warn, active: map[string]*clientLoad{},
+		limit: max(limit, forwardedLimit), refuse: route.Refuse, clients: forwarded(exposedStores{s}), peers: forwarded(s),
+	})
+	if s.cfg.Address.OnlyLocal() {
+		return web.OnlyLocal(mux)
+	}
+	return mux
+}
+
+// warnOfWeakSecurity logs what the configuration of a port that listens on address leaves open.
+func warnOfWeakSecurity(cfg *Config, address string) {
+	security := &cfg.Security
+	if cfg.Stores != nil && !security.HasPeerToken() {
+		cfg.Log.Info("without queries-peer-token, queries in Go fail for a store outside queries-stores if another instance hosts the key")
+	}
+	if route.IsLocal(address) {
+		return
+	}
+	switch {
+	case !security.Authenticates():
+		cfg.Log.Warn("the query port is open beyond loopback without authentication, so anyone who can connect can read its stores; "+
+			"set queries-token or queries-client-ca (Config.QueriesSecurity)", "listen", address)
+	case security.OptionalAuth:
+		cfg.Log.Warn("the query port is open beyond loopback without authentication; remove queries-optional once all instances "+
+			"and clients have credentials", "listen", address)
+	case !security.ServesTLS() || security.OptionalTLS:
+		cfg.Log.Warn("the query port accepts tokens and sends state in plaintext; set queries-tls-cert and remove queries-optional, "+
+			"unless a service mesh encrypts the traffic", "listen", address)
+	}
 }

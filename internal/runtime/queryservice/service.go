@@ -1,10 +1,11 @@
 // Package queryservice serves the interactive queries of one instance from its active tasks, standby replicas and global
-// tables. Subpackage route forwards queries between instances, and subpackage web provides the JSON API.
+// tables. Subpackage route forwards queries between instances, web provides the JSON API, and access secures both.
 package queryservice
 
 import (
 	"context"
 	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -31,6 +33,10 @@ type Config struct {
 	Log      *slog.Logger
 	Workers  Workers
 	Standbys func() *standby.Manager // returns the current standby manager, or nil
+
+	Security    access.Config
+	Stores      []string // the stores that are exposed over HTTP; nil for all
+	ClientLimit int      // concurrent queries per client of the query server; 0 for the default
 }
 
 // Workers gives access to the instance's current workers. It must be safe for concurrent use.
@@ -56,8 +62,9 @@ type Resources struct {
 // Service executes and routes interactive queries. Any goroutine may query it at any time; one goroutine calls Start,
 // Publish and MarkStopped, in that order.
 type Service struct {
-	cfg    Config
-	router *route.Router
+	cfg         Config
+	router      *route.Router
+	credentials *access.Credentials // loaded by Start
 
 	// Start sets these fields. They need no lock, because queries read them only after loading a non-nil topology.
 	res     Resources
@@ -78,10 +85,13 @@ type topology struct {
 
 // New creates a Service. Its stores report query.ErrNotReady until Publish is called.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg}
+	s := &Service{cfg: cfg, credentials: access.New(cfg.Security, cfg.Log)}
 	s.router = route.New(route.Config{
 		App: cfg.App, Stores: s, Local: s, Generation: cfg.Workers.Generation, Group: s.describeGroup, Observe: s.observe,
 		Instance: func() string { return s.res.Instance },
+		Secure: func(base *http.Transport) http.RoundTripper {
+			return s.credentials.Transport(base, cfg.Security.ServesTLS())
+		},
 	})
 	return s
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
+	"github.com/weirstream/weir/internal/test/testcerts"
 	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/internal/test/upgrade/job"
 )
@@ -24,20 +25,23 @@ import (
 var release = flag.String("release", "", "commit that the first instance of TestMixedGroup is built from (default: the working tree)")
 
 // Two instances, which may be different releases, share the tasks of one application and route queries to each other.
+// The second one is in the first step of turning query security on.
 func TestMixedGroup(t *testing.T) {
 	tier.Integration(t, "builds programs")
 	j := job.Jobs["payments"]
 	addrs := newBroker(t, j)
-	start := func(commit string) *streamruntest.Process {
-		p := streamruntest.Launch(t, exec.Command(buildInstance(t, commit),
-			"-brokers", addrs[0], "-state-dir", t.TempDir(), "-workers", "1", "-queries", "127.0.0.1:0"))
+	start := func(commit string, flags ...string) *streamruntest.Process {
+		p := streamruntest.Launch(t, exec.Command(buildInstance(t, commit), append(flags,
+			"-brokers", addrs[0], "-state-dir", t.TempDir(), "-workers", "1", "-queries", "127.0.0.1:0")...))
 		p.AwaitOutput(t, &p.Err, `msg="task (runs|started)".* task=0_`) // the sub-topology of the queried store
 		return p
 	}
 	produce(t, addrs, j.Input(0, job.Half))
 	first := start(*release)
 	streamruntest.AwaitCommitted(t, addrs, job.App, j.Topics[0], job.Half)
-	instances := []*streamruntest.Process{first, start("")}
+	cert := testcerts.NewCA(t, "ca").Issue(t, "payments")
+	instances := []*streamruntest.Process{first, start("", "-queries-tls-cert", cert.CertFile, "-queries-tls-key", cert.KeyFile,
+		"-queries-token", "dummy-token-0123456789", "-queries-optional", "both")}
 	produce(t, addrs, j.Input(job.Half, job.All))
 	streamruntest.AwaitCommitted(t, addrs, job.App, j.Topics[0], job.All)
 

@@ -29,9 +29,10 @@ type Connection struct {
 	flags *Settings
 }
 
-// AddConnection adds the broker connection flags to cmd and returns an unopened Connection that uses them.
-func AddConnection(cmd *cobra.Command) *Connection {
-	return &Connection{flags: AddSettings(cmd, append(connectionSettings(), "id")...)}
+// AddConnection adds the broker connection flags and the flags of any further settings to cmd, and returns an unopened
+// Connection that uses them.
+func AddConnection(cmd *cobra.Command, further ...string) *Connection {
+	return &Connection{flags: AddSettings(cmd, append(append(connectionSettings(), "id"), further...)...)}
 }
 
 // Connect creates the Kafka clients and checks that a broker responds within 10 seconds.

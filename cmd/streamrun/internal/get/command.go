@@ -28,6 +28,7 @@ type options struct {
 	stale      time.Duration
 	limit      int
 	isJSON     bool
+	useTLS     bool
 	isSet      func(flag string) bool
 }
 
@@ -50,15 +51,19 @@ all keys of a task. --from and --to then select a range of map keys.
 The instances must be started with --queries (see docs/guides/interactive-queries.md). get discovers them through
 the brokers. With --at it connects to one instance directly, for example through kubectl port-forward.
 
+For a secured query port, set WEIR_QUERIES_TOKEN or a client certificate. A token is sent only over TLS, unless you
+pass --queries-tls=false.
+
 ` + cli.AppHelp,
 		Example: `  streamrun get wordcount counts the --brokers localhost:9092
   streamrun get flights departures JFK --start 2013-01-01T05:00:00Z --brokers localhost:9092
   streamrun get wordcount counts --from a --to b --json --at localhost:8090`,
 		Args: validateArgs,
 	}
-	c := cli.AddConnection(cmd)
+	c := cli.AddConnection(cmd, securitySettings...)
 	f := cmd.Flags()
 	f.StringVar(&o.at, "at", "", "query the instance at `host:port` without contacting the brokers")
+	f.BoolVar(&o.useTLS, "queries-tls", false, "use TLS for queries (default: true with a token or another --queries-tls flag)")
 	f.StringVar(&o.key, "key", "", "alternative to the KEY argument, for a `key` that starts with a hyphen")
 	f.StringVar(&o.from, "from", "", "first `key` of the range (inclusive)")
 	f.StringVar(&o.to, "to", "", "end `key` of the range (exclusive)")
@@ -78,11 +83,15 @@ the brokers. With --at it connects to one instance directly, for example through
 		if err := o.parseArgs(args[:own]); err != nil {
 			return err
 		}
-		addresses, err := o.addresses(cmd.Context(), c)
+		client, err := o.newClient(cmd)
 		if err != nil {
 			return err
 		}
-		return cli.Failed(o.print(cmd.Context(), cmd.OutOrStdout(), newQueryClient(addresses)))
+		client.addresses, err = o.addresses(cmd.Context(), c)
+		if err != nil {
+			return err
+		}
+		return cli.Failed(o.print(cmd.Context(), cmd.OutOrStdout(), client))
 	}
 	return cmd
 }

@@ -6,13 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -74,9 +79,39 @@ type queryClient struct {
 	client    http.Client
 }
 
-func newQueryClient(addresses []string) *queryClient {
+// securitySettings names the settings that a client of a secured query port uses.
+var securitySettings = []string{
+	"queries-tls-cert", "queries-tls-key", "queries-tls-ca", "queries-tls-name", "queries-token", "queries-token-file",
+}
+
+// newClient returns a client without addresses.
+func (o *options) newClient(cmd *cobra.Command) (*queryClient, error) {
+	v, _, err := cli.SettingsOf(cmd).Values()
+	if err != nil {
+		return nil, err
+	}
+	cfg := access.FromSettings(v)
+	cfg.ClientCAFile, cfg.PeerTokens, cfg.PeerTokenFile = "", nil, "" // a job's configuration file may have these
+	if err := cfg.CheckClient(); err != nil {
+		return nil, err
+	}
+	credentials := access.New(cfg, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+	if err := credentials.Load(); err != nil {
+		return nil, err
+	}
+	secured := slices.ContainsFunc(securitySettings, func(name string) bool { return v.Text(name) != "" })
+	if !o.isSet("queries-tls") {
+		o.useTLS = secured
+	}
 	dial := net.Dialer{Timeout: 2 * time.Second}
-	return &queryClient{addresses, http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DialContext: dial.DialContext}}}
+	c := &queryClient{client: http.Client{Timeout: 30 * time.Second}}
+	transport := &http.Transport{DialContext: dial.DialContext}
+	c.client.Transport = transport
+	if secured || o.useTLS {
+		c.client.Transport = credentials.Transport(transport, o.useTLS)
+		c.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // it would get the token
+	}
+	return c, nil
 }
 
 // query sends a request to the first reachable instance and retries transient errors.
@@ -102,6 +137,9 @@ func (c *queryClient) queryOnce(ctx context.Context, path string, parameters url
 		var urlErr *url.Error
 		if !errors.As(err, &urlErr) || ctx.Err() != nil {
 			return failure, err
+		}
+		if errors.Is(err, access.ErrPlaintextServer) {
+			urlErr.Err = fmt.Errorf("%w, so nothing was sent; pass --queries-tls=false to query it in plaintext", urlErr.Err)
 		}
 		connectErrs = append(connectErrs, fmt.Errorf("cannot reach the instance at %s: %w", c.addresses[0], urlErr.Err))
 		c.addresses = c.addresses[1:]
@@ -131,6 +169,12 @@ func (c *queryClient) get(ctx context.Context, address string, into any) (failur
 	if json.Unmarshal(text, &failure) != nil || failure.Error == "" {
 		return failure, fmt.Errorf("unexpected response from %s: %s; check that this is the query port of a Weir instance",
 			req.URL.Host, resp.Status)
+	}
+	switch resp.StatusCode {
+	case http.StatusUpgradeRequired:
+		failure.Error += "; pass --queries-tls, or --queries-tls-ca for a private CA"
+	case http.StatusUnauthorized:
+		failure.Error += "; set WEIR_QUERIES_TOKEN, --queries-token-file, or --queries-tls-cert and --queries-tls-key"
 	}
 	failure.transient = resp.StatusCode == http.StatusServiceUnavailable
 	return failure, errors.New(failure.Error)

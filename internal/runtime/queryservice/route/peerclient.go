@@ -41,15 +41,27 @@ type peerFailure struct {
 	err   error
 }
 
-func newPeerClient(app string) *peerClient {
+func newPeerClient(app string, secure func(*http.Transport) http.RoundTripper) *peerClient {
 	dial := net.Dialer{Timeout: dialTimeout}
-	return &peerClient{app: app, failures: map[string]peerFailure{}, client: http.Client{
-		Transport: &http.Transport{ // no proxy: instances connect to each other directly
-			DialContext: dial.DialContext, ResponseHeaderTimeout: responseTimeout, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
-			DisableCompression: true,
-		},
+	transport := &http.Transport{ // no proxy: instances connect to each other directly
+		DialContext: dial.DialContext, ResponseHeaderTimeout: responseTimeout, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
+		DisableCompression: true,
+	}
+	p := &peerClient{app: app, failures: map[string]peerFailure{}, client: http.Client{
+		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+	if secure != nil {
+		p.client.Transport = secure(transport)
+	}
+	return p
+}
+
+type forwardSlotsKey struct{}
+
+// WithForwardSlots returns a context whose queries hold an element of slots during each request to another instance.
+func WithForwardSlots(ctx context.Context, slots chan struct{}) context.Context {
+	return context.WithValue(ctx, forwardSlotsKey{}, slots)
 }
 
 // query runs a request against one partition on another instance.
@@ -57,6 +69,14 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 	address := m.Address
 	if err := p.recentFailure(address); err != nil {
 		return query.Result{}, err
+	}
+	if slots, ok := ctx.Value(forwardSlotsKey{}).(chan struct{}); ok {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-ctx.Done():
+			return query.Result{}, ctx.Err()
+		}
 	}
 	body, err := msgpack.Marshal(request{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 )
 
 // maxRequestBytes limits the request body. It is ample for keys, because Kafka limits records to 1 MiB by default.
@@ -33,14 +34,24 @@ func Handler(app, instance string, local query.Holder, maxConcurrent int) http.H
 		default:
 			resp = replyOf(query.Result{}, ErrBusy)
 		}
-		body, err := msgpack.Marshal(resp)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-			return
-		}
-		w.Header().Set("Content-Type", contentType)
-		_, _ = w.Write(body) // the client may have disconnected
+		writeReply(w, http.StatusOK, resp)
 	})
+}
+
+// Refuse answers a forwarded query with an error, without reading it.
+func Refuse(w http.ResponseWriter, err error) {
+	writeReply(w, access.Status(w.Header(), err), replyOf(query.Result{}, err))
+}
+
+func writeReply(w http.ResponseWriter, status int, resp reply) {
+	body, err := msgpack.Marshal(resp)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", contentType)
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // the client may have disconnected
 }
 
 func replyTo(app, instance string, local query.Holder, w http.ResponseWriter, r *http.Request) reply {

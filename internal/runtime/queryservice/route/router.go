@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -29,6 +30,8 @@ type Config struct {
 	Observe func(result Outcome, took time.Duration)
 	// Timeout bounds a query whose context has no deadline. The default is 5 s.
 	Timeout time.Duration
+	// Secure adds TLS and credentials to the transport for requests to other instances. It may be nil.
+	Secure func(*http.Transport) http.RoundTripper
 }
 
 // Router routes queries to the instances that host their partitions. It is safe for concurrent use.
@@ -48,7 +51,7 @@ func New(cfg Config) *Router {
 	return &Router{
 		cfg:    cfg,
 		groups: groupCache{describe: cfg.Group, generation: cfg.Generation, minInterval: minRefreshInterval},
-		peers:  newPeerClient(cfg.App),
+		peers:  newPeerClient(cfg.App, cfg.Secure),
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 )
 
@@ -238,6 +239,13 @@ func write(w http.ResponseWriter, body any, err error) {
 	default:
 		writeError(w, http.StatusInternalServerError, "failed", err.Error())
 	}
+}
+
+// Refuse sends an error of access.Credentials.Authenticate, or route.ErrBusy.
+func Refuse(w http.ResponseWriter, err error) {
+	status := access.Status(w.Header(), err)
+	codes := map[int]string{http.StatusUpgradeRequired: "tls", http.StatusUnauthorized: "auth", http.StatusServiceUnavailable: "busy"}
+	writeError(w, status, codes[status], err.Error())
 }
 
 func writeError(w http.ResponseWriter, status int, code, text string) {

@@ -1,0 +1,81 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/runtime/queryservice/access"
+)
+
+// QuerySecurity secures the port of Config.Queries, both for clients and between instances. The zero value serves
+// everyone in plaintext. Files are reloaded within a second of a change. See docs/operations/security.md.
+type QuerySecurity struct {
+	// CertFile and KeyFile turn TLS on. They are the PEM certificate chain and private key of the instance, which also
+	// presents them as its client certificate to other instances.
+	CertFile, KeyFile string
+	CAFile            string // PEM certificates of the CAs that sign the instances' certificates; default: the system roots
+	ServerName        string // name that other instances' certificates must have; default: their advertised host
+
+	// Tokens, or the lines of TokenFile, are the bearer tokens that the port accepts. The instance sends the first one to
+	// other instances. A token has at least 16 characters.
+	Tokens    []string `json:"-"`
+	TokenFile string
+	// ClientCAFile holds the PEM certificates of the CAs whose client certificates the port accepts. If tokens are set
+	// too, a client needs only one of the two.
+	ClientCAFile string
+
+	// PeerTokens, or the lines of PeerTokenFile, are known only to the instances. With them, instances serve each other
+	// the stores that are not in Config.QueriesStores. They do not replace a bearer token or client certificate.
+	PeerTokens    []string `json:"-"`
+	PeerTokenFile string
+
+	// OptionalTLS and OptionalAuth are for the first of two rolling restarts that turn security on. With OptionalTLS the
+	// port also serves plaintext, and the instance forwards queries in plaintext, without tokens, to instances that lack
+	// TLS. With OptionalAuth the port also serves clients without valid credentials.
+	OptionalTLS  bool
+	OptionalAuth bool
+}
+
+// String hides the tokens, so that a Config can be printed.
+func (s QuerySecurity) String() string {
+	redacted := []string{"(redacted)"}
+	s.Tokens, s.PeerTokens = slices.Repeat(redacted, len(s.Tokens)), slices.Repeat(redacted, len(s.PeerTokens))
+	return fmt.Sprintf("%+v", access.Config(s))
+}
+
+// GoString is like String, for the %#v verb.
+func (s QuerySecurity) GoString() string { return s.String() }
+
+// checkQuerySecurity validates the fields that secure the query port. It reads no files.
+func (c *Config) checkQuerySecurity() error {
+	security := access.Config(c.QueriesSecurity)
+	if err := security.CheckServer(); err != nil {
+		return fmt.Errorf("invalid Config.QueriesSecurity: %w", err)
+	}
+	if security.IsSet() && c.Queries == "" {
+		return errors.New("Config.QueriesSecurity (the TLS and token settings for queries) has no effect without Config.Queries; " +
+			"it does not apply to App.QueryHandler")
+	}
+	return nil
+}
+
+// checkExposedStores rejects names in Config.QueriesStores that are not stores of the plan.
+func checkExposedStores(plan *graph.Plan, exposed []string) error {
+	if len(exposed) == 0 {
+		return nil
+	}
+	var names []string
+	for _, s := range plan.Stores(func(*graph.Sub) int32 { return 1 }) {
+		names = append(names, s.Name)
+	}
+	for _, name := range exposed {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("Config.QueriesStores (queries-stores) names %q, which is not a store; the topology has: %s",
+				name, strings.Join(names, ", "))
+		}
+	}
+	return nil
+}
