@@ -104,7 +104,7 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 	opts := &pebble.Options{
 		Cache:                       pebble.NewCache(5 * memtable),
 		DisableWAL:                  true,
-		FormatMajorVersion:          pebble.FormatNewest,
+		FormatMajorVersion:          pebbleFormat,
 		MemTableSize:                uint64(memtable),
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       2 * compaction.MinSublevels,
@@ -115,6 +115,7 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+		opts.Levels[i].Compression = pebbleCompression
 	}
 	return opts
 }

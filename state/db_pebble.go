@@ -5,7 +5,17 @@ import (
 
 	"github.com/RaduBerinde/btreemap"
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 )
+
+// pebbleFormat is the format major version of every database. It also determines the format of sstables, including ingested
+// ones. Pebble upgrades a directory irreversibly on open, so this must not follow the Pebble version in the application's
+// go.mod: the application's previous binary could no longer open its state directory.
+const pebbleFormat = pebble.FormatValueSeparation
+
+// pebbleCompression returns the block compression. It is set explicitly because a newer Pebble may default to an algorithm
+// that an older one cannot read.
+func pebbleCompression() *sstable.CompressionProfile { return sstable.SnappyCompression }
 
 // An engine holds the Pebble objects of a DB. No field or method reachable from an exported type may lead to
 // *pebble.DB: every importing package would recompile Pebble's generic code, which takes over a second. The interfaces

@@ -109,7 +109,8 @@ func (d *DB) asCorruption(err error) *Failure {
 	return &Failure{Dir: d.dir, Path: d.pebbleDir(), Damaged: true, Err: err}
 }
 
-// isForeign reports whether the database was written by another program or by a newer version of Weir.
+// isForeign reports whether the database was written by another program, or in a format that the linked Pebble cannot read.
+// A readable format above pebbleFormat is not foreign: Weir versions that request Pebble's newest format write it.
 func (d *DB) isForeign() bool {
 	if _, err := d.fs.Stat(d.fs.PathJoin(d.pebbleDir(), "CURRENT")); err == nil {
 		return true
