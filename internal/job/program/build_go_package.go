@@ -21,6 +21,10 @@ type Package struct {
 	ImportPath string
 	Dir        string
 	Deps       []string
+
+	// workDir is where the go command runs; "" for the current directory. An import path is built in the caller's module,
+	// not in Dir, where the go.mod and go.work files of a dependency would apply.
+	workDir string
 }
 
 // Find finds the Go package at a directory or import path.
@@ -40,7 +44,7 @@ func Find(ctx context.Context, target string) (*Package, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a Go package that can be built:\n%w", target, err)
 	}
-	var p Package
+	p := Package{workDir: dir}
 	if err := json.Unmarshal(out, &p); err != nil {
 		return nil, fmt.Errorf("path %s matches several packages; specify exactly one Go package", target)
 	}
@@ -83,7 +87,7 @@ func (p *Package) build(ctx context.Context, out string, env []string, flags ...
 		defer done()
 		args, target = append(args, "-overlay", overlay), p.ImportPath+"/"+wrapper
 	}
-	if _, err := goCommandEnv(ctx, p.Dir, env, append(args, target)...); err != nil {
+	if _, err := goCommandEnv(ctx, p.workDir, env, append(args, target)...); err != nil {
 		if p.Name != "main" {
 			err = fmt.Errorf("%w\n(package %s is not a main package, so it must have a function Topology() *stream.Topology)", err, p.Name)
 		}
