@@ -8,6 +8,8 @@ CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
 MUTANTS ?= 200
 FUZZ_TIME ?= 10s
+MAIN ?= main
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # The compiler and the analyzers are faster when they rarely collect garbage.
@@ -19,7 +21,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-integration $(RUNNER) check fuzz mutate chaos chaos-jobs pauses bench nexmark peers-diff
+.PHONY: help demo test test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -55,6 +57,20 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(MODULES); do (cd $$module && $(GO) vet ./...) || exit; done
 	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
+
+module-versions: ## make postgres and registry require the root module at the current commit, and tidy their go.mod and go.sum
+	@GOWORK=off $(GO) run ./internal/test/install update
+
+check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)
+	@GOWORK=off $(GO) run ./internal/test/install check -main '$(MAIN)'
+
+dist: ## build archives of streamrun and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/
+	rm -rf dist && mkdir dist
+	@for platform in $(PLATFORMS); do \
+	  name=weir-$${platform%/*}-$${platform#*/}; echo "building dist/$$name.tar.gz"; \
+	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build -ldflags='-s -w' -o dist/$$name/ ./cmd/streamrun ./postgres/cmd/weir-relay && \
+	  cp LICENSE dist/$$name/ && tar -czf dist/$$name.tar.gz -C dist $$name && rm -r dist/$$name || exit; done
+	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) *.tar.gz > SHA256SUMS
 
 fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" selects directories); make test runs only the seeds
 	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' $(or $(ARGS),*) | sed 's/:func / /' | while read -r file target; do \
