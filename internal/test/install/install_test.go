@@ -28,7 +28,8 @@ func newRepository(t *testing.T) repository {
 	r.write("go.mod", "module "+rootModule+"\n\ngo 1.27.0\n")
 	r.write("stream/stream.go", "package stream\n\nconst Retries = 1\n")
 	r.write("cmd/streamrun/main.go", "package main\n\nfunc main() {}\n")
-	r.write("postgres/go.mod", "module "+rootModule+"/postgres\n\ngo 1.27.0\n\nrequire "+rootModule+" v0.0.0\n\nreplace "+rootModule+" => ..\n")
+	r.write("postgres/go.mod", "module "+rootModule+"/postgres\n\ngo 1.27.0\n\n"+
+		"require "+rootModule+" v0.0.0\n\nreplace "+rootModule+" => ..\n")
 	r.write("postgres/postgres.go", "package postgres\n\nimport _ \""+rootModule+"/stream\"\n")
 	r.write("postgres/cmd/weir-relay/main.go", "package main\n\nimport _ \""+rootModule+"/postgres\"\n\nfunc main() {}\n")
 	r.commit()
@@ -62,7 +63,9 @@ func (r repository) updateAndCommit() {
 	r.commit()
 }
 
-func (r repository) check(mainRevision string) error { return check(r.Context(), r.dir, mainRevision, io.Discard) }
+func (r repository) check(mainRevision string) error {
+	return check(r.Context(), r.dir, mainRevision, io.Discard)
+}
 
 func TestUpdateMakesModulesInstallable(t *testing.T) {
 	r := newRepository(t)
