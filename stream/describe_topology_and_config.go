@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"time"
 
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
@@ -37,6 +38,9 @@ func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag) erro
 	top.describeSourceTypes(job.Topology)
 	if os.Getenv(describe.CheckSchemas) != "" {
 		job.Schemas = checkSchemas(plan)
+	}
+	if timeout, err := time.ParseDuration(os.Getenv(describe.Diagnose)); err == nil {
+		job.Diagnosis = diagnose(top, *cfg, plan.App, timeout)
 	}
 	for _, f := range own {
 		job.Flags = append(job.Flags, describe.Flag{Name: f.Name, Default: f.DefValue, Help: f.Usage})

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -37,7 +38,7 @@ func rootCommand() *cobra.Command {
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(
-		dev.Command(), buildCommand(), runCommand(), describeCommand(),
+		dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
 		txnCommand(), resetCommand(), versionCommand(),
 	)
@@ -57,6 +58,9 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		return 0
 	case cli.IsFailure(err):
 		fmt.Fprintf(errOut, "\nerror: %v\n%s", err, missingACLHint(cmd, err))
+		if errors.Is(err, errInconclusive) {
+			return exitInconclusive
+		}
 		return cli.ExitFailed
 	}
 	fmt.Fprintf(errOut, "error: %v\nSee \"%s --help\".\n", err, cmd.CommandPath())

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/watermark"
 )
 
 func lagCommand() *cobra.Command {
@@ -28,7 +28,7 @@ The watermark is the event time before which no more records are expected.
 
 ` + cli.AppHelp,
 		Example: `  streamrun lag clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).Open, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).Open, nil, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
 		t := cli.NewTable(w, "topic", "partition", "committed", "end", "lag", "watermark")
 		for _, in := range app.Inputs {
 			t.Row(in.Topic, in.Partition, in.Committed, in.End, in.Lag, cli.EventTime(in.Meta.Partition))
@@ -51,7 +51,7 @@ runs it, its lag, its last committed watermark, and the input partition that hol
 
 ` + cli.JobHelp,
 		Example: `  streamrun tasks clickstream.job --brokers localhost:9092`,
-	}, cli.OneJob, (*cli.Connection).OpenJob, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneJob, (*cli.Connection).OpenJob, tasksJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
 		t := cli.NewTable(w, "task", "instance", "host", "lag", "watermark", "held by")
 		for _, task := range app.List(a.Topology) {
 			instance, host := "NOBODY", ""
@@ -77,7 +77,7 @@ count, number of retained offsets and encoding, or MISSING if the topic does not
 
 ` + cli.JobHelp,
 		Example: `  streamrun topics clickstream.job --brokers localhost:9092`,
-	}, cli.OneJob, (*cli.Connection).OpenJob, func(a *cli.Connection, _ *inspect.App, w io.Writer) error {
+	}, cli.OneJob, (*cli.Connection).OpenJob, topicsJSON, func(a *cli.Connection, _ *inspect.App, w io.Writer) error {
 		return showTopics(a, w)
 	})
 }
@@ -110,11 +110,22 @@ func expandPatterns(ctx context.Context, a *cli.Connection) (topics []describe.T
 	return topics, nil
 }
 
-func showTopics(a *cli.Connection, w io.Writer) error {
+// A topicStatus is a topic of an application, as it exists on the brokers.
+type topicStatus struct {
+	Name       string   `json:"name"`
+	Roles      []string `json:"roles"`
+	Exists     bool     `json:"exists"`
+	Partitions int      `json:"partitions"`
+	Offsets    int64    `json:"offsets"` // retained
+	Key        string   `json:"key,omitempty"`
+	Value      string   `json:"value,omitempty"`
+}
+
+func listTopics(a *cli.Connection) ([]topicStatus, error) {
 	ctx := context.Background()
 	topics, err := expandPatterns(ctx, a)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var names []string
 	for _, t := range topics {
@@ -122,30 +133,79 @@ func showTopics(a *cli.Connection, w io.Writer) error {
 	}
 	details, err := a.Admin.ListTopics(ctx, names...)
 	if err != nil {
-		return fmt.Errorf("cannot list topics: %w", err)
+		return nil, fmt.Errorf("cannot list topics: %w", err)
 	}
 	starts, serr := a.Admin.ListStartOffsets(ctx, names...)
 	ends, eerr := a.Admin.ListEndOffsets(ctx, names...)
 	if err := errors.Join(serr, eerr); err != nil {
-		return fmt.Errorf("cannot list topic offsets: %w", err)
+		return nil, fmt.Errorf("cannot list topic offsets: %w", err)
+	}
+	list := []topicStatus{}
+	for _, topic := range topics {
+		d := details[topic.Name]
+		s := topicStatus{Name: topic.Name, Roles: topic.Roles, Exists: d.Err == nil, Key: topic.Key, Value: topic.Value}
+		if s.Exists {
+			s.Partitions = len(d.Partitions)
+			for p, end := range ends[topic.Name] {
+				start, _ := starts.Lookup(topic.Name, p)
+				s.Offsets += end.Offset - start.Offset
+			}
+		}
+		list = append(list, s)
+	}
+	return list, nil
+}
+
+func showTopics(a *cli.Connection, w io.Writer) error {
+	topics, err := listTopics(a)
+	if err != nil {
+		return err
 	}
 	t := cli.NewTable(w, "topic", "role", "partitions", "offsets", "keys -> values")
 	for _, topic := range topics {
-		if d := details[topic.Name]; d.Err != nil {
+		if topic.Exists {
+			t.Row(topic.Name, strings.Join(topic.Roles, ", "), topic.Partitions, topic.Offsets, formatSerdes(topic))
+		} else {
 			t.Row(topic.Name, strings.Join(topic.Roles, ", "), "MISSING", "-", "-")
-			continue
 		}
-		held := int64(0)
-		for p, end := range ends[topic.Name] {
-			start, _ := starts.Lookup(topic.Name, p)
-			held += end.Offset - start.Offset
-		}
-		t.Row(topic.Name, strings.Join(topic.Roles, ", "), len(details[topic.Name].Partitions), held, formatSerdes(topic))
 	}
 	return t.Flush()
 }
 
-func formatSerdes(t describe.Topic) string {
+// topicsJSON returns the application's status with its topics.
+func topicsJSON(a *cli.Connection, app *inspect.App) (any, error) {
+	topics, err := listTopics(a)
+	return struct {
+		*inspect.App
+		Topics []topicStatus `json:"topics"`
+	}{cmp.Or(app, &inspect.App{Name: a.App}), topics}, err
+}
+
+// tasksJSON returns the application's status with its tasks.
+func tasksJSON(a *cli.Connection, app *inspect.App) (any, error) {
+	type taskStatus struct {
+		Task      string         `json:"task"`
+		Worker    string         `json:"worker,omitempty"` // empty if the task is unassigned
+		Host      string         `json:"host,omitempty"`
+		Lag       int64          `json:"lag"`
+		Watermark *int64         `json:"watermark"` // in Unix milliseconds; null if there is none
+		HeldBy    *inspect.Input `json:"held_by"`
+	}
+	tasks := []taskStatus{}
+	for _, t := range app.List(a.Topology) {
+		s := taskStatus{Task: t.Task.String(), Worker: t.Owner.Worker, Host: t.Owner.Host, Lag: t.Lag, HeldBy: t.Holding}
+		if t.Watermark != watermark.None {
+			s.Watermark = &t.Watermark
+		}
+		tasks = append(tasks, s)
+	}
+	return struct {
+		*inspect.App
+		Tasks []taskStatus `json:"tasks"`
+	}{app, tasks}, nil
+}
+
+func formatSerdes(t topicStatus) string {
 	if t.Key == "" && t.Value == "" {
 		return ""
 	}
@@ -162,7 +222,7 @@ watermark is more than a day ahead of the wall clock; this does not affect the e
 
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).Open, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).Open, nil, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
 		fmt.Fprintf(w, "app        %s\n", app.Name)
 		fmt.Fprintf(w, "group      %s\n", strings.ToLower(cmp.Or(app.State, "unknown")))
 		fmt.Fprintf(w, "instances  %d%s\n", len(app.Instances()), inParens(app.Instances()))
@@ -212,10 +272,10 @@ func inParens(names []string) string {
 }
 
 // viewCommand turns cmd into a read-only command that fetches an application's status from the brokers and prints it
-// with show, or as JSON.
+// with show, or as JSON. extend, if not nil, adds the command's own fields to the JSON.
 func viewCommand(
 	cmd *cobra.Command, args cobra.PositionalArgs, open func(*cli.Connection, context.Context, string, ...string) error,
-	show func(*cli.Connection, *inspect.App, io.Writer) error,
+	extend func(*cli.Connection, *inspect.App) (any, error), show func(*cli.Connection, *inspect.App, io.Writer) error,
 ) *cobra.Command {
 	a := cli.AddConnection(cmd)
 	isJSON := cmd.Flags().Bool("json", false, "print the application's status as JSON")
@@ -232,10 +292,14 @@ func viewCommand(
 		switch {
 		case err != nil:
 			return cli.Failed(fmt.Errorf("app %s: %w", a.App, err))
+		case *isJSON && extend == nil:
+			return cli.Failed(writeJSON(cmd.OutOrStdout(), app))
 		case *isJSON:
-			e := json.NewEncoder(cmd.OutOrStdout())
-			e.SetIndent("", "  ")
-			return cli.Failed(e.Encode(app))
+			extended, err := extend(a, app)
+			if err != nil {
+				return cli.Failed(err)
+			}
+			return cli.Failed(writeJSON(cmd.OutOrStdout(), extended))
 		}
 		return cli.Failed(show(a, app, cmd.OutOrStdout()))
 	}

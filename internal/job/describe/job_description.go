@@ -27,6 +27,8 @@ type Job struct {
 	Settings []settings.Setting `json:"settings"`
 	Flags    []Flag             `json:"flags,omitempty"` // flags defined by the job itself
 	Schemas  *Schemas           `json:"schemas,omitempty"`
+
+	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
 }
 
 // Schemas is the result of checking a job's schemas against the schema registry.

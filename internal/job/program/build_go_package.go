@@ -29,6 +29,19 @@ type Package struct {
 
 // Find finds the Go package at a directory or import path.
 func Find(ctx context.Context, target string) (*Package, error) {
+	p, err := find(ctx, target)
+	if _, statErr := os.Stat(target); err != nil && statErr != nil && ctx.Err() == nil && looksLikeAppName(target) {
+		return nil, fmt.Errorf("%s is not a file, a directory or a job's import path; this command needs the job's topology, so "+
+			"specify its %s package, binary or Go package directory instead of the application name", target, Extension)
+	}
+	return p, err
+}
+
+func looksLikeAppName(target string) bool {
+	return !strings.Contains(target, "/") && !strings.HasPrefix(target, ".") && !strings.HasSuffix(target, ".go")
+}
+
+func find(ctx context.Context, target string) (*Package, error) {
 	if _, err := exec.LookPath("go"); err != nil {
 		return nil, fmt.Errorf("cannot build %s: the go command is not in PATH (a package created by streamrun build runs without it)",
 			target)

@@ -119,13 +119,13 @@ const describeTimeout = 20 * time.Second
 
 // Describe runs the job binary at path to obtain its description. name identifies the binary in errors.
 func Describe(ctx context.Context, path, name string, args []string) (*describe.Job, error) {
-	return runDescribe(ctx, path, name, args)
+	return runDescribe(ctx, describeTimeout, path, name, args)
 }
 
 // CheckSchemas runs the job binary to check its schemas against the schema registry. args are passed to the binary, for
 // example to set the registry URL.
 func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.Schemas, error) {
-	job, err := runDescribe(ctx, p.Path, p.Name, args, describe.CheckSchemas+"=1")
+	job, err := runDescribe(ctx, describeTimeout, p.Path, p.Name, args, describe.CheckSchemas+"=1")
 	switch {
 	case err != nil:
 		return nil, err
@@ -135,8 +135,8 @@ func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.S
 	return job.Schemas, nil
 }
 
-func runDescribe(ctx context.Context, path, name string, args []string, env ...string) (*describe.Job, error) {
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+func runDescribe(ctx context.Context, timeout time.Duration, path, name string, args []string, env ...string) (*describe.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(append(os.Environ(), describe.Request+"="+strconv.Itoa(describe.Format)), env...)
@@ -147,10 +147,12 @@ func runDescribe(ctx context.Context, path, name string, args []string, env ...s
 	stderr, _, _ := strings.Cut(errOut.String(), "\nUsage of ") // drop the usage text that package flag prints after an error
 	stderr = strings.TrimSpace(stderr)
 	switch {
+	case errors.Is(ctx.Err(), context.Canceled):
+		return nil, ctx.Err()
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main before "+
 			"any slow work",
-			name, describeTimeout)
+			name, timeout)
 	case err != nil:
 		return nil, fmt.Errorf("cannot get the job description from %s:\n%s", name, cmp.Or(stderr, err.Error()))
 	}

@@ -1,0 +1,22 @@
+package program
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/internal/job/describe"
+)
+
+// Diagnose runs the job binary to check its cluster. timeout limits each check. env and args hold the job's settings.
+func (p *Program) Diagnose(ctx context.Context, timeout time.Duration, env, args []string) (*describe.Diagnosis, error) {
+	limit := describeTimeout + time.Duration(len(describe.CheckNames))*timeout
+	job, err := runDescribe(ctx, limit, p.Path, p.Name, args, append(env, describe.Diagnose+"="+timeout.String())...)
+	switch {
+	case err != nil:
+		return nil, err
+	case job.Diagnosis == nil:
+		return nil, fmt.Errorf("job %s cannot check a cluster: it was built with Weir %s; rebuild it with a newer version", p.Name, job.Weir)
+	}
+	return job.Diagnosis, nil
+}

@@ -1,0 +1,205 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/kafka/acl"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// A doctor runs the startup checks of an engine, and reports all problems instead of stopping at the first.
+//
+// It must change nothing on the cluster. It therefore never looks up a coordinator either, which would make a new cluster create
+// its offsets and transaction state topics.
+type doctor struct {
+	*Engine
+	report  *describe.Diagnosis
+	timeout time.Duration // of each check
+
+	// Set by connect.
+	brokerCount int
+	reachable   kadm.BrokerDetails // the brokers that responded
+}
+
+// Diagnose checks the cluster and adds the results to report. It does not use the state directory. Call it instead of Run.
+func (e *Engine) Diagnose(ctx context.Context, report *describe.Diagnosis, timeout time.Duration) {
+	d := &doctor{Engine: e, report: report, timeout: timeout}
+	defer func() {
+		if e.client != nil {
+			e.client.Close()
+		}
+	}()
+	if !d.connect(ctx) {
+		return
+	}
+	e.catalog = client.NewCatalog(e.admin)
+	for _, check := range []func(context.Context){d.checkProtocol, d.checkBrokerConfigs, d.checkACLs, d.checkTopics, d.checkClock} {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		check(ctx)
+		cancel()
+	}
+}
+
+// unfinished describes a check that failed with err.
+func unfinished(err error) describe.Finding {
+	return describe.Finding{
+		Severity: describe.Unchecked, Problem: "the check could not finish: " + err.Error(),
+		Fix: "fix the other problems first; if the brokers are slow, raise --timeout",
+	}
+}
+
+func (d *doctor) checkProtocol(ctx context.Context) {
+	c := d.report.Begin(describe.CheckProtocol)
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, d.client)
+	if err != nil {
+		c.Add(unfinished(err))
+		return
+	}
+	d.brokers = client.NewCapabilities(d.client, versions)
+	switch err := d.brokers.Check(d.cfg.ExactlyOnce); {
+	case err != nil:
+		c.Add(describe.FindingOf(describe.Error, err.Error(), "use newer brokers"))
+	case !d.cfg.ExactlyOnce:
+		c.Summary = "at-least-once"
+	default:
+		c.Summary = fmt.Sprintf("exactly-once, with transaction protocol %s", d.brokers.TxnProtocol())
+		if warning := d.brokers.TxnWarning(); warning != "" {
+			c.Add(describe.Finding{Severity: describe.Warning, Problem: warning, Fix: "use Kafka 3.7 or newer"})
+		}
+	}
+	missing, err := client.MissingRequests(ctx, d.client)
+	if err != nil {
+		c.Add(unfinished(err))
+	}
+	for _, r := range missing {
+		c.Add(describe.Finding{
+			Severity: describe.Warning, Problem: fmt.Sprintf("the brokers do not support %s; without it, %s", r.Key.Name(), r.Without),
+			Fix: "accept the limitation, or use brokers that support the request",
+		})
+	}
+}
+
+func (d *doctor) checkACLs(ctx context.Context) {
+	c := d.report.Begin(describe.CheckACLs)
+	cfg := *d.cfg
+	if cfg.Instance == "" { // the ID is generated at startup, so only a prefixed ACL can cover it
+		cfg.Instance, cfg.Workers = "INSTANCE", 1
+	}
+	needed, optional, err := acl.Missing(ctx, d.client, aclResources(&cfg))
+	const fix = "grant it; streamrun describe JOB --acls prints the commands"
+	for _, p := range needed {
+		c.Add(describe.Finding{Severity: describe.Error, Problem: "missing ACL: " + acl.List([]acl.Permission{p}), Fix: fix})
+	}
+	for _, p := range optional {
+		problem := fmt.Sprintf("missing ACL: %s; without it, %s", acl.List([]acl.Permission{p}), p.Without)
+		c.Add(describe.Finding{Severity: describe.Warning, Problem: problem, Fix: fix})
+	}
+	if err != nil {
+		c.Add(unfinished(err))
+	}
+}
+
+// checkTopics makes the topics check and the partitioning check.
+func (d *doctor) checkTopics(ctx context.Context) {
+	configs, partitioning := d.report.Begin(describe.CheckTopics), d.report.Begin(describe.CheckPartitioning)
+	var problems []topics.Problem
+	err := d.expandPatternsOnce(ctx, partitioning)
+	if err == nil {
+		problems, err = d.newTopicManager().Inspect(ctx)
+	}
+	for _, p := range problems {
+		f := describe.Finding{Problem: p.Text, Fix: p.Fix}
+		if p.Fix == "" {
+			f = describe.FindingOf(describe.Error, p.Text, "restore the previous topology, or reset the application")
+		}
+		if f.Topic, f.Severity = p.Topic, describe.Error; p.Warning {
+			f.Severity = describe.Warning
+		}
+		if p.Kind == topics.Partitioning {
+			partitioning.Add(f)
+		} else {
+			configs.Add(f)
+		}
+	}
+	var unmatched *unmatchedPatternError
+	switch {
+	case errors.As(err, &unmatched):
+		configs.Add(describe.Finding{Severity: describe.Error, Problem: err.Error(), Fix: "create a matching topic, or grant Read on it"})
+		fallthrough
+	case err == nil && slices.ContainsFunc(sourceTopics(d.cfg.Plan), func(name string) bool { return d.catalog.Known(name) == nil }):
+		partitioning.Add(describe.Finding{
+			Severity: describe.Unchecked, Problem: "the partition counts of the source topics are unknown",
+			Fix: "make all source topics available first",
+		})
+	case err != nil:
+		configs.Add(unfinished(err))
+		partitioning.Add(unfinished(err))
+	}
+	cfg := *d.cfg
+	cfg.Log = slog.New(warningCollector{configs})
+	warnOfLogAppendTime(&cfg, d.catalog)
+	warnOfReplays(cfg.Plan, d.catalog.Known, cfg.Log)
+}
+
+// unmatchedPatternError reports a source pattern for which startup would wait.
+type unmatchedPatternError struct{ pattern string }
+
+func (e *unmatchedPatternError) Error() string {
+	return fmt.Sprintf("no topic matches the source pattern %q, so the application would wait at startup", e.pattern)
+}
+
+// expandPatternsOnce is like Engine.expandPatterns, but neither waits nor writes the inventory.
+func (d *doctor) expandPatternsOnce(ctx context.Context, partitioning *describe.Check) error {
+	if !d.patterns.hasPatterns() {
+		return nil
+	}
+	m, err := d.newTopicManager().Match(ctx)
+	if err != nil {
+		return err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(m.Rejected)) {
+		partitioning.Add(describe.Finding{
+			Severity: describe.Warning, Topic: topic,
+			Problem: fmt.Sprintf("topic %s matches a source pattern, but is skipped: %v", topic, m.Rejected[topic]),
+			Fix:     "change the topic or the pattern",
+		})
+	}
+	if n := m.UnmatchedPattern(d.cfg.Plan); n != nil {
+		return &unmatchedPatternError{n.Name}
+	}
+	d.cfg.Plan = d.cfg.Plan.Expand(m.Topics)
+	d.cfg.Plan.KeepPartitionCounts(m.Partitions)
+	return nil
+}
+
+// A warningCollector is a slog.Handler that adds the warnings that startup would log to a check.
+type warningCollector struct{ check *describe.Check }
+
+func (w warningCollector) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelWarn }
+func (w warningCollector) WithAttrs([]slog.Attr) slog.Handler           { return w }
+func (w warningCollector) WithGroup(string) slog.Handler                { return w }
+
+func (w warningCollector) Handle(_ context.Context, r slog.Record) error {
+	f := describe.FindingOf(describe.Warning, r.Message, "change the topic's config or the topology, unless this is intended")
+	var attrs []string
+	for a := range r.Attrs {
+		if attrs = append(attrs, a.String()); a.Key == "topic" {
+			f.Topic = a.Value.String()
+		}
+	}
+	f.Problem += " (" + strings.Join(attrs, ", ") + ")"
+	w.check.Add(f)
+	return nil
+}
