@@ -209,7 +209,7 @@ func TestDoctorAttributesConnectionErrors(t *testing.T) {
 		args, check, text string
 	}{
 		{plain, "--tls --tls-ca " + t.TempDir() + "/missing.pem", describe.CheckSettings, "missing.pem"},
-		{[]string{silent.Addr().String()}, "--timeout 1s", describe.CheckConnection, "no broker in"},
+		{[]string{silent.Addr().String()}, "--timeout 1s " + login + "x", describe.CheckConnection, "no broker in"},
 		{plain, "--tls", describe.CheckTLS, "expects plaintext"},
 		{secure, "", describe.CheckTLS, "expects TLS"},
 		{secure, "--tls", describe.CheckTLS, "tls-ca"},

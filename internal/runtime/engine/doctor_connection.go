@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,13 +49,15 @@ func (d *doctor) explainConnectError(ctx context.Context, err error, dialErr *er
 		return describe.Finding{Severity: describe.Error, Problem: err.Error(), Fix: fix}
 	}
 	var mismatch *client.MismatchError
-	var refusal *kerr.Error
+	var tokenRequest *url.Error
 	check, f := describe.CheckAuthentication, describe.Finding{}
 	switch {
 	case errors.As(err, &mismatch):
 		if f = describe.FindingOf(describe.Error, err.Error(), ""); client.Mismatch(ctx, d.client) != nil {
 			check = describe.CheckTLS
 		}
+	case errors.As(err, &tokenRequest):
+		f = finding("check the address of the service that issues the SASL credentials, and that it is reachable")
 	case isTLSError(err):
 		check, f = describe.CheckTLS, finding("set tls-ca to the CA that signed the brokers' certificates, and use a host name that they list")
 	case strings.Contains(err.Error(), "remote error: tls"): // crypto/tls does not export its alerts
@@ -63,7 +66,7 @@ func (d *doctor) explainConnectError(ctx context.Context, err error, dialErr *er
 		f = finding("the brokers do not use SASL on this port; remove the sasl settings or use the SASL port")
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		f = finding("set sasl to a mechanism that the brokers offer")
-	case errors.As(err, &refusal), dialErr == nil && len(d.mechanisms()) > 0 && !errors.Is(err, context.DeadlineExceeded):
+	case len(d.mechanisms()) > 0 && !isUnreachable(err): // some brokers reject credentials by closing the connection
 		f = finding("check the sasl settings and the credentials")
 	default:
 		if dialErr != nil {
@@ -78,6 +81,12 @@ func (d *doctor) explainConnectError(ctx context.Context, err error, dialErr *er
 		d.passTLS()
 	}
 	d.report.Begin(check).Add(f)
+}
+
+// isUnreachable reports whether err is a failed dial or a timeout, as opposed to an action of the broker.
+func isUnreachable(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && (op.Op == "dial" || op.Timeout()) || errors.Is(err, context.DeadlineExceeded)
 }
 
 func (d *doctor) tlsConfig() *tls.Config {
