@@ -20,7 +20,7 @@ func (s skewedController) Request(context.Context, kmsg.Request) (kmsg.Response,
 		{ReplicaID: 1, LastCaughtUpTimestamp: 1}, // a follower that is far behind
 		{ReplicaID: 2, LastCaughtUpTimestamp: time.Now().Add(s.skew).UnixMilli()},
 	}
-	time.Sleep(s.delay)
+	<-time.After(s.delay)
 	return &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{
 		{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{LeaderID: 2, CurrentVoters: voters}}},
 	}}, nil
