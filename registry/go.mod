@@ -14,7 +14,7 @@ require (
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/sr v1.9.0
-	github.com/weirstream/weir v0.0.0-00010101000000-000000000000
+	github.com/weirstream/weir v0.0.0-20261225191332-006d0c6ff190
 	google.golang.org/protobuf v1.36.12
 )
 
@@ -65,5 +65,3 @@ require (
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.42.0 // indirect
 )
-
-replace github.com/weirstream/weir => ..
