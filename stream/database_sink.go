@@ -49,7 +49,7 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			return err
 		}
 		n.Key, n.Value = serde.Describe(key), serde.Describe(value)
-		n.Database = &flow.Database{Check: db.Check, Claim: databaseAdapter[K, V]{n, db, key, value}.claim}
+		n.Database = &flow.Database{Check: db.Check, Claim: databaseAdapter[K, V]{n, db, serde.Lossless(key), value}.claim}
 		return nil
 	}
 	attach(s.h.at, n, func(task *flow.Task) (flow.Push[K, V], error) {
@@ -58,10 +58,24 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			return nil, fmt.Errorf("cannot open the changelog topic of database sink %s: %w", name, err)
 		}
 		key, _ := serdeOf[K](top)
+		if hasOriginalKeys(n) {
+			key = serde.Lossless(key)
+		}
 		value, _ := valueSerdeOf[V](top)
 		into := &operator.Into[K, V]{Sink: operator.Sink[K, V]{Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Topic: topic}}
 		return into.Push, nil
 	})
+}
+
+// hasOriginalKeys reports whether all keys reach n without having been stored or repartitioned, so that times in them
+// still have their location. Elsewhere some keys are decoded in UTC, and equal keys must not lead to different rows.
+func hasOriginalKeys(n *graph.Node) bool {
+	for _, parent := range n.Parents {
+		if parent.Kind != graph.Source && (parent.Kind != graph.Stateless || !hasOriginalKeys(parent)) {
+			return false
+		}
+	}
+	return true
 }
 
 // IntoOption is an option, such as [KeepLog], for the database sink that [Stream.Into] creates.
