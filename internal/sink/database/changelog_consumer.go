@@ -223,10 +223,10 @@ func (f *follower) reportRejected() {
 // reader returns a read_committed consumer of the log, which also produces dead letters.
 func (f *follower) reader(from int64) (*kgo.Client, error) {
 	c := f.manager.cfg
-	return kgo.NewClient(append(c.Options[:len(c.Options):len(c.Options)],
+	defaults := []kgo.Opt{kgo.FetchMaxPartitionBytes(c.Fetch)} // the application's client options may override these
+	return kgo.NewClient(append(append(defaults, c.Options...),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{f.topic: {f.partition: kgo.NewOffset().At(from)}}),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchMaxPartitionBytes(c.Fetch),
 		// Dead letters are written at least once, so idempotence is not needed.
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.ProducerBatchMaxBytesFn(c.Catalog.MaxBytes))...)
 }

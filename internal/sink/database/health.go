@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// health tracks the failures of one database sink across all local partitions, so that an outage is logged once. mu
-// guards failing and since.
+// health tracks the failures of one database sink across all local partitions, so that an outage is logged once per
+// reminderInterval. mu guards the fields below it.
 type health struct {
 	name string
 	log  *slog.Logger
@@ -16,16 +16,23 @@ type health struct {
 	mu      sync.Mutex
 	failing map[int32]error // by partition
 	since   time.Time
+	logged  time.Time
 }
+
+// reminderInterval is how often a lasting failure is logged again, because its cause may change.
+const reminderInterval = time.Minute
 
 // markFailing records a transient failure of a partition.
 func (h *health) markFailing(partition int32, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.failing) == 0 {
-		h.since = time.Now()
+		h.since, h.logged = time.Now(), time.Now()
 		h.log.Warn("database sink write failed; the records remain in the sink's Kafka changelog and will be retried",
 			"into", h.name, "error", err)
+	} else if time.Since(h.logged) >= reminderInterval {
+		h.logged = time.Now()
+		h.log.Warn("database sink writes are still failing", "into", h.name, "for", time.Since(h.since).Round(time.Second), "error", err)
 	}
 	h.failing[partition] = err
 }
