@@ -30,8 +30,10 @@ func Missing() string {
 
 // program finds a program of PostgreSQL. Debian keeps them out of the PATH, with several versions side by side.
 func program(name string) (string, error) {
-	if path, err := exec.LookPath(name); err == nil {
-		return filepath.EvalSymlinks(path)
+	// All programs are taken from the directory of initdb, because Debian's PATH has wrappers for the client programs.
+	if initdb, err := exec.LookPath("initdb"); err == nil {
+		initdb, err = filepath.EvalSymlinks(initdb)
+		return filepath.Join(filepath.Dir(initdb), name), err
 	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
 	if len(found) == 0 {
