@@ -7,7 +7,6 @@ import (
 	"runtime/debug"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weirstream/weir/stream"
 )
@@ -16,18 +15,20 @@ import (
 // more records, in order. The sink stores the Kafka offset of the records in the same transaction, so each record takes effect
 // exactly once.
 //
-// f must not commit or roll back tx, or leave it idle for longer than [IdleTimeout]. After a rollback, f may receive the same
-// records again.
+// f must not commit or roll back tx, or leave it idle for longer than [IdleTimeout]. Its statements wait at most 3 s for a lock.
+// After a rollback, f may receive the same records again.
 //
 // If the server rejects a value, or f returns an error marked with [stream.Permanent], the batch is split to find the offending
 // record, and the stream's error policy is applied to it. All other errors are treated as transient and retried indefinitely.
 func Batch[K, V any](db *DB, f func(ctx context.Context, tx pgx.Tx, records []stream.Record[K, V]) error) stream.Database[K, V] {
-	return &batchSink[K, V]{db, f}
+	return &batchSink[K, V]{db: db, f: f}
 }
 
 type batchSink[K, V any] struct {
 	db *DB
 	f  func(context.Context, pgx.Tx, []stream.Record[K, V]) error
+
+	locks lockTracker
 }
 
 func (f *batchSink[K, V]) Check(ctx context.Context) error {
@@ -42,18 +43,19 @@ func (f *batchSink[K, V]) Claim(ctx context.Context, log stream.Log) (stream.Cla
 }
 
 func (f *batchSink[K, V]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64) error {
-	return f.db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+	return f.db.withSession(ctx, &f.locks, c.Log, func(ctx context.Context, conn *session) error {
 		if len(records) == 0 {
-			return f.db.write(ctx, conn.Conn(), c, position, statement{})
+			return f.db.write(ctx, conn, c, position, statement{})
 		}
-		return classifyWriteError(f.transact(ctx, conn.Conn(), c, records, position))
+		return f.transact(ctx, conn, c, records, position)
 	})
 }
 
-func (f *batchSink[K, V]) transact(ctx context.Context, conn *pgx.Conn, c stream.Claim, records []stream.Record[K, V],
+func (f *batchSink[K, V]) transact(ctx context.Context, conn *session, c stream.Claim, records []stream.Record[K, V],
 	position int64) error {
 	// Without a timeout, a paused process would hold locks that block the partition's next owner.
-	begin := fmt.Sprintf("BEGIN; SET LOCAL idle_in_transaction_session_timeout = %d", max(1, f.db.idle.Milliseconds()))
+	begin := fmt.Sprintf("BEGIN; SET LOCAL idle_in_transaction_session_timeout = %d; SET LOCAL lock_timeout = %d",
+		max(1, f.db.idle.Milliseconds()), conn.lockTimeout.Milliseconds())
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})
 	if err != nil {
 		return err
@@ -61,20 +63,23 @@ func (f *batchSink[K, V]) transact(ctx context.Context, conn *pgx.Conn, c stream
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // does nothing after a commit
 	// Update the position first: a fenced writer then writes nothing, and a new claim waits for this transaction.
 	var moved bool
-	if err := tx.QueryRow(ctx, "WITH "+f.db.guard()+" SELECT count(*) = 1, "+forceSyncCommit+" FROM guard",
-		c.Log.Topic, c.Log.ID, c.Log.Partition, c.Epoch, f.db.expectedPosition(c), position).Scan(&moved, nil); err != nil {
+	var backend uint32
+	guard := conn.tag + "WITH " + f.db.guard("") + " SELECT count(*) = 1, pg_backend_pid(), " + forceSyncCommit + " FROM guard"
+	if err := tx.QueryRow(ctx, guard, unprepared,
+		c.Log.Topic, c.Log.ID, c.Log.Partition, c.Epoch, f.db.expectedPosition(c), position).Scan(&moved, &backend, nil); err != nil {
 		return err
 	}
 	if !moved {
 		return f.db.guardError(ctx, tx, c, position)
 	}
+	conn.backend.Store(backend)
 	if err := f.call(ctx, tx, records); err != nil {
-		return err
+		return classifyWriteError(err)
 	}
 	if err := tx.Commit(ctx); errors.Is(err, pgx.ErrTxClosed) {
 		return errors.New("the postgres.Batch function must not commit or roll back the transaction")
 	} else if err != nil {
-		return err
+		return classifyWriteError(err) // deferred constraints are checked now
 	}
 	c.Position = position
 	f.db.recordPosition(c)

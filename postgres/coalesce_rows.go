@@ -10,12 +10,19 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// batch coalesces records into one net change per key, because a statement may modify a row only once.
+// batch holds the encoded rows of one write.
 type batch struct {
 	*layout
 	encoder encoder
-	entries []entry
-	index   map[string]int // position in entries, by key
+	changes []change // one per record
+	deletes int
+}
+
+// change is the row of one record.
+type change struct {
+	row     []byte // of a deletion, all but the key and version are null
+	keySize int32  // the key is a prefix of row
+	deleted bool
 }
 
 // entry is the net change to one row.
@@ -26,39 +33,59 @@ type entry struct {
 }
 
 func newBatch(l *layout, types *pgtype.Map, records int) *batch {
-	b := &batch{layout: l, encoder: encoder{types: types, fields: l.fields}, entries: make([]entry, 0, records)}
-	if l.key > 0 {
-		b.index = make(map[string]int, records)
-	}
-	return b
+	return &batch{layout: l, encoder: encoder{types: types, fields: l.fields}, changes: make([]change, 0, records)}
 }
 
 // add adds the row of the next record. For a deletion, only the key and version are used.
 func (b *batch) add(row reflect.Value, deleted bool) error {
 	n := len(b.fields)
-	if deleted && b.key > 0 {
+	if deleted = deleted && b.key > 0; deleted {
 		n = b.deleteFields()
+		b.deletes++
 	}
 	encoded, err := b.encoder.append(row, n)
 	if err != nil {
 		return err
 	}
-	if b.key == 0 {
-		b.entries = append(b.entries, entry{row: encoded})
-		return nil
-	}
 	key, err := b.keyOf(encoded)
-	if err != nil {
-		return err
+	b.changes = append(b.changes, change{encoded, int32(len(key)), deleted})
+	return err
+}
+
+// rows returns the row of each record, in order.
+func (b *batch) rows() [][]byte {
+	rows := make([][]byte, len(b.changes))
+	for i, c := range b.changes {
+		rows[i] = c.row
 	}
-	at, ok := b.index[string(key)]
-	if !ok {
-		at = len(b.entries)
-		b.entries = append(b.entries, entry{key: string(key)})
-		b.index[b.entries[at].key] = at
+	return rows
+}
+
+// coalesce reduces the records to one net change per key, because a statement may modify a row only once. It returns
+// the rows to write and those to delete first, sorted: a consistent lock order prevents deadlocks between tasks.
+func (b *batch) coalesce() (rows, removed [][]byte) {
+	entries, index := make([]entry, 0, len(b.changes)), make(map[string]int, len(b.changes))
+	for _, c := range b.changes {
+		key := c.row[:c.keySize]
+		at, ok := index[string(key)]
+		if !ok {
+			at = len(entries)
+			entries = append(entries, entry{key: string(key)})
+			index[entries[at].key] = at
+		}
+		b.fold(&entries[at], c.row, c.deleted)
 	}
-	b.fold(&b.entries[at], encoded, deleted)
-	return nil
+	slices.SortFunc(entries, func(x, y entry) int { return strings.Compare(x.key, y.key) })
+	rows = make([][]byte, 0, len(entries))
+	for _, e := range entries {
+		if e.row != nil {
+			rows = append(rows, e.row)
+		}
+		if e.removed != nil {
+			removed = append(removed, e.removed)
+		}
+	}
+	return rows, removed
 }
 
 // keyOf returns the key of an encoded row, or an error if a key or version column is null.
@@ -105,29 +132,4 @@ func (b *batch) versionOf(row []byte) int64 {
 	default:
 		return int64(binary.BigEndian.Uint64(value))
 	}
-}
-
-// statement makes the statement that writes the batch.
-func (b *batch) statement() statement {
-	if len(b.entries) == 0 {
-		return statement{}
-	}
-	if b.key > 0 { // a consistent lock order prevents deadlocks between tasks
-		slices.SortFunc(b.entries, func(x, y entry) int { return strings.Compare(x.key, y.key) })
-	}
-	var rows, removed [][]byte
-	for _, e := range b.entries {
-		if e.row != nil {
-			rows = append(rows, e.row)
-		}
-		if e.removed != nil {
-			removed = append(removed, e.removed)
-		}
-	}
-	s := statement{with: b.with(guardParams + 1), params: b.encoder.columns(rows, len(b.fields))}
-	s.params = append(s.params, b.encoder.columns(removed, b.deleteFields())...)
-	for i := range s.params {
-		s.types = append(s.types, b.fields[i%len(b.fields)].array())
-	}
-	return s
 }

@@ -233,7 +233,7 @@ func TestRestoredBackupIsDetected(t *testing.T) {
 		require.EqualValues(t, 3, again.Position)
 		require.NoError(t, db.Apply(t.Context(), again, make(records, 1), 4))
 		// Repeating a write whose response was lost succeeds without effect.
-		require.NoError(t, New(pool).write(t.Context(), connection(t, pool), again, 4, statement{}))
+		require.NoError(t, New(pool).write(t.Context(), &session{Conn: connection(t, pool)}, again, 4, statement{}))
 	}
 }
 

@@ -3,9 +3,12 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weirstream/weir/stream"
@@ -19,7 +22,12 @@ type DB struct {
 	idle      time.Duration
 	processed processedTable // see dedup_table.go
 
-	mu sync.Mutex
+	claimLocks  lockTracker
+	poolWatched atomic.Bool   // a lockWatcher runs for a call that waits for a connection
+	watching    chan struct{} // holds a token while a lockWatcher has a connection open
+
+	mu        sync.Mutex
+	poolReset time.Time // when withConn last emptied the pool; guarded by mu
 	// known holds the last position that this process saw for each log, guarded by mu. Writes check it to detect a
 	// server restored from a backup, where continuing would leave a gap.
 	known map[stream.Log]stream.Claim
@@ -35,6 +43,7 @@ type Option func(*DB)
 // written.
 func New(pool *pgxpool.Pool, opts ...Option) *DB {
 	db := &DB{pool: pool, positions: parseTable("weir_positions"), idle: 10 * time.Second, known: map[stream.Log]stream.Claim{}}
+	db.watching = make(chan struct{}, 1)
 	for _, opt := range opts {
 		opt(db)
 	}
@@ -73,9 +82,8 @@ func (db *DB) expectedPosition(c stream.Claim) int64 {
 	return c.Position
 }
 
-// check creates the positions table if necessary, and verifies the privileges on it and the client encoding.
-func (db *DB) check(ctx context.Context) error {
-	err := db.ensure(ctx, db.positions, `(
+// positionsDefinition is the definition of the positions table.
+const positionsDefinition = `(
 	topic      text   NOT NULL,
 	topic_id   text   NOT NULL,
 	partition  integer NOT NULL,
@@ -83,17 +91,31 @@ func (db *DB) check(ctx context.Context) error {
 	position   bigint NOT NULL, -- offset of the last record of the topic that the rows hold
 	written_at timestamptz NOT NULL DEFAULT now(),
 	PRIMARY KEY (topic, topic_id, partition)
-) WITH (fillfactor = 50)`)
-	if err != nil {
+) WITH (fillfactor = 50)`
+
+// check creates the positions table if necessary, and verifies its definition, its privileges and the client encoding.
+func (db *DB) check(ctx context.Context) error {
+	if err := db.ensure(ctx, db.positions, positionsDefinition); err != nil {
 		return err
 	}
-	return db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+	return db.withConn(ctx, func(conn *pgx.Conn) error {
 		// Text is sent as UTF-8. Any other client encoding would silently corrupt it.
-		if e := conn.Conn().PgConn().ParameterStatus("client_encoding"); e != "UTF8" && e != "SQL_ASCII" {
+		if e := conn.PgConn().ParameterStatus("client_encoding"); e != "UTF8" && e != "SQL_ASCII" {
 			return stream.Permanent(fmt.Errorf("the connection's client_encoding is %s, and must be UTF8: set client_encoding=UTF8 in the "+
 				"database's URL", e))
 		}
-		_, err := readTable(ctx, conn.Conn(), db.positions, "SELECT", "INSERT", "UPDATE")
-		return err
+		t, err := readTable(ctx, conn, db.positions, "SELECT", "INSERT", "UPDATE")
+		if err != nil {
+			return err
+		}
+		if len(t.MissingPolicies) > 0 {
+			return stream.Permanent(t.missingPolicyError(t.MissingPolicies[0]))
+		}
+		_, err = t.key([]string{"topic", "topic_id", "partition"})
+		if err != nil || slices.Contains([]*column{t.column("epoch"), t.column("position"), t.column("written_at")}, nil) {
+			return stream.Permanent(fmt.Errorf("table %s (%s) lacks the columns or the key of a positions table; choose another name with "+
+				"postgres.Positions, or replace it by:\nCREATE TABLE %s %s;", t.name, t.names(), t.name.quoted(), positionsDefinition))
+		}
+		return nil
 	})
 }

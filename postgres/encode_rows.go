@@ -19,18 +19,16 @@ type encoder struct {
 	buf    []byte // encoded rows; each value is a length (-1 for null) followed by its bytes
 }
 
-// append encodes the first n fields of row, an addressable struct, and appends them to the buffer.
+// append encodes the first n fields of row, an addressable struct, and nulls for the rest. It appends them to the buffer.
 func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 	start := len(e.buf)
-	for i := range n {
-		f := &e.fields[i]
-		format := int16(pgtype.BinaryFormatCode)
-		if f.text {
-			format = pgtype.TextFormatCode
-		}
+	for i := range e.fields {
 		at := len(e.buf)
-		e.buf = append(e.buf, 0xff, 0xff, 0xff, 0xff) // null
-		value, err := e.types.Encode(f.column.OID, format, row.FieldByIndex(f.path).Interface(), e.buf)
+		if e.buf = append(e.buf, 0xff, 0xff, 0xff, 0xff); i >= n { // null
+			continue
+		}
+		f := &e.fields[i]
+		value, err := f.encode(e.buf, e.types, row.FieldByIndex(f.path))
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", f.column.Name, err)
 		}
@@ -45,6 +43,25 @@ func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 	return e.buf[start:len(e.buf):len(e.buf)], nil
 }
 
+// encode appends the field's value to buf. It returns nil for NULL.
+func (f *field) encode(buf []byte, types *pgtype.Map, value reflect.Value) ([]byte, error) {
+	if f.byAddress {
+		value = value.Addr()
+	}
+	t := &f.column.dataType
+	if t.Category == arrayCategory && t.Element != nil {
+		return appendArray(buf, types, t, value.Interface())
+	}
+	v, err := f.rule.apply(t, value.Interface())
+	if err != nil {
+		return nil, err
+	}
+	if f.text {
+		return types.Encode(t.OID, pgtype.TextFormatCode, v, buf)
+	}
+	return types.Encode(t.OID, pgtype.BinaryFormatCode, v, buf)
+}
+
 // columns transposes the first n fields of the encoded rows into PostgreSQL arrays.
 func (e *encoder) columns(rows [][]byte, n int) [][]byte {
 	arrays := make([][]byte, n)
@@ -54,12 +71,7 @@ func (e *encoder) columns(rows [][]byte, n int) [][]byte {
 		for r, row := range rows {
 			size += valueSize(row[at[r]:])
 		}
-		array := make([]byte, 0, size)
-		array = binary.BigEndian.AppendUint32(array, 1) // dimensions
-		array = binary.BigEndian.AppendUint32(array, 1) // there may be nulls
-		array = binary.BigEndian.AppendUint32(array, e.fields[i].element())
-		array = binary.BigEndian.AppendUint32(array, uint32(len(rows)))
-		array = binary.BigEndian.AppendUint32(array, 1) // the first index
+		array := appendArrayHeader(make([]byte, 0, size), e.fields[i].element(), len(rows))
 		for r, row := range rows {
 			value := row[at[r]:]
 			value = value[:valueSize(value)]
@@ -69,6 +81,15 @@ func (e *encoder) columns(rows [][]byte, n int) [][]byte {
 		arrays[i] = array
 	}
 	return arrays
+}
+
+// appendArrayHeader appends the start of a one-dimensional array in binary format.
+func appendArrayHeader(array []byte, element uint32, length int) []byte {
+	array = binary.BigEndian.AppendUint32(array, 1) // dimensions
+	array = binary.BigEndian.AppendUint32(array, 1) // there may be nulls
+	array = binary.BigEndian.AppendUint32(array, element)
+	array = binary.BigEndian.AppendUint32(array, uint32(length))
+	return binary.BigEndian.AppendUint32(array, 1) // the first index
 }
 
 // valueSize returns the size of the first value in b, including its length prefix.
@@ -84,12 +105,15 @@ func (f *field) element() uint32 {
 	return f.column.OID
 }
 
-// array returns the type OID of the field's array parameter.
-func (f *field) array() uint32 {
-	if f.text {
-		return pgtype.TextArrayOID
+// arrayTypes returns the type OIDs of the fields' array parameters.
+func arrayTypes(fields []field) []uint32 {
+	types := make([]uint32, len(fields))
+	for i, f := range fields {
+		if types[i] = f.column.Array; f.text {
+			types[i] = pgtype.TextArrayOID
+		}
 	}
-	return f.column.Array
+	return types
 }
 
 // sql returns the SQL expression for the value called name, with a cast if it is sent as text.

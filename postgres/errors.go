@@ -2,25 +2,34 @@ package postgres
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/stream"
 )
 
+// SQLSTATE codes, named as in PostgreSQL's documentation.
+const (
+	cardinalityViolation   = "21000"
+	numericOutOfRange      = "22003"
+	sequenceLimitExceeded  = "2200H"
+	notNullViolation       = "23502"
+	uniqueViolation        = "23505"
+	checkViolation         = "23514"
+	readOnlyTransaction    = "25006"
+	unknownStatementName   = "26000"
+	insufficientPrivilege  = "42501"
+	syntaxError            = "42601"
+	duplicateStatementName = "42P05"
+	notInPrerequisiteState = "55000"
+	lockNotAvailable       = "55P03"
+)
+
 // Classes of SQLSTATE, its first two characters.
 var (
-	// dataErrorClasses are errors caused by the content of a row.
-	dataErrorClasses = []string{
-		"21",             // cardinality violation: two keys that only the server considers equal
-		"22",             // data exception: out of range, too long, invalid text
-		"23",             // integrity constraint violation
-		"38", "39", "P0", // raised by a function or trigger
-		"44", // WITH CHECK OPTION violation
-		"54", // program limit exceeded, such as the index row size
-	}
-
 	// transientClasses are server conditions that a retry can resolve.
 	transientClasses = []string{
 		"08",       // connection
@@ -30,26 +39,105 @@ var (
 		"55",       // object not in prerequisite state: locked, or starting
 		"57",       // operator intervention: shutting down, cancelled
 		"58", "XX", // system and internal errors
+		"72", // snapshot too old
+	}
+
+	// setupClasses are faults of the schema, of SQL code or of the server's configuration.
+	setupClasses = []string{
+		"03", "09", "0A", "0B", "0F", "0L", "0P", "0Z", "20", "24", "26", "27", "28", "2B", "2D", "2F", "34", "38", "39",
+		"3B", "3D", "3F", "42", "54", "F0", "HV",
 	}
 )
 
-func hasClass(err error, classes []string) bool {
+// Messages depend on the server's language, so errors that share a SQLSTATE are told apart by where they were raised.
+var (
+	// serverLimitRoutines raise 54000 for limits of the server or the table: ID wraparound and the maximum table size.
+	serverLimitRoutines = []string{"GetNewTransactionId", "GetNewMultiXactId", "mdextend", "mdzeroextend", "ExtendBufferedRelShared"}
+
+	// valueParserFiles report malformed values as syntax errors or internal errors.
+	valueParserFiles = []string{
+		"tsvector_parser.c", "tsvector.c", "tsquery.c", "jsonpath_scan.l", "jsonpath_gram.y", "hstore_io.c", "ltree_io.c", "ltxtquery_io.c",
+	}
+)
+
+func serverError(err error) *pgconn.PgError {
 	var pgErr *pgconn.PgError
-	return errors.As(err, &pgErr) && len(pgErr.Code) == 5 && slices.Contains(classes, pgErr.Code[:2])
+	if errors.As(err, &pgErr) && len(pgErr.Code) == 5 {
+		return pgErr
+	}
+	return nil
 }
 
-// classifyWriteError marks err as permanent if the rows caused it. Outages and schema changes stay transient.
-func classifyWriteError(err error) error {
-	if hasClass(err, dataErrorClasses) {
-		return stream.Permanent(&detailedError{err})
+func hasCode(err error, code string) bool {
+	pgErr := serverError(err)
+	return pgErr != nil && pgErr.Code == code
+}
+
+func hasClass(err error, classes []string) bool {
+	pgErr := serverError(err)
+	return pgErr != nil && slices.Contains(classes, pgErr.Code[:2])
+}
+
+// isRowError reports whether the content of a row caused e. In doubt it did not, because an error policy may drop the
+// records that are blamed, whereas any other error only delays them.
+func isRowError(e *pgconn.PgError) bool {
+	switch e.Code {
+	case sequenceLimitExceeded:
+		return false
+	case checkViolation:
+		return !isMissingPartition(e)
+	case insufficientPrivilege:
+		return isPolicyViolation(e)
+	case syntaxError, "XX000":
+		return slices.Contains(valueParserFiles, e.File)
+	case "38000", "39004": // an exception in a function of an external language; a null argument
+		return true
+	case "54000": // such as the size of an index entry
+		return !slices.Contains(serverLimitRoutines, e.Routine)
+	case "54001": // the stack depth: a deeply nested value, unless the context shows recursive triggers
+		return strings.Count(e.Where, "\n") < 20
 	}
-	return err
+	switch class := e.Code[:2]; class {
+	case "21", "22", "23", "44", "P0": // cardinality, data exception, integrity constraint, WITH CHECK OPTION, PL/pgSQL
+		return true
+	default: // a trigger may reject a row with a code of its own
+		return e.Routine == "exec_stmt_raise" && !slices.Contains(transientClasses, class) && !slices.Contains(setupClasses, class)
+	}
+}
+
+func isMissingPartition(e *pgconn.PgError) bool {
+	return e.Code == checkViolation && e.Routine == "ExecFindPartition"
+}
+
+// isPolicyViolation reports whether row-level security rejected a row. A missing privilege has the same code.
+func isPolicyViolation(e *pgconn.PgError) bool {
+	return e.Code == insufficientPrivilege && e.Routine == "ExecWithCheckOptions"
+}
+
+// classifyWriteError marks err as permanent if the rows caused it. Outages and faults of the table stay transient.
+func classifyWriteError(err error) error {
+	e := serverError(err)
+	switch {
+	case e == nil:
+		return err
+	case isRowError(e):
+		return stream.Permanent(&detailedError{err})
+	case isMissingPartition(e):
+		return fmt.Errorf("%w; writes resume once the partition exists: create it with CREATE TABLE ... PARTITION OF %s",
+			&detailedError{err}, tableName{e.SchemaName, e.TableName}.quoted())
+	case e.Code == sequenceLimitExceeded:
+		return fmt.Errorf("%w; writes resume once the sequence has room: raise its limit with ALTER SEQUENCE, and widen its column "+
+			"if necessary", &detailedError{err})
+	case e.Code == duplicateStatementName || e.Code == unknownStatementName:
+		return fmt.Errorf("%w; if a pooler such as PgBouncer does not support prepared statements, add default_query_exec_mode=exec "+
+			"to the database's URL", err)
+	}
+	return &detailedError{err}
 }
 
 // classifyCheckError marks a server error from a schema check as permanent, unless its class is transient.
 func classifyCheckError(err error) error {
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && !hasClass(err, transientClasses) {
+	if serverError(err) != nil && !hasClass(err, transientClasses) {
 		return stream.Permanent(&detailedError{err})
 	}
 	return err
@@ -60,8 +148,7 @@ type detailedError struct{ error }
 
 func (r *detailedError) Error() string {
 	text := r.error.Error()
-	var pgErr *pgconn.PgError
-	if errors.As(r.error, &pgErr) {
+	if pgErr := serverError(r.error); pgErr != nil {
 		if pgErr.Detail != "" {
 			text += ": " + pgErr.Detail
 		}

@@ -15,6 +15,8 @@ type layout struct {
 	fields  []field // key fields first, then the version, then the rest
 	key     int     // number of key fields; 0 for inserts
 	version bool
+
+	ordering ordering
 }
 
 // order moves the key fields to the front, followed by the version field.
@@ -33,26 +35,53 @@ func (l *layout) order(t reflect.Type, o tableOptions) error {
 	for i, name := range first {
 		at := slices.IndexFunc(l.fields, func(f field) bool { return f.column.Name == name })
 		if at < 0 {
-			return fmt.Errorf("row type %v has no field for column %s", t, name)
+			return fmt.Errorf("row type %v has no field for column %s; add one, or identify rows by another unique index with postgres.Key",
+				t, name)
 		}
 		f := l.fields[at]
 		l.fields = slices.Insert(slices.Delete(l.fields, at, at+1), i, f)
 	}
 	l.key = len(key)
+	for _, f := range l.fields[l.key:] {
+		if f.column.Identity { // an UPDATE cannot set it
+			return generatedColumnError(t, f.column, l.table)
+		}
+	}
 	return nil
 }
 
 // key returns the columns of the unique index that decides which row is replaced.
 func (t *table) key(wanted []string) ([]string, error) {
+	var deferrable *unique
 	for _, u := range t.uniques {
-		if wanted == nil && u.Primary || wanted != nil && sameSet(u.Columns, wanted) {
+		switch {
+		case wanted == nil && !u.Primary || wanted != nil && !sameSet(u.Columns, wanted):
+		case u.Arbiter:
 			return u.Columns, nil
+		case u.Deferrable:
+			deferrable = &u
 		}
 	}
-	if wanted == nil {
-		return nil, fmt.Errorf("no primary key; add one, or name the columns of a unique index with postgres.Key")
+	for _, name := range wanted {
+		if t.column(name) == nil {
+			return nil, fmt.Errorf("postgres.Key names column %s, but the columns are %s", name, t.names())
+		}
 	}
-	return nil, fmt.Errorf("there is no unique index on (%s)", strings.Join(wanted, ", "))
+	switch {
+	case deferrable != nil:
+		kind := "UNIQUE"
+		if deferrable.Primary {
+			kind = "PRIMARY KEY"
+		}
+		return nil, fmt.Errorf("constraint %s is deferrable, which ON CONFLICT does not support; the table's owner can run:\n"+
+			"ALTER TABLE %s DROP CONSTRAINT %s, ADD %s (%s);",
+			deferrable.Name, t.name.quoted(), quoted(deferrable.Name), kind, quotedList(deferrable.Columns))
+	case len(wanted) == 0:
+		return nil, fmt.Errorf("no primary key; add one with ALTER TABLE %s ADD PRIMARY KEY (...), or name the columns of a unique index "+
+			"with postgres.Key", t.name.quoted())
+	}
+	return nil, fmt.Errorf("there is no unique index on (%s); the table's owner can run:\nCREATE UNIQUE INDEX ON %s (%s);",
+		strings.Join(wanted, ", "), t.name.quoted(), quotedList(wanted))
 }
 
 func sameSet(a, b []string) bool {
@@ -67,57 +96,80 @@ func (l *layout) deleteFields() int {
 	return l.key
 }
 
-// chooseFormats selects each field's wire format and validates the column types.
-func (l *layout) chooseFormats(types *pgtype.Map) error {
+// prepare selects each field's wire format, validates the column types and finds out how rows may be reordered.
+func (l *layout) prepare(types *pgtype.Map) error {
 	for i := range l.fields {
-		if err := l.fields[i].chooseFormat(types); err != nil {
-			return err
+		if f := &l.fields[i]; !f.chooseFormat(types) {
+			column := quoted(f.column.Name)
+			return fmt.Errorf("column %s of type %s is incompatible with field %s of type %v; change the field's type, or the column's "+
+				"with ALTER TABLE %s ALTER COLUMN %s TYPE %s", f.column.Name, f.column.Type, f.name, f.typ,
+				l.table.name.quoted(), column, columnTypeFor(f.typ))
 		}
 	}
-	if !l.version {
-		return nil
+	if l.version {
+		f := &l.fields[l.key]
+		f.text = f.text && !f.typ.Implements(valuerType) // versions are compared in binary format
+		if f.text || !slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID,
+			pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID}, f.column.OID) {
+			return fmt.Errorf("version column %s has type %s, but must be an integer, date or timestamp, and so must field %s",
+				f.column.Name, f.column.Type, f.name)
+		}
 	}
-	f := l.fields[l.key]
-	if f.text || !slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID,
-		pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID}, f.column.OID) {
-		return fmt.Errorf("version column %s has type %s, but must be an integer, date or timestamp", f.column.Name, f.column.Type)
-	}
+	l.ordering = l.findOrdering()
 	return nil
 }
 
 // guarded is the condition on every data change: the position update succeeded. See DB.guard.
 const guarded = "(SELECT count(*) FROM guard) = 1"
 
-// with returns the common table expressions that modify the table if the guard succeeds. Parameters are numbered from
-// first: one array per field of the new rows, then one per field of the deletions.
-func (l *layout) with(first int) string {
-	var sql strings.Builder
-	columns, values := make([]string, len(l.fields)), make([]string, len(l.fields))
+// values returns the expressions for the fields of row r.
+func (l *layout) values() string {
+	values := make([]string, len(l.fields))
 	for i, f := range l.fields {
-		columns[i], values[i] = quoted(f.column.Name), f.sql(fmt.Sprintf("r.c%d", i))
+		values[i] = f.sql(fmt.Sprintf("r.c%d", i))
 	}
-	condition := guarded
-	if l.key > 0 {
-		// Delete first, because a later record may reinsert the row.
-		fmt.Fprintf(&sql, ", removed AS (DELETE FROM %s AS t USING %s WHERE %s AND %s RETURNING 1)",
-			l.table.name.quoted(), source(first+len(l.fields), l.deleteFields()), condition, strings.Join(l.matches(columns, values), " AND "))
-		condition += " AND (SELECT count(*) FROM removed) >= 0"
-	}
-	fmt.Fprintf(&sql, ", written AS (INSERT INTO %s AS t (%s) SELECT %s FROM %s WHERE %s%s)", l.table.name.quoted(),
-		strings.Join(columns, ", "), strings.Join(values, ", "), source(first, len(l.fields)), condition, l.conflict(columns))
-	return sql.String()
+	return strings.Join(values, ", ")
 }
 
-// matches are the conditions under which a row is deleted.
-func (l *layout) matches(columns, values []string) []string {
+// insert returns the statement that inserts or upserts the rows of query.
+func (l *layout) insert(query string) string {
+	columns := make([]string, len(l.fields))
+	for i, f := range l.fields {
+		columns[i] = quoted(f.column.Name)
+	}
+	return fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE %s%s",
+		l.table.name.quoted(), strings.Join(columns, ", "), query, l.conflict(columns))
+}
+
+// matches returns the condition under which row r deletes row t.
+func (l *layout) matches() string {
 	var all []string
-	for i := range l.key {
-		all = append(all, "t."+columns[i]+" = "+values[i])
+	for i, f := range l.fields[:l.deleteFields()] {
+		column, value := "t."+quoted(f.column.Name), f.column.rounded(f.sql(fmt.Sprintf("r.c%d", i)))
+		if i < l.key {
+			all = append(all, column+" = "+value)
+		} else {
+			all = append(all, older(column, value))
+		}
 	}
-	if l.version {
-		all = append(all, older("t."+columns[l.key], values[l.key]))
+	return strings.Join(all, " AND ")
+}
+
+var typesWithPrecision = map[uint32]string{
+	pgtype.TimestampOID: "timestamp", pgtype.TimestamptzOID: "timestamptz", pgtype.TimeOID: "time", pgtype.TimetzOID: "timetz",
+}
+
+// rounded returns an expression that rounds value as storing it would, so that it equals the stored value.
+func (t *dataType) rounded(value string) string {
+	scale, limited := t.scale()
+	name := typesWithPrecision[t.OID]
+	switch {
+	case limited && t.OID == pgtype.NumericOID:
+		return fmt.Sprintf("round(%s, %d)", value, scale)
+	case name != "" && t.Modifier >= 0:
+		return fmt.Sprintf("CAST(%s AS %s(%d))", value, name, t.Modifier)
 	}
-	return all
+	return value
 }
 
 // conflict returns the ON CONFLICT clause.

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -36,4 +37,26 @@ func (n tableName) String() string { return strings.Join(n, ".") }
 // quoted returns the name as a quoted SQL identifier.
 func (n tableName) quoted() string { return pgx.Identifier(n).Sanitize() }
 
+// withSuffix returns a name in the same schema.
+func (n tableName) withSuffix(suffix string) tableName {
+	return append(slices.Clone(n[:len(n)-1]), n[len(n)-1]+suffix)
+}
+
 func quoted(column string) string { return pgx.Identifier{column}.Sanitize() }
+
+func quotedList(columns []string) string {
+	all := make([]string, len(columns))
+	for i, c := range columns {
+		all[i] = quoted(c)
+	}
+	return strings.Join(all, ", ")
+}
+
+// literal returns s as an SQL string constant that does not depend on standard_conforming_strings.
+func literal(s string) string {
+	s = "'" + strings.ReplaceAll(s, "'", "''") + "'"
+	if strings.Contains(s, `\`) {
+		return "E" + strings.ReplaceAll(s, `\`, `\\`)
+	}
+	return s
+}

@@ -2,14 +2,16 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -46,6 +48,7 @@ type tableSink[K, V, R any] struct {
 	optionErr  error // reported by Check
 	plan       func(reflect.Type, *table, tableOptions) (*layout, error)
 	privileges []string
+	locks      lockTracker
 
 	mu     sync.Mutex
 	layout *layout // cached, or nil; guarded by mu
@@ -61,9 +64,12 @@ func (t *tableSink[K, V, R]) Check(ctx context.Context) error {
 	if err := t.dedup.check(ctx); err != nil {
 		return err
 	}
-	return t.db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		_, err := t.describe(ctx, conn.Conn())
-		return err
+	return t.db.withConn(ctx, func(conn *pgx.Conn) error {
+		l, err := t.describe(ctx, conn)
+		if err != nil {
+			return err
+		}
+		return l.checkWritable(ctx, conn, t.privileges)
 	})
 }
 
@@ -72,35 +78,73 @@ func (t *tableSink[K, V, R]) Claim(ctx context.Context, log stream.Log) (stream.
 }
 
 func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64) error {
-	return t.db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		l, err := t.cachedLayout(ctx, conn.Conn())
-		if err != nil {
-			return err
-		}
-		s, err := t.encode(ctx, l, conn.Conn(), records)
+	err := t.db.withSession(ctx, &t.locks, c.Log, func(ctx context.Context, conn *session) error {
+		return t.write(ctx, conn, records, func(s statement) error { return t.db.write(ctx, conn, c, position, s) })
+	})
+	if err != nil {
+		return fmt.Errorf("table %s: %w", t.name, err)
+	}
+	return nil
+}
+
+// maxAttempts bounds how often one Apply starts over because the table was altered.
+const maxAttempts = 4
+
+// write encodes the records and sends them. It blames them for a failure only if the layout that it used is current.
+func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records []stream.Record[K, V], send func(statement) error) error {
+	l, err := t.cachedLayout(ctx, conn.Conn)
+	if err != nil {
+		return err
+	}
+	oneByOne := false
+	for range maxAttempts {
+		s, err := t.encode(ctx, l, conn.Conn, records, oneByOne)
 		if err == nil {
-			err = t.db.write(ctx, conn.Conn(), c, position, s)
+			err = send(s)
 		}
 		switch {
 		case err == nil:
 			return nil
 		case t.dedup.isDuplicate(err):
-			return fmt.Errorf("table %s: a concurrent transaction already recorded the same event ID: %v", t.name, err)
+			return fmt.Errorf("a concurrent transaction already recorded the same event ID: %v", err)
+		case errors.Is(err, stream.ErrFenced) || hasCode(err, lockNotAvailable) || hasCode(err, readOnlyTransaction):
+			return err
+		case conn.IsClosed():
+			return classifyWriteError(err)
+		case hasCode(err, cardinalityViolation) && !oneByOne: // two keys are equal only for the server, such as 1.0 and 1.00
+			oneByOne = true
+			continue
 		}
-		t.setLayout(nil) // the table may have been changed
-		return fmt.Errorf("table %s: %w", t.name, classifyWriteError(err))
-	})
+		used := l
+		t.setLayout(nil)
+		var describeErr error
+		if l, describeErr = t.cachedLayout(ctx, conn.Conn); describeErr != nil {
+			return describeErr
+		}
+		if l.table.Fingerprint == used.table.Fingerprint && l.table.OID == used.table.OID {
+			return l.classify(ctx, conn.Conn, err)
+		}
+	}
+	return errors.New("the table was altered repeatedly during one write; retrying")
 }
 
 // describe reads the table definition and maps the row type to it.
 func (t *tableSink[K, V, R]) describe(ctx context.Context, conn *pgx.Conn) (*layout, error) {
+	row := reflect.TypeFor[R]()
 	table, err := readTable(ctx, conn, t.name, t.privileges...)
+	if errors.Is(err, errNoTable) && row.Kind() == reflect.Struct {
+		advice := "create it, for example"
+		if slices.Contains(t.privileges, "UPDATE") && t.options.key == nil {
+			advice = "create it, for example by adding a primary key to"
+		}
+		return nil, fmt.Errorf("%w; %s:\n%s", err, advice, createStatement(t.name, row, t.options.key))
+	}
 	if err != nil {
 		return nil, err
 	}
-	l, err := t.plan(reflect.TypeFor[R](), table, t.options)
+	l, err := t.plan(row, table, t.options)
 	if err == nil {
-		err = l.chooseFormats(conn.TypeMap())
+		err = l.prepare(conn.TypeMap())
 	}
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("table %s: %w", t.name, err))
@@ -108,7 +152,8 @@ func (t *tableSink[K, V, R]) describe(ctx context.Context, conn *pgx.Conn) (*lay
 	return l, nil
 }
 
-// cachedLayout returns the cached layout, calling describe on first use and after a failed write.
+// cachedLayout returns the cached layout, calling describe on first use and after a failed write. Its errors are
+// transient: no record is at fault for a table that does not fit, and a migration may still be in progress.
 func (t *tableSink[K, V, R]) cachedLayout(ctx context.Context, conn *pgx.Conn) (*layout, error) {
 	t.mu.Lock()
 	l := t.layout
@@ -118,6 +163,9 @@ func (t *tableSink[K, V, R]) cachedLayout(ctx context.Context, conn *pgx.Conn) (
 	}
 	l, err := t.describe(ctx, conn)
 	t.setLayout(l)
+	if _, permanent := errors.AsType[*flow.PermanentError](err); permanent {
+		return nil, fmt.Errorf("writes resume once the table fits the row type again: %v", err)
+	}
 	return l, err
 }
 
@@ -129,7 +177,7 @@ func (t *tableSink[K, V, R]) setLayout(l *layout) {
 
 // encode builds the statement that writes the records.
 func (t *tableSink[K, V, R]) encode(
-	ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V],
+	ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V], oneByOne bool,
 ) (s statement, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -149,7 +197,10 @@ func (t *tableSink[K, V, R]) encode(
 			return s, stream.Permanent(err)
 		}
 	}
-	s = b.statement()
+	if b.deletes > 0 && slices.Contains(l.table.MissingPolicies, "DELETE") { // the server would silently keep the rows
+		return s, l.table.missingPolicyError("DELETE")
+	}
+	s = b.statement(oneByOne)
 	err = t.dedup.mark(&s, conn.TypeMap(), events)
 	return s, err
 }

@@ -71,7 +71,7 @@ func newEverything(id int64) everything {
 	some := id
 	at := time.Date(2026, 12, 22, 1, 2, 3, 456789000, time.UTC)
 	return everything{
-		ID: id, audit: audit{CreatedBy: `O'Neil "x" \ {},NULL` + "\n"}, Small: -7, Amount: "12.345", Ratio: 0.5, Fine: true, Code: "äöü€x",
+		ID: id, audit: audit{CreatedBy: `O'Neil "x" \ {},NULL` + "\n"}, Small: -7, Amount: "12.350", Ratio: 0.5, Fine: true, Code: "äöü€x",
 		Exact: pgtype.Numeric{Int: nil, NaN: true, Valid: true}, At: at, Day: at, Took: 90 * time.Minute, ID1: uuid.Max(), ID2: googleuuid.Max,
 		Address: address{`Köln', "x"`}, Raw: json.RawMessage(`[1, 2]`), Tags: []string{"a,b", `"`, "", "NULL"}, Matrix: [][]int32{{1, 2}, {3, 4}},
 		Mood: "happy", Positive: 3, IP: netip.MustParseAddr("10.0.0.1"), Bytes: []byte{0, 255}, Some: &some, Times: []time.Time{at},

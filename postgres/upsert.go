@@ -13,6 +13,9 @@ import (
 // ignoring case and underscores. A nil pointer is written as NULL. row is also called for tombstones, which have no
 // value, so it must derive the key columns from the record's key or window.
 //
+// A record is rejected if a column would change an integer, decimal or string, or would drop the fraction of a float. Otherwise
+// floats and times are reduced to the precision that the column declares. The same holds for [Insert].
+//
 // The table name may be schema-qualified and is case-sensitive.
 func Upsert[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R, opts ...TableOption) stream.Database[K, V] {
 	return newTableSink(db, table, row, planUpsert, []string{"SELECT", "INSERT", "UPDATE", "DELETE"}, opts)
