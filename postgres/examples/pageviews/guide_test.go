@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"log"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weirstream/weir/postgres"
-	"github.com/weirstream/weir/postgres/outbox"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -27,23 +25,4 @@ func Example_customSQL() {
 		return nil
 	})
 	stream.New("bank").Stream(stream.NewTopic("transfers", serde.String, serde.JSON[Transfer]())).Into("balances", balances)
-}
-
-// This example from docs/guides/databases.md is compiled but not run.
-func Example_outbox() {
-	var pool *pgxpool.Pool
-	ctx, id, payload := context.Background(), "order-1", []byte("{}")
-	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		var version int64
-		err := tx.QueryRow(ctx, "UPDATE orders SET paid = true, version = version + 1 WHERE id = $1 RETURNING version", id).Scan(&version)
-		if err != nil {
-			return err
-		}
-		return outbox.Write(ctx, tx, outbox.Event{
-			Topic: "orders", Aggregate: "order", AggregateID: id, Version: version, Type: "paid", Payload: payload,
-		})
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
 }
