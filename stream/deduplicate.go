@@ -23,9 +23,29 @@ import (
 // Run logs a warning if an upstream topic or its dead-letter topic retains records for longer than d, because replayed
 // records of that age are dropped even if they are not duplicates.
 func (s Stream[K, V]) Deduplicate[ID comparable](name string, id func(V) ID, d time.Duration, opts ...state.Option) Stream[K, V] {
+	return deduplicate(s, name, operator.Extractor[K, V, ID]{Value: id}, id, d, opts)
+}
+
+// DeduplicateRecord is like [Stream.Deduplicate], but id receives the whole [Record], so it can read the ID from a header.
+// An error from id is handled by the stream's error policy. Tombstones are deduplicated like other records, with
+// Record.Deleted set. The two methods share a state format: an app may switch between them if the IDs stay the same.
+func (s Stream[K, V]) DeduplicateRecord[ID comparable](
+	name string, id func(Record[K, V]) (ID, error), d time.Duration, opts ...state.Option,
+) Stream[K, V] {
+	return deduplicate(s, name, recordExtractor(id), id, d, opts)
+}
+
+func recordExtractor[K, V, U any](f func(Record[K, V]) (U, error)) operator.Extractor[K, V, U] {
+	return operator.Extractor[K, V, U]{Record: func(c *flow.Context, k K, v V) (U, error) { return f(recordOf(c, k, v)) }}
+}
+
+// deduplicate adds the operator. userFunc is the function that id calls.
+func deduplicate[K, V any, ID comparable](
+	s Stream[K, V], name string, id operator.Extractor[K, V, ID], userFunc any, d time.Duration, opts []state.Option,
+) Stream[K, V] {
 	top := s.h.top
 	n := addStateful[K, operator.Seen](top, "deduplicate", name, keyValueKind, "", s.h.at.node, opts)
-	requireFuncs(top, n, id)
+	requireFuncs(top, n, userFunc)
 	n.Store.Value = serde.Describe(operator.SeenSerde{})
 	if n.Store.TTL > 0 {
 		top.graph.Fail(n, errors.New("a TTL is not supported, because Deduplicate expires IDs itself: remove the TTL option"))
@@ -79,9 +99,25 @@ func checkKeyed[K any](top *Topology, n *graph.Node) (serde.Serde[K], error) {
 // The highest version of each key is kept in the state store called name: indefinitely, or with state.TTL for that long
 // after it last increased.
 func (s Stream[K, V]) LatestVersion[_ OnDemand](name string, version func(V) int64, opts ...state.Option) (newer, stale Stream[K, V]) {
+	return latestVersion(s, name, operator.Extractor[K, V, int64]{Value: version}, version, opts)
+}
+
+// LatestVersionRecord is like [Stream.LatestVersion], but version receives the whole [Record], so it can read the version
+// from a header. An error from version is handled by the stream's error policy. Tombstones are compared like other records,
+// with Record.Deleted set, so an older record cannot restore a deleted key. The two methods share a state format.
+func (s Stream[K, V]) LatestVersionRecord[_ OnDemand](
+	name string, version func(Record[K, V]) (int64, error), opts ...state.Option,
+) (newer, stale Stream[K, V]) {
+	return latestVersion(s, name, recordExtractor(version), version, opts)
+}
+
+// latestVersion adds the operator. userFunc is the function that version calls.
+func latestVersion[K, V any](
+	s Stream[K, V], name string, version operator.Extractor[K, V, int64], userFunc any, opts []state.Option,
+) (newer, stale Stream[K, V]) {
 	top := s.h.top
 	n := addStateful[K, int64](top, "latest-version", name, keyValueKind, "", s.h.at.node, opts)
-	requireFuncs(top, n, version)
+	requireFuncs(top, n, userFunc)
 	fresh := &outlet[K, V]{node: top.graph.Add(graph.Output, "newer", "", n)}
 	old := &outlet[K, V]{node: top.graph.Add(graph.Output, "stale", "", n)}
 	fresh.node.Use() // either output may be left unused

@@ -28,6 +28,10 @@ func TestBuildChecksIdempotency(t *testing.T) {
 		"deduplicate d: serde: no default for stream_test.hidden": func(s stream.Stream[string, int64]) {
 			s.Deduplicate("d", func(n int64) hidden { return hidden{int(n)} }, time.Second).To(totals)
 		},
+		"deduplicate d: a function argument is nil": func(s stream.Stream[string, int64]) {
+			s.DeduplicateRecord[string]("d", nil, time.Second).To(totals)
+		},
+		"latest-version v: a function argument is nil": func(s stream.Stream[string, int64]) { s.LatestVersionRecord("v", nil) },
 		"latest-version v: the key was changed by SelectKey": func(s stream.Stream[string, int64]) {
 			s.SelectKey(text).LatestVersion("v", stream.Identity)
 		},

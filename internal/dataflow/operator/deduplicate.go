@@ -19,7 +19,7 @@ import (
 type Deduplicate[K, V, ID any] struct {
 	Spec[K, V, Seen]
 	Within int64 // ms
-	ID     func(V) ID
+	ID     Extractor[K, V, ID]
 	IDs    serde.Serde[ID]
 	Next   flow.Push[K, V]
 }
@@ -79,11 +79,7 @@ func (d Deduplicate[K, V, ID]) Open(t *flow.Task) (flow.Push[K, V], error) {
 }
 
 func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
-	key, ok := op.requireKeyAndValue(c, k)
-	if !ok {
-		return
-	}
-	id, ok := callOwned(c, op.Policy, op.Spec.Node, op.user.ID, &v, op.retry)
+	key, id, ok := extract(c, &op.base, &op.user.ID, k, &v, op.retry)
 	if !ok {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 // otherwise.
 type LatestVersion[K, V any] struct {
 	Spec[K, V, int64]
-	Version      func(V) int64
+	Version      Extractor[K, V, int64]
 	Newer, Stale flow.Push[K, V]
 }
 
@@ -35,11 +35,7 @@ func (v LatestVersion[K, V]) Open(t *flow.Task) (flow.Push[K, V], error) {
 }
 
 func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
-	key, ok := op.requireKeyAndValue(c, k)
-	if !ok {
-		return
-	}
-	version, ok := callOwned(c, op.Policy, op.Spec.Node, op.user.Version, &v, op.retry)
+	key, version, ok := extract(c, &op.base, &op.user.Version, k, &v, op.retry)
 	if !ok {
 		return
 	}
