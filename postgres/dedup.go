@@ -6,13 +6,9 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/stream"
 )
-
-const processedEvents = "processed_events"
 
 // EventID identifies an event for deduplication with [Once].
 type EventID struct {
@@ -26,10 +22,40 @@ type EventID struct {
 // extracts the event's unique ID from a record value. consumer is a name that you choose for this sink: each event is applied
 // once per consumer name.
 //
-// Event IDs are stored in the table processed_events, in the same transaction as the rows. Delete old entries once duplicates can
-// no longer arrive. Tombstones have no event ID and are always applied.
+// Event IDs are stored in the table processed_events (see [ProcessedEvents]), in the same transaction as the rows. Delete old
+// entries once duplicates can no longer arrive, and all of the consumer's entries before you refill the sink's table. Tombstones
+// have no value and are always applied; see [OnceRecord].
 func Once[V any](consumer string, id func(V) EventID) TableOption {
 	return func(o *tableOptions) { o.consumer, o.event = consumer, id }
+}
+
+// OnceRecord is like [Once], but id receives the whole record, so it can read the ID from headers. If id returns an error, the
+// stream's error policy applies to the record.
+//
+// id is also called for tombstones, so that a repeated one cannot delete a newer row. A tombstone for which it returns an empty
+// Event and no error is always applied.
+func OnceRecord[K, V any](consumer string, id func(stream.Record[K, V]) (EventID, error)) TableOption {
+	return func(o *tableOptions) { o.consumer, o.event = consumer, id }
+}
+
+// EventColumns names the columns of the table of processed events; see [ProcessedEvents]. An empty field stands for the
+// default, which is the field's name in lower case. "-" means that the table has no such column.
+type EventColumns struct {
+	Consumer           string // without it, the table can serve only one consumer name
+	Tenant             string // without it, EventID.Tenant is ignored, so event IDs must be unique across tenants
+	Event              string // required; may be of a text, uuid or integer type
+	Aggregate, Version string
+}
+
+// ProcessedEvents sets the table, optionally schema-qualified, and the columns in which [Once], [OnceRecord] and [DB.Once] store
+// event IDs. The default is processed_events. The table needs a unique index on its consumer, tenant and event columns, and is
+// created if it is missing.
+//
+// This option also makes [Batch] sinks check the table at startup, instead of at their first call of [DB.Once].
+func ProcessedEvents(table string, columns EventColumns) Option {
+	return func(db *DB) {
+		db.processed.name, db.processed.columns, db.processed.needed = parseTable(table), columns, true
+	}
 }
 
 // errNoEvent is returned for an empty event ID, which would make all such events duplicates of each other.
@@ -38,120 +64,25 @@ var errNoEvent = errors.New("event has no ID: postgres.EventID.Event is empty")
 // Once marks the event id as processed, within transaction tx. It returns true if the event is new, and false if it is a
 // duplicate that the caller should skip. consumer is a name that you choose for the calling code: events are tracked separately
 // for each name. Use Once to deduplicate events in [Batch] functions or other database code.
+//
+// The first call checks the table of processed events (see [ProcessedEvents]). If the table is missing, it is created through
+// an additional connection.
 func (db *DB) Once(ctx context.Context, tx pgx.Tx, consumer string, id EventID) (first bool, err error) {
 	if id.Event == "" {
 		return false, stream.Permanent(errNoEvent)
 	}
-	tag, err := tx.Exec(ctx, `INSERT INTO processed_events (consumer, tenant, event, aggregate, version)
-		VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING`, consumer, id.Tenant, id.Event, id.Aggregate, id.Version)
-	return tag.RowsAffected() == 1, err
-}
-
-// checkProcessed creates the processed_events table if it is missing.
-func (db *DB) checkProcessed(ctx context.Context) error {
-	return db.ensure(ctx, tableName{processedEvents}, `(
-	consumer     text NOT NULL,
-	tenant       text NOT NULL,
-	event        text NOT NULL,
-	aggregate    text NOT NULL,
-	version      bigint NOT NULL,
-	processed_at timestamptz NOT NULL DEFAULT now(),
-	PRIMARY KEY (consumer, tenant, event)
-)`)
-}
-
-// inbox is the [Once] option, typed for the stream's values.
-type inbox[V any] struct {
-	consumer string
-	event    func(V) EventID // nil if there is no inbox
-}
-
-func newInbox[V any](o tableOptions) (i inbox[V], err error) {
-	if o.event == nil {
-		return i, nil
-	}
-	event, ok := o.event.(func(V) EventID)
-	if !ok {
-		return i, fmt.Errorf("the function passed to postgres.Once has type %T, but this stream requires %T", o.event, event)
-	}
-	return inbox[V]{o.consumer, event}, nil
-}
-
-// filterProcessed drops the records of already processed events. It returns the remaining records and their event IDs.
-func filterProcessed[K, V any](ctx context.Context, conn *pgx.Conn, i inbox[V], records []stream.Record[K, V]) (
-	[]stream.Record[K, V], []EventID, error) {
-	if i.event == nil {
-		return records, nil, nil
-	}
-	type identity struct{ Tenant, Event string }
-	ids := make([]EventID, len(records))
-	var tenants, events []string
-	for n, r := range records {
-		if !r.Deleted {
-			ids[n] = i.event(r.Value)
-			if ids[n].Event == "" {
-				return nil, nil, stream.Permanent(errNoEvent)
-			}
-			tenants, events = append(tenants, ids[n].Tenant), append(events, ids[n].Event)
-		}
-	}
-	seen := map[identity]bool{}
-	rows, err := conn.Query(ctx, "SELECT tenant, event FROM "+processedEvents+` WHERE consumer = $1
-		AND (tenant, event) IN (SELECT * FROM unnest($2::text[], $3::text[]))`, i.consumer, tenants, events)
+	l, err := db.processed.layoutFor(ctx, db, tx, consumer)
 	if err != nil {
-		return nil, nil, err
+		return false, err
 	}
-	known, err := pgx.CollectRows(rows, pgx.RowToStructByPos[identity])
-	for _, id := range known {
-		seen[id] = true
+	args := []any{pgx.QueryExecModeExec, consumer, id.Tenant, id.Event, id.Aggregate, id.Version}
+	if !l.pooled {
+		args = args[1:] // the pool's own mode can prepare the statement
 	}
-	var left []stream.Record[K, V]
-	var added []EventID
-	for n, r := range records {
-		id := identity{ids[n].Tenant, ids[n].Event}
-		switch {
-		case r.Deleted:
-			left = append(left, r)
-		case !seen[id]:
-			seen[id] = true
-			left, added = append(left, r), append(added, ids[n])
-		}
+	tag, err := tx.Exec(ctx, l.insertOne, args...)
+	if err != nil {
+		db.processed.invalidate()
+		return false, fmt.Errorf("table %s: %w", l.name, err)
 	}
-	return left, added, err
-}
-
-// markProcessed extends the statement to insert the events into processed_events.
-func (s *statement) markProcessed(types *pgtype.Map, consumer string, events []EventID) error {
-	if len(events) == 0 {
-		return nil
-	}
-	tenants, ids, aggregates, versions := []string{}, []string{}, []string{}, []int64{}
-	for _, e := range events {
-		tenants, ids = append(tenants, e.Tenant), append(ids, e.Event)
-		aggregates, versions = append(aggregates, e.Aggregate), append(versions, e.Version)
-	}
-	first := guardParams + 1 + len(s.params)
-	s.with += fmt.Sprintf(", processed AS (INSERT INTO %s (consumer, tenant, event, aggregate, version) SELECT $%d, r.* FROM %s WHERE %s)",
-		processedEvents, first, source(first+1, 4), guarded)
-	for _, p := range []struct {
-		oid   uint32
-		value any
-	}{
-		{pgtype.TextOID, consumer}, {pgtype.TextArrayOID, tenants}, {pgtype.TextArrayOID, ids},
-		{pgtype.TextArrayOID, aggregates}, {pgtype.Int8ArrayOID, versions},
-	} {
-		encoded, err := types.Encode(p.oid, pgtype.BinaryFormatCode, p.value, nil)
-		if err != nil {
-			return err
-		}
-		s.params, s.types = append(s.params, encoded), append(s.types, p.oid)
-	}
-	return nil
-}
-
-// isDuplicateEvent reports whether err means that another transaction concurrently processed an event. A retry will
-// skip that event.
-func isDuplicateEvent(err error) bool {
-	var pgErr *pgconn.PgError
-	return errors.As(err, &pgErr) && pgErr.Code == "23505" && pgErr.TableName == processedEvents
+	return tag.RowsAffected() == 1, nil
 }

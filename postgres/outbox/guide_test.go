@@ -3,11 +3,15 @@ package outbox_test
 import (
 	"context"
 	"log"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/weirstream/weir/postgres"
 	"github.com/weirstream/weir/postgres/outbox"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
 )
 
 // The examples of docs/guides/outbox.md are compiled but not run.
@@ -28,4 +32,17 @@ func ExampleWrite() {
 	if err != nil {
 		log.Fatal(err)
 	}
+}
+
+func ExampleEventID() {
+	type Order struct{ ID, Status string }
+	var pool *pgxpool.Pool
+	db := postgres.New(pool, postgres.ProcessedEvents("billing.inbox", postgres.EventColumns{
+		Consumer: "handler", Event: "message_id", Tenant: "-", Aggregate: "-", Version: "-",
+	}))
+	row := func(r stream.Record[string, Order]) Order { return Order{ID: r.Key, Status: r.Value.Status} }
+	orders := stream.New("shop").Stream(stream.NewTopic("orders", serde.String, serde.JSON[Order]()))
+	unique := orders.DeduplicateRecord("seen", outbox.ID, 24*time.Hour)
+	newer, _ := unique.LatestVersionRecord("versions", outbox.Version)
+	newer.Into("rows", postgres.Upsert(db, "orders", row, postgres.OnceRecord("projection", outbox.EventID[string, Order])))
 }
