@@ -62,35 +62,28 @@ func clientOptions(cfg stream.Config, defaults ...kgo.Opt) []kgo.Opt {
 	}, defaults, cfg.Client, []kgo.Opt{kgo.SeedBrokers(cfg.Brokers...)})
 }
 
-// reservedOptions lists the kgo options that would break the relay's guarantees, or that it sets itself.
-var reservedOptions = []string{
-	"TransactionalID", "TransactionTimeout", "RecordPartitioner", "RequiredAcks", "DisableIdempotentWrite", "ManualFlushing",
-	"DefaultProduceTopicAlways", "ConsumerGroup", "ShareGroup", "ConsumeTopics", "ConsumePartitions", "ConsumeRegex",
-}
-
-// checkClientOptions rejects invalid and reserved options in Config.Client.
+// checkClientOptions returns an error if no client can be created from cfg.
 func checkClientOptions(cfg stream.Config) error {
 	if len(cfg.Brokers) == 0 {
 		return errors.New("no brokers: set Config.Brokers")
 	}
-	partitioner := kgo.RecordPartitioner(kgo.ManualPartitioner()) // the default would differ between two clients
-	plain, err := kgo.NewClient(partitioner)
-	if err != nil {
-		return err
+	if i := slices.Index(cfg.Client, nil); i >= 0 {
+		return fmt.Errorf("Config.Client[%d] is nil", i)
 	}
-	defer plain.Close()
-	probe, err := kgo.NewClient(clientOptions(cfg, partitioner)...)
-	if err != nil {
+	if err := kgo.ValidateOpts(clientOptions(cfg)...); err != nil {
 		return fmt.Errorf("invalid Config.Brokers or Config.Client: %w", err)
 	}
-	defer probe.Close()
-	var errs []error
-	for _, name := range reservedOptions {
-		if fmt.Sprintf("%#v", plain.OptValues(name)) != fmt.Sprintf("%#v", probe.OptValues(name)) {
-			errs = append(errs, fmt.Errorf("the relay does not support kgo.%s; remove it from Config.Client", name))
-		}
+	return nil
+}
+
+// reach returns nil if a broker responds. Its error explains missing TLS or SASL settings.
+func (c *cluster) reach(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	if err := client.Reach(ctx, c.client); err != nil {
+		return fmt.Errorf("cannot connect to brokers %v: %w", c.cfg.Brokers, err)
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // batchLimit returns the largest record batch that may be sent to a topic.

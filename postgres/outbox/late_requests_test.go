@@ -91,7 +91,8 @@ func TestLateRequestsOnKafka3(t *testing.T) {
 	if !kafkatest.Thorough {
 		t.Skip("starts a broker of its own; set WEIR_TESTS=thorough")
 	}
-	testLateRequests(t, kafkatest.Start(t, kafkatest.Version("3.9.2"), kafkatest.Set("transaction.partition.verification.enable=false")).Addrs())
+	broker := kafkatest.Start(t, kafkatest.Version("3.9.2"), kafkatest.Set("transaction.partition.verification.enable=false"))
+	testLateRequests(t, broker.Addrs())
 }
 
 func testLateRequests(t *testing.T, addrs []string) {

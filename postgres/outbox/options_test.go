@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
@@ -29,4 +30,17 @@ func TestRelayRejectsInvalidConfig(t *testing.T) {
 		require.ErrorContains(t, Relay(t.Context(), cfg, source), want)
 		require.ErrorContains(t, Ready(source), want)
 	}
+}
+
+func TestRelayIgnoresUnsupportedClientOptionsByName(t *testing.T) {
+	addrs, source := kafkatest.Fake(t, kfake.SeedTopics(1, "events")).ListenAddrs(), oneEventEach("events", 1)
+	opts := []kgo.Opt{kgo.ManualFlushing(), kgo.DefaultProduceTopic("elsewhere"), kgo.DefaultProduceTopicAlways()}
+	relayAll(t, stream.Config{Brokers: addrs, Client: opts}, source).await(t, "option=kgo.ManualFlushing")
+	source.awaitPublished(t)
+	require.Equal(t, []string{"1"}, committedKeys(t, addrs, "events"))
+}
+
+func TestRelayExplainsMissingCredentials(t *testing.T) {
+	addrs := kafkatest.Fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "relay", "dummy")).ListenAddrs()
+	relayAll(t, stream.Config{Brokers: addrs}, oneEventEach("events", 1)).await(t, "the client has no credentials")
 }

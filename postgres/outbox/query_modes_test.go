@@ -43,7 +43,7 @@ func roundTrip(t *testing.T, direct, writers, relays *pgxpool.Pool, wantNotifica
 	for i := range allBytes {
 		allBytes[i] = byte(i)
 	}
-	own := stream.Headers{{Key: "null"}, {Key: "empty", Value: []byte{}}, {Key: awkward, Value: allBytes}, {Key: "NULL", Value: []byte("NULL")}}
+	own := stream.Headers{{Key: "nil"}, {Key: "empty", Value: []byte{}}, {Key: awkward, Value: allBytes}, {Key: "NULL", Value: allBytes}}
 	events := []Event{
 		{AggregateID: "tombstone", Payload: nil}, {AggregateID: "empty", Payload: []byte{}},
 		{

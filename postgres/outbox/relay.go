@@ -54,10 +54,9 @@ type relay struct {
 func newRelay(cfg stream.Config, from Source) *relay {
 	cfg.ID, cfg.Replication = cmp.Or(cfg.ID, "outbox"), cmp.Or(cfg.Replication, -1)
 	cfg.TransactionTimeout = cmp.Or(cfg.TransactionTimeout, 30*time.Second)
-	return &relay{
-		cfg: cfg, from: from, log: cmp.Or(cfg.Logger, slog.Default()).With("relay", cfg.ID),
-		metrics: newRelayMetrics(cfg.ID, cfg.Instance, from), warned: map[string]bool{},
-	}
+	log := cmp.Or(cfg.Logger, slog.Default()).With("relay", cfg.ID)
+	cfg.Client = client.UsableOptions(cfg.Client, log)
+	return &relay{cfg: cfg, from: from, log: log, metrics: newRelayMetrics(cfg.ID, cfg.Instance, from), warned: map[string]bool{}}
 }
 
 // run starts sessions until ctx is done or an error is permanent.
@@ -92,6 +91,9 @@ func (r *relay) session(ctx context.Context) error {
 	}
 	defer kafka.close()
 	// Before the claim, so that a relay that cannot reach Kafka leaves the lease to one that can.
+	if err := kafka.reach(ctx); err != nil {
+		return err
+	}
 	if err := kafka.ensureProgressTopic(ctx, identity{name: r.cfg.ID}.kafkaName()); err != nil {
 		return err
 	}
@@ -101,8 +103,7 @@ func (r *relay) session(ctx context.Context) error {
 	}
 	for _, b := range taken.inherited {
 		if err := r.finish(ctx, kafka, b); err != nil {
-			return fmt.Errorf("cannot finish batch %d of relay %s, which was active before; this needs that relay's ACLs, or else "+
-				"run a relay with ID %[2]s until it is ready: %w", b.number, b.from.name, err)
+			return inheritedBatchError(b, err)
 		}
 	}
 	p, err := kafka.startPublisher(ctx, taken.own)
@@ -153,6 +154,14 @@ func (r *relay) finish(ctx context.Context, kafka *cluster, b inheritedBatch) er
 		}
 	}
 	return r.from.discard(ctx, b)
+}
+
+func inheritedBatchError(b inheritedBatch, err error) error {
+	remedy := ""
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+		remedy = "; grant this relay the other's ACLs, or run the other until it is ready and then stop it"
+	}
+	return fmt.Errorf("cannot finish batch %d of relay %s, which was active before: %w%s", b.number, b.from.name, err, remedy)
 }
 
 func (r *relay) publish(ctx context.Context, p *publisher, b batch) error {

@@ -26,8 +26,12 @@ func (t *table) claim(ctx context.Context, standingBy func(holder string)) (take
 			return takeover{}, err
 		}
 		if len(holder.Rows) == 0 {
-			if taken, ok, err := t.acquireLease(ctx); ok || err != nil {
-				return taken, err
+			taken, ok, err := t.acquireLease(ctx)
+			if err != nil {
+				return takeover{}, err
+			}
+			if ok {
+				return taken, t.listen(ctx)
 			}
 		} else {
 			standingBy(string(holder.Rows[0][0]))

@@ -57,7 +57,7 @@ type table struct {
 
 	// The remaining fields belong to the relay's goroutine.
 	conn      *pgxpool.Conn // nil before open
-	listening bool          // conn receives notifications
+	pooled    bool          // conn goes through a pooler, so the relay polls
 	claimed   bool          // the lease may be held
 	relay     string
 	epoch     int64
@@ -94,11 +94,27 @@ func (t *table) open(ctx context.Context, relay string) (err error) {
 			return fmt.Errorf("create the outbox tables (outbox.Schema): %w", err)
 		}
 	}
-	// A pooler announces a process ID of its own. Behind one, LISTEN would send the notifications to other clients.
-	if t.listening = backend == t.conn.Conn().PgConn().PID(); t.listening {
-		_, err = t.conn.Exec(ctx, "LISTEN weir_outbox")
+	t.pooled = backend != t.conn.Conn().PgConn().PID() // a pooler announces a process ID of its own
+	return nil
+}
+
+// listen subscribes the active relay to the writers' notifications. Behind a pooler, they would go to other clients.
+func (t *table) listen(ctx context.Context) (err error) {
+	if !t.pooled {
+		_, err = t.run(ctx, query("LISTEN weir_outbox"))
 	}
 	return err
+}
+
+// dropNotifications empties pgx's buffer of notifications, which has no limit.
+func (t *table) dropNotifications() {
+	done, cancel := context.WithCancel(context.Background())
+	cancel()
+	for {
+		if n, _ := t.conn.Conn().WaitForNotification(done); n == nil {
+			return
+		}
+	}
 }
 
 // run executes statements in one transaction on the relay's connection.
@@ -142,7 +158,7 @@ func (t *table) advance(ctx context.Context) error {
 			WHERE before < $7) b
 		WHERE r.name = $1 AND r.epoch = $2 AND r.number = $3 AND NOT EXISTS (SELECT FROM weir_relays WHERE owner NOT IN ('', $4))
 		RETURNING r.number, r.seqs`,
-		t.relay, t.epoch, t.number, t.owner, max(t.number, t.published)+1, int64(t.size), int64(maxBytes), t.listening))...)
+		t.relay, t.epoch, t.number, t.owner, max(t.number, t.published)+1, int64(t.size), int64(maxBytes), !t.pooled))...)
 	if err != nil {
 		return err
 	}
@@ -153,11 +169,15 @@ func (t *table) advance(ctx context.Context) error {
 	return chosen.scan(0, &t.number, &t.seqs)
 }
 
+// inBatch matches the events whose sequence numbers are in $1. The subquery hides the array from the planner, which would
+// otherwise estimate the selectivity of each element.
+const inBatch = "seq = ANY((SELECT $1)::bigint[])"
+
 // deleteEvents deletes the events of a published batch. It does nothing if the database does not know the batch: after a
 // failover to a lagging replica, the same sequence numbers may belong to other events.
 func deleteEvents(relay string, number int64, seqs []int64) statement {
-	return query("DELETE FROM weir_outbox WHERE seq = ANY($3) AND EXISTS (SELECT FROM weir_relays WHERE name = $1 AND number = $2)",
-		relay, number, seqs)
+	return query("DELETE FROM weir_outbox WHERE "+inBatch+" AND EXISTS (SELECT FROM weir_relays WHERE name = $2 AND number = $3)",
+		seqs, relay, number)
 }
 
 // forgetBatch records that the events of a batch were deleted.
@@ -176,14 +196,15 @@ func (t *table) wait(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, min(time.Second, t.lease/4))
 	defer cancel()
 	for {
+		t.dropNotifications() // the query sees the events that they announce
 		first, err := t.run(ctx, query("SELECT seq FROM weir_outbox ORDER BY seq LIMIT 1"))
 		if err != nil || len(first.Rows) > 0 {
 			return err
 		}
-		if t.listening {
-			_, err = t.conn.Conn().WaitForNotification(short)
-		} else {
+		if t.pooled {
 			err = sleep.For(short, pollInterval)
+		} else {
+			_, err = t.conn.Conn().WaitForNotification(short)
 		}
 		if short.Err() != nil {
 			return ctx.Err()
@@ -199,7 +220,7 @@ func (t *table) read(ctx context.Context, seqs []int64) ([]storedEvent, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	rows, err := queryRows(ctx, t.conn.Conn(), query(`SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload,
-		header_keys, header_values, correlation, causation, created_at FROM weir_outbox WHERE seq = ANY($1) ORDER BY seq`, seqs))
+		header_keys, header_values, correlation, causation, created_at FROM weir_outbox WHERE `+inBatch+` ORDER BY seq`, seqs))
 	if err != nil {
 		return nil, err
 	}

@@ -190,3 +190,29 @@ func TestChosenBatchIsDurableWithoutSynchronousCommit(t *testing.T) {
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT seqs FROM weir_relays WHERE number = 1").Scan(&seqs))
 	require.Equal(t, []int64{1}, seqs)
 }
+
+// pgx buffers notifications without limit, so a standby must not receive any and the active relay must consume them.
+func TestNotificationsDoNotAccumulate(t *testing.T) {
+	pool := pgtest.Shared(t).Pool(t, Schema)
+	channels := func(from *table) (n int64) {
+		require.NoError(t, queryRow(t.Context(), from.conn.Conn(), query("SELECT count(*) FROM pg_listening_channels()"), &n))
+		return n
+	}
+	writeEvents(t, pool, keyed("events", "1")...)
+	holder, _ := chooseBatch(t, pool, "outbox")
+	require.EqualValues(t, 1, channels(holder.table))
+	other := Table(pool, Lease(time.Hour)).(*table)
+	defer other.disconnect()
+	require.NoError(t, other.open(t.Context(), "outbox"))
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	_, err := other.claim(ctx, func(string) { stop() })
+	require.ErrorIs(t, err, context.Canceled)
+	require.Zero(t, channels(other))
+
+	_, err = holder.run(t.Context(), query("SELECT pg_notify('weir_outbox', n::text) FROM generate_series(1, 3) n"))
+	require.NoError(t, err)
+	require.NoError(t, holder.wait(t.Context())) // returns at once, because an event is waiting
+	buffered, _ := holder.conn.Conn().WaitForNotification(ctx)
+	require.Nil(t, buffered)
+}
