@@ -59,18 +59,20 @@ func TestOnceInEveryQueryMode(t *testing.T) {
 	server := pgtest.Shared(t)
 	bouncer := server.Bouncer(t)
 	for _, mode := range pgtest.QueryExecModes {
-		direct := server.Pool(t, "CREATE TABLE log (page text, minute timestamptz, views bigint)")
+		direct := server.Pool(t, strings.ReplaceAll(releasedProcessedEvents, "processed_events", "inbox"))
 		for name, pool := range map[string]*pgxpool.Pool{"direct": pgtest.InMode(t, direct, mode), "pooled": bouncer.Pool(t, direct, mode)} {
 			t.Run(mode.String()+" "+name, func(t *testing.T) {
-				db := New(pool, ProcessedEvents(name, EventColumns{}))
+				db := New(pool, ProcessedEvents("inbox", EventColumns{}))
 				for _, want := range []bool{true, false, false} {
-					first, err := once(t.Context(), db, "it's", toEvent(1))
+					first, err := once(t.Context(), db, name+"'s", toEvent(1))
 					require.NoError(t, err)
 					require.Equal(t, want, first)
 				}
-				sink := Insert(db, "log", toView, Once("it's", toEvent))
-				write(t, sink, records{{Key: name, Value: 1}, {Key: name, Value: 2}, {Key: name, Value: 2}}...)
-				require.Equal(t, 2, one[int](t, direct, "SELECT sum(views) FROM log WHERE page = '"+name+"'"))
+				d, err := newDeduplicator[string, int64](db, tableOptions{consumer: name + "'s", event: toEvent})
+				require.NoError(t, err)
+				left, _, err := d.filter(t.Context(), connection(t, pool), records{{Value: 1}, {Value: 2}, {Deleted: true}, {Value: 2}})
+				require.NoError(t, err)
+				require.Equal(t, records{{Value: 2}, {Deleted: true}}, left)
 			})
 		}
 	}

@@ -88,9 +88,6 @@ func TestLateRequestsOnOriginalProtocol(t *testing.T) {
 
 // Without partition verification, only the epoch keeps a late Produce from opening a transaction that nobody ends.
 func TestLateRequestsOnKafka3(t *testing.T) {
-	if !kafkatest.Thorough {
-		t.Skip("starts a broker of its own; set WEIR_TESTS=thorough")
-	}
 	broker := kafkatest.Start(t, kafkatest.Version("3.9.2"), kafkatest.Set("transaction.partition.verification.enable=false"))
 	testLateRequests(t, broker.Addrs())
 }
