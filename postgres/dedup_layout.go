@@ -178,7 +178,7 @@ func (p *processedTable) checkIndexes(def *processedDefinition, l *processedLayo
 	}
 	if !found {
 		m.add(fmt.Sprintf("it has no unique index on (%s)", strings.Join(key, ", ")),
-			"CREATE UNIQUE INDEX ON %s (%s)", l.name.quoted(), quotedColumns(key))
+			"CREATE UNIQUE INDEX ON %s (%s)", l.name.quoted(), quotedList(key))
 	}
 }
 

@@ -70,14 +70,6 @@ func defaultColumnType(role int) string {
 	return "text"
 }
 
-func quotedColumns(columns []string) string {
-	list := make([]string, len(columns))
-	for i, c := range columns {
-		list[i] = quoted(c)
-	}
-	return strings.Join(list, ", ")
-}
-
 // definition returns the part of CREATE TABLE that follows the name.
 func (p *processedTable) definition() string {
 	var sql strings.Builder
@@ -86,7 +78,7 @@ func (p *processedTable) definition() string {
 			fmt.Fprintf(&sql, "\t%s %s NOT NULL,\n", quoted(name), defaultColumnType(role))
 		}
 	}
-	return "(\n" + sql.String() + "\tprocessed_at timestamptz NOT NULL DEFAULT now(),\n\tPRIMARY KEY (" + quotedColumns(p.key()) + ")\n)"
+	return "(\n" + sql.String() + "\tprocessed_at timestamptz NOT NULL DEFAULT now(),\n\tPRIMARY KEY (" + quotedList(p.key()) + ")\n)"
 }
 
 // configError returns a permanent error if the table cannot work as configured, whatever is in the database.
