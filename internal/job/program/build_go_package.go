@@ -2,6 +2,7 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,20 +30,10 @@ type Package struct {
 
 // Find finds the Go package at a directory or import path.
 func Find(ctx context.Context, target string) (*Package, error) {
-	p, err := find(ctx, target)
-	if _, statErr := os.Stat(target); err != nil && statErr != nil && ctx.Err() == nil && looksLikeAppName(target) {
-		return nil, fmt.Errorf("%s is not a file, a directory or a job's import path; this command needs the job's topology, so "+
-			"specify its %s package, binary or Go package directory instead of the application name", target, Extension)
-	}
-	return p, err
-}
-
-func looksLikeAppName(target string) bool {
-	return !strings.Contains(target, "/") && !strings.HasPrefix(target, ".") && !strings.HasSuffix(target, ".go")
-}
-
-func find(ctx context.Context, target string) (*Package, error) {
 	if _, err := exec.LookPath("go"); err != nil {
+		if err := mistakenAppName(target); err != nil {
+			return nil, err
+		}
 		return nil, fmt.Errorf("cannot build %s: the go command is not in PATH (a package created by streamrun build runs without it)",
 			target)
 	}
@@ -55,7 +46,7 @@ func find(ctx context.Context, target string) (*Package, error) {
 	}
 	out, err := goCommand(ctx, dir, "list", "-json=Name,ImportPath,Dir,Deps", pattern)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a Go package that can be built:\n%w", target, err)
+		return nil, cmp.Or(ctx.Err(), mistakenAppName(target), fmt.Errorf("%s is not a Go package that can be built:\n%w", target, err))
 	}
 	p := Package{workDir: dir}
 	if err := json.Unmarshal(out, &p); err != nil {
@@ -68,6 +59,15 @@ func find(ctx context.Context, target string) (*Package, error) {
 		return nil, fmt.Errorf("package %s is not a Weir job: it does not import %s/stream", target, Module)
 	}
 	return &p, nil
+}
+
+// mistakenAppName returns an error if target, which could not be resolved, looks like an application name.
+func mistakenAppName(target string) error {
+	if _, err := os.Stat(target); err == nil || strings.Contains(target, "/") {
+		return nil
+	}
+	return fmt.Errorf("%s is not a file, a directory or a job's import path; this command needs the job's topology, so "+
+		"specify its %s package, binary or Go package directory instead of the application name", target, Extension)
 }
 
 // Base returns the file name to use for the executable.
