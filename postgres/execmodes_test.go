@@ -23,7 +23,7 @@ func TestAllQueryModesWithAndWithoutPgBouncer(t *testing.T) {
 				execute(t, direct, "DROP SCHEMA public CASCADE; CREATE SCHEMA public", sums[0], sums[1], viewsTable,
 					nodesTable+orderSchemas["self cascade"])
 				db := New(pool)
-				views, nodes := Upsert(db, "views", toView), Upsert(db, "nodes", toNode)
+				views, nodes := Upsert(db, "views", toView, Once("x", toEvent)), Upsert(db, "nodes", toNode)
 				add := Batch(db, func(ctx context.Context, tx pgx.Tx, _ records) error {
 					_, err := tx.Exec(ctx, "UPDATE sums SET n = n + 1")
 					return err
