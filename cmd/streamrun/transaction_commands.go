@@ -71,7 +71,7 @@ func (a clusterTransactions) list(ctx context.Context, w io.Writer, app string, 
 	var described kadm.DescribedTransactions
 	if len(ids) > 0 { // an empty list would describe all transactions
 		var err error
-		if described, err = a.Admin.DescribeTransactions(ctx, ids...); err != nil {
+		if described, err = txn.Describe(ctx, a.Admin, ids...); err != nil {
 			return fmt.Errorf("cannot describe transactions: %w", err)
 		}
 	}

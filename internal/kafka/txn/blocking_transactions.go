@@ -25,7 +25,7 @@ func Holders(ctx context.Context, admin *kadm.Client, partitions kadm.TopicsSet)
 	for _, o := range found {
 		h := Holder{Open: o, Since: time.UnixMilli(o.Last)}
 		if o.ID != "" && !o.IsLost {
-			described, err := admin.DescribeTransactions(ctx, o.ID)
+			described, err := Describe(ctx, admin, o.ID)
 			if err != nil {
 				return nil, fmt.Errorf("cannot describe transaction %s: %w", o.ID, err)
 			}

@@ -115,7 +115,7 @@ func checkCoordinators(ctx context.Context, admin *kadm.Client, found []Open) er
 		}
 		return nil
 	}
-	described, err := admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	described, err := Describe(ctx, admin, listed.TransactionalIDs()...)
 	if err != nil {
 		return fmt.Errorf("cannot describe transactions: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,4 +32,23 @@ func List(
 		return listed, fmt.Errorf("%w, because the request to broker %d failed: %w", ErrPartial, failed.Errs[0].Broker.NodeID, err)
 	}
 	return nil, fmt.Errorf("cannot list transactions: %w", err)
+}
+
+// Describe returns the state of the transactions with the given IDs, of which there must be at least one. Like List, it may
+// return some along with an error.
+func Describe(ctx context.Context, admin *kadm.Client, ids ...string) (kadm.DescribedTransactions, error) {
+	return viaCoordinator(func() (kadm.DescribedTransactions, error) { return admin.DescribeTransactions(ctx, ids...) })
+}
+
+// viaCoordinator repeats a request to a coordinator while it fails to connect. franz-go asks the next broker in turn who the
+// coordinator is, and gives up if that one is down.
+func viaCoordinator[T any](request func() (T, error)) (T, error) {
+	const attempts = 5
+	for i := 1; ; i++ {
+		resp, err := request()
+		var network *net.OpError
+		if i == attempts || !errors.As(err, &network) || network.Op != "dial" || network.Timeout() {
+			return resp, err
+		}
+	}
 }

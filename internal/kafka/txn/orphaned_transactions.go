@@ -94,7 +94,7 @@ func (h *OrphanFencer) open(ctx context.Context, admin *kadm.Client, timeout tim
 	if len(ids) == 0 {
 		return nil, listErr
 	}
-	described, err := admin.DescribeTransactions(ctx, ids...)
+	described, err := Describe(ctx, admin, ids...)
 	var open []kadm.DescribedTransaction
 	for _, d := range described.Sorted() {
 		if d.Err == nil && d.State == ongoing {
@@ -111,7 +111,7 @@ func (h *OrphanFencer) open(ctx context.Context, admin *kadm.Client, timeout tim
 
 // members returns the transactional IDs of the current members and adds them to h.seen.
 func (h *OrphanFencer) members(ctx context.Context, admin *kadm.Client) (map[string]bool, error) {
-	described, err := admin.DescribeGroups(ctx, h.Group)
+	described, err := viaCoordinator(func() (kadm.DescribedGroups, error) { return admin.DescribeGroups(ctx, h.Group) })
 	if g := described[h.Group]; err == nil && g.Err != nil {
 		err = &kadm.ErrAndMessage{Err: g.Err, ErrMessage: g.ErrMessage}
 	}
@@ -131,7 +131,7 @@ func (h *OrphanFencer) members(ctx context.Context, admin *kadm.Client) (map[str
 }
 
 // fence bumps a producer's epoch. The coordinator responds with CONCURRENT_TRANSACTIONS and aborts the transaction
-// asynchronously. A producer that has since committed or restarted has a newer epoch and is unaffected.
+// asynchronously. If the member has meanwhile come back and begun another transaction, it may have to restart its client.
 func fence(ctx context.Context, cl *kgo.Client, d kadm.DescribedTransaction) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis = &d.TxnID, d.TimeoutMillis
