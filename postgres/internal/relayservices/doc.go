@@ -1,0 +1,3 @@
+// Package relayservices tests the outbox relay under the restrictions of hosted Kafka services, as internal/test/services
+// imitates them.
+package relayservices
