@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // An OptionalRequest is a request that some Kafka-compatible services lack, and that applications can run without.
@@ -39,10 +38,9 @@ func MissingRequests(ctx context.Context, cl *kgo.Client) (missing []OptionalReq
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the requests that the brokers support: %w", err)
 	}
-	advertised := kversion.FromApiVersionsResponse(resp)
-	allowed, _ := cl.OptValue(kgo.MaxVersions).(*kversion.Versions)
+	brokers := NewCapabilities(cl, resp)
 	for _, r := range optionalRequests {
-		if !advertised.HasKey(r.Key.Int16()) || allowed != nil && !allowed.HasKey(r.Key.Int16()) {
+		if !brokers.Supports(r.Key, 0) {
 			missing = append(missing, r)
 		}
 	}

@@ -180,7 +180,7 @@ func (w topicSpec) judgeRetention(key string, has map[string]string) finding {
 func (w topicSpec) judgeTimestampLimit(key string, has map[string]string) finding {
 	ms, err := strconv.ParseInt(has[key], 10, 64)
 	switch {
-	case err != nil || ms < 0 || ms >= foreverMs || has[timestampType] == "LogAppendTime":
+	case err != nil || ms < 0 || ms >= foreverMs || has[timestampType] == "LogAppendTime" && w.role != repartition:
 	case ms < minTimestampLimitMs:
 		return finding{true, noTimestampLimit, currentRejected}
 	case w.role == repartition: // the other topics get timestamps within the limit

@@ -64,6 +64,9 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 	specs := k.internal(layout)
 	missing, err := k.checkAll(ctx, specs)
 	if err != nil {
+		if k.Inventory != nil && !client.IsTransient(err) { // so that one round of fixes suffices
+			err = errors.Join(err, k.ensureInventoryTopic(ctx, false))
+		}
 		return nil, err
 	}
 	// Record topics before creating them, so that a crash cannot leave an untracked topic.

@@ -1,0 +1,111 @@
+package topics_test
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+// A command in a message extends to the end of its line or log attribute.
+var advisedCommand = regexp.MustCompile(`kafka-(topics|configs)\.sh [^"\n]*`)
+
+// follow runs the commands in a message with run, and returns their number. A shell splits them into words.
+func (f *fixture) follow(message string, run func(f *fixture, args []string)) int {
+	commands := advisedCommand.FindAllString(message, -1)
+	for _, command := range commands {
+		words, err := exec.Command("sh", "-c", `BROKERS=$0; printf '%s\n' `+command, f.addrs[0]).Output()
+		require.NoError(f.t, err, command)
+		run(f, strings.Split(strings.TrimSpace(string(words)), "\n"))
+	}
+	return len(commands)
+}
+
+// withAdminClient does what Kafka's tools do with the arguments.
+func withAdminClient(f *fixture, args []string) {
+	value := func(flag string) string { return args[slices.Index(args, flag)+1] }
+	partitions, _ := strconv.Atoi(value("--partitions"))
+	switch {
+	case slices.Contains(args, "--create"):
+		configs := map[string]string{}
+		for i, arg := range args {
+			if arg == "--config" {
+				key, v, _ := strings.Cut(args[i+1], "=")
+				configs[key] = v
+			}
+		}
+		kafkatest.CreateTopic(f.t, f.addrs, value("--topic"), int32(partitions), configs)
+	default:
+		var changes []kadm.AlterConfig
+		for _, pair := range regexp.MustCompile(`([\w.]+)=(?:\[(.*?)\]|([^,]*))`).FindAllStringSubmatch(value("--add-config"), -1) {
+			changes = append(changes, kadm.AlterConfig{Name: pair[1], Value: new(pair[2] + pair[3])})
+		}
+		alter(f.t, f.admin, value("--topic"), changes)
+	}
+}
+
+func TestAdviceIsAccepted(t *testing.T) {
+	checkAdvice(t, kafkatest.Fake(t).ListenAddrs(), withAdminClient)
+}
+
+// Kafka has other defaults than the embedded broker, such as a limit for future timestamps.
+func TestAdviceIsAcceptedOnKafka(t *testing.T) {
+	broker := kafkatest.Shared(t)
+	run := withAdminClient
+	if kafkatest.Thorough { // a JVM for each command
+		run = func(f *fixture, args []string) {
+			output, err := broker.Tool(args...)
+			require.NoError(f.t, err, output)
+		}
+	}
+	checkAdvice(t, broker.Addrs(), run)
+}
+
+// checkAdvice follows the messages about every kind of internal topic, and requires that the application then starts.
+func checkAdvice(t *testing.T, addrs []string, run func(*fixture, []string)) {
+	always := func(map[string]string) bool { return true }
+	// Brokers apply changes asynchronously.
+	accepted := func(f *fixture, check func() error) { kafkatest.Eventually(f.t, time.Minute, check) }
+	for name, code := range map[string]*kerr.Error{"denied": kerr.TopicAuthorizationFailed, "policy": kerr.PolicyViolation} {
+		t.Run(name, func(t *testing.T) {
+			f, strict := newFixture(t, addrs, "advice-"+name), rejecting(code, always)
+			err := f.prepare(strict, nil)
+			require.ErrorIs(t, err, code)
+			require.Equal(t, len(f.internal()), f.follow(err.Error()+"\n"+f.log.String(), run))
+			accepted(f, func() error { return f.prepare(strict, nil) })
+			require.NotContains(t, f.log.String(), "inventory")
+			if code != kerr.PolicyViolation { // otherwise the advice has only the required configs
+				require.Empty(t, f.log.String())
+			}
+		})
+	}
+	t.Run("configs", func(t *testing.T) {
+		f := newFixture(t, addrs, "advice-configs")
+		for _, topic := range f.internal() {
+			configs := map[string]string{"retention.ms": "604800000", "retention.bytes": "1000000", "delete.retention.ms": "10"}
+			if topic == f.records {
+				configs["cleanup.policy"], configs["message.timestamp.type"], configs["message.timestamp.before.max.ms"] = "compact", "LogAppendTime", "9"
+			}
+			kafkatest.CreateTopic(t, addrs, topic, 2, configs)
+		}
+		err := f.prepare(kafka, nil)
+		require.Error(t, err)
+		require.Positive(t, f.follow(err.Error(), run))
+		accepted(f, func() error { return f.prepare(kafka, nil) })
+	})
+	t.Run("inventory", func(t *testing.T) { // as the warning and upgrading.md put it in words
+		f := newFixture(t, addrs, "advice-inventory")
+		kafkatest.CreateTopic(t, addrs, f.inventory, 1, map[string]string{"cleanup.policy": "compact"})
+		require.NoError(t, f.prepare(kafka, nil))
+		require.Empty(t, f.log.String())
+	})
+}
