@@ -93,7 +93,8 @@ func checkAdvice(t *testing.T, addrs []string, run func(*fixture, []string)) {
 		for _, topic := range f.internal() {
 			configs := map[string]string{"retention.ms": "604800000", "retention.bytes": "1000000", "delete.retention.ms": "10"}
 			if topic == f.records {
-				configs["cleanup.policy"], configs["message.timestamp.type"], configs["message.timestamp.before.max.ms"] = "compact", "LogAppendTime", "9"
+				configs["cleanup.policy"], configs["message.timestamp.type"] = "compact", "LogAppendTime"
+				configs["message.timestamp.before.max.ms"] = "9"
 			}
 			kafkatest.CreateTopic(t, addrs, topic, 2, configs)
 		}

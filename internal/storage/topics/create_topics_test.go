@@ -108,7 +108,8 @@ func TestOnlyPurgedTopicsGetSmallSegments(t *testing.T) {
 	f := embedded(t)
 	require.NoError(t, f.prepare(kafka, nil))
 	require.Empty(t, f.log.String())
-	for topic, want := range map[string]string{f.rows: "", f.inventory: "", f.windows: "52428800", f.database: "52428800", f.records: "52428800"} {
+	const small = "52428800"
+	for topic, want := range map[string]string{f.rows: "", f.inventory: "", f.windows: small, f.database: small, f.records: small} {
 		require.Equal(t, want, f.setConfigs(topic)["segment.bytes"], topic)
 	}
 }
@@ -139,7 +140,8 @@ func TestCreationOmitsOnlyTheRejectedConfig(t *testing.T) {
 
 func TestWindowChangelogFallsBackToCompaction(t *testing.T) {
 	f := embedded(t)
-	require.NoError(t, f.prepare(rejecting(kerr.InvalidConfig, func(c map[string]string) bool { return c["cleanup.policy"] == "compact,delete" }), nil))
+	onePolicy := rejecting(kerr.InvalidConfig, func(c map[string]string) bool { return c["cleanup.policy"] == "compact,delete" })
+	require.NoError(t, f.prepare(onePolicy, nil))
 	require.Equal(t, "compact", f.setConfigs(f.windows)["cleanup.policy"])
 	require.Contains(t, f.log.String(), "obsolete records cannot be purged")
 }
@@ -205,7 +207,9 @@ func TestFiniteRetentionNeedsAnOverrideAndNoDeleteRecords(t *testing.T) {
 	noPurge := services.Profile{Missing: []kmsg.Key{kmsg.DeleteRecords}}
 	require.NoError(t, f.prepare(noPurge, week))
 	require.Equal(t, 2, strings.Count(f.log.String(), "may delete records before they are processed"))
-	for topic, want := range map[string]string{f.records: "604800000", f.database: "604800000", f.windows: "-1", f.rows: "-1", f.inventory: "-1"} {
+	for topic, want := range map[string]string{
+		f.records: "604800000", f.database: "604800000", f.windows: "-1", f.rows: "-1", f.inventory: "-1",
+	} {
 		require.Equal(t, want, f.setConfigs(topic)["retention.ms"], topic)
 	}
 	require.ErrorContains(t, f.prepare(noPurge, nil), "has retention.ms=604800000 and needs -1")

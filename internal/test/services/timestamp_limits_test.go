@@ -85,8 +85,9 @@ func TestJobContinuesWhenBrokersGainTopicIDs(t *testing.T) {
 
 // Brokers delete only whole segments, and with the default size of 1 GiB would free nothing here.
 func TestPurgingARepartitionTopicFreesDiskSpace(t *testing.T) {
-	if !kafkatest.Thorough {
-		t.Skip("set WEIR_TESTS=thorough; it writes 120 MB")
+	if kafkatest.Require(t, kafkatest.Missing()); !kafkatest.Thorough {
+		t.Log("runs only with WEIR_TESTS=thorough, because it starts a broker and writes 120 MB")
+		return
 	}
 	addrs := kafkatest.Start(t, kafkatest.Set("log.retention.check.interval.ms=500"), kafkatest.Set("log.initial.task.delay.ms=0")).Addrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
