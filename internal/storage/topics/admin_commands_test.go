@@ -1,6 +1,7 @@
 package topics_test
 
 import (
+	"errors"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
@@ -44,6 +46,9 @@ func withAdminClient(f *fixture, args []string) {
 			}
 		}
 		kafkatest.CreateTopic(f.t, f.addrs, value("--topic"), int32(partitions), configs)
+	case slices.Contains(args, "--partitions"):
+		resp, err := f.admin.UpdatePartitions(f.t.Context(), partitions, value("--topic"))
+		require.NoError(f.t, errors.Join(err, resp.Error()))
 	default:
 		var changes []kadm.AlterConfig
 		for _, pair := range regexp.MustCompile(`([\w.]+)=(?:\[(.*?)\]|([^,]*))`).FindAllStringSubmatch(value("--add-config"), -1) {
@@ -55,6 +60,22 @@ func withAdminClient(f *fixture, args []string) {
 
 func TestAdviceIsAccepted(t *testing.T) {
 	checkAdvice(t, kafkatest.Fake(t).ListenAddrs(), withAdminClient)
+}
+
+func TestAdviceToAddPartitionsIsAccepted(t *testing.T) {
+	cluster := kafkatest.Fake(t)
+	f := newFixture(t, cluster.ListenAddrs(), "app")
+	kafkatest.CreateTopic(t, f.addrs, f.database, 1, map[string]string{"retention.ms": "-1"})
+	cluster.ControlKey(kmsg.CreatePartitions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) { // only the first
+		resp := req.ResponseKind().(*kmsg.CreatePartitionsResponse)
+		resp.Topics = []kmsg.CreatePartitionsResponseTopic{
+			{Topic: f.database, ErrorCode: kerr.PolicyViolation.Code, ErrorMessage: new("partition quota reached")}}
+		return resp, nil, true
+	})
+	err := f.prepare(kafka, nil)
+	require.ErrorContains(t, err, "POLICY_VIOLATION: partition quota reached")
+	require.Equal(t, 1, f.follow(err.Error(), withAdminClient))
+	require.Empty(t, summary(t, f.manager(kafka, nil)))
 }
 
 // Kafka has other defaults than the embedded broker, such as a limit for future timestamps.
