@@ -33,7 +33,8 @@ func runRaw(w childArgs) error {
 		if err != nil {
 			return err
 		}
-		go func() { _ = http.Serve(l, promhttp.Handler()) }() // runs until the process exits
+		server := &http.Server{Handler: promhttp.Handler(), ReadTimeout: time.Minute, WriteTimeout: time.Minute, IdleTimeout: time.Minute}
+		go func() { _ = server.Serve(l) }() // runs until the process exits
 	}
 	if w.Workload == "raw-consume" {
 		return consume(ctx, append(opts, more...))
