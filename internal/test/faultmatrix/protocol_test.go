@@ -22,6 +22,14 @@ const (
 // includes reports whether a cell can occur. The original protocol does not use up an epoch per transaction.
 func (s setup) includes(c cell) bool { return s == v2 || c.phase != overflow }
 
+// nameOf returns a name that differs between the setups that share a cluster.
+func (s setup) nameOf(c cell) string {
+	if s == upgraded {
+		return c.String() + "-upgraded"
+	}
+	return c.String()
+}
+
 func upgradeNow(ctx context.Context, client *kgo.Client) error {
 	return kafkatest.SetTransactionVersion(ctx, client, 2)
 }

@@ -27,19 +27,21 @@ func TestMatrixKafka(t *testing.T) {
 			t.Errorf("\nwrong: %v", err)
 		}
 	})
+	brokers.setup = upgraded
+	runAcrossUpgrades(t, brokers)
 }
 
 func TestMatrixKafka3(t *testing.T) {
 	runOnKafka(t, cluster{addrs: kafkatest.StartCluster(t, 3, kafkatest.Version(*kafka3)).Addrs(), setup: v1})
 }
 
-// The feature level belongs to the cluster, so cells run in batches that share one upgrade.
-func TestMatrixKafkaUpgraded(t *testing.T) {
+// runAcrossUpgrades runs cells in batches that share one upgrade, because transaction.version belongs to the cluster.
+func runAcrossUpgrades(t *testing.T, brokers cluster) {
+	cells := cellsForKafka(upgraded)
 	if !runsAll() {
-		t.Skip("set WEIR_TESTS=thorough; TestMatrixEmbeddedUpgraded runs the same scenario")
+		cells = slices.DeleteFunc(cells, func(c cell) bool { return !c.once })
 	}
-	brokers := cluster{addrs: kafkatest.StartCluster(t, 3).Addrs(), setup: upgraded}
-	for batch := range slices.Chunk(cellsForKafka(upgraded), *atOnce) {
+	for batch := range slices.Chunk(cells, *atOnce) {
 		require.NoError(t, brokers.downgrade())
 		var arrived, running sync.WaitGroup
 		arrived.Add(len(batch))
@@ -85,7 +87,7 @@ func cellsForKafka(s setup) []cell {
 }
 
 func runSubtest(t *testing.T, brokers cluster, c cell) {
-	t.Run(c.String(), func(t *testing.T) {
+	t.Run(brokers.setup.nameOf(c), func(t *testing.T) {
 		if err := runCell(brokers, c); err != nil {
 			t.Errorf("\nwrong: %v", err)
 		}

@@ -15,7 +15,7 @@ import (
 const outage = 1200 * time.Millisecond
 
 func runCell(brokers cluster, c cell) error {
-	r := &run{cell: c, cluster: brokers, name: c.String(), partitions: 2}
+	r := &run{cell: c, cluster: brokers, name: brokers.setup.nameOf(c), partitions: 2}
 	r.fault = &faultnet.Fault{Kind: c.kind, Code: c.code, Duration: outage}
 	if c.once {
 		r.fault.Duration = 0
