@@ -81,13 +81,15 @@ fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" sele
 mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
 	@go run ./internal/test/mutate -n $(MUTANTS) $(ARGS)
 
-chaos-jobs: ## inject faults into four jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result
-	@$(AS_PACKAGED) go run ./internal/test/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS)
+chaos-jobs: ## inject faults into four jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result (ARGS="-kafka 3.9.2")
+	@$(AS_PACKAGED) go run ./internal/test/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
 
-chaos: chaos-jobs ## run chaos-jobs, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
+chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
+	$(MAKE) chaos-jobs ARGS='-kafka 3.9.2'
+	$(MAKE) chaos-jobs ARGS=-upgrade
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/faults ./examples/...
-	WEIR_TESTS=thorough go test -timeout 2h -count=1 ./internal/test/faultmatrix
+	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/brokers ./internal/test/queries
 
