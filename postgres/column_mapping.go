@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"fmt"
+	"math/big"
 	"reflect"
 	"slices"
 	"strings"
@@ -94,14 +95,15 @@ func match(t *table, name string, exact bool) *column {
 	return nil
 }
 
-// checkColumns returns an error if a required column has no field, or a generated column outside a unique key has one.
+// checkColumns returns an error if a required column has no field and no trigger could fill it in, or if a generated
+// column outside a unique key has a field.
 func checkColumns(t reflect.Type, fields []field, table *table) error {
 	for i := range table.columns {
 		c := &table.columns[i]
 		written := slices.ContainsFunc(fields, func(f field) bool { return f.column == c })
 		inKey := slices.ContainsFunc(table.uniques, func(u unique) bool { return u.Arbiter && slices.Contains(u.Columns, c.Name) })
 		switch {
-		case c.Required && !c.Computed && !written:
+		case c.Required && !c.Computed && !written && !table.BeforeInsert:
 			return fmt.Errorf("column %s of table %s is NOT NULL without a default, but %v has no exported field for it; add the field, "+
 				"set a default, or run:\nALTER TABLE %s ALTER COLUMN %s DROP NOT NULL;", c.Name, table.name, t, table.name.quoted(), quoted(c.Name))
 		case written && (c.Computed || c.Identity && !inKey):
@@ -173,6 +175,15 @@ func acceptsText(t *dataType, typ reflect.Type) bool {
 	}
 	if t.Category == numberCategory && (value == reflect.TypeFor[time.Time]() || value.Kind() == reflect.Bool) {
 		return false
+	}
+	if value.Kind() == reflect.Pointer {
+		value = value.Elem()
+	}
+	switch {
+	case value == reflect.TypeFor[time.Duration]() && t.Category == dateTimeCategory:
+		return t.OID == pgtype.TimeOID && !isNullable(typ) // sql.Null turns it into a number
+	case value == reflect.TypeFor[big.Rat]():
+		return (t.Category == numberCategory || t.Category == stringCategory) && !isNullable(typ)
 	}
 	isNumber := t.isInteger() || t.isFloat() || t.OID == pgtype.BoolOID
 	return !isNumber || typ.Kind() == reflect.Interface || typ.Implements(valuerType)

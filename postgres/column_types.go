@@ -12,10 +12,11 @@ const moneyOID = 790
 
 // Values of pg_type.typcategory.
 const (
-	arrayCategory  = "A"
-	enumCategory   = "E"
-	numberCategory = "N"
-	stringCategory = "S"
+	arrayCategory    = "A"
+	dateTimeCategory = "D"
+	enumCategory     = "E"
+	numberCategory   = "N"
+	stringCategory   = "S"
 )
 
 // dataType is the type of a column, of an array's elements or of a range's bounds. A domain stands for its base type.

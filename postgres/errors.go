@@ -21,6 +21,7 @@ const (
 	checkViolation         = "23514"
 	readOnlyTransaction    = "25006"
 	unknownStatementName   = "26000"
+	serializationFailure   = "40001"
 	insufficientPrivilege  = "42501"
 	syntaxError            = "42601"
 	duplicateStatementName = "42P05"
@@ -40,12 +41,6 @@ var (
 		"57",       // operator intervention: shutting down, cancelled
 		"58", "XX", // system and internal errors
 		"72", // snapshot too old
-	}
-
-	// setupClasses are faults of the schema, of SQL code or of the server's configuration.
-	setupClasses = []string{
-		"03", "09", "0A", "0B", "0F", "0L", "0P", "0Z", "20", "24", "26", "27", "28", "2B", "2D", "2F", "34", "38", "39",
-		"3B", "3D", "3F", "42", "54", "F0", "HV",
 	}
 )
 
@@ -81,6 +76,9 @@ func hasClass(err error, classes []string) bool {
 // isRowError reports whether the content of a row caused e. In doubt it did not, because an error policy may drop the
 // records that are blamed, whereas any other error only delays them.
 func isRowError(e *pgconn.PgError) bool {
+	if e.Routine == "exec_stmt_raise" {
+		return isRaisedRejection(e.Code)
+	}
 	switch e.Code {
 	case sequenceLimitExceeded:
 		return false
@@ -97,12 +95,23 @@ func isRowError(e *pgconn.PgError) bool {
 	case "54001": // the stack depth: a deeply nested value, unless the context shows recursive triggers
 		return strings.Count(e.Where, "\n") < 20
 	}
-	switch class := e.Code[:2]; class {
+	switch e.Code[:2] {
 	case "21", "22", "23", "44", "P0": // cardinality, data exception, integrity constraint, WITH CHECK OPTION, PL/pgSQL
 		return true
-	default: // a trigger may reject a row with a code of its own
-		return e.Routine == "exec_stmt_raise" && !slices.Contains(transientClasses, class) && !slices.Contains(setupClasses, class)
 	}
+	return false
+}
+
+// isRaisedRejection reports whether a PL/pgSQL RAISE with this code rejects the row. The exceptions are codes that ask
+// for a retry or report faulty SQL, which an exception handler may have copied from an error that it caught.
+func isRaisedRejection(code string) bool {
+	switch code {
+	case insufficientPrivilege, notInPrerequisiteState: // the usual codes for a frozen account or a closed period
+		return true
+	case sequenceLimitExceeded:
+		return false
+	}
+	return code[:2] != "42" && !slices.Contains(transientClasses, code[:2])
 }
 
 func isMissingPartition(e *pgconn.PgError) bool {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // This file builds the SQL statements that error messages suggest.
@@ -23,6 +25,33 @@ func (t *table) missingPolicyError(command string) error {
 	return fmt.Errorf("table %s has row-level security, but no %s policy for user %s; the table's owner can admit all rows with:\n"+
 		"CREATE POLICY %s ON %s FOR %[2]s TO %[6]s %s;",
 		t.name, command, t.Role, quoted("weir_"+strings.ToLower(command)), t.name.quoted(), quoted(t.Role), condition)
+}
+
+func (t *table) missingLanguageError() error {
+	return fmt.Errorf("table %s needs a statement per record, which runs in PL/pgSQL, but user %s may not use that language; "+
+		"a superuser can run:\nCREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO %s;", t.name, t.Role, quoted(t.Role))
+}
+
+// typeAdvice says how to make a field and its column compatible. It never suggests turning a typed column into text or JSON.
+func (t *table) typeAdvice(f *field) string {
+	advice := "change the field's type"
+	switch c := f.column; {
+	case c.isInteger():
+		advice += " to int64"
+	case c.isFloat():
+		advice += " to float64"
+	case c.OID == pgtype.BoolOID:
+		advice += " to bool"
+	case c.Category == dateTimeCategory:
+		advice += " to time.Time"
+	case c.Category == stringCategory:
+		advice += " to string"
+	}
+	if columnType := columnTypeFor(f.typ); columnType != "text" && columnType != "jsonb" {
+		return fmt.Sprintf("%s, or the column's with ALTER TABLE %s ALTER COLUMN %s TYPE %s",
+			advice, t.name.quoted(), quoted(f.column.Name), columnType)
+	}
+	return advice + " and convert the value in the row function"
 }
 
 // createStatement returns a CREATE TABLE statement that fits the struct type row. key lists the primary key's columns.
@@ -56,7 +85,7 @@ func columnNameFor(f reflect.StructField) string {
 
 // columnTypesByName maps the names of well-known Go types, such as those of pgtype, to column types.
 var columnTypesByName = map[string]string{
-	"UUID": "uuid", "Decimal": "numeric", "Numeric": "numeric", "Date": "date", "Timestamp": "timestamp", "Interval": "interval",
+	"UUID": "uuid", "Decimal": "numeric", "Numeric": "numeric", "Rat": "numeric", "Date": "date", "Timestamp": "timestamp", "Interval": "interval",
 	"Addr": "inet", "IP": "inet", "Prefix": "cidr",
 }
 

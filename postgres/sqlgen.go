@@ -52,7 +52,7 @@ func (l *layout) order(t reflect.Type, o tableOptions) error {
 
 // key returns the columns of the unique index that decides which row is replaced.
 func (t *table) key(wanted []string) ([]string, error) {
-	var deferrable *unique
+	var deferrable, partial *unique
 	for _, u := range t.uniques {
 		switch {
 		case wanted == nil && !u.Primary || wanted != nil && !sameSet(u.Columns, wanted):
@@ -60,6 +60,8 @@ func (t *table) key(wanted []string) ([]string, error) {
 			return u.Columns, nil
 		case u.Deferrable:
 			deferrable = &u
+		case u.Partial && u.Plain:
+			partial = &u
 		}
 	}
 	for _, name := range wanted {
@@ -76,6 +78,11 @@ func (t *table) key(wanted []string) ([]string, error) {
 		return nil, fmt.Errorf("constraint %s is deferrable, which ON CONFLICT does not support; the table's owner can run:\n"+
 			"ALTER TABLE %s DROP CONSTRAINT %s, ADD %s (%s);",
 			deferrable.Name, t.name.quoted(), quoted(deferrable.Name), kind, quotedList(deferrable.Columns))
+	case partial != nil:
+		return nil, fmt.Errorf("there is no unique index on (%s) that covers all rows: index %s is partial, which Upsert does not support; "+
+			"use postgres.Batch with ON CONFLICT (%[3]s) WHERE and the index's condition, or, if the key is also unique among the rows "+
+			"that the index leaves out, the table's owner can run:\nCREATE UNIQUE INDEX ON %[4]s (%[3]s);",
+			strings.Join(wanted, ", "), partial.Name, quotedList(wanted), t.name.quoted())
 	case len(wanted) == 0:
 		return nil, fmt.Errorf("no primary key; add one with ALTER TABLE %s ADD PRIMARY KEY (...), or name the columns of a unique index "+
 			"with postgres.Key", t.name.quoted())
@@ -100,10 +107,8 @@ func (l *layout) deleteFields() int {
 func (l *layout) prepare(types *pgtype.Map) error {
 	for i := range l.fields {
 		if f := &l.fields[i]; !f.chooseFormat(types) {
-			column := quoted(f.column.Name)
-			return fmt.Errorf("column %s of type %s is incompatible with field %s of type %v; change the field's type, or the column's "+
-				"with ALTER TABLE %s ALTER COLUMN %s TYPE %s", f.column.Name, f.column.Type, f.name, f.typ,
-				l.table.name.quoted(), column, columnTypeFor(f.typ))
+			return fmt.Errorf("column %s of type %s is incompatible with field %s of type %v; %s",
+				f.column.Name, f.column.Type, f.name, f.typ, l.table.typeAdvice(f))
 		}
 	}
 	if l.version {

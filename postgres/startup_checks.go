@@ -23,6 +23,9 @@ func (l *layout) checkWritable(ctx context.Context, conn *pgx.Conn, privileges [
 		return stream.Permanent(fmt.Errorf("partitioned table %s has no partitions; create them, for example:\n"+
 			"CREATE TABLE %s PARTITION OF %s DEFAULT;", t.name, t.name.withSuffix("_default").quoted(), t.name.quoted()))
 	}
+	if l.ordering.statements && !t.MayUsePLpgSQL { // other tables need it only for some batches, or never
+		return stream.Permanent(t.missingLanguageError())
+	}
 	err := l.checkSequences(ctx, conn)
 	if err == nil {
 		err = l.checkStatement(ctx, conn, privileges)

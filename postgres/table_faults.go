@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
@@ -24,6 +25,9 @@ func (l *layout) classify(ctx context.Context, conn *pgx.Conn, err error) error 
 	case e.Code == notNullViolation && !t.Triggers && l.isDefaulted(e.ColumnName):
 		return fmt.Errorf("%w; the column's default is null: set another with ALTER TABLE %s ALTER COLUMN %s SET DEFAULT ...",
 			detailed, t.name.quoted(), quoted(e.ColumnName))
+	case e.Code == notNullViolation && t.isSubjectOf(e) && l.isDefaulted(e.ColumnName) && t.column(e.ColumnName).Required:
+		return fmt.Errorf("%w; the row type has no field for the column, and no trigger filled it in; add the field, correct the "+
+			"trigger, set a default, or run:\nALTER TABLE %s ALTER COLUMN %s DROP NOT NULL;", detailed, t.name.quoted(), quoted(e.ColumnName))
 	case e.Code == uniqueViolation || e.Code == numericOutOfRange:
 		sequences, readErr := l.readSequences(ctx, conn)
 		if readErr != nil {
@@ -33,15 +37,66 @@ func (l *layout) classify(ctx context.Context, conn *pgx.Conn, err error) error 
 			if exhausted := s.checkRoom(t); exhausted != nil {
 				return fmt.Errorf("%w; %w", detailed, exhausted)
 			}
-			if slices.ContainsFunc(t.uniques, func(u unique) bool {
-				return u.Name == e.ConstraintName && u.Plain && slices.Contains(u.Columns, s.Column)
-			}) {
-				return fmt.Errorf("%w; sequence %s returns values that column %s already holds; advance it with:\n"+
-					"SELECT setval(%s, max(%s)) FROM %s;", detailed, s.Name, s.Column, literal(s.Name), quoted(s.Column), t.name.quoted())
+			if s.feeds(t.uniques, e.ConstraintName) {
+				return fmt.Errorf("%w; %w", detailed, s.behindError(t.name.quoted()))
 			}
 		}
 	}
 	return classifyWriteError(err)
+}
+
+// isSubjectOf reports whether a constraint violation concerns the table or one of its partitions.
+func (t *table) isSubjectOf(e *pgconn.PgError) bool {
+	return slices.Contains(t.Members, e.SchemaName+"."+e.TableName)
+}
+
+// isDuplicateElsewhere reports whether err is a duplicate key in another table, such as one that a trigger writes.
+func (t *table) isDuplicateElsewhere(err error) bool {
+	e := serverError(err)
+	return e != nil && e.Code == uniqueViolation && e.TableName != "" && !t.isSubjectOf(e)
+}
+
+const rootOf = `
+SELECT root::oid AS oid, root::text AS name FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace,
+  coalesce(pg_partition_root(c.oid), c.oid::regclass) root WHERE nspname = $1 AND relname = $2`
+
+// classifyDuplicateElsewhere blames a duplicate key in another table on the sequence of a key column, if there is one.
+// A trigger may also copy that column from the record. Then the key equals that of earlier, the error of a previous
+// attempt with the same records, whereas a sequence returns a new value each time.
+func classifyDuplicateElsewhere(ctx context.Context, conn *pgx.Conn, err error, earlier *pgconn.PgError) error {
+	e := serverError(err)
+	if earlier != nil && e.Detail != "" && e.Detail == earlier.Detail {
+		return classifyWriteError(err)
+	}
+	var behind error
+	readErr := withoutWaiting(ctx, conn, func() error {
+		root, err := collect[struct {
+			OID  uint32
+			Name string
+		}](ctx, conn, rootOf, e.SchemaName, e.TableName)
+		if err != nil || len(root) == 0 {
+			return err
+		}
+		uniques, err := collect[unique](ctx, conn, uniquesOf, root[0].OID)
+		if err != nil {
+			return err
+		}
+		sequences, err := collect[sequence](ctx, conn, sequencesOf, root[0].OID)
+		if i := slices.IndexFunc(sequences, func(s sequence) bool { return s.feeds(uniques, e.ConstraintName) }); i >= 0 {
+			behind = sequences[i].behindError(root[0].Name)
+		}
+		return err
+	})
+	switch {
+	case readErr != nil:
+		return fmt.Errorf("%w; cannot tell whether a sequence caused this: %v", &detailedError{err}, readErr)
+	case behind == nil:
+		return classifyWriteError(err)
+	case e.Detail == "": // the server hides the key
+		return fmt.Errorf("%w; if the key comes from the record, grant SELECT on table %s so that the record can be rejected; otherwise %w",
+			err, tableName{e.SchemaName, e.TableName}, behind)
+	}
+	return fmt.Errorf("%w; %w", &detailedError{err}, behind)
 }
 
 // isDefaulted reports whether the table has a column of that name whose value does not depend on the record.
@@ -56,6 +111,16 @@ type sequence struct {
 	Usable, Cycles bool
 	Last           *int64 // nil if it is unused or the user may not read it
 	Step, Max      int64
+}
+
+// feeds reports whether the sequence's column is part of the named unique index.
+func (s sequence) feeds(uniques []unique, index string) bool {
+	return slices.ContainsFunc(uniques, func(u unique) bool { return u.Name == index && u.Plain && slices.Contains(u.Columns, s.Column) })
+}
+
+func (s sequence) behindError(quotedTable string) error {
+	return fmt.Errorf("sequence %s returns values that column %s already holds; advance it with:\nSELECT setval(%s, max(%s)) FROM %s;",
+		s.Name, s.Column, literal(s.Name), quoted(s.Column), quotedTable)
 }
 
 const sequencesOf = `

@@ -28,10 +28,14 @@ type relation struct {
 	Role              string // the current user
 	MissingPrivileges []string
 	MissingPolicies   []string // commands for which row-level security admits no row at all
+	GuardedDeletes    bool     // row-level security may keep a visible row from being deleted
+	MayUsePLpgSQL     bool
 	Partitions        int
-	Triggers          bool // it has enabled triggers other than those of constraints
-	PerStatement      bool // a trigger, rule or constraint acts once per statement or at its end
-	Referenced        bool // a foreign key refers to it
+	Members           []string // the table and its partitions, each as schema.name without quotes
+	BeforeInsert      bool     // a trigger can fill in columns of a new row
+	Triggers          bool     // it has enabled triggers other than those of constraints
+	PerStatement      bool     // a trigger, rule or constraint acts once per statement or at its end
+	Referenced        bool     // a foreign key refers to it
 }
 
 // column is one column of a table.
@@ -50,6 +54,7 @@ type unique struct {
 	Columns    []string
 	Primary    bool
 	Plain      bool // it compares whole columns for equality
+	Partial    bool // it has a WHERE clause
 	Deferrable bool
 	Arbiter    bool // it can serve as the table's ON CONFLICT target
 }
@@ -70,10 +75,10 @@ func (t *table) names() string {
 	return strings.Join(names, ", ")
 }
 
-// fingerprint returns an SQL expression whose value changes with the table's columns, indexes, triggers and policies.
+// fingerprint returns an SQL expression whose value changes with the table's columns, indexes, triggers and row security.
 // It includes xmax, which reveals a change even to a repeatable-read snapshot that was taken before the change.
 func (n tableName) fingerprint() string {
-	return fmt.Sprintf(`(SELECT concat(count(*), ':', sum(xmin::text::bigint + xmax::text::bigint)) FROM (
+	return fmt.Sprintf(`(SELECT concat(count(*), ':', sum(xmin::text::bigint + xmax::text::bigint), row_security_active(%[1]s)) FROM (
 	SELECT xmin, xmax FROM pg_catalog.pg_attribute WHERE attrelid = %[1]s AND attnum > 0
 	UNION ALL SELECT xmin, xmax FROM pg_catalog.pg_index WHERE indrelid = %[1]s
 	UNION ALL SELECT xmin, xmax FROM pg_catalog.pg_trigger WHERE tgrelid = %[1]s
@@ -94,7 +99,13 @@ SELECT c.oid, relkind::text AS kind, %s AS fingerprint, current_user::text AS ro
     SELECT FROM pg_policy, unnest(polroles) r WHERE polrelid = c.oid AND polpermissive
       AND polcmd::text IN ('*', CASE p WHEN 'SELECT' THEN 'r' WHEN 'INSERT' THEN 'a' WHEN 'UPDATE' THEN 'w' ELSE 'd' END)
       AND CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) AS missing_policies,
+  row_security_active(c.oid) AND EXISTS ( -- a policy FOR ALL treats SELECT and DELETE alike
+    SELECT FROM pg_policy WHERE polrelid = c.oid AND polcmd IN ('r', 'd')) AS guarded_deletes,
+  EXISTS (SELECT FROM pg_language l WHERE lanname = 'plpgsql' AND has_language_privilege(l.oid, 'USAGE')) AS may_use_plpgsql,
   (SELECT count(*) - 1 FROM tree) AS partitions,
+  ARRAY(SELECT nspname || '.' || m.relname FROM tree JOIN pg_class m ON m.oid = id
+    JOIN pg_namespace n ON n.oid = m.relnamespace) AS members,
+  EXISTS (SELECT FROM triggers WHERE tgtype & 7 = 7) AS before_insert,
   EXISTS (SELECT FROM triggers) AS triggers,
   relhasrules OR EXISTS (SELECT FROM triggers WHERE tgtype & 3 <> 3) -- other than BEFORE ... FOR EACH ROW
     OR EXISTS (SELECT FROM referrers JOIN tree ON conrelid = id) AS per_statement,
@@ -112,6 +123,7 @@ SELECT c.relname::text AS name, ARRAY(
     SELECT a.attname::text FROM unnest(indkey::int2[]) WITH ORDINALITY k(attnum, place)
     JOIN pg_attribute a ON a.attrelid = indrelid AND a.attnum = k.attnum WHERE k.place <= indnkeyatts ORDER BY k.place) AS columns,
   indisprimary AND id = $1 AS primary, indisunique AND indexprs IS NULL AS plain, NOT indimmediate AS deferrable,
+  indpred IS NOT NULL AS partial,
   id = $1 AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL AS arbiter
 FROM pg_index JOIN tree ON indrelid = id JOIN pg_class c ON c.oid = indexrelid
 WHERE indisunique OR indisexclusion ORDER BY indisprimary DESC, indexrelid`

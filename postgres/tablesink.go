@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/stream"
@@ -34,8 +35,9 @@ func Key(columns ...string) TableOption { return func(o *tableOptions) { o.key =
 // holds the row's version; a row is replaced only by one with a greater version. Use it when several streams or applications
 // write the same rows.
 //
-// A tombstone deletes a row only if the row's version is older than the tombstone's. A deleted row leaves no version behind, so
-// any later record recreates it, even one with an old version. Use soft deletes if that matters.
+// A tombstone deletes a row only if the row's version is older than the tombstone's. A tombstone has no value, so the row
+// function must take its version from the record's time or headers. A deleted row leaves no version behind, so any later
+// record recreates it, even one with an old version. Use soft deletes if that matters.
 func Newer(column string) TableOption { return func(o *tableOptions) { o.version = column } }
 
 // tableSink implements stream.Database by mapping each record to a table row.
@@ -87,8 +89,8 @@ func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records 
 	return nil
 }
 
-// maxAttempts bounds how often one Apply starts over because the table was altered.
-const maxAttempts = 4
+// maxAttempts bounds how often one Apply starts over because the table was altered, or to find the cause of an error.
+const maxAttempts = 5
 
 // write encodes the records and sends them. It blames them for a failure only if the layout that it used is current.
 func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records []stream.Record[K, V], send func(statement) error) error {
@@ -97,6 +99,7 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 		return err
 	}
 	oneByOne := false
+	var duplicate *pgconn.PgError // the first duplicate key in another table
 	for range maxAttempts {
 		s, err := t.encode(ctx, l, conn.Conn, records, oneByOne)
 		if err == nil {
@@ -114,6 +117,9 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 		case hasCode(err, cardinalityViolation) && !oneByOne: // two keys are equal only for the server, such as 1.0 and 1.00
 			oneByOne = true
 			continue
+		case duplicate == nil && l.table.isDuplicateElsewhere(err): // see classifyDuplicateElsewhere
+			duplicate = serverError(err)
+			continue
 		}
 		used := l
 		t.setLayout(nil)
@@ -122,6 +128,9 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 			return describeErr
 		}
 		if l.table.Fingerprint == used.table.Fingerprint && l.table.OID == used.table.OID {
+			if l.table.isDuplicateElsewhere(err) {
+				return classifyDuplicateElsewhere(ctx, conn.Conn, err, duplicate)
+			}
 			return l.classify(ctx, conn.Conn, err)
 		}
 	}
@@ -200,7 +209,9 @@ func (t *tableSink[K, V, R]) encode(
 	if b.deletes > 0 && slices.Contains(l.table.MissingPolicies, "DELETE") { // the server would silently keep the rows
 		return s, l.table.missingPolicyError("DELETE")
 	}
-	s = b.statement(oneByOne)
+	if s = b.statement(oneByOne); len(s.after) > 0 && !l.table.MayUsePLpgSQL {
+		return s, l.table.missingLanguageError()
+	}
 	err = t.dedup.mark(&s, conn.TypeMap(), events)
 	return s, err
 }

@@ -18,7 +18,7 @@ import (
 // ordering describes how the rows of one batch can affect each other.
 type ordering struct {
 	rows       bool // through triggers or further unique constraints
-	deletes    bool // through foreign keys, or because differently encoded keys may be equal
+	deletes    bool // through foreign keys, or because differently encoded keys may be equal; or each must be verified
 	statements bool // through anything that acts once per statement, such as AFTER triggers and self-references
 }
 
@@ -26,7 +26,7 @@ func (l *layout) findOrdering() ordering {
 	t := l.table
 	o := ordering{
 		rows:       t.Triggers || l.version && l.fields[l.key].column.Modifier >= 0, // the server rounds such versions
-		deletes:    t.Referenced || slices.ContainsFunc(l.fields[:l.key], func(f field) bool { return !f.comparesBytewise() }),
+		deletes:    t.Referenced || t.GuardedDeletes || slices.ContainsFunc(l.fields[:l.key], func(f field) bool { return !f.comparesBytewise() }),
 		statements: t.PerStatement,
 	}
 	for _, u := range t.uniques {
@@ -95,7 +95,7 @@ func (b *batch) setBased(rows, removed [][]byte) statement {
 // sequentialLoop applies the rows of the cursor weir_rows, whose last column marks deletions. It checks the fingerprint
 // last, when the transaction's lock keeps the table from changing.
 const sequentialLoop = `#variable_conflict use_column
-DECLARE changes refcursor := 'weir_rows'; r record;
+DECLARE changes refcursor := 'weir_rows'; r record; weir_visible boolean;
 BEGIN
   IF current_setting('` + guardSetting + `') <> '1' THEN RETURN; END IF;
   LOOP
@@ -104,7 +104,7 @@ BEGIN
     %s;
   END LOOP;
   CLOSE changes;
-  IF %s <> %s THEN RAISE 'the table was altered' USING ERRCODE = '` + notInPrerequisiteState + `'; END IF;
+  IF %s <> %s THEN RAISE 'the table was altered' USING ERRCODE = '` + serializationFailure + `'; END IF;
 END`
 
 // sequential returns a statement that applies the changes one by one. A statement per record from the client would
@@ -112,8 +112,7 @@ END`
 func (b *batch) sequential() statement {
 	change := b.insert("VALUES (" + b.values() + ")")
 	if b.key > 0 {
-		change = fmt.Sprintf("IF r.c%d THEN DELETE FROM %s AS t WHERE %s; ELSE %s; END IF",
-			len(b.fields), b.table.name.quoted(), b.matches(), change)
+		change = fmt.Sprintf("IF r.c%d THEN %s; ELSE %s; END IF", len(b.fields), b.deleteRow(), change)
 	}
 	deleted := appendArrayHeader(nil, pgtype.BoolOID, len(b.changes))
 	for _, c := range b.changes {
@@ -127,4 +126,24 @@ func (b *batch) sequential() statement {
 	}
 	loop := fmt.Sprintf(sequentialLoop, change, b.table.name.fingerprint(), literal(b.table.Fingerprint))
 	return statement{before: []step{{sql: "BEGIN"}, declare}, after: []step{{sql: "DO " + literal(loop)}, {sql: "COMMIT"}}}
+}
+
+// verifiedDelete raises an error if row-level security keeps a visible row, which DELETE alone skips silently. A trigger
+// may keep the row too, as for a soft delete. The setting tells the two apart: set_config is not leakproof, so the server
+// passes it only rows that the policies admit. Looking before and after excludes concurrent inserts and deletes.
+const verifiedDelete = `weir_visible := EXISTS (SELECT FROM %[1]s AS t WHERE %[2]s);
+    PERFORM set_config('weir.admitted', '', true);
+    DELETE FROM %[1]s AS t WHERE %[2]s AND CASE WHEN %[2]s THEN set_config('weir.admitted', num_nonnulls(t.%[3]s)::text, true) <> '' END;
+    IF NOT FOUND AND weir_visible AND current_setting('weir.admitted') = '' THEN
+      IF EXISTS (SELECT FROM %[1]s AS t WHERE %[2]s) THEN
+        RAISE insufficient_privilege USING MESSAGE = 'a row-level security policy does not allow deleting the row';
+      END IF;
+    END IF`
+
+// deleteRow returns the PL/pgSQL code that applies the tombstone r.
+func (l *layout) deleteRow() string {
+	if l.table.GuardedDeletes {
+		return fmt.Sprintf(verifiedDelete, l.table.name.quoted(), l.matches(), quoted(l.fields[0].column.Name))
+	}
+	return fmt.Sprintf("DELETE FROM %s AS t WHERE %s", l.table.name.quoted(), l.matches())
 }
