@@ -32,7 +32,7 @@ func ruleFor(t *dataType) valueRule {
 		return floatRule
 	case pgtype.NumericOID, moneyOID:
 		return decimalRule
-	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimetzOID:
+	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID:
 		return timeRule
 	case pgtype.UUIDOID:
 		return uuidRule
@@ -41,7 +41,7 @@ func ruleFor(t *dataType) valueRule {
 	case pgtype.VarcharOID, pgtype.NameOID, pgtype.QCharOID:
 		return lengthRule
 	case pgtype.TextOID, pgtype.BPCharOID:
-		return nil
+		return textRule
 	}
 	switch {
 	case t.Category == enumCategory || t.Category == stringCategory:
@@ -57,18 +57,53 @@ func (rule valueRule) apply(t *dataType, v any) (any, error) {
 	if rule == nil {
 		return v, nil
 	}
-	if f, ok := v.(*big.Float); ok && f != nil { // pgx would call its String method, which keeps only ten digits
-		v = f.Text('f', -1)
+	v, err := convertStringer(t, v)
+	if err != nil {
+		return nil, err
 	}
 	plain, err := underlying(v, t)
 	if err != nil || plain == nil {
 		return v, err
+	}
+	if at, ok := plain.(time.Time); ok && t.Category == stringCategory {
+		v = at.Round(0) // its String method would append the monotonic clock reading
 	}
 	replacement, err := rule(t, plain)
 	if replacement != nil {
 		return replacement, err
 	}
 	return v, err
+}
+
+// convertStringer converts the standard library's values for which pgx would send the result of a String method that
+// type t cannot parse, or that loses digits.
+func convertStringer(t *dataType, v any) (any, error) {
+	switch v := v.(type) {
+	case *big.Float:
+		if v != nil {
+			return v.Text('f', -1), nil
+		}
+	case *big.Rat:
+		if v != nil && t.Category == numberCategory {
+			places, exact := v.FloatPrec()
+			if !exact {
+				return nil, fmt.Errorf("%v has no exact decimal form; round it in the row function, for example with FloatString", v)
+			}
+			return v.FloatString(places), nil
+		}
+	case *time.Duration:
+		if v != nil {
+			return convertStringer(t, *v)
+		}
+	case time.Duration:
+		if t.OID == pgtype.TimeOID {
+			if v < 0 || v > 24*time.Hour {
+				return nil, fmt.Errorf("%v is not a time of day from 0 to 24h; use an interval column", v)
+			}
+			return pgtype.Time{Microseconds: v.Microseconds(), Valid: true}, nil
+		}
+	}
+	return v, nil
 }
 
 // underlying follows pointers, Value methods and named types to the value that is written to type t. Integers become
@@ -265,7 +300,7 @@ const maxTimeSeconds = math.MaxInt64/1_000_000 - 1_000_000_000
 func timeRule(t *dataType, v any) (any, error) {
 	at, ok := v.(time.Time)
 	switch {
-	case !ok:
+	case !ok || t.OID == pgtype.TimeOID:
 	case t.OID == pgtype.TimetzOID: // pgx would convert it to UTC
 		return at.Format("15:04:05.999999-07:00:00"), nil
 	case at.Unix() > maxTimeSeconds || at.Unix() < -maxTimeSeconds:
@@ -287,6 +322,9 @@ func addressRule(t *dataType, v any) (any, error) {
 	}
 	return nil, nil
 }
+
+// textRule accepts every value. It exists so that the conversions of apply reach strings of unlimited length.
+func textRule(*dataType, any) (any, error) { return nil, nil }
 
 // maxNameBytes is the capacity of the type name.
 const maxNameBytes = 63

@@ -70,6 +70,14 @@ func TestLossyConversionsAreRejected(t *testing.T) {
 	rejects(t, pool, "numeric(8,2)", "1e-3", "would be rounded")
 	rejects(t, pool, "price[]", []decimal.Decimal{decimal.New(1, -3)}, "would be rounded")
 	rejects(t, pool, "money", "1.234", "would be rounded")
+	rejects(t, pool, "numeric", big.NewRat(1, 3), "1/3 has no exact decimal form")
+	rejects(t, pool, "price", big.NewRat(1, 8), "0.125 would be rounded")
+	rejects(t, pool, "bigint", big.NewRat(1, 2), "0.5 is not an integer")
+	rejects(t, pool, "date", big.NewRat(1, 2), "is incompatible with field V")
+	rejects(t, pool, "time", 25*time.Hour, "is not a time of day")
+	rejects(t, pool, "time", -time.Hour, "is not a time of day")
+	rejects(t, pool, "timetz", time.Hour, "is incompatible with field V")
+	rejects(t, pool, "bigint", "42", "change the field's type to int64 and convert the value in the row function")
 	rejects(t, pool, "real", 1e300, "out of range for type real")
 	rejects(t, pool, "double precision", int64(1<<53+1), "would round 9007199254740993")
 	rejects(t, pool, "timestamptz", time.Date(586_000, 1, 1, 0, 0, 0, 0, time.UTC), "out of range")
@@ -93,6 +101,14 @@ func TestValuesArriveUnchanged(t *testing.T) {
 	stores(t, pool, "price", "1.2300e1", "12.30")
 	stores(t, pool, "numeric", big.NewFloat(1234567890.125), "1234567890.125")
 	stores(t, pool, "numeric", *big.NewInt(7), "7")
+	stores(t, pool, "price", big.NewRat(-1999, 100), "-19.99")
+	stores(t, pool, "price", *big.NewRat(5, 1), "5.00")
+	stores(t, pool, "price", (*big.Rat)(nil), "NULL")
+	stores(t, pool, "bigint", big.NewRat(10, 2), "5")
+	stores(t, pool, "price[]", []*big.Rat{big.NewRat(1, 4), nil}, "{0.25,NULL}")
+	stores(t, pool, "time", 90*time.Minute+time.Microsecond, "01:30:00.000001")
+	stores(t, pool, "time", pointerTo(24*time.Hour), "24:00:00")
+	stores(t, pool, "time[]", []time.Duration{time.Second}, "{00:00:01}")
 	stores(t, pool, "numeric", cents{1999}, "19.99")
 	stores(t, pool, "numeric", (*decimal.Decimal)(nil), "NULL")
 	stores(t, pool, "numeric", decimal.NullDecimal{}, "NULL")
@@ -116,6 +132,34 @@ func TestValuesArriveUnchanged(t *testing.T) {
 	stores(t, pool, "daterange", pgtype.Range[time.Time]{
 		Lower: march, LowerType: pgtype.Inclusive, UpperType: pgtype.Unbounded, Valid: true,
 	}, "[2026-03-01,)")
+}
+
+func TestTimeAsTextHasNoMonotonicReading(t *testing.T) {
+	pool, now := pgtest.Shared(t).Pool(t), time.Now()
+	want := now.Round(0).String()
+	stores(t, pool, "text", now, want)
+	stores(t, pool, "varchar(60)", &now, want)
+	stores(t, pool, "text[]", []time.Time{now}, `{"`+want+`"}`)
+}
+
+// The manual lists these conversions, which the sink shares with a single statement through pgx.
+func TestLiteralsAndStringersMatchPgx(t *testing.T) {
+	pool := pgtest.Shared(t).Pool(t, "CREATE TYPE amount AS (value numeric(5,2), currency text)")
+	likePgx := func(columnType string, v any, want string) {
+		t.Helper()
+		execute(t, pool, "TRUNCATE cells")
+		_, err := pool.Exec(t.Context(), "INSERT INTO cells VALUES (0, $1) -- "+columnType, v)
+		require.NoError(t, err)
+		require.Equal(t, want, stored(t, pool, "cells", 0))
+	}
+	stores(t, pool, "bytea", `a\\b`, `\x615c62`)
+	likePgx("bytea", `a\\b`, `\x615c62`)
+	stores(t, pool, "amount", "(1.234,EUR)", "(1.23,EUR)")
+	likePgx("amount", "(1.234,EUR)", "(1.23,EUR)")
+	stores(t, pool, "text", level(1), "happy")
+	likePgx("text", level(1), "happy")
+	stores(t, pool, "numeric", level(1), "1")
+	likePgx("numeric", level(1), "1")
 }
 
 // Values and keys pass through the sink's log topic before they become rows.
