@@ -85,8 +85,8 @@ func columnNameFor(f reflect.StructField) string {
 
 // columnTypesByName maps the names of well-known Go types, such as those of pgtype, to column types.
 var columnTypesByName = map[string]string{
-	"UUID": "uuid", "Decimal": "numeric", "Numeric": "numeric", "Rat": "numeric", "Date": "date", "Timestamp": "timestamp", "Interval": "interval",
-	"Addr": "inet", "IP": "inet", "Prefix": "cidr",
+	"UUID": "uuid", "Decimal": "numeric", "Numeric": "numeric", "Rat": "numeric", "Date": "date", "Timestamp": "timestamp",
+	"Interval": "interval", "Addr": "inet", "IP": "inet", "Prefix": "cidr",
 }
 
 // columnTypeFor returns a column type that can store values of type t.

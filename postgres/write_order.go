@@ -18,7 +18,7 @@ import (
 // ordering describes how the rows of one batch can affect each other.
 type ordering struct {
 	rows       bool // through triggers or further unique constraints
-	deletes    bool // through foreign keys, or because differently encoded keys may be equal; or each must be verified
+	deletes    bool // through foreign keys or differently encoded keys that are equal; or each must be verified
 	statements bool // through anything that acts once per statement, such as AFTER triggers and self-references
 }
 
@@ -26,9 +26,10 @@ func (l *layout) findOrdering() ordering {
 	t := l.table
 	o := ordering{
 		rows:       t.Triggers || l.version && l.fields[l.key].column.Modifier >= 0, // the server rounds such versions
-		deletes:    t.Referenced || t.GuardedDeletes || slices.ContainsFunc(l.fields[:l.key], func(f field) bool { return !f.comparesBytewise() }),
+		deletes:    t.Referenced || slices.ContainsFunc(l.fields[:l.key], func(f field) bool { return !f.comparesBytewise() }),
 		statements: t.PerStatement,
 	}
+	o.deletes = o.deletes || t.GuardedDeletes // see verifiedDelete
 	for _, u := range t.uniques {
 		coversKey := l.key > 0 && !slices.ContainsFunc(l.fields[:l.key], func(f field) bool { return !slices.Contains(u.Columns, f.column.Name) })
 		written := slices.ContainsFunc(u.Columns, func(name string) bool { return !l.isDefaulted(name) })
