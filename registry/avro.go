@@ -17,7 +17,8 @@ import (
 //
 // Values written with other schema versions follow Avro schema resolution: fields match by name or alias, unknown
 // fields are ignored, and missing fields take their default, as in `avro:"tip,default=0"`. Times and decimals are read
-// in the unit and scale of the writer's schema. A value that T cannot hold exactly is an error.
+// in the unit and scale of the writer's schema. A value that T cannot hold exactly is an error, and so is a null in a
+// field that cannot be nil and lacks the omitzero option.
 func Avro[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	s := settingsOf(opts)
 	return newSerde(r, s, func(explicit resolvedSchema) format[T] {
@@ -56,7 +57,7 @@ func (f *avroFormat[T]) init(exactTimes bool) (err error) {
 	if t := concrete(reflect.TypeFor[T]()); explicit {
 		f.unreadable, f.unwritable = newAvroBinding(false).bind(f.root, t, ""), binding.bind(f.root, t, "")
 	}
-	f.encoder, err = binding.encoder(f.schema, exactTimes)
+	f.encoder, err = binding.encoder(f.schema, f.root, exactTimes)
 	return err
 }
 
@@ -132,10 +133,14 @@ func (f *avroFormat[T]) typeReader(writer *avro.Schema, check typeCheck) (decode
 	if err != nil {
 		return nil, err
 	}
+	checkNulls := nullChecker(typeGraph(writer), f.root, reflect.TypeFor[T]())
 	return func(src []byte) (v T, err error) {
 		rest, err := resolved.Decode(src, &v, skipUnknown...)
 		if err == nil && len(rest) > 0 {
 			err = fmt.Errorf("%d unexpected bytes after the value in the Avro payload", len(rest))
+		}
+		if err == nil && checkNulls != nil {
+			err = checkNulls(src)
 		}
 		return v, err
 	}, nil

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"encoding"
 	"fmt"
 	"maps"
 	"reflect"
@@ -13,10 +12,11 @@ import (
 
 // An avroBinding matches a Go type with an explicit schema, so that a mismatch fails startup instead of every record.
 type avroBinding struct {
-	write   bool
-	seen    map[resolution]bool
-	partial map[partialRecord][]structField // structs that omit fields of their record, with the fields that they have
-	floats  bool                            // a Go number may be rounded by a float or double schema
+	write    bool
+	seen     map[resolution]bool
+	partial  map[partialRecord][]structField // structs that omit fields of their record, with the fields that they have
+	floats   bool                            // a Go number may be rounded by a float or double schema
+	decimals bool                            // a decimal needs its completed schema, or the text methods of a Go type
 }
 
 type partialRecord struct {
@@ -37,12 +37,22 @@ func (b *avroBinding) bind(s *avroType, t reflect.Type, path string) error {
 		return b.bindRecord(s, t, path)
 	case s.kind == "array" && (t == nil || isKind(t, reflect.Slice, reflect.Array)), s.kind == "map" && (t == nil || isKind(t, reflect.Map)):
 		return b.bind(s.element, elementOf(t), path)
+	case s.meaning() == decimalNumber && needsDecimalText(t):
+		methods := textUnmarshalerType
+		if b.write {
+			methods = textMarshalerType
+		}
+		if !implements(t, methods) {
+			return fieldErrorf(path, "the Go type %v does not match the schema's type %v; use big.Rat, string or an %v", t, s, methods)
+		}
+		b.decimals = true
 	case s.kind == "record", s.element != nil, !fitsLeaf(s, t):
 		return fieldErrorf(path, "the Go type %v does not match the schema's type %v", t, s)
 	}
 	if s.kind == "float" && !isKind(t, reflect.Float32) || s.kind == "double" && !isKind(t, reflect.Float32, reflect.Float64) {
 		b.floats = true
 	}
+	b.decimals = b.decimals || s.completed && t != nil && !isKind(t, reflect.Slice, reflect.Array)
 	return nil
 }
 
@@ -63,7 +73,7 @@ func (b *avroBinding) bindUnion(s *avroType, t reflect.Type, path string) error 
 		if trial.bind(branch, t, path) == nil && (best == nil || len(trial.partial) < len(best.partial)) {
 			best = trial
 		}
-		b.floats = trial.floats
+		b.floats, b.decimals = trial.floats, b.decimals || trial.decimals
 	}
 	switch {
 	case best != nil:
@@ -130,7 +140,7 @@ func fitsLeaf(s *avroType, t reflect.Type) bool {
 		return true
 	}
 	text := s.kind == "string" || s.kind == "bytes" || s.kind == "enum" || s.logical == "uuid"
-	for _, methods := range []reflect.Type{reflect.TypeFor[encoding.TextUnmarshaler](), textMarshalerType, textAppenderType} {
+	for _, methods := range []reflect.Type{textUnmarshalerType, textMarshalerType, textAppenderType} {
 		if text && reflect.PointerTo(t).Implements(methods) {
 			return true // the methods may reject a sample
 		}
@@ -150,17 +160,22 @@ func fitsLeaf(s *avroType, t reflect.Type) bool {
 	return err == nil || s.node.Size > maxSample
 }
 
-// encoder returns the schema for encoding: schema itself, or a copy that fills in defaults and rejects rounding.
-func (b *avroBinding) encoder(schema *avro.Schema, exactTimes bool) (*avro.Schema, error) {
-	if len(b.partial) == 0 && !b.floats && !exactTimes {
+// encoder returns the schema for encoding: schema itself, or a copy that fills in defaults, converts decimals and rejects
+// rounding. root is the type graph of schema.
+func (b *avroBinding) encoder(schema *avro.Schema, root *avroType, exactTimes bool) (*avro.Schema, error) {
+	if len(b.partial) == 0 && !b.floats && !b.decimals && !exactTimes {
 		return schema, nil
 	}
-	return schema.Root().Schema(laxNames, avro.CustomType{Encode: func(v any, n *avro.SchemaNode) (any, error) {
+	return root.node.Schema(laxNames, avro.CustomType{Encode: func(v any, n *avro.SchemaNode) (any, error) {
 		var err error
 		switch n.Type {
 		case "record", "error":
 			if fields, ok := b.partial[partialRecord{reflect.TypeOf(v), qualify(n.Namespace, n.Name)}]; ok {
 				return fieldMap(v, fields), nil
+			}
+		case "bytes", "fixed":
+			if n.LogicalType == "decimal" || n.LogicalType == "big-decimal" {
+				return marshalDecimal(v)
 			}
 		case "float", "double":
 			err = checkFloat(reflect.ValueOf(v), n.Type)

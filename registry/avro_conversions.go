@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
@@ -50,18 +49,26 @@ func sameMeaning(w, r *avroType) bool { return w.meaning() != noMeaning && w.mea
 var (
 	durationType = reflect.TypeFor[time.Duration]()
 	numberType   = reflect.TypeFor[json.Number]()
+	floatTypes   = map[string]reflect.Type{"float": reflect.TypeFor[float32](), "double": reflect.TypeFor[float64]()}
 )
 
 // leaf derives the schema that reads the writer's w as the reader's r into the Go type t, which is nil for an interface.
 func (a *avroResolver) leaf(w, r *avroType, t reflect.Type, path string) (avro.SchemaNode, error) {
 	from, to := w.meaning(), r.meaning()
 	switch {
+	case w.unknown == unusableDecimal && t != nil && holdsText(t):
+		return avro.SchemaNode{}, fieldErrorf(path, "the writer's decimal has no valid scale; read its unscaled value into []byte")
 	case w.unknown != "" && to != noMeaning && to != uniqueID:
 		return avro.SchemaNode{}, fieldErrorf(path, "the writer's logical type %q is not supported, so it cannot be read as %v", w.unknown, r)
 	case from != noMeaning && to != noMeaning && from != to:
 		return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v cannot be read as %v", w, r)
-	case from == decimalNumber && (to == decimalNumber || r.kind == "string"):
+	case from == decimalNumber && (to == decimalNumber || converts(w, r)):
 		return a.decimal(w, r, t, path)
+	case w.kind == "enum" && r.kind == "string":
+		if !holdsText(t) {
+			return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v cannot be read into %v; use string", w, t)
+		}
+		return a.adopt(w, r), nil
 	case from == timeOfDay && t == durationType, from == uniqueID && to == uniqueID && !sameType(w, r):
 		return a.adopt(w, r), nil
 	case from == to && timeUnits[w.logical] != 0:
@@ -71,7 +78,7 @@ func (a *avroResolver) leaf(w, r *avroType, t reflect.Type, path string) (avro.S
 		return a.convert(w, t, func(raw any) (any, error) { return rescale(reflect.ValueOf(raw).Int(), w.logical, r.logical) }), nil
 	case (w.kind == "int" || w.kind == "long") && (r.kind == "float" || w.kind == "long" && r.kind == "double"):
 		if t == nil {
-			t = map[string]reflect.Type{"float": reflect.TypeFor[float32](), "double": reflect.TypeFor[float64]()}[r.kind]
+			t = floatTypes[r.kind]
 		}
 		if isNumber(t) {
 			return a.convert(w, t, func(raw any) (any, error) { return reflect.ValueOf(raw).Int(), nil }), nil
@@ -82,29 +89,10 @@ func (a *avroResolver) leaf(w, r *avroType, t reflect.Type, path string) (avro.S
 	return a.copyType(r), nil
 }
 
-// maxFloatDecimal bounds the bytes and the scale of a decimal that is read into a float. Larger ones cannot be exact.
-const maxFloatDecimal = 1000
-
-func (a *avroResolver) decimal(w, r *avroType, t reflect.Type, path string) (avro.SchemaNode, error) {
-	switch {
-	case isKind(t, reflect.Slice, reflect.Array): // the unscaled number, which does not carry its scale
-		if w.logical != r.logical || w.node.Scale != r.node.Scale {
-			return avro.SchemaNode{}, fieldErrorf(path, "the writer's decimal has scale %d, which %v cannot represent; use big.Rat",
-				w.node.Scale, t)
-		}
-	case isKind(t, reflect.Float32, reflect.Float64):
-		if w.logical != "decimal" || w.node.Scale > maxFloatDecimal {
-			return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v cannot be read into %v; use big.Rat", w, t)
-		}
-		return a.convert(w, t, func(raw any) (any, error) { return decimalToFloat(raw.([]byte), w.node.Scale, t.Bits()) }), nil
-	}
-	return a.adopt(w, r), nil
-}
-
 // adopt returns the writer's type, for Go types such as time.Time and big.Rat that have no unit of their own.
 func (a *avroResolver) adopt(w, r *avroType) avro.SchemaNode {
 	if w.name != r.name || w.kind != r.kind || w.logical != r.logical || w.node.Scale != r.node.Scale ||
-		w.node.Precision != r.node.Precision || !r.node.OkLogicalType() {
+		w.node.Precision != r.node.Precision || !r.node.OkLogicalType() || r.completed {
 		a.adapted = true
 	}
 	out := w.leaf()
@@ -114,7 +102,7 @@ func (a *avroResolver) adopt(w, r *avroType) avro.SchemaNode {
 	return out
 }
 
-// convert returns the writer's type with a conversion of its raw values. f returns an int64 or a float64.
+// convert returns the writer's type with a conversion of its raw values. f returns an int64, a float64 or a t.
 func (a *avroResolver) convert(w *avroType, t reflect.Type, f func(raw any) (any, error)) avro.SchemaNode {
 	out := a.adopt(w, w)
 	out.LogicalType, out.Precision, out.Scale = a.newName(), 0, 0
@@ -171,17 +159,4 @@ func checkFloat32(f float64) error {
 		return nil
 	}
 	return fmt.Errorf("a 32-bit float cannot hold the value %v exactly", f)
-}
-
-// decimalToFloat converts a decimal to the float that prints as the same number.
-func decimalToFloat(unscaled []byte, scale, bits int) (float64, error) {
-	if len(unscaled) > maxFloatDecimal {
-		return 0, fmt.Errorf("a float cannot hold a decimal of %d bytes; use big.Rat", len(unscaled))
-	}
-	exact := avro.RatFromBytes(unscaled, scale)
-	f, _ := exact.Float64()
-	if printed, ok := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, bits)); !ok || printed.Cmp(exact) != 0 {
-		return 0, fmt.Errorf("float%d cannot hold the decimal %.50s exactly; use big.Rat", bits, exact.FloatString(scale))
-	}
-	return f, nil
 }

@@ -55,9 +55,12 @@ type avroAttribute struct {
 	value  any
 }
 
+// invalidPrefix marks a logical type that the Avro library rejects.
+const invalidPrefix = "invalid "
+
 func (a avroAttribute) remove() {
 	if a.key == "logicalType" {
-		a.object[a.key] = fmt.Sprint("invalid ", a.value) // stays visible, so that the number is not read in a guessed unit
+		a.object[a.key] = fmt.Sprint(invalidPrefix, a.value) // stays visible, so that the number is not read in a guessed unit
 		return
 	}
 	delete(a.object, a.key)

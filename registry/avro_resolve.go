@@ -56,7 +56,7 @@ func (a *avroResolver) derive(w, r *avroType, t reflect.Type, path string) (avro
 	case r.kind == "union":
 		branch := branchFor(w, r)
 		if branch == nil {
-			return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v matches no branch of the union", w)
+			return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v matches no branch of the union%s", w, remedyFor(w))
 		}
 		return a.derive(w, branch, t, path)
 	case w.kind == "record" && r.kind == "record" && r.accepts(w):
@@ -66,8 +66,8 @@ func (a *avroResolver) derive(w, r *avroType, t reflect.Type, path string) (avro
 		return container(w.kind, element), err
 	case w.isNull() && !r.isNull():
 		return avro.SchemaNode{}, fieldErrorf(path, "the writer's type allows null, but %v does not; use a pointer or a union with null", r)
-	case !sameType(w, r) && !sameMeaning(w, r) && !promotes(w, r):
-		return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v cannot be read as %v", w, r)
+	case !sameType(w, r) && !sameMeaning(w, r) && !promotes(w, r) && !converts(w, r):
+		return avro.SchemaNode{}, fieldErrorf(path, "the writer's type %v cannot be read as %v%s", w, r, remedyFor(w))
 	}
 	return a.leaf(w, r, t, path)
 }
@@ -123,7 +123,7 @@ func (a *avroResolver) union(w, r *avroType, t reflect.Type, path string) (avro.
 // branchFor returns the branch of the reader's union that reads the writer's type w, or nil.
 func branchFor(w, union *avroType) *avroType {
 	sameName := func(w, r *avroType) bool { return w.kind == r.kind && w.name == r.name }
-	for _, matches := range []func(w, r *avroType) bool{sameName, sameType, sameMeaning, promotes} {
+	for _, matches := range []func(w, r *avroType) bool{sameName, sameType, sameMeaning, promotes, converts} {
 		for _, r := range union.branches {
 			if matches(w, r) {
 				return r
@@ -140,6 +140,26 @@ var promotions = map[string][]string{
 }
 
 func promotes(w, r *avroType) bool { return slices.Contains(promotions[w.kind], r.kind) }
+
+// converts reports whether Weir reads w as r beyond Avro's promotions, because a schema inferred from a Go string or float
+// cannot declare an enum or a decimal.
+func converts(w, r *avroType) bool {
+	if r.logical != "" {
+		return false
+	}
+	return w.kind == "enum" && r.kind == "string" || w.meaning() == decimalNumber && (r.kind == "string" || floatTypes[r.kind] != nil)
+}
+
+// remedyFor returns the end of an error message about a type of the writer that cannot be read.
+func remedyFor(w *avroType) string {
+	switch {
+	case w.kind == "enum":
+		return "; use string, or supply a schema with this enum in registry.Schema"
+	case w.meaning() == decimalNumber:
+		return "; use string, a type with UnmarshalText, or *big.Rat with a decimal(precision,scale) tag"
+	}
+	return ""
+}
 
 // copyType returns a type of the reader unchanged.
 func (a *avroResolver) copyType(r *avroType) avro.SchemaNode {

@@ -17,6 +17,8 @@ type avroType struct {
 	fields   []avroField
 	element  *avroType // of an array or map
 	branches []*avroType
+
+	completed bool // node was made a valid decimal by completeDecimal
 }
 
 type avroField struct {
@@ -33,6 +35,9 @@ var debeziumTypes = map[string]string{
 	"long io.debezium.time.MicroTimestamp": "local-timestamp-micros",
 	"long io.debezium.time.NanoTimestamp":  "local-timestamp-nanos",
 }
+
+// unusableDecimal is the unknown logical type of a decimal without a valid scale.
+const unusableDecimal = "decimal"
 
 // typeGraph returns the root type of a schema.
 func typeGraph(s *avro.Schema) *avroType {
@@ -93,6 +98,12 @@ func newAvroType(n *avro.SchemaNode) *avroType {
 	switch {
 	case n.OkLogicalType():
 		t.logical = n.LogicalType
+	case declaresDecimal(n):
+		if t.completed = completeDecimal(n); t.completed {
+			t.logical = "decimal"
+		} else {
+			t.unknown = unusableDecimal
+		}
 	case n.LogicalType != "":
 		t.unknown = n.LogicalType
 	case strings.HasPrefix(connectName, "io.debezium.time."):

@@ -20,7 +20,8 @@ import (
 //
 // Decoding validates each value against its writer schema, which costs about as much as the decoding itself. Unknown
 // properties are ignored, and missing fields are left zero. In a topic with several event types, a record whose schema
-// has another title than T is an error; see [OneOf] and [Alias].
+// has another title than T is an error; see [OneOf] and [Alias]. So is a null in a field that cannot be nil, unless the
+// field has the omitempty or omitzero option.
 func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	return newSerde(r, settingsOf(opts), func(explicit resolvedSchema) format[T] {
 		f := &jsonFormat[T]{body: serde.JSON[T](), text: explicit}
@@ -119,7 +120,7 @@ func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], e
 	if w.Type != sr.TypeJSON {
 		return nil, wrongTypef("schema type is %v, not JSON", w.Type)
 	}
-	validate, err := f.validator(w, check)
+	schema, validate, err := f.validator(w, check)
 	if err != nil {
 		return nil, err
 	}
@@ -128,6 +129,9 @@ func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], e
 		if err == nil {
 			err = validate(value)
 		}
+		if err == nil {
+			src, err = alignJSON(src, value, reflect.TypeFor[T](), schema)
+		}
 		if err != nil {
 			return v, err
 		}
@@ -135,24 +139,25 @@ func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], e
 	}, nil
 }
 
-// validator returns a function that checks that a value conforms to the writer's schema and is of T's event type.
-func (f *jsonFormat[T]) validator(w resolvedSchema, check typeCheck) (func(value any) error, error) {
+// validator returns the writer's schema, or nil if it cannot be compiled, and a function that checks that a value conforms
+// to it and is of T's event type.
+func (f *jsonFormat[T]) validator(w resolvedSchema, check typeCheck) (*jsonschema.Schema, func(value any) error, error) {
 	schema, err := compileJSON(w)
 	if err != nil {
 		if !isSingleJSONType(w.Schema.Schema) {
-			return nil, err
+			return nil, nil, err
 		}
 		// The registry accepted the schema, and decoding into T still checks the types of the fields.
 		slog.Warn("cannot compile a JSON Schema from the registry; its records are decoded without validation",
 			"schema", w.id.String(), "error", shorten(err.Error()))
-		return func(any) error { return nil }, f.checkTitle(recordName(w.Schema), check)
+		return nil, func(any) error { return nil }, f.checkTitle(recordName(w.Schema), check)
 	}
 	isOwnType, err := f.typeFilter(schema, check)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	corrected := correctLegacySchema(w, f.legacy, f.inferred)
-	return func(value any) error {
+	return schema, func(value any) error {
 		if err := schema.Validate(value); err != nil && (corrected == nil || corrected.Validate(value) != nil) {
 			return err
 		}
