@@ -46,6 +46,8 @@ type Client struct {
 	out    output
 	beat   *heartbeats
 
+	throttles throttles
+
 	parts *assignment
 
 	protocol TxnProtocol // fixed for the life of the client
@@ -60,7 +62,7 @@ func New(cfg Config) (*Client, error) {
 	c.out.init(c)
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
-	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests)}
+	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles)}
 	var err error
 	c.kgo, err = kgo.NewClient(slices.Concat(c.options(life), cfg.Last, protocol)...)
 	return c, err

@@ -31,7 +31,9 @@ type pace struct {
 	toReplay     int  // aborted records and results that remain to be redone
 
 	workDone  int // records and results in the current interval
-	workLimit int // cap on workDone after a transient error; 0 means no limit
+	workLimit int // cap on workDone after a transient error or throttling; 0 means no limit
+
+	throttleLogged time.Time // see adaptToQuota
 
 	profile slowProfile
 }

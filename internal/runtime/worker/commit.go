@@ -81,6 +81,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	changed := slices.DeleteFunc(slices.Clone(w.tasks.running), func(t *task.Task) bool { return !t.Changed() })
 	committed, err := i.Commit(ctx)
 	w.status.blockedOn.Store(forFunctions)
+	throttled := w.pace.adaptToQuota(w.session.client.TakeThrottle())
 	if !log.flushed.IsZero() {
 		took := log.flushed.Sub(began)
 		w.pace.checkOverrun(took)
@@ -107,7 +108,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	}
 	w.pace.endInterval(true)
 	w.txn.began = time.Time{}
-	if !w.tasks.anyRetrying() {
+	if !throttled && !w.tasks.anyRetrying() {
 		w.pace.growInterval()
 	}
 	w.session.client.Hold(w.pace.bufferOutput)
