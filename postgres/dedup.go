@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
@@ -65,24 +64,13 @@ var errNoEvent = errors.New("event has no ID: postgres.EventID.Event is empty")
 // duplicate that the caller should skip. consumer is a name that you choose for the calling code: events are tracked separately
 // for each name. Use Once to deduplicate events in [Batch] functions or other database code.
 //
+// An ID that the table would not store unchanged is a permanent error. After any error, roll back tx.
+//
 // The first call checks the table of processed events (see [ProcessedEvents]). If the table is missing, it is created through
 // an additional connection.
 func (db *DB) Once(ctx context.Context, tx pgx.Tx, consumer string, id EventID) (first bool, err error) {
 	if id.Event == "" {
 		return false, stream.Permanent(errNoEvent)
 	}
-	l, err := db.processed.layoutFor(ctx, db, tx, consumer)
-	if err != nil {
-		return false, err
-	}
-	args := []any{pgx.QueryExecModeExec, consumer, id.Tenant, id.Event, id.Aggregate, id.Version}
-	if !l.pooled {
-		args = args[1:] // the pool's own mode can prepare the statement
-	}
-	tag, err := tx.Exec(ctx, l.insertOne, args...)
-	if err != nil {
-		db.processed.invalidate()
-		return false, fmt.Errorf("table %s: %w", l.name, err)
-	}
-	return tag.RowsAffected() == 1, nil
+	return db.processed.record(ctx, db, tx, consumer, id)
 }

@@ -15,23 +15,34 @@ import (
 
 // processedLayout holds the SQL for a validated table of processed events. It is immutable.
 type processedLayout struct {
-	name         tableName
-	columns      [columnRoles]string // quoted; "" if absent
-	types        [columnRoles]string
-	otherIndexes map[string]bool // unique indexes that do not identify events
-	pooled       bool            // the connection goes through a pooler, which may not support prepared statements
+	name        tableName
+	columns     [columnRoles]string          // quoted; "" if absent
+	definitions [columnRoles]processedColumn // zero if absent
+	all         []processedColumn
+	tables      [][2]string // schema and name of the table and its child tables
+	constraints []processedConstraint
+	plain       bool   // see isPlain
+	shape       string // see processedShape
+	pooled      bool   // the connection goes through a pooler, which may not support prepared statements
 
 	insertOne string // takes the consumer and the fields of an EventID
+	selectOwn string // takes the same; returns whether this transaction wrote the event's row, or null if there is none
 	selectNew string // takes the consumer and arrays of tenants and events; returns the ordinals of new events, ascending
 }
 
 // processedDefinition is the result of processedDefinitionOf.
 type processedDefinition struct {
-	User    string
-	Backend uint32
-	Missing []string // privileges
-	Columns []processedColumn
-	Uniques []struct {
+	User        string
+	Backend     uint32
+	Plain       bool
+	Shape       string
+	Privileges  []string // which of SELECT and INSERT the user has
+	Policies    []string // which of them row-level security admits
+	Rules       []string // on INSERT; quoted
+	Tables      [][2]string
+	Constraints []processedConstraint
+	Columns     []processedColumn
+	Uniques     []struct {
 		Name, Drop string
 		Primary    bool
 		Columns    []string
@@ -40,20 +51,61 @@ type processedDefinition struct {
 
 type processedColumn struct {
 	Name     string
-	Type     string // without a length, because a cast to varchar(5) would truncate silently
-	Category string // as pg_type.typcategory
-	Required bool   // not null, and without a default
+	Type     string   // without a length, because a cast to varchar(5) would truncate silently
+	Category string   // as pg_type.typcategory
+	Required bool     // not null, and without a default
+	Declared string   // the type as in CREATE TABLE
+	Domain   string   // the unqualified name of that type, if it is a domain
+	Modifier int      // as pg_attribute.atttypmod
+	Labels   []string // of an enum
+	Sequence string   // quoted; of a serial or identity column
 }
 
+// processedTree defines tree as the table $1 and its child tables.
+const processedTree = `
+WITH RECURSIVE tree(id) AS (SELECT to_regclass($1::text)::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)`
+
+// isPlain is true if only a row with the same identity can keep an INSERT from adding a row to table c: it has one unique
+// index, no BEFORE INSERT trigger, and no child tables other than partitions.
+const isPlain = `((SELECT count(*) FROM pg_index i JOIN tree ON indrelid = id
+      WHERE (indisunique OR indisexclusion) AND NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = i.indexrelid)) = 1
+    AND NOT EXISTS (SELECT FROM pg_trigger JOIN tree ON tgrelid = id WHERE tgtype & 7 = 7 AND tgenabled <> 'D')
+    AND (c.relkind = 'p' OR (SELECT count(*) FROM tree) = 1))`
+
+// processedShape changes with everything that decides what an INSERT without effect on a plain table c means.
+const processedShape = `concat(` + isPlain + `,
+    ARRAY(SELECT (atttypid, atttypmod) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
+    ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = c.oid AND indisunique ORDER BY 1))`
+
+const processedShapeOf = processedTree + " SELECT " + processedShape + " FROM pg_class c WHERE c.oid = to_regclass($1::text)"
+
 // processedDefinitionOf is one statement without errors for a missing table, because it may run in the user's transaction.
-const processedDefinitionOf = `
+const processedDefinitionOf = processedTree + `
 SELECT json_build_object('user', quote_ident(current_user), 'backend', pg_backend_pid(),
-  'missing', ARRAY(SELECT p FROM unnest($2::text[]) p WHERE NOT has_any_column_privilege(c.oid, p)),
+  'plain', ` + isPlain + `, 'shape', ` + processedShape + `,
+  'privileges', ARRAY(SELECT p FROM unnest('{SELECT,INSERT}'::text[]) p WHERE has_any_column_privilege(c.oid, p)),
+  'policies', ARRAY(SELECT p FROM (VALUES ('SELECT', 'r'), ('INSERT', 'a')) v(p, cmd) WHERE NOT row_security_active(c.oid) OR EXISTS (
+    SELECT FROM pg_policy, unnest(polroles) r WHERE polrelid = c.oid AND polpermissive AND polcmd::text IN ('*', cmd)
+      AND CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)),
+  'rules', ARRAY(SELECT quote_ident(rulename) FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '3'),
+  'tables', ARRAY(SELECT json_build_array(nspname, relname)
+    FROM tree JOIN pg_class x ON x.oid = id JOIN pg_namespace n ON n.oid = x.relnamespace),
+  'constraints', ARRAY(
+    SELECT json_build_object('schema', nspname, 'table', x.relname, 'name', k.name,
+      'columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = id AND attnum = ANY (k.columns)))
+    FROM tree JOIN pg_class x ON x.oid = id JOIN pg_namespace n ON n.oid = x.relnamespace, LATERAL (
+      SELECT conname, conkey FROM pg_constraint WHERE conrelid = id AND contype IN ('c', 'f')
+      UNION ALL SELECT relname, (indkey::int2[])[0:indnkeyatts - 1] FROM pg_index JOIN pg_class y ON y.oid = indexrelid
+      WHERE indrelid = id AND (indisunique OR indisexclusion)) k(name, columns)),
   'columns', ARRAY(
-    SELECT json_build_object('name', a.attname, 'category', t.typcategory,
-      'type', format_type(CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END, -1),
+    SELECT json_build_object('name', a.attname, 'category', t.typcategory, 'type', format_type(b.type, -1), 'modifier', b.modifier,
+      'declared', format_type(a.atttypid, a.atttypmod), 'domain', CASE t.typtype WHEN 'd' THEN t.typname END,
+      'labels', ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = b.type), 'sequence', pg_get_serial_sequence($1::text, a.attname),
       'required', a.attnotnull AND NOT a.atthasdef AND a.attidentity = '' AND t.typdefault IS NULL)
-    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid, LATERAL (
+      WITH RECURSIVE base(type, modifier, depth) AS (SELECT a.atttypid, a.atttypmod, 0 UNION ALL
+        SELECT d.typbasetype, d.typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
+      SELECT * FROM base ORDER BY depth DESC LIMIT 1) b
     WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
   'uniques', ARRAY(
     SELECT json_build_object('name', x.relname, 'primary', i.indisprimary,
@@ -70,7 +122,7 @@ var errNoProcessedTable = errors.New("the table of processed events does not exi
 // describe reads and validates the table's definition. A mismatch is a permanent error that includes the SQL to fix it.
 func (p *processedTable) describe(ctx context.Context, q catalogReader, privileges []string) (*processedLayout, error) {
 	var text string
-	err := q.QueryRow(ctx, processedDefinitionOf, pgx.QueryExecModeExec, p.table().quoted(), privileges).Scan(&text)
+	err := q.QueryRow(ctx, processedDefinitionOf, pgx.QueryExecModeExec, p.table().quoted()).Scan(&text)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, errNoProcessedTable
 	}
@@ -82,12 +134,11 @@ func (p *processedTable) describe(ctx context.Context, q catalogReader, privileg
 		return nil, err
 	}
 	var m mismatches
-	l := &processedLayout{name: p.table(), otherIndexes: map[string]bool{}}
+	l := &processedLayout{name: p.table(), all: def.Columns, tables: def.Tables, constraints: def.Constraints,
+		plain: def.Plain, shape: def.Shape}
 	p.checkColumns(&def, l, &m)
 	p.checkIndexes(&def, l, &m)
-	if missing := strings.Join(def.Missing, ", "); missing != "" {
-		m.add(fmt.Sprintf("user %s lacks %s", def.User, missing), "GRANT %s ON %s TO %s", missing, l.name.quoted(), def.User)
-	}
+	l.checkAccess(&def, privileges, &m)
 	if len(m.problems) > 0 {
 		return nil, stream.Permanent(fmt.Errorf("table %s cannot store processed events: %s. Select another table or other columns "+
 			"with postgres.ProcessedEvents, or run:\n%s;", l.name, strings.Join(m.problems, "; "), strings.Join(m.fixes, ";\n")))
@@ -97,10 +148,29 @@ func (p *processedTable) describe(ctx context.Context, q catalogReader, privileg
 		conn = tx.Conn()
 	}
 	l.pooled = conn == nil || conn.PgConn().PID() != def.Backend // a pooler announces a process ID of its own
-	l.insertOne = l.insert(1, "(VALUES ($1::text, $2::text, $3::text, $4::text, $5::bigint)) AS r(consumer, c0, c1, c2, c3)") +
-		" ON CONFLICT DO NOTHING"
+	l.buildInserts(p.key())
 	l.selectNew = l.newOrdinals()
 	return l, nil
+}
+
+// checkAccess requires the privileges, policies that admit their commands, and no rule that rewrites the INSERT.
+func (l *processedLayout) checkAccess(def *processedDefinition, privileges []string, m *mismatches) {
+	table := l.name.quoted()
+	for _, c := range []struct{ command, clause string }{{"SELECT", "USING"}, {"INSERT", "WITH CHECK"}} {
+		if l.plain && !slices.Contains(privileges, c.command) { // see buildInserts
+			continue
+		}
+		if !slices.Contains(def.Privileges, c.command) {
+			m.add(fmt.Sprintf("user %s lacks %s", def.User, c.command), "GRANT %s ON %s TO %s", c.command, table, def.User)
+		}
+		if !slices.Contains(def.Policies, c.command) {
+			m.add(fmt.Sprintf("it has row-level security, but no %s policy for user %s", c.command, def.User),
+				"CREATE POLICY weir_%s ON %s FOR %s TO %s %s (true)", strings.ToLower(c.command), table, c.command, def.User, c.clause)
+		}
+	}
+	for _, rule := range def.Rules {
+		m.add("rule "+rule+" rewrites INSERT, which only a trigger may do", "DROP RULE %s ON %s", rule, table)
+	}
 }
 
 // mismatches collects the problems of a table, each with the statement that fixes it.
@@ -143,7 +213,7 @@ func (p *processedTable) checkColumns(def *processedDefinition, l *processedLayo
 			m.add(fmt.Sprintf("column %s has type %s", name, def.Columns[i].Type),
 				"ALTER TABLE %s ALTER COLUMN %s TYPE %s USING %[2]s::text::%[3]s", table, quoted(name), want)
 		default:
-			l.columns[role], l.types[role] = quoted(name), def.Columns[i].Type
+			l.columns[role], l.definitions[role] = quoted(name), def.Columns[i]
 		}
 	}
 	for _, c := range def.Columns {
@@ -169,7 +239,7 @@ func (p *processedTable) checkIndexes(def *processedDefinition, l *processedLayo
 	for _, u := range def.Uniques {
 		switch {
 		case slices.ContainsFunc(u.Columns, func(c string) bool { return !slices.Contains(key, c) }):
-			l.otherIndexes[u.Name] = true
+			// It does not identify events; see fault.
 		case len(u.Columns) == len(key):
 			found = true
 		default:
@@ -185,9 +255,9 @@ func (p *processedTable) checkIndexes(def *processedDefinition, l *processedLayo
 // value returns the expression for a role's column. The consumer is a parameter, and the others are columns c0 to c3 of r.
 func (l *processedLayout) value(role, consumerParam int) string {
 	if role == consumerColumn {
-		return fmt.Sprintf("$%d::text::%s", consumerParam, l.types[role])
+		return fmt.Sprintf("$%d::text::%s", consumerParam, l.definitions[role].Type)
 	}
-	return fmt.Sprintf("r.c%d::%s", role-1, l.types[role])
+	return fmt.Sprintf("r.c%d::%s", role-1, l.definitions[role].Type)
 }
 
 // insert returns a statement that stores the rows of from; see value.
@@ -204,17 +274,13 @@ func (l *processedLayout) insert(consumerParam int, from string) string {
 // newOrdinals returns the selectNew query. The server compares the IDs, because a type such as uuid has several
 // spellings of one value.
 func (l *processedLayout) newOrdinals() string {
-	var matches, groups []string
+	var groups []string
 	for role, column := range l.columns[:eventColumn+1] {
-		if column == "" {
-			continue
-		}
-		matches = append(matches, "p."+column+" = "+l.value(role, 1))
-		if role != consumerColumn {
+		if column != "" && role != consumerColumn {
 			groups = append(groups, l.value(role, 1))
 		}
 	}
 	return fmt.Sprintf(`SELECT ARRAY(SELECT min(r.n) FROM unnest($2::text[], $3::text[]) WITH ORDINALITY AS r(c0, c1, n)
 		WHERE $1::text IS NOT NULL AND NOT EXISTS (SELECT FROM %s AS p WHERE %s) GROUP BY %s ORDER BY 1)`,
-		l.name.quoted(), strings.Join(matches, " AND "), strings.Join(groups, ", "))
+		l.name.quoted(), l.matches(), strings.Join(groups, ", "))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/stream"
@@ -53,8 +52,14 @@ func (d deduplicator[K, V]) check(ctx context.Context) error {
 	if err := d.db.processed.addConsumer(d.consumer); err != nil {
 		return err
 	}
-	_, err := d.db.processed.prepare(ctx, d.db, "SELECT", "INSERT")
-	return err
+	l, err := d.db.processed.prepare(ctx, d.db, "SELECT", "INSERT")
+	if err != nil {
+		return err
+	}
+	if err := l.checkConsumer(d.consumer); err != nil {
+		return stream.Permanent(err)
+	}
+	return nil
 }
 
 // newEvents holds the events that a statement must record as processed.
@@ -73,7 +78,7 @@ func (d deduplicator[K, V]) filter(ctx context.Context, conn *pgx.Conn, records 
 	if err != nil {
 		return nil, newEvents{}, err
 	}
-	l, err := d.db.processed.layoutFor(ctx, d.db, conn, d.consumer)
+	l, err := d.db.processed.layoutForEvents(ctx, d.db, conn, d.consumer, ids...)
 	if err != nil {
 		return nil, newEvents{}, err
 	}
@@ -141,15 +146,16 @@ func (d deduplicator[K, V]) mark(s *statement, types *pgtype.Map, events newEven
 	return nil
 }
 
-// isDuplicate reports whether a write failed because another transaction concurrently processed an event. A retry will
-// skip that event. It also discards the cached layout, because any failure may mean that the table was changed.
-func (d deduplicator[K, V]) isDuplicate(err error) bool {
-	if d.event == nil || err == nil {
-		return false
+// fault returns a transient error if a write failed in the table of processed events and no record is to blame, and otherwise
+// nil. It also discards the cached layout, because any failure may mean that the table was changed.
+func (d deduplicator[K, V]) fault(err error) error {
+	l := d.db.processed.latest.Load()
+	if d.event == nil || err == nil || l == nil {
+		return nil
 	}
-	l := d.db.processed.cached.Swap(nil)
-	name := d.db.processed.table()
-	var pgErr *pgconn.PgError
-	return errors.As(err, &pgErr) && pgErr.Code == "23505" && pgErr.TableName == name[len(name)-1] &&
-		(l == nil || !l.otherIndexes[pgErr.ConstraintName])
+	d.db.processed.invalidate()
+	return l.fault(err)
 }
+
+// isDuplicate reports whether a write must be retried without blaming its records; see fault.
+func (d deduplicator[K, V]) isDuplicate(err error) bool { return d.fault(err) != nil }

@@ -22,6 +22,7 @@ type processedTable struct {
 	name    tableName // nil for the default; constant
 	columns EventColumns
 	cached  atomic.Pointer[processedLayout]
+	latest  atomic.Pointer[processedLayout] // like cached, but never cleared; explains errors
 
 	mu        sync.Mutex
 	needed    bool     // Batch sinks must check the table; guarded by mu
@@ -136,10 +137,12 @@ func (p *processedTable) prepare(ctx context.Context, db *DB, privileges ...stri
 		return nil, err
 	}
 	err = db.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		l, err = p.describe(ctx, conn.Conn(), privileges)
-		return err
+		if l, err = p.describe(ctx, conn.Conn(), privileges); err != nil {
+			return err
+		}
+		return l.checkSequences(ctx, conn.Conn())
 	})
-	p.cached.Store(l)
+	p.store(l)
 	return l, err
 }
 
@@ -164,8 +167,22 @@ func (p *processedTable) layoutFor(ctx context.Context, db *DB, q catalogReader,
 		p.needed = true
 		p.mu.Unlock()
 	}
-	p.cached.Store(l)
+	p.store(l)
 	return l, err
+}
+
+// layoutForEvents is like layoutFor, and also checks that the table can store the events.
+func (p *processedTable) layoutForEvents(ctx context.Context, db *DB, q catalogReader, consumer string, ids ...EventID) (
+	*processedLayout, error) {
+	l, err := p.layoutFor(ctx, db, q, consumer)
+	if err != nil || l.checkValues(consumer, ids) == nil {
+		return l, err
+	}
+	p.invalidate() // a column may have been widened
+	if l, err = p.layoutFor(ctx, db, q, consumer); err != nil {
+		return nil, err
+	}
+	return l, l.checkValues(consumer, ids)
 }
 
 // prepareSeparately runs prepare on a new connection. The caller's transaction may roll back, and callers may hold all of
@@ -181,6 +198,14 @@ func (p *processedTable) prepareSeparately(ctx context.Context, db *DB) (*proces
 	separate := New(pool)
 	separate.noDDL = db.noDDL
 	return p.prepare(ctx, separate, "INSERT")
+}
+
+// store caches a layout, which is nil after a failure.
+func (p *processedTable) store(l *processedLayout) {
+	if l != nil {
+		p.latest.Store(l)
+	}
+	p.cached.Store(l)
 }
 
 // invalidate makes the next use read the table's definition again.
