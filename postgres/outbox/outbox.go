@@ -10,6 +10,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"uuid"
@@ -30,6 +31,15 @@ type Event struct {
 	Payload                        []byte // record value; nil publishes a tombstone, whereas []byte{} publishes an empty value
 	Headers                        stream.Headers
 	Correlation, Causation         string // optional correlation and causation IDs
+}
+
+// describe names the event in errors, such as "paid of order 7". Type and Aggregate are optional.
+func (e *Event) describe() string {
+	subject := cmp.Or(e.Aggregate, "aggregate") + " " + cmp.Or(e.AggregateID, "without an ID")
+	if e.Type == "" {
+		return subject
+	}
+	return e.Type + " of " + subject
 }
 
 // Headers that [Relay] adds to each record, after the event's own. A header is omitted if its Event field is empty.
@@ -80,11 +90,13 @@ CREATE TABLE IF NOT EXISTS weir_relays (
 //
 // The events of one aggregate (a business entity, such as an order) are published in order if each writer locks the aggregate
 // until it commits, for example by updating its row.
+//
+// The database user needs INSERT on weir_outbox and SELECT on weir_relays.
 func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	var b pgx.Batch
 	for _, e := range events {
 		if e.Topic == "" || e.AggregateID == "" {
-			return fmt.Errorf("outbox event %s (aggregate %s, ID %q) must have both Topic and AggregateID set", e.Type, e.Aggregate, e.AggregateID)
+			return fmt.Errorf("outbox event (%s) must have both Topic and AggregateID set", e.describe())
 		}
 		if e.ID == uuid.Nil() {
 			e.ID = uuid.NewV7()

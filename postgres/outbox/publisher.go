@@ -164,8 +164,7 @@ func (r *publishError) Error() string {
 	case errors.Is(r.err, kerr.MessageTooLarge):
 		remedy = "; check the topic's max.message.bytes, the client's batch and request size limits, and the DescribeConfigs ACL"
 	}
-	return fmt.Sprintf("event %s (%s of %s %s) cannot be written to topic %s: %v%s",
-		r.event.ID, r.event.Type, r.event.Aggregate, r.event.AggregateID, r.event.Topic, r.err, remedy)
+	return fmt.Sprintf("event %s (%s) cannot be written to topic %s: %v%s", r.event.ID, r.event.describe(), r.event.Topic, r.err, remedy)
 }
 
 func (r *publishError) Unwrap() error { return r.err }

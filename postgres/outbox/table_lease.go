@@ -105,7 +105,7 @@ func (t *table) release(ctx context.Context) {
 	defer conn.Release()
 	statements := []statement{beginWrite}
 	if t.number <= t.published && len(t.seqs) > 0 { // spares a successor with another ID from looking into this relay's progress
-		statements = append(statements, deleteEvents(t.relay, t.number, t.seqs), forgetBatch(t.relay, t.number))
+		statements = append(statements, deleteBatch(t.relay, t.number, t.seqs)...)
 	}
 	_, _ = transact(ctx, conn.Conn(), append(statements,
 		query("UPDATE weir_relays SET asleep = false, seen_at = '-infinity' WHERE owner = $1", t.owner))...)

@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 	"uuid"
 
@@ -95,7 +96,7 @@ func (t *table) open(ctx context.Context, relay string) (err error) {
 		}
 	}
 	t.pooled = backend != t.conn.Conn().PgConn().PID() // a pooler announces a process ID of its own
-	return nil
+	return t.checkAccess(ctx)
 }
 
 // listen subscribes the active relay to the writers' notifications. Behind a pooler, they would go to other clients.
@@ -147,7 +148,7 @@ func (t *table) next(ctx context.Context, published int64) (batch, error) {
 func (t *table) advance(ctx context.Context) error {
 	statements := []statement{beginWrite, t.renewOthers()}
 	if len(t.seqs) > 0 {
-		statements = append(statements, deleteEvents(t.relay, t.number, t.seqs))
+		statements = append(statements, deleteBatch(t.relay, t.number, t.seqs)...)
 	}
 	chosen, err := t.run(ctx, append(statements, query(`UPDATE weir_relays r
 		SET number = CASE WHEN b.seqs IS NULL THEN r.number ELSE $5 END, seqs = coalesce(b.seqs, '{}'),
@@ -156,37 +157,58 @@ func (t *table) advance(ctx context.Context) error {
 			SELECT seq, sum(size) OVER (ORDER BY seq) - size AS before FROM (
 				SELECT seq, coalesce(octet_length(payload), 0) AS size FROM weir_outbox ORDER BY seq LIMIT $6) f) f
 			WHERE before < $7) b
-		WHERE r.name = $1 AND r.epoch = $2 AND r.number = $3 AND NOT EXISTS (SELECT FROM weir_relays WHERE owner NOT IN ('', $4))
+		WHERE r.name = $1 AND r.epoch = $2 AND r.number = $3 AND r.seqs = '{}'
+			AND NOT EXISTS (SELECT FROM weir_relays WHERE owner NOT IN ('', $4))
 		RETURNING r.number, r.seqs`,
 		t.relay, t.epoch, t.number, t.owner, max(t.number, t.published)+1, int64(t.size), int64(maxBytes), !t.pooled))...)
 	if err != nil {
 		return err
 	}
 	if len(chosen.Rows) == 0 {
-		return errFenced
+		return t.refusal(ctx)
 	}
 	t.state.confirm(active)
 	return chosen.scan(0, &t.number, &t.seqs)
+}
+
+// refusal determines why advance could not choose a batch.
+func (t *table) refusal(ctx context.Context) error {
+	kept, err := t.run(ctx, query("SELECT 1 FROM weir_relays WHERE name = $1 AND epoch = $2 AND number = $3 AND seqs <> '{}'",
+		t.relay, t.epoch, t.number))
+	switch {
+	case err != nil:
+		return err
+	case len(kept.Rows) > 0:
+		return t.undeletedError(ctx, t.relay, t.number)
+	}
+	return errFenced
 }
 
 // inBatch matches the events whose sequence numbers are in $1. The subquery hides the array from the planner, which would
 // otherwise estimate the selectivity of each element.
 const inBatch = "seq = ANY((SELECT $1)::bigint[])"
 
-// deleteEvents deletes the events of a published batch. It does nothing if the database does not know the batch: after a
-// failover to a lagging replica, the same sequence numbers may belong to other events.
-func deleteEvents(relay string, number int64, seqs []int64) statement {
-	return query("DELETE FROM weir_outbox WHERE "+inBatch+" AND EXISTS (SELECT FROM weir_relays WHERE name = $2 AND number = $3)",
-		seqs, relay, number)
-}
-
-// forgetBatch records that the events of a batch were deleted.
-func forgetBatch(relay string, number int64) statement {
-	return query("UPDATE weir_relays SET seqs = '{}' WHERE name = $1 AND number = $2", relay, number)
+// deleteBatch returns the statements that delete the events of a published batch, whose seqs ascend. They do nothing if the
+// database does not know the batch: after a failover to a lagging replica, the same sequence numbers may belong to other events.
+//
+// The batch stays in weir_relays unless its events are gone, because a later batch would otherwise include them again. The
+// test with min is a shortcut that usually avoids a second lookup of each event.
+func deleteBatch(relay string, number int64, seqs []int64) []statement {
+	return []statement{
+		query("DELETE FROM weir_outbox WHERE "+inBatch+" AND EXISTS (SELECT FROM weir_relays WHERE name = $2 AND number = $3)",
+			seqs, relay, number),
+		query(`UPDATE weir_relays SET seqs = '{}' WHERE name = $2 AND number = $3 AND `+seesAllEvents+`
+			AND (coalesce((SELECT min(seq) FROM weir_outbox WHERE seq >= $4) > $5, true)
+				OR (SELECT count(*) FROM weir_outbox WHERE `+inBatch+`) = 0)`, seqs, relay, number, seqs[0], seqs[len(seqs)-1]),
+	}
 }
 
 func (t *table) discard(ctx context.Context, b inheritedBatch) error {
-	_, err := t.run(ctx, beginWrite, t.renewOthers(), deleteEvents(b.from.name, b.number, b.seqs), forgetBatch(b.from.name, b.number))
+	kept, err := t.run(ctx, slices.Concat([]statement{beginWrite, t.renewOthers()}, deleteBatch(b.from.name, b.number, b.seqs),
+		[]statement{query("SELECT 1 FROM weir_relays WHERE name = $1 AND number = $2 AND seqs <> '{}'", b.from.name, b.number)})...)
+	if err == nil && len(kept.Rows) > 0 {
+		return t.undeletedError(ctx, b.from.name, b.number)
+	}
 	return err
 }
 
@@ -207,7 +229,7 @@ func (t *table) wait(ctx context.Context) error {
 			_, err = t.conn.Conn().WaitForNotification(short)
 		}
 		if short.Err() != nil {
-			return ctx.Err()
+			return t.checkAccess(ctx) // a new policy can make the table look empty
 		}
 		if err != nil {
 			return err
@@ -215,8 +237,20 @@ func (t *table) wait(ctx context.Context) error {
 	}
 }
 
-// read returns the events of a batch without locking rows.
+// read returns the events of a batch without locking rows. It omits those that were deleted, but fails if they may only be
+// hidden: they would later be deleted without having been published.
 func (t *table) read(ctx context.Context, seqs []int64) ([]storedEvent, error) {
+	events, err := t.readVisible(ctx, seqs)
+	if err != nil || len(events) == len(seqs) {
+		return events, err
+	}
+	if err := t.checkAccess(ctx); err != nil {
+		return nil, err
+	}
+	return t.readVisible(ctx, seqs) // the policy may have been corrected just before the check
+}
+
+func (t *table) readVisible(ctx context.Context, seqs []int64) ([]storedEvent, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	rows, err := queryRows(ctx, t.conn.Conn(), query(`SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload,
