@@ -42,7 +42,7 @@ func TestOnceReportsSequenceThatIsBehind(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, viewsTable, serialInbox, "INSERT INTO inbox SELECT g, 'other', g FROM generate_series(1, 99) g")
 	db := inboxDB(pool)
 	err := try(onceByKey(db, "c"), record{Key: "a"})
-	require.ErrorContains(t, err, "inbox_pkey")
+	require.ErrorContains(t, err, "SELECT setval")
 	require.False(t, isPermanent(err))
 	_, err = once(t.Context(), db, "c", EventID{Event: "a"})
 	require.ErrorContains(t, err, "SELECT setval")

@@ -156,6 +156,3 @@ func (d deduplicator[K, V]) fault(err error) error {
 	d.db.processed.invalidate()
 	return l.fault(err)
 }
-
-// isDuplicate reports whether a write must be retried without blaming its records; see fault.
-func (d deduplicator[K, V]) isDuplicate(err error) bool { return d.fault(err) != nil }

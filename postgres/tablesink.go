@@ -105,11 +105,11 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 		if err == nil {
 			err = send(s)
 		}
-		switch {
+		switch fault := t.dedup.fault(err); {
 		case err == nil:
 			return nil
-		case t.dedup.isDuplicate(err):
-			return fmt.Errorf("a concurrent transaction already recorded the same event ID: %v", err)
+		case fault != nil:
+			return fault
 		case errors.Is(err, stream.ErrFenced) || hasCode(err, lockNotAvailable) || hasCode(err, readOnlyTransaction):
 			return err
 		case conn.IsClosed():

@@ -76,7 +76,7 @@ func TestRelayReportsMissingAccessWithFix(t *testing.T) {
 		"privileges":  {"SELECT", "lacks DELETE on weir_outbox"},
 		"delete":      {rowSecurity + seeAll, "no DELETE policy"},
 		"select":      {rowSecurity, "no SELECT policy"},
-		"tenant":      {rowSecurity + "CREATE POLICY p ON weir_outbox USING (tenant = 'acme')", "no SELECT policy"},
+		"tenant":      {rowSecurity + deleteAll + "CREATE POLICY p ON weir_outbox USING (tenant = 'acme')", "no SELECT policy"},
 		"restrictive": {rowSecurity + seeAll + deleteAll + "CREATE POLICY p ON weir_outbox AS RESTRICTIVE USING (false)", "restrictive"},
 		"relays":      {relayGrants + "ALTER TABLE weir_relays ENABLE ROW LEVEL SECURITY", "no UPDATE policy"},
 	} {
