@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/acl"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
+	"github.com/weirstream/weir/internal/test/testcerts"
 	"github.com/weirstream/weir/internal/test/tier"
 )
 
@@ -222,9 +224,35 @@ func TestDoctorAttributesConnectionErrors(t *testing.T) {
 		require.Equal(t, 1, r.exit)
 		require.NotContains(t, r.text, "wrong-password")
 	}
-	require.Equal(t, describe.OK, runDoctor(t, job, mutual, "--tls", "--tls-ca", ca, "--tls-cert", pem, "--tls-key", pem).Status)
-	r := runDoctor(t, job, sasl, strings.Fields(login+"right-password")...)
+	r := runDoctor(t, job, mutual, "--tls", "--tls-ca", ca, "--tls-cert", pem, "--tls-key", pem)
+	require.Equal(t, describe.OK, r.Status)
+	require.Equal(t, "enabled", r.check(describe.CheckTLS).Summary)
+	r = runDoctor(t, job, sasl, strings.Fields(login+"right-password")...)
+	require.Equal(t, "disabled", r.check(describe.CheckTLS).Summary)
 	r.requireFinding(describe.CheckAuthentication, describe.Warning, "unencrypted")
+}
+
+func TestDoctorReadsTheFilesOfTheQueryPort(t *testing.T) {
+	job := wordsJob(t)
+	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "lines", "counts")).ListenAddrs()
+	ca := testcerts.NewCA(t, "ca")
+	cert := ca.Issue(t, "a", x509.ExtKeyUsageServerAuth)
+	doctor := func(args ...string) doctorRun {
+		return runDoctor(t, job, addrs, append(args, "--queries", "127.0.0.1:28620")...)
+	}
+	doctor("--queries-token-file", "nope").requireFinding(describe.CheckSettings, describe.Error, "queries-token-file: open nope")
+	doctor("--queries-tls-cert", cert.CertFile, "--queries-tls-key", ca.KeyFile).
+		requireFinding(describe.CheckSettings, describe.Error, "does not match")
+	doctor("--queries-tls-cert", cert.CertFile, "--queries-tls-key", cert.KeyFile, "--queries-client-ca", ca.CertFile).
+		requireFinding(describe.CheckSettings, describe.Warning, "clientAuth")
+}
+
+func TestDoctorOffersToRecreateAChangelogWithTheWrongPartitionCount(t *testing.T) {
+	job := joinJob(t)
+	addrs := kafkatest.Fake(t, kfake.SeedTopics(2, "orders", "customers", "joined")).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "shop-customers-changelog", 3, map[string]string{"cleanup.policy": "compact"})
+	runDoctor(t, job, addrs).requireFinding(describe.CheckPartitioning, describe.Error,
+		"delete it and run: kafka-topics.sh --bootstrap-server $BROKERS --create --topic shop-customers-changelog --partitions 2")
 }
 
 func TestDoctorReportsUnreachableAdvertisedAddress(t *testing.T) {

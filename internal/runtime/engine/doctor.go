@@ -29,6 +29,7 @@ type doctor struct {
 	timeout time.Duration // of each check
 
 	// Set by connect.
+	tls         tlsRecorder
 	brokerCount int
 	reachable   kadm.BrokerDetails // the brokers that responded
 }
@@ -41,6 +42,7 @@ func (e *Engine) Diagnose(ctx context.Context, report *describe.Diagnosis, timeo
 			e.client.Close()
 		}
 	}()
+	d.checkQueryCredentials()
 	if !d.connect(ctx) {
 		return
 	}
@@ -57,6 +59,16 @@ func unfinished(err error) describe.Finding {
 	return describe.Finding{
 		Severity: describe.Unchecked, Problem: "the check could not finish: " + err.Error(),
 		Fix: "fix the other problems first; if the brokers are slow, raise --timeout",
+	}
+}
+
+// checkQueryCredentials adds problems with the certificates and tokens of the query port to the settings check.
+func (d *doctor) checkQueryCredentials() {
+	warning, err := d.queries.LoadCredentials()
+	if err != nil {
+		d.report.RejectSettings(err)
+	} else if warning != "" {
+		d.report.Begin(describe.CheckSettings).Add(describe.FindingOf(describe.Warning, warning, "correct the setting"))
 	}
 }
 

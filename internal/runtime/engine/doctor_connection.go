@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,7 +28,7 @@ import (
 // connect makes the connection, TLS and authentication checks, and reports whether a broker is usable.
 func (d *doctor) connect(ctx context.Context) bool {
 	var dials dialRecorder
-	cl, err := kgo.NewClient(append(d.clientOptions(), kgo.WithHooks(&dials))...)
+	cl, err := kgo.NewClient(append(d.clientOptions(), kgo.WithHooks(&dials, &d.tls))...)
 	if err != nil {
 		d.report.RejectSettings(fmt.Errorf("cannot create a Kafka client: %w", err))
 		return false
@@ -89,9 +91,19 @@ func isUnreachable(err error) bool {
 	return errors.As(err, &op) && (op.Op == "dial" || op.Timeout()) || errors.Is(err, context.DeadlineExceeded)
 }
 
-func (d *doctor) tlsConfig() *tls.Config {
+// A tlsRecorder notes whether connections use TLS. The client's options do not tell, because a kgo.Dialer can provide TLS.
+type tlsRecorder struct{ seen atomic.Bool }
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (r *tlsRecorder) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+	if _, ok := conn.(interface{ ConnectionState() tls.ConnectionState }); ok && err == nil {
+		r.seen.Store(true)
+	}
+}
+
+func (d *doctor) usesTLS() bool {
 	config, _ := d.client.OptValue(kgo.DialTLSConfig).(*tls.Config)
-	return config
+	return config != nil || d.tls.seen.Load()
 }
 
 func (d *doctor) mechanisms() []sasl.Mechanism {
@@ -101,7 +113,7 @@ func (d *doctor) mechanisms() []sasl.Mechanism {
 
 func (d *doctor) passTLS() {
 	c := d.report.Begin(describe.CheckTLS)
-	if c.Summary = "enabled"; d.tlsConfig() == nil {
+	if c.Summary = "enabled"; !d.usesTLS() {
 		c.Summary = "disabled"
 	}
 }
@@ -112,7 +124,7 @@ func (d *doctor) passAuthentication() {
 		return
 	}
 	name := d.mechanisms()[0].Name()
-	if c.Summary = "SASL " + name; d.tlsConfig() == nil && !strings.HasPrefix(name, "SCRAM") {
+	if c.Summary = "SASL " + name; !d.usesTLS() && !strings.HasPrefix(name, "SCRAM") {
 		c.Add(describe.Finding{
 			Severity: describe.Warning, Problem: "SASL " + name + " sends the credentials unencrypted, because TLS is disabled",
 			Fix: "enable TLS, or use SCRAM",

@@ -40,6 +40,22 @@ func (s *Service) Handler() http.Handler {
 // Address returns the address to advertise to other instances, or "" if there is no query server. Call it after Start.
 func (s *Service) Address() string { return s.address }
 
+// LoadCredentials reads the certificates and tokens of the query port, if there is one. The warning, if not empty, describes
+// a problem that does not prevent startup.
+func (s *Service) LoadCredentials() (warning string, err error) {
+	if s.cfg.Address == nil {
+		return "", nil
+	}
+	if err := s.credentials.Load(); err != nil {
+		return "", fmt.Errorf("cannot secure the query port: %w", err)
+	}
+	if s.credentials.CannotAuthenticateToPeers() {
+		warning = "queries-tls-cert does not allow client authentication, so queries forwarded to other instances fail where " +
+			"queries-client-ca is enforced; use a certificate with the extended key usages serverAuth and clientAuth, or set queries-token"
+	}
+	return warning, nil
+}
+
 // Start attaches the instance's resources and, if Config.Address is set, serves HTTP clients and other instances until
 // stop is called. It must be called once, before Publish.
 func (s *Service) Start(res Resources) (stop func(), err error) {
@@ -48,8 +64,12 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	if s.cfg.Address == nil {
 		return s.router.Close, nil
 	}
-	if err := s.credentials.Load(); err != nil {
-		return nil, fmt.Errorf("cannot secure the query port: %w", err)
+	warning, err := s.LoadCredentials()
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		s.cfg.Log.Warn(warning)
 	}
 	listener, err := net.Listen("tcp", s.cfg.Address.Listen)
 	if err != nil {

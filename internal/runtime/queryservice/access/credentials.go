@@ -53,6 +53,18 @@ func (c *Credentials) Load() error {
 	return nil
 }
 
+// CannotAuthenticateToPeers reports whether instances can authenticate to each other only with their certificate, and its
+// extended key usage rules that out.
+func (c *Credentials) CannotAuthenticateToPeers() bool {
+	cert := c.cert.get()
+	if c.cfg.ClientCAFile == "" || c.cfg.HasToken() || cert == nil || cert.Leaf == nil {
+		return false
+	}
+	usages := cert.Leaf.ExtKeyUsage
+	isRestricted := len(usages)+len(cert.Leaf.UnknownExtKeyUsage) > 0
+	return isRestricted && !slices.Contains(usages, x509.ExtKeyUsageClientAuth) && !slices.Contains(usages, x509.ExtKeyUsageAny)
+}
+
 // source is a value that is either fixed or reloaded from a file.
 type source[T any] struct {
 	setting, file string // file is empty for a fixed value
