@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 )
 
 // commandACLs describes the ACLs that each command needs, by command path. A job reports its own missing ACLs.
@@ -52,18 +53,18 @@ func missingACLHint(cmd *cobra.Command, err error) string {
 	if len(resources) == 0 {
 		return ""
 	}
-	principal := "The client (User:ANONYMOUS, or the principal of its TLS certificate)"
-	if user := saslUser(cmd); user != "" {
-		principal = "User:" + user
-	}
 	return fmt.Sprintf("\n%s is missing an ACL on %s. %q needs: %s.\nAn administrator can grant ACLs with kafka-acls --add.\n",
-		principal, strings.Join(resources, " and on "), cmd.CommandPath(), cmp.Or(commandACLs[cmd.CommandPath()], "additional ACLs"))
+		principalOf(cmd), strings.Join(resources, " and on "), cmd.CommandPath(), cmp.Or(commandACLs[cmd.CommandPath()], "additional ACLs"))
 }
 
-// saslUser returns the SASL user name from the command's flags or the environment.
-func saslUser(cmd *cobra.Command) string {
-	if f := cmd.Flags().Lookup("sasl-user"); f != nil && f.Value.String() != "" {
-		return f.Value.String()
+// principalOf names the principal that the command's flags, environment and configuration file select.
+func principalOf(cmd *cobra.Command) string {
+	v, _, _ := cli.SettingsOf(cmd).Values() // invalid settings would have stopped the command before its first request
+	switch {
+	case v.Text("sasl-user") != "":
+		return "User:" + v.Text("sasl-user")
+	case v.Text("sasl") != "":
+		return "The principal of the client's SASL credentials"
 	}
-	return os.Getenv("WEIR_SASL_USER")
+	return "The client (User:ANONYMOUS, or the principal of its TLS certificate)"
 }

@@ -220,6 +220,9 @@ func statusCommand() *cobra.Command {
 application is running and every task is assigned, and 1 otherwise. It also warns about source partitions whose
 watermark is more than a day ahead of the wall clock; this does not affect the exit code.
 
+Brokers hide the offsets of topics that the user may not describe. status, lag and tasks name those topics in a warning,
+and in denied_topics with --json. To detect them for a stopped application, specify the JOB instead of the name.
+
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
 	}, cli.OneApp, (*cli.Connection).Open, nil, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
@@ -285,7 +288,11 @@ func viewCommand(
 			return err
 		}
 		defer a.Close()
-		app, err := inspect.Describe(cmd.Context(), a.Admin, a.App)
+		app, err := inspect.Describe(cmd.Context(), a.Admin, a.App, a.Topology)
+		if err == nil && len(app.DeniedTopics) > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: tasks, lag and watermarks are incomplete, because this user lacks the Describe ACL "+
+				"on these topics: %s\n", strings.Join(app.DeniedTopics, ", "))
+		}
 		if errors.Is(err, inspect.ErrUnknown) && a.Topology != nil && cmd.Name() == "topics" {
 			err = nil // the application has never run
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/watermark"
@@ -27,6 +28,8 @@ type App struct {
 	State   string   `json:"group_state"` // consumer group state: Stable, Empty, ...
 	Members []Member `json:"members"`
 	Inputs  []Input  `json:"inputs"`
+	// DeniedTopics lists the input topics that the client may not describe. They are missing from Inputs.
+	DeniedTopics []string `json:"denied_topics,omitempty"`
 }
 
 // Member is a consumer group member, which is one worker of an instance.
@@ -50,8 +53,8 @@ type Input struct {
 // ErrUnknown is returned for an application that has neither group members nor committed offsets.
 var ErrUnknown = errors.New("application not found: no consumer group with that name has committed offsets")
 
-// Describe fetches the status of the named application from the brokers.
-func Describe(ctx context.Context, admin *kadm.Client, name string) (*App, error) {
+// Describe fetches the status of the named application from the brokers. topology may be nil.
+func Describe(ctx context.Context, admin *kadm.Client, name string, topology *describe.Topology) (*App, error) {
 	group, err := Group(ctx, admin, name)
 	if err != nil {
 		return nil, err
@@ -74,7 +77,13 @@ func Describe(ctx context.Context, admin *kadm.Client, name string) (*App, error
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the offsets of app %s: %w", name, err)
 	}
+	if app.DeniedTopics, err = deniedTopics(ctx, admin, inputTopics(group, topology), offsets); err != nil {
+		return nil, err
+	}
 	if len(offsets) == 0 && len(app.Members) == 0 {
+		if len(app.DeniedTopics) > 0 {
+			return nil, fmt.Errorf("cannot read the offsets of %s: %w", strings.Join(app.DeniedTopics, ", "), kerr.TopicAuthorizationFailed)
+		}
 		return nil, ErrUnknown
 	}
 	return app, app.computeLag(ctx, admin, offsets.Offsets())
