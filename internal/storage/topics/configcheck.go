@@ -37,7 +37,7 @@ const (
 // check validates an existing internal topic, which an administrator may have created or altered. It logs warnings, and returns
 // an error if the topic cannot be used.
 func (k *Manager) check(ctx context.Context, w topicSpec, t *flow.Topic) error {
-	problems := w.partitionProblems(t.Partitions)
+	problems := k.partitionProblems(w, t.Partitions)
 	has, err := k.configsOf(ctx, w.name)
 	switch {
 	case err == nil:
@@ -78,11 +78,13 @@ func (k *Manager) warnOfUnknownConfigs(topic string, err error) {
 	}
 }
 
-func (w topicSpec) partitionProblems(has int32) []Problem {
+func (k *Manager) partitionProblems(w topicSpec, has int32) []Problem {
 	if has == w.partitions {
 		return nil
 	}
-	return []Problem{{Topic: w.name, Kind: Partitioning, Fix: "reset the application", Text: fmt.Sprintf(
+	fix := "reset the application, or if the topic was created in advance with the wrong count and is still empty, delete it and run: " +
+		w.createCommand(k.Replication, w.required(w.policy()))
+	return []Problem{{Topic: w.name, Kind: Partitioning, Fix: fix, Text: fmt.Sprintf(
 		"internal topic %s has %d partitions and needs %d to match its source topics: a source's partition count has changed, "+
 			"so keys no longer map to the partitions that hold their state", w.name, has, w.partitions)}}
 }

@@ -77,7 +77,7 @@ func (k *Manager) inspectTopic(ctx context.Context, w topicSpec, countIsKnown bo
 			Text: fmt.Sprintf("internal topic %s has %d partitions, and the next start increases it to %d", w.name, t.Partitions, w.partitions),
 			Fix:  "if the application lacks the Alter ACL, run: " + w.growCommand()})
 	default:
-		problems = w.partitionProblems(t.Partitions)
+		problems = k.partitionProblems(w, t.Partitions)
 	}
 	has, err := k.configsOf(ctx, w.name)
 	if cannotDescribe(err) {
