@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,14 +20,22 @@ const AppHelp = "APP is the application name, which is also its consumer group I
 const JobHelp = `JOB is a .job package from streamrun build, a job binary, or the directory or import path of a Go package:
 either a main package that calls stream.Main, or a package with a function Topology() *stream.Topology.`
 
-// IsJob reports whether target refers to a job (a path, a .job package or an existing file) rather than an application
-// name.
+// IsJob reports whether target refers to a job (a path, a .job package, an existing file or a directory with Go files)
+// rather than an application name.
 func IsJob(target string) bool {
-	if strings.HasSuffix(target, program.Extension) || strings.ContainsRune(target, filepath.Separator) || target == "." || target == ".." {
+	if isPath(target) {
 		return true
 	}
-	_, err := os.Stat(target)
-	return err == nil
+	if info, err := os.Stat(target); err != nil || !info.IsDir() {
+		return err == nil
+	}
+	entries, _ := os.ReadDir(target) // an unreadable directory cannot be built either
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return !e.IsDir() && filepath.Ext(e.Name()) == ".go" })
+}
+
+// isPath reports whether target is a job by its form alone.
+func isPath(target string) bool {
+	return strings.HasSuffix(target, program.Extension) || strings.ContainsRune(target, filepath.Separator) || target == "." || target == ".."
 }
 
 // OneApp validates the arguments of a command that takes one application name or job.

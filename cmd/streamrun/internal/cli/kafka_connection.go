@@ -94,7 +94,12 @@ func (c *Connection) Open(ctx context.Context, target string, args ...string) er
 		c.App = cmp.Or(v.Text("id"), target)
 		return nil
 	}
-	return c.describe(ctx, v, target, args)
+	err = c.describe(ctx, v, target, args)
+	if err != nil && !isPath(target) {
+		return Failed(fmt.Errorf("%w\n%s was taken for a job because it exists in the current directory; if it is the application's "+
+			"name, run the command from another directory", err, target))
+	}
+	return err
 }
 
 // OpenJob is like Open, but target must be a job, so Topology is always set.
