@@ -66,7 +66,7 @@ func TestACLErrorNamesTheUserOfTheConfigFile(t *testing.T) {
 	require.NoError(t, os.WriteFile(config, []byte("sasl: scram-sha-256\nsasl-user: eve\nsasl-password: secret\n"), 0o600))
 	t.Setenv("WEIR_CONFIG", config)
 	var out strings.Builder
-	require.Equal(t, cli.ExitFailed, run(t.Context(), []string{"reset", "orders", "--yes", "--brokers", c.ListenAddrs()[0]}, &out, &out))
+	require.Equal(t, cli.ExitFailed, run(t.Context(), []string{"status", "orders", "--brokers", c.ListenAddrs()[0]}, &out, &out))
 	require.Contains(t, out.String(), "User:eve is missing an ACL")
 }
 
