@@ -44,12 +44,8 @@ func (w *Worker) tooManyDirtyRows() bool {
 // commit commits the work of all running tasks and starts the next interval. Exactly-once depends on the order of its
 // steps.
 func (w *Worker) commit(ctx context.Context) error {
-	for _, t := range w.tasks.running {
-		for !t.MayCommit() {
-			if _, err := t.Step(stepRecords); err != nil {
-				return abortIfTransient(wrapTaskError(t, err))
-			}
-		}
+	if err := w.stepUntilCommittable(); err != nil {
+		return err
 	}
 	grants := make([]assignor.Grant, 0, len(w.tasks.running))
 	parts := make([]checkpoint.Participant, 0, len(w.tasks.running))
@@ -112,6 +108,18 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.pace.growInterval()
 	}
 	w.session.client.Hold(w.pace.bufferOutput)
+	return nil
+}
+
+// stepUntilCommittable lets each task finish work that a commit must not interrupt.
+func (w *Worker) stepUntilCommittable() error {
+	for _, t := range w.tasks.running {
+		for !t.MayCommit() {
+			if _, err := t.Step(stepRecords); err != nil {
+				return abortIfTransient(wrapTaskError(t, err))
+			}
+		}
+	}
 	return nil
 }
 
