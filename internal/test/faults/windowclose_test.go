@@ -54,8 +54,8 @@ func TestCrashBetweenClosing(t *testing.T) {
 			for nth := 1; nth <= 3; nth++ { // crash after nth-1 commits between steps
 				i := &instance{cfg: stream.Config{Brokers: addrs, Instance: "one", CommitInterval: time.Millisecond}, fs: fs, top: large}
 				left := runUntilCrash(t, i, crash{checkpoint.BetweenClosing, nth, unsynced}, seed)
-				if left == nil && nth == 3 {
-					break // all windows were already closed
+				if left == nil && nth > 1 {
+					break // the windows closed in fewer commits, because step sizes depend on the machine's speed
 				}
 				require.NotNil(t, left, "the crash point was not reached")
 				fs = left

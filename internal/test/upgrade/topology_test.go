@@ -177,6 +177,8 @@ func TestTopologyChanges(t *testing.T) {
 			}
 			log, err = run(t, addrs, next.topology(), dir)
 			require.NoError(t, err)
+			// The run on another directory may have purged the changelog beyond this directory's position.
+			log = strings.ReplaceAll(log, `level=WARN msg="local state is stale`, "")
 			require.NotContains(t, log, "level=WARN", "the warning was repeated")
 		})
 	}
