@@ -23,7 +23,7 @@ func (l *layout) classify(ctx context.Context, conn *pgx.Conn, err error) error 
 	case isPolicyViolation(e) && len(t.MissingPolicies) > 0 && t.MissingPolicies[0] != "DELETE":
 		return fmt.Errorf("%w; %w", detailed, t.missingPolicyError(t.MissingPolicies[0]))
 	case e.Code == notNullViolation && !t.Triggers && l.isDefaulted(e.ColumnName):
-		return fmt.Errorf("%w; the column's default is null: set another with ALTER TABLE %s ALTER COLUMN %s SET DEFAULT ...",
+		return fmt.Errorf("%w; the column's default is null: set another with ALTER TABLE %s ALTER COLUMN %s SET DEFAULT <value>",
 			detailed, t.name.quoted(), quoted(e.ColumnName))
 	case e.Code == notNullViolation && t.isSubjectOf(e) && l.isDefaulted(e.ColumnName) && t.column(e.ColumnName).Required:
 		return fmt.Errorf("%w; the row type has no field for the column, and no trigger filled it in; add the field, correct the "+
