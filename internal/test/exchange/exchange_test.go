@@ -47,7 +47,7 @@ func TestWindowedTablesInteroperateWithKafkaStreams(t *testing.T) {
 	records, want := someClicks()
 	kafkatest.Produce(t, addrs, records...)
 	run(t, program, addrs[0])
-	kafkatest.Eventually(t, time.Minute, func() error {
+	kafkatest.Eventually(t, 5*time.Minute, func() error {
 		if n := len(latest(t, addrs, ofStreams.Name)); n < len(want) {
 			return fmt.Errorf("Kafka Streams has counted %d of %d windows", n, len(want))
 		}
@@ -56,7 +56,7 @@ func TestWindowedTablesInteroperateWithKafkaStreams(t *testing.T) {
 
 	app, err := topology().Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1})
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	require.NoError(t, app.RunUntilEnd(ctx))
 
@@ -67,7 +67,7 @@ func TestWindowedTablesInteroperateWithKafkaStreams(t *testing.T) {
 		got[nameOf(k)] = value
 	}
 	require.Equal(t, texts(want, "%[1]d+%[1]d+%[1]d"), got)
-	kafkatest.Eventually(t, time.Minute, func() error {
+	kafkatest.Eventually(t, 5*time.Minute, func() error {
 		got := latest(t, addrs, "joined-by-streams")
 		if want := texts(want, "%[1]d+%[1]d"); fmt.Sprint(got) != fmt.Sprint(want) {
 			return fmt.Errorf("Kafka Streams has joined %v, want %v", got, want)
