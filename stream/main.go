@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.opentelemetry.io/otel"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -54,8 +55,11 @@ func Main(topology func() *Topology) {
 	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // otherwise package flag exits with status 2, like a panic
 	err := runMain(ctx, topology, flag.CommandLine, os.Args[1:], os.Stdout, os.Stderr)
 	var usage *usageError
+	var exit command.Exit
 	switch {
 	case errors.Is(err, flag.ErrHelp):
+	case errors.As(err, &exit):
+		os.Exit(int(exit))
 	case errors.As(err, &usage):
 		os.Exit(describe.ExitConfig)
 	case err != nil:
@@ -98,6 +102,9 @@ func runMain(
 			return &usageError{err}
 		}
 		return nil
+	case os.Getenv(command.Variable) != "":
+		cfg.Logger = log
+		return runJobCommand(ctx, os.Getenv(command.Variable), topology(), cfg, stdout, stderr)
 	default:
 		err = m.run(ctx, topology, cfg, v, log)
 	}

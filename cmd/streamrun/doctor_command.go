@@ -50,16 +50,12 @@ The exit code is 1 if there are errors, 3 if there are none but a required check
 			if timeout <= 0 || timeout > time.Hour {
 				return fmt.Errorf("invalid --timeout %v: must be positive and at most 1h", timeout)
 			}
-			p, err := program.Open(cmd.Context(), args[0], args[1:]...)
+			job, err := cli.OpenJob(cmd, args[0], v, own, args[1:])
 			if err != nil {
-				return cli.Failed(err)
-			}
-			defer p.Close()
-			jobArgs, err := jobFlags(p.Job, own)
-			if err := errors.Join(err, checkSupported(p.Job, v)); err != nil {
 				return err
 			}
-			report, err := diagnose(cmd.Context(), p, v, append(jobArgs, args[1:]...), timeout)
+			defer job.Close()
+			report, err := diagnose(cmd.Context(), job.Program, v, job.Flags, timeout)
 			if err != nil {
 				return cli.Failed(err)
 			}

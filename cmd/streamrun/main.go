@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/dev"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/schema"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/sys/version"
 )
 
@@ -26,6 +27,9 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
+
+// moreCommands holds the commands that register themselves.
+var moreCommands []func() *cobra.Command
 
 // rootCommand returns streamrun's command tree.
 func rootCommand() *cobra.Command {
@@ -42,6 +46,9 @@ func rootCommand() *cobra.Command {
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
 		txnCommand(), resetCommand(), versionCommand(),
 	)
+	for _, newCommand := range moreCommands {
+		root.AddCommand(newCommand())
+	}
 	addCompletion(root)
 	return root
 }
@@ -53,9 +60,12 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root.SetOut(out)
 	root.SetErr(errOut)
 	cmd, err := root.ExecuteContextC(ctx)
+	var exit command.Exit
 	switch {
 	case err == nil:
 		return 0
+	case errors.As(err, &exit):
+		return int(exit)
 	case cli.IsFailure(err):
 		fmt.Fprintf(errOut, "\nerror: %v\n%s", err, missingACLHint(cmd, err))
 		if errors.Is(err, errInconclusive) {

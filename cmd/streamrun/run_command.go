@@ -56,8 +56,8 @@ directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 			defer p.Close()
 			s.Program, s.Out, s.ErrOut = p, cmd.OutOrStdout(), cli.NewWriter(cmd.ErrOrStderr())
 			s.Log = slog.New(slog.NewTextHandler(s.ErrOut, nil))
-			jobArgs, err := jobFlags(p.Job, own)
-			if err := errors.Join(err, checkSupported(p.Job, v)); err != nil {
+			jobArgs, err := cli.JobFlags(p.Job, own)
+			if err := errors.Join(err, cli.CheckSupported(p.Job, v)); err != nil {
 				return err
 			}
 			jobArgs = append(jobArgs, args[1:]...)
@@ -97,33 +97,6 @@ func validateRunFlags(s *supervise.Supervisor, count int) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// checkSupported rejects settings that the job's version of Weir does not have. The job would ignore them, and might
-// run without the security that they ask for.
-func checkSupported(job *describe.Job, v settings.Values) error {
-	var errs []error
-	for _, s := range settings.All {
-		known := slices.ContainsFunc(job.Settings, func(has settings.Setting) bool { return has.Name == s.Name })
-		if value := v[s.Name]; value.Text != "" && !known {
-			errs = append(errs, fmt.Errorf("%s: the job was built with Weir %s, which has no setting %s; rebuild the job with a newer version",
-				value.Origin, job.Weir, s.Name))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// jobFlags converts the "job:" section of the configuration file to command-line arguments.
-func jobFlags(job *describe.Job, own settings.Values) (args []string, err error) {
-	var errs []error
-	for name, value := range own {
-		if !slices.ContainsFunc(job.Flags, func(f describe.Flag) bool { return f.Name == name }) {
-			errs = append(errs, fmt.Errorf("%s: the job has no flag %q", value.Origin, name))
-		}
-		args = append(args, "-"+name+"="+value.Text)
-	}
-	slices.Sort(args)
-	return args, errors.Join(errs...)
 }
 
 // instances returns the arguments and environment of each instance.

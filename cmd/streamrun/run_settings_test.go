@@ -31,7 +31,7 @@ func TestRunRejectsSettingsThatTheJobWouldIgnore(t *testing.T) {
 	older := &describe.Job{Weir: "v0.1.0", Settings: slices.DeleteFunc(slices.Clone(settings.All), func(s settings.Setting) bool {
 		return s.Name == "queries-token"
 	})}
-	require.NoError(t, checkSupported(older, settings.Values{"queries": {Text: ":8090"}}))
-	require.EqualError(t, checkSupported(older, settings.Values{"queries-token": {Text: "hush", Origin: "job.yaml:2"}}),
+	require.NoError(t, cli.CheckSupported(older, settings.Values{"queries": {Text: ":8090"}}))
+	require.EqualError(t, cli.CheckSupported(older, settings.Values{"queries-token": {Text: "hush", Origin: "job.yaml:2"}}),
 		"job.yaml:2: the job was built with Weir v0.1.0, which has no setting queries-token; rebuild the job with a newer version")
 }

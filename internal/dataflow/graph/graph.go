@@ -107,6 +107,8 @@ type Node struct {
 	Pieces     map[string]query.StateVariable // a processor's queryable state variables
 	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
 
+	Rows RowAccess // how savepoints read, convert and move the node's rows
+
 	// Validation and startup.
 	Check   func(n *Node) error                         // called by Build; completes Store
 	Prepare func(ctx context.Context, dry bool) []error // initializes the topic's serdes; may be nil

@@ -27,6 +27,7 @@ type Job struct {
 	Settings []settings.Setting `json:"settings"`
 	Flags    []Flag             `json:"flags,omitempty"` // flags defined by the job itself
 	Schemas  *Schemas           `json:"schemas,omitempty"`
+	Commands []string           `json:"commands,omitempty"` // see package command
 
 	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
 }

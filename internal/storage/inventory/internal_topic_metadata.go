@@ -35,6 +35,8 @@ type Inventory struct {
 	Inputs []string `json:"inputs"`
 	// Matched lists the topics that the group has agreed to read through patterns.
 	Matched []string `json:"matched,omitempty"`
+
+	Control
 }
 
 // Topic describes an internal topic. Like state.Descriptor, it omits properties that can change safely.

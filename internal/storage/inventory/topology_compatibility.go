@@ -147,6 +147,6 @@ func (t *Topic) carryOver(stored Topic) {
 // equal reports whether two inventories have the same content, ignoring write metadata.
 func (inv *Inventory) equal(other *Inventory) bool {
 	return inv != nil && reflect.DeepEqual(inv.Topics, other.Topics) && slices.Equal(inv.Inputs, other.Inputs) &&
-		slices.Equal(inv.Matched, other.Matched) &&
+		slices.Equal(inv.Matched, other.Matched) && reflect.DeepEqual(inv.Control, other.Control) &&
 		(inv.Inputs == nil) == (other.Inputs == nil)
 }

@@ -1,0 +1,76 @@
+package stream
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/runtime/engine"
+)
+
+// A jobCommand is an operation that streamrun runs inside the job's binary.
+type jobCommand func(ctx context.Context, top *Topology, job *command.Job, args json.RawMessage) error
+
+// jobCommands holds the commands by name.
+var jobCommands = map[string]jobCommand{}
+
+// withArgs adapts a function with typed arguments to a jobCommand.
+func withArgs[A any](run func(context.Context, *Topology, *command.Job, A) error) jobCommand {
+	return func(ctx context.Context, top *Topology, job *command.Job, raw json.RawMessage) error {
+		var args A
+		if err := json.Unmarshal(raw, &args); err != nil {
+			return fmt.Errorf("invalid arguments in %s; use the streamrun of the job's Weir version: %w", command.Variable, err)
+		}
+		return run(ctx, top, job, args)
+	}
+}
+
+// runJobCommand runs the command that request encodes. It prints a failure, and returns it as a command.Exit.
+func runJobCommand(ctx context.Context, request string, top *Topology, cfg Config, stdout, stderr io.Writer) error {
+	err := dispatchJobCommand(ctx, request, top, cfg, stdout, stderr)
+	if _, printed := errors.AsType[command.Exit](err); err == nil || printed {
+		return err
+	}
+	fmt.Fprintf(stderr, "\nerror: %v\n", err)
+	return command.Exit(1)
+}
+
+func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg Config, stdout, stderr io.Writer) error {
+	var r command.Request
+	if err := json.Unmarshal([]byte(request), &r); err != nil {
+		return fmt.Errorf("invalid %s; only streamrun should set it: %w", command.Variable, err)
+	}
+	run := jobCommands[r.Name]
+	if run == nil {
+		return fmt.Errorf("the job has no command %q; rebuild it with a newer version of Weir", r.Name)
+	}
+	job, err := top.commandJob(cfg)
+	if err != nil {
+		return err
+	}
+	job.In, job.Out, job.Progress = os.Stdin, stdout, stderr
+	return run(ctx, top, job, r.Args)
+}
+
+// commandJob validates the topology and the settings as Build does. Some commands work offline, so brokers are optional.
+func (top *Topology) commandJob(cfg Config) (*command.Job, error) {
+	offline := len(cfg.Brokers) == 0
+	if offline {
+		cfg.Brokers = []string{"unused:9092"}
+	}
+	cfg.StateDir = cmp.Or(cfg.StateDir, "unused") // Build requires one, but nothing opens it
+	app, err := top.Build(cfg)
+	if err != nil {
+		return nil, err
+	}
+	job := app.engine.(*engine.Engine).CommandJob()
+	if offline {
+		job.Client = nil
+	}
+	return job, nil
+}
