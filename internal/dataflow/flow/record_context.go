@@ -50,7 +50,12 @@ type Context struct {
 }
 
 // Drop counts a record dropped at node for reason r.
-func (c *Context) Drop(node int32, r Reason) { c.Task.Drops[DropKey{node, r}]++ }
+func (c *Context) Drop(node int32, r Reason) {
+	c.Task.Drops[DropKey{node, r}]++
+	if o := c.Task.Observer; o != nil && r == Late {
+		o.Late(c, node)
+	}
+}
 
 // Fail fails the task with err. Only the first error is kept.
 func (c *Context) Fail(err error) {

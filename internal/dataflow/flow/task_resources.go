@@ -49,6 +49,8 @@ type Task struct {
 	// IdempotencyScheme returns how a node derives idempotency keys.
 	IdempotencyScheme func(node int) *IdempotencyScheme
 
+	Observer Observer // nil unless somebody is asking for the task's activity
+
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
 	Waited  time.Duration // total time blocked on asynchronous calls
 	Emitted Emitted       // time spent forwarding updates in the current commit

@@ -40,8 +40,10 @@ func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 func emitLookupResult[K, V, V2, R any](
 	c *flow.Context, p *flow.Policy, node int32, k K, v V, row Entry[V2], pair func(V, V2) R, unmatched func(V) R, next flow.Push[K, R],
 ) {
-	if !row.Present && unmatched == nil {
-		return
+	if !row.Present {
+		if c.Miss(node); unmatched == nil {
+			return
+		}
 	}
 	r, ok := call(c, p, node, func(v V) R {
 		if row.Present {

@@ -12,6 +12,7 @@ import (
 // ReportEndOffset.
 func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, partition int32)) {
 	t.clock = nowMs
+	t.tickMeter(nowMs)
 	t.warnOfWaitingTimers()
 	for i, in := range t.inputs {
 		if in.Internal || in.strategy.IdleMs() == 0 || in.done {

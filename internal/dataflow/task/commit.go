@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -44,6 +45,9 @@ func (t *Task) Changed() bool {
 // are flushed too.
 func (t *Task) Flush(commit int64) (err error) {
 	defer t.recoverPanic(&err)
+	if t.meter != nil {
+		defer t.meter.addBusy(time.Now())
+	}
 	for _, o := range t.ops {
 		if err := o.Flush(&t.ctx, commit, o.watermark()); err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
@@ -235,7 +239,7 @@ func (t *Task) Evict(n int64) error {
 // TakeDrops returns and resets the counts of dropped records, by operator and reason.
 func (t *Task) TakeDrops() map[flow.DropKey]int64 {
 	d := t.flow.Drops
-	t.flow.Drops = map[flow.DropKey]int64{}
+	t.flow.Drops, t.lateTotal = map[flow.DropKey]int64{}, countLate(t.lateTotal, d)
 	return d
 }
 

@@ -46,6 +46,7 @@ type Input struct {
 
 	backlog backlog
 	future  futureCheck
+	movedBy Mover // source topics only
 
 	Paused bool // fetching is paused; see UpdateBackpressure
 
@@ -190,5 +191,6 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record, tasks int32) error {
 func newInput(n *graph.Node, topic string, partition int32) *Input {
 	return &Input{
 		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy, stopOffset: -1,
+		movedBy: Mover{Time: watermark.None},
 	}
 }

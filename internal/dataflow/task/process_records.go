@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -33,6 +34,9 @@ func (t *Task) Queued() (n int) {
 // timer results. It reports whether more work is ready. After an error, the task's uncommitted work must be discarded.
 func (t *Task) Step(limit int) (more bool, err error) {
 	defer t.recoverPanic(&err)
+	if t.meter != nil {
+		defer t.meter.addBusy(time.Now())
+	}
 	for ; limit > 0; limit-- {
 		if t.due() {
 			return true, t.fire()
@@ -135,8 +139,10 @@ func (t *Task) process(i int) {
 		}
 		if moves && in.own != nil {
 			in.own.Observe(ms)
-			if ms > in.future.checked {
-				t.checkFuture(in, r.Offset, ms)
+			if ms > in.movedBy.Time {
+				if in.movedBy = (Mover{r.Offset, ms}); ms > in.future.checked {
+					t.checkFuture(in, r.Offset, ms)
+				}
 			}
 		}
 		if in.strategy.IdleMs() > 0 && in.idle.Idle() {

@@ -103,6 +103,11 @@ type Task struct {
 
 	catchUp catchUp
 	retry   *retryState // nil unless a transient serde error is being retried
+
+	// See Activity.
+	meter     *meter
+	late      []LateRecord
+	lateTotal map[int32]int64
 }
 
 // An op is a stateful or buffering operator together with its scheduling data.
