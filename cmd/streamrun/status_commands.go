@@ -48,6 +48,7 @@ func tasksCommand() *cobra.Command {
 		Short: "Show the owner, lag and watermark of each task",
 		Long: `tasks lists the tasks of an application, named SUBTOPOLOGY_PARTITION. For each task it shows the instance that
 runs it, its lag, its last committed watermark, and the input partition that holds the watermark back.
+Idle partitions and tables that only serve lookups hold nothing back. streamrun why follows the input to its source.
 
 ` + cli.JobHelp,
 		Example: `  streamrun tasks clickstream.job --brokers localhost:9092`,
@@ -263,7 +264,8 @@ func printFutureInputs(w io.Writer, inputs []inspect.Input) {
 	}
 	if len(inputs) > 0 {
 		fmt.Fprintln(w, "           New records may be dropped as late. The instance's log names the record that caused this.")
-		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source, then reset the application.")
+		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source. Then lower the watermark and keep the state:")
+		fmt.Fprintln(w, "           streamrun savepoint take --drain, and streamrun restore --watermark TIME.")
 	}
 }
 

@@ -45,7 +45,10 @@ type Operator struct {
 	Store   *Store `json:"store,omitempty"`
 	// Watermarks describes the watermark strategy of a source.
 	Watermarks string `json:"watermarks,omitempty"`
-	Errors     string `json:"errors,omitempty"` // error policy; empty for the default, which is to fail
+	Errors     string `json:"errors,omitempty"`   // error policy; empty for the default, which is to fail
+	LooksUp    bool   `json:"looks_up,omitempty"` // joins with a table of its sub-topology
+	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
+	Timing *Timing `json:"timing,omitempty"`
 }
 
 // Store describes the state store of an operator.
@@ -158,6 +161,7 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
+		LooksUp: n.LooksUp, Timing: timing(p, n),
 	}
 	for _, parent := range n.Parents {
 		o.Parents = append(o.Parents, parent.ID)

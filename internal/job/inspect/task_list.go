@@ -16,16 +16,16 @@ type Task struct {
 	IsOwned   bool
 	Lag       int64
 	Watermark int64  // committed
-	Holding   *Input // input with the lowest watermark, ignoring idle and finished inputs; may be nil
+	Holding   *Input // input with the lowest watermark, ignoring idle, finished and lookup-only inputs; may be nil
 }
 
 // List lists the tasks of a topology.
 func (a *App) List(t *describe.Topology) (list []Task) {
 	for _, s := range t.Subs {
 		byPartition := map[int32]*Task{}
-		for _, topic := range s.Reads() {
+		for _, reader := range s.Readers() {
 			for _, in := range a.Inputs {
-				if in.Topic != topic {
+				if !t.Reads(reader, in.Topic) {
 					continue
 				}
 				task := byPartition[in.Partition]
@@ -35,7 +35,8 @@ func (a *App) List(t *describe.Topology) (list []Task) {
 				}
 				task.Lag += in.Lag
 				task.Watermark = max(task.Watermark, in.Meta.Task)
-				holds := !in.Meta.Idle && in.Meta.Partition != watermark.Infinite
+				idle := in.Meta.Idle && (reader.Timing == nil || !reader.Timing.NeverIdle)
+				holds := !idle && in.Meta.Partition != watermark.Infinite && !reader.IsLookupOnly()
 				if holds && (task.Holding == nil || in.Meta.Partition < task.Holding.Meta.Partition) {
 					task.Holding = &in
 				}
