@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
+	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/state"
@@ -47,6 +48,8 @@ type Workers interface {
 	RequestViews()
 	// Generation returns a value that changes whenever a worker sees a new group generation.
 	Generation() int32
+	// Reports returns the state and activity of the assigned tasks, in a slice that the caller owns.
+	Reports(ctx context.Context) []worker.TaskReport
 }
 
 // Resources holds the dependencies of a Service that are created at startup and last until the instance stops.

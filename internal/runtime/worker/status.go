@@ -17,6 +17,7 @@ type status struct {
 	blockedOn  atomic.Value                               // string; see Worker.BlockedOn
 	left       atomic.Bool                                // see Worker.Left
 	stayed     atomic.Bool                                // see Worker.Stayed
+	report     atomic.Pointer[reportRequest]              // nil unless a call of Worker.Reports is waiting
 }
 
 // State is a snapshot of a worker's assignment and progress.
@@ -117,4 +118,5 @@ func (m *taskManager) publishState() {
 	}
 	m.status.state.Store(&s)
 	m.cfg.Metrics.Observe(m.running, len(m.assigned))
+	m.serveReports()
 }
