@@ -11,6 +11,9 @@ import (
 // timers. It calls requestEnd for each input that may be idle; the caller passes that partition's end offset to
 // ReportEndOffset.
 func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, partition int32)) {
+	if t.suspended {
+		return
+	}
 	t.clock = nowMs
 	t.tickMeter(nowMs)
 	t.warnOfWaitingTimers()
@@ -31,7 +34,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
 func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
 	in := t.Input(topic)
-	if in == nil || in.Internal {
+	if in == nil || in.Internal || t.suspended {
 		return
 	}
 	in.end = max(in.end, end)

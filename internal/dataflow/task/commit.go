@@ -38,7 +38,7 @@ func (t *Task) summarize() progressSummary {
 
 // Changed reports whether the task has uncommitted progress.
 func (t *Task) Changed() bool {
-	return t.firing || t.watermarkSent || t.mustCommit || t.summarize() != t.committed
+	return t.firing && !t.suspended || t.watermarkSent || t.mustCommit || t.summarize() != t.committed
 }
 
 // Flush implements checkpoint.Participant. Operators are flushed upstream first, so that the effects of their updates

@@ -73,7 +73,7 @@ func (t *Task) recoverPanic(err *error) {
 }
 
 // Ready reports whether Step has work to do.
-func (t *Task) Ready() bool { return t.due() || t.nextInput() >= 0 }
+func (t *Task) Ready() bool { return !t.suspended && (t.due() || t.nextInput() >= 0) }
 
 // Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing }

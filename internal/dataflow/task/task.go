@@ -94,6 +94,7 @@ type Task struct {
 	firing        bool            // fire was interrupted and must finish before the next record
 	clock         int64           // wall-clock time at the last Tick
 	wallDeadline  int64           // wall-clock time at which the next timer is due
+	suspended     bool            // see Suspend
 	mustCommit    bool            // there is progress besides offsets, such as a fired window or timer
 	committed     progressSummary // progress at the last commit
 	watermarkSent bool            // a watermark record was written in this interval

@@ -83,7 +83,7 @@ func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Ta
 		}
 		var writers []*Task
 		for _, t := range tasks {
-			if t.ID.Sub == sub.ID {
+			if t.ID.Sub == sub.ID && !t.suspended {
 				writers = append(writers, t)
 			}
 		}
