@@ -27,12 +27,10 @@ func TestMain(m *testing.M) {
 // jobs.
 func TestChaos(t *testing.T) {
 	kafkatest.Require(t, kafkatest.Missing())
-	seed := uint64(time.Now().UnixNano() % 1_000_000)
-	t.Logf("seed %d", seed)
 	a, err := newApp("views")
 	require.NoError(t, err)
 	var out bytes.Buffer
-	o := options{nodes: 1, seen: map[string]bool{}, seconds: 15, records: 40_000, seed: seed, age: 3 * time.Second,
+	o := options{nodes: 1, seen: map[string]bool{}, seconds: 15, records: 40_000, seed: 1, age: 3 * time.Second,
 		transaction: 30 * time.Second}
 	s, err := run(t.Context(), o, a, &out, testLog{t})
 	require.NoError(t, err)

@@ -26,7 +26,7 @@ type tally struct {
 	LeaderMoves  int   `json:"leader_moves" of:"cluster"`
 	Rescales     int   `json:"rescales" of:"cluster"`
 	Aborted      int   `json:"aborted_records"` // in the output topics
-	Replayed     int64 `json:"rows_replayed"`   // after all restarts, deleted state included
+	Replayed     int64 `json:"rows_replayed"`   // after all restarts and in the final recovery
 	Violations   int   `json:"violations"`
 }
 

@@ -115,7 +115,7 @@ func run(ctx context.Context, o options, a *app, stdout, stderr io.Writer) (s su
 	if why := kafkatest.Missing(); why != "" {
 		return s, errors.New(why)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration((o.seconds+overtime(o.seconds, o.nodes))*float64(time.Second))+healLimit+setupLimit)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration((o.seconds+overtime(o.seconds))*float64(time.Second))+healLimit+setupLimit)
 	defer cancel()
 	dir, err := os.MkdirTemp("", "weir-chaos-")
 	if err != nil {

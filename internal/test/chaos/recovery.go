@@ -117,6 +117,7 @@ func (g *harness) heal(ctx context.Context, r *verify.Reader, last *process.Inst
 	h.last = last
 	resumed, restored := m(), restoring()
 	promised := (sessionTimeout + g.transaction + 10*time.Second).Seconds()
+	g.report.set(func(s *summary) { s.Replayed += int64(last.Now().Replayed - replayed) })
 	g.report.healed(map[string]any{
 		"resumed_s": round(resumed), "promised_s": promised, "replay_s": round(restored), "lag_zero_s": round(time.Since(began).Seconds()),
 		"rows_replayed": int64(last.Now().Replayed - replayed),

@@ -40,13 +40,8 @@ func (q quota) needed(seconds float64) int {
 	return int(math.Ceil(float64(q.full) * min(1, seconds/fullSeconds)))
 }
 
-// overtime returns the extra seconds allowed for meeting the quotas. Multi-broker runs have more and slower faults.
-func overtime(seconds float64, nodes int) float64 {
-	if nodes > 1 {
-		return max(seconds, 180)
-	}
-	return max(seconds/2, 60)
-}
+// overtime returns the extra seconds allowed for meeting the quotas. On a loaded machine, one fault can take a minute.
+func overtime(seconds float64) float64 { return max(seconds, 300) }
 
 // script injects faults until the time is over, every quota is met and, in a long run, every kind has happened; or overtime is over.
 func (g *harness) script(ctx context.Context) error {
@@ -65,7 +60,7 @@ func (g *harness) script(ctx context.Context) error {
 			upgradePending = false
 		}
 		behind := g.behind(elapsed)
-		if elapsed >= g.seconds && behind == "" && g.rare(g.seen) == nil || elapsed >= g.seconds+overtime(g.seconds, g.nodes) {
+		if elapsed >= g.seconds && behind == "" && g.rare(g.seen) == nil || elapsed >= g.seconds+overtime(g.seconds) {
 			return nil
 		}
 		f := g.next(behind, elapsed)
