@@ -173,6 +173,7 @@ func (w *Writeback[V]) flush(commit int64, r *Row[V], value []byte) error {
 	if w.hooks.onEncode != nil && w.hooks.onEncode(commit, r, value) {
 		return nil
 	}
+	w.sizes.observe(value, &r.Value)
 	w.resize(r, w.sizes.estimate(r.key, value))
 	w.enqueue(commit, r)
 	if w.hooks.deadline != nil {
@@ -390,11 +391,13 @@ func (w *Writeback[V]) load(key string, value []byte) (*Row[V], error) {
 
 // decode decodes value into r, which must have only its key set.
 func (w *Writeback[V]) decode(r *Row[V], value []byte) error {
-	r.status, r.size = written, w.sizes.estimate(r.key, value)
+	r.status = written
 	if w.hooks.start != nil {
 		r.Start = w.hooks.start(r.key)
 	}
 	err := decodeRow(value, r, w.serde, &w.headers)
+	w.sizes.observe(value, &r.Value)
+	r.size = w.sizes.estimate(r.key, value)
 	if err == nil && w.sliced != (value[1]&rowcodec.IsSlice != 0) {
 		err = errLayout
 	}

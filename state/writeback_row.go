@@ -3,7 +3,6 @@ package state
 import (
 	"encoding/binary"
 	"math"
-	"reflect"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -131,48 +130,3 @@ func allocRow[V any](key []byte) *Row[V] {
 	}
 	return &Row[V]{key: string(key)}
 }
-
-// A sizeEstimator estimates the memory used by cached rows, in bytes.
-type sizeEstimator struct {
-	row        int // fixed size per row, excluding the key
-	heapFactor int // heap bytes referenced by a value, per byte of its encoding
-}
-
-// indexOverhead is the approximate size of a row's entries in maps and queues.
-const indexOverhead = 48
-
-// newSizeEstimator returns an estimator for the given row and value types.
-func newSizeEstimator(row, value reflect.Type) sizeEstimator {
-	return sizeEstimator{int(row.Size()) + indexOverhead, heapFactor(value)}
-}
-
-func heapFactor(t reflect.Type) int {
-	switch t.Kind() {
-	case reflect.String:
-		return 1
-	case reflect.Slice:
-		if t.Elem().Kind() == reflect.Uint8 {
-			return 1
-		}
-	case reflect.Array:
-		return heapFactor(t.Elem())
-	case reflect.Struct:
-		largest := 0
-		for f := range t.Fields() {
-			largest = max(largest, heapFactor(f.Type))
-		}
-		return largest
-	case reflect.Pointer, reflect.Map, reflect.Interface, reflect.Func, reflect.Chan, reflect.UnsafePointer:
-	default:
-		return 0 // stored inline
-	}
-	return 2
-}
-
-// estimate returns the size of a row. value is nil if the row has not been encoded yet.
-func (s sizeEstimator) estimate(key string, value []byte) int32 {
-	return int32(min(s.row+len(key)+s.heapFactor*len(value), math.MaxInt32))
-}
-
-// groupSize estimates the memory used by a cached key, excluding its rows, in bytes.
-func groupSize(key string) int64 { return int64(3*indexOverhead + len(key)) }
