@@ -64,7 +64,7 @@ func New(cfg Config) (*Client, error) {
 	life, c.cancel = context.WithCancel(context.Background())
 	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles)}
 	var err error
-	c.kgo, err = kgo.NewClient(slices.Concat(c.options(life), cfg.Last, protocol)...)
+	c.kgo, err = NewConsumer(cfg.BufferBytes/decodeOverhead, slices.Concat(c.options(life), cfg.Last, protocol)...)
 	return c, err
 }
 
@@ -116,6 +116,17 @@ func placeholderOffsets(_ context.Context, offsets map[string]map[int32]kgo.Offs
 // Poll waits for fetched records until ctx is done. It blocks rebalances until AllowRebalance is called.
 func (c *Client) Poll(ctx context.Context, maxRecords int) kgo.Fetches {
 	return c.kgo.PollRecords(ctx, maxRecords)
+}
+
+// Brokers appends to dst the partition leader of each response that has records.
+func (c *Client) Brokers(dst []int32, fetches kgo.Fetches) []int32 {
+	for _, f := range fetches {
+		if len(f.Topics) > 0 && len(f.Topics[0].Partitions) > 0 && (kgo.Fetches{f}).NumRecords() > 0 {
+			leader, _, _ := c.kgo.PartitionLeader(f.Topics[0].Topic, f.Topics[0].Partitions[0].Partition)
+			dst = append(dst, leader)
+		}
+	}
+	return dst
 }
 
 // AllowRebalance lets a pending rebalance proceed. No transaction may be open.

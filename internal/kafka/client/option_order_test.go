@@ -55,6 +55,7 @@ func TestNoClientOverridesAnHonoredOption(t *testing.T) {
 		"KeepControlRecords", "BlockRebalanceOnPoll", // have no value that could differ
 		"ProducerBatchMaxBytesFn", // Catalog.MaxBytes includes the user's limit
 		"MaxVersions",             // only lowers the user's versions
+		"WithDecompressor",        // wraps the user's
 	}
 	// These files create options for users, or clients that never connect.
 	exempt := []string{"/job/settings/", "/client/request_size.go", "/client/user_options.go", "/internal/test/", "/kafka/embedded/"}

@@ -86,7 +86,7 @@ func (r *Reader) load(ctx context.Context) error {
 		}
 	}
 	var err error
-	r.client, err = kgo.NewClient(append(append([]kgo.Opt{}, r.Options...), kgo.ConsumePartitions(from),
+	r.client, err = client.NewConsumer(client.ReaderBytes, append(append([]kgo.Opt{}, r.Options...), kgo.ConsumePartitions(from),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
