@@ -5,7 +5,8 @@ import "github.com/twmb/franz-go/pkg/kgo"
 // produceBuffer holds records until Flush, or until their partitions have been added to the transaction. A transaction
 // starts when its first record reaches a broker, so buffering keeps slow user functions from timing it out.
 type produceBuffer struct {
-	on      bool
+	on      bool // see Hold
+	batched bool // see Batch
 	records []heldRecord
 }
 
@@ -17,9 +18,13 @@ type heldRecord struct {
 // Hold sets whether produced records are buffered until Flush. It must be called between commit intervals.
 func (c *Client) Hold(on bool) { c.out.hold.on = on }
 
+// Batch sets whether produced records are buffered until Flush, to send one request per broker. Unlike with Hold, the transaction may
+// start earlier. It must be called between commit intervals.
+func (c *Client) Batch(on bool) { c.out.hold.batched = on }
+
 // produce sends or buffers a record.
 func (o *output) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
-	if o.hold.on || o.adder.busy() {
+	if o.hold.on || o.hold.batched || o.adder.busy() {
 		o.hold.records = append(o.hold.records, heldRecord{r, promise})
 		return
 	}

@@ -36,9 +36,11 @@ func (w *Worker) commitDue() bool {
 // tooManyDirtyRows reports whether the rows changed since the last commit use too much memory or would take too long to
 // flush.
 func (w *Worker) tooManyDirtyRows() bool {
-	const bytesPerRow = 256 // estimate
+	const bytesPerRow = 256 // estimate for rows that were already cached
+	const minCacheGrowth = 1 << 20
 	rows := w.tasks.dirtyRows()
-	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.cfg.CacheBytes/4
+	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.cfg.CacheBytes/4 ||
+		rows > 0 && w.tasks.cacheBytes()-w.txn.cacheBytes > max(w.cfg.CacheBytes/4, minCacheGrowth)
 }
 
 // commit commits the work of all running tasks and starts the next interval. Exactly-once depends on the order of its
@@ -108,6 +110,8 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.pace.growInterval()
 	}
 	w.session.client.Hold(w.pace.bufferOutput)
+	w.txn.batcher.endInterval(began)
+	w.session.client.Batch(w.txn.batcher.enabled)
 	return nil
 }
 

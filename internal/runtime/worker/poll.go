@@ -22,21 +22,14 @@ const (
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
-	var fetches kgo.Fetches
-	if ready, queued := w.tasks.pendingWork(); ready {
-		//lint:ignore SA1012 nil means: do not wait
-		fetches = w.session.client.Poll(nil, max(pollRecords-queued, 1)) // always poll: polling also blocks rebalances
-	} else {
-		pctx, cancel := w.waker.withTimeout(ctx, w.txn.pollTimeout())
-		fetches = w.session.client.Poll(pctx, pollRecords)
-		cancel()
-	}
+	fetches := w.fetch(ctx)
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
 	}
 	got := false
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if t := w.tasks.byInput[input{p.Topic, p.Partition}]; t != nil {
+			w.txn.queues.observe(p.Records)
 			t.Add(p.Topic, p.Records, p.LastStableOffset)
 			got = got || len(p.Records) > 0
 		}
@@ -46,12 +39,74 @@ func (w *Worker) poll(ctx context.Context) error {
 			return err
 		}
 	}
-	w.tasks.throttle()
+	w.tasks.throttle(w.maxQueued())
 	now := time.Now().UnixMilli()
 	for _, t := range w.tasks.running {
 		t.Tick(now, false, w.requestEndOffset)
 	}
 	return nil
+}
+
+// maxQueued returns how many fetched records fit in memory.
+func (w *Worker) maxQueued() int { return w.txn.queues.records(w.cfg.Client.BufferBytes / 2) }
+
+// fetch takes records from the client.
+func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
+	b, limit := &w.txn.batcher, min(w.maxQueued(), pollRecords)
+	if b.isCollecting() {
+		return w.collect(ctx, limit)
+	}
+	if ready, queued := w.tasks.pendingWork(); ready {
+		//lint:ignore SA1012 nil means: do not wait
+		return w.session.client.Poll(nil, max(limit-queued, 1)) // always poll: polling also blocks rebalances
+	}
+	if !b.allowed || w.txn.began.IsZero() || w.tasks.hasLag() {
+		return w.awaitFetch(ctx, w.txn.pollTimeout(), limit)
+	}
+	b.caughtUp(time.Now())
+	if d := b.sleepTime(time.Now(), w.txn.due()); d > 0 { // the interval has begun, so rebalances are blocked without polling
+		if !w.waker.sleep(ctx, d) {
+			return nil
+		}
+		b.wake(time.Now())
+		return w.collect(ctx, limit)
+	}
+	fetches := w.awaitFetch(ctx, w.txn.pollTimeout(), limit)
+	if fetches.NumRecords() > 0 {
+		b.smallFetches++
+	}
+	return fetches
+}
+
+func (w *Worker) awaitFetch(ctx context.Context, timeout time.Duration, limit int) kgo.Fetches {
+	ctx, cancel := w.waker.withTimeout(ctx, timeout)
+	defer cancel()
+	return w.session.client.Poll(ctx, limit)
+}
+
+// collect polls in the collect phase of the fetchBatcher.
+func (w *Worker) collect(ctx context.Context, limit int) (fetches kgo.Fetches) {
+	b := &w.txn.batcher
+	if b.phase == draining {
+		//lint:ignore SA1012 nil means: do not wait
+		fetches = w.session.client.Poll(nil, limit)
+	} else {
+		fetches = w.awaitFetch(ctx, min(max(time.Until(b.deadline), time.Microsecond), w.txn.pollTimeout()), limit)
+	}
+	b.collected(time.Now(), w.session.client.Brokers(nil, fetches))
+	return fetches
+}
+
+// hasLag reports whether any input is known to have unprocessed records.
+func (m *taskManager) hasLag() bool {
+	for _, t := range m.running {
+		for _, in := range t.InputList() {
+			if in.Position() < in.End() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
@@ -70,10 +125,18 @@ func (m *taskManager) pendingWork() (ready bool, queued int) {
 
 // throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
 // buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-func (m *taskManager) throttle() {
+// Once the queues together hold more than total records, each is limited to its share.
+func (m *taskManager) throttle(total int) {
 	var stop, resume map[string][]int32
+	each, queued := min(total, pollRecords), 0
 	for _, t := range m.running {
-		maxQueued := pollRecords
+		queued += t.Queued()
+	}
+	if queued > 2*total {
+		each = min(each, max(total/len(m.byInput), minQueued))
+	}
+	for _, t := range m.running {
+		maxQueued := each
 		if m.cfg.Databases != nil && m.cfg.Databases.Backlogged(t.ID) {
 			maxQueued = -1
 		}
@@ -143,6 +206,9 @@ func (w *Worker) handleOutOfRange(topic string, partition int32, err error) erro
 
 // work steps the ready tasks in round-robin order until none has work left, a commit is due, or one tick has elapsed.
 func (w *Worker) work(ctx context.Context) error {
+	if w.txn.batcher.isCollecting() {
+		return nil
+	}
 	until := time.Now().Add(tick)
 	for more := true; more && ctx.Err() == nil && time.Now().Before(until); {
 		more = false

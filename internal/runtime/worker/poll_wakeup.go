@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -33,4 +34,12 @@ func (w *waker) withTimeout(ctx context.Context, d time.Duration) (context.Conte
 	}
 	w.woken, w.cancel = false, cancel
 	return ctx, cancel
+}
+
+// sleep waits for d, and reports whether it was not interrupted.
+func (w *waker) sleep(ctx context.Context, d time.Duration) bool {
+	ctx, cancel := w.withTimeout(ctx, d)
+	defer cancel()
+	<-ctx.Done()
+	return errors.Is(ctx.Err(), context.DeadlineExceeded)
 }

@@ -16,6 +16,7 @@ func (w *Worker) postCommit() error {
 	if err := w.tasks.evict(); err != nil {
 		return err
 	}
+	w.txn.cacheBytes = w.tasks.cacheBytes()
 	w.purger.purge(w.tasks.running)
 	return nil
 }
@@ -60,12 +61,17 @@ func (tx *transaction) writeBehind(running []*task.Task) error {
 	return nil
 }
 
-// evict keeps the caches within their budget.
-func (m *taskManager) evict() error {
-	var bytes int64
+// cacheBytes returns the estimated size of the store caches.
+func (m *taskManager) cacheBytes() (bytes int64) {
 	for _, t := range m.running {
 		bytes += t.Bytes()
 	}
+	return bytes
+}
+
+// evict keeps the caches within their budget.
+func (m *taskManager) evict() error {
+	bytes := m.cacheBytes()
 	over := bytes - m.cfg.CacheBytes
 	if over <= 0 {
 		return nil

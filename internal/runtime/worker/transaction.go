@@ -2,8 +2,10 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -19,7 +21,10 @@ type transaction struct {
 	began    time.Time             // when the current interval did its first work; zero if it has done none
 	controls *task.WatermarkWriter // writes watermark records to repartition topics
 	marks    []commitMark          // commits whose rows may not be in Pebble yet, oldest first
+	batcher  fetchBatcher
+	queues   queueLimits
 
+	cacheBytes     int64 // size of the store caches after the last commit
 	lastCommitEnd  time.Time
 	lastCommitTook time.Duration // includes the post-commit work
 }
@@ -33,7 +38,15 @@ type commitMark struct {
 // reset discards the current interval after an abort or at the start of a session. Interval numbers keep increasing.
 func (tx *transaction) reset() {
 	tx.began, tx.marks = time.Time{}, nil
+	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
+	tx.session.client.Batch(false)
 	tx.controls = task.NewWatermarkWriter(tx.cfg.Plan, tx.cfg.upstreamTasks, task.MinWatermarkInterval)
+}
+
+// allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and
+// asynchronous calls need the whole interval.
+func allowsBatching(cfg *Config) bool {
+	return cfg.Client.Transactional && cfg.Bounded == nil && !slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers })
 }
 
 // markActive starts the commit timer, unless it is already running.
@@ -71,7 +84,7 @@ func (tx *transaction) due() time.Time {
 	if tx.began.Sub(tx.lastCommitEnd) < maxCredit {
 		due = max(due-min(tx.lastCommitTook, maxCredit), tx.lastCommitTook/2)
 	}
-	return tx.began.Add(due)
+	return tx.began.Add(due + min(tx.batcher.overrun(), maxCredit))
 }
 
 func (tx *transaction) newLog(ctx context.Context, running []*task.Task, grants []assignor.Grant) *commitLog {
