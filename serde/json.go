@@ -6,15 +6,22 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"unsafe"
+
+	"github.com/weirstream/weir/serde/internal/jsonplan"
 )
 
 // JSON returns a serde that is compatible with Marshal and Unmarshal of encoding/json, including struct tags. Decode
 // ignores unknown fields. Unexported fields and the dynamic types of interface values are not preserved.
 func JSON[T any]() Serde[T] {
-	return &jsonSerde[T]{slots: sync.Pool{New: func() any { return new(jsonSlot[T]) }}}
+	return &jsonSerde[T]{plan: jsonplan.For(reflect.TypeFor[T]()), slots: sync.Pool{New: func() any { return new(jsonSlot[T]) }}}
 }
 
-type jsonSerde[T any] struct{ slots sync.Pool }
+// jsonSerde tries its plan first. Whatever the plan declines, including every error, goes to encoding/json.
+type jsonSerde[T any] struct {
+	plan  *jsonplan.Plan // nil if T has none
+	slots sync.Pool      // of *jsonSlot[T]
+}
 
 // jsonSlot is pooled storage for a value being encoded or decoded. Taking the address of a parameter or result instead
 // would allocate on every call.
@@ -28,7 +35,14 @@ var jsonLikeV1 = json.DefaultOptionsV1()
 
 func (s *jsonSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	slot := s.slots.Get().(*jsonSlot[T])
-	slot.value, slot.out.buf = v, dst
+	slot.value = v
+	if s.plan != nil {
+		if out := s.plan.Append(dst, unsafe.Pointer(&slot.value)); out != nil {
+			s.release(slot)
+			return out, nil
+		}
+	}
+	slot.out.buf = dst
 	err := jsonv2.MarshalWrite(&slot.out, &slot.value, jsonLikeV1)
 	out := slot.out.buf
 	s.release(slot)
@@ -38,7 +52,20 @@ func (s *jsonSerde[T]) Append(dst []byte, v T) ([]byte, error) {
 	return out, nil
 }
 
-func (s *jsonSerde[T]) Decode(src []byte) (v T, err error) {
+func (s *jsonSerde[T]) Decode(src []byte) (T, error) {
+	if s.plan != nil {
+		slot := s.slots.Get().(*jsonSlot[T])
+		ok := s.plan.Decode(src, unsafe.Pointer(&slot.value))
+		v := slot.value
+		s.release(slot)
+		if ok {
+			return v, nil
+		}
+	}
+	return s.unmarshal(src)
+}
+
+func (s *jsonSerde[T]) unmarshal(src []byte) (v T, err error) {
 	defer recoverDecode(&err, "JSON", reflect.TypeFor[T](), len(src))
 	slot := s.slots.Get().(*jsonSlot[T])
 	defer s.release(slot)

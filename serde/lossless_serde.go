@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"unsafe"
+
+	"github.com/weirstream/weir/serde/internal/msgpackplan"
 )
 
 // Lossless wraps the serde s so that values keep details that MessagePack and JSON normally drop, such as time zones.
@@ -32,7 +35,14 @@ func Lossless[T any](s Serde[T]) Serde[T] {
 	if a == nil {
 		return s
 	}
-	return &losslessSerde[T]{annotator: a, base: s, slots: sync.Pool{New: func() any { return new(losslessSlot[T]) }}}
+	newSlot := func() any {
+		slot := new(losslessSlot[T])
+		if m, ok := s.(*msgpackSerde[T]); ok {
+			slot.encoder = m.format.plan(a.unsorted != nil)
+		}
+		return slot
+	}
+	return &losslessSerde[T]{annotator: a, base: s, slots: sync.Pool{New: newSlot}}
 }
 
 type losslessSerde[T any] struct {
@@ -46,6 +56,7 @@ type losslessSlot[T any] struct {
 	value            T
 	annotation, body []byte
 	sorter           mapSorter
+	encoder          *msgpackplan.Plan // does the work of the base serde and the sorter in one pass; may be nil
 }
 
 func (s *losslessSerde[T]) Append(dst []byte, v T) (out []byte, err error) {
@@ -55,19 +66,30 @@ func (s *losslessSerde[T]) Append(dst []byte, v T) (out []byte, err error) {
 	if slot.annotation, err = s.plan.annotate(slot.annotation[:0], reflect.ValueOf(&slot.value).Elem(), 0); err != nil {
 		return dst, fmt.Errorf("serde: cannot encode %v: %w", s.plan.typ, err)
 	}
-	if out, err = s.base.Append(dst, v); err != nil {
+	if out, err = s.appendBody(dst, slot); err != nil {
 		return dst, err
-	}
-	if s.unsorted != nil {
-		if err := slot.sorter.sort(out[len(dst):], s.unsorted); err != nil {
-			return dst, fmt.Errorf("serde: cannot encode %v as MessagePack: %w", s.plan.typ, err)
-		}
 	}
 	if len(slot.annotation) == 0 {
 		return out, nil
 	}
 	slot.body = append(slot.body[:0], out[len(dst):]...)
 	return s.join(out[:len(dst)], slot.annotation, slot.body), nil
+}
+
+// appendBody appends the value of slot without its annotation, and with sorted maps.
+func (s *losslessSerde[T]) appendBody(dst []byte, slot *losslessSlot[T]) ([]byte, error) {
+	if slot.encoder != nil {
+		if out := slot.encoder.Append(dst, unsafe.Pointer(&slot.value)); out != nil {
+			return out, nil
+		}
+	}
+	out, err := s.base.Append(dst, slot.value)
+	if err == nil && s.unsorted != nil {
+		if err := slot.sorter.sort(out[len(dst):], s.unsorted); err != nil {
+			return dst, fmt.Errorf("serde: cannot encode %v as MessagePack: %w", s.plan.typ, err)
+		}
+	}
+	return out, err
 }
 
 func (s *losslessSerde[T]) Decode(src []byte) (v T, err error) {
