@@ -1,0 +1,131 @@
+package shape
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A Change says how a field differs between stored data and the current type.
+type Change int
+
+// The changes of a field.
+const (
+	Added     Change = iota
+	Removed          // the stored values are skipped, and deleted when the row is rewritten
+	Retyped          // the stored values cannot be decoded, or are misread
+	Aliased          // the field is written under a new name, and still read under the stored one
+	Reordered        // the fields of an object are written in another order
+)
+
+// A Difference is one change of one field.
+type Difference struct {
+	Path    string // such as Lines[].Price; empty for the whole value
+	Change  Change
+	Was, Is string // kinds
+
+	omitEmpty bool
+}
+
+func (d Difference) String() string {
+	what := "field " + d.Path
+	if d.Path == "" {
+		what = "the type"
+	}
+	switch d.Change {
+	case Added:
+		return what + " is new"
+	case Removed:
+		return what + " was removed or renamed"
+	case Retyped:
+		return fmt.Sprintf("%s is now %s but was %s", what, d.Is, d.Was)
+	case Aliased:
+		return what + " is read through an alias and written under another name"
+	}
+	return what + " has its fields in another order"
+}
+
+// Loses reports whether stored values would be lost or misread.
+func (d Difference) Loses() bool { return d.Change == Removed || d.Change == Retyped }
+
+// ChangesBytes reports whether a stored value would be encoded differently. For a key, its row would no longer be found.
+func (d Difference) ChangesBytes() bool { return d.Change != Added || !d.omitEmpty }
+
+// Compare lists the differences between stored data and the current type. Parts of unknown kind are assumed to match.
+func Compare(stored, current Shape) []Difference { return compare("", stored.root(), current.root()) }
+
+func (s Shape) root() Field { return Field{Kind: s.Kind, Fields: s.Fields} }
+
+func compare(path string, stored, current Field) (list []Difference) {
+	switch {
+	case stored.Kind == "" || current.Kind == "":
+		return nil
+	case stored.Kind != current.Kind:
+		return []Difference{{Path: path, Change: Retyped, Was: stored.Kind, Is: current.Kind}}
+	}
+	var order []int // positions in current of the stored fields
+	for _, was := range stored.Fields {
+		at := Join(path, was.Name)
+		i := readerOf(current.Fields, was.Name)
+		switch {
+		case i < 0 && !was.Dropped:
+			list = append(list, Difference{Path: at, Change: Removed})
+		case i >= 0 && current.Fields[i].Name != was.Name && indexOf(stored.Fields, current.Fields[i].Name) < 0:
+			list = append(list, Difference{Path: at, Change: Aliased})
+			fallthrough
+		case i >= 0:
+			order = append(order, i)
+			list = append(list, compare(at, was, current.Fields[i])...)
+		}
+	}
+	if !slices.IsSorted(order) {
+		list = append(list, Difference{Path: path, Change: Reordered})
+	}
+	for i, f := range current.Fields {
+		if !slices.Contains(order, i) {
+			list = append(list, Difference{Path: Join(path, f.Name), Change: Added, omitEmpty: f.OmitEmpty})
+		}
+	}
+	return list
+}
+
+// Join appends a field name or a path to a path.
+func Join(path, name string) string {
+	if path == "" || name == "" || strings.HasPrefix(name, "[") {
+		return path + name
+	}
+	return path + "." + name
+}
+
+func indexOf(fields []Field, name string) int {
+	return slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
+}
+
+// readerOf returns the index of the field into which a stored field is decoded, or -1.
+func readerOf(fields []Field, name string) int {
+	return slices.IndexFunc(fields, func(f Field) bool { return f.Name == name || f.Alias == name })
+}
+
+// Merge returns the shape of a store that holds rows of both shapes: current, and the fields that only stored rows have.
+func Merge(stored, current Shape) Shape {
+	current.Fields = merge(stored.root(), current.root()).Fields
+	return current
+}
+
+func merge(stored, current Field) Field {
+	if stored.Kind != current.Kind {
+		return current
+	}
+	fields := slices.Clone(current.Fields)
+	for _, was := range stored.Fields {
+		i := readerOf(current.Fields, was.Name)
+		if i >= 0 && fields[i].Name == was.Name {
+			fields[i] = merge(was, fields[i])
+			continue
+		}
+		was.Dropped = i < 0
+		fields = append(fields, was)
+	}
+	current.Fields = fields
+	return current
+}
