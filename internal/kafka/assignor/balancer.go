@@ -121,7 +121,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	b.now.Store(&now)
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
-		copying: copying, address: b.cfg.Address}
+		copying: copying, address: b.cfg.Address, stores: b.layout.stores}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)
 	}
@@ -170,6 +170,9 @@ func (b *Balancer) check(d shareData) error {
 	if d.verdict == unreadable {
 		return errors.New("assign: the group leader could not parse this member's metadata: the instances run incompatible " +
 			"Weir versions; upgrade all of them")
+	}
+	if d.fingerprint == b.layout.fingerprint && d.stores != "" && d.stores != b.layout.stores {
+		return &TopologyError{Own: "stores " + b.layout.stores, Group: "stores " + d.stores, Refused: d.verdict != accepted}
 	}
 	if d.verdict != accepted || d.fingerprint != b.layout.fingerprint {
 		return &TopologyError{Own: b.layout.fingerprint, Group: d.fingerprint, Refused: d.verdict != accepted}

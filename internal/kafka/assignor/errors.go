@@ -4,8 +4,8 @@ import "fmt"
 
 // TopologyError reports that this instance's topology differs from the one that its group runs.
 type TopologyError struct {
-	Own   string // this instance's Fingerprint
-	Group string // the group's Fingerprint
+	Own   string // this instance's Fingerprint or, if only those differ, its stores
+	Group string // the same for the group
 	// Refused is true if the group leader rejected this topology; the worker must then stop and leave the group. If
 	// false, the broker only replayed a stored assignment to a restarted static member. The client rejoins
 	// automatically and the leader decides.

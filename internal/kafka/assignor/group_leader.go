@@ -1,6 +1,9 @@
 package assignor
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,11 +31,12 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 		}
 	}
 	topology := l.groupTopology(parsed, verdicts)
+	stores := l.groupStores(parsed, verdicts, topology)
 	foreign := topology != l.layout.fingerprint
 	planned := make([]Member, len(l.members))
 	for i, m := range l.members {
 		d := parsed[i]
-		if verdicts[i] == accepted && d.fingerprint != topology {
+		if verdicts[i] == accepted && (d.fingerprint != topology || d.stores != "" && d.stores != stores) {
 			verdicts[i] = wrongTopology
 		}
 		planned[i] = Member{
@@ -51,7 +55,7 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 	} else {
 		plan = Plan(l.generation, l.layout.tasks, planned, l.layout.stateful...)
 	}
-	return l.write(plan, planned, parsed, verdicts, topology)
+	return l.write(plan, planned, parsed, verdicts, topology, stores)
 }
 
 // groupTopology returns the fingerprint whose members own the most tasks, or the leader's if no tasks are owned. A new
@@ -72,6 +76,28 @@ func (l *leader) groupTopology(parsed []memberData, verdicts []verdict) string {
 	return best
 }
 
+// groupStores is like groupTopology for the store lists of the members that run that topology and send one.
+func (l *leader) groupStores(parsed []memberData, verdicts []verdict, topology string) string {
+	owned := map[string]int{}
+	for i, d := range parsed {
+		if verdicts[i] != accepted || d.fingerprint != topology || d.stores == "" {
+			continue
+		}
+		tasks := 0
+		if d.generation == l.generation-1 {
+			tasks = len(d.owned)
+		}
+		owned[d.stores] += tasks
+	}
+	best := ""
+	for _, stores := range slices.Sorted(maps.Keys(owned)) {
+		if n := owned[stores]; best == "" || n > owned[best] || n == owned[best] && stores == l.layout.stores {
+			best = stores
+		}
+	}
+	return best
+}
+
 // stableID returns a member's ID for planning. For static members it is stable across restarts.
 func stableID(m kmsg.JoinGroupResponseMember) string {
 	if m.InstanceID != nil {
@@ -81,7 +107,7 @@ func stableID(m kmsg.JoinGroupResponseMember) string {
 }
 
 // write turns the plan into the members' assignments.
-func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, topology string) syncAssignments {
+func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, topology, stores string) syncAssignments {
 	assignments := make(syncAssignments, 0, len(l.members))
 	seen := map[string]bool{}
 	for i, m := range l.members {
@@ -91,7 +117,7 @@ func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, v
 		seen[planned[i].ID] = true
 		share := plan.Shares[planned[i].ID]
 		d := shareData{
-			verdict: verdicts[i], generation: l.generation, fingerprint: topology,
+			verdict: verdicts[i], generation: l.generation, fingerprint: topology, stores: stores,
 			tasks: share.Tasks, release: share.Release, rejoin: share.Rejoin,
 			copies: share.Copies, awaited: share.Awaited, followUp: len(plan.Withheld) > 0,
 		}

@@ -17,6 +17,7 @@ type SubTopology struct {
 	Partitions int32            // how many tasks it has: the partition count of its topics
 	Counts     map[string]int32 // the partition counts of those topics that have fewer than Partitions; nil if there are none
 	Stateful   bool             // whether its tasks have state to replicate
+	Stores     []string         // names of its state stores; see storeList
 }
 
 // count returns how many partitions of a topic the sub-topology reads.
@@ -66,12 +67,13 @@ type layout struct {
 	tasks       []Task // sorted
 	topics      []string
 	fingerprint string
+	stores      string // see storeList
 	subs        map[int32]SubTopology
 	stateful    []int32 // IDs of the stateful sub-topologies
 }
 
 func newLayout(topology []SubTopology) layout {
-	l := layout{fingerprint: Fingerprint(topology), subs: make(map[int32]SubTopology, len(topology))}
+	l := layout{fingerprint: Fingerprint(topology), stores: storeList(topology), subs: make(map[int32]SubTopology, len(topology))}
 	for _, sub := range topology {
 		l.subs[sub.ID] = sub
 		l.topics = append(l.topics, sub.Topics...)
@@ -134,6 +136,17 @@ func Fingerprint(topology []SubTopology) string {
 		}
 	}
 	return fmt.Sprintf("%d sub-topologies, %d tasks, %.8x", len(subs), tasks, sha256.Sum256([]byte(b.String())))
+}
+
+// storeList returns the state stores of each sub-topology, as in "0:balances 1:". Members with different stores must not share a
+// group: each store would miss the records that the other members process. The list is not part of Fingerprint, because versions
+// of Weir that do not send it must be able to join.
+func storeList(topology []SubTopology) string {
+	var subs []string
+	for _, sub := range slices.SortedFunc(slices.Values(topology), func(a, b SubTopology) int { return cmp.Compare(a.ID, b.ID) }) {
+		subs = append(subs, fmt.Sprintf("%d:%s", sub.ID, strings.Join(slices.Sorted(slices.Values(sub.Stores)), ",")))
+	}
+	return strings.Join(subs, " ")
 }
 
 // sortedTopics returns the topics of a partition map in order.

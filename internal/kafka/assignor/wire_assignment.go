@@ -29,6 +29,7 @@ type shareData struct {
 	copies      []Task
 	awaited     []Task // the warm-up replicas among copies
 	followUp    bool   // a follow-up rebalance is needed
+	stores      string // of the group's topology; empty if unknown
 }
 
 // Section tags in an assignment.
@@ -44,6 +45,9 @@ func (d shareData) sections() (list []section) {
 	}
 	if d.followUp {
 		list = append(list, section{followUpTag, nil})
+	}
+	if d.stores != "" {
+		list = append(list, section{storesTag, []byte(d.stores)})
 	}
 	return list
 }
@@ -90,6 +94,7 @@ func parseShare(assignment []byte) (shareData, error) {
 		r.within(body, func(r *wireReader) { d.copies, d.awaited = r.tasks(), r.tasks() })
 	}
 	_, d.followUp = sections[followUpTag]
+	d.stores = sections[storesTag]
 	if err := r.finish(); err != nil {
 		return shareData{}, fmt.Errorf("assign: invalid user data in assignment: %w", err)
 	}

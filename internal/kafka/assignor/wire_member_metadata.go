@@ -21,12 +21,14 @@ type memberData struct {
 	partitions  map[string][]int32 // partitions of the owned tasks
 	copying     *ReplicaStatus     // nil if the instance cannot host replicas
 	address     string             // interactive query address, or empty
+	stores      string             // see storeList; empty if the member's version does not send it
 }
 
 // Section tags in member metadata.
 const (
 	copyingTag = 1 // replica status
 	addressTag = 2 // interactive query address
+	storesTag  = 3 // state stores; in an assignment, those of the group
 )
 
 // sections returns the optional tagged fields.
@@ -38,6 +40,9 @@ func (d memberData) sections() (list []section) {
 	}
 	if d.address != "" {
 		list = append(list, section{addressTag, []byte(d.address)})
+	}
+	if d.stores != "" {
+		list = append(list, section{storesTag, []byte(d.stores)})
 	}
 	return list
 }
@@ -88,7 +93,7 @@ func parseMember(metadata []byte) (memberData, error) {
 		d.warm = append(d.warm, WarmTask{last, r.number(math.MaxInt64)})
 	}
 	sections := r.sections()
-	d.address = sections[addressTag]
+	d.address, d.stores = sections[addressTag], sections[storesTag]
 	if body, has := sections[copyingTag]; has {
 		d.copying = &ReplicaStatus{}
 		r.within(body, func(r *wireReader) {
