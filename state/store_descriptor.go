@@ -212,9 +212,17 @@ func (d *DB) Fit(desc Descriptor, log [16]byte) error {
 
 // incompatibleError returns the error for a descriptor that does not match the recorded one.
 func incompatibleError(desc, recorded Descriptor) error {
-	return fmt.Errorf("store %s is incompatible with the state directory: %s; rename the operator or reset the application",
-		desc.Name, desc.Mismatch(recorded))
+	return mismatchError(fmt.Sprintf("store %s is incompatible with the state directory: %s; to keep the state, revert the change, or "+
+		`declare Topology.Migrate for a changed value type and run "streamrun restore"; to start with empty state, rename the operator`,
+		desc.Name, desc.Mismatch(recorded)))
 }
+
+type mismatchError string
+
+func (e mismatchError) Error() string { return string(e) }
+
+// IncompatibleState tells the engine that a restart cannot help.
+func (mismatchError) IncompatibleState() {}
 
 // Format is the data format version that an application records for its changelog and repartition topics. A release of
 // Weir must support this version to start on those topics. It increases when an earlier release would misread newly

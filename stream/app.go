@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -53,6 +55,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	if err := checkExposedStores(plan, cfg.QueriesStores); err != nil {
 		return nil, err
 	}
+	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
 	cfg.applyDefaults()
 	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
@@ -92,6 +95,11 @@ func (c *Config) check() error {
 	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)
 	bad(c.QueriesClientLimit < 0, "QueriesClientLimit is %d: must not be negative", c.QueriesClientLimit)
 	bad(strings.ContainsAny(c.Instance, " \t\n/"), "Instance %q must not contain whitespace or a slash", c.Instance)
+	for _, task := range slices.Sorted(maps.Keys(c.ResumeWatermarks)) {
+		bad(task != graph.AllTasks && !taskID.MatchString(task), "ResumeWatermarks (resume-watermark) has the key %q: must be a task ID "+
+			"such as 0_1, or *", task)
+		bad(c.ResumeWatermarks[task].IsZero(), "ResumeWatermarks has no time for task %s", task)
+	}
 	if err := topics.CheckOverrides(c.InternalTopicConfig); err != nil {
 		errs = append(errs, fmt.Errorf("invalid Config.InternalTopicConfig (internal-topic-config): %w", err))
 	}
@@ -100,6 +108,8 @@ func (c *Config) check() error {
 	}
 	return errors.Join(append(errs, c.checkQuerySecurity(), client.CheckOptions(c.Client))...)
 }
+
+var taskID = regexp.MustCompile(`^(0|[1-9]\d*)_(0|[1-9]\d*)$`)
 
 // queryAddress parses the address of the interactive query endpoint. It returns nil if the endpoint is disabled.
 func (c *Config) queryAddress() (*route.Address, error) {

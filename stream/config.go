@@ -37,6 +37,14 @@ type Config struct {
 	// InternalTopicConfig overrides topic configs, such as segment.bytes, of the internal topics that the app creates.
 	InternalTopicConfig map[string]string
 
+	// DropState lists stores ("name") and fields ("name:Field") that the app may abandon, like [Topology.Dropped]. It is for going
+	// back to a version of the app that does not know them.
+	DropState []string
+	// ResumeWatermarks supplies the watermarks of tasks whose offsets were rewritten by another tool, which erases the committed
+	// ones. The keys are task IDs such as "0_1", or "*" for all other tasks. Windows that end at or before a task's watermark, less
+	// their grace period, count as already emitted. Tasks that have a committed watermark ignore it.
+	ResumeWatermarks map[string]time.Time
+
 	// Standbys is the number of standby replicas of each task's state on other instances, which allow failover without
 	// a restore. Even with 0, a task that is moved between live instances keeps running until a warm-up replica has
 	// caught up.

@@ -7,7 +7,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 )
@@ -20,6 +22,7 @@ import (
 //     WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or such as 512MiB), WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT
 //   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
 //     WEIR_ZONE, WEIR_STANDBY_RATE, WEIR_INTERNAL_TOPIC_CONFIG (key=value,...)
+//   - Changes to existing state: WEIR_DROP_STATE, WEIR_RESUME_WATERMARK
 //   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS, WEIR_QUERIES_STORES, WEIR_QUERIES_CLIENT_LIMIT
 //   - Query security: WEIR_QUERIES_TLS_CERT, WEIR_QUERIES_TLS_KEY, WEIR_QUERIES_TLS_CA, WEIR_QUERIES_TLS_NAME,
 //     WEIR_QUERIES_TOKEN, WEIR_QUERIES_TOKEN_FILE, WEIR_QUERIES_CLIENT_CA, WEIR_QUERIES_PEER_TOKEN,
@@ -40,6 +43,7 @@ func FromEnv() (Config, error) {
 // configOf converts parsed settings to a Config.
 func configOf(v settings.Values) (Config, error) {
 	client, err := v.Client()
+	watermarks, werr := parseWatermarks(v.List("resume-watermark"))
 	c := Config{
 		Brokers: v.List("brokers"), Client: client, ID: v.Text("id"), Instance: v.Text("instance"), StateDir: v.Text("state-dir"),
 		CommitInterval: v.Duration("commit-interval"), Workers: v.Number("workers"), MemoryLimit: v.Bytes("memory-limit"),
@@ -49,6 +53,7 @@ func configOf(v settings.Values) (Config, error) {
 		Standbys: v.Number("standbys"), Zone: v.Text("zone"), StandbyRate: v.Bytes("standby-rate"),
 		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"), QueriesSecurity: QuerySecurity(access.FromSettings(v)),
 		QueriesStores: v.List("queries-stores"), QueriesClientLimit: v.Number("queries-client-limit"),
+		DropState: v.List("drop-state"), ResumeWatermarks: watermarks,
 	}
 	if slices.Equal(c.QueriesStores, []string{"none"}) {
 		c.QueriesStores = []string{}
@@ -59,7 +64,28 @@ func configOf(v settings.Values) (Config, error) {
 	if v.Text("guarantee") == AtLeastOnce.String() {
 		c.Guarantee = AtLeastOnce
 	}
-	return c, err
+	return c, errors.Join(err, werr)
+}
+
+// parseWatermarks parses the items of the setting resume-watermark: "time" or "task=time".
+func parseWatermarks(items []string) (map[string]time.Time, error) {
+	if len(items) == 0 {
+		return nil, nil
+	}
+	watermarks := map[string]time.Time{}
+	for _, item := range items {
+		task, text, ok := strings.Cut(item, "=")
+		if !ok {
+			task, text = graph.AllTasks, item
+		}
+		at, err := time.Parse(time.RFC3339, text)
+		if _, repeated := watermarks[task]; err != nil || repeated {
+			return nil, fmt.Errorf("resume-watermark has the invalid or repeated item %q: expected a time such as 2025-01-31T12:00:00Z, "+
+				"or a task and a time, such as 0_1=2025-01-31T12:00:00Z", item)
+		}
+		watermarks[task] = at
+	}
+	return watermarks, nil
 }
 
 // mainFlags are the flags that Main adds to those of the job.

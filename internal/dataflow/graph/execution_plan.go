@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
@@ -21,8 +22,15 @@ type Plan struct {
 
 	Globals []*Node // global tables
 
+	// Decisions about existing state, from the topology and the settings.
+	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
+	ResumeWatermarks map[string]time.Time // for tasks whose offsets have no metadata, by task ID such as "0_1", or AllTasks
+
 	subs []*Sub // by node ID
 }
+
+// AllTasks is the key in Plan.ResumeWatermarks for the tasks that have no entry of their own.
+const AllTasks = "*"
 
 // SubOf returns the sub-topology that a node is part of; nil for global tables.
 func (p *Plan) SubOf(n *Node) *Sub { return p.subs[n.ID] }
@@ -71,7 +79,6 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	}
 	p := &Plan{App: app, Nodes: g.Nodes}
 	for _, n := range g.Nodes {
-		p.Names = append(p.Names, n.Name)
 		if n.Policy == nil || n.Policy == g.defaultPolicy {
 			n.Policy = defaultPolicy
 		}
@@ -83,6 +90,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 		}
 		report(n, n.checkInnerKey())
 	}
+	errs = append(errs, g.resolveNames(p)...)
 	for _, n := range g.unusedSharedStores() {
 		report(n, errSharedStoreUnused)
 	}
@@ -102,6 +110,20 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 		}
 	}
 	return p, errors.Join(errs...)
+}
+
+// resolveNames applies renames and drops. It runs after the nodes' checks, which may replace a store's descriptor.
+func (g *Graph) resolveNames(p *Plan) []error {
+	errs := g.applyRenames()
+	for _, n := range g.Nodes {
+		p.Names = append(p.Names, n.Name)
+	}
+	for _, check := range g.AfterCheck {
+		errs = append(errs, check())
+	}
+	dropped, dropErrs := g.resolveDrops()
+	p.Dropped = dropped
+	return append(errs, dropErrs...)
 }
 
 // Prepare initializes the serdes of all topics; if dry is set, it only checks that this would succeed. It returns all

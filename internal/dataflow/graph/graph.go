@@ -23,11 +23,16 @@ type Graph struct {
 	Name  string
 	Nodes []*Node
 
+	AfterCheck []func() error // called by Build after the nodes are checked and renamed
+
 	errs          []error
 	names         map[string]*Node
 	defaultPolicy *flow.Policy // set by the last Build
 
 	redeclared int // nodes added by Redeclare
+
+	renames []rename
+	drops   []drop
 }
 
 // New returns an empty graph.
@@ -55,9 +60,11 @@ type Node struct {
 	ID    int
 	Kind  Kind
 	Op    string // operation, such as "map" or "count"
-	Name  string // assigned by the user, or generated from Op and ID
+	Name  string // assigned by the user, or generated from Op and ID; after Build, the first name of a renamed operator
 	Named bool   // the user assigned Name
 	Where string // file:line of the DSL call
+
+	declared string // see Declared
 
 	// Edges.
 	Parents      []*Node
@@ -106,6 +113,10 @@ type Node struct {
 	Codec      query.Codec                    // decodes a table's rows; nil for other stores
 	Pieces     map[string]query.StateVariable // a processor's queryable state variables
 	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
+
+	// Stored types, for the inventory.
+	Types      []StoredType // of the rows, or of the records in the node's internal topic
+	Migrations []Migration
 
 	Rows RowAccess // how savepoints read, convert and move the node's rows
 
@@ -173,8 +184,8 @@ func (g *Graph) registerName(n *Node) {
 		g.Fail(n, err)
 	}
 	if other := g.names[n.Name]; other != nil {
-		g.Fail(n, fmt.Errorf("the name %q is already used by the %s at %s; rename one of them (renaming a deployed operator "+
-			"abandons its state)", n.Name, other.Op, other.Where))
+		g.Fail(n, fmt.Errorf("the name %q is already used by the %s at %s; rename one of them (a deployed operator keeps "+
+			"its state with Topology.Renamed)", n.Name, other.Op, other.Where))
 		return
 	}
 	g.names[n.Name] = n

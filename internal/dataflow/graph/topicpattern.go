@@ -101,7 +101,7 @@ func (g *Graph) Writable(topic string) error {
 // keyed by the pattern's node ID. Persistent names and IDs are preserved. p is not modified, because other goroutines
 // may be reading it.
 func (p *Plan) Expand(topics map[int][]string) *Plan {
-	next := &Plan{App: p.App, Names: slices.Clone(p.Names)}
+	next := &Plan{App: p.App, Names: slices.Clone(p.Names), Dropped: p.Dropped, ResumeWatermarks: p.ResumeWatermarks}
 	for _, n := range p.Nodes {
 		copied := *n
 		next.Nodes = append(next.Nodes, &copied)

@@ -63,6 +63,10 @@ var general = []Setting{
 	{Name: "checkpoint-age", Kind: Duration, Default: "10s",
 		Help: "maximum `duration` before a committed state change is written to disk; bounds changelog replay after a crash"},
 	{Name: "state-retention", Kind: Duration, Default: "1h", Help: "`duration` to keep local state after its task moves to another instance"},
+	{Name: "drop-state", Kind: List,
+		Help: "stores and fields that the job may abandon, as `store,store:Field,...`; for going back to an older binary"},
+	{Name: "resume-watermark", Kind: List,
+		Help: "watermarks for tasks whose offsets were rewritten by another tool, as RFC 3339 `time` or task=time,..."},
 	{Name: "standbys", Kind: Number, Help: "`number` of standby replicas of each task's state"},
 	{Name: "zone", Kind: Text, Help: "`zone` of this instance (rack awareness); standby replicas are placed in other zones if possible"},
 	{Name: "standby-rate", Kind: Bytes, Help: "changelog read limit for standby and warm-up replicas, in `bytes` per second or " +

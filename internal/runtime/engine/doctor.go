@@ -134,7 +134,7 @@ func (d *doctor) checkTopics(ctx context.Context) {
 	for _, p := range problems {
 		f := describe.Finding{Problem: p.Text, Fix: p.Fix}
 		if p.Fix == "" {
-			f = describe.FindingOf(describe.Error, p.Text, "restore the previous topology, or reset the application")
+			f = describe.FindingOf(describe.Error, p.Text, `deploy the previous topology, or see "streamrun plan"`)
 		}
 		if f.Topic, f.Severity = p.Topic, describe.Error; p.Warning {
 			f.Severity = describe.Warning

@@ -6,6 +6,7 @@
 package inventory
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/state"
 )
 
@@ -21,8 +23,20 @@ import (
 // topics.
 func TopicOf(app string) string { return app + "-weir-inventory" }
 
-// layout is the format version of the inventory record. It increases when older versions would misread the record.
-const layout = 1
+// Format versions of the inventory record. They increase when older versions would misread the record.
+const (
+	layout = 1
+	// restoredLayout is written once a restore has begun. Versions that know only layout 1 would ignore the mark and the generation.
+	restoredLayout = 2
+)
+
+// layoutOf returns the lowest format version that can hold the inventory.
+func layoutOf(inv *Inventory) int {
+	if inv.Restoring != nil || inv.Generation != 0 {
+		return restoredLayout
+	}
+	return layout
+}
 
 // Inventory describes the contents of an application's internal topics.
 type Inventory struct {
@@ -35,6 +49,10 @@ type Inventory struct {
 	Inputs []string `json:"inputs"`
 	// Matched lists the topics that the group has agreed to read through patterns.
 	Matched []string `json:"matched,omitempty"`
+	// Structure is the result of StructureOf for the topology that set Inputs.
+	Structure string `json:"structure,omitempty"`
+	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.
+	Adopted []string `json:"adopted,omitempty"`
 
 	Control
 }
@@ -50,9 +68,18 @@ type Topic struct {
 	Kind   string           `json:"kind,omitempty"`
 	Window string           `json:"window,omitempty"`
 	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable ever declared
+	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes.
+	Partitions int32 `json:"partitions,omitempty"`
+	Grace      int64 `json:"grace,omitempty"` // in ms
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
+
+	// The fields of the stored types, by graph.StoredType.Part.
+	Shapes    map[string]shape.Shape `json:"shapes,omitempty"`
+	KeyShapes map[string]shape.Shape `json:"key_shapes,omitempty"`
+	// Migrations identifies the migrations that the stored values no longer need.
+	Migrations []string `json:"migrations,omitempty"`
 
 	// Set for repartition topics: the upstream source topics and the number of writing tasks, which is 0 if it depends
 	// on pattern matches.
@@ -63,6 +90,9 @@ type Topic struct {
 	// Unused is when a topology that does not use the topic first ran.
 	Unused *time.Time `json:"unused,omitempty"`
 }
+
+// isTracked reports whether a version of Weir that refuses to abandon state wrote the entry of a changelog.
+func (t Topic) isTracked() bool { return t.Partitions > 0 }
 
 // Piece describes a state variable of a processor.
 type Piece struct {
@@ -85,6 +115,16 @@ func (inv *Inventory) clone() *Inventory {
 	c := *inv
 	c.Topics = maps.Clone(inv.Topics)
 	return &c
+}
+
+// equal reports whether two inventories have the same encoded content, ignoring write metadata.
+func (inv *Inventory) equal(other *Inventory) bool {
+	content := func(inv Inventory) []byte {
+		inv.Layout, inv.Read, inv.By = 0, 0, ""
+		b, _ := json.Marshal(inv) // an inventory that cannot be encoded fails when it is written
+		return b
+	}
+	return inv != nil && bytes.Equal(content(*inv), content(*other))
 }
 
 // Match returns a copy of the inventory with Matched set to topics.
@@ -114,9 +154,9 @@ func decode(topic string, value []byte) (*Inventory, error) {
 		return nil, fmt.Errorf("topic %s contains a record that Weir did not write (%w); the topic is reserved for metadata "+
 			"about internal topics: delete it, and the next start recreates it", topic, cmp.Or(err, errNoLayout))
 	}
-	if inv.Layout > layout {
+	if inv.Layout > restoredLayout {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",
-			topic, inv.Layout, layout)
+			topic, inv.Layout, restoredLayout)
 	}
 	if inv.Topics == nil {
 		inv.Topics = map[string]Topic{}

@@ -84,7 +84,7 @@ func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) e
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	inv = inv.clone()
-	inv.Layout, inv.Read, inv.By = layout, end, by
+	inv.Layout, inv.Read, inv.By = layoutOf(inv), end, by
 	value, err := json.Marshal(inv)
 	if err != nil {
 		return err

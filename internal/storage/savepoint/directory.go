@@ -14,7 +14,9 @@ import (
 // directory is a Storage in the local file system. Only the owner can read its files, because they hold all state in clear text.
 type directory string
 
-func (d directory) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
+func (d directory) path(name string) string {
+	return filepath.Join(string(d), filepath.FromSlash(name))
+}
 
 func (d directory) Put(_ context.Context, name string, write func(io.Writer) error) error {
 	dir := filepath.Dir(d.path(name))

@@ -31,8 +31,12 @@ func Create(dest, id string) (*Savepoint, error) {
 // Commit sorts the manifest's lists and writes it. All data files must have been written.
 func (s *Savepoint) Commit(ctx context.Context, m *Manifest) error {
 	slices.SortFunc(m.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(m.Offsets, func(a, b Offset) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition)) })
-	slices.SortFunc(m.Files, func(a, b File) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition)) })
+	slices.SortFunc(m.Offsets, func(a, b Offset) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	slices.SortFunc(m.Files, func(a, b File) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	text, err := encodeManifest(m)
 	if err == nil {
 		err = s.storage.Put(ctx, ManifestName, func(w io.Writer) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
@@ -123,8 +124,14 @@ func (k *Manager) inspectInventory(ctx context.Context, l *Layout, countsAreKnow
 	if err != nil {
 		return problems, err
 	}
-	_, err = has.Reconcile(k.wantedInventory(l))
-	return append(problems, problemsOf(Inventory, w.name, err)...), nil
+	facts, err := k.gatherFacts(ctx, l, has, false)
+	if err != nil {
+		return problems, err
+	}
+	for _, text := range inventory.Compare(k.Plan, l.Tasks, has, facts).Obstacles() {
+		problems = append(problems, Problem{Topic: w.name, Kind: Inventory, Text: text})
+	}
+	return problems, nil
 }
 
 // problemsOf converts joined errors, which include their remedies, to one problem each.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -36,7 +37,8 @@ type Manager struct {
 	Fit       func(store state.Descriptor, changelog [16]byte) error
 
 	current         *inventory.Inventory
-	inventoryDenied bool // the inventory is inaccessible, and a warning was logged
+	resume          []checkpoint.Offset // see inventory.Comparison
+	inventoryDenied bool                // the inventory is inaccessible, and a warning was logged
 	warned          map[Problem]bool
 }
 
@@ -61,33 +63,42 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := k.prepareInternal(ctx, layout); err != nil {
+		return nil, err
+	}
+	return layout, nil
+}
+
+// prepareInternal checks the topology against the existing state, and only then creates the missing internal topics.
+func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
+	facts, err := k.checkTopology(ctx, layout)
+	if err != nil {
+		return err
+	}
 	specs := k.internal(layout)
 	missing, err := k.checkAll(ctx, specs)
 	if err != nil {
 		if k.Inventory != nil && !client.IsTransient(err) { // so that one round of fixes suffices
 			err = errors.Join(err, k.ensureInventoryTopic(ctx, false))
 		}
-		return nil, err
+		return err
 	}
 	// Record topics before creating them, so that a crash cannot leave an untracked topic.
-	if err := k.reconcileInventory(ctx, layout); err != nil {
-		return nil, err
-	}
-	if err := k.checkReplacedInputs(ctx, layout); err != nil {
-		return nil, err
+	if err := k.reconcileInventory(ctx, layout, facts); err != nil {
+		return err
 	}
 	if err := k.create(ctx, missing...); err != nil {
-		return nil, err
+		return err
 	}
 	if len(missing) > 0 {
-		if err := k.reconcileInventory(ctx, layout); err != nil {
-			return nil, err
+		if err := k.reconcileInventory(ctx, layout, facts); err != nil {
+			return err
 		}
 	}
 	for _, w := range specs {
 		layout.Counts[w.name] = w.partitions
 	}
-	return layout, nil
+	return k.commitWatermarks(ctx, layout, k.resume)
 }
 
 // checkRequests warns about the optional requests that the brokers lack, and rejects overrides that only make sense without them.

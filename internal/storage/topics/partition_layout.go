@@ -13,6 +13,8 @@ type Layout struct {
 	Tasks  []int32          // task count by sub-topology
 	Counts map[string]int32 // partition count by topic, including internal topics
 	Added  map[string]bool  // inputs that the inventory shows were not consumed before
+
+	Generation int64 // of the inventory at startup; see inventory.Control
 }
 
 // Partitions is the number of partitions of a topic.

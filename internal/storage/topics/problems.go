@@ -1,6 +1,10 @@
 package topics
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
 
 // A Problem is something about a topic that keeps the application from starting, or that deserves a warning.
 type Problem struct {
@@ -39,6 +43,8 @@ func (k *Manager) report(problems []Problem) error {
 	var errs []error
 	for _, p := range problems {
 		switch {
+		case !p.Warning && p.Kind == Partitioning:
+			errs = append(errs, &inventory.RefusedError{Err: p.asError(nil)})
 		case !p.Warning:
 			errs = append(errs, p.asError(nil))
 		case !k.warned[p]:

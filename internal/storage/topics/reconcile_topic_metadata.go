@@ -11,24 +11,57 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// reconcileInventory checks the topology against the local state and the inventory, and records new internal topics.
-func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
+// checkTopology compares the topology with the inventory, the committed offsets and the local state. It changes nothing in Kafka,
+// and returns the facts for reconcileInventory.
+func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Facts, error) {
+	if k.Inventory == nil {
+		return inventory.Facts{}, nil
+	}
+	var has *inventory.Inventory
+	if !k.inventoryDenied && len(k.reservedNameProblems()) == 0 {
+		var err error
+		if has, err = k.readInventory(ctx); err != nil && !denied(err) { // reconcileInventory warns of a denial
+			return inventory.Facts{}, err
+		}
+	}
+	facts, err := k.gatherFacts(ctx, l, has, false)
+	if err != nil {
+		return facts, err
+	}
+	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+	if err := c.StartErr(); err != nil {
+		return facts, err
+	}
+	l.Added = k.added(has)
+	if err := k.checkReplacedInputs(ctx, l); err != nil {
+		return facts, err
+	}
+	for _, warning := range c.Warnings {
+		k.Log.Warn(warning)
+	}
+	k.resume = c.Resume
+	return facts, k.checkLocalState()
+}
+
+// reconcileInventory records the topology's internal topics. It compares again, because another instance may have written the
+// inventory since checkTopology.
+func (k *Manager) reconcileInventory(ctx context.Context, l *Layout, facts inventory.Facts) error {
 	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
-	if err := k.checkLocalState(); err != nil {
-		return err
-	}
-	want, ids := k.wantedInventory(l)
-	err := k.ensureInventoryTopic(ctx, len(want) > 0)
+	facts.IDs = k.topicIDs(l)
+	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
 			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
-				return has.Reconcile(want, ids)
+				c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+				return c.Next, c.StartErr()
 			})
 			return err
 		})
-		l.Added = k.added(k.current)
+		if l.Added = k.added(k.current); k.current != nil {
+			l.Generation = k.current.Generation
+		}
 	}
 	if !denied(err) {
 		return err
@@ -38,17 +71,6 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout) error {
 		"detect incompatible topology changes; grant Create, Read and Write on the topic, or create it with one "+
 		"partition and cleanup.policy=compact", "topic", k.Inventory.Topic, "error", err)
 	return nil
-}
-
-// wantedInventory returns the inventory entries of the topology, and the IDs of those topics that exist.
-func (k *Manager) wantedInventory(l *Layout) (want map[string]inventory.Topic, ids map[string]string) {
-	want, ids = inventory.Of(k.Plan, l.Tasks), map[string]string{}
-	for name := range want {
-		if k.Catalog.Known(name) != nil {
-			ids[name] = k.Catalog.ID(name).String()
-		}
-	}
-	return want, ids
 }
 
 // added lists the inputs that no version of the topology has read before.
@@ -75,7 +97,17 @@ func (k *Manager) checkLocalState() error {
 			errs = append(errs, k.Fit(*n.Store, k.Catalog.ID(k.Plan.ChangelogTopic(n))))
 		}
 	}
-	return errors.Join(errs...)
+	err := errors.Join(errs...)
+	if _, ok := errors.AsType[incompatibleState](err); ok {
+		return &inventory.RefusedError{Err: err}
+	}
+	return err
+}
+
+// incompatibleState is the error of Manager.Fit for a descriptor that does not match the local rows.
+type incompatibleState interface {
+	error
+	IncompatibleState()
 }
 
 // ensureInventoryTopic validates the inventory topic, or creates it if needed. Any partition count is accepted.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // checkReplacedInputs rejects a topology in which existing state is fed only by topics that were never read. The affected
@@ -36,9 +37,10 @@ func (k *Manager) checkReplacedInputs(ctx context.Context, l *Layout) error {
 			return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
 		}
 		if !slices.ContainsFunc(inputs, func(topic string) bool { return len(offsets[topic]) > 0 }) {
-			return fmt.Errorf("cannot recover the watermark of the stateful operator that reads topic %s: all of its inputs "+
-				"are new, but changelog %s already holds state; rename the stateful operator to start with empty "+
-				"state, or reset the application", inputs[0], changelog)
+			return &inventory.RefusedError{Err: fmt.Errorf("cannot recover the watermark of the stateful operator that reads topic %s: "+
+				"all of its inputs are new, but changelog %s already holds state; to keep the state, declare Topology.Renamed for a "+
+				"renamed GroupBy or Repartition, or else %s; to start with empty state, rename the stateful operator and declare "+
+				"Topology.Dropped", inputs[0], changelog, inventory.RestoreRemedy)}
 		}
 	}
 	return nil
@@ -48,18 +50,10 @@ func (k *Manager) checkReplacedInputs(ctx context.Context, l *Layout) error {
 func (k *Manager) nonEmptyChangelog(ctx context.Context, s *graph.Sub) (string, error) {
 	for _, n := range s.Stores {
 		topic := k.Plan.ChangelogTopic(n)
-		if k.Catalog.Known(topic) == nil { // not created yet
-			continue
-		}
-		ends, err := k.Admin.ListEndOffsets(ctx, topic)
-		// A topic that another instance has only just created may be unknown to a broker.
-		if err = errors.Join(err, ends.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return "", fmt.Errorf("cannot read the end offsets of changelog %s: %w", topic, err)
-		}
-		for _, end := range ends[topic] {
-			if end.Offset > 0 {
-				return topic, nil
-			}
+		if ends, err := k.endOffsets(ctx, topic); err != nil {
+			return "", err
+		} else if len(ends) > 0 && slices.Max(ends) > 0 {
+			return topic, nil
 		}
 	}
 	return "", nil

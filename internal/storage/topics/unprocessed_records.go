@@ -26,8 +26,12 @@ func (k *Manager) hasUnprocessed(ctx context.Context, topic string) (bool, error
 	}
 	from, left := map[int32]kgo.Offset{}, map[int32]int64{}
 	ends.Each(func(end kadm.ListedOffset) {
-		if at, ok := offsets.Lookup(topic, end.Partition); ok && at.At >= 0 && at.At < end.Offset {
+		at, ok := offsets.Lookup(topic, end.Partition)
+		switch committed := ok && at.At >= 0; {
+		case committed && at.At < end.Offset:
 			from[end.Partition], left[end.Partition] = kgo.NewOffset().At(at.At), end.Offset
+		case !committed && end.Offset > 0: // its reader never started
+			from[end.Partition], left[end.Partition] = kgo.NewOffset().AtStart(), end.Offset
 		}
 	})
 	if len(left) == 0 {

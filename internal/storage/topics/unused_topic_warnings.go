@@ -38,6 +38,9 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 	var unused, reused []string
 	inv, wrote, err := k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 		next, l, b := has.RecordUsage(want, inputs, exists, time.Now())
+		if inputs != nil {
+			next.Structure = inventory.StructureOf(k.Plan)
+		}
 		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
 			unused, reused = l, b
 			detach()
@@ -98,7 +101,7 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 		}
 	}
 	if len(changelogs) > 0 {
-		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty. Restore its previous name, or delete "+
+		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty unless Topology.Renamed declares it. Delete "+
 			"the topics if they are not needed", "topics", changelogs)
 	}
 }

@@ -99,10 +99,14 @@ func (w *Watch) changed(found kadm.TopicDetails) error {
 // deletionRemedy returns the advice for a deleted topic.
 func (w *Watch) deletionRemedy(topic string) string {
 	if _, ours := w.layout.Counts[topic]; ours {
-		return "committed offsets and state refer to deleted records; reset the application, then start it"
+		return `committed offsets and state refer to deleted records; to keep the state, run "streamrun restore" with a savepoint; ` +
+			"to discard it, reset the application, then start it"
 	}
 	return "its records are lost; make sure that the topic exists, then restart the application to continue from the committed offsets"
 }
+
+// rescaleRemedy says how to move the state to another partition count.
+const rescaleRemedy = `run "streamrun savepoint take", then "streamrun restore", which moves the rows to their new partitions`
 
 // growthRemedy returns the advice for a changed partition count.
 func (w *Watch) growthRemedy(count func(topic string) int32) string {
@@ -114,7 +118,8 @@ func (w *Watch) growthRemedy(count func(topic string) int32) string {
 	if err == nil && !slices.ContainsFunc(w.manager.internal(l), unfit) {
 		return "restart the application to read the new partitions from the beginning"
 	}
-	return "keys no longer map to the partitions that hold their state; reset the application, then start it. " +
+	return "keys no longer map to the partitions that hold their state; to keep the state, " + rescaleRemedy +
+		"; to discard it, reset the application, then start it. " +
 		"If every state store is downstream of a GroupBy or Repartition, you can instead keep the state: give those " +
 		"operators their current partition count with stream.Partitions, and restart"
 }

@@ -1,0 +1,243 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// Compare determines what the topology p does with the state that stored describes, which is nil if there is none. tasks holds the
+// task count of each sub-topology. It is a pure function; "streamrun plan", startup and restore all decide by it.
+func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
+	c := newComparer(p.App, stored, f)
+	c.nodes, c.drops = nodesOf(p), slices.Concat(p.Dropped, f.Drop)
+	want := Of(p, tasks)
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		partitions := want[name].Partitions
+		if n := c.nodes[name]; n.Twin != nil && len(p.SubOf(n.Twin).Stores) > 0 {
+			partitions = tasks[p.SubOf(n.Twin).ID]
+		}
+		c.compareTopic(name, want[name], partitions)
+	}
+	c.compareOrphans()
+	if !f.Savepoint {
+		c.checkRestoreMark()
+		c.compareStructure(p)
+		c.compareOffsets(p, tasks)
+	}
+	return c.finish()
+}
+
+// comparer holds the inputs and the result of one comparison.
+type comparer struct {
+	Comparison
+	app    string
+	stored *Inventory // never nil
+	facts  Facts
+	nodes  map[string]*graph.Node // by topic
+	drops  []string
+}
+
+func newComparer(app string, stored *Inventory, f Facts) *comparer {
+	f.App = cmp.Or(f.App, app)
+	c := &comparer{app: app, stored: stored.clone(), facts: f}
+	c.Changes = []Change{}
+	if c.Next = stored.clone(); f.Savepoint {
+		c.Next = (*Inventory)(nil).clone()
+	}
+	return c
+}
+
+func (c *comparer) stopFirst(format string, args ...any) {
+	if !c.facts.Savepoint {
+		c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
+	}
+}
+
+func (c *comparer) finish() *Comparison {
+	var problems []string
+	for _, change := range c.Changes {
+		problems = append(problems, change.Problems...)
+	}
+	switch c.Problems = append(problems, c.Problems...); {
+	case len(c.Problems) > 0:
+		c.Verdict = Refused
+	case len(c.Restores) > 0 || c.facts.Savepoint:
+		c.Verdict = NeedsRestore
+	case len(c.Reasons) > 0:
+		c.Verdict = StopFirst
+	default:
+		c.Verdict = Rolling
+	}
+	return &c.Comparison
+}
+
+// noID is the ID of every topic on brokers without topic IDs.
+var noID = kadm.TopicID{}.String()
+
+// compareTopic judges one topic of the topology, and records it in Next. partitions is the count that it needs, or 0 for any.
+func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
+	from := c.facts.App + strings.TrimPrefix(name, c.app)
+	stored, recorded := c.stored.Topics[from]
+	change := Change{Name: t.Store, Role: t.Role, Action: StartsEmpty, Topic: name, ToPartitions: partitions, Node: c.nodes[name]}
+	if change.Node != nil {
+		change.Name = change.Node.Declared()
+	}
+	exists := recorded
+	if c.facts.IDs != nil {
+		t.ID, exists = c.facts.IDs[from], c.facts.IDs[from] != ""
+	}
+	switch {
+	case stored.ID != "" && !exists:
+		change.note("its topic no longer exists")
+		if !c.facts.Savepoint { // it may be too new to be in the metadata, so keep the entry until its ID is known
+			t = stored
+		}
+	case !exists:
+	case stored.Role == "" || t.ID != "" && stored.ID != "" && stored.ID != noID && stored.ID != t.ID:
+		c.describeData(&change, from)
+		if !c.facts.Empty[from] {
+			change.Action = Kept
+			change.note("not in the inventory, so its contents cannot be checked")
+		}
+	default:
+		c.describeData(&change, from)
+		c.compareContents(&change, &t, stored)
+	}
+	if t.Role != DatabaseLog && len(c.stored.Inputs) > 0 && (!recorded || stored.Unused != nil) {
+		c.stopFirst("%s is not part of the deployed version", change.subject())
+	}
+	c.comparePartitions(&change)
+	if len(change.Problems) > 0 {
+		change.Action = Incompatible
+	}
+	c.Next.Topics[name], c.Changes = t, append(c.Changes, change)
+}
+
+// describeData notes where the stored data is, and its size.
+func (c *comparer) describeData(change *Change, topic string) {
+	change.Stored, change.FromPartitions, change.Bytes = topic, c.facts.Partitions[topic], -1
+	if n, ok := c.facts.Bytes[topic]; ok {
+		change.Bytes = n
+	}
+}
+
+// compareContents judges the types of an existing topic, and carries over to t what its stored data still has.
+func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
+	empty := c.facts.Empty[change.Stored]
+	if change.Action = Kept; change.Node != nil && change.Name != change.Node.Name {
+		change.Action = Renamed
+		change.note("stored as %s", change.Node.Name)
+	}
+	if c.facts.Savepoint {
+		stored.Writers = 0 // a restore rewrites the watermark records
+	}
+	mismatch := t.encodingProblem(change.Stored, stored) != ""
+	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && t.Placed == stored.Placed {
+		change.Action, change.Stored = StartsEmpty, ""
+		return
+	}
+	if !empty || mismatch {
+		change.Migrate = change.pendingMigrations(*t, stored)
+	}
+	for _, m := range change.Migrate {
+		change.Action = Migrated
+		change.note("converted by Migrate at %s", m.Where)
+		c.Restores = append(c.Restores, fmt.Sprintf("%s holds values of the old type of the Migrate call at %s", change.subject(), m.Where))
+	}
+	stored = t.migrated(stored, change.Migrate)
+	if problem := t.encodingProblem(change.Stored, stored); problem != "" {
+		change.refuse("%s", problem)
+	} else if !empty {
+		change.compareKeys(*t, stored)
+		c.compareValues(change, *t, stored)
+	}
+	if stored.Unused != nil && t.Role == Changelog {
+		change.note("unused since %s, so it lacks the records processed since", stored.Unused.Format("2006-01-02 15:04 MST"))
+	}
+	t.carryOver(stored, empty)
+}
+
+func (c *comparer) comparePartitions(change *Change) {
+	from, to := change.FromPartitions, change.ToPartitions
+	if from == 0 || to == 0 || from == to {
+		return
+	}
+	change.Action = Rekeyed
+	change.note("from %d to %d partitions", from, to)
+	c.Restores = append(c.Restores, fmt.Sprintf("%s has %d partitions, but its inputs need %d", change.subject(), from, to))
+}
+
+// compareOrphans judges the stored topics that the topology does not use.
+func (c *comparer) compareOrphans() {
+	used := slices.Clone(c.Changes)
+	addsStore := slices.ContainsFunc(used, func(u Change) bool { return u.Role == Changelog && u.Action == StartsEmpty })
+	for _, name := range c.stored.Names() {
+		if slices.ContainsFunc(used, func(u Change) bool {
+			return strings.TrimPrefix(u.Topic, c.app) == strings.TrimPrefix(name, c.facts.App)
+		}) {
+			continue
+		}
+		t := c.stored.Topics[name]
+		change := Change{Role: t.Role, Action: Orphaned}
+		change.Name = cmp.Or(t.Store, strings.TrimSuffix(strings.TrimPrefix(name, c.facts.App+"-"), "-"+t.Role))
+		c.describeData(&change, name)
+		// Earlier versions of Weir abandoned stores without asking, and may not have run long enough to set Unused. If the topology
+		// adds no store in return, it may be the very one that has been running.
+		abandonedEarlier := t.Unused != nil || !t.isTracked() && !addsStore
+		switch {
+		case c.dropped(&change, ""):
+			change.Action = Dropped
+		case c.facts.Empty[name]:
+			change.note("empty")
+		case t.Role != Changelog:
+			change.note("records that are still unprocessed are skipped")
+		case c.facts.Savepoint:
+			change.refuse("the savepoint has rows of store %s, which the topology does not have; if it was renamed, declare "+
+				"top.Renamed(%q, \"new-name\"); to give it up, declare top.Dropped(%[2]q) or pass --drop %[1]s", change.Name, change.Name)
+		case abandonedEarlier:
+			change.note("already unused")
+		default:
+			change.refuse("store %s is not in the topology, but its changelog %s holds state; if it was renamed, declare "+
+				"top.Renamed(%[1]q, \"new-name\") to keep the state; to give it up, %[3]s", change.Name, name, dropRemedy(change.Name, ""))
+		}
+		if t.Unused == nil && t.Role != DatabaseLog && t.ID != "" {
+			c.stopFirst("%s is removed", change.subject())
+		}
+		c.Changes = append(c.Changes, change)
+	}
+}
+
+func (c *comparer) checkRestoreMark() {
+	if r := c.stored.Restoring; r != nil {
+		c.Problems = append(c.Problems, fmt.Sprintf("the restore of savepoint %s is in progress or was interrupted, so the internal "+
+			`topics are incomplete; wait for it, or run "streamrun restore" again with %s`, r.Savepoint, r.Location))
+	}
+}
+
+// compareStructure finds changes that the consumer group would reject while the deployed version runs.
+func (c *comparer) compareStructure(p *graph.Plan) {
+	if c.stored.Inputs == nil {
+		return
+	}
+	inputs, external := inputsOf(p), func(topic string) bool { return c.nodes[topic] == nil && c.stored.Topics[topic].Role == "" }
+	for _, n := range p.Nodes {
+		if n.Kind == graph.Source && !n.Matched && !c.stored.Knows(n.Topic) {
+			c.stopFirst("topic %s is a new input", n.Topic)
+		}
+	}
+	for _, topic := range c.stored.Inputs {
+		if !slices.Contains(inputs, topic) && external(topic) && !slices.ContainsFunc(p.Subs, p.ReadsPattern) {
+			c.stopFirst("topic %s is no longer an input", topic)
+		}
+	}
+	if len(c.Reasons) == 0 && c.stored.Structure != "" && c.stored.Structure != StructureOf(p) {
+		c.stopFirst("the sub-topologies have other inputs or stores, or another order")
+	}
+}

@@ -1,0 +1,152 @@
+package inventory
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// Facts is what Compare knows besides the inventory. Every field is optional. Maps are keyed by the stored topic names.
+type Facts struct {
+	App string // the application ID that wrote the inventory, if it differs from the plan's
+	// Savepoint says that the inventory is a savepoint's. A restore leaves no abandoned topic behind, so every unmatched store with
+	// rows needs a drop.
+	Savepoint bool
+
+	IDs        map[string]string // of the topology's topics that exist; nil trusts the inventory
+	Partitions map[string]int32
+	Bytes      map[string]int64
+	Empty      map[string]bool // topics known to have no rows or unprocessed records
+
+	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
+	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written
+
+	Drop []string // like graph.Plan.Dropped
+}
+
+// A Verdict says how a topology can be deployed on existing state.
+type Verdict string
+
+// The verdicts.
+const (
+	Rolling      Verdict = "rolling"       // it can run next to the deployed version
+	StopFirst    Verdict = "stop-first"    // all instances of the deployed version must stop first
+	NeedsRestore Verdict = "needs-restore" // the state must be rewritten from a savepoint
+	Refused      Verdict = "refused"       // it would lose or misread state
+)
+
+// ExitCode returns the exit status of "streamrun plan".
+func (v Verdict) ExitCode() int { return map[Verdict]int{Refused: 1, StopFirst: 3, NeedsRestore: 4}[v] }
+
+// An Action is what happens to the data of one internal topic.
+type Action string
+
+// The actions.
+const (
+	Kept         Action = "kept"
+	Renamed      Action = "renamed"
+	StartsEmpty  Action = "starts-empty"
+	Orphaned     Action = "orphaned"
+	Dropped      Action = "dropped"
+	Migrated     Action = "migrated"
+	Rekeyed      Action = "re-keyed"
+	Incompatible Action = "incompatible"
+)
+
+// A Change describes what a topology does with one store, repartition topic or database log.
+type Change struct {
+	Name   string `json:"name"` // of the operator, as declared
+	Role   string `json:"role"`
+	Action Action `json:"action"`
+	Topic  string `json:"topic,omitempty"`        // empty if the topology does not use it
+	Stored string `json:"stored_topic,omitempty"` // empty if there is no stored data
+
+	FromPartitions int32 `json:"from_partitions,omitempty"` // 0 if unknown
+	ToPartitions   int32 `json:"to_partitions,omitempty"`
+	Bytes          int64 `json:"bytes"` // -1 if unknown
+
+	Notes    []string `json:"notes,omitempty"`
+	Problems []string `json:"problems,omitempty"` // why the topology is refused
+
+	Node    *graph.Node       `json:"-"` // writes the topic; nil if the topology does not use it
+	Migrate []graph.Migration `json:"-"` // must run on the stored values, also if Action is Rekeyed
+}
+
+func (c *Change) note(format string, args ...any) {
+	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
+}
+
+func (c *Change) refuse(format string, args ...any) {
+	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
+}
+
+// subject names the topic in messages.
+func (c *Change) subject() string {
+	switch c.Role {
+	case Repartition:
+		return "repartition " + c.Name
+	case DatabaseLog:
+		return "database sink " + c.Name
+	}
+	return "store " + c.Name
+}
+
+// A Comparison is the result of Compare.
+type Comparison struct {
+	Verdict  Verdict  `json:"verdict"`
+	Changes  []Change `json:"changes"`            // by topic name
+	Problems []string `json:"problems,omitempty"` // all reasons for Refused, with their remedies
+	Restores []string `json:"restores,omitempty"` // all reasons for NeedsRestore
+	Reasons  []string `json:"reasons,omitempty"`  // all reasons for StopFirst
+	Warnings []string `json:"warnings,omitempty"`
+
+	// Next is the inventory to write if the topology starts. Topics that do not exist yet have no ID in it.
+	Next *Inventory `json:"-"`
+	// Resume lists the offsets to commit before the topology starts: those without metadata, with the operator's watermarks.
+	Resume []checkpoint.Offset `json:"-"`
+}
+
+// Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
+func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
+	inv := &Inventory{Layout: layout, Topics: maps.Clone(c.Next.Topics), Inputs: inputsOf(p), Structure: StructureOf(p)}
+	for name, t := range inv.Topics {
+		t.ID, t.Unused = ids[name], nil
+		inv.Topics[name] = t
+	}
+	return inv
+}
+
+// A RefusedError says that a topology cannot run on the existing state. Starting it again does not help.
+type RefusedError struct{ Err error }
+
+func (e *RefusedError) Error() string { return e.Err.Error() }
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+// Err returns a *RefusedError if the verdict is Refused.
+func (c *Comparison) Err() error { return refusal(c.Problems) }
+
+// StartErr returns a *RefusedError if the topology cannot start on the state as it is.
+func (c *Comparison) StartErr() error { return refusal(c.Obstacles()) }
+
+// Obstacles lists the reasons why the topology cannot start on the state as it is, each with its remedy.
+func (c *Comparison) Obstacles() []string {
+	list := append([]string(nil), c.Problems...)
+	for _, reason := range c.Restores {
+		list = append(list, reason+"; to keep the state, "+RestoreRemedy)
+	}
+	return list
+}
+
+func refusal(problems []string) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	var errs []error
+	for _, p := range problems {
+		errs = append(errs, errors.New(p))
+	}
+	return &RefusedError{errors.Join(errs...)}
+}

@@ -1,0 +1,98 @@
+package inventory
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+)
+
+// Remedies that keep state.
+const (
+	// RestoreRemedy says how to rewrite the internal topics for a changed topology.
+	RestoreRemedy = `run "streamrun savepoint take" with the previous version, then "streamrun restore" with this one`
+	migrateRemedy = "to keep the data, declare Topology.Migrate for a changed value type, " + RestoreRemedy
+	emptyRemedy   = "to start with empty state, rename the operator and declare Topology.Dropped"
+)
+
+// encodingProblem returns why the topology's use of a topic conflicts with the stored entry, or "".
+func (t Topic) encodingProblem(name string, stored Topic) string {
+	switch {
+	case stored.Format > state.Format:
+		return fmt.Sprintf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d); "+
+			`upgrade Weir, or run "streamrun restore" with a savepoint that this version took`, name, stored.Format, state.Format)
+	case t.Role != stored.Role:
+		return fmt.Sprintf("internal topic %s is now the %s of %s, but was previously a %s; rename the operator",
+			name, t.Role, t.Store, stored.Role)
+	case t.Role == DatabaseLog && (t.Key != stored.Key || t.Value != stored.Value):
+		return fmt.Sprintf("database sink %s: changelog topic %s has key and value encodings %q and %q, but the topology uses "+
+			"%q and %q, so unapplied records would be misread; let the previous version drain the topic and rename "+
+			"the operator", t.Store, name, stored.Key, stored.Value, t.Key, t.Value)
+	case t.Role == DatabaseLog:
+	case t.Role == Changelog:
+		if diff := t.descriptor().Mismatch(stored.descriptor()); diff != "" {
+			remedy := "to keep the state, revert the change"
+			if t.Kind == stored.Kind && t.Window == stored.Window && t.Key == stored.Key {
+				remedy = migrateRemedy
+			}
+			return fmt.Sprintf("store %s is incompatible with its changelog %s: %s; %s; %s", t.Store, name, diff, remedy, emptyRemedy)
+		}
+	case t.Key != stored.Key || t.Value != stored.Value:
+		return fmt.Sprintf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
+			"unprocessed records would be misread; %s", name, stored.Key, stored.Value, t.Key, t.Value, migrateRemedy)
+	case t.Placed != stored.Placed:
+		return fmt.Sprintf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
+			"would not reach their state; to keep the state, revert the change; to start with empty state, rename the operator and "+
+			"its downstream stores and declare Topology.Dropped", name, partitionerName(stored.Placed), partitionerName(t.Placed))
+	case t.Writers > 0 && t.Writers < stored.Writers:
+		return fmt.Sprintf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
+			"so its watermark would wait for the removed tasks; to keep the state, %s",
+			name, stored.Writers, stored.From, t.Writers, t.From, RestoreRemedy)
+	}
+	return ""
+}
+
+// partitionerName describes a partitioner for messages. own is the name of a custom partitioner, or empty.
+func partitionerName(own string) string {
+	if own == "" {
+		return "their hash"
+	}
+	return fmt.Sprintf("the partitioner %q", own)
+}
+
+// migrated returns the stored entry as it will be once the migrations have converted its values for t.
+func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
+	stored.Shapes, stored.Pieces = maps.Clone(stored.Shapes), maps.Clone(stored.Pieces)
+	for _, m := range migrations {
+		delete(stored.Shapes, m.Part)
+		stored.Value = t.Value
+		_, isVariable := t.Pieces[m.Part]
+		for name, was := range stored.Pieces {
+			if is, ok := t.Pieces[name]; ok && (name == m.Part || !isVariable) {
+				stored.Pieces[name] = Piece{was.Kind, is.Encoding}
+			}
+		}
+	}
+	return stored
+}
+
+// carryOver copies the fields of the stored entry that outlive a topology change. empty says that the topic has no data.
+func (t *Topic) carryOver(stored Topic, empty bool) {
+	t.Unused = stored.Unused
+	t.Migrations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.Migrations, stored.Migrations))))
+	if !empty && t.Shapes != nil {
+		shapes := map[string]shape.Shape{}
+		for part, s := range t.Shapes {
+			shapes[part] = shape.Merge(stored.Shapes[part], s)
+		}
+		t.Shapes = shapes
+	}
+	if t.Role == Changelog && stored.Pieces != nil {
+		pieces := maps.Clone(stored.Pieces) // removed state variables still have rows
+		maps.Copy(pieces, t.Pieces)
+		t.Pieces = pieces
+	}
+}

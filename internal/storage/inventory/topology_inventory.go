@@ -1,0 +1,134 @@
+package inventory
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+)
+
+// Of returns the inventory entries that a plan requires, by topic name. tasks holds the task count of each
+// sub-topology.
+func Of(p *graph.Plan, tasks []int32) map[string]Topic {
+	topics := map[string]Topic{}
+	for i, s := range p.Subs {
+		for _, n := range s.Stores {
+			t := Topic{
+				Format: state.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
+				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace,
+			}
+			for name, piece := range n.Store.Pieces {
+				put(&t.Pieces, name, Piece{piece.Kind, piece.Encoding})
+			}
+			topics[p.ChangelogTopic(n)] = t.withTypes(n)
+		}
+		for _, n := range s.Databases {
+			topics[p.ChangelogTopic(n)] = Topic{Format: state.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}.withTypes(n)
+		}
+		for _, n := range s.Repartitions {
+			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s)}
+			if !p.ReadsPattern(s) {
+				t.Writers = tasks[i]
+			}
+			if n.CustomPartitioner != nil {
+				t.Placed = n.CustomPartitioner.Name
+			}
+			topics[p.RepartitionTopic(n)] = t.withTypes(n)
+		}
+	}
+	return topics
+}
+
+// New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
+func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
+	inv := &Inventory{Layout: layout, Topics: Of(p, tasks), Inputs: inputsOf(p), Structure: StructureOf(p)}
+	for name, t := range inv.Topics {
+		t.ID = ids[name]
+		inv.Topics[name] = t
+	}
+	return inv
+}
+
+// withTypes adds the shapes and migrations of a node. Shapes without fields say no more than the encodings do.
+func (t Topic) withTypes(n *graph.Node) Topic {
+	for _, typ := range n.Types {
+		if !typ.Key {
+			put(&t.Shapes, typ.Part, typ.Shape)
+		} else if len(typ.Shape.Fields) > 0 {
+			put(&t.KeyShapes, typ.Part, typ.Shape)
+		}
+	}
+	for _, m := range n.Migrations {
+		t.Migrations = append(t.Migrations, migrationID(m))
+	}
+	slices.Sort(t.Migrations)
+	return t
+}
+
+// migrationID identifies a migration by what it reads. Go type names and the new type may change while it stays declared.
+func migrationID(m graph.Migration) string {
+	from, _ := json.Marshal(m.From) // cannot fail: strings and booleans
+	return shape.Join(m.Part, fmt.Sprintf("%.8x", sha256.Sum256(from)))
+}
+
+func put[V any](m *map[string]V, key string, value V) {
+	if *m == nil {
+		*m = map[string]V{}
+	}
+	(*m)[key] = value
+}
+
+// nodesOf returns the operator that writes each internal topic.
+func nodesOf(p *graph.Plan) map[string]*graph.Node {
+	nodes := map[string]*graph.Node{}
+	for _, s := range p.Subs {
+		for _, n := range slices.Concat(s.Stores, s.Databases) {
+			nodes[p.ChangelogTopic(n)] = n
+		}
+		for _, n := range s.Repartitions {
+			nodes[p.RepartitionTopic(n)] = n
+		}
+	}
+	return nodes
+}
+
+// sourceTopics lists the topics that a sub-topology reads.
+func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
+	for _, n := range s.Sources {
+		names = append(names, p.TopicOf(n))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// inputsOf lists the topics that a topology reads.
+func inputsOf(p *graph.Plan) []string {
+	inputs := []string{}
+	for _, s := range p.Subs {
+		inputs = append(inputs, sourceTopics(p, s)...)
+	}
+	slices.Sort(inputs)
+	return inputs
+}
+
+// StructureOf returns a hash of what the members of a group must agree on: the inputs and stores of each sub-topology.
+// It leaves out topics that match a pattern, which instances agree on while they run.
+func StructureOf(p *graph.Plan) string {
+	var lines []string
+	for _, s := range p.Subs {
+		for _, n := range s.Sources {
+			if !n.Matched {
+				lines = append(lines, fmt.Sprintln(s.ID, "reads", p.TopicOf(n)))
+			}
+		}
+		for _, n := range s.Stores {
+			lines = append(lines, fmt.Sprintln(s.ID, "stores", n.Name))
+		}
+	}
+	slices.Sort(lines)
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, lines)))
+}

@@ -1,0 +1,228 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+// Compare compares the topology, whose patterns must be expanded, with the application's state in Kafka. It changes nothing.
+func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
+	l, err := k.SourceLayout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	has, err := k.readInventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	facts, err := k.gatherFacts(ctx, l, has, true)
+	if err != nil {
+		return nil, err
+	}
+	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+	l.Added = k.added(has)
+	err = k.checkReplacedInputs(ctx, l)
+	if refused, ok := errors.AsType[*inventory.RefusedError](err); ok {
+		c.Verdict, c.Problems, err = inventory.Refused, append(c.Problems, refused.Error()), nil
+	}
+	return c, err
+}
+
+// SourceLayout returns the layout that the current source topics require. It does not wait for missing topics.
+func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
+	for _, n := range k.Plan.Nodes {
+		if n.Kind != graph.Source {
+			continue
+		}
+		if t, err := k.find(ctx, n.Topic); err != nil {
+			return nil, err
+		} else if t == nil {
+			return nil, fmt.Errorf("source topic %s does not exist, or the application may not describe it; create it first", n.Topic)
+		}
+	}
+	return NewLayout(k.Plan, func(topic string) int32 { return k.Catalog.Known(topic).Partitions })
+}
+
+// readInventory returns the current inventory, or nil if there is none.
+func (k *Manager) readInventory(ctx context.Context) (has *inventory.Inventory, _ error) {
+	if t, err := k.find(ctx, k.Inventory.Topic); err != nil || t == nil {
+		return nil, err
+	}
+	err := retryUnknownTopic(ctx, func() (err error) {
+		has, _, _, err = k.Inventory.Read(ctx)
+		return err
+	})
+	return has, err
+}
+
+// gatherFacts reads what inventory.Compare needs from the brokers. Unless all is set, it leaves out what cannot change whether
+// the topology may start, and the partition counts, which Prepare checks along with the topic configs.
+func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inventory, all bool) (f inventory.Facts, err error) {
+	names := slices.Sorted(maps.Keys(inventory.Of(k.Plan, l.Tasks)))
+	if len(names) > 0 {
+		if err := k.Catalog.Load(ctx, names...); err != nil {
+			return f, err
+		}
+	}
+	f.IDs = k.topicIDs(l)
+	if err := k.gatherOffsets(ctx, l, &f); err != nil {
+		return f, err
+	}
+	if all {
+		k.gatherSizes(ctx, slices.Concat(names, has.Names()), &f)
+	}
+	f.Empty = map[string]bool{}
+	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, f).Changes {
+		matters := len(change.Problems) > 0 || len(change.Migrate) > 0
+		if change.Stored != "" && (matters || all && change.Role == inventory.Changelog) {
+			if f.Empty[change.Stored], err = k.isEmpty(ctx, change); err != nil {
+				return f, fmt.Errorf("cannot check whether internal topic %s holds data: %w", change.Stored, err)
+			}
+		}
+	}
+	return f, nil
+}
+
+// topicIDs returns the IDs of the topology's internal topics that are known to exist.
+func (k *Manager) topicIDs(l *Layout) map[string]string {
+	ids := map[string]string{}
+	for name := range inventory.Of(k.Plan, l.Tasks) {
+		if k.Catalog.Known(name) != nil {
+			ids[name] = k.Catalog.ID(name).String()
+		}
+	}
+	return ids
+}
+
+// gatherOffsets reads the committed offsets of the tasks whose stores close by time.
+func (k *Manager) gatherOffsets(ctx context.Context, l *Layout, f *inventory.Facts) error {
+	parts := map[string][]int32{}
+	f.Ends = map[string][]int64{}
+	for _, s := range k.Plan.Subs {
+		written := false
+		for _, n := range s.Stores {
+			if topic := k.Plan.ChangelogTopic(n); inventory.ClosesByTime(n) {
+				ends, err := k.endOffsets(ctx, topic)
+				if err != nil {
+					return err
+				}
+				f.Ends[topic], written = ends, written || len(ends) > 0 && slices.Max(ends) > 0
+			}
+		}
+		for _, n := range s.Sources {
+			topic := k.Plan.TopicOf(n)
+			if t := k.Catalog.Known(topic); t != nil && written {
+				for p := range min(t.Partitions, l.Partitions(topic)) {
+					parts[topic] = append(parts[topic], p)
+				}
+			}
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	// Offsets are read last: a task commits them, with metadata, before or along with its first state.
+	got, err := client.CommittedSoFar(ctx, k.Client, k.Catalog, k.Plan.App, parts)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil
+	}
+	for _, topic := range slices.Sorted(maps.Keys(got)) {
+		for _, p := range parts[topic] {
+			f.Offsets = append(f.Offsets, got[topic][p])
+		}
+	}
+	return err
+}
+
+// endOffsets returns the end offsets of a topic by partition, or nil if it does not exist.
+func (k *Manager) endOffsets(ctx context.Context, topic string) ([]int64, error) {
+	if k.Catalog.Known(topic) == nil {
+		return nil, nil
+	}
+	listed, err := k.Admin.ListEndOffsets(ctx, topic)
+	// A topic that another instance has only just created may be unknown to a broker.
+	if err = errors.Join(err, listed.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, fmt.Errorf("cannot read the end offsets of changelog %s: %w", topic, err)
+	}
+	ends := make([]int64, len(listed[topic]))
+	for p := range ends {
+		ends[p] = listed[topic][int32(p)].Offset
+	}
+	return ends, nil
+}
+
+// gatherSizes reads the partition counts of internal topics and, if the brokers allow it, their sizes.
+func (k *Manager) gatherSizes(ctx context.Context, names []string, f *inventory.Facts) {
+	f.Partitions, f.Bytes = map[string]int32{}, map[string]int64{}
+	var set kadm.TopicsSet
+	for _, name := range names {
+		if t, _ := k.find(ctx, name); t != nil { // errors for the topology's own topics were already reported
+			f.Partitions[name] = t.Partitions
+			for p := range t.Partitions {
+				set.Add(name, p)
+			}
+		}
+	}
+	if len(set) == 0 {
+		return
+	}
+	dirs, _ := k.Admin.DescribeAllLogDirs(ctx, set) // needs Describe on the cluster; sizes are only informative
+	type partition struct {
+		topic  string
+		number int32
+	}
+	largest := map[partition]int64{} // of the replicas
+	dirs.Each(func(d kadm.DescribedLogDir) {
+		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
+			largest[partition{p.Topic, p.Partition}] = max(largest[partition{p.Topic, p.Partition}], p.Size)
+		})
+	})
+	for p, size := range largest {
+		f.Bytes[p.topic] += size
+	}
+}
+
+// isEmpty reports whether a topic has no data that a task would read.
+func (k *Manager) isEmpty(ctx context.Context, change inventory.Change) (bool, error) {
+	topic := change.Stored
+	starts, serr := k.Admin.ListStartOffsets(ctx, topic)
+	ends, eerr := k.Admin.ListEndOffsets(ctx, topic)
+	switch err := errors.Join(serr, eerr, starts.Error(), ends.Error()); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return change.Topic == "", nil // an orphan was deleted; a topic in use is unknown only to this broker
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	empty := true
+	ends.Each(func(end kadm.ListedOffset) { empty = empty && starts[topic][end.Partition].Offset >= end.Offset })
+	if change.Role != inventory.Repartition {
+		return empty, nil
+	}
+	// A repartition topic stays drained only if nothing writes it.
+	if running, err := k.hasMembers(ctx); running || err != nil || empty {
+		return !running, err
+	}
+	unprocessed, err := k.hasUnprocessed(ctx, topic)
+	return !unprocessed, err
+}
+
+// hasMembers reports whether the application's consumer group has members.
+func (k *Manager) hasMembers(ctx context.Context) (bool, error) {
+	groups, err := k.Admin.DescribeGroups(ctx, k.Plan.App)
+	if err = errors.Join(err, groups.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return false, fmt.Errorf("cannot describe consumer group %s: %w", k.Plan.App, err)
+	}
+	return len(groups[k.Plan.App].Members) > 0, nil
+}
