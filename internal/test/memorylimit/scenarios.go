@@ -1,0 +1,90 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/aggregate/sketch"
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// A scenario is a job with its input. Its topics are NAME.left, NAME.right and NAME.out.
+type scenario struct {
+	name             string
+	records, outputs int
+	record           func(name string, i int) *kgo.Record
+	build            func(left, right func() input) stream.Stream[string, int64]
+}
+
+type input = stream.Stream[string, []byte]
+
+var scenarios = []scenario{
+	{"compressible", 400, 400, compressibleRecord, lengths},
+	{"sketches", 160_000, 80_000, smallRecord, distributions},
+	{"small-maps", 160_000, 80_000, smallRecord, smallMaps},
+	{"join-distinct", 200_000, 100_000, joinRecord(200_000), pairs},
+	{"join-one-key", 200_000, 100_000, joinRecord(1), pairs},
+}
+
+func (s scenario) topology() *stream.Topology {
+	top := stream.New(s.name)
+	source := func(suffix string) func() input {
+		return func() input { return top.Stream(stream.NewTopic(s.name+suffix, serde.String, serde.Bytes)) }
+	}
+	s.build(source(".left"), source(".right")).To(stream.NewTopic(s.name+".out", serde.String, serde.Int64))
+	return top
+}
+
+var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func compressibleRecord(name string, i int) *kgo.Record {
+	return &kgo.Record{Topic: name + ".left", Key: fmt.Append(nil, i), Value: bytes.Repeat([]byte("a"), 900_000), Timestamp: start}
+}
+
+func smallRecord(name string, i int) *kgo.Record {
+	return &kgo.Record{Topic: name + ".left", Key: fmt.Append(nil, i%80_000), Value: make([]byte, 1+i%100), Timestamp: start}
+}
+
+// joinRecord returns records of 1 KB for both sides. Each has one match, and stays buffered to the end.
+func joinRecord(keys int) func(string, int) *kgo.Record {
+	return func(name string, i int) *kgo.Record {
+		value := make([]byte, 1000)
+		_, _ = rand.NewChaCha8([32]byte{byte(i), byte(i >> 8), byte(i >> 16)}).Read(value)
+		return &kgo.Record{
+			Topic: name + []string{".left", ".right"}[i%2], Key: fmt.Append(nil, i/2%keys), Value: value,
+			Timestamp: start.Add(time.Duration(i/2) * 10 * time.Millisecond),
+		}
+	}
+}
+
+func length(b []byte) int64 { return int64(len(b)) }
+
+func lengths(left, _ func() input) stream.Stream[string, int64] { return left().Map(length) }
+
+func distributions(left, _ func() input) stream.Stream[string, int64] {
+	return left().GroupByKey().Windowed(window.Tumbling(time.Hour)).Summarize("sizes", sketch.Distribution(length)).
+		Final().SelectKeyRecord(plainKey[sketch.Quantiles]).Map(sketch.Quantiles.Count)
+}
+
+func smallMaps(left, _ func() input) stream.Stream[string, int64] {
+	type counts = map[int64][8]int64
+	add := func(c counts, b []byte) counts {
+		c[length(b)] = [8]int64{1}
+		return c
+	}
+	return left().GroupByKey().Windowed(window.Tumbling(time.Hour)).Aggregate("sizes", func() counts { return counts{} }, add).
+		Final().SelectKeyRecord(plainKey[counts]).Map(func(c counts) int64 { return int64(len(c)) })
+}
+
+func plainKey[V any](r stream.Record[string, V]) string { return r.Key }
+
+func pairs(left, right func() input) stream.Stream[string, int64] {
+	return left().Join("pairs", right(), join.Within(time.Millisecond).Grace(time.Hour), func(l, r []byte) int64 { return length(l) + length(r) })
+}
