@@ -1,0 +1,80 @@
+package main
+
+import (
+	"errors"
+	"time"
+
+	"github.com/weirstream/weir/benchmarks/internal/process"
+)
+
+// A sample holds the CPU time of a job and the broker. JIT compilation is left out of both: it ends in a long-running process,
+// but not within a benchmark.
+type sample struct {
+	at                    time.Time
+	job, compiler, broker time.Duration
+	sent                  int64 // input records
+}
+
+func (r *run) sample() (sample, error) {
+	s := sample{compiler: process.CompilerCPU(r.child.Pid()), broker: -process.CompilerCPU(r.broker.pid)}
+	s.at, s.sent = time.Now(), r.sender.sent.Load()
+	job, jobErr := process.CPU(r.child.Pid())
+	broker, brokerErr := process.CPU(r.broker.pid)
+	s.job, s.broker = job-s.compiler, s.broker+broker
+	return s, errors.Join(jobErr, brokerErr)
+}
+
+// metered returns the cost of the time that do takes.
+func (r *run) metered(p *phase, do func() error) (result, error) {
+	if err := r.profile(p.load); err != nil {
+		return result{}, err
+	}
+	requestsBefore, err := r.broker.requests()
+	if err != nil {
+		return result{}, err
+	}
+	peak := watchMemory(r.child.Pid())
+	before, beforeErr := r.sample()
+	err = do()
+	after, afterErr := r.sample()
+	res := result{System: r.system, Workload: r.workload.name, Load: p.load, Records: int(p.end - p.first), PeakMiB: float64(peak()), OK: true}
+	if err != nil {
+		return res, err
+	}
+	requestsAfter, err := r.broker.requests()
+	res.Seconds = after.at.Sub(before.at).Seconds()
+	res.CPUSeconds, res.CompilerSeconds = (after.job - before.job).Seconds(), (after.compiler - before.compiler).Seconds()
+	res.BrokerSeconds = (after.broker - before.broker).Seconds()
+	if p.rate > 0 {
+		res.Records = int(after.sent - before.sent)
+	}
+	if res.Records > 0 {
+		res.MicrosPerRecord = res.CPUSeconds * 1e6 / float64(res.Records)
+	}
+	res.Commits, res.Requests = requestsAfter["EndTxn"]-requestsBefore["EndTxn"], map[string]int64{}
+	for name, count := range requestsAfter {
+		if count > requestsBefore[name] {
+			res.Requests[name] = count - requestsBefore[name]
+		}
+	}
+	return res, errors.Join(beforeErr, afterErr, err, r.profile(""))
+}
+
+// watchMemory samples the RSS of a process until the returned function is called for the maximum, in MiB.
+func watchMemory(pid int) (stop func() int64) {
+	peak := make(chan int64)
+	go func() {
+		tick := time.NewTicker(50 * time.Millisecond)
+		defer tick.Stop()
+		for most := int64(0); ; {
+			now, _ := process.ResidentMiB(pid) // an early exit fails the run
+			most = max(most, now)
+			select {
+			case peak <- most:
+				return
+			case <-tick.C:
+			}
+		}
+	}()
+	return func() int64 { return <-peak }
+}

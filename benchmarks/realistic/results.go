@@ -1,0 +1,141 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+)
+
+// A result is the measurement of one load in one run, printed as a line of JSON.
+type result struct {
+	System          string           `json:"sys"`
+	Workload        string           `json:"wl"`
+	Load            string           `json:"load"`
+	Records         int              `json:"n"`
+	Seconds         float64          `json:"wall_s"`
+	CPUSeconds      float64          `json:"cpu_s"` // without JIT compilation
+	MicrosPerRecord float64          `json:"us_per_rec"`
+	CompilerSeconds float64          `json:"jit_cpu_s,omitempty"`
+	BrokerSeconds   float64          `json:"broker_cpu_s"`
+	P50Ms           float64          `json:"p50_ms,omitempty"`
+	P99Ms           float64          `json:"p99_ms,omitempty"`
+	PeakMiB         float64          `json:"rss_mb"`
+	Commits         int64            `json:"commits"`
+	Requests        map[string]int64 `json:"requests,omitempty"` // totals by type
+	Behind          bool             `json:"behind,omitempty"`   // the system did not keep up with a steady rate
+	OK              bool             `json:"ok"`                 // the run finished and its output was verified
+}
+
+// A cell identifies the results that are repetitions of each other.
+type cell struct{ workload, load, system string }
+
+type resultSet map[cell][]result
+
+// replace adds results, which replace earlier ones of the same cells.
+func (s resultSet) replace(results []result) {
+	for _, r := range results {
+		delete(s, cell{r.Workload, r.Load, r.System})
+	}
+	for _, r := range results {
+		c := cell{r.Workload, r.Load, r.System}
+		s[c] = append(s[c], r)
+	}
+}
+
+// readResults merges files of JSON lines. Later files replace the cells of earlier ones.
+func readResults(paths []string) (resultSet, error) {
+	set := resultSet{}
+	for _, path := range paths {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		var results []result
+		for lines := json.NewDecoder(file); err == nil && lines.More(); {
+			var r result
+			if err = lines.Decode(&r); r.Load != "" { // the other benchmarks of make bench have no load
+				results = append(results, r)
+			}
+		}
+		file.Close()
+		if err != nil {
+			return nil, fmt.Errorf("%s is not a file of JSON lines from this command: %w", path, err)
+		}
+		set.replace(results)
+	}
+	return set, nil
+}
+
+// median returns the median of a figure, or NaN if the cell was not measured or one of its runs failed.
+func (s resultSet) median(c cell, figure func(result) float64) float64 {
+	var values []float64
+	for _, r := range s[c] {
+		if !r.OK {
+			return math.NaN()
+		}
+		values = append(values, figure(r))
+	}
+	if len(values) == 0 {
+		return math.NaN()
+	}
+	slices.Sort(values)
+	return (values[len(values)/2] + values[(len(values)-1)/2]) / 2
+}
+
+func (s resultSet) behind(c cell) bool {
+	return slices.ContainsFunc(s[c], func(r result) bool { return r.Behind })
+}
+
+// ratio returns a system's CPU time divided by Weir's, or NaN unless both were measured and kept up with the load.
+func (s resultSet) ratio(c cell) float64 {
+	own := cell{c.workload, c.load, weir}
+	if s.behind(c) || s.behind(own) {
+		return math.NaN()
+	}
+	return s.median(c, jobCPU) / s.median(own, jobCPU)
+}
+
+// loads returns a workload's measured loads: the backlog, then descending rates, then idle.
+func (s resultSet) loads(workload string) (loads []string) {
+	for c := range s {
+		if c.workload == workload && !slices.Contains(loads, c.load) {
+			loads = append(loads, c.load)
+		}
+	}
+	sortLoads(loads)
+	return loads
+}
+
+func sortLoads(loads []string) {
+	rate := func(load string) int {
+		if load == backlogLoad {
+			return math.MaxInt
+		}
+		n, _ := strconv.Atoi(load)
+		return n
+	}
+	slices.SortFunc(loads, func(a, b string) int { return rate(b) - rate(a) })
+}
+
+// systems returns the measured systems.
+func (s resultSet) systems() []string {
+	measured := map[string]bool{}
+	for c := range s {
+		measured[c.system] = true
+	}
+	return slices.DeleteFunc(slices.Clone(systems), func(system string) bool { return !measured[system] })
+}
+
+func jobCPU(r result) float64    { return r.perRecord(r.CPUSeconds) }
+func brokerCPU(r result) float64 { return r.perRecord(r.BrokerSeconds) }
+
+// perRecord converts CPU seconds to microseconds per record or, when idle, to milliseconds per second.
+func (r result) perRecord(seconds float64) float64 {
+	if r.Load == idleLoad {
+		return seconds * 1e3 / r.Seconds
+	}
+	return seconds * 1e6 / float64(r.Records)
+}

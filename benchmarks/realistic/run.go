@@ -1,0 +1,208 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/benchmarks/internal/process"
+)
+
+const (
+	patience = 90 * time.Second // how long a run may go without output before it fails
+	maxDrain = time.Second      // a system that needs longer for the rest of a steady load has not kept up
+)
+
+// A run is one process, which goes through all loads of a workload.
+type run struct {
+	*bench
+	id       string
+	system   string
+	workload workload
+	child    *process.Child
+	control  io.Writer // the standard input of the process
+	sender   *sender
+	reader   *outputReader
+}
+
+// measure performs a run. If it fails, none of its results count.
+func (b *bench) measure(ctx context.Context, system string, w workload, in *input) (results []result, err error) {
+	b.runs++
+	r := &run{bench: b, id: fmt.Sprintf("run%d", b.runs), system: system, workload: w}
+	defer func() { err = errors.Join(err, r.clean()) }()
+	if err := r.start(ctx, in); err != nil {
+		return nil, err
+	}
+	running, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		<-r.child.Exited()
+		cancel(errors.New("the benchmark subprocess exited early"))
+	}()
+	for _, p := range in.phases {
+		res, err := r.load(running, p)
+		if err != nil {
+			_ = r.child.Kill() // it may have exited already
+			return nil, fmt.Errorf("load %s: %w; the subprocess's output:\n%s", p.load, err, r.child.Tail())
+		}
+		if slices.Contains(b.loads, p.load) {
+			results = append(results, res)
+		}
+	}
+	if err := r.child.Stop(); err != nil {
+		return nil, err
+	}
+	if err := r.sender.client.ProduceSync(ctx, r.sender.everyPartition(endKey, outputTopic)...).FirstErr(); err != nil {
+		return nil, err
+	}
+	return results, r.reader.awaitEnd(ctx, patience)
+}
+
+func (r *run) start(ctx context.Context, in *input) (err error) {
+	for _, topic := range append([]string{outputTopic}, r.workload.topics...) {
+		if err := r.createTopic(ctx, r.id+"."+topic); err != nil {
+			return err
+		}
+	}
+	counted := kgo.WithHooks(&r.broker.own)
+	if r.sender, err = newSender(r.broker.Addr(), r.id, r.workload.topics, counted); err != nil {
+		return err
+	}
+	if r.reader, err = newOutputReader(r.broker.Addr(), r.id+"."+outputTopic, in.verifier(), counted); err != nil {
+		return err
+	}
+	cmd, err := r.command(r.system, r.workload, r.id)
+	if err != nil {
+		return err
+	}
+	if r.control, err = cmd.StdinPipe(); err != nil {
+		return err
+	}
+	r.child, err = process.Start(cmd)
+	return err
+}
+
+// createTopic creates a topic and waits until the broker serves all its partitions.
+func (b *bench) createTopic(ctx context.Context, topic string) error {
+	if _, err := b.admin.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
+		return err
+	}
+	for deadline := time.Now().Add(patience); ; {
+		ends, err := b.admin.ListEndOffsets(ctx, topic)
+		if err = errors.Join(err, ends.Error()); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := sleepUntil(ctx, time.Now().Add(20*time.Millisecond)); err != nil {
+			return err
+		}
+	}
+}
+
+// clean deletes the run's topics and state, so that they do not affect the next run.
+func (r *run) clean() error {
+	if r.sender != nil {
+		r.sender.close()
+	}
+	if r.reader != nil {
+		r.reader.close()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	topics, err := r.admin.ListTopics(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = r.admin.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool { return !strings.HasPrefix(t, r.id) })...)
+	return errors.Join(err, os.RemoveAll(r.stateDir()))
+}
+
+// load sends a phase, and waits until its output has been verified.
+func (r *run) load(ctx context.Context, p *phase) (result, error) {
+	switch {
+	case p.rate > 0:
+		return r.steadyLoad(ctx, p)
+	case p.load == idleLoad:
+		if err := sleepUntil(ctx, time.Now().Add(r.settle)); err != nil {
+			return result{}, err
+		}
+		return r.metered(p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
+	}
+	r.reader.begin(p, time.Time{}, 0)
+	if err := r.sender.hold(ctx, p); err != nil {
+		return result{}, err
+	}
+	return r.metered(p, func() error {
+		if err := r.sender.release(ctx); err != nil {
+			return err
+		}
+		if p.load == tableLoad {
+			return r.awaitTable(ctx)
+		}
+		_, err := r.reader.awaitPhase(ctx, patience)
+		return err
+	})
+}
+
+// awaitTable waits until the job has committed all customers, so that every order finds its row.
+func (r *run) awaitTable(ctx context.Context) error {
+	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+		if err := sleepUntil(ctx, time.Now().Add(r.commitInterval)); err != nil {
+			return err
+		}
+		topic := r.id + "." + customersTopic
+		committed, fetchErr := r.admin.FetchOffsets(ctx, r.id) // fails until the group exists
+		ends, listErr := r.admin.ListEndOffsets(ctx, topic)
+		loaded := errors.Join(fetchErr, listErr, ends.Error()) == nil
+		ends.Each(func(end kadm.ListedOffset) {
+			loaded = loaded && committed[topic][end.Partition].At >= end.Offset-1 // the last offset is a transaction marker
+		})
+		if loaded {
+			return nil
+		}
+	}
+	return fmt.Errorf("the job did not load its table within %v", patience)
+}
+
+// steadyLoad measures a steady phase after it has settled.
+func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
+	start, sent := time.Now(), make(chan error, 1)
+	r.reader.begin(p, start, r.settle)
+	go func() { sent <- r.sender.pace(ctx, p, start) }()
+	if err := sleepUntil(ctx, start.Add(r.settle)); err != nil {
+		return result{}, err
+	}
+	end := start.Add(r.settle + r.steady)
+	res, err := r.metered(p, func() error { return errors.Join(<-sent, sleepUntil(ctx, end)) })
+	if err != nil {
+		return res, err
+	}
+	latencies, err := r.reader.awaitPhase(ctx, patience)
+	if len(latencies) > 0 {
+		slices.Sort(latencies)
+		res.P50Ms, res.P99Ms = latencies[len(latencies)/2].Seconds()*1e3, latencies[len(latencies)*99/100].Seconds()*1e3
+	}
+	res.Behind = time.Since(end) > maxDrain+r.commitInterval
+	return res, err
+}
+
+// profile makes a Go job end its CPU profile and, unless load is empty, start one for that load.
+func (r *run) profile(load string) error {
+	if r.profileDir == "" || r.system == kstreams || r.system == kstreamsTuned {
+		return nil
+	}
+	path := ""
+	if slices.Contains(r.loads, load) {
+		path = filepath.Join(r.profileDir, fmt.Sprintf("%s-%s-%s.pprof", r.system, r.workload.name, load))
+	}
+	_, err := fmt.Fprintln(r.control, path)
+	return err
+}

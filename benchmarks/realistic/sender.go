@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// A sender writes encoded batches to the input topics of one run, on a cluster of one broker.
+type sender struct {
+	id     string
+	topics []string
+	client *kgo.Client
+	gate   *kgo.Client  // transactional; see hold
+	sent   atomic.Int64 // records
+}
+
+func newSender(addr, id string, topics []string, opts ...kgo.Opt) (s *sender, err error) {
+	s = &sender{id: id, topics: topics}
+	opts = append(opts, kgo.SeedBrokers(addr), kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // later versions need topic IDs
+	if s.client, err = kgo.NewClient(append(opts, kgo.MaxVersions(versions))...); err != nil {
+		return nil, err
+	}
+	if s.gate, err = kgo.NewClient(append(opts, kgo.TransactionalID("gate-"+id), kgo.TransactionTimeout(10*time.Minute))...); err != nil {
+		s.client.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *sender) close() {
+	s.client.Close()
+	s.gate.Close()
+}
+
+// everyPartition returns a record with the given key for each partition of the topics.
+func (s *sender) everyPartition(key string, topics ...string) (records []*kgo.Record) {
+	for _, topic := range topics {
+		for partition := range int32(partitions) {
+			// The current time would become the maximum timestamp of an input whose event time is in the past.
+			records = append(records, &kgo.Record{Topic: s.id + "." + topic, Partition: partition, Key: []byte(key), Timestamp: time.Unix(1, 0)})
+		}
+	}
+	return records
+}
+
+// hold writes a backlog behind an open transaction, which hides it from read_committed consumers until release.
+func (s *sender) hold(ctx context.Context, p *phase) error {
+	if err := s.gate.BeginTransaction(); err != nil {
+		return err
+	}
+	if err := s.gate.ProduceSync(ctx, s.everyPartition("gate", s.topics...)...).FirstErr(); err != nil {
+		return err
+	}
+	for _, batches := range p.requests {
+		if err := s.send(ctx, batches); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// release makes the whole backlog visible at once.
+func (s *sender) release(ctx context.Context) error { return s.gate.EndTransaction(ctx, kgo.TryAbort) }
+
+// pace sends a steady phase on schedule.
+func (s *sender) pace(ctx context.Context, p *phase, start time.Time) error {
+	for i, batches := range p.requests {
+		if err := sleepUntil(ctx, start.Add(time.Duration(i)*sendEvery)); err != nil {
+			return err
+		}
+		if err := s.send(ctx, batches); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sender) send(ctx context.Context, batches []batch) error {
+	if len(batches) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = -1, 30_000
+	for _, b := range batches {
+		name := s.id + "." + b.topic
+		i := slices.IndexFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return t.Topic == name })
+		if i < 0 {
+			i, req.Topics = len(req.Topics), append(req.Topics, kmsg.ProduceRequestTopic{Topic: name})
+		}
+		topic := &req.Topics[i]
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: b.partition, Records: b.encoded})
+		s.sent.Add(int64(b.records))
+	}
+	resp, err := req.RequestWith(ctx, s.client.SeedBrokers()[0])
+	if err != nil {
+		return fmt.Errorf("cannot write the input: %w", err)
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return fmt.Errorf("cannot write to %s, partition %d: %w", t.Topic, p.Partition, err)
+			}
+		}
+	}
+	return nil
+}
+
+func sleepUntil(ctx context.Context, t time.Time) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(time.Until(t)):
+		return nil
+	}
+}

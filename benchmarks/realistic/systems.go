@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/test/java"
+)
+
+const (
+	weir          = "weir"
+	weirBase      = "weir-base" // Weir from -weir-commit or -weir-binary
+	kstreams      = "kstreams"
+	kstreamsTuned = "kstreams-tuned"
+	floor         = "floor"
+)
+
+var systems = []string{weir, weirBase, kstreams, kstreamsTuned, floor}
+
+// jobPackage is the directory of the Go jobs, relative to the repository.
+const jobPackage = "registry/internal/benchjob"
+
+//go:embed kstreams
+var kstreamsSource embed.FS
+
+func buildJava(ctx context.Context) (*java.Program, error) {
+	source, err := fs.Sub(kstreamsSource, "kstreams")
+	if err != nil {
+		return nil, err
+	}
+	if source, err = java.Generate(ctx, source); err != nil {
+		return nil, err
+	}
+	return java.Build(ctx, source)
+}
+
+// buildJob builds the Go jobs as streamrun build would, in a new directory. With a commit, it builds today's jobs against that
+// commit's engine.
+func buildJob(ctx context.Context, dir, commit string) (binary string, err error) {
+	root, err := output(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/weirstream/weir")
+	if err != nil {
+		return "", fmt.Errorf("cannot find the repository; run the benchmarks inside it: %w", err)
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return "", err
+	}
+	if commit != "" {
+		tree := filepath.Join(dir, "tree")
+		if err := export(ctx, root, commit, tree); err != nil {
+			return "", err
+		}
+		root = tree
+	}
+	binary = filepath.Join(dir, "benchjob")
+	_, err = output(ctx, filepath.Join(root, jobPackage), "go", "build", "-trimpath", "-o", binary, ".")
+	return binary, err
+}
+
+// export writes a commit's files to tree, and replaces its jobs with the current ones.
+func export(ctx context.Context, root, commit, tree string) error {
+	if _, err := output(ctx, root, "git", "archive", "--prefix=tree/", "-o", tree+".tar", "--end-of-options", commit); err != nil {
+		return err
+	}
+	if _, err := output(ctx, filepath.Dir(tree), "tar", "-xf", tree+".tar"); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(tree, jobPackage)); err != nil {
+		return err
+	}
+	return os.CopyFS(filepath.Join(tree, jobPackage), os.DirFS(filepath.Join(root, jobPackage)))
+}
+
+func output(ctx context.Context, dir, program string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "CGO_ENABLED=0")
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w", program, strings.Join(args, " "), err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// command returns the command that runs a workload on a system.
+func (b *bench) command(system string, w workload, id string) (cmd *exec.Cmd, err error) {
+	if system == kstreams || system == kstreamsTuned {
+		cmd = b.kstreamsCommand(system == kstreamsTuned, w, id)
+	} else if cmd, err = b.goCommand(system, w, id); err != nil {
+		return nil, err
+	}
+	// The caller's runtime tuning, such as GOGC for faster builds, must not change the defaults under measurement.
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains([]string{"GOGC", "GOMEMLIMIT", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"}, name)
+	})
+	return cmd, nil
+}
+
+func (b *bench) goCommand(system string, w workload, id string) (*exec.Cmd, error) {
+	args := []string{"-id", id, "-workload", w.name}
+	if w.schema != "" {
+		schema, err := kstreamsSource.ReadFile("kstreams/" + w.schema)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "-schema", string(schema))
+	}
+	shared := []string{"--", "-brokers", b.broker.Addr(), "-commit-interval", b.commitInterval.String(), "-compression", b.compression}
+	if system == floor {
+		return exec.Command(b.job, slices.Concat(args, []string{"-floor"}, shared)...), nil
+	}
+	binary := b.job
+	if system == weirBase {
+		binary = b.baseBinary
+	}
+	own := []string{"-state-dir", b.stateDir(), "-workers", "1", "-memory-limit", fmt.Sprintf("%dMiB", b.memoryMiB)}
+	return exec.Command(binary, slices.Concat(args, shared, own, strings.Fields(b.weirFlags))...), nil
+}
+
+// kstreamsCommand gives the JVM the whole memory budget as its heap. RocksDB and the JVM itself use more on top.
+func (b *bench) kstreamsCommand(tuned bool, w workload, id string) *exec.Cmd {
+	jvm := []string{
+		fmt.Sprintf("-Xms%dm", b.memoryMiB), fmt.Sprintf("-Xmx%dm", b.memoryMiB), fixedCompilerThreads,
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-Dorg.apache.avro.SERIALIZABLE_PACKAGES=weir.avro",
+	}
+	args := []string{
+		w.name, "application.id=" + id, "bootstrap.servers=" + b.broker.Addr(), "state.dir=" + b.stateDir(),
+		"processing.guarantee=exactly_once_v2", "num.stream.threads=1", fmt.Sprint("commit.interval.ms=", b.commitInterval.Milliseconds()),
+		"producer.compression.type=" + b.compression,
+	}
+	if tuned {
+		jvm = append(jvm, "-XX:+UseSerialGC", "-Dweir.blackbird=true",
+			"-Dorg.apache.avro.fastread=true", "-Dorg.apache.avro.specific.use_custom_coders=true")
+		args = append(args, "topology.optimization=all", fmt.Sprint("statestore.cache.max.bytes=", b.memoryMiB<<20/8),
+			"buffered.records.per.partition=4000", "consumer.max.poll.records=4000", "consumer.check.crcs=false",
+			"consumer.fetch.min.bytes=262144", fmt.Sprint("consumer.fetch.max.wait.ms=", b.commitInterval.Milliseconds()/2),
+			"consumer.receive.buffer.bytes=1048576", "producer.send.buffer.bytes=1048576",
+			"producer.batch.size=262144", fmt.Sprint("producer.linger.ms=", b.commitInterval.Milliseconds()))
+		args = append(args, strings.Fields(b.kstreamsSettings)...)
+	}
+	return b.java.Command(jvm, "weir.Orders", args...)
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+)
+
+var systemTitles = map[string]string{
+	weir: "Weir", weirBase: "Weir, base", kstreams: "Kafka Streams", kstreamsTuned: "Kafka Streams, tuned", floor: "Floor",
+}
+
+// A column is a heading and the text of its cells.
+type column struct {
+	title string
+	text  func(workload, load string) string
+}
+
+// writeTables writes the results as Markdown.
+func writeTables(w io.Writer, s resultSet) {
+	cpu := s.perSystem(func(c cell) string { return formatted(s.median(c, jobCPU)) })
+	for _, system := range s.systems() {
+		if title, ok := map[string]string{weirBase: "Ratio, base", kstreams: "Ratio", kstreamsTuned: "Ratio, tuned"}[system]; ok {
+			cpu = append(cpu, column{title, func(workload, load string) string { return formatted(s.ratio(cell{workload, load, system})) }})
+		}
+	}
+	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). A ratio is the other system's time divided by Weir's.", cpu)
+	s.writeTable(w, "End-to-end latency in ms: p50 / p99.", s.perSystem(func(c cell) string {
+		p50, p99 := s.median(c, func(r result) float64 { return r.P50Ms }), s.median(c, func(r result) float64 { return r.P99Ms })
+		if p50 > 0 {
+			return fmt.Sprintf("%.0f / %.0f", p50, p99)
+		}
+		return ""
+	}))
+	s.writeTable(w, "CPU time of the broker, in µs per record (idle: ms per second).",
+		s.perSystem(func(c cell) string { return formatted(s.median(c, brokerCPU)) }))
+	s.writeTable(w, "Peak resident memory, in MiB.",
+		s.perSystem(func(c cell) string { return formatted(s.median(c, func(r result) float64 { return r.PeakMiB })) }))
+	s.writeTable(w, "Requests per commit: all (Produce + Fetch + others), and commits per second.", s.perSystem(s.requestsText))
+}
+
+func (s resultSet) requestsText(c cell) string {
+	if c.load == idleLoad || !(s.median(c, func(r result) float64 { return float64(r.Commits) }) > 0) {
+		return ""
+	}
+	perCommit := func(counted func(name string) bool) float64 {
+		return s.median(c, func(r result) (sum float64) {
+			for name, count := range r.Requests {
+				if counted(name) {
+					sum += float64(count)
+				}
+			}
+			return sum / float64(r.Commits)
+		})
+	}
+	produce, fetch := perCommit(func(n string) bool { return n == "Produce" }), perCommit(func(n string) bool { return n == "Fetch" })
+	others := perCommit(func(n string) bool { return n != "Produce" && n != "Fetch" })
+	rate := s.median(c, func(r result) float64 { return float64(r.Commits) / r.Seconds })
+	return fmt.Sprintf("%.1f (%.1f + %.1f + %.1f), %.1f/s", produce+fetch+others, produce, fetch, others, rate)
+}
+
+// perSystem returns a column for each measured system.
+func (s resultSet) perSystem(text func(cell) string) (columns []column) {
+	for _, system := range s.systems() {
+		columns = append(columns, column{systemTitles[system], func(workload, load string) string {
+			c := cell{workload, load, system}
+			switch {
+			case slices.ContainsFunc(s[c], func(r result) bool { return !r.OK }):
+				return "failed"
+			case s.behind(c):
+				return text(c) + " (behind)"
+			}
+			return text(c)
+		}})
+	}
+	return columns
+}
+
+func (s resultSet) writeTable(w io.Writer, caption string, columns []column) {
+	var rows strings.Builder
+	for _, wl := range workloads {
+		title := wl.title
+		for _, load := range s.loads(wl.name) {
+			var cells []string
+			for _, c := range columns {
+				cells = append(cells, c.text(wl.name, load))
+			}
+			if strings.Join(cells, "") != "" {
+				fmt.Fprintf(&rows, "| %s | %s | %s |\n", title, loadTitle(load), strings.Join(cells, " | "))
+				title = ""
+			}
+		}
+	}
+	if rows.Len() == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n\n| Workload | Load |", caption)
+	for _, c := range columns {
+		fmt.Fprintf(w, " %s |", c.title)
+	}
+	fmt.Fprintf(w, "\n|---|---|%s\n%s", strings.Repeat("--:|", len(columns)), &rows)
+}
+
+// loadTitle writes a rate as 5,000/s.
+func loadTitle(load string) string {
+	if load == backlogLoad || load == idleLoad {
+		return load
+	}
+	for i := len(load) - 3; i > 0; i -= 3 {
+		load = load[:i] + "," + load[i:]
+	}
+	return load + "/s"
+}
+
+func formatted(v float64) string {
+	switch {
+	case math.IsNaN(v):
+		return ""
+	case v >= 100:
+		return fmt.Sprintf("%.0f", v)
+	}
+	return fmt.Sprintf("%.1f", v)
+}

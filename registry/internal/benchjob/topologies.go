@@ -1,0 +1,59 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// The Kafka Streams jobs and the expected results use the same windows.
+const (
+	windowSize  = time.Minute
+	windowGrace = 2 * time.Minute
+	joinWithin  = 10 * time.Second
+	joinGrace   = time.Minute
+)
+
+func jsonTopic[V any](name string) stream.Topic[string, V] {
+	return stream.NewTopic(name, serde.String, serde.JSON[V]())
+}
+
+func (j job) topology() *stream.Topology {
+	top := stream.New(j.id)
+	orders := jsonTopic[Order](j.topic("orders"))
+	switch j.workload {
+	case "map":
+		top.Stream(orders).Map(priced).To(jsonTopic[Order](j.topic("out")))
+	case "aggregate":
+		jsonAggregation().declare(top, j)
+	case "aggregate-avro":
+		avroAggregation(j).declare(top, j)
+	case "aggregate-protobuf":
+		protobufAggregation(j).declare(top, j)
+	case "enrich":
+		customers := top.Table(jsonTopic[Customer](j.topic("customers")))
+		top.Stream(orders).JoinTable(customers, enriched).To(jsonTopic[EnrichedOrder](j.topic("out")))
+	case "join":
+		payments := top.Stream(jsonTopic[Payment](j.topic("payments")))
+		top.Stream(orders).Join("paid", payments, join.Within(joinWithin).Grace(joinGrace), paid).To(jsonTopic[PaidOrder](j.topic("out")))
+	default:
+		check(fmt.Errorf("unknown workload %q", j.workload))
+	}
+	return top
+}
+
+func (a aggregation[O, R]) declare(top *stream.Topology, j job) {
+	top.Stream(stream.NewTopic(j.topic("orders"), serde.String, a.orders)).
+		GroupBy("by-customer", a.customer).
+		Windowed(window.Tumbling(windowSize).Grace(windowGrace)).
+		Aggregate("revenue", func() Revenue { return Revenue{} },
+			func(r Revenue, o O) Revenue { return Revenue{r.Orders + 1, r.Total + a.total(o)} }).
+		Updates().
+		Map(a.result).
+		SelectKeyRecord(stream.WindowKey).
+		To(stream.NewTopic(j.topic("out"), serde.TimeWindowed(serde.String, windowSize), a.results))
+}
