@@ -106,7 +106,8 @@ func among(what string, known []string, chosen ...string) error {
 
 func (s settings) checkSizes() error {
 	if min(s.reps, s.warmUp, s.records, len(s.loads)) < 1 || min(s.steady, s.idle, s.commitInterval) < sendEvery || s.memoryMiB < 1 {
-		return fmt.Errorf("-reps, -warmup, -n, -memory and -loads must not be zero, and -steady, -idle and -commit-interval at least %v", sendEvery)
+		return fmt.Errorf("-reps, -warmup, -n and -memory must be positive, -loads must not be empty, "+
+			"and -steady, -idle and -commit-interval must be at least %v", sendEvery)
 	}
 	if s.settle < 0 {
 		return errors.New("-settle must not be negative")

@@ -26,7 +26,7 @@ func writeTables(w io.Writer, s resultSet) {
 			cpu = append(cpu, column{title, func(workload, load string) string { return formatted(s.ratio(cell{workload, load, system})) }})
 		}
 	}
-	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). A ratio is the other system's time divided by Weir's.", cpu)
+	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.", cpu)
 	s.writeTable(w, "End-to-end latency in ms: p50 / p99.", s.perSystem(func(c cell) string {
 		p50, p99 := s.median(c, func(r result) float64 { return r.P50Ms }), s.median(c, func(r result) float64 { return r.P99Ms })
 		if p50 > 0 {
