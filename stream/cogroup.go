@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"strconv"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -27,6 +28,8 @@ type cogroupedInput[K, A any] struct {
 	node *graph.Node
 	at   any // the stream's outlet
 	add  any // the user's add function
+
+	rowType *graph.RowType // of the stream's values
 	// attach connects the stream to the cogroup node. storeValues is true if the aggregation may store input values
 	// instead of folding them immediately.
 	attach func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Contribution[A]])
@@ -52,7 +55,7 @@ func (g Grouped[K, V]) Cogroup[A any](add func(A, V) A) Cogrouped[K, A] {
 func (c Cogrouped[K, A]) With[V any](g Grouped[K, V], add func(A, V) A) Cogrouped[K, A] {
 	from := g.from.at
 	c.inputs = append(c.inputs[:len(c.inputs):len(c.inputs)], cogroupedInput[K, A]{
-		top: g.from.top, node: from.node, at: from, add: add,
+		top: g.from.top, node: from.node, at: from, add: add, rowType: valueType[V](g.from.top, "input"+strconv.Itoa(len(c.inputs))),
 		attach: func(input int, storeValues bool, n *graph.Node, into *outlet[K, operator.Contribution[A]]) {
 			attachInput(from, n, into.build, func(next flow.Push[K, operator.Contribution[A]]) flow.Push[K, V] {
 				return operator.Contribute(input, add, storeValues, next)

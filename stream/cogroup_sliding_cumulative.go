@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -22,6 +23,7 @@ type CogroupedSliding[K, A any] struct {
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateSlidingValues(c.s, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
+	declareInputs(t.out.node, true, c.cogroup.inputTypes()...)
 	requireFuncs(c.s.h.top, t.out.node, zero)
 	return t
 }
@@ -62,6 +64,7 @@ type CogroupedCumulative[K, A any] struct {
 // input stream. Adding or removing an input therefore makes existing state incompatible.
 func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateCumulativeValues(c.w, name, cogroupFold(zero, nil), c.cogroup.storedSerde, opts)
+	declareInputs(t.out.node, true, c.cogroup.inputTypes()...)
 	requireFuncs(c.w.h.top, t.out.node, zero)
 	return t
 }
@@ -97,6 +100,14 @@ func (c Cogrouped[K, A]) storedSerde() (serde.Serde[operator.Contribution[A]], e
 		streams, errs = append(streams, s), append(errs, err)
 	}
 	return operator.CogroupSerde(streams), errors.Join(errs...)
+}
+
+// inputTypes returns the value types of the inputs, in the order of storedSerde.
+func (c Cogrouped[K, A]) inputTypes() (types []*graph.RowType) {
+	for _, in := range c.inputs {
+		types = append(types, in.rowType)
+	}
+	return types
 }
 
 // CogroupedForever is a cogroup (several streams that update one aggregate per key) with one global window per key,

@@ -125,8 +125,12 @@ const keyValueKind = "key-value"
 var errWindowTTL = errors.New("window and session stores do not support a TTL: their rows are deleted when the window closes")
 
 // addStateful adds a node with a state store called name. kind, describe and opts go into the store descriptor.
-func addStateful[K, A any](top *Topology, op, name, kind, describe string, parent *graph.Node, opts []state.Option) *graph.Node {
+// keys is the format of its row keys, by which savepoints move the rows.
+func addStateful[K, A any](
+	top *Topology, op, name, kind, describe string, keys graph.RowKeys, parent *graph.Node, opts []state.Option,
+) *graph.Node {
 	n := top.graph.Add(graph.Stateful, op, name, parent)
+	top.declareRows(n, keys, keyType[K](top, ""), valueType[A](top, ""))
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}
@@ -164,7 +168,7 @@ func operatorSpec[K, V, A any](top *Topology, t *flow.Task, n *graph.Node, fold 
 
 func aggregateByKey[K, V, A any](h handle[K, V], op, name string, fold operator.Fold[V, A], opts []state.Option) Table[K, A] {
 	top := h.top
-	n := addStateful[K, A](top, op, name, keyValueKind, "", h.at.node, opts)
+	n := addStateful[K, A](top, op, name, keyValueKind, "", graph.PlainKeys, h.at.node, opts)
 	n.Row = reflect.TypeFor[A]()
 	n.Unused = "the table is never used: add Updates and To to write it to a topic"
 	out := storedOutlets[K, A](top, n)

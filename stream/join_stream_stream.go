@@ -69,6 +69,8 @@ func joinStreams[K, L, R, O any](
 	}
 	n := joinNode(top, left.at.node, right.at.node, name, kind, w)
 	requireFuncs(top, n, user)
+	top.declareRows(n, graph.JoinKeys, keyType[K](top, ""), valueType[L](top, "left"), valueType[R](top, "right"))
+	n.Rows.Wrapper, n.Rows.Wait = graph.JoinWrapper, joinWait(w, self && kind == join.Inner)
 	check := n.Check
 	n.Check = func(n *graph.Node) error { return errors.Join(check(n), describeJoin[K, L, R](top, n)) }
 	out := &outlet[K, O]{node: n}
@@ -148,4 +150,13 @@ func describeJoin[K, L, R any](top *Topology, n *graph.Node) error {
 	}
 	n.Store.Key, n.Store.Value = serde.Describe(key), operator.DescribeJoinBuffer(l, r)
 	return nil
+}
+
+// joinWait returns how long a join buffers the records of each side. A self-join buffers a record once, for both sides.
+func joinWait(w join.Window, self bool) state.Wait {
+	left, right := w.ReachMs(join.Left), w.ReachMs(join.Right)
+	if self {
+		left = max(left, right)
+	}
+	return state.Wait{Reach: [2]int64{left, right}, Grace: w.GraceMs()}
 }

@@ -40,6 +40,7 @@ func (s Stream[K, V]) Process[P Processor[K, V, V2], V2 any](name string, declar
 	requireFuncs(top, n, declare)
 	n.Store = &state.Descriptor{Name: name, Kind: state.Processing}
 	n.WindowLost = false
+	top.declareRows(n, graph.ProcessorKeys, keyType[K](top, ""))
 	n.Check = func(n *graph.Node) error { return checkProcessor[K, V, V2](top, n, declare) }
 	out := &outlet[K, V2]{node: n}
 	sides := &sideOutlets[K]{outlets: map[string]sideOutlet[K]{}}
@@ -79,7 +80,7 @@ func checkProcessor[K, V, V2 any, P Processor[K, V, V2]](top *Topology, n *graph
 		}
 		return errors.Join(errs...)
 	}
-	n.Kind = graph.Stateful
+	n.Kind, n.Rows.Values = graph.Stateful, op.rowTypes
 	n.Store.Pieces = map[string]state.Piece{}
 	for _, d := range op.variables {
 		name, variable := state.Name(d)

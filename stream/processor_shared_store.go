@@ -31,6 +31,9 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 		top.graph.Fail(n, graph.ValidName(name))
 	}
 	n.Use()
+	values := valueType[V](top, sharedEntries)
+	values.Entry = keyType[K](top, sharedEntries)
+	top.declareRows(n, graph.ProcessorKeys, nil, values)
 	s := SharedMap[K, V]{top, n, opts}
 	n.Check = func(n *graph.Node) error {
 		entries, err := s.entries()

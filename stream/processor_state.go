@@ -21,6 +21,7 @@ type Operator struct {
 	errs      []error
 	queryable map[string]query.StateVariable // state variables available to interactive queries
 
+	rowTypes     []*graph.RowType // of the state variables that hold values
 	shared       []sharedStoreRef
 	hasSchedules bool
 	keyed        bool // the processor has per-key state or timers
@@ -36,6 +37,7 @@ type declaredTimer struct {
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
 	v := state.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, v, opts)
+	op.declareType(nil, valueType[T](op.top, name))
 	op.registerQueryable(name, v, codec{parse: parseNoKey, key: decodeNoKey, value: decodeFunc(lazyValueSerde[T](op.top))})
 	return v
 }
@@ -45,6 +47,7 @@ func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
 	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
+	op.declareType(nil, valueType[T](op.top, name))
 	op.registerQueryable(name, l, codec{parse: parsePosition, key: decodePosition, value: decodeFunc(lazyValueSerde[T](op.top))})
 	return l
 }
@@ -58,6 +61,7 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 	}
 	m := state.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
+	op.declareType(keyType[MK](op.top, name), valueType[MV](op.top, name))
 	op.registerQueryable(name, m, codecOf[MK, MV](op.top))
 	return m
 }
@@ -88,6 +92,7 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	}
 	m := state.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
+	op.declareType(keyType[MK](op.top, name), valueType[MV](op.top, name))
 	op.registerQueryable(name, m, codecOf[MK, MV](op.top))
 	return m
 }
@@ -101,6 +106,7 @@ func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series
 		keep = time.Millisecond
 	}
 	op.declare(name, s, []state.Option{state.TTL(keep)})
+	op.declareType(rowTypeOf(name, fixedSerde[time.Time](serde.Time)), valueType[T](op.top, name))
 	op.registerQueryable(name, s, codecFrom(fixedSerde[time.Time](serde.Time), lazyValueSerde[T](op.top)))
 	return s
 }
@@ -140,6 +146,12 @@ func (op *Operator) registerQueryable(name string, d state.Declared, c query.Cod
 		op.queryable = map[string]query.StateVariable{}
 	}
 	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: state.OfTask(d)}
+}
+
+// declareType notes the types of a state variable for savepoints. entry is nil unless it is a map or series.
+func (op *Operator) declareType(entry, value *graph.RowType) {
+	value.Entry = entry
+	op.rowTypes = append(op.rowTypes, value)
 }
 
 func (op *Operator) fail(name string, err error) {

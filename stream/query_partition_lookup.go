@@ -4,31 +4,27 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 )
 
 // partitionLocator returns a function that maps a state store key to its partition in the topic that source n reads.
 // The key is re-encoded if the topic's key serde differs from the store's. A nil topic serde means that they are the
-// same.
+// same. It also sets n.Rows.PlaceRecord.
 func partitionLocator[K any](top *Topology, n *graph.Node, topic serde.Serde[K]) func(key []byte, partitions int32) (int32, error) {
 	isSame := sync.OnceValue(func() bool { return topic == nil || matchesStateEncoding(top, topic) })
-	return func(key []byte, partitions int32) (partition int32, err error) {
-		if n.CustomPartitioner == nil && isSame() {
-			stateSerde, _ := serdeOf[K](top)
-			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(stateSerde)), partitions), nil
-		}
+	stored := sync.OnceValues(lazySerde[K](top))
+	place := func(s serde.Serde[K], key []byte, partitions int32) (partition int32, err error) {
 		defer func() {
 			if r := recover(); r != nil {
 				err = fmt.Errorf("partitioner of topic %s failed: %w", n.Topic, flow.Recovered(r))
 			}
 		}()
-		stateSerde, err := serdeOf[K](top)
-		if err != nil {
-			return 0, err
-		}
-		k, err := stateSerde.Decode(key)
+		k, err := s.Decode(key)
 		if err != nil {
 			return 0, fmt.Errorf("cannot decode the key: %w", err)
 		}
@@ -44,5 +40,21 @@ func partitionLocator[K any](top *Topology, n *graph.Node, topic serde.Serde[K])
 			return 0, fmt.Errorf("cannot encode the key with the serde of topic %s: %w", n.Topic, err)
 		}
 		return n.Partitioner.Place(n.Partitioner.Part(written, serde.WindowBytes(topic)), partitions), nil
+	}
+	n.Rows.PlaceRecord = func(r *kgo.Record, partitions int32) (int32, error) {
+		if n.CustomPartitioner == nil {
+			return n.Partitioner.Place(n.Partitioner.Part(r.Key, serde.WindowBytes(topic)), partitions), nil
+		}
+		return place(topic, operator.SchemaHeadersOf(topic, nil).Key(r), partitions)
+	}
+	return func(key []byte, partitions int32) (int32, error) {
+		stateSerde, err := stored()
+		if n.CustomPartitioner == nil && isSame() {
+			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(stateSerde)), partitions), nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		return place(stateSerde, key, partitions)
 	}
 }

@@ -103,7 +103,7 @@ func (s Stream[K, V]) ToTable[_ OnDemand](name string, opts ...state.Option) Tab
 
 func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Table[K, V] {
 	top := s.top
-	n := addStateful[K, V](top, op, name, keyValueKind, "", s.at.node, opts)
+	n := addStateful[K, V](top, op, name, keyValueKind, "", graph.PlainKeys, s.at.node, opts)
 	out := storedOutlets[K, V](top, n)
 	attach(s.at, n, func(t *flow.Task) (flow.Push[K, V], error) {
 		sp, err := operatorSpec[K, V](top, t, n, operator.Fold[V, V]{})

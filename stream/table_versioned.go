@@ -30,7 +30,8 @@ type VersionedTable[K, V any] struct {
 // change often.
 func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.Duration) VersionedTable[K, V] {
 	top := s.h.top
-	n := addStateful[K, V](top, "to-versioned-table", name, state.Versions, "", s.h.at.node, nil)
+	n := addStateful[K, V](top, "to-versioned-table", name, state.Versions, "", graph.PlainKeys, s.h.at.node, nil)
+	n.Rows.Wrapper = graph.HistoryWrapper
 	if retention < time.Millisecond || retention%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid history retention %v: must be a positive whole number of milliseconds", retention))
 	}
@@ -96,7 +97,8 @@ func joinAsOf[K, V, V2, O any](
 	if inner {
 		op = "join-as-of"
 	}
-	n := addStateful[K, V](top, op, name, state.JoinKind, "as-of", s.at.node, nil)
+	n := addStateful[K, V](top, op, name, state.JoinKind, "as-of", graph.JoinKeys, s.at.node, nil)
+	n.Rows.Wait = state.Wait{Grace: grace.Milliseconds()}
 	requireFuncs(top, n, user)
 	out := &outlet[K, O]{node: n}
 	if table.h.top != top {

@@ -87,11 +87,13 @@ func (s Stream[K, V]) Repartition[_ OnDemand](name string, opts ...TopicOption) 
 }
 
 func repartition[K, V any](s handle[K, V], name string, opts []TopicOption) handle[K, V] {
-	return repartitionAs(s, name, opts, lazyValueSerde[V](s.top))
+	return repartitionAs(s, name, opts, graph.Unwrapped, valueType[V](s.top, ""), lazyValueSerde[V](s.top))
 }
 
-// repartitionAs is like repartition, with an explicit value serde.
-func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, values func() (serde.Serde[V], error)) handle[K, V] {
+// repartitionAs is like repartition, with an explicit value serde, which puts wrapper around values of the user's type.
+func repartitionAs[K, V any](
+	s handle[K, V], name string, opts []TopicOption, wrapper graph.Wrapper, user *graph.RowType, values func() (serde.Serde[V], error),
+) handle[K, V] {
 	var o topicSettings
 	for _, opt := range opts {
 		opt(&o)
@@ -106,6 +108,7 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 	in.Topic, in.Partitions, in.Twin = name, int32(o.partitions), out
 	in.Policy, in.Windowed = out.Policy, out.Windowed
 	in.CustomPartitioner, out.CustomPartitioner = o.custom, o.custom
+	top.declareRecords(in, wrapper, keyType[K](top, ""), user)
 	setPartitioner(in, repartitionPartitioner[K](s.at.node, o))
 	// Record.Window is not written to the topic, so checkWindow applies here as it does to sinks.
 	out.Check = func(n *graph.Node) error {
@@ -125,7 +128,7 @@ func repartitionAs[K, V any](s handle[K, V], name string, opts []TopicOption, va
 		return errors.Join(kerr, verr, checkCustomPartitioner[K, V](out.CustomPartitioner), checkWindow(n))
 	}
 	attach(s.at, out, func(task *flow.Task) (flow.Push[K, V], error) {
-		topic, err := task.Out.Topic(task.App + "-" + name + "-repartition")
+		topic, err := task.Out.Topic(task.App + "-" + out.Topic + "-repartition")
 		if err != nil {
 			return nil, fmt.Errorf("cannot open the internal topic of repartition %s: %w", name, err)
 		}

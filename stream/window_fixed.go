@@ -81,7 +81,8 @@ type windowDefinition[W any] interface {
 func addWindowStateful[K, A any, W windowDefinition[W]](
 	top *Topology, w W, op, name, kind string, parent *graph.Node, opts []state.Option,
 ) *graph.Node {
-	n := addStateful[K, A](top, op, name, kind, w.Grace(0).String(), parent, opts)
+	n := addStateful[K, A](top, op, name, kind, w.Grace(0).String(), windowKeysOf(w), parent, opts)
+	declareWindows(n, w)
 	n.Window, n.Grace = w.String(), w.GraceMs()
 	if err := w.Validate(); err != nil {
 		top.graph.Fail(n, err)

@@ -35,6 +35,10 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 	}
 	n := top.graph.Add(graph.Stateless, "by-window", "", rows.node)
 	n.InnerKey = true
+	n.Rows.WindowSuffix = func() int {
+		key, _ := serdeOf[window.Key[K]](top) // already validated for the store
+		return serde.WindowBytes(key)
+	}
 	n.Unused = "the table is never used: add Updates and To to write it to a topic"
 	if len(opts) > 1 {
 		top.graph.Fail(n, errors.New("KeepRows may be passed only once"))
@@ -78,7 +82,12 @@ func KeepRows(name string, d time.Duration) RowsOption { return RowsOption{name,
 func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsOption) *tableOutlets[K, V] {
 	top := t.h.top
 	whole, longer := t.windows.grace(0), t.windows.grace(o.keep)
-	n := addStateful[K, V](top, "keep-rows", o.name, from.node.Store.Kind, whole.String(), from.node, nil)
+	n := addStateful[K, V](top, "keep-rows", o.name, from.node.Store.Kind, whole.String(), from.node.Rows.Keys, from.node, nil)
+	if longer.session != nil {
+		declareWindows(n, *longer.session)
+	} else {
+		declareWindows(n, *longer.fixed)
+	}
 	n.Row, n.Codec, n.Window, n.Layout = reflect.TypeFor[V](), codecOf[K, V](top), longer.String(), longer.layout()
 	n.Grace = longer.graceMs()
 	if o.keep < time.Millisecond || o.keep%time.Millisecond != 0 {

@@ -83,6 +83,7 @@ type Router interface {
 // Store is the metadata of a state store. Every instance has it, whichever partitions it hosts.
 type Store struct {
 	Name             string
+	Declared         string // the name in the source code; differs from Name, the stored name, after a rename
 	Kinds            []Kind // supported query kinds
 	RejectReason     string // why the store is not queryable; empty if it is
 	Sub              int    // sub-topology ID; task (Sub, p) owns partition p

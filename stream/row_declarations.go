@@ -1,0 +1,134 @@
+package stream
+
+import (
+	"reflect"
+
+	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/window"
+)
+
+// Savepoints handle rows as bytes. The few generic functions here are all that a job compiles for them, once per stored type.
+
+// keyType returns the row type of keys of type T.
+func keyType[T any](top *Topology, part string) *graph.RowType {
+	return rowTypeOf(part, lazySerde[T](top))
+}
+
+// valueType returns the row type of values of type T.
+func valueType[T any](top *Topology, part string) *graph.RowType {
+	return rowTypeOf(part, lazyValueSerde[T](top))
+}
+
+func rowTypeOf[T any](part string, getSerde func() (serde.Serde[T], error)) *graph.RowType {
+	return &graph.RowType{Part: part, Type: reflect.TypeFor[T](), Open: func() (graph.RowCodec, error) {
+		s, err := getSerde()
+		return graph.RowCodec{
+			Serde:  s,
+			Decode: func(stored []byte) (any, error) { return s.Decode(stored) },
+			Encode: func(value any) ([]byte, error) {
+				t, _ := value.(T) // fails for a nil interface, which is the zero T
+				return s.Append([]byte{}, t)
+			},
+		}, err
+	}}
+}
+
+// rowShape returns the shape of a row type. It is zero if the type has no serde, which Build reports.
+func rowShape(t *graph.RowType) shape.Shape {
+	c, err := t.Open()
+	if err != nil {
+		return shape.Shape{}
+	}
+	return shape.Of(t.Type, c.Serde)
+}
+
+// declareRows describes the rows of store n. The operator may complete n.Rows until its Check returns.
+func (top *Topology) declareRows(n *graph.Node, keys graph.RowKeys, key *graph.RowType, values ...*graph.RowType) {
+	n.Rows.Keys, n.Rows.Key, n.Rows.Values = keys, key, values
+	top.graph.AfterCheck = append(top.graph.AfterCheck, func() error {
+		if n.Kind != graph.Stateless { // a processor without state
+			recordShapes(n)
+		}
+		return nil
+	})
+}
+
+// declareRecords describes the records of the repartition topic that source reads.
+func (top *Topology) declareRecords(source *graph.Node, wrapper graph.Wrapper, key, value *graph.RowType) {
+	for _, n := range []*graph.Node{source, source.Twin} {
+		top.declareRows(n, graph.UndeclaredKeys, key, value)
+		n.Rows.Wrapper = wrapper
+	}
+}
+
+// recordShapes notes the shapes of all stored types of n for the inventory.
+func recordShapes(n *graph.Node) {
+	record := func(t *graph.RowType, isKey bool) {
+		if t != nil {
+			n.RecordType(graph.StoredType{Part: t.Part, Key: isKey, Shape: rowShape(t)})
+		}
+	}
+	record(n.Rows.Key, true)
+	record(n.Rows.ID, true)
+	for _, v := range n.Rows.Values {
+		record(v.Entry, true)
+		record(v, false)
+	}
+}
+
+// windowKeysOf returns the row key format of the store for a window definition.
+func windowKeysOf(w any) graph.RowKeys {
+	switch w.(type) {
+	case window.Fixed, window.Growing:
+		return graph.WindowKeys
+	case window.Session:
+		return graph.SessionKeys
+	case window.Slide:
+		return graph.SlidingKeys
+	}
+	return graph.UndeclaredKeys
+}
+
+// declareWindows notes by which windows the rows of store n close.
+func declareWindows(n *graph.Node, w any) {
+	switch w := w.(type) {
+	case window.Fixed:
+		n.Rows.Fixed = w
+	case window.Growing:
+		if w.Validate() == nil {
+			n.Rows.Fixed = w.Steps()
+		}
+	case window.Session:
+		n.Rows.Session = w
+	case window.Slide:
+		n.Rows.Slide = w
+	}
+}
+
+// declareInputs notes that a sliding or cumulative aggregation buffers its input values. Only the latter also stores aggregates.
+func declareInputs(n *graph.Node, cogrouped bool, inputs ...*graph.RowType) {
+	n.Rows.Tagged = cogrouped
+	if n.Rows.Keys == graph.SlidingKeys {
+		n.Rows.Wrapper, n.Rows.Values = graph.ListWrapper, inputs
+		return
+	}
+	n.Rows.Wrapper, n.Rows.Values = graph.StepWrapper, append(inputs, n.Rows.Values...)
+}
+
+// declareForeignJoin completes the declarations of a foreign-key join's stores and repartition sources.
+func declareForeignJoin(sent, subscribers, seen, result *graph.Node, topics ...*graph.Node) {
+	join := &graph.ForeignJoin{Sent: sent.ID, Subscribers: subscribers.ID, Result: result.ID}
+	for _, n := range append(topics, sent, subscribers, seen, result) {
+		n.Rows.ForeignJoin = join
+	}
+	sent.Rows.Values, seen.Rows.Values, seen.Rows.Key = nil, nil, nil
+	subscribers.Rows.Wrapper, result.Rows.Wrapper = graph.SubscriberWrapper, graph.ForeignRowWrapper
+	left := *sent.Rows.Key
+	left.Part = subscribersVariable
+	subscribers.Rows.Values[0].Part, subscribers.Rows.Values[0].Entry = subscribersVariable, &left
+}
+
+// subscribersVariable is the state variable in which operator.ForeignRight stores subscriptions.
+const subscribersVariable = "rows"
