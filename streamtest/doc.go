@@ -62,6 +62,11 @@
 //
 // Its Before and After hooks simulate outages, rejected records and lost responses.
 //
+// # Savepoints
+//
+// Restore continues the test from a savepoint, with the next version of the topology or with other partition counts. Use it to test
+// [stream.Topology.Migrate], and to learn whether state can move, before a restore in production.
+//
 // # Limitations
 //
 // Broker failures and spontaneous rebalances are not simulated. Topics are created on first use unless declared

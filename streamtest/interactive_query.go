@@ -35,7 +35,7 @@ func (h queryBackend) Stores() ([]query.Store, error) { return h.d.plan.Stores(h
 // Store implements query.Stores.
 func (h queryBackend) Store(name string) (query.Store, error) {
 	for _, s := range h.d.plan.Stores(h.d.layout.tasks) {
-		if s.Name == name {
+		if s.Name == name || s.Declared != "" && s.Declared == name {
 			return s, nil
 		}
 	}

@@ -3,8 +3,10 @@ package streamtest
 import (
 	"iter"
 	"reflect"
+	"strings"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/window"
 )
 
@@ -12,8 +14,9 @@ import (
 // task and ordered by window and encoded key. For a windowed store, K must be a window.Key.
 func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 	d.t.Helper()
+	stored := d.storedName(name)
 	for _, n := range d.plan.Nodes {
-		if want := reflect.TypeFor[V](); n.Store != nil && n.Name == name && n.Row != nil && n.Row != want && want.Kind() != reflect.Interface {
+		if want := reflect.TypeFor[V](); n.Store != nil && n.HasName(name) && n.Row != nil && n.Row != want && want.Kind() != reflect.Interface {
 			d.t.Fatalf("streamtest: store %s holds %v, not %v", name, n.Row, want)
 		}
 	}
@@ -33,7 +36,7 @@ func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 		for _, w := range d.workers {
 			for _, t := range w.tasks {
 				more := true
-				has, err := t.Rows(name, func(key any, span window.Span, value any) bool {
+				has, err := t.Rows(stored, func(key any, span window.Span, value any) bool {
 					k, v := keyOf[K](d, name, key, span), valueOf[V](d, name, value)
 					more = yield(k, v)
 					return more
@@ -50,6 +53,23 @@ func (d *Driver) Store[K, V any](name string) iter.Seq2[K, V] {
 			d.t.Fatalf("streamtest: the topology has no store %s", name)
 		}
 	}
+}
+
+// storedName returns the name under which a store or "processor.variable" is stored, which differs after a rename.
+func (d *Driver) storedName(name string) string {
+	stored := name
+	for _, n := range d.plan.Nodes {
+		if n.Kind != graph.Stateful {
+			continue
+		}
+		if n.HasName(name) {
+			return n.Name
+		}
+		if variable, ok := strings.CutPrefix(name, n.Declared()+"."); ok {
+			stored = n.Name + "." + variable
+		}
+	}
+	return stored
 }
 
 // keyOf returns a row's key as K: the key itself, or with its window.
