@@ -22,14 +22,16 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Main runs a topology as a standalone job; call it from your main function. It runs until SIGINT or SIGTERM, then
 // commits and returns (see [App.Run]). SIGUSR1 also leaves the consumer group, so that the tasks are reassigned
 // immediately (see [App.Leave]). A second signal terminates the process at once.
 //
-// Main logs to standard error. It exits with status 1 on a runtime failure, and with 78 on invalid settings or an
-// invalid topology, which supervisors should not retry. A panic exits with status 2.
+// Main logs to standard error. It exits with status 1 on a runtime failure, and with 78 on invalid settings, an invalid
+// topology, or a topology that is incompatible with the existing state, which supervisors should not retry. A panic exits
+// with status 2.
 //
 // Flags override environment variables (see [FromEnv]), which override the configuration file:
 //
@@ -55,12 +57,13 @@ func Main(topology func() *Topology) {
 	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // otherwise package flag exits with status 2, like a panic
 	err := runMain(ctx, topology, flag.CommandLine, os.Args[1:], os.Stdout, os.Stderr)
 	var usage *usageError
+	var refused *inventory.RefusedError
 	var exit command.Exit
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 	case errors.As(err, &exit):
 		os.Exit(int(exit))
-	case errors.As(err, &usage):
+	case errors.As(err, &usage), errors.As(err, &refused):
 		os.Exit(describe.ExitConfig)
 	case err != nil:
 		os.Exit(1)
