@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/benchmarks/internal/process"
 	"github.com/weirstream/weir/benchmarks/nexmark"
 	"github.com/weirstream/weir/internal/test/java"
 )
@@ -31,7 +32,9 @@ type runSpec struct {
 	query       nexmark.Query // zero unless this is a Nexmark run
 }
 
-func (w runSpec) String() string { return fmt.Sprintf("%s %s %s", w.system, w.workload, w.data.Topic) }
+func (w runSpec) String() string {
+	return fmt.Sprintf("%s %s %s", w.system, workloadName(w.workload), w.data.Topic)
+}
 
 // total returns the number of records that count toward throughput. It excludes the table side of a stream-table join.
 func (w runSpec) total() int64 {
@@ -134,7 +137,7 @@ func (b *bench) plan() (ws []runSpec) {
 	if b.nexmark {
 		return b.queries()
 	}
-	only := strings.Split(b.only, ",")
+	only := workloadLetters(b.only)
 	add := func(workload string, d dataset, systems ...string) {
 		for _, s := range systems {
 			if b.wants(s) && (slices.Contains(only, workload) || slices.Contains(only, workload[:1])) {
@@ -190,8 +193,8 @@ func (b *bench) run(ctx context.Context, w runSpec) result {
 		w.tune(&args)
 	}
 	r := result{
-		Sys: w.system, WL: w.workload, In: w.data.Topic, PG: "eos", Threads: args.Workers * max(w.instances, 1),
-		CommitMs: args.Commit.Milliseconds(), N: int(w.total()) - w.tailRecords,
+		Sys: w.system, WL: w.workload, Name: workloadName(w.workload), In: w.data.Topic, PG: "eos",
+		Threads: args.Workers * max(w.instances, 1), CommitMs: args.Commit.Milliseconds(), N: int(w.total()) - w.tailRecords,
 	}
 	if w.workload == "raw-consume" {
 		r.PG = "none"
@@ -283,7 +286,7 @@ func (b *bench) attempt(ctx context.Context, w runSpec, args childArgs) (m measu
 }
 
 // meter returns a meter for the processes of a run.
-func (b *bench) meter(w runSpec, id string, cs []*child) *meter {
+func (b *bench) meter(w runSpec, id string, cs []*process.Child) *meter {
 	m := &meter{adm: b.adm, procs: cs, group: id, inputs: w.inputs(), total: w.total() - int64(w.tailRecords)}
 	m.total += int64(b.closers[w.data.Topic]) * int64(w.data.Parts)
 	if m.warmup = m.total / 2; w.data.Once {

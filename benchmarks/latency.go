@@ -62,7 +62,7 @@ func (b *bench) latency(ctx context.Context, system string) (l latency, err erro
 	if err != nil {
 		return l, err
 	}
-	defer func() { err = errors.Join(err, c.stop()) }()
+	defer func() { err = errors.Join(err, c.Stop()) }()
 	p := &probe{sent: map[string][]time.Time{}, seen: map[string]int{}, from: time.Now().Add(latencyWarm)}
 	ctx, cancel := context.WithTimeout(ctx, latencyWarm+latencyTime+time.Minute)
 	defer cancel()

@@ -1,7 +1,7 @@
-// Command benchmarks starts a Kafka broker, runs the same workloads on Weir, Kafka Streams and plain franz-go, and
-// compares their cost per record.
+// Command benchmarks starts a Kafka broker, runs the same byte-array workloads on Weir, Kafka Streams and plain franz-go,
+// and compares their cost per record. For jobs with JSON, Avro and Protobuf values, see the command in realistic/.
 //
-//	go run ./benchmarks [-reps 3] [-quick] [-only a,b,c,d,e] [-sys weir,kstreams,franz-go]
+//	go run ./benchmarks [-reps 3] [-quick] [-only copy,windowed-count] [-sys weir,kstreams,franz-go]
 //
 // It prints one JSON object per run to standard output and a summary table to standard error. Each run is a separate
 // process, measured externally and identically for all systems (see measure.go). The exit status is 1 if any run fails
@@ -31,6 +31,7 @@ type settings struct {
 	systems string
 	profile string // directory for CPU profiles of Weir's runs
 	memory  int64  // Weir's MemoryLimit, MiB
+	cache   int    // Kafka Streams' record cache, MiB; -1 selects the best known size
 	curves  string // directory for scaling charts
 	points  string // selected curves or key counts
 	latency bool   // run the latency benchmark
@@ -58,10 +59,11 @@ func main() {
 	flag.IntVar(&s.reps, "reps", 3, "number of repetitions of each run")
 	flag.IntVar(&s.records, "n", defaultRecords, "number of records per input topic")
 	flag.BoolVar(&s.quick, "quick", false, "smoke test: one repetition with half the records")
-	flag.StringVar(&s.only, "only", defaultWorkloads, "comma-separated workloads; with -curves or -limits, the curves or key counts "+
-		"(all if unset)")
+	flag.StringVar(&s.only, "only", defaultWorkloads, "comma-separated workloads, by name or letter: "+workloadHelp()+
+		"; with -curves or -limits, the curves or key counts (all if unset)")
 	flag.StringVar(&s.systems, "sys", "weir,kstreams,franz-go", "comma-separated systems to measure")
 	flag.Int64Var(&s.memory, "memory", 0, "Weir's MemoryLimit in `MiB`, instead of the default")
+	flag.IntVar(&s.cache, "kstreams-cache", -1, "Kafka Streams' record cache in `MiB`, instead of the best known size for each workload")
 	flag.StringVar(&s.curves, "curves", "", "measure Weir's scaling curves and write SVG charts to this `directory`")
 	flag.BoolVar(&s.latency, "latency", false, "measure the end-to-end latency of workload b at 20,000 records/s")
 	flag.BoolVar(&s.nexmark, "nexmark", false, "run the Nexmark queries (all, or those in -only); -n sets the event count")
@@ -112,6 +114,10 @@ func benchmark(ctx context.Context, s settings) error {
 	opts := []kafkatest.Option{kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000"), kafkatest.Version(s.kafka)}
 	if s.curves != "" { // let all instances join the first rebalance
 		opts = append(opts, kafkatest.Set("group.initial.rebalance.delay.ms=3000"))
+	}
+	// Test environments disable the broker's optimizing compiler, which would slow down the benchmarks.
+	if err := os.Setenv("KAFKA_JVM_OPTS", strings.ReplaceAll(os.Getenv("KAFKA_JVM_OPTS"), "-XX:TieredStopAtLevel=1", "")); err != nil {
+		return err
 	}
 	broker, err := kafkatest.Launch(opts...)
 	if err != nil {

@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/benchmarks/internal/process"
 )
 
 // Runs are measured externally: progress is the consumer group's committed offsets, and cost is the process's CPU time
@@ -40,7 +37,7 @@ type measurement struct {
 // A meter watches the processes of a run, and their consumer group.
 type meter struct {
 	adm           *kadm.Client
-	procs         []*child
+	procs         []*process.Child
 	group         string
 	inputs        []string // topics that must be fully committed for the run to finish
 	drain         []string // repartition topics that must also be fully consumed
@@ -75,7 +72,7 @@ func (m *meter) measure(ctx context.Context) (d measurement, err error) {
 	after, err := allocations(ctx, m.http)
 	d = measurement{records: end.records - warm.records, wall: end.at.Sub(warm.at), cpu: end.cpu - warm.cpu, allocs: after - before}
 	for _, c := range m.procs {
-		peak, perr := peakMiB(c.cmd.Process.Pid)
+		peak, perr := process.PeakMiB(c.Pid())
 		d.peakMiB, err = d.peakMiB+peak, errors.Join(err, perr)
 	}
 	return d, err
@@ -98,7 +95,7 @@ func (m *meter) wait(ctx context.Context, is func(reading) bool) (r reading, err
 			return r, fmt.Errorf("only %d of %d records were committed: %w", r.records, m.total, ctx.Err())
 		case <-tick.C:
 		}
-		if slices.ContainsFunc(m.procs, (*child).ended) {
+		if slices.ContainsFunc(m.procs, (*process.Child).Ended) {
 			return r, fmt.Errorf("the benchmark subprocess exited after processing only %d of %d records", r.records, m.total)
 		}
 		now, err := m.read(ctx)
@@ -119,7 +116,7 @@ func (m *meter) read(ctx context.Context) (r reading, err error) {
 	}
 	r.at = time.Now()
 	for _, c := range m.procs {
-		cpu, err := processCPU(c.cmd.Process.Pid)
+		cpu, err := process.CPU(c.Pid())
 		if err != nil {
 			return r, err
 		}
@@ -164,30 +161,4 @@ func (m *meter) drained(ctx context.Context, topic string, committed map[int32]k
 		return true, nil // not every system has a repartition topic with this name
 	}
 	return done, err
-}
-
-// processCPU returns the user and system CPU time of all threads of a process.
-func processCPU(pid int) (time.Duration, error) {
-	const schedClock = 2 // Linux CPUCLOCK_SCHED, with nanosecond resolution
-	clock := int32(^pid<<3 | schedClock)
-	var ts syscall.Timespec
-	if _, _, errno := syscall.Syscall(syscall.SYS_CLOCK_GETTIME, uintptr(clock), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
-		return 0, fmt.Errorf("cannot read the CPU time of process %d: %w", pid, errno)
-	}
-	return time.Duration(ts.Nano()), nil
-}
-
-// peakMiB returns the peak RSS of a process. It reads /proc because the value from wait4 includes the parent's RSS.
-func peakMiB(pid int) (int64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(status)) {
-		if kib, ok := strings.CutPrefix(line, "VmHWM:"); ok {
-			n, err := strconv.ParseInt(strings.Fields(kib)[0], 10, 64)
-			return n >> 10, err
-		}
-	}
-	return 0, fmt.Errorf("cannot read peak memory usage: /proc/%d/status has no VmHWM field", pid)
 }

@@ -8,7 +8,8 @@ import (
 // A result is the outcome of one run, printed as a line of JSON.
 type result struct {
 	Sys        string  `json:"sys"`                      // weir, kstreams or franz-go
-	WL         string  `json:"wl"`                       // the workload
+	WL         string  `json:"wl"`                       // the workload's letter, or the query
+	Name       string  `json:"name"`                     // the workload's descriptive name
 	In         string  `json:"in"`                       // the input topic
 	PG         string  `json:"pg"`                       // the guarantee: eos, or none
 	Threads    int     `json:"threads"`                  // workers, stream threads
@@ -35,7 +36,7 @@ func (r *result) fill(m measurement) {
 	r.RecS, r.RecPerCPUS, r.USPerRec, r.Allocs = n/r.WallS, n/r.CPUS, r.CPUS/n*1e6, m.allocs/n
 }
 
-func (r result) kind() kind { return kind{strings.TrimPrefix(r.WL, "raw-"), r.In, r.Sys} }
+func (r result) kind() kind { return kind{strings.TrimPrefix(workloadName(r.WL), "raw-"), r.In, r.Sys} }
 func (r result) ok() bool   { return r.OK }
 
 func perCPUSecond(r result) float64 { return r.RecPerCPUS / 1e3 }

@@ -26,7 +26,8 @@ func TestTable(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(b.String()), "\n")
 	require.Len(t, lines, 4)
 	words := func(line string) string { return strings.Join(strings.Fields(line), " ") }
-	require.Equal(t, "b in10k weir 3 1.11 (1.00–1.25) 900k 4.50 0.56 450k (400k–500k) 4.50 0.56 64 2.50", words(lines[1]))
-	require.Equal(t, "b in10k kstreams 1 of 2 FAILED 5.00 (5.00–5.00) 200k 1.00 0.12 100k (100k–100k) 1.00 0.12 64", words(lines[2]))
+	require.Equal(t, "windowed-count in10k weir 3 1.11 (1.00–1.25) 900k 4.50 0.56 450k (400k–500k) 4.50 0.56 64 2.50", words(lines[1]))
+	require.Equal(t, "windowed-count in10k kstreams 1 of 2 FAILED 5.00 (5.00–5.00) 200k 1.00 0.12 100k (100k–100k) 1.00 0.12 64",
+		words(lines[2]))
 	require.Contains(t, lines[3], "tx")
 }

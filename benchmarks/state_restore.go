@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/benchmarks/internal/process"
 )
 
 // restoreRows is the default of -n for the restore benchmark.
@@ -94,24 +96,23 @@ func (b *bench) runTo(ctx context.Context, w runSpec, args childArgs, records in
 	if err != nil {
 		return m, err
 	}
-	defer func() { err = errors.Join(err, c.stop()) }()
-	meter := &meter{adm: b.adm, procs: []*child{c}, group: args.ID, inputs: []string{args.In}, total: records}
+	defer func() { err = errors.Join(err, c.Stop()) }()
+	meter := &meter{adm: b.adm, procs: []*process.Child{c}, group: args.ID, inputs: []string{args.In}, total: records}
 	end, err := meter.waitFinished(ctx)
 	if err != nil {
 		return m, err
 	}
-	peak, err := peakMiB(c.cmd.Process.Pid)
+	peak, err := process.PeakMiB(c.Pid())
 	return measurement{records: end.records, wall: end.at.Sub(began), cpu: end.cpu, peakMiB: peak}, err
 }
 
 // killAndRestart kills a running process, restarts it on the same state directory, and returns the time until its first
 // commit.
-func (b *bench) killAndRestart(ctx context.Context, w runSpec, args childArgs, m *meter) (c *child, recovery time.Duration, err error) {
+func (b *bench) killAndRestart(ctx context.Context, w runSpec, args childArgs, m *meter) (c *process.Child, recovery time.Duration, err error) {
 	c = m.procs[0]
-	if err := c.cmd.Process.Kill(); err != nil {
+	if err := c.Kill(); err != nil {
 		return c, 0, err
 	}
-	<-c.exited
 	m.procs = nil
 	left, err := m.read(ctx)
 	if err != nil {
@@ -122,7 +123,7 @@ func (b *bench) killAndRestart(ctx context.Context, w runSpec, args childArgs, m
 	if err != nil {
 		return c, 0, err
 	}
-	c, m.procs = next, []*child{next}
+	c, m.procs = next, []*process.Child{next}
 	r, err := m.wait(ctx, func(r reading) bool { return r.records > left.records })
 	return c, r.at.Sub(began), err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/benchmarks/internal/process"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
@@ -147,17 +148,17 @@ func TestDatasetIsDeterministic(t *testing.T) {
 }
 
 func TestProcessCPUCounts(t *testing.T) {
-	before, err := processCPU(os.Getpid())
+	before, err := process.CPU(os.Getpid())
 	require.NoError(t, err)
 	for i, began := 0, time.Now(); time.Since(began) < 20*time.Millisecond; i++ {
 		_ = keyOf(i)
 	}
-	after, err := processCPU(os.Getpid())
+	after, err := process.CPU(os.Getpid())
 	require.NoError(t, err)
 	require.Greater(t, after-before, time.Millisecond)
-	peak, err := peakMiB(os.Getpid())
+	peak, err := process.PeakMiB(os.Getpid())
 	require.NoError(t, err)
 	require.Positive(t, peak)
-	_, err = processCPU(1 << 23)
+	_, err = process.CPU(1 << 23)
 	require.Error(t, err)
 }
