@@ -21,8 +21,20 @@ import (
 	"github.com/weirstream/weir/internal/test/kafkatest"
 )
 
-// fixedCompilerThreads lets process.CompilerCPU account for all JIT compilation.
+// fixedCompilerThreads lets process.SplitCPU account for all JIT compilation.
 const fixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
+
+// A cluster is what a run needs of its broker.
+type cluster struct {
+	addr     string
+	pid      int
+	requests func() (map[string]int64, error)
+	counted  kgo.Opt // for the clients whose requests are not the job's
+}
+
+func (b *broker) cluster() cluster {
+	return cluster{b.Addr(), b.pid, b.requests, kgo.WithHooks(&b.own)}
+}
 
 // A broker is the Kafka broker that all runs share.
 type broker struct {

@@ -69,6 +69,7 @@ type bench struct {
 	job     string // the binary of the Go jobs
 	java    *java.Program
 	broker  *broker
+	cluster cluster
 	admin   *kadm.Client
 	runs    int
 	results []result
@@ -105,6 +106,7 @@ func (b *bench) open(ctx context.Context) (err error) {
 	if b.broker, err = launchBroker(b.kafka, b.java); err != nil {
 		return err
 	}
+	b.cluster = b.broker.cluster()
 	b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.broker.Addr()), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return err

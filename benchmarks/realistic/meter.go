@@ -16,12 +16,9 @@ type sample struct {
 }
 
 func (r *run) sample() (sample, error) {
-	s := sample{compiler: process.CompilerCPU(r.child.Pid()), broker: -process.CompilerCPU(r.broker.pid)}
-	s.at, s.sent = time.Now(), r.sender.sent.Load()
-	job, jobErr := process.CPU(r.child.Pid())
-	broker, brokerErr := process.CPU(r.broker.pid)
-	s.job, s.broker = job-s.compiler, s.broker+broker
-	return s, errors.Join(jobErr, brokerErr)
+	broker, _, brokerErr := process.SplitCPU(r.cluster.pid)
+	job, compiler, jobErr := process.SplitCPU(r.child.Pid())
+	return sample{time.Now(), job, compiler, broker, r.sender.sent.Load()}, errors.Join(jobErr, brokerErr)
 }
 
 // metered returns the cost of the time that do takes.
@@ -29,7 +26,7 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 	if err := r.profile(p.load); err != nil {
 		return result{}, err
 	}
-	requestsBefore, err := r.broker.requests()
+	requestsBefore, err := r.cluster.requests()
 	if err != nil {
 		return result{}, err
 	}
@@ -41,7 +38,7 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 	if err != nil {
 		return res, err
 	}
-	requestsAfter, err := r.broker.requests()
+	requestsAfter, err := r.cluster.requests()
 	res.Seconds = after.at.Sub(before.at).Seconds()
 	res.CPUSeconds, res.CompilerSeconds = (after.job - before.job).Seconds(), (after.compiler - before.compiler).Seconds()
 	res.BrokerSeconds = (after.broker - before.broker).Seconds()

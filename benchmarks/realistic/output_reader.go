@@ -101,7 +101,15 @@ func (r *outputReader) awaitPhase(ctx context.Context, patience time.Duration) (
 
 // awaitEnd waits until every partition has been verified up to its endKey.
 func (r *outputReader) awaitEnd(ctx context.Context, patience time.Duration) error {
-	return r.await(ctx, patience, func() bool { return r.ended == partitions })
+	missing := 0
+	err := r.await(ctx, patience, func() bool {
+		missing = r.phase.outputs - r.outputs
+		return r.ended == partitions
+	})
+	if err == nil && missing > 0 {
+		return fmt.Errorf("%w: the results of %d records are not in the output topic", errMissing, missing)
+	}
+	return err
 }
 
 func (r *outputReader) await(ctx context.Context, patience time.Duration, reached func() bool) error {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/benchmarks/internal/process"
 )
@@ -37,7 +36,7 @@ type run struct {
 // measure performs a run. If it fails, none of its results count.
 func (b *bench) measure(ctx context.Context, system string, w workload, in *input) (results []result, err error) {
 	b.runs++
-	r := &run{bench: b, id: fmt.Sprintf("run%d", b.runs), system: system, workload: w}
+	r := &run{bench: b, id: fmt.Sprintf("run%04d", b.runs), system: system, workload: w}
 	defer func() { err = errors.Join(err, r.clean()) }()
 	if err := r.start(ctx, in); err != nil {
 		return nil, err
@@ -73,11 +72,10 @@ func (r *run) start(ctx context.Context, in *input) (err error) {
 			return err
 		}
 	}
-	counted := kgo.WithHooks(&r.broker.own)
-	if r.sender, err = newSender(r.broker.Addr(), r.id, r.workload.topics, counted); err != nil {
+	if r.sender, err = newSender(r.cluster.addr, r.id, r.workload.topics, r.cluster.counted); err != nil {
 		return err
 	}
-	if r.reader, err = newOutputReader(r.broker.Addr(), r.id+"."+outputTopic, in.verifier(), counted); err != nil {
+	if r.reader, err = newOutputReader(r.cluster.addr, r.id+"."+outputTopic, in.verifier(), r.cluster.counted); err != nil {
 		return err
 	}
 	cmd, err := r.command(r.system, r.workload, r.id)

@@ -25,6 +25,7 @@ type settings struct {
 	commitInterval              time.Duration
 	compression, kafka          string
 	weirFlags, kstreamsSettings string
+	jvmFlags                    string
 	baseCommit, baseBinary      string
 
 	profileDir, chart string
@@ -50,6 +51,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	flags.StringVar(&s.kafka, "kafka", "", "Kafka `version` of the broker, such as 3.9.2")
 	flags.StringVar(&s.weirFlags, "weir-flags", "", "further space-separated flags for stream.Main")
 	flags.StringVar(&s.kstreamsSettings, "kstreams-settings", "", "further space-separated key=value settings for kstreams-tuned")
+	flags.StringVar(&s.jvmFlags, "jvm-flags", "", "further space-separated JVM flags for kstreams and kstreams-tuned")
 	flags.StringVar(&s.baseCommit, "weir-commit", "", "also measure Weir at this Git `commit`, as the system weir-base")
 	flags.StringVar(&s.baseBinary, "weir-binary", "", "also measure this `build` of "+jobPackage+", as the system weir-base")
 	flags.StringVar(&s.profileDir, "cpuprofile", "", "`directory` for a CPU profile of each Go system, workload and load")
@@ -117,6 +119,9 @@ func (s settings) checkSizes() error {
 		rate, err := strconv.Atoi(load)
 		if load != backlogLoad && load != idleLoad && (err != nil || rate < 1) {
 			return fmt.Errorf("unknown load %q; use backlog, idle, or a number of records per second", load)
+		}
+		if err == nil && float64(rate)*s.steady.Seconds() < 10 {
+			return fmt.Errorf("a load of %d records/s has fewer than 10 records in %v; raise -steady", rate, s.steady)
 		}
 		records += float64(rate) * (s.settle + s.steady).Seconds()
 	}

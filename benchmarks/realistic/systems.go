@@ -111,7 +111,7 @@ func (b *bench) goCommand(system string, w workload, id string) (*exec.Cmd, erro
 		}
 		args = append(args, "-schema", string(schema))
 	}
-	shared := []string{"--", "-brokers", b.broker.Addr(), "-commit-interval", b.commitInterval.String(), "-compression", b.compression}
+	shared := []string{"--", "-brokers", b.cluster.addr, "-commit-interval", b.commitInterval.String(), "-compression", b.compression}
 	if system == floor {
 		return exec.Command(b.job, slices.Concat(args, []string{"-floor"}, shared)...), nil
 	}
@@ -130,7 +130,7 @@ func (b *bench) kstreamsCommand(tuned bool, w workload, id string) *exec.Cmd {
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-Dorg.apache.avro.SERIALIZABLE_PACKAGES=weir.avro",
 	}
 	args := []string{
-		w.name, "application.id=" + id, "bootstrap.servers=" + b.broker.Addr(), "state.dir=" + b.stateDir(),
+		w.name, "application.id=" + id, "bootstrap.servers=" + b.cluster.addr, "state.dir=" + b.stateDir(),
 		"processing.guarantee=exactly_once_v2", "num.stream.threads=1", fmt.Sprint("commit.interval.ms=", b.commitInterval.Milliseconds()),
 		"producer.compression.type=" + b.compression,
 	}
@@ -144,5 +144,5 @@ func (b *bench) kstreamsCommand(tuned bool, w workload, id string) *exec.Cmd {
 			"producer.batch.size=262144", fmt.Sprint("producer.linger.ms=", b.commitInterval.Milliseconds()))
 		args = append(args, strings.Fields(b.kstreamsSettings)...)
 	}
-	return b.java.Command(jvm, "weir.Orders", args...)
+	return b.java.Command(append(jvm, strings.Fields(b.jvmFlags)...), "weir.Orders", args...)
 }

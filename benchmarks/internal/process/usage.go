@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,24 +24,28 @@ func CPU(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
-// CompilerCPU returns the CPU time of a JVM's JIT compiler threads, in steps of 10 ms, or zero for other processes. The JVM must
-// run with -XX:-UseDynamicNumberOfCompilerThreads, because threads that have exited are not counted.
-func CompilerCPU(pid int) (total time.Duration) {
-	const (
-		tick         = 10 * time.Millisecond // USER_HZ
-		user, system = 11, 12                // positions among the fields after the thread's name
-	)
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
-	for _, thread := range threads {
-		stat, _ := os.ReadFile(thread) // the thread may have exited
-		if _, rest, ok := bytes.Cut(stat, []byte(" CompilerThre) ")); ok {
-			for _, field := range strings.Fields(string(rest))[user : system+1] {
-				ticks, _ := strconv.Atoi(field)
-				total += time.Duration(ticks) * tick
-			}
+// SplitCPU returns the CPU time of a JVM's JIT compiler threads, and that of its other threads. In other processes, the compiler's
+// time is zero. A JVM must run with -XX:-UseDynamicNumberOfCompilerThreads, or compiler threads that have exited count as others.
+func SplitCPU(pid int) (others, compiler time.Duration, err error) {
+	names, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/comm", pid))
+	compilers := slices.DeleteFunc(names, func(path string) bool {
+		name, _ := os.ReadFile(path) // the thread may have exited
+		return !bytes.Contains(name, []byte(" CompilerThre"))
+	})
+	// The search is complete before any time is read, so that the readings are close together.
+	for _, path := range compilers {
+		stat, err := os.ReadFile(filepath.Join(filepath.Dir(path), "schedstat"))
+		var nanoseconds int64
+		if err == nil {
+			_, err = fmt.Sscan(string(stat), &nanoseconds)
 		}
+		if err != nil {
+			return 0, 0, fmt.Errorf("cannot read the CPU time of a JIT compiler thread: %w", err)
+		}
+		compiler += time.Duration(nanoseconds)
 	}
-	return total
+	all, err := CPU(pid)
+	return all - compiler, compiler, err
 }
 
 // PeakMiB returns the peak RSS of a process. It reads /proc because the value from wait4 includes the parent's RSS.

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/java"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
+)
+
+func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
+	tier.Integration(t, "builds the jobs and runs twelve processes")
+	args := strings.Fields("-warmup 500 -n 500 -loads backlog,500 -settle 0s -steady 100ms")
+	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	job, err := buildJob(t.Context(), filepath.Join(dir, weir), "")
+	require.NoError(t, err)
+	for _, w := range workloads {
+		t.Run(w.name, func(t *testing.T) {
+			t.Parallel()
+			addrs := kafkatest.Fake(t).ListenAddrs()
+			b := &bench{settings: s, dir: t.TempDir(), job: job, admin: kadm.NewClient(kafkatest.NewClient(t, addrs))}
+			b.cluster = cluster{addrs[0], os.Getpid(), func() (map[string]int64, error) { return nil, nil }, kgo.WithHooks()}
+			in := newInput(w, s)
+			for _, system := range []string{weir, floor} {
+				results, err := b.measure(t.Context(), system, w, in)
+				require.NoError(t, err, system)
+				require.Len(t, results, 2)
+				require.Equal(t, 500, results[0].Records)
+				require.Positive(t, results[0].CPUSeconds)
+				require.Positive(t, results[1].P50Ms)
+			}
+		})
+	}
+}
+
+func TestKafkaStreamsJobsCompile(t *testing.T) {
+	kafkatest.Require(t, java.Missing())
+	_, err := buildJava(t.Context())
+	require.NoError(t, err)
+}
