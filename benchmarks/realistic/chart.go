@@ -12,7 +12,7 @@ import (
 // The chart's layout, in pixels. It has one panel per load and one row per workload.
 const (
 	chartWidth  = 860.0
-	labelsWidth = 205.0
+	labelsWidth = 225.0
 	panelGap    = 14.0
 	valueWidth  = 28.0 // the room for the number after the longest bar
 	rowsTop     = 92.0
@@ -24,7 +24,7 @@ const (
 // embeds it, which may differ from the system's.
 const chartStyle = `text{font:13px -apple-system,"Segoe UI",Helvetica,Arial,sans-serif;fill:#747d88}` +
 	`.title{font-size:15px;font-weight:600}.load{font-weight:600}.value{font-size:11px}` +
-	`.kstreams{fill:#2f81f7}.kstreams-tuned{fill:#d9822b}line{stroke:#747d88;stroke-dasharray:3 2}`
+	`.kstreams{fill:#2f81f7}.kstreams-tuned{fill:#d9822b}line{stroke:#57606a;stroke-width:1.5}`
 
 var chartSystems = []string{kstreams, kstreamsTuned}
 
@@ -106,6 +106,6 @@ func (c *chart) drawPanel(load string, left, unit, bottom float64) {
 			c.add(`<text class="value" x="%.1f" y="%g">%.1f</text>`, left+max(ratio, 1)*unit+4, y+barHeight-2, ratio)
 		}
 	}
-	c.add(`<line x1="%.1f" x2="%[1].1f" y1="%g" y2="%g"/>`, left+unit, rowsTop-6, bottom-4)
+	c.add(`<line x1="%.1f" x2="%.1[1]f" y1="%g" y2="%g"/>`, left+unit, rowsTop-6, bottom-4)
 	c.add(`<text class="value" x="%.1f" y="%g" text-anchor="middle">1 = equal</text>`, left+unit, bottom+10)
 }

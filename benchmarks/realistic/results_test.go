@@ -55,6 +55,7 @@ func TestReportMergesFilesAndOmitsRatiosOfFailedOrOverloadedRuns(t *testing.T) {
 		Texts []string `xml:"text"`
 	}
 	require.NoError(t, xml.Unmarshal(svg, &parsed))
+	require.NotContains(t, string(svg), "%!", "a formatting error")
 	require.Subset(t, parsed.Texts, []string{"Map", "backlog", "3.0"})
 	require.ErrorContains(t, writeChart(path, resultSet{}), "-merge")
 }
