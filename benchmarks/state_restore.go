@@ -108,7 +108,9 @@ func (b *bench) runTo(ctx context.Context, w runSpec, args childArgs, records in
 
 // killAndRestart kills a running process, restarts it on the same state directory, and returns the time until its first
 // commit.
-func (b *bench) killAndRestart(ctx context.Context, w runSpec, args childArgs, m *meter) (c *process.Child, recovery time.Duration, err error) {
+func (b *bench) killAndRestart(
+	ctx context.Context, w runSpec, args childArgs, m *meter,
+) (c *process.Child, recovery time.Duration, err error) {
 	c = m.procs[0]
 	if err := c.Kill(); err != nil {
 		return c, 0, err
