@@ -85,21 +85,22 @@ type Reason uint8
 
 // Reasons for dropping a record.
 const (
-	Late        Reason = iota // at least one of its windows was closed
-	NullKey                   // an operator needs a key
-	NullValue                 // an operator needs a value
-	Undecodable               // deserialization failed
-	Failed                    // a user function failed
-	TooLarge                  // it exceeds the size limit of the destination topic
-	Future                    // its event time is too far in the future
-	NoTime                    // no event time could be extracted
-	Duplicate                 // its ID was already seen
-	Older                     // it is older than a previous record with the same key
-	Past                      // its timestamp is older than the destination topic accepts
+	Late         Reason = iota // at least one of its windows was closed
+	NullKey                    // an operator needs a key
+	NullValue                  // an operator needs a value
+	Undecodable                // deserialization failed
+	Failed                     // a user function failed
+	TooLarge                   // it exceeds the size limit of the destination topic
+	Future                     // its event time is too far in the future
+	NoTime                     // no event time could be extracted
+	Duplicate                  // its ID was already seen
+	Older                      // it is older than a previous record with the same key
+	Past                       // its timestamp is older than the destination topic accepts
+	EditConflict               // an edit is invalid, or did not find the row as it expected
 )
 
 var reasons = [...]string{"late", "null_key", "null_value", "undecodable", "failed", "too_large", "future", "no_time", "duplicate",
-	"older", "past"}
+	"older", "past", "edit_conflict"}
 
 // String returns the reason's metric label value.
 func (r Reason) String() string { return reasons[r] }
