@@ -264,8 +264,8 @@ func printFutureInputs(w io.Writer, inputs []inspect.Input) {
 	}
 	if len(inputs) > 0 {
 		fmt.Fprintln(w, "           New records may be dropped as late. The instance's log names the record that caused this.")
-		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source. Then lower the watermark and keep the state:")
-		fmt.Fprintln(w, "           streamrun savepoint take --drain, and streamrun restore --watermark TIME.")
+		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source. To keep the state, run")
+		fmt.Fprintln(w, "           streamrun savepoint take --drain, then streamrun restore --watermark TIME; otherwise reset the application.")
 	}
 }
 

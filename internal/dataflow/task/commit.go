@@ -196,11 +196,11 @@ func (t *Task) Unwritten() (n int) {
 	return n
 }
 
-// EachStore calls f with the name and the cache of each store of the task.
+// EachStore calls f with the declared name and the cache of each store of the task.
 func (t *Task) EachStore(f func(store string, cache flow.Cache)) {
 	for _, o := range t.ops {
 		if o.log != nil {
-			f(o.node.Name, o)
+			f(o.node.Declared(), o)
 		}
 	}
 }

@@ -39,8 +39,8 @@ func (t *Task) warnOfFutureWatermarks() {
 	for _, in := range t.inputs {
 		if !in.Internal && in.Watermark() > t.clock+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
 			t.flow.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
-				"as late. Set watermark.Strategy.MaxAhead on the source, then lower the watermark with streamrun savepoint take "+
-				"--drain and streamrun restore --watermark, which keep the state",
+				"as late. Set watermark.Strategy.MaxAhead on the source. To keep the state, run streamrun savepoint take "+
+				"--drain, then streamrun restore --watermark TIME; otherwise reset the application",
 				"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
 		}
 	}

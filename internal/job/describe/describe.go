@@ -3,6 +3,7 @@
 package describe
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -37,8 +38,9 @@ type Operator struct {
 	Kind    string `json:"kind"` // source, stateless, stateful, output, sink, repartition-sink, repartition-source, global-table or database
 	Op      string `json:"op"`   // for example "map" or "count"
 	Name    string `json:"name"`
-	Named   bool   `json:"named"` // whether the user chose the name
-	Where   string `json:"where"` // file:line of the DSL call that added the operator
+	Renamed string `json:"renamed_to,omitempty"` // the name in the source code, if Name is an earlier one; see Declared
+	Named   bool   `json:"named"`                // whether the user chose the name
+	Where   string `json:"where"`                // file:line of the DSL call that added the operator
 	Parents []int  `json:"parents,omitempty"`
 	Globals []int  `json:"global_tables,omitempty"` // IDs of the global tables used for lookups
 	Topic   string `json:"topic,omitempty"`         // topic that the operator reads or writes
@@ -50,6 +52,9 @@ type Operator struct {
 	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
 	Timing *Timing `json:"timing,omitempty"`
 }
+
+// Declared returns the operator's name in the source code, which users see. Stored data keeps Name.
+func (o Operator) Declared() string { return cmp.Or(o.Renamed, o.Name) }
 
 // Store describes the state store of an operator.
 type Store struct {
@@ -117,6 +122,13 @@ func (t *Topology) With(roles ...string) (names []string) {
 	return names
 }
 
+// ServesEdits reports whether a topic carries the edits of a table or their conflicts. The job creates such topics itself.
+func (t *Topology) ServesEdits(topic string) bool {
+	return slices.ContainsFunc(t.Subs, func(s Sub) bool {
+		return slices.ContainsFunc(s.Operators, func(o Operator) bool { return o.Topic == topic && (o.Op == "edits" || o.Op == "edit-conflicts") })
+	})
+}
+
 // database is the Kind of database sinks.
 const database = "database"
 
@@ -162,6 +174,9 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp, Timing: timing(p, n),
+	}
+	if n.Declared() != n.Name {
+		o.Renamed = n.Declared()
 	}
 	for _, parent := range n.Parents {
 		o.Parents = append(o.Parents, parent.ID)

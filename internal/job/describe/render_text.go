@@ -114,6 +114,8 @@ func title(o Operator) string {
 	switch {
 	case o.Kind == "repartition-source":
 		return "source " + o.Topic
+	case o.Renamed != "":
+		return o.Op + " " + o.Renamed + " (stored as " + o.Name + ")"
 	case o.Named:
 		return o.Op + " " + o.Name
 	}

@@ -45,7 +45,7 @@ func Key(plan *graph.Plan, r Request) (result Result) {
 		plan = plan.Expand(matched)
 	}
 	for _, s := range plan.Stores(func(*graph.Sub) int32 { return max(r.Tasks, 1) }) {
-		if s.Name != r.Store {
+		if s.Name != r.Store && s.Declared != r.Store {
 			continue
 		}
 		key, isEncoded := jsonview.Unescape(r.Key)
@@ -54,7 +54,7 @@ func Key(plan *graph.Plan, r Request) (result Result) {
 		case isEncoded:
 		case s.Codec != nil:
 			key, err = s.Codec.ParseKey(r.Key)
-		case storeHasStringKeys(plan, r.Store):
+		case storeHasStringKeys(plan, s.Name):
 			key = []byte(r.Key)
 		default:
 			return Result{Error: fmt.Sprintf("the keys of store %s cannot be parsed, because it is internal to its operator: omit KEY", r.Store)}

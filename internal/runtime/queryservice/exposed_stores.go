@@ -1,6 +1,7 @@
 package queryservice
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,8 +12,13 @@ import (
 // exposedStores is the part of a Service that callers outside the app may query.
 type exposedStores struct{ *Service }
 
+// hides accepts both names of a renamed store, in the argument and in the allow-list.
 func (e exposedStores) hides(name string) bool {
-	return e.cfg.Stores != nil && !slices.Contains(e.cfg.Stores, name)
+	if e.cfg.Stores == nil || slices.Contains(e.cfg.Stores, name) {
+		return false
+	}
+	s, err := e.Service.Store(name)
+	return err != nil || !slices.Contains(e.cfg.Stores, s.Name) && !slices.Contains(e.cfg.Stores, cmp.Or(s.Declared, s.Name))
 }
 
 // Stores implements query.Stores.

@@ -1,6 +1,7 @@
 package queryservice
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -35,11 +36,11 @@ func findStore(in query.Stores, name string) (query.Store, error) {
 	}
 	var names []string
 	for _, store := range stores {
-		if store.Name == name {
+		if store.Name == name || store.Declared != "" && store.Declared == name {
 			return store, nil
 		}
 		if store.RejectReason == "" {
-			names = append(names, store.Name)
+			names = append(names, cmp.Or(store.Declared, store.Name))
 		}
 	}
 	return query.Store{}, fmt.Errorf("%w %q; available stores: %s", query.ErrUnknownStore, name, strings.Join(names, ", "))

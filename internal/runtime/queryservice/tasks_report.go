@@ -78,7 +78,7 @@ func newActivityView(plan *graph.Plan, exposed []string) activityView {
 }
 
 func (v activityView) hides(n *graph.Node) bool {
-	return v.exposed != nil && n.Store != nil && !slices.Contains(v.exposed, n.Name)
+	return v.exposed != nil && n.Store != nil && !slices.ContainsFunc(v.exposed, n.HasName)
 }
 
 // operator returns the name of a node. ok is false for a hidden store, and for a node of a plan that has since been replaced.
@@ -86,7 +86,7 @@ func (v activityView) operator(node int32) (name string, ok bool) {
 	if int(node) >= len(v.plan.Nodes) || v.hides(v.plan.Nodes[node]) {
 		return "", false
 	}
-	return v.plan.Nodes[node].Name, true
+	return v.plan.Nodes[node].Declared(), true
 }
 
 func (v activityView) task(r worker.TaskReport) activity.Task {

@@ -3,6 +3,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,7 +71,7 @@ func (h Handler) stores(*http.Request) (any, error) {
 	all, err := h.Stores.Stores()
 	list := []storeInfo{}
 	for _, s := range all {
-		body := storeInfo{Name: s.Name, Partitions: s.Partitions, Routes: []string{}, Refuses: s.RejectReason}
+		body := storeInfo{Name: cmp.Or(s.Declared, s.Name), Partitions: s.Partitions, Routes: []string{}, Refuses: s.RejectReason}
 		for _, name := range slices.Sorted(maps.Keys(s.Variables)) {
 			body.Routes = append(body.Routes, "kept/"+name)
 		}
