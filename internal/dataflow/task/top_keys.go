@@ -8,7 +8,7 @@ import (
 const (
 	keyCounters = 32   // per input and period
 	exactKeys   = 1024 // records per period that are all counted, so that the shares of a slow input are exact
-	sampleOneIn = 64   // sampling rate after that. It is random, because a fixed stride could match a pattern in the input
+	sampleOneIn = 64   // lowest sampling rate. It is random, because a fixed stride could match a pattern in the input
 	// MaxKeyBytes is the length at which a reported key is truncated.
 	MaxKeyBytes = 256
 )
@@ -32,11 +32,10 @@ type topKeys struct {
 }
 
 func (t *topKeys) observe(key []byte) {
-	weight := int64(1)
-	if t.seen++; t.seen > exactKeys {
-		if weight = sampleOneIn; rand.N(sampleOneIn) != 0 {
-			return
-		}
+	// The sampling rate falls gradually, so that one sample never stands for more than 1/exactKeys of the records.
+	weight := int64(min(1+t.seen/exactKeys, sampleOneIn))
+	if t.seen++; weight > 1 && rand.N(weight) != 0 {
+		return
 	}
 	hash, least := maphash.Bytes(keySeed, key), 0
 	for i := range t.counters {
