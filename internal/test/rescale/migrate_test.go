@@ -109,7 +109,9 @@ func TestMigrateRenamedField(t *testing.T) {
 
 	for _, want := range []string{"0:16000", "0:17000"} {
 		top := secondRelease()
-		top.Migrate("balances", toCents)
+		top.Migrate("balances", func(old euros) (payment, error) {
+			return payment{Cents: 100 * old.Euros}, nil
+		})
 		planOf(t, top) // a topology can be built more than once
 		d.Restore(top)
 		d.Send(deposits, "ann", 10, at(1))

@@ -1,0 +1,225 @@
+package rescale
+
+import (
+	"errors"
+	"hash/fnv"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/job/staterows"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
+)
+
+func nodeNamed(p *graph.Plan, kind graph.Kind, name string) *graph.Node {
+	return p.Nodes[slices.IndexFunc(p.Nodes, func(n *graph.Node) bool { return n.Kind == kind && n.Name == name })]
+}
+
+// restoreOf describes a restore of a plan's own state, in which all topics change from one partition count to another.
+func restoreOf(p *graph.Plan, from, to int32) *staterows.Restore {
+	r := &staterows.Restore{Plan: p, Layout: p.Layout(func(string) int32 { return to }), Saved: map[string]staterows.Saved{}}
+	for name, topic := range inventory.Of(p, slices.Repeat([]int32{from}, len(p.Subs))) {
+		r.Saved[name] = staterows.Saved{Topic: topic, Partitions: from}
+	}
+	return r
+}
+
+func convert(r *staterows.Restore, topic string, records ...staterows.Record) (out []staterows.Record, err error) {
+	c, err := r.Converter(topic)
+	if err != nil {
+		return nil, err
+	}
+	emit := func(rec staterows.Record) error {
+		out = append(out, rec)
+		return nil
+	}
+	for _, rec := range records {
+		if err := c.Convert(rec, emit); err != nil {
+			return nil, err
+		}
+	}
+	return out, c.Finish(emit)
+}
+
+func changelogOf(d *streamtest.Driver, topic string) (records []staterows.Record) {
+	for _, r := range d.ReceivedBytes(topic) {
+		if !r.Deleted {
+			records = append(records, staterows.Record{Partition: r.Origin.Partition, Key: r.Key, Value: r.Value})
+		}
+	}
+	return records
+}
+
+func TestRescaleOfEventTime(t *testing.T) {
+	saved := []checkpoint.Meta{
+		{Partition: 110, Task: 100, Fired: 100, Frontiers: []checkpoint.Frontier{{Store: 1, Closed: 80, Target: 80}}},
+		{Partition: 2100, Task: 2100, Fired: 2000, Frontiers: []checkpoint.Frontier{{Store: 1, Closed: 1980, Target: 1980}, {Store: 2}}},
+	}
+	rescale := func(k keying, scenario string, count int32) ([]checkpoint.Meta, staterows.Skew, error) {
+		p := planOf(t, build(k, scenariosNamed(scenario)))
+		return staterows.Rescale(p, nodeNamed(p, graph.Source, "a"), saved, count)
+	}
+	metas, skew, err := rescale(keyings[0], "tumbling", 4)
+	require.NoError(t, err)
+	require.Equal(t, slices.Concat(saved, saved), metas)
+	require.True(t, skew.IsZero())
+
+	merged := checkpoint.Meta{Partition: 110, Task: 2100, Fired: 100, Frontiers: saved[0].Frontiers}
+	metas, skew, err = rescale(keyings[2], "tumbling", 4) // a custom partitioner may move any key anywhere
+	require.NoError(t, err)
+	require.Equal(t, slices.Repeat([]checkpoint.Meta{merged}, 4), metas)
+	require.Equal(t, "2s, from 1970-01-01T00:00:00.100Z to 1970-01-01T00:00:02.100Z", skew.String())
+
+	metas, skew, err = rescale(keyings[0], "aggregate", 3) // nothing closes by time
+	require.NoError(t, err)
+	require.Equal(t, int64(100), metas[2].Task)
+	require.True(t, skew.IsZero())
+
+	saved[0] = checkpoint.NoMeta
+	metas, skew, err = rescale(keyings[0], "tumbling", 1)
+	require.NoError(t, err)
+	require.Equal(t, []checkpoint.Meta{{Partition: watermark.None, Task: 2100, Fired: watermark.None}}, metas)
+	require.Contains(t, skew.String(), "a task without a watermark")
+
+	saved[1].Stores = []checkpoint.StoreProgress{{Store: "tumbling"}}
+	_, _, err = rescale(keyings[0], "tumbling", 4)
+	require.ErrorIs(t, err, staterows.ErrNotDrained)
+	metas, _, err = rescale(keyings[0], "tumbling", 2)
+	require.NoError(t, err)
+	require.Equal(t, saved, metas)
+}
+
+func TestCapWatermarkLowersEachStoreByItsLag(t *testing.T) {
+	p := planOf(t, build(keyings[0], scenariosNamed("chained")))
+	source, poisoned := nodeNamed(p, graph.Source, "a"), staterows.AtWatermark(1<<50)
+	for _, name := range []string{"chained-first", "chained"} {
+		hash := fnv.New64a()
+		hash.Write([]byte(name))
+		poisoned.Frontiers = append(poisoned.Frontiers, checkpoint.Frontier{Store: hash.Sum64(), Closed: 1 << 49, Target: 1 << 49})
+	}
+	m, err := staterows.CapWatermark(p, source, poisoned, 1000)
+	require.NoError(t, err)
+	require.Equal(t, []int64{1000, 1000, 1000}, []int64{m.Partition, m.Task, m.Fired})
+	require.Len(t, m.Frontiers, 2)
+	for name, want := range map[string]int64{"chained-first": 1000, "chained": 1000 - tumbling.GraceMs()} {
+		committed := []checkpoint.Offset{{Topic: "a", Meta: m}}
+		require.Equal(t, want, task.CommittedProgress(committed, p.SubOf(source), nodeNamed(p, graph.Stateful, name)).Closed, name)
+	}
+	same, err := staterows.CapWatermark(p, source, m, 5000)
+	require.NoError(t, err)
+	require.Equal(t, m, same)
+}
+
+func TestRecordsInFlight(t *testing.T) {
+	const topic = "job-moved-a-repartition"
+	p := planOf(t, build(keyings[3], scenariosNamed("tumbling", "foreign")))
+	key := []byte("key")
+	mark := staterows.Record{Partition: 1, Value: []byte{1}, Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}}}
+	data := staterows.Record{Partition: flow.Murmur2.Place(key, 2), Key: key, Time: 7, Headers: []kgo.RecordHeader{{Key: flow.CarriedHeader}}}
+	keyless := data
+	keyless.Key, keyless.Partition = nil, 1
+
+	out, err := convert(restoreOf(p, 2, 2), topic, data, mark, keyless)
+	require.NoError(t, err)
+	require.Equal(t, []staterows.Record{data, mark, keyless}, out)
+
+	moved := data
+	moved.Partition = flow.Murmur2.Place(key, 14)
+	out, err = convert(restoreOf(p, 2, 14), topic, data, mark, keyless)
+	require.NoError(t, err)
+	require.Equal(t, []staterows.Record{moved, keyless}, out)
+
+	capped, otherWriters := restoreOf(p, 2, 2), restoreOf(p, 2, 2)
+	capped.Capped, otherWriters.Saved[topic] = true, staterows.Saved{Topic: inventory.Topic{Writers: 3}, Partitions: 2}
+	for _, r := range []*staterows.Restore{capped, otherWriters, restoreOf(p, 2, 3)} {
+		out, err = convert(r, topic, mark)
+		require.NoError(t, err)
+		require.Empty(t, out)
+	}
+	for _, r := range []*staterows.Restore{capped, restoreOf(p, 2, 3)} {
+		_, err = convert(r, topic, data)
+		require.ErrorIs(t, err, staterows.ErrNotDrained)
+	}
+	_, err = convert(restoreOf(p, 2, 4), "job-foreign-answers-repartition", data)
+	require.ErrorIs(t, err, staterows.ErrNotDrained)
+}
+
+func TestMisplacedSourceRecords(t *testing.T) {
+	for _, k := range keyings[:3] {
+		d, p := streamtest.New(t, build(k, nil), streamtest.Partitions(5)), planOf(t, build(k, nil))
+		for id := range 10 {
+			d.Send(k.source("a"), accountOf(id), payment{}, at(0))
+		}
+		source := nodeNamed(p, graph.Source, "a")
+		for _, r := range d.ReceivedBytes("a") {
+			for partition := range int32(5) {
+				misplaced, err := staterows.Misplaced(source, &kgo.Record{Partition: partition, Key: r.Key}, 5)
+				require.NoError(t, err)
+				require.Equal(t, partition != r.Origin.Partition, misplaced, k.name)
+			}
+		}
+		misplaced, err := staterows.Misplaced(source, &kgo.Record{Partition: 3}, 5)
+		require.NoError(t, err)
+		require.False(t, misplaced, "a record without a key")
+		_, err = staterows.Misplaced(source, &kgo.Record{Key: []byte("{")}, 5)
+		require.Equal(t, k.custom, err != nil, "only a custom partitioner decodes the key")
+	}
+}
+
+func TestDroppedVariablesAreLeftOut(t *testing.T) {
+	const topic = "job-buffer-changelog"
+	d := streamtest.New(t, flushing(false))
+	d.Send(keyings[0].source("a"), accountOf(7), payment{}, at(0))
+	r := restoreOf(planOf(t, flushing(false)), 1, 2)
+	r.Drop = []string{"buffer:pending"}
+	out, err := convert(r, topic, changelogOf(d, topic)...)
+	require.NoError(t, err)
+	require.Len(t, out, 2)
+	for partition, rec := range out {
+		require.Equal(t, int32(partition), rec.Partition)
+		require.Equal(t, "flush\x00\x00", string(rec.Key))
+	}
+}
+
+// Conversion recovers panics, and would report one as a *flow.PanicError.
+func TestCorruptRowsNeverPanic(t *testing.T) {
+	tr := trial{keying: keyings[0], scenarios: scenarios, events: generate(8, 20, 3, 0), counts: []int{1}}
+	d, p, rng := tr.start(t), planOf(t, tr.topology(0)), rand.New(rand.NewPCG(8, 0))
+	tr.send(d, tr.events)
+	corrupt := func(b []byte) []byte {
+		if b = slices.Clone(b); len(b) > 0 && rng.IntN(2) == 0 {
+			b[rng.IntN(len(b))] = byte(rng.Uint32())
+			return b
+		}
+		return b[:rng.IntN(len(b)+1)]
+	}
+	r := restoreOf(p, 1, 2)
+	for _, n := range p.Nodes {
+		if n.Kind != graph.Stateful {
+			continue
+		}
+		topic := p.ChangelogTopic(n)
+		exporter, rows := staterows.NewExporter(n, r.Saved[topic].Topic, io.Discard), changelogOf(d, topic)
+		for i := 0; i < 100 && len(rows) > 0; i++ {
+			rec := rows[rng.IntN(len(rows))]
+			if i%3 == 0 {
+				rec.Key = corrupt(rec.Key)
+			} else {
+				rec.Value = corrupt(rec.Value)
+			}
+			staterows.Closed(p, n, []checkpoint.Offset{{Topic: "a", Meta: staterows.AtWatermark(startMs)}}, 0)(rec.Key, rec.Value)
+			_, err := convert(r, topic, rec)
+			require.NotErrorAs(t, errors.Join(err, exporter.Write(rec)), new(*flow.PanicError), "store %s", n.Name)
+		}
+	}
+}
