@@ -54,7 +54,7 @@ func convert(r *staterows.Restore, topic string, records ...staterows.Record) (o
 func changelogOf(d *streamtest.Driver, topic string) (records []staterows.Record) {
 	for _, r := range d.ReceivedBytes(topic) {
 		if !r.Deleted {
-			records = append(records, staterows.Record{Partition: r.Origin.Partition, Key: r.Key, Value: r.Value})
+			records = append(records, staterows.Record{Partition: r.Origin.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers})
 		}
 	}
 	return records
@@ -152,6 +152,47 @@ func TestRecordsInFlight(t *testing.T) {
 	}
 	_, err = convert(restoreOf(p, 2, 4), "job-foreign-answers-repartition", data)
 	require.ErrorIs(t, err, staterows.ErrNotDrained)
+}
+
+// A subscription names the task of its left row, so it must look as if the job had always run with the new count.
+func TestSubscriptionsNameTheNewLeftTask(t *testing.T) {
+	const topic = "job-foreign-subscribers-changelog"
+	k, s := keyings[0], scenariosNamed("foreign")
+	for id := range 6 {
+		subscription := func(partitions int) []staterows.Record {
+			d := streamtest.New(t, build(k, s), streamtest.Partitions(partitions))
+			d.Send(k.source("a"), accountOf(id), payment{ID: 1, Cents: int64(id)}, at(0))
+			return changelogOf(d, topic)
+		}
+		out, err := convert(restoreOf(planOf(t, build(k, s)), 2, 5), topic, subscription(2)...)
+		require.NoError(t, err)
+		require.Len(t, out, 1)
+		require.Equal(t, subscription(5), out)
+	}
+}
+
+// Every record of every internal topic must become, byte for byte, what the new release would have written.
+func TestMigratedRecordsEqualNewOnes(t *testing.T) {
+	tr := trial{keying: keyings[3], scenarios: scenarios, events: generate(9, 60, 5, 3), counts: []int{1}}
+	native := tr.start(t)
+	tr.send(native, tr.events)
+	migrating(t, &tr)
+	old, p := tr.start(t), planOf(t, tr.topology(1))
+	tr.send(old, tr.events)
+	r := restoreOf(p, 1, 1)
+	for _, n := range p.Nodes {
+		topic := p.ChangelogTopic(n)
+		if n.Kind == graph.RepartitionSource {
+			topic = p.RepartitionTopic(n)
+		} else if n.Kind != graph.Stateful {
+			continue
+		}
+		r.Saved[topic] = staterows.Saved{Topic: r.Saved[topic].Topic, Partitions: 1, Migrate: n.Migrations}
+		out, err := convert(r, topic, changelogOf(old, topic)...)
+		require.NoError(t, err)
+		require.NotEmpty(t, out, topic)
+		require.Equal(t, changelogOf(native, topic), out, topic)
+	}
 }
 
 func TestMisplacedSourceRecords(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/stateexport"
@@ -135,6 +136,19 @@ func TestExportUsesBase64WhereJSONLosesData(t *testing.T) {
 {"key":"weir:base64:d2VpcjpiYXNlNjQ6QUE","key_display":"weir:base64:AA","value":"weir:base64:_w",`+
 		`"time":"2023-11-14T22:13:20.000Z","partition":0}
 `, lines)
+}
+
+func TestExportOfBytesAndProtobuf(t *testing.T) {
+	topic := stream.NewTopic("rows", serde.Bytes, serde.Protobuf[*durationpb.Duration]())
+	top := stream.New("job")
+	top.Table(topic)
+	d, plan := streamtest.New(t, top), planOf(t, top)
+	d.Send(topic, []byte("text"), durationpb.New(ms(1500)), at(0))
+	d.Send(topic, []byte{0xff}, durationpb.New(ms(2000)), at(0))
+	lines, err := export(t, plan, "rows", writeSavepoint(t, d, plan))
+	require.NoError(t, err)
+	require.Contains(t, lines, `{"key":"text","value":"1.500s",`)
+	require.Contains(t, lines, `{"key":"weir:base64:_w","key_display":"/w==","value":"2s",`)
 }
 
 func TestExportChecksTheSavepoint(t *testing.T) {

@@ -76,7 +76,7 @@ func TestMergeOfOverlappingWindowsNeedsEqualWatermarks(t *testing.T) {
 
 // largeRows returns a trial whose lists and histories are split into chunks, which have keys of their own.
 func largeRows() trial {
-	events := generate(1, 150, 4, 6000)
+	events := generate(1, 100, 4, 17_000)
 	for i := range events { // equal timestamps share a row of a sliding window
 		events[i].Time = at(events[i].clock / boundMs * boundMs)
 	}

@@ -18,7 +18,9 @@ const startMs = 1_700_000_000_000
 
 func at(offsetMs int64) time.Time { return time.UnixMilli(startMs + offsetMs).UTC() }
 
-func accountOf(id int) account { return account{Region: []string{"eu", "us", "apac", "", "latam"}[id%5], ID: id} }
+func accountOf(id int) account {
+	return account{Region: []string{"eu", "us", "apac", "", "latam"}[uint(id)%5], ID: id}
+}
 
 type event struct {
 	topic string
