@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/state"
 )
 
@@ -220,7 +221,7 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
 	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(4 << 20)}, r.Options...)
 	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
-	return kgo.NewClient(append(opts, more...)...)
+	return client.NewConsumer(client.ReaderBytes, append(opts, more...)...)
 }
 
 // progressInterval is how often a long restoration logs its progress.
