@@ -257,9 +257,10 @@ func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(strin
 	defer e.logSlowShutdown(ctx)()
 	standbys := e.newStandbys(bounded)
 	databases := e.newDatabases()
+	control := e.newInventoryWatch()
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
 		cfg := e.workerConfig(i, bounded, end)
-		cfg.KeepMembership = stay
+		cfg.KeepMembership, cfg.Control = stay, control
 		if standbys != nil {
 			cfg.Standbys, cfg.Balance.Copying = standbys, standbys.Report
 		}
@@ -279,6 +280,7 @@ func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(strin
 	}
 	g.Go(func() error { return e.watch.Run(ctx) })
 	g.Go(func() error { return e.updateInventory(ctx) })
+	g.Go(func() error { return control.run(ctx) })
 	g.Go(func() error { return watchBlockingTxns(ctx, e.cfg, e.admin, e.catalog, e.workers) })
 	g.Go(func() error { return e.health.monitor(ctx, e.client) })
 	if e.local.db != nil {

@@ -18,6 +18,9 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address()}
 	for s, sub := range c.Plan.Subs {
 		a := assignor.SubTopology{ID: sub.ID, Partitions: e.layout.Tasks[s], Counts: map[string]int32{}, Stateful: len(sub.Stores) > 0}
+		for _, n := range sub.Stores {
+			a.Stores = append(a.Stores, n.Name)
+		}
 		for _, n := range sub.Sources {
 			topic := c.Plan.TopicOf(n)
 			read = append(read, topic)
@@ -48,7 +51,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 		Hook:       c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,
 		StallWarnAfter: c.Replaced.StallWarnAfter, DrainTimeout: c.Replaced.DrainTimeout,
 		Log: c.Log, LogOnce: &e.logOnce, Orphans: e.orphans,
-		Metrics: e.metrics.Worker(name, c.Plan.Names), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
+		Metrics: e.metrics.Worker(name, c.Plan.DeclaredNames()), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
 	}
 	if bounded {
 		w.Bounded = end

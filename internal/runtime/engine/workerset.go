@@ -56,6 +56,13 @@ func (ws *workerSet) RequestViews() {
 	}
 }
 
+// wake interrupts the polls of all workers.
+func (ws *workerSet) wake() {
+	for _, w := range ws.all() {
+		w.Wake()
+	}
+}
+
 // Generation returns the sum of the group generations that the workers have seen. It is used only to detect rebalances.
 func (ws *workerSet) Generation() (sum int32) {
 	for _, w := range ws.all() {

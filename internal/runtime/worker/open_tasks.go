@@ -77,6 +77,9 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 		o.err = ctx.Err()
 		return o
 	}
+	if o.err = m.cfg.Control.CheckRestore(ctx); o.err != nil {
+		return o
+	}
 	id := task.ID(g.Task)
 	if o.err = m.offsets.checkDownstream(ctx, id); o.err != nil {
 		return o

@@ -41,6 +41,7 @@ type Config struct {
 	OpenSlots   chan struct{} // semaphore that limits concurrent task opens in the instance
 	Globals     map[int]flow.Global
 	Standbys    Standbys // nil if the instance hosts no standby replicas
+	Control     Control
 	// Databases is nil if the topology has no database sinks.
 	Databases Databases
 	Client    client.Config // the worker adds the context, balancer and callbacks
@@ -106,7 +107,8 @@ type Worker struct {
 	pace        *pace
 	purger      *purger
 	diagnostics *diagnostics
-	fences      int // fencing errors since the last successful commit
+	paused      bool // tasks may be suspended; see commitIfDue
+	fences      int  // fencing errors since the last successful commit
 
 	// These fields are shared with other goroutines.
 	status            *status
@@ -182,6 +184,9 @@ func (w *Worker) Rejoin() {
 	w.waker.wake()
 }
 
+// Wake interrupts a poll, so that the worker notices a change of Control.Pause.
+func (w *Worker) Wake() { w.waker.wake() }
+
 // loop polls, processes and commits until ctx is done.
 func (w *Worker) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
@@ -215,10 +220,8 @@ func (w *Worker) loop(ctx context.Context) error {
 		if err := w.work(ctx); err != nil {
 			return err
 		}
-		if w.commitDue() {
-			if err := w.commitOrAbort(ctx); err != nil {
-				return err
-			}
+		if err := w.commitIfDue(ctx); err != nil {
+			return err
 		}
 		w.tasks.publishState()
 		w.tasks.checkDrained()

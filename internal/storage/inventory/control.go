@@ -1,5 +1,10 @@
 package inventory
 
+import (
+	"slices"
+	"time"
+)
+
 // Control holds the fields through which savepoints and restores coordinate with running instances.
 type Control struct {
 	// Generation counts the restores of the application. An instance exits when it changes.
@@ -8,7 +13,31 @@ type Control struct {
 	Restoring *Restore `json:"restoring,omitempty"`
 	// Restored is the last restore that completed.
 	Restored *Restore `json:"restored,omitempty"`
+	// Pause is set while a savepoint is being taken. It remains if that process is killed, and then has no further effect.
+	Pause *Pause `json:"pause,omitempty"`
 }
+
+// Pause asks the running instances to commit and then suspend their tasks. It only helps a savepoint to succeed: the savepoint is
+// consistent whether or not the instances comply.
+type Pause struct {
+	ID string `json:"id"`
+	// LeaseMs limits the pause. Each instance measures it on its own clock, from when it first sees the ID.
+	LeaseMs int64 `json:"lease_ms"`
+	// Drain limits the pause to the sub-topologies in Subs. Their tasks first fire what is due and send a watermark record.
+	Drain bool    `json:"drain,omitempty"`
+	Subs  []int32 `json:"sub_topologies,omitempty"`
+}
+
+// MaxLease is the longest pause that an instance accepts.
+const MaxLease = 10 * time.Minute
+
+// Lease returns the duration of the lease.
+func (p *Pause) Lease() time.Duration {
+	return time.Duration(max(min(p.LeaseMs, MaxLease.Milliseconds()), 0)) * time.Millisecond
+}
+
+// Covers reports whether the tasks of a sub-topology must be suspended. p may be nil.
+func (p *Pause) Covers(sub int32) bool { return p != nil && (!p.Drain || slices.Contains(p.Subs, sub)) }
 
 // Restore identifies one attempt to restore a savepoint.
 type Restore struct {

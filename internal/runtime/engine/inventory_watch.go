@@ -1,0 +1,164 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+// inventoryWatch follows the inventory for the pauses of savepoints and the marks of restores. It implements worker.Control.
+type inventoryWatch struct {
+	app        string
+	inventory  *inventory.Log
+	admin      *kadm.Client
+	log        *slog.Logger
+	generation int64 // at the start of the round
+	exists     bool  // the topic existed then; a job without internal topics has none
+	wake       func()
+
+	// Safe for concurrent use.
+	pause   atomic.Pointer[leasedPause]
+	checked atomic.Int64 // an end offset of the topic at which no restore had begun
+	denied  atomic.Bool  // the instance may not read the topic
+
+	// These fields belong to the goroutine of run.
+	started bool        // the records that preceded the round have been read
+	last    leasedPause // the latest pause, also after it was withdrawn
+}
+
+// leasedPause is a pause with the end of its lease on this instance's monotonic clock.
+type leasedPause struct {
+	*inventory.Pause
+	until time.Time
+}
+
+func (e *Engine) newInventoryWatch() *inventoryWatch {
+	log := e.topicManager.Inventory
+	return &inventoryWatch{
+		app: e.cfg.Plan.App, inventory: log, admin: e.admin, log: e.cfg.Log, generation: e.layout.Generation,
+		exists: e.catalog.Known(log.Topic) != nil, wake: e.workers.wake,
+	}
+}
+
+// Pause implements worker.Control. It checks the lease itself, so that the pause ends even if the brokers are unreachable.
+func (w *inventoryWatch) Pause() *inventory.Pause {
+	if p := w.pause.Load(); p != nil && time.Now().Before(p.until) {
+		return p.Pause
+	}
+	return nil
+}
+
+// CheckRestore implements worker.Control. It usually costs one ListOffsets request, because run has already read the topic.
+func (w *inventoryWatch) CheckRestore(ctx context.Context) error {
+	if w.denied.Load() {
+		return nil
+	}
+	ends, err := w.admin.ListEndOffsets(ctx, w.inventory.Topic)
+	end, _ := ends.Lookup(w.inventory.Topic, 0)
+	if err = cmp.Or(err, ends.Error()); err == nil && end.Offset == w.checked.Load() {
+		return nil
+	}
+	if err == nil {
+		var tail *inventory.Tail
+		if tail, err = w.inventory.Tail(); err != nil {
+			return err
+		}
+		defer tail.Close()
+		if err = tail.Sync(ctx); err == nil {
+			return w.checkMark(tail)
+		}
+	}
+	if w.isUnavailable(err) {
+		return nil
+	}
+	return fmt.Errorf("cannot check topic %s for a restore: %w", w.inventory.Topic, err)
+}
+
+// isUnavailable reports whether err means that the application runs without an inventory.
+func (w *inventoryWatch) isUnavailable(err error) bool {
+	if client.Permanent(err) {
+		w.denied.Store(true)
+	}
+	return w.denied.Load() || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
+}
+
+// errRestored ends an instance whose state and offsets a restore has replaced.
+var errRestored = errors.New("this instance must not continue")
+
+func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
+	switch inv, next := tail.Current(); {
+	case inv != nil && inv.Restoring != nil:
+		return fmt.Errorf("%w: application %s is being restored from savepoint %s; start the instance again after streamrun restore has "+
+			"completed", errRestored, w.app, inv.Restoring.Location)
+	case inv != nil && inv.Generation != w.generation:
+		return fmt.Errorf("%w: application %s was restored from a savepoint after the instance started (generation %d, now %d); start "+
+			"the instance again", errRestored, w.app, w.generation, inv.Generation)
+	default:
+		w.checked.Store(next)
+		return nil
+	}
+}
+
+// run follows the inventory until ctx is done. It fails only because of a restore: processing does not depend on it otherwise.
+func (w *inventoryWatch) run(ctx context.Context) error {
+	for wait := inventoryMinBackoff; w.exists; wait = min(2*wait, inventoryMaxBackoff) {
+		err := w.follow(ctx)
+		if errors.Is(err, errRestored) {
+			return err
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		w.log.Debug("cannot follow the inventory, so savepoints cannot pause this instance", "error", err)
+		if w.isUnavailable(err) && w.denied.Load() || sleep.For(ctx, wait) != nil {
+			return nil
+		}
+	}
+	return nil
+}
+
+func (w *inventoryWatch) follow(ctx context.Context) error {
+	tail, err := w.inventory.Tail()
+	if err != nil {
+		return err
+	}
+	defer tail.Close()
+	for err = tail.Sync(ctx); err == nil; err = tail.Poll(ctx) {
+		if err := w.checkMark(tail); err != nil {
+			return err
+		}
+		if inv, _ := tail.Current(); inv != nil {
+			w.setPause(inv.Pause)
+		}
+		w.started = true
+	}
+	return err
+}
+
+// setPause starts the lease of a new pause. It ignores a pause that precedes the round, which a killed process may have left long ago.
+func (w *inventoryWatch) setPause(p *inventory.Pause) {
+	if p == nil {
+		if w.pause.Swap(nil) != nil {
+			w.wake()
+		}
+		return
+	}
+	if w.started && (w.last.Pause == nil || w.last.ID != p.ID) {
+		w.last.until = time.Now().Add(p.Lease())
+		w.log.Info("pausing for a savepoint", "lease", p.Lease(), "drain", p.Drain)
+	}
+	w.last.Pause = p
+	w.pause.Store(&leasedPause{p, w.last.until})
+	w.wake()
+}

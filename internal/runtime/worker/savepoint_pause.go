@@ -1,0 +1,54 @@
+package worker
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+// Control is the worker's view of the requests that savepoints and restores make through the inventory.
+type Control interface {
+	// Pause returns the pause that is in effect, or nil. It does not block.
+	Pause() *inventory.Pause
+	// CheckRestore returns an error if a restore has begun since the instance started. A worker calls it before it opens a task, when it
+	// is already a member of the group. A restore marks the inventory before it checks that the group is empty, so either the restore
+	// sees the member or the member sees the mark.
+	CheckRestore(ctx context.Context) error
+}
+
+// commitIfDue commits if the commit interval is over or tasks must be suspended for a savepoint, and then suspends those tasks. The
+// worker keeps polling, rebalancing and serving queries while they are suspended.
+func (w *Worker) commitIfDue(ctx context.Context) error {
+	pause := w.cfg.Control.Pause()
+	suspend := w.applyPause(pause)
+	if len(suspend) > 0 && pause.Drain { // a new writer sends a watermark record at once
+		w.txn.controls = task.NewWatermarkWriter(w.cfg.Plan, w.cfg.upstreamTasks, task.MinWatermarkInterval)
+	}
+	if w.commitDue() || len(suspend) > 0 && !w.txn.isClean(w.tasks.running) {
+		if err := w.commitOrAbort(ctx); err != nil {
+			return err
+		}
+	}
+	for _, t := range suspend { // after an abort these are closed, and their successors are suspended by a later call
+		t.Suspend(true)
+	}
+	return nil
+}
+
+// applyPause resumes the tasks that pause does not cover, and returns those that must be suspended now.
+func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
+	if pause == nil && !w.paused {
+		return nil
+	}
+	w.paused = pause != nil
+	for _, t := range w.tasks.running {
+		switch {
+		case !pause.Covers(t.ID.Sub):
+			t.Suspend(false)
+		case !t.Suspended() && !(pause.Drain && t.Due()):
+			suspend = append(suspend, t)
+		}
+	}
+	return suspend
+}
