@@ -30,12 +30,12 @@ type Manifest struct {
 
 	// Drained reports that no repartition topic had unprocessed data records, and no task was closing windows.
 	Drained bool `json:"drained"`
-	// Unfiltered reports that stores may contain rows of closed windows, because the release that ran was unknown.
+	// Unfiltered reports that stores may contain rows of closed windows, because the release or its offsets were unknown.
 	Unfiltered bool `json:"unfiltered,omitempty"`
 	// PausedMs is how long the job was asked to pause; 0 if it was stopped.
 	PausedMs int64 `json:"paused_ms"`
 
-	Topology  json.RawMessage      `json:"topology,omitempty"` // a describe.Topology; absent if Unfiltered
+	Topology  json.RawMessage      `json:"topology,omitempty"` // a describe.Topology; absent if the release was unknown
 	Inventory *inventory.Inventory `json:"inventory"`
 	Topics    []Topic              `json:"topics"`  // sorted by name
 	Offsets   []Offset             `json:"offsets"` // sorted by topic and partition
@@ -57,11 +57,11 @@ type Topic struct {
 // Partitions returns the topic's partition count.
 func (t Topic) Partitions() int32 { return int32(len(t.Ends)) }
 
-// Offset is an offset that the consumer group had committed.
+// Offset is the consumer group's offset for one partition of a source or repartition topic.
 type Offset struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Offset    int64  `json:"offset"` // -1 if none was committed
 	Epoch     int32  `json:"leader_epoch"`
 	Metadata  string `json:"metadata"` // as committed; see Meta
 	// Watermarks repeats part of Metadata for people and scripts. Weir does not read it.

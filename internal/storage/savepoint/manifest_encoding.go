@@ -131,7 +131,7 @@ func (m *Manifest) validate() error {
 
 func (m *Manifest) validateOffsets(topics map[string]Topic) error {
 	for i, o := range m.Offsets {
-		if o.Partition < 0 || o.Partition >= topics[o.Topic].Partitions() || o.Offset < 0 {
+		if o.Partition < 0 || o.Partition >= topics[o.Topic].Partitions() || o.Offset < -1 {
 			return fmt.Errorf("invalid offset %d for topic %.80q, partition %d", o.Offset, o.Topic, o.Partition)
 		}
 		if i > 0 && cmp.Or(cmp.Compare(m.Offsets[i-1].Topic, o.Topic), cmp.Compare(m.Offsets[i-1].Partition, o.Partition)) >= 0 {

@@ -28,6 +28,16 @@ func Create(dest, id string) (*Savepoint, error) {
 	return &Savepoint{Location: location, storage: storage}, err
 }
 
+// CheckWritable returns an error if files cannot be stored, so that this is known before the state is copied.
+func (s *Savepoint) CheckWritable(ctx context.Context) error {
+	const probe = "probe"
+	if err := s.storage.Put(ctx, probe, func(io.Writer) error { return nil }); err != nil {
+		return fmt.Errorf("cannot write to %s: %w", s.Location, err)
+	}
+	_ = s.storage.Delete(ctx, probe) // credentials that may only write are sufficient
+	return nil
+}
+
 // Commit sorts the manifest's lists and writes it. All data files must have been written.
 func (s *Savepoint) Commit(ctx context.Context, m *Manifest) error {
 	slices.SortFunc(m.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
