@@ -18,10 +18,10 @@ import (
 // encoding/json form of T. The schema is derived from T, unless [Schema] provides one, against which each encoded value
 // is then validated. Fields without omitempty are required, so adding one breaks compatibility.
 //
-// Decoding validates each value against its writer schema, which costs about as much as the decoding itself. Unknown
-// properties are ignored, and missing fields are left zero. In a topic with several event types, a record whose schema
-// has another title than T is an error; see [OneOf] and [Alias]. So is a null in a field that cannot be nil, unless the
-// field has the omitempty or omitzero option.
+// Decoding validates each value against its writer schema, which costs several times as much as the decoding itself.
+// Unknown properties are ignored, and missing fields are left zero. In a topic with several event types, a record whose
+// schema has another title than T is an error; see [OneOf] and [Alias]. So is a null in a field that cannot be nil, unless
+// the field has the omitempty or omitzero option.
 func JSON[T any](r *Registry, opts ...SerdeOption) serde.Serde[T] {
 	return newSerde(r, settingsOf(opts), func(explicit resolvedSchema) format[T] {
 		f := &jsonFormat[T]{body: serde.JSON[T](), text: explicit}
@@ -40,6 +40,7 @@ type jsonFormat[T any] struct {
 	legacy   string             // see legacyJSONSchema; empty if it equals inferred
 	explicit *jsonschema.Schema // nil unless the Schema option is set
 	defaults bool               // T omits required properties that have defaults
+	precheck *jsonPrecheck      // of explicit; nil if defaults must be added
 
 	invalid    error // error from compiling or deriving the schema
 	unwritable error // mismatch between T and an explicit schema
@@ -73,6 +74,9 @@ func (f *jsonFormat[T]) init() error {
 	if explicit {
 		f.explicit = compiled
 		f.defaults, f.unwritable = bindJSON(inferred, compiled)
+		if !f.defaults {
+			f.precheck = newJSONPrecheck(compiled, nil)
+		}
 	}
 	return nil
 }
@@ -90,7 +94,7 @@ func (f *jsonFormat[T]) index() []int { return nil }
 
 func (f *jsonFormat[T]) append(dst []byte, v T) ([]byte, error) {
 	out, err := f.body.Append(dst, v)
-	if err != nil || f.explicit == nil {
+	if err != nil || f.explicit == nil || f.precheck.passes(out[len(dst):]) {
 		return out, err
 	}
 	value, err := parseJSONValue(out[len(dst):])
@@ -120,49 +124,67 @@ func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], e
 	if w.Type != sr.TypeJSON {
 		return nil, wrongTypef("schema type is %v, not JSON", w.Type)
 	}
-	schema, validate, err := f.validator(w, check)
+	writer, err := f.compileWriter(w, check)
 	if err != nil {
 		return nil, err
 	}
+	t := reflect.TypeFor[T]()
+	var precheck *jsonPrecheck
+	if writer.isOwnType == nil {
+		precheck = newJSONPrecheck(writer.schema, t)
+	}
 	return func(src []byte) (v T, err error) {
-		value, err := parseJSONValue(src)
-		if err == nil {
-			err = validate(value)
-		}
-		if err == nil {
-			src, err = alignJSON(src, value, reflect.TypeFor[T](), schema)
-		}
-		if err != nil {
-			return v, err
+		if !precheck.passes(src) {
+			if src, err = writer.validateAndAlign(src, t); err != nil {
+				return v, err
+			}
 		}
 		return f.body.Decode(src)
 	}, nil
 }
 
-// validator returns the writer's schema, or nil if it cannot be compiled, and a function that checks that a value conforms
-// to it and is of T's event type.
-func (f *jsonFormat[T]) validator(w resolvedSchema, check typeCheck) (*jsonschema.Schema, func(value any) error, error) {
+// A jsonWriter is a compiled writer schema. Each of its fields may be nil.
+type jsonWriter struct {
+	schema    *jsonschema.Schema    // nil if it cannot be compiled
+	corrected *jsonschema.Schema    // see correctLegacySchema
+	isOwnType func(value any) error // see typeFilter
+}
+
+func (f *jsonFormat[T]) compileWriter(w resolvedSchema, check typeCheck) (jsonWriter, error) {
 	schema, err := compileJSON(w)
 	if err != nil {
 		if !isSingleJSONType(w.Schema.Schema) {
-			return nil, nil, err
+			return jsonWriter{}, err
 		}
 		// The registry accepted the schema, and decoding into T still checks the types of the fields.
 		slog.Warn("cannot compile a JSON Schema from the registry; its records are decoded without validation",
 			"schema", w.id.String(), "error", shorten(err.Error()))
-		return nil, func(any) error { return nil }, f.checkTitle(recordName(w.Schema), check)
+		return jsonWriter{}, f.checkTitle(recordName(w.Schema), check)
 	}
 	isOwnType, err := f.typeFilter(schema, check)
 	if err != nil {
-		return nil, nil, err
+		return jsonWriter{}, err
 	}
-	corrected := correctLegacySchema(w, f.legacy, f.inferred)
-	return schema, func(value any) error {
-		if err := schema.Validate(value); err != nil && (corrected == nil || corrected.Validate(value) != nil) {
-			return err
+	return jsonWriter{schema, correctLegacySchema(w, f.legacy, f.inferred), isOwnType}, nil
+}
+
+// validateAndAlign checks that src conforms to the schema and is of the serde's event type, and returns the text to decode into t.
+func (w jsonWriter) validateAndAlign(src []byte, t reflect.Type) ([]byte, error) {
+	value, err := parseJSONValue(src)
+	if err != nil {
+		return nil, err
+	}
+	if w.schema != nil {
+		if err := w.schema.Validate(value); err != nil && (w.corrected == nil || w.corrected.Validate(value) != nil) {
+			return nil, err
 		}
-		return isOwnType(value)
-	}, nil
+	}
+	if w.isOwnType != nil {
+		if err := w.isOwnType(value); err != nil {
+			return nil, err
+		}
+	}
+	return alignJSON(src, value, t, w.schema)
 }
 
 // checkTitle returns an error if a schema's title names another event type than T.

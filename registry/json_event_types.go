@@ -17,7 +17,8 @@ type eventBranch struct {
 	own    bool // the branch describes the serde's type
 }
 
-// typeFilter returns a function that rejects the values of other event types. It fails if the schema describes only others.
+// typeFilter returns a function that rejects the values of other event types, or nil if there can be none. It fails if the
+// schema describes only others.
 func (f *jsonFormat[T]) typeFilter(schema *jsonschema.Schema, check typeCheck) (func(value any) error, error) {
 	names := f.namesFor(check)
 	title, root := titleOf(schema), followRefs(schema)
@@ -30,7 +31,7 @@ func (f *jsonFormat[T]) typeFilter(schema *jsonschema.Schema, check typeCheck) (
 		if !isRoot && len(names) > 0 && len(branches) > 1 && len(root.Properties) == 0 {
 			return nil, wrongRecord(branches[0].name, names)
 		}
-		return func(any) error { return nil }, f.checkTitle(title, check)
+		return nil, f.checkTitle(title, check)
 	}
 	return func(value any) error {
 		own, other := false, ""

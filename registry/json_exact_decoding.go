@@ -82,8 +82,10 @@ func acceptsJSONNull(t reflect.Type) bool {
 		implements(t, reflect.TypeFor[json.Marshaler]()) || implements(t, reflect.TypeFor[jsonv2.MarshalerTo]()))
 }
 
+// Every float holds an integer of exactFloatDigits digits.
+const exactFloatDigits = 7
+
 func (a *jsonAligner) alignNumber(n json.Number, t reflect.Type) (any, error) {
-	const exactDigits = 7 // every float holds an integer of this length
 	plain := !strings.ContainsAny(string(n), ".eE")
 	switch {
 	case !plain && t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr: // JSON Schema counts 1.0 and 1e3 as integers
@@ -91,7 +93,7 @@ func (a *jsonAligner) alignNumber(n json.Number, t reflect.Type) (any, error) {
 			a.changed = true
 			return json.Number(exact.Num().String()), nil
 		}
-	case plain && len(n) > exactDigits && isKind(t, reflect.Float32, reflect.Float64):
+	case plain && len(n) > exactFloatDigits && isKind(t, reflect.Float32, reflect.Float64):
 		exact, _ := new(big.Rat).SetString(string(n))
 		f, err := strconv.ParseFloat(string(n), t.Bits())
 		if err != nil || new(big.Rat).SetFloat64(f).Cmp(exact) != 0 && !printsAs(f, t.Bits(), exact) {

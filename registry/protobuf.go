@@ -1,7 +1,9 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -135,7 +137,11 @@ func (f *protobufFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T
 	if want == nil {
 		return nil, wrongTypef("the Protobuf schema has no message %s", name)
 	}
+	usual := encodeMessageIndex(want[0])
 	return func(src []byte) (v T, err error) {
+		if rest, ok := bytes.CutPrefix(src, usual); ok && len(want[0]) <= maxMessageIndexes {
+			return f.body.Decode(rest)
+		}
 		var header sr.ConfluentHeader
 		at, rest, err := header.DecodeIndex(src, maxMessageIndexes)
 		switch {
@@ -146,6 +152,18 @@ func (f *protobufFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T
 		}
 		return f.body.Decode(rest)
 	}, nil
+}
+
+// encodeMessageIndex returns an index path as Confluent's serializers write it. Comparing these bytes saves an allocation.
+func encodeMessageIndex(at []int) []byte {
+	if slices.Equal(at, []int{0}) {
+		return []byte{0}
+	}
+	out := binary.AppendVarint(nil, int64(len(at)))
+	for _, i := range at {
+		out = binary.AppendVarint(out, int64(i))
+	}
+	return out
 }
 
 // find returns the index path of a message, given its package-relative name.
