@@ -1,6 +1,7 @@
 package serde_test
 
 import (
+	jsonv2 "encoding/json/v2"
 	"testing"
 
 	"github.com/weirstream/weir/serde"
@@ -10,6 +11,8 @@ import (
 func BenchmarkPlans(b *testing.B) {
 	comparePlans(b, "purchase", aPurchase)
 	comparePlans(b, "transfer", aTransfer)
+	encode(b, "purchase/json/encode/v2", jsonV2[purchase]{}, aPurchase)
+	decode(b, "purchase/json/decode/v2", jsonV2[purchase]{}, aPurchase)
 }
 
 func comparePlans[T any](b *testing.B, name string, v T) {
@@ -21,4 +24,17 @@ func comparePlans[T any](b *testing.B, name string, v T) {
 	}
 	compare(name+"/json", serde.WithoutPlan(serde.JSON[T]()), serde.JSON[T]())
 	compare(name+"/default", serde.Lossless(serde.WithoutPlan(serde.MsgPack[T]())), serde.Lossless(serde.MsgPack[T]()))
+}
+
+// jsonV2 is encoding/json/v2 with its own defaults, the fastest alternative in the standard library.
+type jsonV2[T any] struct{}
+
+func (jsonV2[T]) Append(dst []byte, v T) ([]byte, error) {
+	b, err := jsonv2.Marshal(&v)
+	return append(dst, b...), err
+}
+
+func (jsonV2[T]) Decode(src []byte) (v T, err error) {
+	err = jsonv2.Unmarshal(src, &v)
+	return v, err
 }

@@ -147,8 +147,11 @@ var (
 		reflect.TypeFor[any]())
 	keyTypes = typesOf("", "", 0, int8(0), uint64(0), grade(0), textKey(""), uuid.UUID{}, false, 0.0, lineItem{})
 
-	fieldNames = []string{"", "", "", "", "a", "A", "b", "k", "s_s", "a name", "é", "<", "-", "x:y", "'q'", strings.Repeat("long", 9)}
-	options    = []string{"", "", "", "", "", ",omitempty", ",omitempty", ",omitzero", ",string", ",omitempty,omitzero", ",", ",alias:b"}
+	fieldNames = []string{
+		"", "", "", "", "a", "A", "b", "k", "s_s", "a name", "é", "<", "-", "x:y", "'q'", "twelve_chars",
+		"thirteen_char", strings.Repeat("long", 9),
+	}
+	options = []string{"", "", "", "", "", ",omitempty", ",omitempty", ",omitzero", ",string", ",omitempty,omitzero", ",", ",alias:b"}
 )
 
 func oneOf[T any](rng *rand.Rand, list []T) T { return list[rng.IntN(len(list))] }
@@ -210,10 +213,11 @@ func anyText(rng *rand.Rand) (s string) {
 	return s
 }
 
-// anyBits favors the numbers next to powers of two, where encodings change.
+// anyBits favors the numbers next to powers of two and ten, where encodings change.
 func anyBits(rng *rand.Rand) uint64 {
 	edge := 1<<oneOf(rng, []int{0, 5, 7, 8, 15, 16, 31, 32, 63}) + rng.Uint64N(3) - 1
-	return oneOf(rng, []uint64{0, edge, -edge, rng.Uint64() >> rng.IntN(64)})
+	decimal := uint64(math.Pow10(rng.IntN(6))) - rng.Uint64N(2)
+	return oneOf(rng, []uint64{0, edge, -edge, decimal, rng.Uint64() >> rng.IntN(64)})
 }
 
 func fill(rng *rand.Rand, v reflect.Value, depth int) {

@@ -9,15 +9,28 @@ import (
 	"unsafe"
 )
 
-// Value returns the variable of type t at p.
-func Value(t reflect.Type, p unsafe.Pointer) reflect.Value { return reflect.NewAt(t, p).Elem() }
+// A Type gives access to variables of one Go type.
+type Type struct {
+	reflect.Type
+	nilPointer any // (*T)(nil)
+}
 
-// Pointer returns p as a *T, where t is T, for calling its methods.
-func Pointer(t reflect.Type, p unsafe.Pointer) any { return reflect.NewAt(t, p).Interface() }
+// TypeOf returns the Type for t.
+func TypeOf(t reflect.Type) Type { return Type{t, reflect.Zero(reflect.PointerTo(t)).Interface()} }
 
-// New points the pointer variable at p to a new zero value of type elem, and returns the address of that value.
-func New(elem reflect.Type, p unsafe.Pointer) unsafe.Pointer {
-	target := reflect.New(elem).UnsafePointer()
+// Pointer returns p as a *T. It equals reflect.NewAt(t, p).Interface(), which has to look up the pointer type on every call.
+func (t *Type) Pointer(p unsafe.Pointer) any {
+	pointer := t.nilPointer
+	(*struct{ typ, data unsafe.Pointer })(unsafe.Pointer(&pointer)).data = p
+	return pointer
+}
+
+// Value returns the variable at p.
+func (t *Type) Value(p unsafe.Pointer) reflect.Value { return reflect.ValueOf(t.Pointer(p)).Elem() }
+
+// New points the pointer variable at p to a new zero T, and returns the address of that value.
+func (t *Type) New(p unsafe.Pointer) unsafe.Pointer {
+	target := reflect.New(t.Type).UnsafePointer()
 	*(*unsafe.Pointer)(p) = target
 	return target
 }
@@ -87,8 +100,8 @@ func SetUint(p unsafe.Pointer, size uintptr, n uint64) bool {
 	return n>>(8*size) == 0
 }
 
-// IsEmpty reports whether the variable of type t at p is empty in the sense of the omitempty option. Structs never are.
-func IsEmpty(t reflect.Type, p unsafe.Pointer) bool {
+// IsEmpty reports whether the variable at p is empty in the sense of the omitempty option. Structs never are.
+func (t *Type) IsEmpty(p unsafe.Pointer) bool {
 	switch t.Kind() {
 	case reflect.String:
 		return *(*string)(p) == ""
@@ -106,9 +119,9 @@ func IsEmpty(t reflect.Type, p unsafe.Pointer) bool {
 	case reflect.Slice:
 		return (*Slice)(p).Len == 0
 	case reflect.Map, reflect.Array:
-		return Value(t, p).Len() == 0
+		return t.Value(p).Len() == 0
 	case reflect.Interface:
-		return Value(t, p).IsNil()
+		return t.Value(p).IsNil()
 	}
 	return false
 }
@@ -119,12 +132,12 @@ type Zeroer interface {
 	IsZero() bool
 }
 
-// CallIsZero calls the IsZero method of the variable of type t at p. A nil pointer is zero without a call.
-func CallIsZero(t reflect.Type, p unsafe.Pointer) bool {
+// CallIsZero calls the IsZero method of the variable at p. A nil pointer is zero without a call.
+func (t *Type) CallIsZero(p unsafe.Pointer) bool {
 	if t.Kind() == reflect.Pointer {
-		return *(*unsafe.Pointer)(p) == nil || Value(t, p).Interface().(Zeroer).IsZero()
+		return *(*unsafe.Pointer)(p) == nil || t.Value(p).Interface().(Zeroer).IsZero()
 	}
-	return Pointer(t, p).(Zeroer).IsZero()
+	return t.Pointer(p).(Zeroer).IsZero()
 }
 
 // MaxFields is the capacity of a FieldSet, and so the largest number of fields in a struct with a plan.

@@ -3,6 +3,7 @@ package jsonplan
 import (
 	"encoding"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"math"
 	"reflect"
@@ -21,9 +22,7 @@ func (p *Plan) decode(src []byte, i int, v unsafe.Pointer, depth int) int {
 	}
 	switch p.op {
 	case opString:
-		text, end, _ := readString(src, i)
-		*(*string)(v) = string(text)
-		return end
+		return decodeString(src, i, (*string)(v))
 	case opInt, opUint:
 		return p.decodeInteger(src, i, v)
 	case opQuotedInt, opQuotedUint:
@@ -47,7 +46,7 @@ func (p *Plan) decode(src []byte, i int, v unsafe.Pointer, depth int) int {
 	case opSlice:
 		return p.decodeSlice(src, i, v, depth)
 	case opPointer:
-		return p.elem.decode(src, i, access.New(p.elem.typ, v), depth)
+		return p.elem.decode(src, i, p.elem.typ.New(v), depth)
 	case opArray:
 		return p.decodeArray(src, i, v, depth)
 	case opMap:
@@ -107,7 +106,7 @@ func (p *Plan) decodeText(src []byte, i int, v unsafe.Pointer) int {
 	case opTime:
 		err = (*time.Time)(v).UnmarshalText(text)
 	default:
-		err = access.Pointer(p.typ, v).(encoding.TextUnmarshaler).UnmarshalText(text)
+		err = p.typ.Pointer(v).(encoding.TextUnmarshaler).UnmarshalText(text)
 	}
 	if err != nil {
 		return declined
@@ -122,7 +121,7 @@ func (p *Plan) decodeRaw(src []byte, i int, v unsafe.Pointer, depth int) int {
 		return declined
 	}
 	var err error
-	if raw, target := src[i:end:end], access.Pointer(p.typ, v); p.op == opJSONMethods {
+	if raw, target := src[i:end:end], p.typ.Pointer(v); p.op == opJSONMethods {
 		err = target.(json.Unmarshaler).UnmarshalJSON(raw)
 	} else {
 		err = json.Unmarshal(raw, target)
@@ -133,19 +132,24 @@ func (p *Plan) decodeRaw(src []byte, i int, v unsafe.Pointer, depth int) int {
 	return end
 }
 
+// decodeStruct is the inner loop for most records. It handles the expected name, strings and commas without further calls.
 func (p *Plan) decodeStruct(src []byte, i int, v unsafe.Pointer, depth int) int {
 	var seen access.FieldSet
-	var more bool
 	next := 0 // most producers write the fields in the order of the struct
-	for i, more = enter(src, i, '{', '}'); more; i, more = advance(src, i, '}') {
-		i = skipSpace(src, i)
+	i, more := enter(src, i, '{', '}')
+	for more {
 		index, value := next, declined
-		if next < len(p.fields) {
-			value = literal(src, i, p.fields[next].prefix[1:])
+		if i = skipSpace(src, i); next < len(p.fields) {
+			if k := &p.fields[next].key; len(k.text) > 16 || len(src)-i < 16 {
+				value = literal(src, i, k.text)
+			} else if b := src[i : i+16]; binary.LittleEndian.Uint64(b)&k.masks[0] == k.words[0] &&
+				binary.LittleEndian.Uint64(b[8:])&k.masks[1] == k.words[1] {
+				value = i + len(k.text)
+			}
 		}
 		if value == declined {
 			if index, value = p.readName(src, i); index < 0 {
-				i = skipValue(src, value, depth)
+				i, more = advance(src, skipValue(src, value, depth), '}')
 				continue
 			}
 		}
@@ -153,7 +157,19 @@ func (p *Plan) decodeStruct(src []byte, i int, v unsafe.Pointer, depth int) int 
 			return declined // encoding/json merges the values of a repeated field
 		}
 		f := &p.fields[index]
-		i, next = f.plan.decode(src, value, unsafe.Add(v, f.offset), depth), index+1
+		switch target, first := unsafe.Add(v, f.offset), at(src, value); {
+		case f.plan.op == opString && first == '"':
+			i = decodeString(src, value, (*string)(target))
+		case f.plan.op == opInt && isDigit(first):
+			i = f.plan.decodeInteger(src, value, target)
+		default:
+			i = f.plan.decode(src, value, target, depth)
+		}
+		if next = index + 1; at(src, i) == ',' {
+			i++
+		} else {
+			i, more = advance(src, i, '}')
+		}
 	}
 	return i
 }
@@ -174,7 +190,7 @@ const (
 )
 
 func (p *Plan) decodeSlice(src []byte, i int, v unsafe.Pointer, depth int) int {
-	slice, header := access.Value(p.typ, v), (*access.Slice)(v)
+	slice, header := p.typ.Value(v), (*access.Slice)(v)
 	i, more := enter(src, i, '[', ']')
 	if !more {
 		slice.Set(p.empty)
@@ -205,8 +221,8 @@ func (p *Plan) decodeArray(src []byte, i int, v unsafe.Pointer, depth int) int {
 }
 
 func (p *Plan) decodeMap(src []byte, i int, v unsafe.Pointer, depth int) int {
-	m := access.Value(p.typ, v)
-	m.Set(reflect.MakeMap(p.typ))
+	m := p.typ.Value(v)
+	m.Set(reflect.MakeMap(p.typ.Type))
 	c := p.cursors.Open(m)
 	var more bool
 	for i, more = enter(src, i, '{', '}'); more; i, more = advance(src, i, '}') {

@@ -21,7 +21,7 @@ func (p *Plan) encode(dst []byte, v unsafe.Pointer, depth int) []byte {
 	case opString:
 		return appendString(dst, *(*string)(v))
 	case opInt:
-		return strconv.AppendInt(dst, access.Int(v, p.size), 10)
+		return appendInt(dst, access.Int(v, p.size))
 	case opUint:
 		return strconv.AppendUint(dst, access.Uint(v, p.size), 10)
 	case opQuotedInt:
@@ -64,11 +64,11 @@ func (p *Plan) encode(dst []byte, v unsafe.Pointer, depth int) []byte {
 	case opMap:
 		return p.encodeMap(dst, v, depth)
 	case opJSONMethods:
-		return appendMarshaled(dst, access.Pointer(p.typ, v).(json.Marshaler))
+		return appendMarshaled(dst, p.typ.Pointer(v).(json.Marshaler))
 	case opTextMethods:
-		return appendText(dst, access.Pointer(p.typ, v).(encoding.TextMarshaler))
+		return appendText(dst, p.typ.Pointer(v).(encoding.TextMarshaler))
 	}
-	return delegate(dst, access.Pointer(p.typ, v))
+	return delegate(dst, p.typ.Pointer(v))
 }
 
 // enclose completes an array or object that began at start, and whose elements were each written after a comma.
@@ -88,7 +88,15 @@ func (p *Plan) encodeStruct(dst []byte, v unsafe.Pointer, depth int) []byte {
 		if (f.omitEmpty || f.omitZero) && f.isOmitted(value) {
 			continue
 		}
-		if dst = f.plan.encode(append(dst, f.prefix...), value, depth); dst == nil {
+		switch dst = append(dst, f.prefix...); f.plan.op { // the most common types bypass encode
+		case opString:
+			dst = appendString(dst, *(*string)(value))
+		case opInt:
+			dst = appendInt(dst, access.Int(value, f.plan.size))
+		default:
+			dst = f.plan.encode(dst, value, depth)
+		}
+		if dst == nil {
 			return nil
 		}
 	}
@@ -106,7 +114,7 @@ func (p *Plan) encodeElements(dst []byte, first unsafe.Pointer, n, depth int) []
 }
 
 func (p *Plan) encodeMap(dst []byte, v unsafe.Pointer, depth int) []byte {
-	m := access.Value(p.typ, v)
+	m := p.typ.Value(v)
 	if m.IsNil() {
 		return append(dst, "null"...)
 	}
@@ -128,6 +136,22 @@ func (p *Plan) encodeMap(dst []byte, v unsafe.Pointer, depth int) []byte {
 	c.Sort(dst)
 	p.cursors.Close(c)
 	return enclose(dst, start, '{', '}')
+}
+
+// appendInt writes small numbers directly, because strconv formats into a buffer and then copies.
+func appendInt(dst []byte, n int64) []byte {
+	switch u := uint32(n); {
+	case n < 0 || n >= 10_000:
+		return strconv.AppendInt(dst, n, 10)
+	case u < 10:
+		return append(dst, '0'+byte(u))
+	case u < 100:
+		return append(dst, '0'+byte(u/10), '0'+byte(u%10))
+	case u < 1000:
+		return append(dst, '0'+byte(u/100), '0'+byte(u/10%10), '0'+byte(u%10))
+	default:
+		return append(dst, '0'+byte(u/1000), '0'+byte(u/100%10), '0'+byte(u/10%10), '0'+byte(u%10))
+	}
 }
 
 // appendFloat formats like ECMAScript: with an exponent only for very small and very large numbers.

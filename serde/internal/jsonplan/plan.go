@@ -47,7 +47,7 @@ const (
 type Plan struct {
 	op        op
 	size      uintptr
-	typ       reflect.Type
+	typ       access.Type
 	key, elem *Plan
 	empty     reflect.Value   // opSlice: empty, but not nil
 	cursors   *access.Cursors // opMap
@@ -86,7 +86,7 @@ func (b builder) build(t reflect.Type) *Plan {
 	if p := b[t]; p != nil {
 		return p
 	}
-	p := &Plan{op: opOf(t), size: t.Size(), typ: t}
+	p := &Plan{op: opOf(t), size: t.Size(), typ: access.TypeOf(t)}
 	b[t] = p
 	switch p.op {
 	case opPointer, opArray:
@@ -103,7 +103,7 @@ func (b builder) build(t reflect.Type) *Plan {
 
 // quoted returns the plan for a string or an integer that is written as a JSON string, or nil for other types.
 func quoted(t reflect.Type) *Plan {
-	p := &Plan{size: t.Size(), typ: t}
+	p := &Plan{size: t.Size(), typ: access.TypeOf(t)}
 	switch opOf(t) {
 	case opString:
 		p.op = opString

@@ -98,6 +98,23 @@ func nextSpecial(src []byte, i int) int {
 	return i
 }
 
+func decodeString(src []byte, i int, s *string) int {
+	if at(src, i) == '"' {
+		for end := i + 1; end+8 <= len(src); end += 8 {
+			if mask := special(binary.LittleEndian.Uint64(src[end : end+8])); mask != 0 {
+				if end += bits.TrailingZeros64(mask) / 8; src[end] != '"' {
+					break
+				}
+				*s = string(src[i+1 : end])
+				return end + 1
+			}
+		}
+	}
+	text, end, _ := readString(src, i)
+	*s = string(text)
+	return end
+}
+
 // readString returns the contents of the string at i, which may be part of src, and its end. It is plain if it is unescaped ASCII.
 func readString(src []byte, i int) (text []byte, end int, plain bool) {
 	if at(src, i) != '"' {

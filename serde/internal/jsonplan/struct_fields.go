@@ -11,6 +11,7 @@ import (
 
 type field struct {
 	prefix string // ,"name":
+	key    key    // "name":
 	offset uintptr
 	plan   *Plan
 	name   string // ASCII, and unique within the struct regardless of case
@@ -19,9 +20,23 @@ type field struct {
 	hasIsZero           bool
 }
 
+// A key is a text that the input is expected to contain. Its first 16 bytes are compared as two words, which avoids a call.
+type key struct {
+	words, masks [2]uint64
+	text         string
+}
+
+func newKey(text string) key {
+	var head, mask [16]byte
+	for i := range copy(head[:], text) {
+		mask[i] = 0xff
+	}
+	return key{[2]uint64{word(head[:]), word(head[8:])}, [2]uint64{word(mask[:]), word(mask[8:])}, text}
+}
+
 // buildStruct fills in the fields of p, or makes p delegate.
 func (b builder) buildStruct(p *Plan) {
-	if !b.addFields(p, p.typ, 0) || len(p.fields) > access.MaxFields {
+	if !b.addFields(p, p.typ.Type, 0) || len(p.fields) > access.MaxFields {
 		p.op, p.fields = opDelegate, nil
 		return
 	}
@@ -48,6 +63,7 @@ func (b builder) addFields(p *Plan, t reflect.Type, offset uintptr) bool {
 		default:
 			f := field{name: cmp.Or(name, sf.Name), offset: offset + sf.Offset, plan: b.build(sf.Type)}
 			f.prefix = `,"` + f.name + `":`
+			f.key = newKey(f.prefix[1:])
 			if !sf.IsExported() || !isPlainName(f.name) || p.findFolded([]byte(f.name)) >= 0 || !f.setOptions(tag) {
 				return false
 			}
@@ -60,7 +76,7 @@ func (b builder) addFields(p *Plan, t reflect.Type, offset uintptr) bool {
 func isPlainName(name string) bool { return isPlain(name) && !strings.ContainsAny(name, "'`") }
 
 func (f *field) setOptions(tag string) bool {
-	t := f.plan.typ
+	t := f.plan.typ.Type
 	for _, option := range strings.Split(tag, ",")[1:] {
 		switch option {
 		case "omitempty":
@@ -84,13 +100,13 @@ func (f *field) setOptions(tag string) bool {
 
 // isOmitted reports whether the field at v is left out of the encoding.
 func (f *field) isOmitted(v unsafe.Pointer) bool {
-	switch t := f.plan.typ; {
-	case f.omitEmpty && access.IsEmpty(t, v):
+	switch t := &f.plan.typ; {
+	case f.omitEmpty && t.IsEmpty(v):
 		return true
 	case f.hasIsZero:
-		return access.CallIsZero(t, v)
+		return t.CallIsZero(v)
 	default:
-		return f.omitZero && access.Value(t, v).IsZero()
+		return f.omitZero && t.Value(v).IsZero()
 	}
 }
 

@@ -1,7 +1,5 @@
 package jsonplan
 
-import "math"
-
 // Functions that read take the offset of a value and return the offset after it, or declined.
 const declined = -1
 
@@ -61,14 +59,12 @@ func advance(src []byte, i int, closing byte) (next int, more bool) {
 
 // readDigits reads an unsigned integer. A fraction or exponent that follows is left for the caller, which expects a delimiter.
 func readDigits(src []byte, i int) (n uint64, end int) {
-	for end = i; isDigit(at(src, end)); end++ {
-		digit := uint64(src[end] - '0')
-		if n >= math.MaxUint64/10 && (n > math.MaxUint64/10 || digit > math.MaxUint64%10) {
-			return 0, declined
-		}
-		n = n*10 + digit
+	const maxUint64 = "18446744073709551615"
+	for end = i; uint(end) < uint(len(src)) && isDigit(src[end]); end++ {
+		n = n*10 + uint64(src[end]-'0')
 	}
-	if end == i || src[i] == '0' && end > i+1 {
+	switch digits := end - i; {
+	case digits == 0, digits > 1 && src[i] == '0', digits > len(maxUint64), digits == len(maxUint64) && string(src[i:end]) > maxUint64:
 		return 0, declined
 	}
 	return n, end

@@ -56,7 +56,7 @@ func (p *Plan) decode(r *reader, v unsafe.Pointer, depth int) (ok bool) {
 	case opSlice:
 		return r.consumeNil() || p.decodeSlice(r, v, depth)
 	case opPointer:
-		return r.consumeNil() || p.elem.decode(r, access.New(p.elem.typ, v), depth)
+		return r.consumeNil() || p.elem.decode(r, p.elem.typ.New(v), depth)
 	case opArray:
 		n, ok := r.arrayLength(r.code())
 		return ok && n == p.typ.Len() && p.elem.decodeElements(r, v, n, depth)
@@ -112,7 +112,7 @@ func (p *Plan) decodeStruct(r *reader, v unsafe.Pointer, depth int) bool {
 
 func (p *Plan) decodeSlice(r *reader, v unsafe.Pointer, depth int) bool {
 	n, ok := r.arrayLength(r.code())
-	slice, header := access.Value(p.typ, v), (*access.Slice)(v)
+	slice, header := p.typ.Value(v), (*access.Slice)(v)
 	if n == 0 {
 		slice.Set(p.empty)
 		return ok
@@ -136,8 +136,8 @@ func (p *Plan) decodeMap(r *reader, v unsafe.Pointer, depth int) bool {
 	if !ok {
 		return false
 	}
-	m := access.Value(p.typ, v)
-	m.Set(reflect.MakeMapWithSize(p.typ, n))
+	m := p.typ.Value(v)
+	m.Set(reflect.MakeMapWithSize(p.typ.Type, n))
 	c := p.cursors.Open(m)
 	for range n {
 		if !p.key.decode(r, c.Key, depth) || !p.elem.decode(r, c.Elem, depth) {
@@ -151,7 +151,7 @@ func (p *Plan) decodeMap(r *reader, v unsafe.Pointer, depth int) bool {
 
 // decodeByMethod passes a copy of the data, as the library does, because existing methods may retain it.
 func (p *Plan) decodeByMethod(r *reader, v unsafe.Pointer, depth int) bool {
-	target := access.Pointer(p.typ, v)
+	target := p.typ.Pointer(v)
 	if start := r.off; p.op == opMsgpackMethods {
 		return r.skip(depth) && target.(msgpack.Unmarshaler).UnmarshalMsgpack(clone(r.src[start:r.off])) == nil
 	}

@@ -98,7 +98,7 @@ func (p *Plan) encodeElements(dst []byte, first unsafe.Pointer, n, depth int) []
 }
 
 func (p *Plan) encodeMap(dst []byte, v unsafe.Pointer, depth int) []byte {
-	m := access.Value(p.typ, v)
+	m := p.typ.Value(v)
 	if m.IsNil() {
 		return append(dst, msgpcode.Nil)
 	}
@@ -127,7 +127,7 @@ func (p *Plan) encodeMap(dst []byte, v unsafe.Pointer, depth int) []byte {
 func (p *Plan) encodeByMethod(dst []byte, v unsafe.Pointer, depth int) []byte {
 	var data []byte
 	var err error
-	switch m := access.Pointer(p.typ, v); p.op {
+	switch m := p.typ.Pointer(v); p.op {
 	case opBinaryMethods:
 		data, err = m.(encoding.BinaryMarshaler).MarshalBinary()
 	case opTextMethods:

@@ -67,7 +67,7 @@ const (
 type Plan struct {
 	op        op
 	size      uintptr
-	typ       reflect.Type
+	typ       access.Type
 	key, elem *Plan
 	empty     reflect.Value   // opSlice: empty, but not nil
 	cursors   *access.Cursors // opMap
@@ -122,7 +122,7 @@ func (b *builder) build(t reflect.Type) *Plan {
 	if p := b.built[t]; p != nil {
 		return p
 	}
-	p := &Plan{op: opOf(t), size: t.Size(), typ: t}
+	p := &Plan{op: opOf(t), size: t.Size(), typ: access.TypeOf(t)}
 	b.built[t] = p
 	switch p.op {
 	case opUnsupported:

@@ -37,7 +37,13 @@ func (r *reader) consume(prefix string) bool {
 	return false
 }
 
-func (r *reader) consumeNil() bool { return r.consume("\xc0") }
+func (r *reader) consumeNil() bool {
+	if uint(r.off) < uint(len(r.src)) && r.src[r.off] == msgpcode.Nil {
+		r.off++
+		return true
+	}
+	return false
+}
 
 func (r *reader) take(n uint64) ([]byte, bool) {
 	if n > uint64(len(r.src)-r.off) {

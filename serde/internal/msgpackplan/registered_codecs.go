@@ -25,15 +25,15 @@ func isRegistered(p *Plan) (registered bool) {
 		return !hasStandardTimeCodec(p)
 	}
 	var writes, reads probe
-	_ = msgpack.NewEncoder(&writes).EncodeValue(reflect.New(p.typ).Elem()) // the probe fails all I/O
-	_ = msgpack.NewDecoder(&reads).DecodeValue(reflect.New(p.typ).Elem())
+	_ = msgpack.NewEncoder(&writes).EncodeValue(reflect.New(p.typ.Type).Elem()) // the probe fails all I/O
+	_ = msgpack.NewDecoder(&reads).DecodeValue(reflect.New(p.typ.Type).Elem())
 	return !writes.called || writes.foreign || !reads.called || reads.foreign
 }
 
 // hasStandardTimeCodec compares the library with the plan p for time.Time or *time.Time.
 func hasStandardTimeCodec(p *Plan) bool {
 	sample := time.Unix(1_700_000_000, 123_456_789).In(time.FixedZone("", 3600))
-	in, out := reflect.ValueOf(sample), reflect.New(p.typ).Elem()
+	in, out := reflect.ValueOf(sample), reflect.New(p.typ.Type).Elem()
 	if p.op == opPointer {
 		in = reflect.ValueOf(&sample)
 	}

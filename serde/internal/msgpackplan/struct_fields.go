@@ -23,7 +23,7 @@ const reservedName = -1
 
 func (b *builder) buildStruct(p *Plan) {
 	p.byName, p.asArray = map[string]int{}, b.StructsAsArrays
-	if !b.addFields(p, p.typ, 0) || len(p.fields) > access.MaxFields {
+	if !b.addFields(p, p.typ.Type, 0) || len(p.fields) > access.MaxFields {
 		b.unsupported = true
 	}
 }
@@ -41,7 +41,7 @@ func (b *builder) addFields(p *Plan, t reflect.Type, offset uintptr) bool {
 		case name == "-":
 		case sf.Name == "_msgpack":
 			omitAll = slices.Contains(options, "omitempty")
-			p.asArray = p.asArray || t == p.typ && (slices.Contains(options, "as_array") || slices.Contains(options, "asArray"))
+			p.asArray = p.asArray || t == p.typ.Type && (slices.Contains(options, "as_array") || slices.Contains(options, "asArray"))
 		case sf.Anonymous && !slices.Contains(options, "noinline"):
 			if b.build(sf.Type).op != opStruct || !b.addFields(p, sf.Type, offset+sf.Offset) || !p.claim(name, reservedName) {
 				return false
@@ -103,11 +103,11 @@ func (f *field) isOmitted(v unsafe.Pointer) bool {
 	case !f.omitEmpty:
 		return false
 	case f.hasIsZero:
-		return access.CallIsZero(f.plan.typ, v)
+		return f.plan.typ.CallIsZero(v)
 	case f.plan.op == opStruct:
 		return f.plan.countWritten(v) == 0
 	}
-	return access.IsEmpty(f.plan.typ, v)
+	return f.plan.typ.IsEmpty(v)
 }
 
 // countWritten returns the number of fields of the struct at v that are not omitted.
