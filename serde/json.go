@@ -13,6 +13,9 @@ import (
 
 // JSON returns a serde that is compatible with Marshal and Unmarshal of encoding/json, including struct tags. Decode
 // ignores unknown fields. Unexported fields and the dynamic types of interface values are not preserved.
+//
+// Structs, slices, maps and basic types are handled by a plan that is built once per type and is several times faster than
+// encoding/json. If a value cannot be encoded or decoded, its marshal or unmarshal methods may be called a second time.
 func JSON[T any]() Serde[T] {
 	return &jsonSerde[T]{plan: jsonplan.For(reflect.TypeFor[T]()), slots: sync.Pool{New: func() any { return new(jsonSlot[T]) }}}
 }

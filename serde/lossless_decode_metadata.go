@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/big"
 	"reflect"
-	"time"
 )
 
 // A restorer applies an annotation to a decoded value. It skips the annotations of fields that the type has since lost or changed.
@@ -42,7 +41,7 @@ func (r restorer) restore(p *plan, v reflect.Value, annotation []byte) error {
 	case v.Kind() == reflect.Interface:
 		return r.restoreDynamic(p, v, annotation)
 	case tag == tagZone && p.typ == timeType:
-		return restoreZone(v.Addr().Interface().(*time.Time), payload)
+		return restoreZone(timeAt(v), payload)
 	case tag == tagBigFloat && p.typ == bigFloatType:
 		return r.restoreBigFloat(v.Addr().Interface().(*big.Float), payload)
 	case tag == tagEmpty && v.IsZero():

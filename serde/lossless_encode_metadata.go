@@ -10,7 +10,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -41,7 +40,7 @@ func (p *plan) annotate(dst []byte, v reflect.Value, depth int) ([]byte, error) 
 	case p.lost != nil && v.Len() > 0:
 		return dst, fmt.Errorf("JSON cannot preserve a %v stored by value in the map type %v; use *%[1]v", p.lost, p.typ)
 	case p.typ == timeType:
-		return appendZone(dst, *v.Addr().Interface().(*time.Time)), nil
+		return appendZone(dst, *timeAt(v)), nil
 	case p.typ == bigFloatType:
 		gob, err := v.Addr().Interface().(*big.Float).GobEncode()
 		return append(append(dst, tagBigFloat), gob...), err

@@ -2,8 +2,10 @@ package serde
 
 import (
 	"encoding/binary"
+	"reflect"
 	"sync"
 	"time"
+	"unsafe"
 )
 
 // The kinds of location. The numbers are stored.
@@ -12,6 +14,9 @@ const (
 	zoneLocal = 1
 	zoneNamed = 2
 )
+
+// timeAt returns the address of v, an addressable time.Time. v.Addr would look up the pointer type on every call.
+func timeAt(v reflect.Value) *time.Time { return (*time.Time)(unsafe.Pointer(v.UnsafeAddr())) }
 
 // appendZone annotates a time that is not in UTC: tagZone | kind | varint offset in seconds | sized abbreviation | [name].
 func appendZone(dst []byte, t time.Time) []byte {

@@ -82,8 +82,15 @@ func (p *Plan) encodeStruct(dst []byte, v unsafe.Pointer, depth int) []byte {
 			}
 			dst = append(dst, f.key...)
 		}
-		if dst = f.plan.encode(dst, unsafe.Add(v, f.offset), depth); dst == nil {
-			return nil
+		switch value := unsafe.Add(v, f.offset); f.plan.op { // the most common types bypass encode
+		case opString:
+			dst = appendString(dst, *(*string)(value))
+		case opInt:
+			dst = appendInt(dst, access.Int(value, f.plan.size))
+		default:
+			if dst = f.plan.encode(dst, value, depth); dst == nil {
+				return nil
+			}
 		}
 	}
 	return dst
