@@ -19,6 +19,7 @@ import (
 
 // Restore simulates "streamrun savepoint take" followed by "streamrun restore". The app continues as top, which may be the current
 // topology or its next version. opts are applied on top of the current options: [Partitions] changes the partition counts of topics.
+// [Workers], [Clock] and [Seed] have no effect here.
 //
 // Uncommitted steps (see [CommitEvery]) leave records in flight in the savepoint, unless the restore needs a drained one. Skew
 // between merged tasks is accepted and logged. If the restore is refused, the app stops with its state unchanged: see [Driver.Fails].

@@ -228,6 +228,26 @@ func TestTaskMapWithoutPlacementIsRefused(t *testing.T) {
 	d.Restore(flushing(false), streamtest.Partitions(4)) // the map is empty now
 }
 
+func TestRestoreKeepsDatabasesAndGlobalTables(t *testing.T) {
+	in, rates, db := keyings[0].source("a"), keyings[0].source("rates"), streamtest.NewDatabase[account, payment]()
+	topology := func() *stream.Topology {
+		top := stream.New("job")
+		top.Stream(in).JoinGlobal(top.GlobalTable(rates), func(p payment) account { return accountOf(p.ID) }, pair).Into("db", db)
+		return top
+	}
+	d := streamtest.New(t, topology(), streamtest.Partitions(3), streamtest.CommitEvery(7))
+	for id := range 10 {
+		d.Send(rates, accountOf(id), payment{Cents: 1}, at(0))
+	}
+	for round, count := range []int{1, 4, 3} {
+		for id := range 10 {
+			d.Send(in, accountOf(id), payment{ID: id}, at(0))
+		}
+		d.Restore(topology(), streamtest.Partitions(count))
+		require.Len(t, db.Records(), 10*(round+1))
+	}
+}
+
 func planOf(t *testing.T, top *stream.Topology) *graph.Plan {
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(t, err)
