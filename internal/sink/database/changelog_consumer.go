@@ -224,7 +224,7 @@ func (f *follower) reportRejected() {
 func (f *follower) reader(from int64) (*kgo.Client, error) {
 	c := f.manager.cfg
 	defaults := []kgo.Opt{kgo.FetchMaxPartitionBytes(c.Fetch)} // the application's client options may override these
-	return kgo.NewClient(append(append(defaults, c.Options...),
+	return client.NewConsumer(client.ReaderBytes, append(append(defaults, c.Options...),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{f.topic: {f.partition: kgo.NewOffset().At(from)}}),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		// Dead letters are written at least once, so idempotence is not needed.

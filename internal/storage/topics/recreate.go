@@ -1,0 +1,123 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+// deletionTimeout is how long a deleted topic may remain in the metadata of a broker.
+const deletionTimeout = time.Minute
+
+// DryRunInternal checks that the brokers would create the internal topics of a layout, and returns the limits that each would
+// have. It changes nothing.
+func (k *Manager) DryRunInternal(ctx context.Context, l *Layout) (map[string]*flow.Topic, error) {
+	all := map[string]*flow.Topic{}
+	for _, w := range k.internal(l) {
+		probe := w
+		required, defaultBytes, err := k.validateRequired(ctx, probe)
+		if errors.Is(err, kerr.TopicAlreadyExists) { // brokers validate nothing else about an existing topic
+			probe.name = k.Plan.App + "-" + uuid.NewString()[:8]
+			required, defaultBytes, err = k.validateRequired(ctx, probe)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the brokers would not create internal topic %s: %w", w.name, err)
+		}
+		configs, err := k.acceptedConfigs(ctx, probe, required, w.preferences(required, defaultBytes))
+		if err != nil {
+			return nil, fmt.Errorf("cannot validate the configs of internal topic %s: %w", w.name, err)
+		}
+		t := &flow.Topic{Name: w.name, Partitions: w.partitions, MaxBytes: int32(min(defaultBytes, math.MaxInt32)), Limits: flow.Unlimited}
+		if n, err := strconv.ParseInt(configs[maxMessageBytes], 10, 32); err == nil {
+			t.MaxBytes = int32(n)
+		}
+		for key, value := range configs {
+			t.Limits.Read(key, value)
+		}
+		all[w.name] = t
+	}
+	return all, nil
+}
+
+// CreateInternal creates the internal topics of a layout that do not exist, and validates all of them.
+func (k *Manager) CreateInternal(ctx context.Context, l *Layout) error {
+	return k.create(ctx, k.internal(l)...)
+}
+
+// CreateInventory creates the inventory topic if it does not exist, and waits until it can be read.
+func (k *Manager) CreateInventory(ctx context.Context) error {
+	if err := k.ensureInventoryTopic(ctx, true); err != nil {
+		return err
+	}
+	return retryUnknownTopic(ctx, func() error {
+		_, _, _, err := k.Inventory.Read(ctx)
+		return err
+	})
+}
+
+// DeleteByID deletes topics and waits until no broker lists them. A topic that was created again under the same name is spared,
+// unless the brokers have no topic IDs.
+func (k *Manager) DeleteByID(ctx context.Context, ids map[string]kadm.TopicID) error {
+	for name, id := range ids {
+		req, t := kmsg.NewPtrDeleteTopicsRequest(), kmsg.NewDeleteTopicsRequestTopic()
+		if t.TopicID = id; id == (kadm.TopicID{}) {
+			t.Topic, req.TopicNames = &name, []string{name}
+		}
+		req.Topics = append(req.Topics, t)
+		resp, err := req.RequestWith(ctx, k.Client)
+		if err == nil && len(resp.Topics) != 1 {
+			err = errors.New("the DeleteTopics response omits the topic")
+		} else if err == nil {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		if err != nil && !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return fmt.Errorf("cannot delete internal topic %s: %w", name, err)
+		}
+	}
+	return k.awaitDeleted(ctx, ids)
+}
+
+// awaitDeleted asks every broker, because a group coordinator discards the offsets of a topic when it learns of the deletion. That
+// must not happen after offsets were committed for the new topic.
+func (k *Manager) awaitDeleted(ctx context.Context, ids map[string]kadm.TopicID) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, deletionTimeout)
+	defer cancel()
+	req := kmsg.NewPtrMetadataRequest()
+	for name := range ids {
+		t := kmsg.NewMetadataRequestTopic()
+		t.Topic = &name
+		req.Topics = append(req.Topics, t)
+	}
+	listed := func(t kmsg.MetadataResponseTopic) bool {
+		return t.ErrorCode != kerr.UnknownTopicOrPartition.Code && t.Topic != nil && !client.Recreated(ids[*t.Topic], t.TopicID)
+	}
+	for _, b := range k.Client.DiscoveredBrokers() {
+		for {
+			resp, err := b.Request(ctx, req)
+			// An unavailable broker catches up on metadata before it serves requests again.
+			if ctx.Err() == nil && (err != nil || !slices.ContainsFunc(resp.(*kmsg.MetadataResponse).Topics, listed)) {
+				break
+			}
+			if err := sleep.For(ctx, 20*time.Millisecond); err != nil {
+				return fmt.Errorf("a broker still lists internal topics that were deleted: %w", err)
+			}
+		}
+	}
+	return nil
+}
