@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/restore"
 	"github.com/weirstream/weir/watermark"
 )
@@ -58,8 +59,8 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			o.needsCommit = true
 		case recreated:
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d "+
-				"was committed, so offsets and state refer to records that no longer exist; reset the application",
-				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+				"was committed, so offsets and state refer to records that no longer exist; %s",
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, restoreOrReset(in, "--sources start"))
 		case at.Offset < 0:
 			if at.Offset, err = s.initialOffset(ctx, id, in, start, stores); err != nil {
 				return err
@@ -67,18 +68,26 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			o.needsCommit = true
 		case at.Offset > end && at.Offset > s.highWatermark(ctx, in):
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: "+
-				"the topic was recreated or lost records; reset the application", s.cfg.Client.Group, in.Topic, id.Partition, at.Offset)
+				"the topic was recreated or lost records; %s",
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, restoreOrReset(in, "--accept-gap"))
 		case at.Offset < start:
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is below the log start offset "+
-				"%d: records were deleted before they were processed; reset the application, or reset its offsets "+
-				"to accept the loss",
-				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start)
+				"%d: records were deleted before they were processed; %s",
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start, restoreOrReset(in, "--accept-gap"))
 		}
 		at.Meta.Topic, at.Meta.Partitions = topic, cmp.Or(at.Meta.Partitions, s.cfg.Layout.Partitions(in.Topic))
 		o.offsets = append(o.offsets, at)
 		o.ends = append(o.ends, end)
 	}
 	return nil
+}
+
+// restoreOrReset returns the remedies for an offset that no longer fits its topic. flag is what the restore needs for a source.
+func restoreOrReset(in *task.Input, flag string) string {
+	if in.Internal {
+		return `to keep the state, run "streamrun restore" with an earlier savepoint; to discard it, reset the application`
+	}
+	return `to keep the state, run "streamrun savepoint take", then "streamrun restore ` + flag + `"; to discard it, reset the application`
 }
 
 // highWatermark returns a partition's high watermark, or math.MaxInt64 if the request fails.
@@ -133,7 +142,9 @@ func (s *startOffsets) checkFirstStart(ctx context.Context, id task.ID, in *task
 	}
 	return fmt.Errorf("consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were "+
 		"lost (brokers expire the offsets of an empty group after offsets.retention.minutes), or another "+
-		"application uses the same internal topic name; reset the application to reprocess all input, or rename it",
+		"application uses the same internal topic name; to keep the state, run \"streamrun restore\" with an earlier savepoint, or "+
+		"\"streamrun savepoint take --no-offsets\" and then \"streamrun restore --sources FILE\"; otherwise reset the application to "+
+		"reprocess all input, or rename it",
 		s.cfg.Client.Group, in.Topic, in.Partition, evidence)
 }
 
@@ -168,9 +179,9 @@ func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.I
 		}
 	}
 	return fmt.Errorf("cannot recover the watermark of the task that reads topic %s, partition %d: all of its inputs are new, "+
-		"but changelog %s already holds state; rename the operator to start with empty state, or reset the "+
-		"application",
-		in.Topic, in.Partition, changelog)
+		"but changelog %s already holds state; to keep it, declare Topology.Renamed for a renamed GroupBy or Repartition, or %s; "+
+		"otherwise rename the operator to start with empty state, or reset the application",
+		in.Topic, in.Partition, changelog, inventory.RestoreRemedy)
 }
 
 // nonEmptyChangelog returns the first changelog topic that has been written to in the partition, or "".

@@ -34,8 +34,8 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 	case start.Offset > position+1:
 		return &GapError{fmt.Sprintf("the database of %s is missing records: it has applied topic %s, partition %d, up to "+
 			"offset %d, but the log starts at %d because the database was further ahead before; restore its latest "+
-			"state or a backup that the log still covers (stream.KeepLog retains more), or reset the application "+
-			"and empty the database's tables", f.node.Name, f.topic, f.partition,
+			"state or a backup that the log still covers (stream.KeepLog retains more), run \"streamrun restore\" with a "+
+			"savepoint that the database has reached, or reset the application and empty the database's tables", f.node.Name, f.topic, f.partition,
 			position, start.Offset)}
 	case position < end.Offset:
 		f.aheadSince = time.Time{}
@@ -44,7 +44,8 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 		f.aheadSince = time.Now()
 	}
 	text := fmt.Sprintf("the database of %s has applied topic %s, partition %d, up to offset %d, but the log ends at %d: the "+
-		"topic has lost records; reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end.Offset)
+		"topic has lost records; to keep the state, run \"streamrun restore --replay-into %[1]s\" with an earlier savepoint; otherwise "+
+		"reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end.Offset)
 	if time.Since(f.aheadSince) < endOffsetGrace {
 		return errors.New(text)
 	}
