@@ -3,9 +3,10 @@
 //
 //	go run ./internal/test/sim/mistakes [-seeds N] [-only NAME,...] [-at-once N]
 //	go run ./internal/test/sim/mistakes -matrix [-only NAME,...]
+//	go run ./internal/test/sim/mistakes -restore [-only NAME,...]
 //
-// The patches are in mistakes.txt, and in matrix.txt for the fault matrix. They are applied as a build overlay, so no
-// source file changes. The exit status is 1 if any bug goes undetected.
+// The patches are in mistakes.txt, in matrix.txt for the fault matrix, and in restore.txt for the restore tests. They are applied
+// as a build overlay, so no source file changes. The exit status is 1 if any bug goes undetected.
 package main
 
 import (
@@ -30,14 +31,18 @@ func main() {
 	only := flag.String("only", "", "comma-separated names of the bugs to inject (default: all)")
 	atOnce := flag.Int("at-once", runtime.NumCPU(), "number of bugs to test in parallel")
 	matrix := flag.Bool("matrix", false, "test the fault matrix, with the mistakes of matrix.txt, instead of the simulator")
+	restore := flag.Bool("restore", false, "test the restore tests, with the mistakes of restore.txt, instead of the simulator")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
 	var found bool
 	var err error
-	if *matrix {
+	switch {
+	case *matrix:
 		found, err = runMatrix(ctx, *only)
-	} else {
+	case *restore:
+		found, err = runRestore(ctx, *only)
+	default:
 		found, err = run(ctx, *seeds, *only, *atOnce)
 	}
 	if err != nil {

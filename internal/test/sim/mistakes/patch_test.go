@@ -9,7 +9,7 @@ import (
 
 // Every patch must apply to the current sources.
 func TestPatchesApply(t *testing.T) {
-	all, err := parse(text + matrixText)
+	all, err := parse(text + matrixText + restoreText)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(all), 10)
 	changed, err := sources("../../../..", all)
@@ -17,5 +17,14 @@ func TestPatchesApply(t *testing.T) {
 	for file, src := range changed {
 		_, err := format.Source([]byte(src))
 		require.NoError(t, err, file)
+	}
+}
+
+func TestEveryRestoreMistakeNamesATest(t *testing.T) {
+	all, err := parse(restoreText)
+	require.NoError(t, err)
+	require.Len(t, all, len(restoreTests))
+	for _, m := range all {
+		require.Contains(t, restoreTests, m.name)
 	}
 }
