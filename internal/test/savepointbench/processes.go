@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+// usage is what one phase took.
+type usage struct {
+	wall, cpu time.Duration
+	rss       int64 // peak, in bytes
+}
+
+// A child is a running copy of this program.
+type child struct {
+	cmd   *exec.Cmd
+	began time.Time
+	ended chan struct{} // closed once err is set
+	err   error
+}
+
+func (b *bench) start(ctx context.Context, role string, env ...string) (*child, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	c := &child{cmd: exec.CommandContext(ctx, self), began: time.Now(), ended: make(chan struct{})}
+	c.cmd.Env = append(append(os.Environ(), roleEnv+"="+role, "WEIR_BROKERS="+b.brokers, "WEIR_LOG_LEVEL=warn", "TMPDIR="+b.dir), env...)
+	c.cmd.Stdout, c.cmd.Stderr = os.Stderr, os.Stderr
+	if err := c.cmd.Start(); err != nil {
+		return nil, err
+	}
+	go func() {
+		defer close(c.ended)
+		c.err = c.cmd.Wait()
+	}()
+	return c, nil
+}
+
+func (c *child) wait() (usage, error) {
+	<-c.ended
+	state := c.cmd.ProcessState
+	return usage{time.Since(c.began), state.UserTime() + state.SystemTime(), int64(state.SysUsage().(*syscall.Rusage).Maxrss) << 10}, c.err
+}
+
+// stop makes a job commit, leave its group and exit.
+func (c *child) stop() (usage, error) {
+	if err := c.cmd.Process.Signal(syscall.SIGUSR1); err != nil {
+		return usage{}, fmt.Errorf("the job has ended early: %w", err)
+	}
+	return c.wait()
+}
+
+// command runs a command of the job's binary.
+func (b *bench) command(ctx context.Context, name string, args any) (usage, error) {
+	encoded, err := json.Marshal(args)
+	if err != nil {
+		return usage{}, err
+	}
+	request, err := json.Marshal(command.Request{Name: name, Args: encoded})
+	if err != nil {
+		return usage{}, err
+	}
+	c, err := b.start(ctx, roleJob, command.Variable+"="+string(request))
+	if err != nil {
+		return usage{}, err
+	}
+	return c.wait()
+}
+
+// startJob returns once all tasks are running. The state directory is named by dir.
+func (b *bench) startJob(ctx context.Context, dir string) (*child, error) {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	address := free.Addr().String()
+	free.Close()
+	c, err := b.start(ctx, roleJob, "WEIR_STATE_DIR="+filepath.Join(b.dir, dir), "WEIR_HTTP="+address)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		if resp, err := http.Get("http://" + address + "/readyz"); err == nil {
+			if resp.Body.Close(); resp.StatusCode == http.StatusOK {
+				return c, nil
+			}
+		}
+		select {
+		case <-c.ended:
+			return nil, fmt.Errorf("the job ended before it was ready: %v", c.cmd.ProcessState)
+		default:
+		}
+		if err := sleep.For(ctx, 20*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
+}
