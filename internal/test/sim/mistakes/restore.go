@@ -15,12 +15,19 @@ import (
 //go:embed restore.txt
 var restoreText string
 
-// restoreTests names the test of internal/test/restores that each mistake of restore.txt must fail.
-var restoreTests = map[string]string{
-	"no-recreate":   "TestRunbooksEmbedded/rollback",
-	"closed-rows":   "TestRunbooksEmbedded/merge",
-	"fired-maximum": "TestRunbooksEmbedded/merge",
-	"no-mark":       "TestInstanceCannotStartDuringRestore",
+const (
+	restores = "./internal/test/restores"
+	snapshot = "./internal/job/snapshot"
+)
+
+// restoreTests names the test that each mistake of restore.txt must fail.
+var restoreTests = map[string]struct{ pkg, name string }{
+	"no-recreate":       {restores, "TestRunbooksEmbedded/rollback"},
+	"closed-rows":       {restores, "TestRunbooksEmbedded/merge"},
+	"fired-maximum":     {restores, "TestRunbooksEmbedded/merge"},
+	"no-mark":           {restores, "TestInstanceCannotStartDuringRestore"},
+	"no-second-reading": {snapshot, "TestTakeRejectsCutIfJobCommitsAfterFirstReading"},
+	"mark-unread":       {snapshot, "TestInstanceOpensNoTaskOfMarkedApplication"},
 }
 
 var failedAssertion = regexp.MustCompile(`(?m)^\s+Error:\s+(.*)(?:\n\s+(.{0,200}))?`)
@@ -36,10 +43,7 @@ func runRestore(ctx context.Context, only string) (bool, error) {
 		return false, err
 	}
 	defer os.RemoveAll(scratch)
-	binary, err := build(ctx, ".", scratch, "./internal/test/restores", all)
-	if err != nil {
-		return false, err
-	}
+	var binary, built string
 	test := func(name, mistake string) ([]byte, error) {
 		c := exec.CommandContext(ctx, binary, "-test.v", "-test.run=^"+strings.ReplaceAll(name, "/", "$/^")+"$")
 		c.Env = append(os.Environ(), "WEIR_TESTS=quick", mistakeEnv+"="+mistake)
@@ -50,7 +54,13 @@ func runRestore(ctx context.Context, only string) (bool, error) {
 		if only != "" && !slices.Contains(strings.Split(only, ","), m.name) {
 			continue
 		}
-		name := restoreTests[m.name]
+		pkg, name := restoreTests[m.name].pkg, restoreTests[m.name].name
+		if pkg != built {
+			if binary, err = build(ctx, ".", scratch, pkg, all); err != nil {
+				return false, err
+			}
+			built = pkg
+		}
 		if out, _ := test(name, ""); !bytes.Contains(out, []byte("--- PASS: "+name+" ")) {
 			return false, fmt.Errorf("test %s does not pass without any mistake:\n%s", name, out)
 		}
