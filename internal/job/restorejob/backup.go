@@ -43,7 +43,7 @@ func (r *restore) backUp(ctx context.Context) error {
 		if err := r.abortTransactions(ctx); err != nil { // an open transaction would make the cut fail
 			return err
 		}
-		taken, err := snapshot.Take(ctx, r.job, snapshot.Options{Dest: dest, AnyRelease: true, NoOffsets: true})
+		taken, err := snapshot.Take(ctx, r.job, snapshot.Options{Dest: dest, Lease: requestTimeout, AnyRelease: true, NoOffsets: true})
 		if err != nil {
 			return fmt.Errorf("cannot take the safety savepoint; choose another location with --backup, or go without one with "+
 				"--no-backup: %w", err)

@@ -42,7 +42,7 @@ func (s shell) run(args ...string) string {
 
 func (s shell) take(flags ...string) string {
 	dest := s.t.TempDir()
-	s.run(append([]string{"savepoint", "take", s.binary, dest}, flags...)...)
+	s.run(append([]string{"savepoint", "take", s.binary, dest, "--lease", "1m"}, flags...)...)
 	taken, err := filepath.Glob(filepath.Join(dest, "*"))
 	require.NoError(s.t, err)
 	require.Len(s.t, taken, 1)

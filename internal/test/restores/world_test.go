@@ -366,7 +366,7 @@ func (w *world) take() string { return w.takeWith(snapshot.Options{}) }
 
 func (w *world) takeWith(o snapshot.Options) string {
 	w.t.Helper()
-	o.Dest = w.backups
+	o.Dest, o.Lease = w.backups, time.Minute
 	taken, err := snapshot.Take(w.t.Context(), w.job(io.Discard), o)
 	require.NoError(w.t, err)
 	return taken.Location
