@@ -49,6 +49,7 @@ func TestRunbooksEmbedded(t *testing.T) {
 // The worlds age together, because the log cleaner runs only every 15 s.
 func TestRunbooksKafka(t *testing.T) {
 	c := cluster{addrs: kafkatest.Shared(t).Addrs()}
+	t.Parallel()
 	concurrently(t, runbooks, func(t *testing.T, runbook func(*world)) { follow(newWorld(t, c), runbook) })
 }
 
@@ -71,6 +72,7 @@ func TestMoveEmbedded(t *testing.T) {
 // The second cluster runs Kafka 3, so this is also the restore under the original transaction protocol on a real broker.
 func TestMoveKafka(t *testing.T) {
 	from := cluster{addrs: kafkatest.Shared(t).Addrs()}
+	t.Parallel()
 	to := cluster{addrs: kafkatest.Start(t, kafkatest.Version("3.9.2")).Addrs()}
 	moves := map[string]func(*world, cluster){"new_topics": moveWithNewTopics, "copied_topics": moveWithCopiedTopics}
 	concurrently(t, moves, func(t *testing.T, move func(*world, cluster)) {

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/internal/job/snapshot"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/restores/ledger"
 	"github.com/weirstream/weir/serde"
@@ -150,8 +151,8 @@ func (w *world) grow(partitions int32) {
 	})
 }
 
-// eagerCompaction makes Kafka roll a segment whenever event time has advanced, and compact it.
-var eagerCompaction = map[string]string{"segment.ms": "60000", "min.cleanable.dirty.ratio": "0.001"}
+// eagerCompaction makes Kafka roll a segment at nearly every transaction marker, and compact it.
+var eagerCompaction = map[string]string{"segment.ms": "50", "min.cleanable.dirty.ratio": "0.001"}
 
 func (w *world) build(release ledger.Release, hook checkpoint.Hook) *stream.App {
 	cfg := stream.Config{
@@ -339,7 +340,7 @@ func (w *world) age() {
 				return nil
 			}
 		}
-		return errors.New("the changelog is not compacted yet")
+		return errors.Join(errors.New("the changelog is not compacted yet"), sleep.For(w.t.Context(), time.Second)) // spares the broker
 	})
 }
 
