@@ -64,6 +64,9 @@ func (r *restore) planInputs(ctx context.Context) (err error) {
 	}
 	for _, sub := range r.plan.Subs {
 		for _, n := range sub.Sources {
+			if servesEdits(n) {
+				continue
+			}
 			in := &input{node: n, topic: r.plan.TopicOf(n)}
 			r.inputs = append(r.inputs, in)
 			if in.internal() {

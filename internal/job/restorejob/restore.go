@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -66,17 +67,11 @@ func Run(ctx context.Context, job *command.Job, opts Options) error {
 	if err != nil {
 		return err
 	}
-	cl, err := kgo.NewClient(append(job.Client[:len(job.Client):len(job.Client)], kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
-	if err != nil {
-		return fmt.Errorf("cannot create a Kafka client: %w", err)
+	r := &restore{job: job, opts: opts, saved: saved, manifest: saved.Manifest, plan: job.Plan}
+	if err := r.connect(); err != nil {
+		return err
 	}
-	defer cl.Close()
-	r := &restore{job: job, opts: opts, saved: saved, manifest: saved.Manifest, client: cl, admin: kadm.NewClient(cl), plan: job.Plan}
-	r.topics = &topics.Manager{
-		Client: cl, Admin: r.admin, Catalog: client.NewCatalog(r.admin), Plan: job.Plan, Replication: job.Replication,
-		Overrides: job.InternalTopicConfig, Log: job.Log, Inventory: &inventory.Log{Topic: inventory.TopicOf(job.Plan.App), Options: job.Client},
-	}
-	r.topics.Catalog.LimitTo(cl)
+	defer func() { r.client.Close() }()
 	if err := r.buildPlan(ctx); err != nil {
 		return fmt.Errorf("%w\nNothing was changed", err)
 	}
@@ -89,6 +84,25 @@ func Run(ctx context.Context, job *command.Job, opts Options) error {
 		return nil
 	}
 	return r.execute(ctx)
+}
+
+// connect creates the admin client and what depends on it. A second call discards all cached metadata.
+func (r *restore) connect() error {
+	job := r.job
+	cl, err := kgo.NewClient(append(slices.Clip(job.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	if err != nil {
+		return fmt.Errorf("cannot create a Kafka client: %w", err)
+	}
+	if r.client != nil {
+		r.client.Close()
+	}
+	r.client, r.admin = cl, kadm.NewClient(cl)
+	r.topics = &topics.Manager{
+		Client: cl, Admin: r.admin, Catalog: client.NewCatalog(r.admin), Plan: r.plan, Replication: job.Replication,
+		Overrides: job.InternalTopicConfig, Log: job.Log, Inventory: &inventory.Log{Topic: inventory.TopicOf(r.plan.App), Options: job.Client},
+	}
+	r.topics.Catalog.LimitTo(cl)
+	return nil
 }
 
 // buildPlan is step 1. It changes nothing. Obstacles go into the report, so that the operator sees all of them at once.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/job/staterows"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -37,9 +36,9 @@ func (r *restore) recreateTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The catalog of step 1 still holds the deleted topics.
-	r.topics.Catalog = client.NewCatalog(r.admin)
-	r.topics.Catalog.LimitTo(r.client)
+	if err := r.connect(); err != nil { // the catalog and the client's metadata cache still hold the deleted topics
+		return err
+	}
 	err = r.retry(ctx, func() error {
 		if err := r.topics.Catalog.Load(ctx, externalTopics(r.plan)...); err != nil {
 			return err

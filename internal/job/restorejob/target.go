@@ -79,13 +79,16 @@ func (r *restore) resolveLayout(ctx context.Context) error {
 // externalTopics lists the topics that a topology names and that must exist before it starts.
 func externalTopics(p *graph.Plan) (names []string) {
 	for _, n := range p.Nodes {
-		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && n.Pattern == nil {
+		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && n.Pattern == nil && !servesEdits(n) {
 			names = append(names, n.Topic)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
+
+// servesEdits reports whether n reads or writes a topic of an editable table. A restore deletes those, and startup creates them.
+func servesEdits(n *graph.Node) bool { return n.Op == "edits" || n.Op == "edit-conflicts" }
 
 // expandPatterns leaves out matching topics that the savepoint does not know. The application adds them when it starts.
 func (r *restore) expandPatterns() error {
