@@ -52,7 +52,8 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	if plan.HasState() && cfg.StateDir == "" {
 		return nil, errNoStateDir
 	}
-	if err := checkExposedStores(plan, cfg.QueriesStores); err != nil {
+	exposed, err := exposedStores(plan, cfg.QueriesStores)
+	if err != nil {
 		return nil, err
 	}
 	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
@@ -67,7 +68,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		Workers: cfg.Workers, MemoryLimit: cfg.MemoryLimit, FetchMaxBytes: cfg.FetchMaxBytes, Replication: int16(cfg.Replication),
 		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
 		Queries: queries, InternalTopicConfig: cfg.InternalTopicConfig,
-		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: slices.Clone(cfg.QueriesStores),
+		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: exposed,
 		QueriesClientLimit: cfg.QueriesClientLimit,
 	})
 	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router()}, nil

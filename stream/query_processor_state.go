@@ -77,6 +77,11 @@ func processorStore[K, MK, MV any](a *App, processor, name string) (Store[MK, MV
 	keySerde, err := serdeOf[K](a.top)
 	key, kerr := serdeOf[MK](a.top)
 	value, verr := valueSerdeOf[MV](a.top)
+	for _, n := range a.plan.Nodes {
+		if n.Store != nil && n.HasName(processor) {
+			processor = n.Name // the name before a rename, which all versions know
+		}
+	}
 	q := queryClient{router: a.router, store: processor, variable: name, err: errors.Join(err, kerr, verr)}
 	return Store[MK, MV]{q, key, value}, keySerde
 }
@@ -93,7 +98,7 @@ func (s Store[K, V]) validated(a *App, keySerde any, declare func() state.Declar
 // nil for task-scoped state.
 func (a *App) checkStateVariable(processor string, keySerde any, d state.Declared) error {
 	i := slices.IndexFunc(a.plan.Nodes, func(n *graph.Node) bool {
-		return n.Name == processor && n.Store != nil && n.Store.Kind == state.Processing
+		return n.HasName(processor) && n.Store != nil && n.Store.Kind == state.Processing
 	})
 	if i < 0 {
 		return fmt.Errorf("app %s has no stateful processor %s", a.name, processor)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 )
 
@@ -62,20 +63,24 @@ func (c *Config) checkQuerySecurity() error {
 	return nil
 }
 
-// checkExposedStores rejects names in Config.QueriesStores that are not stores of the plan.
-func checkExposedStores(plan *graph.Plan, exposed []string) error {
+// exposedStores returns the stored names of the stores in Config.QueriesStores, and rejects names that the plan does not have.
+func exposedStores(plan *graph.Plan, exposed []string) ([]string, error) {
+	stored := slices.Clone(exposed)
 	if len(exposed) == 0 {
-		return nil
+		return stored, nil
 	}
 	var names []string
-	for _, s := range plan.Stores(func(*graph.Sub) int32 { return 1 }) {
-		names = append(names, s.Name)
+	stores := plan.Stores(func(*graph.Sub) int32 { return 1 })
+	for _, s := range stores {
+		names = append(names, s.Declared)
 	}
-	for _, name := range exposed {
-		if !slices.Contains(names, name) {
-			return fmt.Errorf("Config.QueriesStores (queries-stores) names %q, which is not a store; the topology has: %s",
+	for i, name := range exposed {
+		at := slices.IndexFunc(stores, func(s query.Store) bool { return s.Name == name || s.Declared == name })
+		if at < 0 {
+			return nil, fmt.Errorf("Config.QueriesStores (queries-stores) names %q, which is not a store; the topology has: %s",
 				name, strings.Join(names, ", "))
 		}
+		stored[i] = stores[at].Name
 	}
-	return nil
+	return stored, nil
 }

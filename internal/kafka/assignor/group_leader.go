@@ -107,7 +107,9 @@ func stableID(m kmsg.JoinGroupResponseMember) string {
 }
 
 // write turns the plan into the members' assignments.
-func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, topology, stores string) syncAssignments {
+func (l *leader) write(
+	plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, topology, stores string,
+) syncAssignments {
 	assignments := make(syncAssignments, 0, len(l.members))
 	seen := map[string]bool{}
 	for i, m := range l.members {

@@ -79,7 +79,7 @@ func TestUnusedChangelogWarningSurvivesShutdown(t *testing.T) {
 		return nil, nil, false
 	})
 	renamed := first()
-	renamed.store = "renamed"
+	renamed.store, renamed.drops = "renamed", []string{"amounts"}
 	app, err := renamed.topology().Build(stream.Config{
 		Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: slog.New(slog.NewTextHandler(log, nil)),
 	})

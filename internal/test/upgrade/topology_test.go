@@ -54,11 +54,15 @@ type shop struct {
 	steps  func(stream.Stream[string, int64]) stream.Stream[string, int64]
 	note   bool
 	asJSON bool
-	extra  bool // one more store
+	extra  bool     // one more store
+	drops  []string // stores that it gives up
 }
 
 func (s shop) topology() *stream.Topology {
 	top := stream.New("shop")
+	for _, name := range s.drops {
+		top.Dropped(name)
+	}
 	if s.asJSON {
 		top.Use(serde.JSON[order]())
 	}
@@ -128,11 +132,12 @@ func TestTopologyChanges(t *testing.T) {
 		"a TTL":       {change: func(s *shop) { s.opts = []state.Option{state.TTL(1000 * time.Hour)} }, want: map[string]string{"ann": "23"}},
 		"the grace": {change: func(s *shop) { s.window = window.Tumbling(time.Hour).Grace(time.Minute) },
 			want: map[string]string{"ann": "23"}},
-		"a store's name": {change: func(s *shop) { s.store = "renamed" }, want: map[string]string{"ann": "11"},
+		"a store's name": {change: func(s *shop) { s.store = "renamed" }, err: "store amounts is not in the topology"},
+		"a dropped store": {change: func(s *shop) { s.store, s.drops = "renamed", []string{"amounts"} }, want: map[string]string{"ann": "11"},
 			warns: []string{"shop-amounts-changelog"}},
 		"a repartition topic's name": {change: func(s *shop) { s.group = "renamed" },
 			err: "are new, but changelog"},
-		"a repartition topic's name and all that follows": {change: func(s *shop) { s.group, s.store, s.hourly = "b", "c", "d" },
+		"a repartition topic's name and all that follows": {change: replaceAll,
 			want: map[string]string{"ann": "11"}, warns: []string{"[shop-amounts-changelog shop-hourly-changelog"}},
 		"a window": {change: func(s *shop) { s.window = window.Tumbling(20 * time.Minute) }, err: refused},
 		"a serde": {change: func(s *shop) { s.asJSON = true },
@@ -184,6 +189,10 @@ func TestTopologyChanges(t *testing.T) {
 	}
 }
 
+func replaceAll(s *shop) {
+	s.group, s.store, s.hourly, s.drops = "b", "c", "d", []string{"amounts", "hourly"}
+}
+
 func doubled(s stream.Stream[string, int64]) stream.Stream[string, int64] {
 	return s.Map(func(n int64) int64 { return 2 * n })
 }
@@ -198,7 +207,7 @@ func TestResetAfterRenaming(t *testing.T) {
 	_, err := run(t, addrs, first().topology(), t.TempDir())
 	require.NoError(t, err)
 	renamed := first()
-	renamed.store = "renamed"
+	renamed.store, renamed.drops = "renamed", []string{"amounts"}
 	_, err = run(t, addrs, renamed.topology(), t.TempDir())
 	require.NoError(t, err)
 
@@ -264,20 +273,20 @@ func TestRenamingWarnsOfMissedRecords(t *testing.T) {
 	again := func(s shop, n int64) string {
 		t.Helper()
 		produce(t, addrs, []*kgo.Record{amount("orders", n, 1)})
-		log, err := run(t, addrs, s.topology(), dir)
+		log, err := run(t, addrs, s.topology(), dir, func(c *stream.Config) { c.DropState = []string{"renamed", "c", "d"} }) // for the rollbacks
 		require.NoError(t, err)
 		return log
 	}
 	again(first(), 1)
 	renamed := first()
-	renamed.store = "renamed"
+	renamed.store, renamed.drops = "renamed", []string{"amounts"}
 	again(renamed, 10)
 	log := again(first(), 100)
 	require.Contains(t, log, "lacks the records processed in between")
 	require.Contains(t, log, "store=amounts topic=shop-amounts-changelog")
 	require.Equal(t, "101", last(t, addrs)["ann"])
 
-	renamed.group, renamed.store, renamed.hourly = "b", "c", "d"
+	replaceAll(&renamed)
 	require.NotContains(t, again(renamed, 1000), "is no longer used but has unprocessed records")
 	again(first(), 1)
 	produce(t, addrs, []*kgo.Record{amount("shop-by-customer-repartition", 1, 1)})

@@ -1,0 +1,53 @@
+package assignor
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func withStores(stores ...string) []SubTopology {
+	return []SubTopology{{Topics: []string{"in"}, Partitions: 4, Stores: stores}}
+}
+
+func TestGroupRejectsDifferentStores(t *testing.T) {
+	for _, newcomerLeads := range []bool{false, true} {
+		s := &script{t: t}
+		a, b := s.add(withStores("x", "y"), false), s.add(withStores("y", "x"), false)
+		s.round(s.members)
+		c := s.add(withStores("x"), false)
+		members := s.members
+		if newcomerLeads {
+			members = []*simMember{c, a, b}
+		}
+		s.round(members)
+		require.Len(t, append(grants(a.b.Owned()), grants(b.b.Owned())...), 4)
+		require.Equal(t, &TopologyError{Own: "stores 0:x", Group: "stores 0:x,y", Refused: true}, c.b.Owned().Err)
+
+		c.current = nil
+		s.round([]*simMember{c})
+		require.Len(t, c.b.Owned().Tasks, 4)
+	}
+}
+
+// The broker replays the assignment of a restarted static member without asking the leader.
+func TestReplayedAssignmentChecksStores(t *testing.T) {
+	s := &script{t: t}
+	a := s.add(withStores("x"), true)
+	s.round(s.members)
+	restarted := s.add(withStores("y"), false)
+	restarted.replay(t, a.stored)
+	require.Equal(t, &TopologyError{Own: "stores 0:y", Group: "stores 0:x"}, restarted.b.Owned().Err)
+}
+
+func TestMemberWithoutStoreListJoins(t *testing.T) {
+	s := &script{t: t}
+	current, earlier := s.add(withStores("x"), false), s.add(withStores("x"), false)
+	earlier.b.layout.stores = ""
+	s.round(s.members)
+	require.Len(t, current.b.Owned().Tasks, 2)
+	share, err := parseShare(earlier.stored)
+	require.NoError(t, err)
+	require.Equal(t, accepted, share.verdict)
+	require.Len(t, share.tasks, 2)
+}
