@@ -115,6 +115,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 // resolveNames applies renames and drops. It runs after the nodes' checks, which may replace a store's descriptor.
 func (g *Graph) resolveNames(p *Plan) []error {
 	errs := g.applyRenames()
+	p.nameEditTopics()
 	for _, n := range g.Nodes {
 		p.Names = append(p.Names, n.Name)
 	}

@@ -29,7 +29,7 @@ type Graph struct {
 	names         map[string]*Node
 	defaultPolicy *flow.Policy // set by the last Build
 
-	redeclared int // nodes added by Redeclare
+	redeclared int // nodes added by Redeclare and AddEdits
 
 	renames []rename
 	drops   []drop
@@ -113,6 +113,8 @@ type Node struct {
 	Codec      query.Codec                    // decodes a table's rows; nil for other stores
 	Pieces     map[string]query.StateVariable // a processor's queryable state variables
 	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
+
+	Editor *Editor // set on an editable table
 
 	// Stored types, for the inventory.
 	Types      []StoredType // of the rows, or of the records in the node's internal topic

@@ -7,16 +7,14 @@ import (
 
 // markLookupOnly marks the sources that only feed lookup tables. They are excluded from the task's watermark, because
 // they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
-// operator is not marked.
+// operator is not marked. The edits of a table are always excluded.
 func (p *Plan) markLookupOnly() {
 	for _, s := range p.Subs {
 		component := p.components(s)
 		drivesWatermark := func(n *Node) bool { return !p.isLookupOnly(s, component, n) }
-		if !slices.ContainsFunc(s.Sources, drivesWatermark) {
-			continue // at least one source must drive the watermark
-		}
+		anyDrives := slices.ContainsFunc(s.dataSources(), drivesWatermark) // at least one source must drive the watermark
 		for _, n := range s.Sources {
-			n.LookupOnly = !drivesWatermark(n)
+			n.LookupOnly = n.ServesEdits() || anyDrives && !drivesWatermark(n)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func (p *Plan) Layout(count func(topic string) int32) *Layout { return &Layout{p
 
 // Tasks returns the task count of a sub-topology: the largest partition count of its sources, or 0 if any is unknown.
 func (l *Layout) Tasks(s *Sub) (n int32) {
-	for _, source := range s.Sources {
+	for _, source := range s.dataSources() {
 		c := l.Partitions(source)
 		if c == 0 {
 			return 0
@@ -31,6 +31,9 @@ func (l *Layout) Tasks(s *Sub) (n int32) {
 // Partitions returns the partition count of a source's topic. A repartition topic uses the configured count, or else
 // that of the topics it must be co-partitioned with, or else the number of tasks that write it.
 func (l *Layout) Partitions(source *Node) int32 {
+	if source.ServesEdits() {
+		return l.Tasks(l.plan.SubOf(source))
+	}
 	if n := l.fixed(source); n > 0 || source.Kind == Source {
 		return n
 	}
@@ -43,7 +46,7 @@ func (l *Layout) Partitions(source *Node) int32 {
 		return written
 	}
 	others := int32(0)
-	for _, other := range s.Sources {
+	for _, other := range s.dataSources() {
 		if n := l.fixed(other); n > 0 || other.Kind == Source {
 			others = max(others, n)
 		} else if !other.Feedback {
@@ -65,7 +68,7 @@ func (l *Layout) fixed(source *Node) int32 {
 }
 
 // NeedsCopartitioning reports whether the sub-topology has a state store and several sources.
-func (s *Sub) NeedsCopartitioning() bool { return len(s.Stores) > 0 && len(s.Sources) > 1 }
+func (s *Sub) NeedsCopartitioning() bool { return len(s.Stores) > 0 && len(s.dataSources()) > 1 }
 
 // Copartitioned returns an error if the sources of a stateful sub-topology differ in partition count or partitioner.
 func (l *Layout) Copartitioned(s *Sub) error {
@@ -74,7 +77,7 @@ func (l *Layout) Copartitioned(s *Sub) error {
 	}
 	var list []string
 	same := true
-	for _, source := range s.Sources {
+	for _, source := range s.dataSources() {
 		n := l.Partitions(source)
 		list = append(list, fmt.Sprintf("%s has %d", l.plan.TopicOf(source), n))
 		same = same && n == l.Partitions(s.Sources[0]) && source.Partitioner.Base() == s.Sources[0].Partitioner.Base()

@@ -14,6 +14,7 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 	for _, sub := range p.Subs {
 		for _, n := range sub.Stores {
 			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, Variables: n.Pieces, ExtractValue: n.QueryValue}
+			s.Declared = n.Declared()
 			s.Kinds, s.RejectReason = n.queryKinds()
 			place, suffixLen := sub.partitionerOf(n)
 			s.PartitionOf = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }
@@ -26,7 +27,7 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 	}
 	for _, n := range p.Globals {
 		stores = append(stores, query.Store{
-			Name: n.Name, Partitions: 1, Global: true, Codec: n.Codec, Kinds: []query.Kind{query.Get, query.Range},
+			Name: n.Name, Declared: n.Name, Partitions: 1, Global: true, Codec: n.Codec, Kinds: []query.Kind{query.Get, query.Range},
 			PartitionOf: func([]byte) (int32, error) { return 0, nil },
 		})
 	}
@@ -35,7 +36,7 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 
 // placesOwnKeys reports whether the app itself has partitioned all input of the sub-topology, with one partitioner.
 func (s *Sub) placesOwnKeys() bool {
-	for _, n := range s.Sources {
+	for _, n := range s.dataSources() {
 		if n.Kind != RepartitionSource || n.Partitioner != s.Sources[0].Partitioner || n.partitionerName() != s.Sources[0].partitionerName() {
 			return false
 		}

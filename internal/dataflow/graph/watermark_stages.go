@@ -19,7 +19,7 @@ func (p *Plan) assignStages() {
 	depths := map[*Node]int{}
 	for _, s := range p.Subs {
 		var levels []int
-		for _, source := range s.Sources {
+		for _, source := range s.dataSources() {
 			levels = append(levels, feedbackDepth(source, depths))
 		}
 		slices.Sort(levels)
@@ -102,14 +102,14 @@ func (p *Plan) feedsItself(sink *Node) bool {
 // has none, of the nearest sub-topology upstream that has.
 func (l *Layout) feedbackPartitions(s *Sub) (n int32) {
 	for range l.plan.Subs {
-		others := filter(s.Sources, func(source *Node) bool { return !source.Feedback || l.fixed(source) > 0 })
+		others := filter(s.dataSources(), func(source *Node) bool { return !source.Feedback || l.fixed(source) > 0 })
 		for _, source := range others {
 			n = max(n, l.Partitions(source))
 		}
 		if len(others) > 0 {
 			break
 		}
-		first := slices.IndexFunc(s.Sources, func(source *Node) bool { return s.Stages[source.ID] == 0 })
+		first := slices.IndexFunc(s.Sources, func(source *Node) bool { return s.Stages[source.ID] == 0 && !source.ServesEdits() })
 		s = l.plan.Writer(s.Sources[first])
 	}
 	return n

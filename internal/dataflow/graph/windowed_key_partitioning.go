@@ -31,10 +31,11 @@ func (n *Node) checkInnerKey() error {
 // partitionerOf returns the partitioner for the keys of store n, on which all sources agree, and the length of the
 // window suffix to strip before applying it.
 func (s *Sub) partitionerOf(n *Node) (place func(key []byte, partitions int32) (int32, error), suffixLen int) {
-	if len(s.Sources) == 0 {
+	sources := s.dataSources()
+	if len(sources) == 0 {
 		return func([]byte, int32) (int32, error) { return 0, errNoMatch }, 0
 	}
-	for _, source := range s.Sources {
+	for _, source := range sources {
 		if !source.InnerKey {
 			if n.InnerKey {
 				suffixLen = n.WindowBytes
@@ -42,5 +43,5 @@ func (s *Sub) partitionerOf(n *Node) (place func(key []byte, partitions int32) (
 			return n.readerOf(source).Place, suffixLen
 		}
 	}
-	return n.readerOf(s.Sources[0]).Place, 0
+	return n.readerOf(sources[0]).Place, 0
 }

@@ -150,7 +150,7 @@ func (d *doctor) checkTopics(ctx context.Context) {
 	case errors.As(err, &unmatched):
 		configs.Add(describe.Finding{Severity: describe.Error, Problem: err.Error(), Fix: "create a matching topic, or grant Read on it"})
 		fallthrough
-	case err == nil && slices.ContainsFunc(sourceTopics(d.cfg.Plan), func(name string) bool { return d.catalog.Known(name) == nil }):
+	case err == nil && slices.ContainsFunc(sourceTopics(d.cfg.Plan), d.isMissing):
 		partitioning.Add(describe.Finding{
 			Severity: describe.Unchecked, Problem: "the partition counts of the source topics are unknown",
 			Fix: "make all source topics available first",
@@ -163,6 +163,11 @@ func (d *doctor) checkTopics(ctx context.Context) {
 	cfg.Log = slog.New(warningCollector{configs})
 	warnOfLogAppendTime(&cfg, d.catalog)
 	warnOfReplays(cfg.Plan, d.catalog.Known, cfg.Log)
+}
+
+// isMissing reports whether a source topic does not exist and startup would not create it.
+func (d *doctor) isMissing(topic string) bool {
+	return d.catalog.Known(topic) == nil && !slices.Contains(d.cfg.Plan.EditTopics(), topic)
 }
 
 // unmatchedPatternError reports a source pattern for which startup would wait.

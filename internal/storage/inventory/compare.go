@@ -27,6 +27,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	}
 	c.compareOrphans()
 	if !f.Savepoint {
+		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
 		c.checkRestoreMark()
 		c.compareStructure(p)
 		c.compareOffsets(p, tasks)
@@ -235,6 +236,10 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 	for _, topic := range c.stored.Inputs {
 		if !slices.Contains(inputs, topic) && external(topic) && !slices.ContainsFunc(p.Subs, p.ReadsPattern) {
 			c.stopFirst("topic %s is no longer an input", topic)
+			if slices.Contains(c.stored.Edits, topic) {
+				c.Warnings = append(c.Warnings, fmt.Sprintf("the table of topic %s is no longer editable; delete the topic, or its edits may "+
+					"be applied again if the table becomes editable after their offsets have expired", topic))
+			}
 		}
 	}
 	if len(c.Reasons) == 0 && c.stored.Structure != "" && c.stored.Structure != StructureOf(p) {

@@ -111,7 +111,7 @@ type Comparison struct {
 
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
 func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
-	inv := &Inventory{Layout: layout, Topics: maps.Clone(c.Next.Topics), Inputs: inputsOf(p), Structure: StructureOf(p)}
+	inv := &Inventory{Layout: layout, Topics: maps.Clone(c.Next.Topics), Inputs: restoredInputs(p), Structure: StructureOf(p)}
 	for name, t := range inv.Topics {
 		t.ID, t.Unused = ids[name], nil
 		inv.Topics[name] = t

@@ -37,7 +37,9 @@ func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string
 		if recorded = !errors.Is(err, kerr.UnknownTopicOrPartition); recorded && err != nil { // the listing may be stale
 			return nil, err
 		}
-		known = append(known, inv.Names()...)
+		if inv != nil {
+			known = slices.Concat(known, inv.Names(), inv.Edits)
+		}
 	}
 	slices.Sort(known)
 	if known = slices.Compact(known); len(known) > 0 {

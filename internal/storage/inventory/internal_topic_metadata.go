@@ -49,6 +49,8 @@ type Inventory struct {
 	Inputs []string `json:"inputs"`
 	// Matched lists the topics that the group has agreed to read through patterns.
 	Matched []string `json:"matched,omitempty"`
+	// Edits lists the topics of editable tables. They hold no state, but an application reset deletes them.
+	Edits []string `json:"edits,omitempty"`
 	// Structure is the result of StructureOf for the topology that set Inputs.
 	Structure string `json:"structure,omitempty"`
 	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.

@@ -45,7 +45,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 
 // New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
 func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
-	inv := &Inventory{Layout: layout, Topics: Of(p, tasks), Inputs: inputsOf(p), Structure: StructureOf(p)}
+	inv := &Inventory{Layout: layout, Topics: Of(p, tasks), Inputs: restoredInputs(p), Structure: StructureOf(p)}
 	for name, t := range inv.Topics {
 		t.ID = ids[name]
 		inv.Topics[name] = t
@@ -113,6 +113,11 @@ func inputsOf(p *graph.Plan) []string {
 	}
 	slices.Sort(inputs)
 	return inputs
+}
+
+// restoredInputs lists the topics for which a restore commits offsets. It deletes those of editable tables instead.
+func restoredInputs(p *graph.Plan) []string {
+	return slices.DeleteFunc(inputsOf(p), func(topic string) bool { return slices.Contains(p.EditTopics(), topic) })
 }
 
 // StructureOf returns a hash of what the members of a group must agree on: the inputs and stores of each sub-topology.

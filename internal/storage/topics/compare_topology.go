@@ -41,7 +41,7 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 // SourceLayout returns the layout that the current source topics require. It does not wait for missing topics.
 func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
 	for _, n := range k.Plan.Nodes {
-		if n.Kind != graph.Source {
+		if n.Kind != graph.Source || n.ServesEdits() {
 			continue
 		}
 		if t, err := k.find(ctx, n.Topic); err != nil {
@@ -69,10 +69,8 @@ func (k *Manager) readInventory(ctx context.Context) (has *inventory.Inventory, 
 // the topology may start, and the partition counts, which Prepare checks along with the topic configs.
 func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inventory, all bool) (f inventory.Facts, err error) {
 	names := slices.Sorted(maps.Keys(inventory.Of(k.Plan, l.Tasks)))
-	if len(names) > 0 {
-		if err := k.Catalog.Load(ctx, names...); err != nil {
-			return f, err
-		}
+	if err := k.Catalog.Load(ctx, slices.Concat(names, k.Plan.EditTopics())...); err != nil {
+		return f, err
 	}
 	f.IDs = k.topicIDs(l)
 	if err := k.gatherOffsets(ctx, l, &f); err != nil {
@@ -211,15 +209,15 @@ func (k *Manager) isEmpty(ctx context.Context, change inventory.Change) (bool, e
 		return empty, nil
 	}
 	// A repartition topic stays drained only if nothing writes it.
-	if running, err := k.hasMembers(ctx); running || err != nil || empty {
+	if running, err := k.HasMembers(ctx); running || err != nil || empty {
 		return !running, err
 	}
 	unprocessed, err := k.hasUnprocessed(ctx, topic)
 	return !unprocessed, err
 }
 
-// hasMembers reports whether the application's consumer group has members.
-func (k *Manager) hasMembers(ctx context.Context) (bool, error) {
+// HasMembers reports whether the application's consumer group has members.
+func (k *Manager) HasMembers(ctx context.Context) (bool, error) {
 	groups, err := k.Admin.DescribeGroups(ctx, k.Plan.App)
 	if err = errors.Join(err, groups.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return false, fmt.Errorf("cannot describe consumer group %s: %w", k.Plan.App, err)

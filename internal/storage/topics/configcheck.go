@@ -99,6 +99,9 @@ type finding struct {
 
 // configProblems judges the configs that the brokers report for the topic. Configs that they omit are accepted.
 func (w topicSpec) configProblems(has map[string]string) (problems []Problem) {
+	if w.role == conflictLog { // it is only a report
+		return nil
+	}
 	for _, key := range slices.Sorted(maps.Keys(has)) {
 		f := w.judge(key, has)
 		if chosen, ok := w.overrides[key]; ok && !f.fatal && !sameValue(has[key], chosen) {

@@ -39,7 +39,7 @@ func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
 		return 0
 	})
 	sourceIsMissing := slices.ContainsFunc(k.Plan.Nodes, func(n *graph.Node) bool {
-		return n.Kind == graph.Source && k.Catalog.Known(n.Topic) == nil
+		return n.Kind == graph.Source && !n.ServesEdits() && k.Catalog.Known(n.Topic) == nil
 	})
 	if !sourceIsMissing { // otherwise the errors are mere consequences
 		problems = append(problems, problemsOf(Partitioning, "", err)...)

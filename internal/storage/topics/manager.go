@@ -83,11 +83,15 @@ func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
 		}
 		return err
 	}
+	missingEdits, err := k.checkEditTopics(ctx, layout)
+	if err != nil {
+		return err
+	}
 	// Record topics before creating them, so that a crash cannot leave an untracked topic.
 	if err := k.reconcileInventory(ctx, layout, facts); err != nil {
 		return err
 	}
-	if err := k.create(ctx, missing...); err != nil {
+	if err := k.create(ctx, slices.Concat(missing, missingEdits)...); err != nil {
 		return err
 	}
 	if len(missing) > 0 {
@@ -137,7 +141,7 @@ func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topi
 func (k *Manager) userTopics() []string {
 	var names []string
 	for _, n := range k.Plan.Nodes {
-		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" {
+		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && !n.ServesEdits() {
 			names = append(names, n.Topic)
 		}
 		if n.Policy != nil && n.Policy.Action == flow.DeadLetter {

@@ -34,7 +34,7 @@ func NewLayout(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
 	l := &Layout{Tasks: make([]int32, len(p.Subs)), Counts: map[string]int32{}}
 	for _, s := range p.Subs {
 		for _, n := range s.Sources {
-			if n.Kind == graph.Source {
+			if n.Kind == graph.Source && !n.ServesEdits() {
 				l.Counts[n.Topic] = count(n.Topic)
 			}
 		}

@@ -32,7 +32,7 @@ func (k *Manager) partitionRuleFor(s *graph.Sub, matching []kadm.TopicDetail, fo
 	}
 	r := partitionRule{store: s.Stores[0].Name, exactly: len(found[k.Plan.ChangelogTopic(s.Stores[0])].Partitions)}
 	for _, n := range s.Sources {
-		if r.exactly == 0 && n.Pattern == nil {
+		if r.exactly == 0 && n.Pattern == nil && !n.ServesEdits() {
 			r.exactly = cmp.Or(int(n.Partitions), len(found[k.Plan.TopicOf(n)].Partitions))
 		}
 	}

@@ -44,6 +44,8 @@ const (
 	windowedLog              // a changelog that is compacted, and purged as its windows close
 	databaseLog              // the log of a database sink, purged once the database has its records
 	repartition              // purged once it is processed
+	editLog                  // the edits of a table, kept as a record of them
+	conflictLog              // rejected edits, kept for the brokers' default retention
 )
 
 // topicSpec is the partition count and configuration of an internal topic.
@@ -115,7 +117,7 @@ func (w topicSpec) policy() string {
 // timestamps are event times, so retention could delete live records. Obsolete ones are purged with DeleteRecords.
 func (w topicSpec) required(policy string) map[string]string {
 	configs := map[string]string{cleanupPolicy: policy}
-	if policy != "compact" {
+	if policy != "compact" && w.role != conflictLog {
 		configs[retentionMs], configs[retentionBytes] = unlimited, unlimited
 	}
 	if w.role == repartition { // other topics have the event time in the row or in a header
@@ -137,6 +139,9 @@ func (w topicSpec) preferences(required map[string]string, defaultBytes int64) (
 		if _, ok := required[key]; !ok {
 			list = append(list, preference{key, values})
 		}
+	}
+	if w.role == conflictLog {
+		return nil
 	}
 	add(retentionMs, unlimited)
 	add(retentionBytes, unlimited)
