@@ -1,0 +1,183 @@
+// Package changeplan implements "streamrun plan", which shows what a job would do with the state in Kafka or in a savepoint.
+package changeplan
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// Command is the name of the job command.
+const Command = "plan"
+
+// Options are the arguments of the command.
+type Options struct {
+	From string `json:"from,omitempty"` // location of a savepoint; empty compares with the state in Kafka
+	JSON bool   `json:"json,omitempty"`
+}
+
+// Report is the output of the command as JSON.
+type Report struct {
+	App       string `json:"app"`
+	Savepoint string `json:"savepoint,omitempty"`
+	*inventory.Comparison
+}
+
+// Run prints the plan. It returns the verdict's exit code as a command.Exit, unless that is 0.
+func Run(ctx context.Context, job *command.Job, o Options) error {
+	r, err := compare(ctx, job, o.From)
+	if err != nil {
+		return err
+	}
+	switch {
+	case o.JSON:
+		e := json.NewEncoder(job.Out)
+		e.SetIndent("", "  ")
+		if err := e.Encode(r); err != nil {
+			return err
+		}
+	case r.Savepoint != "":
+		fmt.Fprintf(job.Out, "Application %s, compared with savepoint %s\n\n", r.App, r.Savepoint)
+		r.WriteText(job.Out)
+	default:
+		fmt.Fprintf(job.Out, "Application %s, compared with its state in Kafka\n\n", r.App)
+		r.WriteText(job.Out)
+	}
+	if code := r.Verdict.ExitCode(); code != 0 {
+		return command.Exit(code)
+	}
+	return nil
+}
+
+func compare(ctx context.Context, job *command.Job, from string) (r Report, err error) {
+	r.App = job.Plan.App
+	var k *topics.Manager
+	if from == "" || len(job.Client) > 0 {
+		if k, err = Connect(ctx, job); err != nil {
+			return r, err
+		}
+		defer k.Client.Close()
+	}
+	if from == "" {
+		r.Comparison, err = k.Compare(ctx)
+		return r, err
+	}
+	sp, err := savepoint.Open(ctx, from)
+	if err != nil {
+		return r, err
+	}
+	var plan *graph.Plan
+	var layout *topics.Layout
+	if k != nil {
+		plan = k.Plan
+		layout, err = k.SourceLayout(ctx)
+	} else {
+		plan, layout, err = savedLayout(job.Plan, sp.Manifest)
+	}
+	if err != nil {
+		return r, err
+	}
+	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
+	return r, nil
+}
+
+// savedLayout returns the plan and its layout for sources that are as the savepoint describes them.
+func savedLayout(p *graph.Plan, m *savepoint.Manifest) (*graph.Plan, *topics.Layout, error) {
+	count := func(topic string) int32 {
+		t, _ := m.Topic(topic)
+		return t.Partitions()
+	}
+	if patterns := p.Patterns(); len(patterns) > 0 {
+		matched := map[int][]string{}
+		for _, t := range m.Topics {
+			for _, n := range patterns {
+				if t.Source && n.Pattern.Matches(t.Name) && p.Named(t.Name) == nil {
+					matched[n.ID] = append(matched[n.ID], t.Name)
+					break
+				}
+			}
+		}
+		p = p.Expand(matched)
+		p.KeepPartitionCounts(count)
+	}
+	l, err := topics.NewLayout(p, count)
+	if err != nil {
+		err = fmt.Errorf("cannot derive the task counts from the savepoint; pass --brokers to read them from the source topics: %w", err)
+	}
+	return p, l, err
+}
+
+// factsOf describes the data of a savepoint.
+func factsOf(m *savepoint.Manifest) inventory.Facts {
+	f := inventory.Facts{App: m.App, Savepoint: true, Partitions: map[string]int32{}, Bytes: map[string]int64{}, Empty: map[string]bool{}}
+	for _, name := range m.Inventory.Names() {
+		t, _ := m.Topic(name)
+		records := int64(0)
+		f.Partitions[name], f.Bytes[name] = t.Partitions(), 0
+		for _, file := range m.FilesOf(name) {
+			records += file.Records
+			f.Bytes[name] += file.RawBytes
+		}
+		f.Empty[name] = records == 0 || m.Drained && t.Role == inventory.Repartition
+	}
+	return f
+}
+
+// connectTimeout is how long a command waits for a broker to respond.
+const connectTimeout = 10 * time.Second
+
+// Connect returns a manager for the job's topics, with source patterns expanded. The caller must close its Client.
+func Connect(ctx context.Context, job *command.Job) (*topics.Manager, error) {
+	if len(job.Client) == 0 {
+		return nil, errors.New("no brokers configured: set --brokers (for example, localhost:9092) or WEIR_BROKERS")
+	}
+	cl, err := kgo.NewClient(job.Client...)
+	if err != nil {
+		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
+	}
+	admin := kadm.NewClient(cl)
+	k := &topics.Manager{
+		Client: cl, Admin: admin, Catalog: client.NewCatalog(admin), Plan: job.Plan, Log: job.Log, Replication: job.Replication,
+		Overrides: job.InternalTopicConfig, Inventory: &inventory.Log{Topic: inventory.TopicOf(job.Plan.App), Options: job.Client},
+	}
+	reach, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if err = client.Reach(reach, cl); err != nil {
+		err = fmt.Errorf("cannot reach a broker; check --brokers and that Kafka is running: %w", err)
+	} else {
+		err = expandPatterns(ctx, k)
+	}
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	return k, nil
+}
+
+func expandPatterns(ctx context.Context, k *topics.Manager) error {
+	if len(k.Plan.Patterns()) == 0 {
+		return nil
+	}
+	m, err := k.Match(ctx)
+	if err != nil {
+		return err
+	}
+	if n := m.UnmatchedPattern(k.Plan); n != nil {
+		return fmt.Errorf("no topic matches the source pattern %q; create one first", n.Name)
+	}
+	k.Plan = k.Plan.Expand(m.Topics)
+	k.Plan.KeepPartitionCounts(m.Partitions)
+	return nil
+}
