@@ -87,7 +87,8 @@ func (w *inventoryWatch) CheckRestore(ctx context.Context) error {
 
 // isUnavailable reports whether err means that the application runs without an inventory.
 func (w *inventoryWatch) isUnavailable(err error) bool {
-	if client.Permanent(err) {
+	unauthorized := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+	if unauthorized || !w.exists && client.Permanent(err) {
 		w.denied.Store(true)
 	}
 	return w.denied.Load() || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
