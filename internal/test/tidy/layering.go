@@ -19,6 +19,7 @@ var layers = map[string][]string{
 	"internal":   {"serde", "window", "watermark", "state", "join", "checkpoint"},
 	"stream":     {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal"},
 	"registry":   {"serde"},
+	"s3":         {"internal"},
 	"streamtest": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream"},
 	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest"},
 	"cmd":        {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "examples"},

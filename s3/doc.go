@@ -1,0 +1,11 @@
+// Package s3 stores savepoints in Amazon S3 and compatible object stores. It has no API: a job enables it with a blank import,
+//
+//	import _ "github.com/weirstream/weir/s3"
+//
+// and then accepts savepoint locations of the form
+//
+//	s3://BUCKET/PREFIX?region=REGION&endpoint=URL&path-style=BOOL
+//
+// All parameters are optional. Credentials and the default region come from the standard sources of the AWS SDK, such as environment
+// variables, the shared configuration files and IAM roles. See docs/operations/savepoints.md.
+package s3
