@@ -148,6 +148,11 @@ func (t *taker) readInventory(ctx context.Context) (*inventory.Inventory, error)
 		return nil, fmt.Errorf("the state of application %s is incomplete, because savepoint %s is being restored or that restore was "+
 			"interrupted; let it finish, or run streamrun restore again", t.app, inv.Restoring.Location)
 	}
+	for name, topic := range inv.Topics {
+		if !slices.Contains([]string{inventory.Changelog, inventory.Repartition, inventory.DatabaseLog}, topic.Role) {
+			return nil, fmt.Errorf("internal topic %s has the unknown role %q; use a job with the application's version of Weir", name, topic.Role)
+		}
+	}
 	return inv, nil
 }
 
