@@ -108,7 +108,7 @@ func decodeFile(ctx context.Context, compressed io.Reader, f File, visit func(Re
 		return err
 	}
 	defer decompressor.Close()
-	raw := &io.LimitedReader{R: decompressor, N: f.RawBytes + 1}
+	raw := &io.LimitedReader{R: decompressor, N: f.RawBytes + 1} // the extra byte reveals surplus data
 	d := NewDecoder(raw)
 	for n := int64(0); n%cancelCheckRecords != 0 || ctx.Err() == nil; n++ {
 		r, err := d.Decode()
