@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/stateexport"
+)
+
+func init() { stateCommands = append(stateCommands, newStateExportCommand) }
+
+func newStateExportCommand() *cobra.Command {
+	var flags *cli.Settings
+	var o stateexport.Options
+	cmd := &cobra.Command{
+		Use:   "export JOB STORE --from SAVEPOINT [flags] [-- the job's own flags]",
+		Short: "Print the rows of a store in a savepoint as JSON lines",
+		Long: `export prints one line of JSON for each value or timer that a state store has in a savepoint. It needs no brokers.
+JOB decodes the rows, after applying its Migrate functions. A key or value that JSON cannot hold exactly is printed
+as "weir:base64:" followed by its stored bytes. The lines of a table can be read by "streamrun state import".
+
+` + cli.JobHelp,
+		Example: `  streamrun state export ledger.job balances --from /backups/SAVEPOINT > balances.jsonl`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			own := len(args)
+			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+				own = dash
+			}
+			if own != 2 {
+				return fmt.Errorf("expected the two arguments JOB and STORE, got %d; put the job's own flags after --", own)
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.Savepoint == "" {
+				return errors.New(`--from is required; create a savepoint with "streamrun savepoint take"`)
+			}
+			v, own, err := flags.Values()
+			if err != nil {
+				return err
+			}
+			job, err := cli.OpenJob(cmd, args[0], v, own, args[2:])
+			if err != nil {
+				return err
+			}
+			defer job.Close()
+			o.Store = args[1]
+			return job.Command(cmd, stateexport.Command, o, nil, cmd.OutOrStdout())
+		},
+	}
+	flags = cli.AddSettings(cmd, "id")
+	cmd.Flags().StringVar(&o.Savepoint, "from", "", "`location` of the savepoint")
+	return cmd
+}
