@@ -96,10 +96,10 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./internal/test/downtime $(ARGS)
 
-bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf jobs (15 minutes; ARGS="-only map,join"); prints JSON lines
+bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf jobs (about 15 minutes; ARGS="-only map,join"); prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks/realistic $(ARGS)
 
-bench-short: ## as bench-realistic, with the four JSON jobs and without the floor (under ten minutes)
+bench-short: ## as bench-realistic, with the four JSON jobs and without the floor (about eight minutes)
 	@$(AS_PACKAGED) go run ./benchmarks/realistic -only map,aggregate,enrich,join -sys weir,kstreams,kstreams-tuned $(ARGS)
 
 bench: ## run all benchmarks, the realistic ones first (over an hour); prints JSON lines

@@ -46,6 +46,9 @@ func benchmark(ctx context.Context, s settings) error {
 	if err != nil {
 		return err
 	}
+	if err := set.checkNodes(s); err != nil {
+		return err
+	}
 	if !s.reportOnly {
 		b := &bench{settings: s}
 		defer b.close()
@@ -68,7 +71,7 @@ type bench struct {
 	dir     string // temporary
 	job     string // the binary of the Go jobs
 	java    *java.Program
-	broker  *broker
+	brokers *brokers
 	cluster cluster
 	admin   *kadm.Client
 	runs    int
@@ -102,27 +105,27 @@ func (b *bench) open(ctx context.Context) (err error) {
 	if b.java, err = buildJava(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintln(os.Stderr, "starting and warming up the broker")
-	if b.broker, err = launchBroker(b.kafka, b.java); err != nil {
+	fmt.Fprintln(os.Stderr, "starting and warming up Kafka")
+	if b.brokers, err = launchBrokers(b.nodes, b.kafka, b.java); err != nil {
 		return err
 	}
-	b.cluster = b.broker.cluster()
-	b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.broker.Addr()), kgo.MetadataMinAge(100*time.Millisecond))
+	b.cluster = b.brokers.cluster()
+	b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.brokers.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return err
 	}
 	if err := b.createTopic(ctx, warmUpLoad); err != nil {
 		return err
 	}
-	return b.broker.warmUp(ctx, warmUpLoad, b.brokerWarmUp)
+	return b.brokers.warmUp(ctx, warmUpLoad, b.brokerWarmUp)
 }
 
 func (b *bench) close() {
 	if b.admin != nil {
 		b.admin.Close()
 	}
-	if b.broker != nil {
-		b.broker.close()
+	if b.brokers != nil {
+		b.brokers.close()
 	}
 	os.RemoveAll(b.dir)
 }
@@ -145,7 +148,7 @@ func (b *bench) measureAll(ctx context.Context) (failed error) {
 				fmt.Fprintf(os.Stderr, "%s on %s FAILED: %v\n", w.name, system, err)
 				failed, results = errors.New("one or more runs failed; see the errors above"), nil
 				for _, load := range b.loads {
-					results = append(results, result{System: system, Workload: w.name, Load: load})
+					results = append(results, result{System: system, Workload: w.name, Load: load, Nodes: b.nodes})
 				}
 			}
 			for _, r := range results {

@@ -2,12 +2,13 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/benchmarks/internal/process"
 )
 
-// A sample holds the CPU time of a job and the broker. JIT compilation is left out of both: it ends in a long-running process,
+// A sample holds the CPU time of a job and of all brokers. JIT compilation is left out of both: it ends in a long-running process,
 // but not within a benchmark.
 type sample struct {
 	at                    time.Time
@@ -15,10 +16,17 @@ type sample struct {
 	sent                  int64 // input records
 }
 
-func (r *run) sample() (sample, error) {
-	broker, _, brokerErr := process.SplitCPU(r.cluster.pid)
-	job, compiler, jobErr := process.SplitCPU(r.child.Pid())
-	return sample{time.Now(), job, compiler, broker, r.sender.sent.Load()}, errors.Join(jobErr, brokerErr)
+func (r *run) sample() (s sample, err error) {
+	for _, pid := range r.cluster.pids {
+		broker, _, err := process.SplitCPU(pid)
+		if err != nil {
+			return s, err
+		}
+		s.broker += broker
+	}
+	s.job, s.compiler, err = process.SplitCPU(r.child.Pid())
+	s.at, s.sent = time.Now(), r.sender.sent.Load()
+	return s, err
 }
 
 // metered returns the cost of the time that do takes.
@@ -48,12 +56,15 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 	if res.Records > 0 {
 		res.MicrosPerRecord = res.CPUSeconds * 1e6 / float64(res.Records)
 	}
-	res.Commits, res.Requests = requestsAfter["EndTxn"]-requestsBefore["EndTxn"], map[string]int64{}
+	res.Requests, res.BrokerRequests = map[string]int64{}, map[string]int64{}
 	for name, count := range requestsAfter {
-		if count > requestsBefore[name] {
-			res.Requests[name] = count - requestsBefore[name]
+		if count -= requestsBefore[name]; count > 0 && slices.Contains(betweenBrokers, name) {
+			res.BrokerRequests[name] = count
+		} else if count > 0 {
+			res.Requests[name] = count
 		}
 	}
+	res.Commits, res.Nodes = res.Requests["EndTxn"], r.nodes
 	return res, errors.Join(beforeErr, afterErr, err, r.profile(""))
 }
 

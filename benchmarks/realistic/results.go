@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ type result struct {
 	System          string           `json:"sys"`
 	Workload        string           `json:"wl"`
 	Load            string           `json:"load"`
+	Nodes           int              `json:"nodes"`
 	Records         int              `json:"n"`
 	Seconds         float64          `json:"wall_s"`
 	CPUSeconds      float64          `json:"cpu_s"` // without JIT compilation
@@ -24,9 +26,10 @@ type result struct {
 	P99Ms           float64          `json:"p99_ms,omitempty"`
 	PeakMiB         float64          `json:"rss_mb"`
 	Commits         int64            `json:"commits"`
-	Requests        map[string]int64 `json:"requests,omitempty"` // totals by type
-	Behind          bool             `json:"behind,omitempty"`   // the system did not keep up with a steady rate
-	OK              bool             `json:"ok"`                 // the run finished and its output was verified
+	Requests        map[string]int64 `json:"requests,omitempty"`        // from the job, by type
+	BrokerRequests  map[string]int64 `json:"broker_requests,omitempty"` // between brokers, by type
+	Behind          bool             `json:"behind,omitempty"`          // the system did not keep up with a steady rate
+	OK              bool             `json:"ok"`                        // the run finished and its output was verified
 }
 
 // A cell identifies the results that are repetitions of each other.
@@ -67,6 +70,23 @@ func readResults(paths []string) (resultSet, error) {
 		set.replace(results)
 	}
 	return set, nil
+}
+
+// checkNodes keeps results from clusters of different sizes out of one table.
+func (s resultSet) checkNodes(planned settings) error {
+	sizes := map[int]bool{}
+	if !planned.reportOnly {
+		sizes[planned.nodes] = true
+	}
+	for _, results := range s {
+		for _, r := range results {
+			sizes[max(r.Nodes, 1)] = true
+		}
+	}
+	if len(sizes) > 1 {
+		return fmt.Errorf("cannot merge results of clusters with %v brokers; use the same -nodes", slices.Sorted(maps.Keys(sizes)))
+	}
+	return nil
 }
 
 // median returns the median of a figure, or NaN if the cell was not measured or one of its runs failed.

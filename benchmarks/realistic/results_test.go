@@ -38,6 +38,8 @@ func TestReportMergesFilesAndOmitsRatiosOfFailedOrOverloadedRuns(t *testing.T) {
 			measured(weir, "500", 80), measured(weir, "20000", 10)),
 	})
 	require.NoError(t, err)
+	require.NoError(t, set.checkNodes(settings{nodes: 1}))
+	require.ErrorContains(t, set.checkNodes(settings{nodes: 3}), "[1 3] brokers")
 	var tables strings.Builder
 	writeTables(&tables, set)
 	require.Contains(t, tables.String(), `| Workload | Load | Weir | Kafka Streams | Ratio |

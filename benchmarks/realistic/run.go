@@ -89,9 +89,9 @@ func (r *run) start(ctx context.Context, in *input) (err error) {
 	return err
 }
 
-// createTopic creates a topic and waits until the broker serves all its partitions.
+// createTopic creates a topic with the default replication factor, and waits until the brokers serve all its partitions.
 func (b *bench) createTopic(ctx context.Context, topic string) error {
-	if _, err := b.admin.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
+	if _, err := b.admin.CreateTopic(ctx, partitions, -1, nil, topic); err != nil {
 		return err
 	}
 	for deadline := time.Now().Add(patience); ; {

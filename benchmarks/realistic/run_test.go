@@ -29,7 +29,7 @@ func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
 			t.Parallel()
 			addrs := kafkatest.Fake(t).ListenAddrs()
 			b := &bench{settings: s, dir: t.TempDir(), job: job, admin: kadm.NewClient(kafkatest.NewClient(t, addrs))}
-			b.cluster = cluster{addrs[0], os.Getpid(), func() (map[string]int64, error) { return nil, nil }, kgo.WithHooks()}
+			b.cluster = cluster{addrs[0], []int{os.Getpid()}, func() (map[string]int64, error) { return nil, nil }, kgo.WithHooks()}
 			in := newInput(w, s)
 			for _, system := range []string{weir, floor} {
 				results, err := b.measure(t.Context(), system, w, in)

@@ -7,19 +7,22 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"golang.org/x/sync/errgroup"
 )
 
-// A sender writes encoded batches to the input topics of one run, on a cluster of one broker.
+// A sender writes encoded batches to the input topics of one run.
 type sender struct {
-	id     string
-	topics []string
-	client *kgo.Client
-	gate   *kgo.Client  // transactional; see hold
-	sent   atomic.Int64 // records
+	leaders kadm.TopicDetails // read by hold, which precedes every steady phase
+	id      string
+	topics  []string
+	client  *kgo.Client
+	gate    *kgo.Client  // transactional; see hold
+	sent    atomic.Int64 // records
 }
 
 func newSender(addr, id string, topics []string, opts ...kgo.Opt) (s *sender, err error) {
@@ -27,7 +30,9 @@ func newSender(addr, id string, topics []string, opts ...kgo.Opt) (s *sender, er
 	opts = append(opts, kgo.SeedBrokers(addr), kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // later versions need topic IDs
-	if s.client, err = kgo.NewClient(append(opts, kgo.MaxVersions(versions))...); err != nil {
+	// Requests are sent one after the other, so waiting for replication would delay the schedule.
+	raw := []kgo.Opt{kgo.MaxVersions(versions), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
+	if s.client, err = kgo.NewClient(append(raw, opts...)...); err != nil {
 		return nil, err
 	}
 	if s.gate, err = kgo.NewClient(append(opts, kgo.TransactionalID("gate-"+id), kgo.TransactionTimeout(10*time.Minute))...); err != nil {
@@ -61,12 +66,33 @@ func (s *sender) hold(ctx context.Context, p *phase) error {
 	if err := s.gate.ProduceSync(ctx, s.everyPartition("gate", s.topics...)...).FirstErr(); err != nil {
 		return err
 	}
+	if err := s.findLeaders(ctx); err != nil {
+		return err
+	}
 	for _, batches := range p.requests {
 		if err := s.send(ctx, batches); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *sender) findLeaders(ctx context.Context) (err error) {
+	var names []string
+	for _, topic := range s.topics {
+		names = append(names, s.id+"."+topic)
+	}
+	for deadline := time.Now().Add(patience); ; { // the broker that answers may not know new topics yet
+		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err == nil {
+			err = s.leaders.Error()
+		}
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := sleepUntil(ctx, time.Now().Add(20*time.Millisecond)); err != nil {
+			return err
+		}
+	}
 }
 
 // release makes the whole backlog visible at once.
@@ -85,12 +111,23 @@ func (s *sender) pace(ctx context.Context, p *phase, start time.Time) error {
 	return nil
 }
 
+// send writes batches with one request per leader. A change of leadership fails the run, whose figures it would distort.
 func (s *sender) send(ctx context.Context, batches []batch) error {
-	if len(batches) == 0 {
-		return nil
+	byLeader := map[int32][]batch{}
+	for _, b := range batches {
+		leader := s.leaders[s.id+"."+b.topic].Partitions[b.partition].Leader
+		byLeader[leader] = append(byLeader[leader], b)
 	}
+	var requests errgroup.Group
+	for leader, batches := range byLeader {
+		requests.Go(func() error { return s.sendTo(ctx, leader, batches) })
+	}
+	return requests.Wait()
+}
+
+func (s *sender) sendTo(ctx context.Context, leader int32, batches []batch) error {
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, 30_000
+	req.Acks, req.TimeoutMillis = 1, 30_000
 	for _, b := range batches {
 		name := s.id + "." + b.topic
 		i := slices.IndexFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return t.Topic == name })
@@ -101,7 +138,7 @@ func (s *sender) send(ctx context.Context, batches []batch) error {
 		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: b.partition, Records: b.encoded})
 		s.sent.Add(int64(b.records))
 	}
-	resp, err := req.RequestWith(ctx, s.client.SeedBrokers()[0])
+	resp, err := req.RequestWith(ctx, s.client.Broker(int(leader)))
 	if err != nil {
 		return fmt.Errorf("cannot write the input: %w", err)
 	}

@@ -16,7 +16,7 @@ const maxRecords = 100_000_000
 // settings holds the command-line flags.
 type settings struct {
 	workloads, systems, loads []string
-	reps                      int
+	reps, nodes               int
 
 	warmUp, records                    int
 	settle, steady, idle, brokerWarmUp time.Duration
@@ -39,6 +39,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	loads := flags.String("loads", "backlog,20000,5000,500,idle", "comma-separated loads: backlog, idle, or records per second")
 	merge := flags.String("merge", "", "comma-separated `files` with earlier output, for the tables and the chart; later results win")
 	flags.IntVar(&s.reps, "reps", 1, "number of repetitions of each run")
+	flags.IntVar(&s.nodes, "nodes", 1, "number of brokers, from 1 to 9; topics have one replica per broker, up to 3")
 	flags.IntVar(&s.warmUp, "warmup", 400_000, "records in the backlog that warms up each process")
 	flags.IntVar(&s.records, "n", 400_000, "records in the measured backlog")
 	flags.DurationVar(&s.settle, "settle", time.Second, "unmeasured time at the start of each steady rate and of idling")
@@ -87,6 +88,8 @@ func (s settings) checkChoices() error {
 		return errors.New("-weir-commit and -weir-binary exclude each other")
 	case slices.Contains(s.systems, weirBase) && s.baseCommit+s.baseBinary == "":
 		return errors.New("the system weir-base needs -weir-commit or -weir-binary")
+	case s.nodes < 1 || s.nodes > 9:
+		return errors.New("-nodes must be from 1 to 9")
 	case s.reportOnly && len(s.merge) == 0:
 		return errors.New("-report needs the files of -merge")
 	}

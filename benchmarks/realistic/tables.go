@@ -34,15 +34,26 @@ func writeTables(w io.Writer, s resultSet) {
 		}
 		return ""
 	}))
-	s.writeTable(w, "CPU time of the broker, in µs per record (idle: ms per second).",
+	s.writeTable(w, "CPU time of the brokers, in µs per record (idle: ms per second).",
 		s.perSystem(func(c cell) string { return formatted(s.median(c, brokerCPU)) }))
 	s.writeTable(w, "Peak resident memory, in MiB.",
 		s.perSystem(func(c cell) string { return formatted(s.median(c, func(r result) float64 { return r.PeakMiB })) }))
-	s.writeTable(w, "Requests per commit: all (Produce + Fetch + others), and commits per second.", s.perSystem(s.requestsText))
+	s.writeTable(w, "Requests of the job per commit: all (Produce + Fetch + others).", s.perSystem(s.requestsText))
+	s.writeTable(w, "CPU time of the brokers per commit, in ms, and commits per second.", s.perSystem(func(c cell) string {
+		if !s.hasCommits(c) {
+			return ""
+		}
+		cpu := s.median(c, func(r result) float64 { return r.BrokerSeconds * 1e3 / float64(r.Commits) })
+		return fmt.Sprintf("%.1f at %.1f/s", cpu, s.median(c, func(r result) float64 { return float64(r.Commits) / r.Seconds }))
+	}))
+}
+
+func (s resultSet) hasCommits(c cell) bool {
+	return c.load != idleLoad && s.median(c, func(r result) float64 { return float64(r.Commits) }) > 0
 }
 
 func (s resultSet) requestsText(c cell) string {
-	if c.load == idleLoad || !(s.median(c, func(r result) float64 { return float64(r.Commits) }) > 0) {
+	if !s.hasCommits(c) {
 		return ""
 	}
 	perCommit := func(counted func(name string) bool) float64 {
@@ -57,8 +68,7 @@ func (s resultSet) requestsText(c cell) string {
 	}
 	produce, fetch := perCommit(func(n string) bool { return n == "Produce" }), perCommit(func(n string) bool { return n == "Fetch" })
 	others := perCommit(func(n string) bool { return n != "Produce" && n != "Fetch" })
-	rate := s.median(c, func(r result) float64 { return float64(r.Commits) / r.Seconds })
-	return fmt.Sprintf("%.1f (%.1f + %.1f + %.1f), %.1f/s", produce+fetch+others, produce, fetch, others, rate)
+	return fmt.Sprintf("%.1f (%.1f + %.1f + %.1f)", produce+fetch+others, produce, fetch, others)
 }
 
 // perSystem returns a column for each measured system.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
@@ -73,7 +74,7 @@ func TestVerifiersRejectWrongMissingAndDuplicateOutput(t *testing.T) {
 	}
 	for _, w := range workloads[:4] {
 		t.Run(w.name, func(t *testing.T) {
-			addrs := kafkatest.Fake(t).ListenAddrs()
+			addrs := kafkatest.Fake(t, kfake.NumBrokers(3)).ListenAddrs()
 			in := newInput(w, settings{warmUp: 1000})
 			s, err := newSender(addrs[0], "test", w.topics)
 			require.NoError(t, err)

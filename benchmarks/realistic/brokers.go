@@ -24,56 +24,62 @@ import (
 // fixedCompilerThreads lets process.SplitCPU account for all JIT compilation.
 const fixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
 
-// A cluster is what a run needs of its broker.
+// A cluster is what a run needs of its brokers.
 type cluster struct {
-	addr     string
-	pid      int
+	addr     string // of one broker
+	pids     []int
 	requests func() (map[string]int64, error)
 	counted  kgo.Opt // for the clients whose requests are not the job's
 }
 
-func (b *broker) cluster() cluster {
-	return cluster{b.Addr(), b.pid, b.requests, kgo.WithHooks(&b.own)}
-}
+// brokers is the Kafka cluster that all runs share.
+type brokers struct {
+	*kafkatest.Cluster
+	pids []int
+	own  ownRequests
 
-// A broker is the Kafka broker that all runs share.
-type broker struct {
-	*kafkatest.Broker
-	pid int
-	own ownRequests
-
-	counter *exec.Cmd // reads the broker's request metrics over JMX
+	counter *exec.Cmd // reads the brokers' request metrics over JMX
 	ask     io.WriteCloser
 	answers *bufio.Reader
 }
 
-func launchBroker(version string, program *java.Program) (b *broker, err error) {
+func (b *brokers) cluster() cluster {
+	return cluster{b.Addrs()[0], b.pids, b.requests, kgo.WithHooks(&b.own)}
+}
+
+func launchBrokers(nodes int, version string, program *java.Program) (b *brokers, err error) {
 	// This replaces any inherited options; test environments disable the optimizing compiler.
 	if err := os.Setenv("KAFKA_JVM_OPTS", fixedCompilerThreads); err != nil {
 		return nil, err
 	}
-	b = &broker{}
-	b.Broker, err = kafkatest.Launch(kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000"), kafkatest.Version(version))
+	b = &brokers{}
+	b.Cluster, err = kafkatest.LaunchCluster(nodes,
+		kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000"), kafkatest.Version(version))
 	if err != nil {
 		return nil, err
 	}
 	if err := b.startCounter(program); err != nil {
 		b.Close()
-		return nil, fmt.Errorf("cannot read the broker's request metrics: %w", err)
+		return nil, fmt.Errorf("cannot read the brokers' request metrics: %w", err)
 	}
 	return b, nil
 }
 
-func (b *broker) startCounter(program *java.Program) error {
-	_, home, _ := strings.Cut(b.Env(), " ")
-	pid, err := os.ReadFile(filepath.Join(home, "broker", "pid"))
-	if err != nil {
-		return err
+func (b *brokers) startCounter(program *java.Program) (err error) {
+	var pids []string
+	for i, node := range b.Nodes {
+		_, home, _ := strings.Cut(node.Env(), " ")
+		text, err := os.ReadFile(filepath.Join(home, "broker", fmt.Sprint("node-", i+1), "pid"))
+		if err != nil {
+			return err
+		}
+		pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		if err != nil {
+			return err
+		}
+		b.pids, pids = append(b.pids, pid), append(pids, strconv.Itoa(pid))
 	}
-	if b.pid, err = strconv.Atoi(strings.TrimSpace(string(pid))); err != nil {
-		return err
-	}
-	b.counter = program.Command([]string{"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, "weir.RequestCounts", strconv.Itoa(b.pid))
+	b.counter = program.Command([]string{"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, "weir.RequestCounts", pids...)
 	b.counter.Stderr = os.Stderr
 	if b.ask, err = b.counter.StdinPipe(); err != nil {
 		return err
@@ -86,14 +92,21 @@ func (b *broker) startCounter(program *java.Program) error {
 	return b.counter.Start()
 }
 
-func (b *broker) close() {
+func (b *brokers) close() {
 	b.ask.Close()
 	_ = b.counter.Wait() // a failure has already failed the runs
 	b.Close()
 }
 
-// requests returns the number of requests that the broker has handled, by type, without those of this process.
-func (b *broker) requests() (counts map[string]int64, err error) {
+// betweenBrokers lists the names under which the metrics count requests that brokers send to each other and to themselves.
+var betweenBrokers = []string{
+	"FetchFollower", "WriteTxnMarkers", "AddPartitionsToTxnFromBroker", "AddPartitionsToTxnVerification", "AlterPartition",
+	"AllocateProducerIds", "BrokerHeartbeat", "BrokerRegistration", "ControllerRegistration", "Envelope", "FetchSnapshot",
+	"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "UpdateRaftVoter",
+}
+
+// requests returns the number of requests that the brokers have handled, by type, without those of this process.
+func (b *brokers) requests() (counts map[string]int64, err error) {
 	var line []byte
 	if _, err = io.WriteString(b.ask, "\n"); err == nil {
 		line, err = b.answers.ReadBytes('\n')
@@ -102,14 +115,12 @@ func (b *broker) requests() (counts map[string]int64, err error) {
 		err = json.Unmarshal(line, &counts)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the broker's request metrics: %w", err)
+		return nil, fmt.Errorf("cannot read the brokers' request metrics: %w", err)
 	}
+	counts["Fetch"] = counts["FetchConsumer"] // the metric Fetch includes FetchFollower
+	delete(counts, "FetchConsumer")
 	for key := range b.own {
 		counts[kmsg.NameForKey(int16(key))] -= b.own[key].Load()
-	}
-	// The first two count Fetch requests again, and the last goes to the controller.
-	for _, name := range []string{"FetchConsumer", "FetchFollower", "BrokerHeartbeat"} {
-		delete(counts, name)
 	}
 	return counts, nil
 }
@@ -124,8 +135,8 @@ func (o *ownRequests) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ 
 }
 
 // warmUp runs small transactions back to back, so that the first system does not measure the broker's interpreter.
-func (b *broker) warmUp(ctx context.Context, topic string, duration time.Duration) error {
-	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(b.Addr()), kgo.MetadataMinAge(100*time.Millisecond),
+func (b *brokers) warmUp(ctx context.Context, topic string, duration time.Duration) error {
+	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(b.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.TransactionalID(topic), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.DefaultProduceTopic(topic),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }))
