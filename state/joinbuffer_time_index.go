@@ -119,7 +119,7 @@ type indexRange struct{ from, to string }
 // skipQuiet closes the uncached rows of quiet sides. They are deleted later without being read.
 func (s *Buffer[V]) skipQuiet(watermark int64) {
 	for side, entry := range s.indexFrom {
-		to := sideIndexKey(side, s.openTime(side, watermark), "")
+		to := sideIndexKey(side, s.waits.openTime(side, watermark), "")
 		if !s.hasIndexed[side] || to <= entry {
 			continue
 		}
@@ -174,7 +174,7 @@ func (s *Buffer[V]) trimIndex(b *batch, bound string) error {
 	}
 	s.indexWrites, s.indexNonEmpty = 0, !empty
 	for side := range s.indexFrom {
-		lo, hi := sideIndexKey(side, s.openTime(side, s.trimmed), ""), sideIndexKey(side, s.openTime(side, to), "")
+		lo, hi := sideIndexKey(side, s.waits.openTime(side, s.trimmed), ""), sideIndexKey(side, s.waits.openTime(side, to), "")
 		if lo >= hi {
 			continue
 		}
@@ -187,8 +187,8 @@ func (s *Buffer[V]) trimIndex(b *batch, bound string) error {
 }
 
 // openTime returns the earliest timestamp on a side that is still open at the watermark.
-func (s *Buffer[V]) openTime(side int, watermark int64) int64 {
-	wait := s.waits.Reach[side] + s.waits.Grace + 1
+func (w Wait) openTime(side int, watermark int64) int64 {
+	wait := w.Reach[side] + w.Grace + 1
 	if watermark < math.MinInt64+wait {
 		return math.MinInt64
 	}

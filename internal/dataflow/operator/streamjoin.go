@@ -1,10 +1,12 @@
 package operator
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"math/bits"
 
-	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
@@ -41,54 +43,63 @@ type JoinSpec[K, L, R, O any] struct {
 type Join[K, L, R, O any] struct {
 	base[K, L, joinRecord[L, R]]
 	closing
-	store            *state.Buffer[joinRecord[L, R]]
+	store            storehooks.JoinStore
 	window           join.Window
 	kind             join.Kind
-	joiner           Joiner[L, R, O]
+	joiner           Joiner[L, R, O] // passes copies to the user's functions
+	ownedPair        func(L, R) O    // the user's Pair; nil if a match may call user functions more than once
+	left             joinValues[L]
+	right            joinValues[R]
+	self             bool // both inputs are one stream, which is buffered on the left side
 	next             flow.Push[K, O]
-	rightOf          func(*joinRecord[L, R]) R // returns a buffered value as the right operand
-	outputLag        int64                     // watermark lag added by the join, in ms
-	step             int64                     // granularity of buffer expiry in ms; 1 expires rows immediately
-	reportedDeadline int64                     // earliest deadline reported to the task
-	record           joinRecord[L, R]          // the current record; a local variable would escape to the heap
+	outputLag        int64 // watermark lag added by the join, in ms
+	step             int64 // granularity of buffer expiry in ms; 1 expires rows immediately
+	reportedDeadline int64 // earliest deadline reported to the task
+
+	record  joinRecord[L, R]            // the current record; a local variable would escape to the heap
+	encoded []byte                      // its encoding
+	matches int                         // number of its matches
+	given   bool                        // a user function has received its value instead of a copy
+	out     state.Row[joinRecord[L, R]] // scratch row for the unmatched record being emitted
 }
 
 // NewJoin creates a task's stream-stream join. Feed it with PushLeft and PushRight.
 func NewJoin[K, L, R, O any](t *flow.Task, s JoinSpec[K, L, R, O]) (*Join[K, L, R, O], error) {
-	reach := [2]int64{s.Window.ReachMs(join.Left), s.Window.ReachMs(join.Right)}
-	return newJoin(t, s, reach, func(w *joinRecord[L, R]) R { return w.right })
+	return newJoin(t, s, [2]int64{s.Window.ReachMs(join.Left), s.Window.ReachMs(join.Right)})
 }
 
 // NewSelfJoin creates a task's inner join of a stream with itself. Each record is buffered once, on the left side.
 func NewSelfJoin[K, V, O any](t *flow.Task, s JoinSpec[K, V, V, O]) (flow.Push[K, V], error) {
 	reach := max(s.Window.ReachMs(join.Left), s.Window.ReachMs(join.Right))
-	op, err := newJoin(t, s, [2]int64{reach, reach}, func(w *joinRecord[V, V]) V { return w.left })
+	op, err := newJoin(t, s, [2]int64{reach, reach})
 	if err != nil {
 		return nil, err
 	}
-	return func(c *flow.Context, k K, v V) { op.pushSelf(c, k, joinRecord[V, V]{left: v}) }, nil
+	op.self, op.right.serde = true, op.left.serde
+	return func(c *flow.Context, k K, v V) { op.pushSelf(c, k, joinRecord[V, V]{left: v, right: v}) }, nil
 }
 
-func newJoin[K, L, R, O any](
-	t *flow.Task, s JoinSpec[K, L, R, O], reach [2]int64, rightOf func(*joinRecord[L, R]) R,
-) (*Join[K, L, R, O], error) {
+func newJoin[K, L, R, O any](t *flow.Task, s JoinSpec[K, L, R, O], reach [2]int64) (*Join[K, L, R, O], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err
 	}
-	value := joinRecordSerde[L, R]{s.Left, s.Right}
 	quiet := [2]bool{!s.Kind.Keeps(join.Left), !s.Kind.Keeps(join.Right)}
-	store, err := state.OpenBuffer(part, log, value, state.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
+	store, err := storehooks.OpenJoin(part, log, state.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
 	if err != nil {
 		return nil, err
 	}
-	s.Joiner = joinerOnCopies(s.Joiner, deepcopy.ForStored[L](s.Left), deepcopy.ForStored[R](s.Right))
 	op := &Join[K, L, R, O]{
 		base: base[K, L, joinRecord[L, R]]{Spec: Spec[K, L, joinRecord[L, R]]{
-			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: value, Hold: s.Hold,
+			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: joinRecordSerde[L, R]{s.Left, s.Right}, Hold: s.Hold,
 		}},
-		closing: closing{store}, store: store, window: s.Window, kind: s.Kind, joiner: s.Joiner, next: s.Next, rightOf: rightOf,
+		closing: closing{store.(closingStore)}, store: store, window: s.Window, kind: s.Kind, next: s.Next,
+		left: newJoinValues(s.Left), right: newJoinValues(s.Right),
 		outputLag: s.Window.HoldMs(s.Kind), step: 1, reportedDeadline: math.MaxInt64,
+	}
+	op.joiner = joinerOnCopies(s.Joiner, op.left.copy, op.right.copy)
+	if s.Joiner.Where == nil && s.Policy != nil && s.Policy.Retry == 0 {
+		op.ownedPair = s.Joiner.Pair
 	}
 	if s.Kind == join.Inner { // expiry can be batched: it emits nothing, and watermarks decide matches
 		op.step = 1 << bits.Len64(uint64(max(reach[0], reach[1])/64))
@@ -109,18 +120,18 @@ func (op *Join[K, L, R, O]) PushRight(c *flow.Context, k K, v R) {
 
 func (op *Join[K, L, R, O]) push(c *flow.Context, k K, w joinRecord[L, R]) {
 	current := join.Row{Side: w.side, Time: c.Time, Carried: c.Carried}
-	buffered, ok := op.admit(c, k, op.window.Late(current) || op.expiredInTask(c, current))
-	if !ok {
+	if !op.admit(c, k, w, op.window.Late(current) || op.expiredInTask(c, current)) {
 		return
 	}
-	op.record = w
 	if c.Replays(op.Spec.Node) {
-		op.replay(c, k, buffered.Rows[current.Side.Other()], current)
+		op.replay(c, k, current)
 		return
 	}
-	w.matched = op.emitMatches(c, k, buffered.Rows[current.Side.Other()], current, &op.record) && op.kind.Keeps(current.Side)
+	if op.emitMatches(c, k, current) && op.kind.Keeps(current.Side) {
+		op.encoded[0] |= isMatched
+	}
 	if c.Err == nil {
-		op.buffer(c, buffered, current, w)
+		op.buffer(c, current)
 	}
 }
 
@@ -130,32 +141,30 @@ func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
 	right := join.Row{Side: join.Right, Time: c.Time, Carried: c.Carried}
 	lateLeft := op.window.Late(left) || op.expiredInTask(c, left)
 	lateRight := op.window.Late(right) || op.expiredInTask(c, right)
-	buffered, ok := op.admit(c, k, lateLeft && lateRight)
-	if !ok {
+	if !op.admit(c, k, w, lateLeft && lateRight) {
 		return
 	}
-	op.record = w
 	if c.Replays(op.Spec.Node) {
-		op.replay(c, k, buffered.Rows[join.Left], left, right)
+		op.replay(c, k, left, right)
 		return
 	}
 	if !lateLeft {
-		op.emitMatches(c, k, buffered.Rows[join.Left], left, &op.record)
+		op.emitMatches(c, k, left)
 	}
 	if c.Err != nil {
 		return
 	}
-	op.buffer(c, buffered, left, w)
-	if !lateRight { // the record may match itself
-		op.emitMatches(c, k, buffered.Rows[join.Left], right, &op.record)
+	op.matches = 1                                      // the value is still needed, so no user function may take it from the buffer
+	if op.buffer(c, left); !lateRight && c.Err == nil { // the record may match itself
+		op.emitMatches(c, k, right)
 	}
 }
 
 // replay emits the one pair that failed for a redriven record, which is already buffered. The record is late if the
 // other record of the pair has expired.
-func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, others []*state.Row[joinRecord[L, R]], sides ...join.Row) {
+func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, sides ...join.Row) {
 	for _, current := range sides {
-		if op.emitMatches(c, k, others, current, &op.record) {
+		if op.emitMatches(c, k, current) || c.Err != nil {
 			return
 		}
 	}
@@ -174,107 +183,160 @@ func (op *Join[K, L, R, O]) expiredInTask(c *flow.Context, current join.Row) boo
 	return op.window.OverAt(current.Side, current.Time) <= op.fired(c) || op.store.ClosedAt(int(current.Side), current.Time)
 }
 
-// admit returns the records buffered under the current key. It drops and counts late records and those with a null key
-// or value.
-func (op *Join[K, L, R, O]) admit(c *flow.Context, k K, late bool) (*state.Buffered[joinRecord[L, R]], bool) {
+// admit makes w the current record. It drops and counts late records and those with a null key or value. The record is
+// encoded now, because a user function may change its value.
+func (op *Join[K, L, R, O]) admit(c *flow.Context, k K, w joinRecord[L, R], late bool) bool {
 	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
-		return nil, false
+		return false
 	}
 	if late {
 		c.Drop(op.Spec.Node, flow.Late)
-		return nil, false
+		return false
 	}
-	buffered, err := op.store.Of(key)
-	if err != nil {
-		c.Fail(err)
-		return nil, false
+	w.lag = c.Time - c.Carried
+	op.record, op.matches, op.given = w, 0, false
+	var err error
+	if op.encoded, err = op.Spec.Value.Append(op.encoded[:0], w); err != nil {
+		c.Fail(op.store.Fail(fmt.Sprintf("encode the value of key %q", key), err))
+		return false
 	}
-	return buffered, true
+	op.store.Select(key)
+	return true
 }
 
-// emitMatches joins the current record with each match in others, in event-time order, and reports whether there was
-// one.
-func (op *Join[K, L, R, O]) emitMatches(
-	c *flow.Context, k K, others []*state.Row[joinRecord[L, R]], current join.Row, w *joinRecord[L, R],
-) (found bool) {
+// emitMatches joins the current record with each buffered match, in event-time order, and reports whether there was one.
+func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current join.Row) (found bool) {
 	lo, hi := op.window.Range(current.Side, current.Time)
-	i := len(others)
-	for i > 0 && others[i-1].Start >= lo { // matches are usually near the end
-		i--
+	side := current.Side.Other()
+	if op.self {
+		side = join.Left
 	}
-	others = others[i:]
-	if len(others) == 0 || others[0].Start > hi {
+	if op.store.Seek(int(side), lo, hi); !op.store.More() {
 		return false
 	}
 	ms, carried, headers, span := c.Time, c.Carried, c.Headers, c.Window
-	outerPair, replays, first := c.Pair, c.Replays(op.Spec.Node), 0
-	for i, r := range others {
-		other := join.Row{Side: current.Side.Other(), Time: r.Start, Carried: r.Start - r.Value.lag}
-		if r.Start > hi || c.Err != nil {
+	outerPair, replays := c.Pair, c.Replays(op.Spec.Node)
+	for previous, nth := int64(0), -1; c.Err == nil; {
+		r, lag, value := op.nextRow(c)
+		if r == nil {
 			break
 		}
-		if r.Start != others[first].Start {
-			first = i
+		if nth++; r.Time != previous {
+			previous, nth = r.Time, 0
 		}
-		if c.Pair = pairID(c, other, i-first); replays && c.Pair != c.Route().Site.Pair {
+		other := join.Row{Side: current.Side.Other(), Time: r.Time, Carried: r.Time - lag}
+		if c.Pair = pairID(c, other, nth); replays && c.Pair != c.Route().Site.Pair {
 			continue
 		}
 		if op.window.Late(other) || !op.window.Meet(current, other) {
 			continue
 		}
-		left, right := w, &r.Value
 		if c.Headers = headers; current.Side == join.Right {
-			left, right, c.Headers = right, left, r.Headers
+			c.Headers = op.store.Headers()
 		}
 		_, c.Carried = join.Pair(current, other, op.outputLag)
 		c.Time, c.Window = op.window.PairTime(current, other), window.Span{}
-		evaluated := true
-		if op.joiner.Where != nil {
-			var matches bool
-			if matches, evaluated = op.where(c, left, right); evaluated && !matches {
-				continue
-			}
-		}
-		found = true
-		if op.kind.Keeps(other.Side) && !r.Value.matched {
-			r.Value.matched = true
-			op.store.Touch(r)
-		}
-		if !evaluated { // the records may match, so neither is reported as unmatched
-			continue
-		}
-		if o, ok := op.pair(c, left, right); ok {
-			op.next(c, k, o)
-		}
+		found = op.emitPair(c, k, current.Side, r, value) || found
 	}
 	c.Time, c.Carried, c.Headers, c.Window, c.Pair = ms, carried, headers, span, outerPair
 	return found
 }
 
+// nextRow returns the next candidate for a match with its lag and encoded value. It returns nil at the end, or after
+// failing the task.
+func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag int64, value []byte) {
+	r, err := op.store.Next()
+	if r != nil {
+		if lag, value, err = splitJoinRecord(r.Value); err != nil {
+			err = op.decodeError(r, err)
+		}
+	}
+	if err != nil {
+		c.Fail(err)
+		return nil, 0, nil
+	}
+	return r, lag, value
+}
+
+func (op *Join[K, L, R, O]) decodeError(r *storehooks.JoinRow, err error) error {
+	return op.store.Fail(fmt.Sprintf("decode the row of key %q", r.Key), err)
+}
+
+// emitPair joins the current record, which is on the given side, with a buffered row. It reports whether they match.
+func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *storehooks.JoinRow, value []byte) bool {
+	left, right, owned := op.record.left, op.record.right, op.ownedPair != nil
+	var err error
+	if side == join.Left {
+		right, err = op.right.read(op.store, r, value, owned)
+	} else {
+		left, err = op.left.read(op.store, r, value, owned)
+	}
+	if err != nil {
+		c.Fail(op.decodeError(r, err))
+		return false
+	}
+	evaluated := true
+	if op.joiner.Where != nil {
+		var matches bool
+		if matches, evaluated = op.where(c, left, right); evaluated && !matches {
+			return false
+		}
+	}
+	if op.matches++; op.kind.Keeps(side.Other()) {
+		op.store.MarkMatched()
+	}
+	if !evaluated { // the records may match, so neither is reported as unmatched
+		return true
+	}
+	pair := op.joiner.Pair
+	if owned {
+		// A record with one match is unlikely to get many more, so its value is not worth a copy.
+		pair, op.given = op.ownedPair, op.matches == 1 && !op.self && !op.store.More()
+		if !op.given && side == join.Left {
+			left = op.left.copy.Of(left)
+		} else if !op.given {
+			right = op.right.copy.Of(right)
+		}
+	}
+	if o, ok := op.pair(c, pair, left, right); ok {
+		op.next(c, k, o)
+	}
+	return true
+}
+
 // where evaluates the predicate under the error policy.
-func (op *Join[K, L, R, O]) where(c *flow.Context, left, right *joinRecord[L, R]) (matches, ok bool) {
-	return call(c, op.Policy, op.Spec.Node, func(l L) bool { return op.joiner.Where(l, op.rightOf(right)) }, left.left)
+func (op *Join[K, L, R, O]) where(c *flow.Context, left L, right R) (matches, ok bool) {
+	return call(c, op.Policy, op.Spec.Node, func(l L) bool { return op.joiner.Where(l, right) }, left)
 }
 
 // pair calls the joiner under the error policy. The fast path avoids a closure.
-func (op *Join[K, L, R, O]) pair(c *flow.Context, left, right *joinRecord[L, R]) (o O, ok bool) {
+func (op *Join[K, L, R, O]) pair(c *flow.Context, f func(L, R) O, left L, right R) (o O, ok bool) {
 	c.Operator = op.Spec.Node
 	if op.Policy.Action == flow.Stop && op.Policy.Retry == 0 && c.Task.Watch == nil {
-		return op.joiner.Pair(left.left, op.rightOf(right)), true
+		return f(left, right), true
 	}
-	return call(c, op.Policy, op.Spec.Node, func(l L) O { return op.joiner.Pair(l, op.rightOf(right)) }, left.left)
+	return call(c, op.Policy, op.Spec.Node, func(l L) O { return f(l, right) }, left)
 }
 
-// buffer stores a record until its join window closes.
-func (op *Join[K, L, R, O]) buffer(c *flow.Context, buffered *state.Buffered[joinRecord[L, R]], current join.Row, w joinRecord[L, R]) {
-	w.lag = current.Time - current.Carried
-	r := op.store.Insert(buffered, int(current.Side), current.Time)
-	r.Value = w
-	if current.Side == join.Left || op.kind.Keeps(join.Right) { // a pair has the headers of the left record
-		r.Headers = c.Headers
+// buffer stores the current record until its join window closes.
+func (op *Join[K, L, R, O]) buffer(c *flow.Context, current join.Row) {
+	headers, used := c.Headers, op.matches > 0 && !op.given
+	if current.Side == join.Right && !op.kind.Keeps(join.Right) { // a pair has the headers of the left record
+		headers = nil
 	}
-	op.store.Touch(r)
+	var decoded any
+	switch {
+	case op.given:
+	case current.Side == join.Left:
+		decoded = op.left.toKeep(op.record.left)
+	default:
+		decoded = op.right.toKeep(op.record.right)
+	}
+	if err := op.store.Add(int(current.Side), current.Time, headers, op.encoded, decoded, used); err != nil {
+		c.Fail(err)
+		return
+	}
 	if d := op.roundUpToStep(op.window.OverAt(current.Side, current.Time)); d < op.reportedDeadline {
 		op.reportedDeadline = d
 		c.Task.LowerDeadline(int(op.Spec.Node), d)
@@ -292,7 +354,7 @@ func (op *Join[K, L, R, O]) roundUpToStep(w int64) int64 {
 // Deadline implements flow.Stateful. It updates op.reportedDeadline, because the store can discard rows that emit
 // nothing, and so raise the deadline, without a call to Fire.
 func (op *Join[K, L, R, O]) Deadline() int64 {
-	op.reportedDeadline = op.roundUpToStep(op.store.Deadline())
+	op.reportedDeadline = op.roundUpToStep(op.closing.Deadline())
 	return op.reportedDeadline
 }
 
@@ -301,17 +363,25 @@ func (op *Join[K, L, R, O]) Fire(c *flow.Context, watermark int64, limit int) (b
 	if watermark != math.MaxInt64 {
 		watermark &^= op.step - 1
 	}
-	more, err := op.store.Close(watermark, limit, func(r *state.Row[joinRecord[L, R]]) (bool, error) {
-		if r.Value.matched || !op.kind.Keeps(r.Value.side) {
-			return false, nil
-		}
-		return true, op.emitUnmatched(c, r)
-	})
-	return more, err
+	return op.store.Close(watermark, limit, func(r *storehooks.JoinRow) error { return op.emitUnmatched(c, r) })
+}
+
+// decodeRow returns a buffered record in op.out.
+func (op *Join[K, L, R, O]) decodeRow(r *storehooks.JoinRow) (*state.Row[joinRecord[L, R]], error) {
+	w, err := op.Spec.Value.Decode(r.Value)
+	if err != nil {
+		return nil, op.decodeError(r, err)
+	}
+	op.out.Value, op.out.Start, op.out.Headers = w, r.Time, op.store.Headers()
+	return &op.out, nil
 }
 
 // emitUnmatched emits the outer join result for a record that had no match.
-func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, r *state.Row[joinRecord[L, R]]) error {
+func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *storehooks.JoinRow) error {
+	r, err := op.decodeRow(row)
+	if err != nil {
+		return err
+	}
 	carried := op.window.Alone(r.Value.side, r.Start, op.outputLag)
 	unmatched := func(c *flow.Context, k K, w joinRecord[L, R]) {
 		o, ok := call(c, op.Policy, op.Spec.Node, func(w *joinRecord[L, R]) O {
@@ -324,15 +394,12 @@ func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, r *state.Row[joinReco
 			op.next(c, k, o)
 		}
 	}
-	return op.emit(c, unmatched, op.store.Key(r), r, r.Start, carried, window.Span{}, false)
+	return op.emit(c, unmatched, row.Key, r, r.Start, carried, window.Span{}, false)
 }
 
 // Flush implements flow.Stateful.
 func (op *Join[K, L, R, O]) Flush(_ *flow.Context, commit, _ int64) error {
-	return op.store.Flush(commit, func(r *state.Row[joinRecord[L, R]]) error {
-		r.Headers = op.intern(r.Headers)
-		return nil
-	})
+	return op.store.Flush(commit)
 }
 
 // Resume implements flow.Stateful.
@@ -341,7 +408,16 @@ func (op *Join[K, L, R, O]) Resume() int64 { return op.store.Resume() }
 // Each implements flow.Stateful. It yields the buffered values, with each event time as a 1 ms window.
 func (op *Join[K, L, R, O]) Each(f func(key any, w window.Span, value any) bool) error {
 	span := func(r *state.Row[joinRecord[L, R]]) window.Span { return window.Millis(r.Start, r.Start+1) }
-	return op.each(op.store.All, func(key any, w window.Span, value any) bool {
+	all := func(f func(key string, r *state.Row[joinRecord[L, R]]) bool) error {
+		var failed error
+		err := op.store.All(func(row *storehooks.JoinRow) bool {
+			var r *state.Row[joinRecord[L, R]]
+			r, failed = op.decodeRow(row)
+			return failed == nil && f(row.Key, r)
+		})
+		return errors.Join(err, failed)
+	}
+	return op.each(all, func(key any, w window.Span, value any) bool {
 		if buffered := value.(joinRecord[L, R]); buffered.side == join.Right {
 			return f(key, w, buffered.right)
 		} else {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 )
@@ -28,8 +29,8 @@ type joinRecordSerde[L, R any] struct {
 
 // Flags of an encoded joinRecord.
 const (
-	isRight = 1 << iota
-	isMatched
+	isRight        = 1
+	isMatched      = storehooks.Matched
 	knownJoinFlags = isRight | isMatched
 )
 
@@ -57,24 +58,33 @@ func (s joinRecordSerde[L, R]) Append(dst []byte, w joinRecord[L, R]) ([]byte, e
 
 // Decode implements serde.Serde.
 func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error) {
-	if len(src) == 0 {
-		return w, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty")
-	}
-	if src[0]&^knownJoinFlags != 0 {
-		return w, fmt.Errorf("join buffer record has unknown flags %#x: written by a newer version of Weir", src[0])
-	}
-	lag, n := binary.Varint(src[1:])
-	if n <= 0 {
-		return w, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated")
+	lag, value, err := splitJoinRecord(src)
+	if err != nil {
+		return w, err
 	}
 	w.lag, w.matched = lag, src[0]&isMatched != 0
-	if value := src[1+n:]; src[0]&isRight != 0 {
+	if src[0]&isRight != 0 {
 		w.side = join.Right
 		w.right, err = s.right.Decode(value)
 	} else {
 		w.left, err = s.left.Decode(value)
 	}
 	return w, err
+}
+
+// splitJoinRecord checks the flags of an encoded joinRecord, and returns its lag and its encoded value.
+func splitJoinRecord(src []byte) (lag int64, value []byte, err error) {
+	if len(src) == 0 {
+		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty")
+	}
+	if src[0]&^knownJoinFlags != 0 {
+		return 0, nil, fmt.Errorf("join buffer record has unknown flags %#x: written by a newer version of Weir", src[0])
+	}
+	lag, n := binary.Varint(src[1:])
+	if n <= 0 {
+		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated")
+	}
+	return lag, src[1+n:], nil
 }
 
 // Describe names the encodings of both sides.

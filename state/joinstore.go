@@ -1,0 +1,291 @@
+package state
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"math"
+	"unsafe"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/state/internal/joinlog"
+	"github.com/weirstream/weir/state/internal/keys"
+	"github.com/weirstream/weir/state/internal/rowcodec"
+)
+
+func init() {
+	storehooks.OpenJoin = func(partition, changelog, wait, progress any) (storehooks.JoinStore, error) {
+		return openJoinStore(partition.(*Partition), changelog.(Changelog), wait.(Wait), progress.(Progress))
+	}
+}
+
+// A joinStore is the state store of a stream-stream join. It implements storehooks.JoinStore, and its stored format is
+// that of a Buffer.
+//
+// The newest rows of each side are in memory, in encoded form, and the others only in Pebble. Rows are never loaded back:
+// a lookup merges both and reads only its own time range, so its cost does not depend on how many rows the key has. A
+// changed row is appended again, and shadows its version in Pebble.
+type joinStore struct {
+	part  *Partition
+	log   Changelog
+	waits Wait
+	sides [2]joinSide
+	seed  maphash.Seed
+
+	closed    Progress
+	closing   bool         // rows were closed since the last Flush
+	flushed   int64        // commit number of the last Flush
+	commits   []joinCommit // oldest first; never empty; the first has the current position
+	segments  segments
+	trimAfter int // number of deleted rows after which their index entries are deleted
+
+	key     []byte // uvarint(len) ‖ key, set by Select
+	hash    uint64 // of key
+	cursor  joinCursor
+	current joinRow
+	headers rowcodec.HeaderCache
+
+	rowKey, value []byte                   // scratch
+	writeBuf      []keys.Item[joinlog.Row] // scratch
+}
+
+// A joinSide holds the rows of one join input. Times are record timestamps.
+type joinSide struct {
+	rows joinlog.Log
+	// Rows with lower IDs are in the changelog, and in Pebble, unless they had closed by then.
+	flushed, written joinlog.ID
+
+	open    timeRange   // covers the open rows
+	evicted timeRange   // covers the open rows that are only in Pebble
+	filter  keys.Filter // keys of those rows
+	lookups *joinLookups
+
+	stored    timeRange // covers the rows in Pebble
+	deleted   int       // number of deleted rows that still have index entries
+	indexFrom int64     // lower bound of those entries
+
+	// Only for a side that is not quiet: the evicted rows that Close has yet to visit.
+	due     []string // index entries that were read ahead
+	dueFrom string   // lower bound of the other index entries; empty if there are none
+}
+
+// A timeRange is a closed interval of timestamps. The zero value is empty.
+type timeRange struct {
+	lo, hi   int64
+	nonEmpty bool
+}
+
+func (r *timeRange) add(ms int64) {
+	if !r.nonEmpty {
+		*r = timeRange{ms, ms, true}
+	}
+	r.lo, r.hi = min(r.lo, ms), max(r.hi, ms)
+}
+
+func (r *timeRange) overlaps(lo, hi int64) bool { return r.nonEmpty && r.lo <= hi && lo <= r.hi }
+
+// dropBefore removes the timestamps below ms.
+func (r *timeRange) dropBefore(ms int64) { r.lo, r.nonEmpty = max(r.lo, ms), r.nonEmpty && r.hi >= ms }
+
+// A joinRow is the row that the store yielded last.
+type joinRow struct {
+	storehooks.JoinRow
+	rowKey   string
+	encoded  []byte
+	headers  []byte // encoded headers and value, or nil if the row has no headers
+	cached   joinlog.Row
+	isCached bool
+}
+
+func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore, error) {
+	pos, _, err := p.Position()
+	if err != nil {
+		return nil, err
+	}
+	s := &joinStore{
+		part: p, log: log, waits: w, seed: maphash.MakeSeed(), closed: at, commits: []joinCommit{{at: pos}},
+		trimAfter: defaultTrimThreshold,
+	}
+	s.segments.from = pos.Offset
+	for side := range s.sides {
+		s.sides[side].rows = joinlog.Log{HashOf: s.hashOf, Ordered: !w.Quiet[side]}
+	}
+	return s, s.dropClosed()
+}
+
+// joinPrefix returns uvarint(len) ‖ key of a row key.
+func joinPrefix(rowKey string) string { return rowKey[:len(rowKey)-joinKeySuffixLen] }
+
+func joinTime(rowKey string) int64 { return keys.DecodeTime(rowKey[len(rowKey)-12:]) }
+
+func joinSequence(rowKey string) uint32 {
+	return binary.BigEndian.Uint32([]byte(rowKey[len(rowKey)-4:]))
+}
+
+func (s *joinStore) hashOf(rowKey string) uint64 { return maphash.String(s.seed, joinPrefix(rowKey)) }
+
+// Select implements storehooks.JoinStore.
+func (s *joinStore) Select(key []byte) {
+	s.key = append(binary.AppendUvarint(s.key[:0], uint64(len(key))), key...)
+	s.hash = maphash.Bytes(s.seed, s.key)
+}
+
+// prefix returns s.key as a string that is valid until the next Select.
+func (s *joinStore) prefix() string { return unsafe.String(&s.key[0], len(s.key)) }
+
+// keyAt returns a row key for the selected key. The result is valid until the next call.
+func (s *joinStore) keyAt(side int, ms int64, sequence uint32) []byte {
+	s.rowKey = append(append(s.rowKey[:0], s.key...), byte(side))
+	s.rowKey = binary.BigEndian.AppendUint32(keys.AppendTime(s.rowKey, ms), sequence)
+	return s.rowKey
+}
+
+// keyRange returns the row keys [from, to) of the selected key's rows with timestamps in [lo, hi].
+func (s *joinStore) keyRange(side int, lo, hi int64) (from, to string) {
+	from = string(s.keyAt(side, lo, 0))
+	return from, string(s.keyAt(side, hi, math.MaxUint32)) + "\x00"
+}
+
+// Add implements storehooks.JoinStore.
+func (s *joinStore) Add(side int, ms int64, headers []kgo.RecordHeader, value []byte, decoded any, used bool) error {
+	sequence, err := s.nextSequence(side, ms)
+	if err != nil {
+		return err
+	}
+	s.value = binary.AppendVarint(append(s.value[:0], rowcodec.Version, 0), ms)
+	if len(headers) > 0 {
+		s.value[1] = rowcodec.HasHeaders
+		s.value = rowcodec.AppendHeaders(s.value, headers)
+	}
+	s.value = append(s.value, value...)
+	var flags joinlog.Flags
+	if value[0]&storehooks.Matched != 0 {
+		flags |= joinlog.Matched
+	}
+	if used {
+		flags |= joinlog.Used
+	}
+	d := &s.sides[side]
+	r := d.rows.Append(s.hash, s.keyAt(side, ms, sequence), s.value, ms, sequence, flags)
+	if decoded != nil && d.mayKeepDecoded() {
+		d.rows.SetDecoded(r, decoded)
+	}
+	d.open.add(ms)
+	return nil
+}
+
+// nextSequence returns the sequence number for a new row of the selected key.
+func (s *joinStore) nextSequence(side int, ms int64) (next uint32, err error) {
+	if r, ok := s.sides[side].rows.Last(s.hash, s.prefix(), ms, math.MaxUint32); ok {
+		if next = r.Sequence() + 1; !r.Has(joinlog.Copy) { // rows are evicted in arrival order, so Pebble has no later one
+			return next, nil
+		}
+	}
+	if !s.mayHaveEvicted(side, ms, ms) {
+		return next, nil
+	}
+	lo, hi := s.keyRange(side, ms, ms)
+	err = s.part.walk(rowKind, lo, hi, true, func(k, _ []byte) (bool, error) {
+		next = max(next, joinSequence(string(k))+1)
+		return false, nil
+	})
+	return next, err
+}
+
+// mayHaveEvicted reports whether the selected key may have rows in [lo, hi] that are only in Pebble.
+func (s *joinStore) mayHaveEvicted(side int, lo, hi int64) bool {
+	d := &s.sides[side]
+	return d.evicted.overlaps(lo, hi) && d.filter.MayContain(s.key, s.closed.Closed)
+}
+
+// minDecodedBytes is the memory that a side may always use for decoded values until the next eviction.
+const minDecodedBytes = 1 << 20
+
+// mayKeepDecoded limits decoded values in proportion to the encoded rows, because eviction happens only after commits.
+// The limit is lower when memory is short.
+func (d *joinSide) mayKeepDecoded() bool {
+	decoded := d.rows.DecodedBytes()
+	encoded := d.rows.Bytes() - decoded
+	if d.evicted.nonEmpty {
+		return decoded < minDecodedBytes+encoded/8
+	}
+	return decoded < minDecodedBytes+2*encoded
+}
+
+// yield makes an encoded row the current one.
+func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
+	r := &s.current
+	*r = joinRow{rowKey: rowKey, encoded: encoded}
+	d := rowcodec.Decoder{Rest: encoded}
+	flags := d.Begin()
+	d.Varint()
+	if flags&rowcodec.HasHeaders != 0 {
+		r.headers = d.Rest
+		d.SkipHeaders()
+	}
+	if d.Err == nil && (flags&^rowcodec.HasHeaders != 0 || len(d.Rest) == 0) {
+		d.Err = errors.New("the row is not a buffered record of a stream-stream join")
+	}
+	if d.Err != nil {
+		return nil, s.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), d.Err)
+	}
+	r.Key, r.Side, r.Time, r.Value = bufferedKey(rowKey), sideOf(rowKey), joinTime(rowKey), d.Rest
+	return &r.JoinRow, nil
+}
+
+// yieldCached is yield for a row in memory.
+func (s *joinStore) yieldCached(cached joinlog.Row) (*storehooks.JoinRow, error) {
+	r, err := s.yield(cached.Key(), cached.Value())
+	if err == nil {
+		r.Decoded, r.Used = cached.Decoded(), cached.Has(joinlog.Used)
+		s.current.cached, s.current.isCached = cached, true
+	}
+	return r, err
+}
+
+// Headers implements storehooks.JoinStore.
+func (s *joinStore) Headers() []kgo.RecordHeader {
+	if s.current.headers == nil {
+		return nil
+	}
+	return s.headers.Decode(&rowcodec.Decoder{Rest: s.current.headers})
+}
+
+// Keep implements storehooks.JoinStore.
+func (s *joinStore) Keep(decoded any) bool {
+	r := &s.current
+	d := &s.sides[r.Side]
+	if !r.isCached || decoded != nil && !d.mayKeepDecoded() {
+		return false
+	}
+	r.cached.Set(joinlog.Used)
+	d.rows.SetDecoded(r.cached, decoded)
+	return true
+}
+
+// MarkMatched implements storehooks.JoinStore.
+func (s *joinStore) MarkMatched() {
+	r := &s.current
+	d := &s.sides[r.Side]
+	if r.Value[0]&storehooks.Matched != 0 {
+		return
+	}
+	if !r.isCached || r.cached.ID() < d.flushed { // the flushed version must stay as it is until it is written
+		s.rowKey = append(s.rowKey[:0], r.rowKey...)
+		changed := d.rows.Append(s.hash, s.rowKey, r.encoded, r.Time, joinSequence(r.rowKey), joinlog.Copy|joinlog.Matched)
+		if r.isCached {
+			r.cached.Set(joinlog.Superseded | joinlog.Matched)
+			d.rows.SetDecoded(changed, r.cached.Decoded())
+			d.rows.SetDecoded(r.cached, nil)
+		}
+		r.cached, r.isCached = changed, true
+	}
+	r.cached.Set(joinlog.Matched)
+	r.cached.Value()[len(r.encoded)-len(r.Value)] |= storehooks.Matched
+}
+
+// Fail implements storehooks.JoinStore.
+func (s *joinStore) Fail(doing string, err error) error { return s.part.fail(doing, err) }
