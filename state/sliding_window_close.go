@@ -157,6 +157,7 @@ func (s *Sliding[V]) closeAt(last int64, limit int, ending bool, visit func(*Tim
 		if g == nil {
 			break
 		}
+		s.use(g)
 		old, nonEmpty := s.advanceKey(g, last), false
 		if s.closing = true; g.past > 0 {
 			if nonEmpty, err = visit(g, last); err != nil {
@@ -183,6 +184,10 @@ func (s *Sliding[V]) closeAt(last int64, limit int, ending bool, visit func(*Tim
 func (s *Sliding[V]) removeExpired() {
 	for _, p := range s.expired {
 		s.forget(p.row)
+		if p.g.partial { // withValue may refer to the row for a long time
+			var none V
+			p.row.Value = none
+		}
 		if p.row.status.has(written) {
 			s.closedKeys = append(s.closedKeys, p.row.key)
 		}

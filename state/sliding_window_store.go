@@ -34,6 +34,7 @@ type Sliding[V any] struct {
 	last     int64  // end of the last window closed by an unfinished Close pass
 	lastKey  string // length-prefixed key of that window; empty if no pass is unfinished
 	expired  []expiredRow[V]
+	values   valueEviction
 
 	indexWrites   int   // index entries written since the last trim
 	trimThreshold int   // value of indexWrites that triggers a trim
@@ -65,6 +66,11 @@ type Times[V any] struct {
 	memoBytes int64 // estimated size of Memo
 	cached    bool
 	recent    bool // accessed since the last eviction sweep
+
+	partial   bool      // some values may be evicted
+	rowSize   int32     // if partial: the size of a row with its value
+	withValue []*Row[V] // if partial: the rows whose values are in memory, and some dead ones
+	usedAt    int64     // valueEviction.uses at the last record or window
 }
 
 // never is the window end that means "no window".
@@ -120,6 +126,7 @@ func (s *Sliding[V]) Of(key []byte) (*Times[V], error) {
 	s.scratch = append(binary.AppendUvarint(s.scratch[:0], uint64(len(key))), key...)
 	if g, ok := s.keys[string(s.scratch)]; ok {
 		g.recent = true
+		s.use(g)
 		return g, nil
 	}
 	if !s.evicted.MayContain(s.scratch, s.closedTo) {
@@ -130,7 +137,9 @@ func (s *Sliding[V]) Of(key []byte) (*Times[V], error) {
 
 // newGroup returns an empty, uncached Times.
 func (s *Sliding[V]) newGroup(key string) *Times[V] {
-	return &Times[V]{key: key, done: s.lastClosedEnd(key), next: never, following: never, latest: math.MinInt64, Lack: math.MinInt64}
+	g := &Times[V]{key: key, done: s.lastClosedEnd(key), next: never, following: never, latest: math.MinInt64, Lack: math.MinInt64}
+	s.use(g)
+	return g
 }
 
 // read loads the rows of an uncached key from Pebble.
@@ -138,7 +147,7 @@ func (s *Sliding[V]) read(key string) (*Times[V], error) {
 	g := s.newGroup(key)
 	// Keys are length-prefixed, so this prefix cannot match the rows of another key.
 	err := s.part.scan(rowKind, key, key+"\xff\xff\xff\xff\xff\xff\xff\xff\xff", func(k, v []byte) (bool, error) {
-		r, err := s.load(string(k), v)
+		r, err := s.loadRow(g, string(k), v)
 		if err != nil {
 			return false, err
 		}
@@ -174,6 +183,9 @@ func (s *Sliding[V]) add(g *Times[V], i int, r *Row[V]) {
 		g.Rows = g.inline[:0]
 	}
 	g.Rows = slices.Insert(g.Rows, i, r)
+	if !r.status.has(valueEvicted) {
+		g.noteValue(r)
+	}
 	g.latest = max(g.latest, r.Start)
 	s.bytes += int64(r.size)
 	if r.Start <= g.done {
@@ -188,7 +200,7 @@ func (s *Sliding[V]) add(g *Times[V], i int, r *Row[V]) {
 func (s *Sliding[V]) uncacheIfEmpty(g *Times[V]) {
 	if g.cached && len(g.Rows) == 0 {
 		s.Weigh(g, 0)
-		g.cached, g.Memo = false, nil
+		g.cached, g.Memo, g.partial, g.withValue = false, nil, false, nil
 		delete(s.keys, g.key)
 		s.bytes -= groupSize(g.key)
 	}
@@ -202,7 +214,7 @@ func (s *Sliding[V]) Weigh(g *Times[V], rows int) {
 	}
 	weight := int64(0)
 	if rows > 0 {
-		weight = int64(rows) * int64(g.Rows[0].size)
+		weight = int64(rows) * int64(max(g.Rows[0].size, g.rowSize))
 	}
 	s.bytes += weight - g.memoBytes
 	g.memoBytes = weight
@@ -268,6 +280,7 @@ func (s *Sliding[V]) Key(g *Times[V]) string {
 // Rows with uncommitted changes are never evicted.
 func (s *Sliding[V]) Evict(n int64) (int64, error) {
 	e, before := s.newEviction(), s.bytes
+	defer func() { s.values.evictAt = s.values.uses }()
 	for range 2 {
 		for _, g := range s.keys {
 			if before-s.bytes >= n {
@@ -275,6 +288,8 @@ func (s *Sliding[V]) Evict(n int64) (int64, error) {
 			}
 			if g.recent {
 				g.recent = false
+			} else if s.staysCached(g) {
+				s.dropValues(&e, g, before-n)
 			} else if e.prepareAll(g.Rows) {
 				s.drop(g)
 			}

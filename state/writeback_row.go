@@ -41,12 +41,13 @@ const Unshown = math.MinInt64
 type rowStatus uint8
 
 const (
-	dirty       rowStatus = 1 << iota // changed since the last flush
-	dead                              // closed, evicted or undone: no longer part of the cache
-	written                           // Pebble may hold a version of the row
-	recent                            // accessed since the CLOCK hand last passed
-	cacheHit                          // found in the cache since the last flush
-	matchesSlot                       // unchanged since it was decoded from its packed slot
+	dirty        rowStatus = 1 << iota // changed since the last flush
+	dead                               // closed, evicted or undone: no longer part of the cache
+	written                            // Pebble may hold a version of the row
+	recent                             // accessed since the CLOCK hand last passed
+	cacheHit                           // found in the cache since the last flush
+	matchesSlot                        // unchanged since it was decoded from its packed slot
+	valueEvicted                       // sliding stores: the value is only in Pebble
 )
 
 func (s rowStatus) has(f rowStatus) bool { return s&f != 0 }

@@ -1,7 +1,13 @@
 package operator
 
 import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -14,14 +20,16 @@ type sliding[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *state.Sliding[P]
+	values storehooks.SlidingValues[*state.Row[P], P]
 	window window.Slide
 	funcs  partialFuncs[V, P, A]
 	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
 
-	changed          []*state.Times[P] // keys with pending updates, if updates are consumed
-	dirty            []int64           // scratch: times of rows
-	out              state.Row[A]      // scratch row for the result being emitted
-	reportedDeadline int64             // earliest deadline reported to the task
+	changed          []*state.Times[P]         // keys with pending updates, if updates are consumed
+	firstChanged     map[*state.Times[P]]int64 // for those with many rows: the timestamp of the first changed row
+	dirty            []int64                   // scratch: times of rows
+	out              state.Row[A]              // scratch row for the result being emitted
+	reportedDeadline int64                     // earliest deadline reported to the task
 }
 
 // partialFuncs defines the state P stored per timestamp and how window results are computed from it.
@@ -30,7 +38,9 @@ type partialFuncs[V, P, A any] struct {
 	add   func(p P, v V, ms int64, existed bool) P
 	// sum aggregates rows in order. If g is not nil, rows is the complete contents of g's current window, and g.Memo
 	// may be used.
-	sum func(g *state.Times[P], rows []*state.Row[P]) A
+	sum func(g *state.Times[P], rows []*state.Row[P]) (A, error)
+	// invalidate updates g.Memo after a late record has changed the rows from index i on. It is nil if sum uses no Memo.
+	invalidate func(g *state.Times[P], i int)
 }
 
 // Sliding creates a task's sliding window operator for a mergeable aggregate.
@@ -41,7 +51,8 @@ func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.P
 		op.guard = NewGuard[V](s.Policy, s.Value, false)
 	}
 	sums.weigh = func(g *state.Times[A], n int) { op.store.Weigh(g, n) }
-	return op.open(t, s, w, partialFuncs[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.sum})
+	sums.read = func(r *state.Row[A]) (A, error) { return op.values.Read(r) }
+	return op.open(t, s, w, partialFuncs[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.sum, invalidate: sums.invalidate})
 }
 
 // SlidingValues is like Sliding for a non-mergeable aggregate. It stores the raw values and folds them again for each
@@ -49,23 +60,28 @@ func Sliding[K, V, A any](t *flow.Task, s Spec[K, V, A], w window.Slide) (flow.P
 func SlidingValues[K, V, A any](t *flow.Task, s Spec[K, V, A], value serde.Serde[V], w window.Slide) (flow.Push[K, V], error) {
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
-	sum := func(_ *state.Times[[]V], rows []*state.Row[[]V]) A {
+	op := &sliding[K, V, []V, A]{}
+	sum := func(_ *state.Times[[]V], rows []*state.Row[[]V]) (A, error) {
 		if t.Watch != nil {
 			defer t.Watch.Time(s.Node)()
 		}
 		a, existed := none, false
 		for _, r := range rows {
-			for _, v := range r.Value {
+			values, err := op.values.Read(r)
+			if err != nil {
+				return a, err
+			}
+			for _, v := range values {
 				a, existed = s.Fold.Add(a, v, r.Start, existed), true
 			}
 		}
-		return a
+		return a, nil
 	}
 	add := func(p []V, v V, ms int64, _ bool) []V {
 		s.Fold.Add(none, v, ms, false) // trial call, so that a failure is attributed to this record
 		return append(p, v)
 	}
-	return new(sliding[K, V, []V, A]).open(t, s, w, partialFuncs[V, []V, A]{value: List(value), add: add, sum: sum})
+	return op.open(t, s, w, partialFuncs[V, []V, A]{value: List(value), add: add, sum: sum})
 }
 
 func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slide, p partialFuncs[V, P, A]) (flow.Push[K, V], error) {
@@ -78,7 +94,8 @@ func (op *sliding[K, V, P, A]) open(t *flow.Task, s Spec[K, V, A], w window.Slid
 		return nil, err
 	}
 	op.base, op.closing, op.store, op.window, op.funcs = base[K, V, A]{Spec: s}, closing{store}, store, w, p
-	op.reportedDeadline = store.Deadline()
+	op.values = storehooks.EvictSlidingValues(store).(storehooks.SlidingValues[*state.Row[P], P])
+	op.reportedDeadline, op.firstChanged = store.Deadline(), map[*state.Times[P]]int64{}
 	t.Register(op)
 	return op.push, nil
 }
@@ -105,7 +122,14 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 		c.Fail(err)
 		return
 	}
-	op.fold(c, g, op.store.Find(g, c.Time, from, op.window.FirstOpen(fired)), from, v)
+	r := op.store.Find(g, c.Time, from, op.window.FirstOpen(fired))
+	if r != nil {
+		if err := op.values.Load(r); err != nil {
+			c.Fail(err)
+			return
+		}
+	}
+	op.fold(c, g, r, from, v)
 }
 
 // fold adds a value to r, the row for its timestamp, creating the row if r is nil. It changes nothing if a user
@@ -125,18 +149,51 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 		r.Headers = op.linked(r.Headers, c.Headers, existed)
 	}
 	op.store.Touch(r)
-	if from > c.Time { // a late row invalidates the cached partial aggregates
-		op.store.Weigh(g, 0)
-		g.Memo = nil
+	if from > c.Time && g.Memo != nil {
+		op.funcs.invalidate(g, firstRowAt(g.Rows, c.Time))
 	}
-	if op.Updates != nil && !g.Changed {
-		g.Changed = true
-		op.changed = append(op.changed, g)
+	if op.Updates != nil {
+		op.noteChange(g, c.Time)
 	}
 	if d := op.store.Deadline(); d < op.reportedDeadline {
 		op.reportedDeadline = d
 		c.Task.LowerDeadline(int(op.Spec.Node), d)
 	}
+}
+
+// maxScannedRows is the number of rows up to which the changed rows of a key are found by scanning all of them.
+const maxScannedRows = 64
+
+// noteChange records that a key's row at ms has changed.
+func (op *sliding[K, V, P, A]) noteChange(g *state.Times[P], ms int64) {
+	if !g.Changed {
+		g.Changed = true
+		op.changed = append(op.changed, g)
+		if len(g.Rows) > maxScannedRows {
+			op.firstChanged[g] = ms
+		}
+	} else if ms < op.changedFrom(g) {
+		op.firstChanged[g] = ms
+	}
+}
+
+// changedFrom returns a lower bound for the timestamps of a key's changed rows.
+func (op *sliding[K, V, P, A]) changedFrom(g *state.Times[P]) int64 {
+	if first, ok := op.firstChanged[g]; ok {
+		return first
+	}
+	return math.MinInt64
+}
+
+// maybeChanged returns the suffix of rows, which belong to g, that contains all changed ones.
+func (op *sliding[K, V, P, A]) maybeChanged(g *state.Times[P], rows []*state.Row[P]) []*state.Row[P] {
+	return rows[firstRowAt(rows, op.changedFrom(g)):]
+}
+
+// firstRowAt returns the index of the first row whose timestamp is at least ms.
+func firstRowAt[P any](rows []*state.Row[P], ms int64) int {
+	i, _ := slices.BinarySearchFunc(rows, ms, func(r *state.Row[P], ms int64) int { return cmp.Compare(r.Start, ms) })
+	return i
 }
 
 // added returns the row's partial aggregate with v added. The fast path avoids a closure.
@@ -172,14 +229,15 @@ func (op *sliding[K, V, P, A]) rowsIn(g *state.Times[P], last int64) (rows []*st
 }
 
 // total computes a window's result in op.out.
-func (op *sliding[K, V, P, A]) total(c *flow.Context, g *state.Times[P], rows []*state.Row[P], complete bool) *state.Row[A] {
+func (op *sliding[K, V, P, A]) total(c *flow.Context, g *state.Times[P], rows []*state.Row[P], complete bool) (_ *state.Row[A], err error) {
 	c.Operator = op.Spec.Node
 	if !complete {
 		g = nil
 	}
 	latest := rows[len(rows)-1]
-	op.out.Value, op.out.Time, op.out.Headers = op.funcs.sum(g, rows), latest.Start, latest.Headers
-	return &op.out
+	op.out.Time, op.out.Headers = latest.Start, latest.Headers
+	op.out.Value, err = op.funcs.sum(g, rows)
+	return &op.out, err
 }
 
 // Fire implements flow.Stateful: it closes windows.
@@ -189,11 +247,14 @@ func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 		if len(rows) == 0 {
 			return false, nil
 		}
-		upToDate := !g.Changed || !g.New && !op.isDirty(rows)
+		upToDate := !g.Changed || !g.New && !op.isDirty(op.maybeChanged(g, rows))
 		if upToDate && op.Final == nil {
 			return true, nil
 		}
-		r := op.total(c, g, rows, complete)
+		r, err := op.total(c, g, rows, complete)
+		if err != nil {
+			return true, err
+		}
 		if !upToDate {
 			if err := op.update(c, g, r, last, watermark); err != nil {
 				return true, err
@@ -232,6 +293,7 @@ func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) e
 		g.Changed = false
 	}
 	clear(op.changed)
+	clear(op.firstChanged)
 	op.changed = op.changed[:0]
 	return op.store.Flush(commit, func(r *state.Row[P]) error {
 		r.Headers = op.intern(r.Headers)
@@ -242,7 +304,7 @@ func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) e
 // emitUpdates emits each window of a key that contains a changed row or was created by a new one.
 func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], watermark int64) (err error) {
 	op.dirty = op.dirty[:0]
-	for _, r := range of.Rows {
+	for _, r := range op.maybeChanged(of, of.Rows) {
 		if op.store.IsDirty(r) {
 			op.dirty = append(op.dirty, r.Start)
 		}
@@ -263,7 +325,10 @@ func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], 
 			return false
 		}
 		if g.New || op.dirty[next] <= last && (complete || op.isDirty(rows)) {
-			err = op.update(c, g, op.total(c, g, rows, complete), last, watermark)
+			var r *state.Row[A]
+			if r, err = op.total(c, g, rows, complete); err == nil {
+				err = op.update(c, g, r, last, watermark)
+			}
 		}
 		return err == nil
 	})
@@ -276,19 +341,23 @@ func (op *sliding[K, V, P, A]) Resume() int64 { return op.resumeAt(op.window.Clo
 // Each implements flow.Stateful.
 func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
 	all := func(f func(key string, r *state.Row[A]) bool) error {
-		return op.store.All(func(of *state.Times[P]) bool {
+		var failed error
+		err := op.store.All(func(of *state.Times[P]) bool {
 			more := true
 			op.store.Windows(of, func(g *state.Times[P], last int64) bool {
 				if rows, complete := op.rowsIn(g, last); len(rows) > 0 {
 					if !complete {
 						g = nil
 					}
-					more = f(op.store.Key(of), &state.Row[A]{Value: op.funcs.sum(g, rows), Last: last})
+					r := &state.Row[A]{Last: last}
+					r.Value, failed = op.funcs.sum(g, rows)
+					more = failed == nil && f(op.store.Key(of), r)
 				}
 				return more
 			})
 			return more
 		})
+		return errors.Join(err, failed)
 	}
 	return op.each(all, f, func(r *state.Row[A]) window.Span { return op.window.EndingAt(r.Last) })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -66,6 +67,7 @@ func TestTwoStacksMatchesDirectSum(t *testing.T) {
 			merges++
 			return a + b
 		}}
+		s.read = func(r *state.Row[string]) (string, error) { return r.Value, nil }
 		g, all, windows, rows := &state.Times[string]{}, 0, 0, 0
 		merges = 0
 		for range 5000 {
@@ -84,10 +86,52 @@ func TestTwoStacksMatchesDirectSum(t *testing.T) {
 				want += r.Value
 			}
 			windows, rows = windows+1, rows+len(g.Rows)
-			require.Equal(t, want, s.sum(g, g.Rows))
+			got, err := s.sum(g, g.Rows)
+			require.NoError(t, err)
+			require.Equal(t, want, got)
 		}
 		require.Greater(t, rows, 50*windows)
 		require.Less(t, merges, 4*all+3*windows)
+	}
+}
+
+// Late rows change windows that are larger than markRows. Those near the end of the window cost few merges.
+func TestTwoStacksWithLateRows(t *testing.T) {
+	const size, steps = 20 * markRows, 100 * markRows
+	type digest struct{ hash, scale uint64 } // a polynomial hash, which depends on the order of merges
+	concat := func(a, b digest) digest { return digest{a.hash*b.scale + b.hash, a.scale * b.scale} }
+	for _, lateness := range []int{50, size} {
+		rng, merges, late := rand.New(rand.NewPCG(1, 2)), 0, 0
+		s := twoStacks[digest]{
+			weigh: func(*state.Times[digest], int) {}, read: func(r *state.Row[digest]) (digest, error) { return r.Value, nil },
+			merge: func(a, b digest) digest { merges++; return concat(a, b) },
+		}
+		g, newRow := &state.Times[digest]{}, func() *state.Row[digest] { return &state.Row[digest]{Value: digest{rng.Uint64(), 31}} }
+		for step := range steps {
+			g.Rows = append(g.Rows, newRow())
+			if n := len(g.Rows) - size; n > 0 {
+				g.Rows, g.Gone = g.Rows[n:], g.Gone+n
+			}
+			isLate := rng.IntN(40) == 0
+			if isLate {
+				i := len(g.Rows) - 1 - rng.IntN(min(lateness, len(g.Rows)))
+				g.Rows = slices.Replace(g.Rows, i, i+rng.IntN(2), newRow())
+				s.invalidate(g, i)
+				late++
+			}
+			got, err := s.sum(g, g.Rows)
+			require.NoError(t, err)
+			if isLate || step%50 == 0 {
+				want := digest{0, 1}
+				for _, r := range g.Rows {
+					want = concat(want, r.Value)
+				}
+				require.Equal(t, want, got)
+			}
+		}
+		if lateness < size {
+			require.Less(t, merges, 8*steps+late*(lateness+markRows))
+		}
 	}
 }
 
