@@ -105,8 +105,8 @@ func (s *Session[V]) forget(r *Row[V]) {
 	if r == g.marker {
 		g.marker = nil
 	} else {
-		i := slices.Index(g.Rows, r)
-		g.Rows = slices.Delete(g.Rows, i, i+1)
+		g.remove(r)
+		g.recent = g.recent || len(g.Rows) > largeKeyRows
 	}
 	s.uncacheIfEmpty(g)
 	if r.status.has(written) {

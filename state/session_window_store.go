@@ -164,8 +164,7 @@ func (s *Session[V]) Insert(g *Sessions[V], first, last int64) *Row[V] {
 // Remove deletes session r from g, the open sessions of one key, for example after merging it into another session. If
 // r was already written to the changelog, the next Flush writes a tombstone for it.
 func (s *Session[V]) Remove(g *Sessions[V], r *Row[V]) {
-	i := slices.Index(g.Rows, r)
-	g.Rows = slices.Delete(g.Rows, i, i+1)
+	g.remove(r)
 	s.noteStale()
 	if r.queuePos == 0 && !r.status.has(written) {
 		r.status |= dead
@@ -177,6 +176,17 @@ func (s *Session[V]) Remove(g *Sessions[V], r *Row[V]) {
 	r.Value, r.Deleted = zero, true
 	g.removed = append(g.removed, r)
 	s.Touch(r)
+}
+
+// remove takes a session out of Rows.
+func (g *Sessions[V]) remove(r *Row[V]) {
+	i, _ := slices.BinarySearchFunc(g.Rows, r.Start, func(r *Row[V], t int64) int { return cmp.Compare(r.Start, t) })
+	if i += slices.Index(g.Rows[i:], r); i == 0 && len(g.Rows) > largeKeyRows { // sessions close oldest first
+		g.Rows[0] = nil
+		g.Rows = g.Rows[1:]
+	} else {
+		g.Rows = slices.Delete(g.Rows, i, i+1)
+	}
 }
 
 // onDelete is called when a tombstone is written to Pebble.
@@ -207,13 +217,13 @@ func splitSession(rowKey string) (string, error) {
 // Rows with uncommitted changes are never evicted.
 func (s *Session[V]) Evict(n int64) (int64, error) {
 	e, before := s.newEviction(), s.bytes
-	for range 2 {
+	for round := range 2 {
 		for _, g := range s.keys {
 			if before-s.bytes >= n {
 				return before - s.bytes, e.finish()
 			}
-			if g.recent {
-				g.recent = false
+			if g.recent { // a large key in use survives both rounds, because its next record would reload every session
+				g.recent = round == 0 && len(g.Rows) > largeKeyRows
 			} else if rows := g.all(); e.prepareAll(rows) {
 				s.drop(g, rows)
 			}

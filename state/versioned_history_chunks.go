@@ -88,11 +88,7 @@ func (s *Versioned[V]) walk(r *Row[[]Version[V]], f func(*Row[[]Version[V]]) boo
 
 // putChunked is Put for a history that has chunks.
 func (s *Versioned[V]) putChunked(head *Row[[]Version[V]], v Version[V], horizon int64) error {
-	var target *Row[[]Version[V]]
-	err := s.walk(head, func(r *Row[[]Version[V]]) bool {
-		target = r
-		return r.Value[0].Time > v.Time
-	})
+	target, err := s.seek(head, v.Time)
 	if err != nil {
 		return err
 	}
@@ -107,19 +103,31 @@ func (s *Versioned[V]) putChunked(head *Row[[]Version[V]], v Version[V], horizon
 // trim drops the chunks before the newest version that is known at the horizon. It leaves the chunk of that version as it is,
 // which saves rewriting it at every commit.
 func (s *Versioned[V]) trim(head *Row[[]Version[V]], horizon int64) error {
-	obsolete := false
-	return s.walk(head, func(r *Row[[]Version[V]]) bool {
+	from, err := s.seek(head, horizon)
+	if err != nil {
+		return err
+	}
+	obsolete, removed := false, 0
+	err = s.walk(from, func(r *Row[[]Version[V]]) bool {
 		if obsolete {
 			s.Remove(r)
+			removed++
 			return true
 		}
-		obsolete = r.Value[0].Time <= horizon && slices.ContainsFunc(r.Value, func(v Version[V]) bool { return v.visibleAt() <= horizon })
+		known := r.Value[:versionsUpTo(r.Value, horizon)]
+		obsolete = slices.ContainsFunc(known, func(v Version[V]) bool { return v.visibleAt() <= horizon })
 		if obsolete && r.Value[0].link.older != 0 {
 			r.Value[0].link.older = 0
 			s.Touch(r)
 		}
 		return true
 	})
+	if d := s.directories[head.key]; d != nil && removed < len(d.chunks) {
+		s.replaceEntries(d, 0, removed)
+	} else {
+		s.dropDirectory(head.key)
+	}
+	return err
 }
 
 // Due finds the next deleted key whose version history can be purged, because its retention period ended at or before
@@ -148,10 +156,12 @@ func (s *Versioned[V]) splitRow(commit int64, r *Row[[]Version[V]]) (bool, error
 		return false, err
 	}
 	key, link := subkey.Parent(r.key), r.Value[0].link
-	id, err := s.highestChunkID(key)
+	d, err := s.directoryOf(key)
 	if err != nil {
 		return false, err
 	}
+	id, oldest := d.highest, link.older
+	var added []chunkEntry
 	for _, versions := range chunks[:len(chunks)-1] {
 		id++
 		chunk, _, err := s.Upsert(subkey.New(key, "", id))
@@ -160,25 +170,39 @@ func (s *Versioned[V]) splitRow(commit int64, r *Row[[]Version[V]]) (bool, error
 		}
 		versions[0].link, link.older = chunkLink{link.older, true}, id
 		chunk.Value, chunk.Time = versions, r.Time
+		added = append(added, chunkEntry{id, versions[0].Time})
 		if err := s.flush(commit, chunk, nil); err != nil {
 			return false, err
 		}
 	}
 	r.Value = chunks[len(chunks)-1]
 	r.Value[0].link = link
+	if d.highest = id; s.directories[key] == d {
+		s.noteSplit(d, r, oldest, added)
+	}
 	return true, nil
 }
 
-func (s *Versioned[V]) highestChunkID(key string) (id uint32, err error) {
+// directoryOf returns the directory of a key. If the key has no chunks, it is empty and the store does not retain it.
+func (s *Versioned[V]) directoryOf(key string) (*chunkDirectory, error) {
 	head, err := s.Get([]byte(key))
-	if err != nil {
-		return 0, err
+	if err != nil || head == nil || linkOf(head.Value).older == 0 {
+		s.dropDirectory(key)
+		return &chunkDirectory{}, err
 	}
-	err = s.walk(head, func(r *Row[[]Version[V]]) bool {
-		id = max(id, linkOf(r.Value).older)
-		return true
-	})
-	return id, err
+	return s.directory(head)
+}
+
+// noteSplit lists the chunks that were split off r. They follow the chunk with the ID older, to which r used to link.
+func (s *Versioned[V]) noteSplit(d *chunkDirectory, r *Row[[]Version[V]], older uint32, added []chunkEntry) {
+	at := len(d.chunks)
+	for at > 0 && d.chunks[at-1].id != older {
+		at--
+	}
+	if linkOf(r.Value).isChunk && at < len(d.chunks) {
+		d.chunks[at].first = r.Value[0].Time
+	}
+	s.replaceEntries(d, at, at, added...)
 }
 
 // cut copies a history into chunks of at most chunkBytes, or of one version.

@@ -37,6 +37,9 @@ func (v *Version[V]) visibleAt() int64 { return max(v.Time, v.Carried) }
 type Versioned[V any] struct {
 	*KeyValue[[]Version[V]]
 	retention int64
+
+	directories      map[string]*chunkDirectory // by key
+	directoryEntries int
 }
 
 // OpenVersioned opens a versioned key-value store, which keeps the past values of each key. p is the store partition,
@@ -47,7 +50,7 @@ func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*V
 		return nil, err
 	}
 	p.view.enable(RowsByVersion(), func() Progress { return Progress{} })
-	s := &Versioned[V]{kv, p.desc.TTL}
+	s := &Versioned[V]{KeyValue: kv, retention: p.desc.TTL}
 	kv.hooks.split = s.splitRow
 	return s, kv.enableDeadlines(func(r *Row[[]Version[V]]) (Deadline, bool) {
 		return Deadline{Expiry, saturatingAdd(r.Time, s.retention)}, expires(r.Value)
@@ -79,10 +82,7 @@ func (s *Versioned[V]) Put(key []byte, v Version[V], horizon int64) (*Row[[]Vers
 // insertVersion adds v to a history, in place.
 func insertVersion[V any](h []Version[V], v Version[V]) []Version[V] {
 	v.link = chunkLink{}
-	i := len(h)
-	for i > 0 && h[i-1].Time > v.Time {
-		i--
-	}
+	i := versionsUpTo(h, v.Time)
 	if i > 0 && h[i-1].Time == v.Time && v.visibleAt() == v.Time { // v shadows the previous version for every lookup
 		h[i-1] = v
 	} else {
@@ -93,10 +93,17 @@ func insertVersion[V any](h []Version[V], v Version[V]) []Version[V] {
 	return h
 }
 
+// maxMovedVersions is the longest history that dropSuperseded moves to the front of its array to save an allocation.
+const maxMovedVersions = 32
+
 // dropSuperseded removes the versions that no lookup at or after horizon can return. The newest version is always kept.
 func dropSuperseded[V any](h []Version[V], horizon int64) []Version[V] {
-	for i := len(h) - 1; i > 0; i-- {
+	for i := versionsUpTo(h, horizon) - 1; i > 0; i-- {
 		if h[i].visibleAt() <= horizon {
+			if len(h)-i > maxMovedVersions {
+				clear(h[:i])
+				return h[i:]
+			}
 			n := copy(h, h[i:])
 			clear(h[n:])
 			return h[:n]
@@ -115,10 +122,13 @@ func (s *Versioned[V]) AsOf(key []byte, ms, watermark int64) (*Version[V], error
 	if err != nil || r == nil {
 		return nil, err
 	}
+	if r, err = s.seek(r, ms); err != nil {
+		return nil, err
+	}
 	var found *Version[V]
 	err = s.walk(r, func(r *Row[[]Version[V]]) bool {
-		for i := len(r.Value) - 1; i >= 0; i-- {
-			if v := &r.Value[i]; v.Time <= ms && v.Carried <= watermark {
+		for i := versionsUpTo(r.Value, ms) - 1; i >= 0; i-- {
+			if v := &r.Value[i]; v.Carried <= watermark {
 				found = v
 				return false
 			}

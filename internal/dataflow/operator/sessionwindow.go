@@ -1,6 +1,8 @@
 package operator
 
 import (
+	"sort"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -81,10 +83,10 @@ func (op *session[K, V, A]) isLate(c *flow.Context, sessions *state.Sessions[A],
 // touched returns the sessions that a record at ms would join. They are adjacent, since sessions of one key are more
 // than a gap apart.
 func (op *session[K, V, A]) touched(sessions *state.Sessions[A], ms int64) []*state.Row[A] {
-	lo := 0
-	for lo < len(sessions.Rows) && !op.window.Touches(sessions.Rows[lo].Start, sessions.Rows[lo].Last, ms) {
-		lo++
-	}
+	lo := sort.Search(len(sessions.Rows), func(i int) bool {
+		r := sessions.Rows[i]
+		return r.Last >= ms || op.window.Touches(r.Start, r.Last, ms)
+	})
 	hi := lo
 	for hi < len(sessions.Rows) && op.window.Touches(sessions.Rows[hi].Start, sessions.Rows[hi].Last, ms) {
 		hi++
