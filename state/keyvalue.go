@@ -23,6 +23,7 @@ type KeyValue[V any] struct {
 	created    int       // rows created since the last flush
 	freeTarget int       // decaying maximum of created: the number of free rows to keep
 	cold       bool      // Pebble may hold rows that are neither cached nor packed
+	evicted    evictedKeys
 
 	peak       int   // maximum size of rows since the map was allocated
 	unpackable int64 // bytes that the last attempt could not pack
@@ -46,6 +47,7 @@ func OpenKeyValue[V any](p *Partition, log Changelog, value serde.Serde[V]) (*Ke
 	if _, s.cold, err = p.last(rowKind); err != nil {
 		return nil, err
 	}
+	s.evicted.unknown = s.cold
 	ttl := p.desc.TTL
 	if p.desc.Kind == "key-value" {
 		p.view.enable(RowsByKey(ttl), func() Progress { return Progress{} })
@@ -175,7 +177,7 @@ func (s *KeyValue[V]) find(key []byte) (*Row[V], error) {
 	if r, err := s.unpack(key); r != nil || err != nil {
 		return r, err
 	}
-	if !s.cold {
+	if !s.cold || !s.evicted.mayContain(key) {
 		return nil, nil
 	}
 	var r *Row[V]
@@ -332,6 +334,7 @@ func (s *KeyValue[V]) evictDecoded(n int64) (int64, error) {
 		case !r.status.has(dead): // a dead row was a tombstone and is already removed
 			s.freeSlot(r)
 			s.cold = true
+			s.evicted.add(r.key, len(s.rows))
 		}
 		return true
 	})

@@ -108,7 +108,9 @@ func (s *KeyValue[V]) freeSlot(r *Row[V]) {
 func (s *KeyValue[V]) unpack(key []byte) (*Row[V], error) {
 	e, ok := s.packed.Find(key)
 	if !ok {
-		s.cold = s.cold || s.packed.HasDropped()
+		if s.packed.HasDropped() {
+			s.cold, s.evicted = true, evictedKeys{unknown: true}
+		}
 		return nil, nil
 	}
 	r := s.newRow(key)
