@@ -86,6 +86,9 @@ func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (
 	more, err := op.store.Close(watermark, limit, func(r *state.Row[V]) (bool, error) {
 		key := op.store.Key(r)
 		v, err := op.s.Table.store.AsOf(flow.View(key), r.Start, op.wait.OverAt(0, r.Start)-1)
+		if err == nil && v == nil {
+			c.Miss(op.Spec.Node)
+		}
 		if err != nil || v == nil && op.s.Inner {
 			return false, err
 		}
