@@ -378,7 +378,8 @@ func (w *Writeback[V]) NeededFrom(watermark int64) int64 { return w.segments.nee
 
 // errLayout reports a changelog that was written with the other window layout.
 var errLayout = errors.New("the stored window state is incompatible because the window overlap or the emit mode (every update " +
-	"or final results only) has changed; rename the operator or reset the application")
+	"or final results only) has changed; to keep the state, revert that change; to start with empty state, rename the " +
+	"operator and declare Topology.Dropped")
 
 // load decodes an encoded row into a new Row.
 func (w *Writeback[V]) load(key string, value []byte) (*Row[V], error) {
