@@ -30,6 +30,9 @@ func TestCachedIteratorSeesLatestWrites(t *testing.T) {
 	commit(t, s, 2)
 	require.Nil(t, p.reader, "a commit closes the iterator")
 	require.False(t, get("c"))
+	require.Nil(t, p.reader, "a key that was never evicted needs no read")
+	s.evicted.unknown = true
+	require.False(t, get("c"))
 	require.NotNil(t, p.reader)
 	_, err = s.WriteBehind(2, math.MaxInt)
 	require.NoError(t, err)
