@@ -153,7 +153,7 @@ func (o *options) printValue(ctx context.Context, out io.Writer, client *queryCl
 	case !got.Found && o.isSet("as-of"):
 		return fmt.Errorf("key %q of store %s had no value at %s", o.key, o.store, o.asOf)
 	case !got.Found:
-		return fmt.Errorf("store %s has no key %q", o.store, o.key)
+		return notFound{fmt.Errorf("store %s has no key %q", o.store, o.key)}
 	case got.Error != "":
 		return fmt.Errorf("key %q of store %s: %s", o.key, o.store, got.Error)
 	case o.isJSON:
@@ -214,7 +214,7 @@ func (o *options) printRows(ctx context.Context, out io.Writer, client *queryCli
 	}
 	switch {
 	case none && o.isSet("kept") && o.hasKey:
-		return fmt.Errorf("store %s has no value in state variable %s for key %q", o.store, o.kept, o.key)
+		return notFound{fmt.Errorf("store %s has no value in state variable %s for key %q", o.store, o.kept, o.key)}
 	case o.isJSON:
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -25,10 +26,7 @@ import (
 // addresses returns the query addresses of the application's instances.
 func (o *options) addresses(ctx context.Context, c *cli.Connection) ([]string, error) {
 	if o.at != "" {
-		if _, _, err := net.SplitHostPort(o.at); err != nil {
-			return nil, fmt.Errorf("invalid --at %q: must be host:port, for example localhost:8090", o.at)
-		}
-		return []string{o.at}, nil
+		return []string{o.at}, checkAt(o.at)
 	}
 	if err := c.Open(ctx, o.target, o.jobArgs...); err != nil {
 		return nil, err
@@ -50,17 +48,28 @@ func (o *options) addresses(ctx context.Context, c *cli.Connection) ([]string, e
 	if group == nil {
 		return nil, cli.Failed(fmt.Errorf("application %s is rebalancing: try again in a moment", c.App))
 	}
-	var list []string
+	list, err := addressesOf(group, c.App)
+	return list, cli.Failed(err)
+}
+
+func addressesOf(group *route.Group, app string) (list []string, err error) {
 	for _, m := range group.Members() {
 		if m.Address != "" {
 			list = append(list, m.Address)
 		}
 	}
 	if len(list) == 0 {
-		return nil, cli.Failed(fmt.Errorf("no instance of application %s serves queries: start the instances with --queries, "+
-			"for example --queries :8090", c.App))
+		return nil, fmt.Errorf("no instance of application %s serves queries: start the instances with --queries, "+
+			"for example --queries :8090", app)
 	}
 	return list, nil
+}
+
+func checkAt(at string) error {
+	if _, _, err := net.SplitHostPort(at); err != nil {
+		return fmt.Errorf("invalid --at %q: must be host:port, for example localhost:8090", at)
+	}
+	return nil
 }
 
 // Retry policy for an application that is rebalancing.
@@ -79,8 +88,8 @@ type queryClient struct {
 	client    http.Client
 }
 
-// securitySettings names the settings that a client of a secured query port uses.
-var securitySettings = []string{
+// SecuritySettings names the settings that a client of a secured query port uses.
+var SecuritySettings = []string{
 	"queries-tls-cert", "queries-tls-key", "queries-tls-ca", "queries-tls-name", "queries-token", "queries-token-file",
 }
 
@@ -90,25 +99,34 @@ func (o *options) newClient(cmd *cobra.Command) (*queryClient, error) {
 	if err != nil {
 		return nil, err
 	}
+	var useTLS *bool
+	if o.isSet("queries-tls") {
+		useTLS = &o.useTLS
+	}
+	return newQueryClient(v, useTLS, cmd.ErrOrStderr())
+}
+
+// newQueryClient returns a client without addresses. If useTLS is nil, it uses TLS whenever v has a security setting.
+func newQueryClient(v settings.Values, useTLS *bool, log io.Writer) (*queryClient, error) {
 	cfg := access.FromSettings(v)
 	cfg.ClientCAFile, cfg.PeerTokens, cfg.PeerTokenFile = "", nil, "" // a job's configuration file may have these
 	if err := cfg.CheckClient(); err != nil {
 		return nil, err
 	}
-	credentials := access.New(cfg, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+	credentials := access.New(cfg, slog.New(slog.NewTextHandler(log, nil)))
 	if err := credentials.Load(); err != nil {
 		return nil, err
 	}
-	secured := slices.ContainsFunc(securitySettings, func(name string) bool { return v.Text(name) != "" })
-	if !o.isSet("queries-tls") {
-		o.useTLS = secured
+	secured := slices.ContainsFunc(SecuritySettings, func(name string) bool { return v.Text(name) != "" })
+	if useTLS == nil {
+		useTLS = &secured
 	}
 	dial := net.Dialer{Timeout: 2 * time.Second}
 	c := &queryClient{client: http.Client{Timeout: 30 * time.Second}}
 	transport := &http.Transport{DialContext: dial.DialContext}
 	c.client.Transport = transport
-	if secured || o.useTLS {
-		c.client.Transport = credentials.Transport(transport, o.useTLS)
+	if secured || *useTLS {
+		c.client.Transport = credentials.Transport(transport, *useTLS)
 		c.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // it would get the token
 	}
 	return c, nil
@@ -126,6 +144,7 @@ func (c *queryClient) query(ctx context.Context, path string, parameters url.Val
 
 // errorResponse is the body of a failed query.
 type errorResponse struct {
+	Code      string
 	Error     string
 	transient bool
 }

@@ -1,0 +1,168 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/get"
+	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
+	"github.com/weirstream/weir/internal/job/activity"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/diagnose"
+	"github.com/weirstream/weir/internal/sink/dlq"
+)
+
+// Limits of a response.
+const (
+	maxRows       = 50
+	maxLetters    = 20
+	maxTextLength = 500
+)
+
+// api implements the routes under /api.
+type api struct {
+	*monitor.Monitor
+	savepointsAt string
+	diagram      *diagram
+}
+
+// storeInfo describes a store for the lookup form.
+type storeInfo struct {
+	Name     string `json:"name"`
+	Kind     string `json:"kind"`
+	Windowed bool   `json:"windowed"`
+}
+
+// job returns what does not change.
+func (a *api) job(context.Context, url.Values) (any, error) {
+	stores := []storeInfo{}
+	for _, sub := range a.Topology.Subs {
+		for _, o := range sub.Operators {
+			if o.Store != nil {
+				stores = append(stores, storeInfo{Name: o.Declared(), Kind: o.Store.Kind, Windowed: o.Store.Window != ""})
+			}
+		}
+	}
+	for _, o := range a.Topology.Globals {
+		stores = append(stores, storeInfo{Name: o.Name, Kind: describe.GlobalTable})
+	}
+	return map[string]any{"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": stores, "diagram": a.diagram}, nil
+}
+
+// liveResponse holds the results of top and why for one snapshot.
+type liveResponse struct {
+	Top      *diagnose.Summary `json:"top"`
+	Why      *diagnose.Report  `json:"why"`
+	WhyError string            `json:"why_error,omitempty"`
+	Routes   []highlight       `json:"routes"` // by answer
+}
+
+func (a *api) live(ctx context.Context, _ url.Values) (any, error) {
+	s, err := a.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := liveResponse{Top: diagnose.Top(s), Routes: []highlight{}}
+	if r.Why, err = diagnose.Why(s, diagnose.Question{}); err != nil {
+		r.WhyError = err.Error()
+		return r, nil
+	}
+	for _, answer := range r.Why.Answers {
+		r.Routes = append(r.Routes, a.diagram.highlight(answer))
+	}
+	return r, nil
+}
+
+var errNoStore = badRequest{errors.New("missing parameter store")}
+
+func keyOf(p url.Values) *string {
+	if !p.Has("key") {
+		return nil
+	}
+	return new(p.Get("key"))
+}
+
+func (a *api) why(ctx context.Context, p url.Values) (_ any, err error) {
+	q := monitor.Question{Store: p.Get("store"), Key: keyOf(p)}
+	if q.Store == "" {
+		return nil, errNoStore
+	}
+	if p.Get("time") != "" {
+		if q.Time, err = monitor.ParseTime(p.Get("time")); err != nil {
+			return nil, badRequest{err}
+		}
+	}
+	return a.Why(ctx, q)
+}
+
+func (a *api) rows(ctx context.Context, p url.Values) (any, error) {
+	if p.Get("store") == "" {
+		return nil, errNoStore
+	}
+	rows, err := a.Queries.Rows(ctx, get.Query{Store: p.Get("store"), Key: keyOf(p), Kept: p.Get("kept"), Limit: maxRows + 1})
+	return map[string]any{"rows": rows[:min(len(rows), maxRows)], "more": len(rows) > maxRows}, err
+}
+
+// letter is a line of streamrun dlq list, with the key and value as dlq show prints them.
+type letter struct {
+	Topic     string `json:"topic"`
+	ID        string `json:"id"`
+	FirstSeen string `json:"first_seen"`
+	From      string `json:"from"`
+	Operator  string `json:"operator"`
+	Reason    string `json:"reason"`
+	Error     string `json:"error"`
+	Key       string `json:"key"`
+	Value     string `json:"value"`
+}
+
+// deadLetters returns the number of open dead letters, and the newest of them.
+func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
+	topics, open, letters := append([]string{}, a.Topology.With(describe.DeadLetter)...), 0, []letter{}
+	keepNewest := func() {
+		slices.SortStableFunc(letters, func(a, b letter) int { return cmp.Compare(b.FirstSeen, a.FirstSeen) })
+		letters = letters[:min(len(letters), maxLetters)]
+	}
+	for _, name := range topics {
+		topic, err := dlq.Open(ctx, a.Client, name)
+		if err == nil {
+			err = topic.Each(ctx, func(l *dlq.Letter) error {
+				if l.Status != "" {
+					return nil
+				}
+				open++
+				letters = append(letters, letter{
+					Topic: name, ID: l.ID.String(), FirstSeen: activity.Time(l.FirstSeen.UnixMilli()), From: l.Origin.String(),
+					Operator: l.Operator, Reason: l.Reason, Error: cli.Brief(l.Error, maxTextLength),
+					Key: cli.Brief(cli.Printable(l.Key), maxTextLength), Value: cli.Brief(cli.Printable(l.Value), maxTextLength),
+				})
+				if len(letters) == 10*maxLetters {
+					keepNewest()
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the dead letters in %s: %w", name, err)
+		}
+	}
+	keepNewest()
+	return map[string]any{"topics": topics, "open": open, "letters": letters}, nil
+}
+
+// savepoints runs inside the job's binary, because only that may have the S3 driver.
+func (a *api) savepoints(ctx context.Context, _ url.Values) (any, error) {
+	list := json.RawMessage("[]")
+	if a.savepointsAt != "" {
+		if err := a.Run(ctx, "savepoint", map[string]any{"action": "list", "location": a.savepointsAt, "json": true}, &list); err != nil {
+			return nil, err
+		}
+	}
+	return map[string]any{"configured": a.savepointsAt != "", "savepoints": list}, nil
+}

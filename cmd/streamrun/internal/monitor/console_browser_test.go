@@ -1,0 +1,240 @@
+package monitor_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/console"
+	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
+	"github.com/weirstream/weir/internal/job/diagnose"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/streamruntest"
+)
+
+const markup = `<b id="injected">&amp;</b>`
+
+func requireChromium(t *testing.T) string {
+	path, err := exec.LookPath("chromium")
+	missing := ""
+	if err != nil {
+		missing = "chromium is not installed"
+	}
+	kafkatest.Require(t, missing)
+	return path
+}
+
+// render returns the DOM of a page on loopback after its first requests. Chromium can resolve no other host.
+func render(t *testing.T, chromium, address string) (dom, log string) {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	dir := t.TempDir()
+	cmd := exec.CommandContext(ctx, chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
+		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-crash-reporter", "--no-proxy-server",
+		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--user-data-dir="+dir, "--enable-logging=stderr",
+		"--virtual-time-budget=1000", "--dump-dom", address)
+	var out, errOut bytes.Buffer
+	cmd.Env = append(cmd.Environ(), "HOME="+dir)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errOut, time.Minute
+	require.NoError(t, cmd.Run(), "%s", &errOut)
+	return out.String(), errOut.String()
+}
+
+// serveConsole runs streamrun console until the test ends.
+func (w *world) serveConsole(args ...string) *url.URL {
+	var out streamruntest.Output
+	cmd := console.Command()
+	cmd.SetOut(&out)
+	cmd.SetArgs(w.arguments(args...))
+	var running sync.WaitGroup
+	running.Go(func() { assert.NoError(w.t, cmd.ExecuteContext(w.t.Context())) })
+	w.t.Cleanup(running.Wait)
+	kafkatest.Eventually(w.t, timeout, func() error { return errUnless(nil, out.String(), "Ctrl-C") })
+	address, err := url.Parse(regexp.MustCompile(`http://\S+`).FindString(out.String()))
+	require.NoError(w.t, err)
+	return address
+}
+
+func fetch(t *testing.T, address *url.URL, path string) []byte {
+	response, err := http.Get(address.String() + path)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	return body
+}
+
+// freeze returns a proxy of the console that gives fixed responses for some paths, because rates change with every request.
+func freeze(t *testing.T, target *url.URL, status int, responses map[string][]byte) string {
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, ok := responses[r.URL.Path]; ok {
+			w.WriteHeader(status)
+			_, _ = w.Write(body)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// flatten adds the values of a JSON document to into, under paths such as top.tasks.0.lag.
+func flatten(t *testing.T, into map[string]any, prefix string, text []byte) {
+	var visit func(path string, v any)
+	visit = func(path string, v any) {
+		switch v := v.(type) {
+		case map[string]any:
+			for name, child := range v {
+				visit(path+name+".", child)
+			}
+		case []any:
+			for i, child := range v {
+				visit(fmt.Sprint(path, i, "."), child)
+			}
+		default:
+			into[strings.TrimSuffix(path, ".")] = v
+		}
+	}
+	var document any
+	require.NoError(t, json.Unmarshal(text, &document))
+	visit(prefix, document)
+}
+
+var (
+	numberPattern = regexp.MustCompile(`<data value="([^"]*)" data-field="([^"]*)">([^<]*)<`)
+	timePattern   = regexp.MustCompile(`<time datetime="([^"]*)" title="[^"]*" data-field="([^"]*)">([^<]*)<`)
+)
+
+// shownFields checks every number and time on the page against the JSON, and returns their values by field.
+func shownFields(t *testing.T, dom string, fields map[string]any) map[string]any {
+	shown := map[string]any{}
+	for _, m := range numberPattern.FindAllStringSubmatch(dom, -1) {
+		value, err := strconv.ParseFloat(m[1], 64)
+		require.NoError(t, err)
+		require.Equal(t, fields[m[2]], value, m[2])
+		shown[m[2]] = value
+		digits, unit, _ := strings.Cut(strings.ReplaceAll(m[3], ",", ""), " ")
+		if percent, ok := strings.CutSuffix(digits, "%"); ok {
+			digits, value = percent, 100*value
+		} else if unit == "KiB" {
+			value /= 1024
+		}
+		printed, err := strconv.ParseFloat(digits, 64)
+		require.NoError(t, err)
+		_, decimals, _ := strings.Cut(digits, ".")
+		require.InDelta(t, value, printed, 0.5001*math.Pow10(-len(decimals)), m[2])
+	}
+	for _, m := range timePattern.FindAllStringSubmatch(dom, -1) {
+		require.Equal(t, fields[m[2]], m[1], m[2])
+		require.Contains(t, strings.Replace(m[1], "T", " ", 1), m[3], m[2])
+		shown[m[2]] = m[1]
+	}
+	require.Len(t, regexp.MustCompile(`<data `).FindAllString(dom, -1), len(numberPattern.FindAllString(dom, -1)))
+	return shown
+}
+
+// section returns the markup between the element with an ID and the end of its section.
+func section(dom, id string) string {
+	_, rest, _ := strings.Cut(dom, `id="`+id+`"`)
+	text, _, _ := strings.Cut(rest, "</section>")
+	return text
+}
+
+func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
+	chromium := requireChromium(t)
+	t.Parallel()
+	w := newWorld(t, kafkatest.Fake(t).ListenAddrs(), "hourly")
+	w.start("only", nil)
+	w.awaitMeasuring(1)
+	address := w.serveConsole()
+	w.send(w.payment(0, markup, 1, 3*time.Hour), w.payment(1, "bob", 1, 3*time.Hour), w.payment(2, "bob", 1, 2*time.Hour),
+		&kgo.Record{Topic: w.app + "-payments", Key: []byte(markup), Value: []byte(markup), Timestamp: midnight})
+	var live []byte
+	kafkatest.Eventually(t, timeout, func() error {
+		records := []*kgo.Record{w.payment(0, markup, 1, 0)} // late
+		for range 150 {
+			records = append(records, w.payment(0, markup, 1, 3*time.Hour))
+		}
+		w.send(records...)
+		w.awaitCommitted()
+		var got struct {
+			Top diagnose.Summary
+			Why diagnose.Report
+		}
+		live = fetch(t, address, "/api/live")
+		require.NoError(t, json.Unmarshal(live, &got))
+		if top := got.Top; len(top.Keys) == 0 || !top.Keys[0].Hot || len(top.Late) == 0 || top.Watermark == "" || top.Lag > 0 ||
+			got.Why.Answers[0].Store != "hourly" || len(got.Why.Answers[0].Path) != 2 {
+			return fmt.Errorf("%s", live)
+		}
+		return nil
+	})
+	lookup := "?" + url.Values{"store": {"hourly"}, "key": {markup}}.Encode()
+	fields := map[string]any{}
+	for _, body := range [][]byte{live, fetch(t, address, "/api/rows"+lookup), fetch(t, address, "/api/dead-letters")} {
+		flatten(t, fields, "", body)
+	}
+
+	dom, log := render(t, chromium, freeze(t, address, http.StatusOK, map[string][]byte{"/api/live": live})+"/"+lookup)
+	require.NotContains(t, log, "CONSOLE", "script errors or violations of the Content-Security-Policy")
+	shown := shownFields(t, dom, fields)
+	for _, field := range []string{
+		"top.records_per_second", "top.lag", "top.topics.0.lag", "top.tasks.5.busy", "top.tasks.5.lag", "top.top_keys.0.share",
+		"top.late.0.time", "top.operators.0.misses_per_second", "rows.0.start", "open",
+	} {
+		require.Contains(t, shown, field)
+	}
+
+	// The commands print the same document. Values that do not depend on the moment are equal.
+	printed := map[string]any{}
+	for name, result := range map[string]any{
+		"top.": w.awaitTop(func(s diagnose.Summary) bool { return s.Lag == 0 && s.Rate != nil }),
+		"why.": awaitJSON(w, monitor.WhyCommand, func(r diagnose.Report) bool { return r.Answers[0].Store == "hourly" }),
+	} {
+		text, err := json.Marshal(result)
+		require.NoError(t, err)
+		flatten(t, printed, name, text)
+	}
+	compared := 0
+	for field, value := range shown {
+		if regexp.MustCompile(`^(top\.(tasks\.\d+\.|topics\.\d+\.)?|why\.answers\.0\.)(lag|watermark|running_tasks)$`).MatchString(field) {
+			require.Equal(t, printed[field], value, field)
+			compared++
+		}
+	}
+	require.Greater(t, compared, 15)
+
+	require.NotContains(t, dom, `<b id="injected">`)
+	asText := strings.ReplaceAll(html.EscapeString(markup), "&#34;", `"`)
+	for _, id := range []string{"keys", "late", "key-why", "rows", "letters"} {
+		require.Contains(t, section(dom, id), asText, id)
+	}
+	require.Regexp(t, `class="node source on cause"[^>]* data-name="`+w.app+`-payments"`, dom)
+	require.Regexp(t, `class="node repartition on"[^>]* data-name="by-merchant"`, dom)
+	require.Regexp(t, `class="node source"[^>]* data-name="`+w.app+`-refunds"`, dom)
+
+	failure, err := json.Marshal(map[string]string{"error": markup})
+	require.NoError(t, err)
+	dom, _ = render(t, chromium, freeze(t, address, http.StatusBadGateway, map[string][]byte{"/api/live": failure}))
+	require.Contains(t, section(dom, "notices"), "Cannot update.</strong>"+asText)
+}

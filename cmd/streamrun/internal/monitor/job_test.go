@@ -1,0 +1,100 @@
+package monitor_test
+
+import (
+	"flag"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// TestMain lets the test binary serve as the JOB argument, which saves building one.
+func TestMain(m *testing.M) {
+	if os.Getenv(describe.Request) == "" && os.Getenv(command.Variable) == "" {
+		os.Exit(m.Run())
+	}
+	app, release := flag.String("app", "", ""), flag.String("release", "", "")
+	stream.Main(func() *stream.Topology { return releases[*release](*app) })
+}
+
+// A Payment is keyed by its ID, so the source is evenly loaded.
+type Payment struct {
+	Merchant string
+	Cents    int64
+}
+
+func (p Payment) merchant() string { return p.Merchant }
+func (p Payment) cents() int64     { return p.Cents }
+
+func add(a, b int64) int64 { return a + b }
+
+func paymentsOf(app string) stream.Topic[string, Payment] {
+	return stream.NewTopic(app+"-payments", serde.String, serde.JSON[Payment]())
+}
+
+func outputOf(app string) stream.Topic[string, int64] {
+	return stream.NewTopic(app+"-out", serde.String, serde.JSON[int64]())
+}
+
+var releases = map[string]func(app string) *stream.Topology{
+	"hourly":      func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0)) },
+	"hourly-idle": func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0).Idle(time.Second)) },
+	"totals":      totals,
+	"combined":    combinedTotals,
+}
+
+// hourly sums payments per merchant and hour. Its lookup table stays empty.
+func hourly(app string, strategy watermark.Strategy) *stream.Topology {
+	top := stream.New(app)
+	refunds := top.Table(stream.NewTopic(app+"-refunds", serde.String, serde.String))
+	top.Stream(paymentsOf(app), stream.Watermarks(strategy), stream.OnError(stream.DeadLetter(app+"-dead"))).
+		LeftJoinTable(refunds, func(p Payment, _ *string) Payment { return p }).
+		SelectKey(Payment.merchant).Map(Payment.cents).Repartition("by-merchant").GroupByKey().
+		Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Final().
+		MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(outputOf(app))
+	return top
+}
+
+func totals(app string) *stream.Topology {
+	top := stream.New(app)
+	payments := top.Stream(paymentsOf(app))
+	amounts := payments.SelectKey(Payment.merchant).Map(Payment.cents)
+	amounts.Repartition("by-merchant").GroupByKey().Reduce("totals", add).Updates().To(outputOf(app))
+	return top
+}
+
+func combinedTotals(app string) *stream.Topology {
+	top := stream.New(app)
+	payments, output := top.Stream(paymentsOf(app)), outputOf(app)
+	amounts := payments.Process("partial-sums", newCombiner) // was: payments.SelectKey(Payment.merchant).Map(Payment.cents)
+	amounts.Repartition("by-merchant").GroupByKey().Reduce("totals", add).Updates().To(output)
+	return top
+}
+
+// combiner sums the payments of its task per merchant, and forwards the sums once per second.
+type combiner struct{ sums *state.Map[string, int64] }
+
+func newCombiner(op *stream.Operator) combiner {
+	c := combiner{op.TaskMap[string, int64]("sums")}
+	op.WallSchedule("forward", time.Second, func(ctx *stream.TaskContext[string, int64], _ time.Time) error {
+		for merchant, cents := range c.sums.All() {
+			ctx.Emit(merchant, cents)
+			c.sums.Delete(merchant)
+		}
+		return nil
+	})
+	return c
+}
+
+func (c combiner) Process(_ *stream.Context[int64], r stream.Record[string, Payment]) error {
+	sum, _ := c.sums.Get(r.Value.Merchant)
+	c.sums.Put(r.Value.Merchant, sum+r.Value.Cents)
+	return nil
+}

@@ -1,0 +1,170 @@
+package monitor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/diagnose"
+)
+
+// maxInterval is what a task's measurements cover at most.
+const maxInterval = 20 * time.Second
+
+// TopCommand returns the streamrun top command.
+func TopCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "top JOB [flags] [-- the job's own flags]",
+		Short: "Show rates, busy tasks, hot keys, join misses and late records",
+		Long: `top measures all instances of a running job, and prints the rate, busy time and lag of each task, the record that set
+each source watermark, the most frequent keys, joins that found no row, and the last late records.
+
+Tasks measure only from the first request until a minute after the last, so late records are those seen since then.
+Rates and keys need instances with --queries; lag and watermarks come from the brokers.
+` + QueryPortHelp + "\n\n" + cli.JobHelp,
+		Example: `  streamrun top clickstream.job --brokers localhost:9092
+  streamrun top clickstream.job --brokers localhost:9092 --interval 10s --json`,
+		Args: cli.OneJob,
+	}
+	flags := AddFlags(cmd)
+	isJSON := cmd.Flags().Bool("json", false, "print the activity as JSON")
+	interval := cmd.Flags().Duration("interval", 2*time.Second, "how long to measure, at most 20s")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *interval <= 0 || *interval > maxInterval {
+			return fmt.Errorf("invalid --interval %v: must be positive and at most %v", *interval, maxInterval)
+		}
+		m, done, err := flags.Open(cmd, args[0], args[1:])
+		if err != nil {
+			return err
+		}
+		defer done()
+		m.Interval = *interval
+		s, err := m.Snapshot(cmd.Context())
+		switch {
+		case err != nil:
+			return cli.Failed(err)
+		case *isJSON:
+			return cli.Failed(writeJSON(cmd.OutOrStdout(), diagnose.Top(s)))
+		}
+		return cli.Failed(printSummary(cmd.OutOrStdout(), diagnose.Top(s)))
+	}
+	return cmd
+}
+
+func rateText(rate *float64) string {
+	switch {
+	case rate == nil:
+		return "-"
+	case *rate < 10 && *rate > 0:
+		return fmt.Sprintf("%.1f", *rate)
+	}
+	return fmt.Sprintf("%.0f", *rate)
+}
+
+func shareText(share *float64) string {
+	if share == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.0f%%", 100**share)
+}
+
+func printSummary(w io.Writer, s *diagnose.Summary) error {
+	fmt.Fprintf(w, "app        %s\ninstances  %d\ntasks      %d of %d running\ninput      %s records/s\nlag        %d offsets\n\n",
+		s.App, len(s.Instances), s.Running, len(s.Tasks), rateText(s.Rate), s.Lag)
+	err := errors.Join(printTasks(w, s), printKeys(w, s), printMissingResults(w, s))
+	for _, t := range s.Tasks {
+		if t.Reason != "" {
+			fmt.Fprintf(w, "\nwarning: task %s is %s: %s\n", t.Task, t.State, printable(t.Reason))
+		}
+	}
+	for _, text := range s.Warnings {
+		fmt.Fprintf(w, "\nwarning: %s\n", printable(text))
+	}
+	return err
+}
+
+func printTasks(w io.Writer, s *diagnose.Summary) error {
+	tasks := cli.NewTable(w, "task", "instance", "state", "records/s", "share", "busy", "lag", "watermark")
+	for _, t := range s.Tasks {
+		tasks.Row(t.Task, t.Instance, t.State, rateText(t.Rate), shareText(t.Share), shareText(t.Busy), t.Lag, cmp.Or(t.Watermark, "none"))
+	}
+	err := tasks.Flush()
+	fmt.Fprintln(w)
+	inputs := cli.NewTable(w, "task", "input", "records/s", "lag", "watermark", "moved by")
+	for _, t := range s.Tasks {
+		for _, in := range t.Inputs {
+			at, by := cmp.Or(in.Watermark, "none"), ""
+			if in.Idle {
+				at += " (idle)"
+			}
+			if in.MovedBy != nil {
+				by = fmt.Sprintf("offset %d at %s", in.MovedBy.Offset, in.MovedBy.Time)
+			}
+			inputs.Row(t.Task, in.Topic, rateText(in.Rate), in.Lag, at, by)
+		}
+	}
+	return errors.Join(err, inputs.Flush())
+}
+
+func keyText(key string, isNull bool) string {
+	switch {
+	case isNull:
+		return "(null)"
+	case key == "":
+		return `""`
+	}
+	return printable(cli.Brief(strings.ReplaceAll(key, "\n", `\n`), 60))
+}
+
+func printKeys(w io.Writer, s *diagnose.Summary) error {
+	if len(s.Keys) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := cli.NewTable(w, "top key", "topic", "tasks", "records/s", "share")
+	for _, k := range s.Keys {
+		t.Row(keyText(k.Key, k.Null), k.Topic, strings.Join(k.Tasks, ","), rateText(&k.Rate), shareText(&k.Share))
+	}
+	err := t.Flush()
+	for _, k := range s.Keys {
+		if k.Hot {
+			fmt.Fprintf(w, "\nhot key: %s has %s of the records of %s, on task %s. More partitions or instances cannot divide one key;\n"+
+				"see docs/operations/diagnosing.md.\n", keyText(k.Key, false), shareText(&k.Share), k.Topic, strings.Join(k.Tasks, ", "))
+		}
+	}
+	return err
+}
+
+// printMissingResults prints join misses and late records.
+func printMissingResults(w io.Writer, s *diagnose.Summary) (err error) {
+	if len(s.Operators) > 0 {
+		fmt.Fprintln(w)
+		t := cli.NewTable(w, "operator", "join misses/s", "late since start")
+		for _, o := range s.Operators {
+			t.Row(o.Name, rateText(&o.MissRate), o.Late)
+		}
+		err = t.Flush()
+	}
+	if len(s.Late) == 0 {
+		return err
+	}
+	fmt.Fprintln(w)
+	t := cli.NewTable(w, "late for", "record", "key", "event time", "watermark")
+	for _, l := range s.Late {
+		record, key := "a result in task "+l.Task, ""
+		if l.Topic != "" {
+			record = fmt.Sprintf("%s %d:%d", l.Topic, l.Partition, l.Offset)
+		}
+		if l.Key != nil {
+			key = keyText(*l.Key, false)
+		}
+		t.Row(l.Operator, record, key, l.Time, l.Watermark)
+	}
+	return errors.Join(err, t.Flush())
+}
