@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/console"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/stream"
 )
@@ -35,6 +36,7 @@ type options struct {
 	commitInterval time.Duration
 	guarantee      string
 	metricsAddr    string
+	consoleAddr    string
 	verbose        bool
 	plain          bool
 	loads          []string
@@ -54,7 +56,7 @@ func Command() *cobra.Command {
 		Short: "Run a job on an embedded broker, with files as input, and show its results",
 		Long: `dev starts an embedded broker, creates the job's topics, loads input records and runs the job with exactly-once
 processing. It shows committed results and the job's health: in a live view on a terminal, otherwise as plain
-lines. Press Ctrl-C to stop.
+lines. It also serves a web console (see streamrun console) and prints its address. Press Ctrl-C to stop.
 
 Two built-in examples include their own data:
   flights    (default) hourly departures per New York airport and activity sessions per aircraft;
@@ -119,6 +121,7 @@ func (o *options) register(f *pflag.FlagSet) {
 	f.StringVar(&o.guarantee, "guarantee", stream.ExactlyOnce.String(), "processing guarantee: exactly_once or at_least_once")
 	f.StringVar(&o.metricsAddr, "metrics-addr", "127.0.0.1:0", "serve /metrics, /healthz and /readyz on `host:port`; port 0 "+
 		"picks a free port")
+	f.StringVar(&o.consoleAddr, "console-addr", console.DefaultAddress, "serve the web console on this loopback `host:port`")
 	f.StringArrayVar(&o.loads, "load", nil, "load `topic=file` before the job runs; repeatable")
 	f.StringVar(&o.columns, "columns", "", "column `names` for all CSV files without a header, for example id,at,name")
 	f.Float64Var(&o.speed, "speed", 0, "replay input at this `multiple` of event-time speed; 0 loads as fast as possible")
@@ -142,6 +145,9 @@ func (o *options) validate(cmd *cobra.Command) error {
 	var errs []error
 	if _, err := o.parseGuarantee(); err != nil {
 		errs = append(errs, err)
+	}
+	if err := console.CheckAddress(o.consoleAddr); err != nil {
+		errs = append(errs, fmt.Errorf("invalid --console-addr: %w", err))
 	}
 	if o.workers < 1 {
 		errs = append(errs, fmt.Errorf("invalid --workers %d: must be at least 1", o.workers))

@@ -36,6 +36,8 @@ type session struct {
 	brokers []string
 	client  *kgo.Client
 	admin   *kadm.Client
+
+	consoleURL string
 }
 
 func newSession(cmd *cobra.Command, o *options) *session {
@@ -68,6 +70,11 @@ func (s *session) run(ctx context.Context) error {
 		return err
 	}
 	defer stopHTTP()
+	stopConsole, err := s.serveExampleConsole()
+	if err != nil {
+		return err
+	}
+	defer stopConsole()
 	s.printBanner(loaded, url)
 
 	v, err := newViewer(s.brokers, s.job, s.o.client...)
@@ -98,7 +105,7 @@ func (s *session) run(ctx context.Context) error {
 func (s *session) watch(ctx context.Context, url string) (end func()) {
 	job := live.Subject{
 		Name: s.job.name(), About: s.job.describe(), HasWindows: s.job.hasWindows(), State: filepath.Join(s.dir, "state"), Metrics: url,
-		Brokers: strings.Join(s.brokers, ","), IsEmbedded: len(s.o.brokers) == 0,
+		Brokers: strings.Join(s.brokers, ","), IsEmbedded: len(s.o.brokers) == 0, Console: s.consoleURL,
 	}
 	return live.Watch(ctx, url, job, s.o.plain, s.out, s.errOut)
 }
@@ -168,7 +175,7 @@ func (s *session) build() (*stream.App, *live.SnapshotRegistry, error) {
 	}
 	app, err := s.job.topology().Build(stream.Config{
 		Brokers: s.brokers, StateDir: filepath.Join(s.dir, "state"), Guarantee: guarantee, CommitInterval: s.o.commitInterval,
-		Client: s.o.client, Workers: s.o.workers, Logger: log, Metrics: registry,
+		Client: s.o.client, Workers: s.o.workers, Logger: log, Metrics: registry, Queries: queryPort,
 	})
 	return app, registry, err
 }
@@ -191,7 +198,7 @@ func (s *session) serve(h http.Handler) (url string, stop func(), err error) {
 	return "http://" + l.Addr().String(), func() { _ = server.Close() }, nil
 }
 
-// printBanner prints the broker, loaded input, state directory and metrics URL.
+// printBanner prints the broker, loaded input, state directory and URLs.
 func (s *session) printBanner(loaded int, url string) {
 	where := "Kafka"
 	if len(s.o.brokers) == 0 {
@@ -207,8 +214,9 @@ func (s *session) printBanner(loaded int, url string) {
   records  %s
   state    %s
   metrics  %s/metrics, and /healthz, /readyz
+  console  %s
 
-`, s.job.describe(), strings.Join(s.brokers, ","), where, records, filepath.Join(s.dir, "state"), url)
+`, s.job.describe(), strings.Join(s.brokers, ","), where, records, filepath.Join(s.dir, "state"), url, s.consoleURL)
 }
 
 // reportCaughtUp starts a goroutine that logs once when the lag reaches zero. done is closed when the goroutine exits.

@@ -40,8 +40,8 @@ type userJob struct {
 
 func (j *userJob) name() string { return j.top.App }
 func (j *userJob) describe() string {
-	results := append(j.top.With(describe.Sink), j.top.Databases()...)
-	return fmt.Sprintf("%s: produces %s from %s", j.top.App, cli.List(results), cli.List(j.top.With(describe.Source)))
+	results := append(ownTopics(j.top, describe.Sink), j.top.Databases()...)
+	return fmt.Sprintf("%s: produces %s from %s", j.top.App, cli.List(results), cli.List(ownTopics(j.top, describe.Source)))
 }
 func (j *userJob) hasWindows() bool {
 	for _, sub := range j.top.Subs {
@@ -87,6 +87,11 @@ func (j *userJob) summarize(w io.Writer, _ bool) error {
 	return nil
 }
 
+// ownTopics returns the user's topics that have one of the roles.
+func ownTopics(top *describe.Topology, roles ...string) []string {
+	return slices.DeleteFunc(top.With(roles...), top.ServesEdits)
+}
+
 // runUserJob builds or opens the job at target and runs it.
 func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (err error) {
 	loads, err := o.specs()
@@ -106,7 +111,7 @@ func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (e
 	}
 	defer func() { err = errors.Join(err, cli.Failed(done())) }()
 	j := &userJob{top: p.Job.Topology, out: s.out, counts: map[string]int{}}
-	j.results = j.top.With(describe.Sink, describe.DeadLetter)
+	j.results = ownTopics(j.top, describe.Sink, describe.DeadLetter)
 	s.job = j
 	return cli.Failed(s.runJob(ctx, p, args, loads))
 }
@@ -137,7 +142,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	defer stopBroker()
 	defer s.client.Close()
 	top := p.Job.Topology
-	needed := top.With(describe.Source, describe.GlobalTable, describe.Sink, describe.DeadLetter)
+	needed := ownTopics(top, describe.Source, describe.GlobalTable, describe.Sink, describe.DeadLetter)
 	if err := createTopics(ctx, s.admin, s.o.partitions, needed); err != nil {
 		return err
 	}
@@ -152,6 +157,12 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	}
 	address := l.Addr().String()
 	l.Close()
+	own := s.jobSettings(address)
+	stopConsole, err := s.serveJobConsole(p, args, own)
+	if err != nil {
+		return err
+	}
+	defer stopConsole()
 	s.printJobBanner(top, loaded, address)
 	v, err := newViewer(s.brokers, s.job, s.o.client...)
 	if err != nil {
@@ -162,12 +173,6 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	defer cancel()
 	go s.replay(ctx, deferred)
 	unwatch := s.watch(ctx, "http://"+address+"/metrics")
-	own := settings.Values{
-		"brokers": {Text: strings.Join(s.brokers, ",")}, "state-dir": {Text: filepath.Join(s.dir, "state")},
-		"guarantee": {Text: s.o.guarantee}, "commit-interval": {Text: s.o.commitInterval.String()},
-		"workers": {Text: fmt.Sprint(s.o.workers)}, "http": {Text: address}, "log-level": {Text: "warn"},
-	}
-	maps.Copy(own, s.o.connection)
 	if s.o.once {
 		args = append(slices.Clone(args), "-once")
 	}
@@ -188,6 +193,17 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	return s.printFinalMetrics(last)
 }
 
+// jobSettings returns the settings of a job that serves its metrics at address.
+func (s *session) jobSettings(address string) settings.Values {
+	own := settings.Values{
+		"brokers": {Text: strings.Join(s.brokers, ",")}, "state-dir": {Text: filepath.Join(s.dir, "state")},
+		"guarantee": {Text: s.o.guarantee}, "commit-interval": {Text: s.o.commitInterval.String()},
+		"workers": {Text: fmt.Sprint(s.o.workers)}, "http": {Text: address}, "log-level": {Text: "warn"},
+	}
+	maps.Copy(own, s.o.connection)
+	return own
+}
+
 // printFinalMetrics summarizes the metrics file that the job wrote on exit. Older job binaries do not write one.
 func (s *session) printFinalMetrics(last string) error {
 	text, err := os.ReadFile(last)
@@ -200,7 +216,7 @@ func (s *session) printFinalMetrics(last string) error {
 	return err
 }
 
-// printJobBanner prints the job's topics, broker, state directory and metrics URL.
+// printJobBanner prints the job's topics, broker, state directory and URLs.
 func (s *session) printJobBanner(top *describe.Topology, loaded int, address string) {
 	where := "Kafka"
 	if len(s.o.brokers) == 0 {
@@ -212,8 +228,9 @@ func (s *session) printJobBanner(top *describe.Topology, loaded int, address str
   broker   %s (%s)
   state    %s
   metrics  http://%s/metrics, and /healthz, /readyz
+  console  %s
 
-`, s.job.describe(), cli.List(top.With(describe.Source, describe.GlobalTable)), loaded,
-		cli.List(append(top.With(describe.Sink, describe.DeadLetter), top.Databases()...)), strings.Join(s.brokers, ","), where,
-		filepath.Join(s.dir, "state"), address)
+`, s.job.describe(), cli.List(ownTopics(top, describe.Source, describe.GlobalTable)), loaded,
+		cli.List(append(ownTopics(top, describe.Sink, describe.DeadLetter), top.Databases()...)), strings.Join(s.brokers, ","), where,
+		filepath.Join(s.dir, "state"), address, s.consoleURL)
 }

@@ -155,7 +155,7 @@ func (s viewState) statRows() (rows []row) {
 	return rows
 }
 
-// locationRows renders the broker address, state directory and metrics URL.
+// locationRows renders the broker address, state directory and URLs.
 func (s viewState) locationRows() (rows []row) {
 	if s.State == "" {
 		return nil
@@ -163,6 +163,9 @@ func (s viewState) locationRows() (rows []row) {
 	broker := s.Brokers
 	if s.IsEmbedded {
 		broker += " (embedded)"
+	}
+	if s.Console != "" {
+		rows = append(rows, row{fmt.Sprintf("%-12s%s", "Console", s.Console), strong})
 	}
 	for _, p := range [][2]string{{"Broker", broker}, {"State", s.State}, {"Metrics", s.Metrics}} {
 		rows = append(rows, row{text: fmt.Sprintf("%-12s%s", p[0], p[1])})
