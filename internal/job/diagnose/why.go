@@ -70,7 +70,13 @@ type store struct {
 
 // waitsForTime reports whether the watermark triggers results of the store.
 func (s store) waitsForTime() bool {
-	return s.Store.Window != "" || s.Store.Kind == "processor" && !strings.Contains(s.Op, "join-foreign")
+	switch s.Store.Kind {
+	case "join": // an inner stream-stream join emits each match at once
+		return s.Op != "join"
+	case "processor":
+		return !strings.Contains(s.Op, "join-foreign")
+	}
+	return s.Store.Window != ""
 }
 
 func (s *Snapshot) stores() (list []store) {

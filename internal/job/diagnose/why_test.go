@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/job/activity"
 	"github.com/weirstream/weir/internal/job/diagnose"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -190,6 +191,19 @@ func TestWhyFollowsFeedbackTopicToEarlierStage(t *testing.T) {
 	a := w.why(t, aboutWindow())
 	require.Equal(t, []string{"partition_quiet"}, causes(a))
 	require.Equal(t, "tx/0", pathEnd(a))
+}
+
+func TestWhyKnowsWhichJoinsWaitForWatermark(t *testing.T) {
+	top := stream.New("app")
+	tx, refunds := top.Stream(topic("tx")), top.Stream(topic("refunds"))
+	tx.Join("inner", refunds, join.Between(0, time.Hour), first).To(topic("out"))
+	tx.LeftJoin("left", refunds, join.Between(0, time.Hour), func(v string, _ *string) string { return v }).To(topic("out"))
+	w := newWorld(t, top)
+	w.advance("tx", 0, hour)
+	require.Equal(t, diagnose.Current, w.why(t, diagnose.Question{Store: "inner"}).Cause)
+	a := w.why(t, diagnose.Question{Store: "left", Key: &diagnose.Key{NoRows: "not queryable"}, Time: new(hour)})
+	require.Equal(t, diagnose.PartitionEmpty, a.Cause)
+	require.Equal(t, "refunds/0", pathEnd(a))
 }
 
 func TestWhyWithoutStoreListsWorstFirst(t *testing.T) {
