@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/job/activity"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/diagnose"
+	"github.com/weirstream/weir/internal/job/snapshot"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
@@ -160,7 +161,8 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 func (a *api) savepoints(ctx context.Context, _ url.Values) (any, error) {
 	list := json.RawMessage("[]")
 	if a.savepointsAt != "" {
-		if err := a.Run(ctx, "savepoint", map[string]any{"action": "list", "location": a.savepointsAt, "json": true}, &list); err != nil {
+		request := snapshot.Request{Action: snapshot.ActionList, Location: a.savepointsAt, JSON: true}
+		if err := a.Run(ctx, snapshot.Command, request, &list); err != nil {
 			return nil, err
 		}
 	}

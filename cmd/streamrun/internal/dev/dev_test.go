@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -72,6 +73,14 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	kafkatest.Eventually(t, streamruntest.Timeout, func() error { // the counter appears after the first commit
 		if !strings.Contains(get(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
 			return io.ErrNoProgress
+		}
+		return nil
+	})
+	console := p.AwaitOutput(t, &p.Out, `console +(http://\S+)\n`)
+	require.Contains(t, get(t, console), "<title>Weir console</title>")
+	kafkatest.Eventually(t, streamruntest.Timeout, func() error {
+		if answer := get(t, console+"/api/why?store=departures&key=JFK"); !strings.Contains(answer, "is open, with the value") {
+			return errors.New(answer)
 		}
 		return nil
 	})

@@ -27,6 +27,8 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/console"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/internal/job/diagnose"
+	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/job/snapshot"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 )
@@ -72,6 +74,22 @@ func (w *world) serveConsole(args ...string) *url.URL {
 	address, err := url.Parse(regexp.MustCompile(`http://\S+`).FindString(out.String()))
 	require.NoError(w.t, err)
 	return address
+}
+
+// takeSavepoint returns a directory with one savepoint of the job.
+func (w *world) takeSavepoint() (dir string) {
+	args := w.arguments()
+	job, err := program.Open(w.t.Context(), args[0], args[len(args)-2:]...)
+	require.NoError(w.t, err)
+	defer job.Close()
+	kafkatest.Eventually(w.t, timeout, func() error { // the pause can be too short on a loaded machine
+		dir = w.t.TempDir()
+		return job.Run(w.t.Context(), program.Invocation{
+			Name: snapshot.Command, Args: snapshot.Request{Action: snapshot.ActionTake, Location: dir}, Flags: args[len(args)-2:],
+			Env: []string{"WEIR_BROKERS=" + strings.Join(w.addrs, ",")}, Out: io.Discard, Err: w.t.Output(),
+		})
+	})
+	return dir
 }
 
 func fetch(t *testing.T, address *url.URL, path string) []byte {
@@ -166,7 +184,7 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	w := newWorld(t, kafkatest.Fake(t).ListenAddrs(), "hourly")
 	w.start("only", nil)
 	w.awaitMeasuring(1)
-	address := w.serveConsole()
+	address := w.serveConsole("--savepoints", w.takeSavepoint())
 	w.send(w.payment(0, markup, 1, 3*time.Hour), w.payment(1, "bob", 1, 3*time.Hour), w.payment(2, "bob", 1, 2*time.Hour),
 		&kgo.Record{Topic: w.app + "-payments", Key: []byte(markup), Value: []byte(markup), Timestamp: midnight})
 	var live []byte
@@ -191,8 +209,9 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	})
 	lookup := "?" + url.Values{"store": {"hourly"}, "key": {markup}}.Encode()
 	fields := map[string]any{}
-	for _, body := range [][]byte{live, fetch(t, address, "/api/rows"+lookup), fetch(t, address, "/api/dead-letters")} {
-		flatten(t, fields, "", body)
+	flatten(t, fields, "", live)
+	for _, path := range []string{"/api/rows" + lookup, "/api/dead-letters", "/api/savepoints"} {
+		flatten(t, fields, "", fetch(t, address, path))
 	}
 
 	dom, log := render(t, chromium, freeze(t, address, http.StatusOK, map[string][]byte{"/api/live": live})+"/"+lookup)
@@ -200,7 +219,7 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	shown := shownFields(t, dom, fields)
 	for _, field := range []string{
 		"top.records_per_second", "top.lag", "top.topics.0.lag", "top.tasks.5.busy", "top.tasks.5.lag", "top.top_keys.0.share",
-		"top.late.0.time", "top.operators.0.misses_per_second", "rows.0.start", "open",
+		"top.late.0.time", "top.operators.0.misses_per_second", "rows.0.start", "open", "savepoints.0.created", "savepoints.0.bytes",
 	} {
 		require.Contains(t, shown, field)
 	}

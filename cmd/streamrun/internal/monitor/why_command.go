@@ -90,7 +90,12 @@ func parseQuestion(args []string) (q Question, err error) {
 func printReport(w io.Writer, r *diagnose.Report) error {
 	var b strings.Builder
 	printedFor := map[diagnose.Finding]string{}
+	var current []string
 	for i, a := range r.Answers {
+		if a.Cause == diagnose.Current && a.Store != "" && len(r.Answers) > 1 {
+			current = append(current, a.Store)
+			continue
+		}
 		if i > 0 {
 			b.WriteString("\n")
 		}
@@ -118,6 +123,9 @@ func printReport(w io.Writer, r *diagnose.Report) error {
 			fmt.Fprintf(&b, "  note: %s\n", printable(note))
 		}
 	}
-	_, err := io.WriteString(w, b.String())
+	if len(current) > 0 {
+		fmt.Fprintf(&b, "\nUp to date, and not waiting for the watermark: %s.\n", strings.Join(current, ", "))
+	}
+	_, err := io.WriteString(w, strings.TrimPrefix(b.String(), "\n"))
 	return err
 }
