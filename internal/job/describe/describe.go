@@ -125,7 +125,9 @@ func (t *Topology) With(roles ...string) (names []string) {
 // ServesEdits reports whether a topic carries the edits of a table or their conflicts. The job creates such topics itself.
 func (t *Topology) ServesEdits(topic string) bool {
 	return slices.ContainsFunc(t.Subs, func(s Sub) bool {
-		return slices.ContainsFunc(s.Operators, func(o Operator) bool { return o.Topic == topic && (o.Op == "edits" || o.Op == "edit-conflicts") })
+		return slices.ContainsFunc(s.Operators, func(o Operator) bool {
+			return o.Topic == topic && (o.Op == "edits" || o.Op == "edit-conflicts")
+		})
 	})
 }
 

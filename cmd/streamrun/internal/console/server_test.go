@@ -54,7 +54,8 @@ func TestHandlerServesEveryAssetAndNoneNamesAnotherHost(t *testing.T) {
 
 func TestCheckAddressAcceptsOnlyLoopback(t *testing.T) {
 	for address, ok := range map[string]bool{
-		"localhost:8070": true, "127.0.0.1:0": true, "[::1]:0": true, ":8070": false, "0.0.0.0:0": false, "example.com:80": false, "localhost": false,
+		"localhost:8070": true, "127.0.0.1:0": true, "[::1]:0": true,
+		":8070": false, "0.0.0.0:0": false, "example.com:80": false, "localhost": false,
 	} {
 		require.Equal(t, ok, CheckAddress(address) == nil, address)
 	}

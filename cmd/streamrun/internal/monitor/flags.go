@@ -15,8 +15,8 @@ import (
 )
 
 // QueryPortHelp is the help text for the flags that reach the instances.
-const QueryPortHelp = `The instances are found through the brokers. If this machine cannot reach them, forward the query port of one and pass it
-with --at. For a secured port, set WEIR_QUERIES_TOKEN or a client certificate, as for get.`
+const QueryPortHelp = `The instances are found through the brokers. If this machine cannot reach them, forward the query
+port of one and pass it with --at. For a secured port, set WEIR_QUERIES_TOKEN or a client certificate, as for get.`
 
 // Flags holds the connection flags of a command that observes a job.
 type Flags struct {
