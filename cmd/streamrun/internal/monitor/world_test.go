@@ -57,7 +57,8 @@ func (w *world) start(instance string, configure func(*stream.Config)) (stop fun
 	cfg := stream.Config{
 		Brokers: w.addrs, Instance: instance, StateDir: w.t.TempDir(), Workers: 1, CommitInterval: 50 * time.Millisecond,
 		Queries: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		InternalTopicConfig: map[string]string{"segment.ms": "60000", "min.cleanable.dirty.ratio": "0.001"},
+		// The cleaner ignores the active segment, so each commit must start a new one.
+		InternalTopicConfig: map[string]string{"segment.ms": "10", "min.cleanable.dirty.ratio": "0.001"},
 	}
 	if configure != nil {
 		configure(&cfg)
