@@ -64,7 +64,7 @@ func (r *restore) planInputs(ctx context.Context) (err error) {
 	}
 	for _, sub := range r.plan.Subs {
 		for _, n := range sub.Sources {
-			if servesEdits(n) {
+			if n.ServesEdits() {
 				continue
 			}
 			in := &input{node: n, topic: r.plan.TopicOf(n)}

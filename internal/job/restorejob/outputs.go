@@ -14,7 +14,7 @@ import (
 // sinkTopics lists the topics that the job writes results to, and reports whether it also chooses topics at run time.
 func (r *restore) sinkTopics() (names []string, routes bool) {
 	for _, n := range r.plan.Nodes {
-		if n.Kind == graph.Sink && n.Topic != "" && !servesEdits(n) {
+		if n.Kind == graph.Sink && n.Topic != "" && !n.ServesEdits() {
 			names = appendOnce(names, n.Topic)
 		}
 		routes = routes || n.Kind == graph.Sink && n.Topic == ""
@@ -79,7 +79,7 @@ func (r *restore) noteLimits() {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",
 			r.manifest.Created.UTC().Format(time.RFC3339))
 	}
-	if has(servesEdits) {
+	if has((*graph.Node).ServesEdits) {
 		r.report.note("Edits of tables that were made after the savepoint, or were still queued at it, are lost.")
 	}
 	switch {

@@ -79,16 +79,14 @@ func (r *restore) resolveLayout(ctx context.Context) error {
 // externalTopics lists the topics that a topology names and that must exist before it starts.
 func externalTopics(p *graph.Plan) (names []string) {
 	for _, n := range p.Nodes {
-		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && n.Pattern == nil && !servesEdits(n) {
+		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && n.Pattern == nil &&
+			!n.ServesEdits() {
 			names = append(names, n.Topic)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
-
-// servesEdits reports whether n reads or writes a topic of an editable table. A restore deletes those, and startup creates them.
-func servesEdits(n *graph.Node) bool { return n.Op == "edits" || n.Op == "edit-conflicts" }
 
 // expandPatterns leaves out matching topics that the savepoint does not know. The application adds them when it starts.
 func (r *restore) expandPatterns() error {
@@ -196,7 +194,7 @@ func (r *restore) readControl(ctx context.Context) (inventory.Control, error) {
 
 // findInternalTopics returns the existing topics that the job or the target's inventory names.
 func (r *restore) findInternalTopics(ctx context.Context) (map[string]kadm.TopicID, error) {
-	found, err := inventory.Find(ctx, r.admin, r.job.Client, r.plan.App, r.internalTopics())
+	found, err := inventory.Find(ctx, r.admin, r.job.Client, r.plan.App, slices.Concat(r.internalTopics(), r.plan.EditTopics()))
 	ids := map[string]kadm.TopicID{}
 	if err != nil || len(found.Topics) == 0 {
 		return ids, err
