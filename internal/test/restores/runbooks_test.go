@@ -175,6 +175,7 @@ func (w *world) loseOffsets() (sources, repartitions []string) {
 }
 
 func recoverExpiredOffsets(w *world) {
+	w.reach(hour(2))
 	sources, repartitions := w.loseOffsets()
 	w.pay(3, 5)
 	saved, reached := w.takeWith(snapshot.Options{NoOffsets: true}), hour(2)
@@ -185,6 +186,7 @@ func recoverExpiredOffsets(w *world) {
 
 // Kafka's own tool commits offsets without metadata, which erases the watermarks.
 func recoverRewrittenOffsets(w *world) {
+	w.reach(hour(2))
 	rewritten := kadm.Offsets{}
 	kafkatest.CommittedOffsets(w.t, w.addrs, w.app).Each(func(o kadm.Offset) { rewritten.AddOffset(o.Topic, o.Partition, o.At, -1) })
 	require.NoError(w.t, w.admin.CommitAllOffsets(w.t.Context(), w.app, rewritten))

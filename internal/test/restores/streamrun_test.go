@@ -87,6 +87,7 @@ func TestRunbooksThroughStreamrun(t *testing.T) {
 	s.run("restore", s.binary, saved, "--execute")
 	advance(7, 8)
 
+	s.reach(hour(7))
 	sources, repartitions := s.loseOffsets()
 	s.run("restore", s.binary, s.take("--no-offsets"), "--sources", s.offsetsFile(append(sources, repartitions...)...),
 		"--watermark", "2025-03-01T07:00:00Z", "--execute")

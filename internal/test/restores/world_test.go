@@ -231,6 +231,23 @@ func (w *world) awaitNoLag(release ledger.Release, ended <-chan struct{}) {
 	}
 }
 
+// reach runs the job until every task has closed the windows up to at. Without lag, a task behind a repartition topic may still be
+// waiting for the last watermark record.
+func (w *world) reach(at time.Time) {
+	_, stop := w.start(w.release)
+	kafkatest.Eventually(w.t, timeout, func() error {
+		for _, o := range kafkatest.CommittedOffsets(w.t, w.addrs, w.app).Sorted() {
+			if meta, err := checkpoint.DecodeMeta(o.Metadata); err != nil || meta.Fired < at.UnixMilli() {
+				return errors.Join(err, fmt.Errorf("topic %s, partition %d, has not reached %v", o.Topic, o.Partition, at))
+			}
+		}
+		return nil
+	})
+	require.NoError(w.t, stop())
+	w.evict()
+	w.accept()
+}
+
 var errCrash = errors.New("injected crash")
 
 // crashWithRecordsInFlight processes n source records and crashes right after the commit that wrote the last to the repartition topic.
