@@ -26,6 +26,7 @@ func rowTypeOf[T any](part string, getSerde func() (serde.Serde[T], error)) *gra
 		s, err := getSerde()
 		return graph.RowCodec{
 			Serde:  s,
+			Parse:  parse,
 			Decode: func(stored []byte) (any, error) { return s.Decode(stored) },
 			Encode: func(value any) ([]byte, error) {
 				t, _ := value.(T) // fails for a nil interface, which is the zero T

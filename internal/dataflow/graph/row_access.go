@@ -95,6 +95,7 @@ type RowCodec struct {
 	Serde  any
 	Decode func(stored []byte) (any, error)
 	Encode func(value any) ([]byte, error)
+	Parse  func(text string, pointer any) error // as "streamrun get" and "state import" read keys and values
 }
 
 // Value returns the type of a part, or nil.

@@ -2,9 +2,7 @@ package staterows
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"unicode/utf8"
@@ -37,7 +35,7 @@ func (c *JSONCodec) toJSON(stored []byte, isKey bool) (exact, display json.RawMe
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot decode a %v: %w", c.of, err)
 	}
-	if display, err = render(value); err == nil {
+	if display, err = render(value); err == nil && string(display) != "null" { // an import takes null for a missing value
 		if back, err := c.FromJSON(display); err == nil && (bytes.Equal(back, stored) || !isKey && c.decodesTo(back, value)) {
 			return display, nil, nil
 		}
@@ -91,34 +89,10 @@ func (c *JSONCodec) FromJSON(raw json.RawMessage) (stored []byte, err error) {
 		return stored, err
 	}
 	value := reflect.New(c.of)
-	if err := parseJSON(raw, value); err != nil {
+	if err := c.codec.Parse(jsonview.Text(raw), value.Interface()); err != nil {
 		return nil, fmt.Errorf("cannot parse %.100s as %v: %w", raw, c.of, err)
 	}
 	return c.codec.Encode(value.Elem().Interface())
-}
-
-func parseJSON(raw json.RawMessage, pointer reflect.Value) error {
-	into, text, quoted := pointer.Interface(), jsonview.Text(raw), bytes.HasPrefix(raw, []byte{'"'})
-	if m, ok := reflect.TypeAssert[proto.Message](pointer.Elem()); ok && pointer.Elem().Kind() == reflect.Pointer {
-		m = m.ProtoReflect().New().Interface()
-		pointer.Elem().Set(reflect.ValueOf(m))
-		return protojson.Unmarshal(raw, m)
-	}
-	switch v := into.(type) {
-	case *[]byte:
-		if !quoted {
-			return errors.New("a JSON string is required")
-		}
-		*v = []byte(text)
-		return nil
-	case json.Unmarshaler:
-	case encoding.TextUnmarshaler:
-		return v.UnmarshalText([]byte(text))
-	}
-	if !quoted && pointer.Elem().Kind() == reflect.String {
-		return json.Unmarshal(raw, into) // UnmarshalText would take any JSON as text
-	}
-	return jsonview.UnmarshalText(string(raw), into)
 }
 
 // displayKey shows an encoded key in an error message.

@@ -138,6 +138,23 @@ func TestExportUsesBase64WhereJSONLosesData(t *testing.T) {
 `, lines)
 }
 
+// An import reads "12" as the text 12, which is a number unless the type is a string, and rejects null.
+func TestExportEscapesWhatImportWouldMisread(t *testing.T) {
+	topic := stream.NewTopic("rows", serde.String, serde.JSON[any]())
+	top := stream.New("job")
+	top.Use(serde.JSON[any]())
+	top.Table(topic)
+	d, plan := streamtest.New(t, top), planOf(t, top)
+	for key, value := range map[string]any{"digits": "12", "null": nil, "text": "ann"} {
+		d.Send(topic, key, value, at(0))
+	}
+	lines, err := export(t, plan, "rows", writeSavepoint(t, d, plan))
+	require.NoError(t, err)
+	require.Regexp(t, `"digits","value":"weir:base64:[^"]+","value_display":"12"`, lines)
+	require.Regexp(t, `"null","value":"weir:base64:[^"]+","value_display":null`, lines)
+	require.Contains(t, lines, `"text","value":"ann",`)
+}
+
 func TestExportOfBytesAndProtobuf(t *testing.T) {
 	topic := stream.NewTopic("rows", serde.Bytes, serde.Protobuf[*durationpb.Duration]())
 	top := stream.New("job")
@@ -147,8 +164,8 @@ func TestExportOfBytesAndProtobuf(t *testing.T) {
 	d.Send(topic, []byte{0xff}, durationpb.New(ms(2000)), at(0))
 	lines, err := export(t, plan, "rows", writeSavepoint(t, d, plan))
 	require.NoError(t, err)
-	require.Contains(t, lines, `{"key":"text","value":"1.500s",`)
-	require.Contains(t, lines, `{"key":"weir:base64:_w","key_display":"/w==","value":"2s",`)
+	require.Contains(t, lines, `{"key":"text","value":"weir:base64:CAEQgMq17gE","value_display":"1.500s",`)
+	require.Contains(t, lines, `{"key":"weir:base64:_w","key_display":"/w==","value":"weir:base64:CAI","value_display":"2s",`)
 }
 
 func TestExportChecksTheSavepoint(t *testing.T) {
