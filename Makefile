@@ -58,7 +58,7 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
 
-module-versions: ## make postgres and registry require the root module at the current commit, and tidy their go.mod and go.sum
+module-versions: ## make postgres, registry and s3 require the root module at the current commit, and tidy their go.mod and go.sum
 	@GOWORK=off $(GO) run ./internal/test/install update
 
 check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)

@@ -74,7 +74,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
-          description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead and reset the app."
+          description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
       - alert: WeirRecordsDropped
         expr: sum by (app, operator, reason) (increase(weir_records_dropped_total{reason!="late"}[15m])) > 0
         labels: {severity: warn}
