@@ -9,24 +9,45 @@ import (
 	"io"
 	"os"
 
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/locate"
+	"github.com/weirstream/weir/internal/job/restorejob"
+	"github.com/weirstream/weir/internal/job/snapshot"
+	"github.com/weirstream/weir/internal/job/stateedit"
+	"github.com/weirstream/weir/internal/job/stateexport"
 	"github.com/weirstream/weir/internal/runtime/engine"
 )
 
 // A jobCommand is an operation that streamrun runs inside the job's binary.
-type jobCommand func(ctx context.Context, top *Topology, job *command.Job, args json.RawMessage) error
+type jobCommand func(ctx context.Context, job *command.Job, args json.RawMessage) error
 
-// jobCommands holds the commands by name.
-var jobCommands = map[string]jobCommand{}
+// jobCommands returns the commands by name. It is a function so that only programs that call Main link them.
+func jobCommands() map[string]jobCommand {
+	return map[string]jobCommand{
+		changeplan.Command:         withArgs(changeplan.Run),
+		snapshot.Command:           withArgs(snapshot.Run),
+		restorejob.Command:         withArgs(restorejob.Run),
+		stateedit.EditCommand:      withArgs(stateedit.Edit),
+		stateedit.FormatCommand:    withArgs(stateedit.Format),
+		stateedit.ConflictsCommand: withArgs(stateedit.Conflicts),
+		stateexport.Command: withArgs(func(ctx context.Context, job *command.Job, o stateexport.Options) error {
+			return stateexport.Run(ctx, job.Plan, o, job.Out)
+		}),
+		locate.Command: withArgs(func(_ context.Context, job *command.Job, r locate.Request) error {
+			return json.NewEncoder(job.Out).Encode(locate.Key(job.Plan, r))
+		}),
+	}
+}
 
 // withArgs adapts a function with typed arguments to a jobCommand.
-func withArgs[A any](run func(context.Context, *Topology, *command.Job, A) error) jobCommand {
-	return func(ctx context.Context, top *Topology, job *command.Job, raw json.RawMessage) error {
+func withArgs[A any](run func(context.Context, *command.Job, A) error) jobCommand {
+	return func(ctx context.Context, job *command.Job, raw json.RawMessage) error {
 		var args A
 		if err := json.Unmarshal(raw, &args); err != nil {
 			return fmt.Errorf("invalid arguments in %s; use the streamrun of the job's Weir version: %w", command.Variable, err)
 		}
-		return run(ctx, top, job, args)
+		return run(ctx, job, args)
 	}
 }
 
@@ -45,7 +66,7 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 	if err := json.Unmarshal([]byte(request), &r); err != nil {
 		return fmt.Errorf("invalid %s; only streamrun should set it: %w", command.Variable, err)
 	}
-	run := jobCommands[r.Name]
+	run := jobCommands()[r.Name]
 	if run == nil {
 		return fmt.Errorf("the job has no command %q; rebuild it with a newer version of Weir", r.Name)
 	}
@@ -54,7 +75,7 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 		return err
 	}
 	job.In, job.Out, job.Progress = os.Stdin, stdout, stderr
-	return run(ctx, top, job, r.Args)
+	return run(ctx, job, r.Args)
 }
 
 // commandJob validates the topology and the settings as Build does. Some commands work offline, so brokers are optional.

@@ -14,9 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/console"
 	"github.com/weirstream/weir/cmd/streamrun/internal/deadletters"
 	"github.com/weirstream/weir/cmd/streamrun/internal/dev"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
+	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/cmd/streamrun/internal/schema"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/sys/version"
@@ -27,9 +29,6 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
-
-// moreCommands holds the commands that register themselves.
-var moreCommands []func() *cobra.Command
 
 // rootCommand returns streamrun's command tree.
 func rootCommand() *cobra.Command {
@@ -44,11 +43,10 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(
 		dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
+		monitor.WhyCommand(), monitor.TopCommand(), console.Command(),
+		planCommand(), savepointCommand(), restoreCommand(), stateCommand(),
 		txnCommand(), resetCommand(), versionCommand(),
 	)
-	for _, newCommand := range moreCommands {
-		root.AddCommand(newCommand())
-	}
 	addCompletion(root)
 	return root
 }

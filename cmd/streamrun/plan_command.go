@@ -7,8 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/job/changeplan"
 )
 
-func init() { moreCommands = append(moreCommands, planCommand) }
-
 func planCommand() *cobra.Command {
 	var flags *cli.Settings
 	var o changeplan.Options

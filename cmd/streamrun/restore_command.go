@@ -12,8 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/job/restorejob"
 )
 
-func init() { moreCommands = append(moreCommands, restoreCommand) }
-
 func restoreCommand() *cobra.Command {
 	var flags *cli.Settings
 	var o restorejob.Options

@@ -15,8 +15,6 @@ import (
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
-func init() { moreCommands = append(moreCommands, savepointCommand) }
-
 func savepointCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "savepoint",

@@ -12,11 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/job/stateedit"
 )
 
-func init() { moreCommands = append(moreCommands, stateCommand) }
-
-// stateCommands holds the subcommands of "streamrun state".
-var stateCommands = []func() *cobra.Command{stateSetCommand, stateDeleteCommand, stateImportCommand, stateConflictsCommand}
-
 func stateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "state",
@@ -24,9 +19,7 @@ func stateCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	for _, newCommand := range stateCommands {
-		cmd.AddCommand(newCommand())
-	}
+	cmd.AddCommand(stateExportCommand(), stateSetCommand(), stateDeleteCommand(), stateImportCommand(), stateConflictsCommand())
 	return cmd
 }
 

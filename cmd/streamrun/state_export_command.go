@@ -10,9 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/job/stateexport"
 )
 
-func init() { stateCommands = append(stateCommands, newStateExportCommand) }
-
-func newStateExportCommand() *cobra.Command {
+func stateExportCommand() *cobra.Command {
 	var flags *cli.Settings
 	var o stateexport.Options
 	cmd := &cobra.Command{

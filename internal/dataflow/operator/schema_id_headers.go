@@ -67,7 +67,7 @@ func prefixed(headers []kgo.RecordHeader, name string, payload []byte) []byte {
 }
 
 // Remove returns headers without the schema IDs. They describe the bytes of one record, and consumers prefer them to a
-// prefix, so they must not be forwarded to a record that is encoded anew. Remove does not modify its argument.
+// prefix, so they must not be forwarded to a record that is encoded again. Remove does not modify its argument.
 func (h *SchemaHeaders) Remove(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	if h == nil {
 		return headers

@@ -46,7 +46,8 @@ func (tx *transaction) reset() {
 // allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and
 // asynchronous calls need the whole interval.
 func allowsBatching(cfg *Config) bool {
-	return cfg.Client.Transactional && cfg.Bounded == nil && !slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers })
+	async := slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers })
+	return cfg.Client.Transactional && cfg.Bounded == nil && !async
 }
 
 // markActive starts the commit timer, unless it is already running.

@@ -81,7 +81,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 		c.stopFirst("task %s resumes at the supplied watermark %s", task, at.UTC().Format(time.RFC3339Nano))
 		return true
 	}
-	// A task without input never commits, so a job can run for good on offsets that an earlier version of Weir accepted.
+	// A task without input never commits, so a job can run indefinitely on offsets that an earlier version of Weir accepted.
 	position := fmt.Sprintf("%s/%d@%d", offsets[0].Topic, partition, offsets[0].Offset)
 	if c.stored.Topics[p.ChangelogTopic(s.Stores[i])].isTracked() && !slices.Contains(c.stored.Adopted, position) {
 		return false

@@ -109,7 +109,7 @@ func (k *Manager) acceptedConfigs(
 			if err == nil {
 				break
 			}
-			if !client.IsConfigRejected(err) { // a transient error must not leave the topic without the config for good
+			if !client.IsConfigRejected(err) { // a transient error must not leave the topic permanently without the config
 				return nil, err
 			}
 			delete(configs, p.key)

@@ -23,7 +23,7 @@ var events = []event{
 	{"nothing", func(*harness, context.Context) error { return nil }},
 	{"SIGTERM and restart, one after the other", (*harness).rollingRestart},
 	{"kill -9, restarted at once", (*harness).crash},
-	{"kill -9 for good", (*harness).killPermanently},
+	{"kill -9, not restarted", (*harness).killPermanently},
 	{"new instance", (*harness).grow},
 }
 

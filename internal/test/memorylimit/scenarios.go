@@ -86,5 +86,6 @@ func smallMaps(left, _ func() input) stream.Stream[string, int64] {
 func plainKey[V any](r stream.Record[string, V]) string { return r.Key }
 
 func pairs(left, right func() input) stream.Stream[string, int64] {
-	return left().Join("pairs", right(), join.Within(time.Millisecond).Grace(time.Hour), func(l, r []byte) int64 { return length(l) + length(r) })
+	within := join.Within(time.Millisecond).Grace(time.Hour)
+	return left().Join("pairs", right(), within, func(l, r []byte) int64 { return length(l) + length(r) })
 }
