@@ -287,7 +287,8 @@ func TestDeletedStateDirectoryStopsApp(t *testing.T) {
 	h.produceForAllGuests("visits", "first")
 	require.NoError(t, h.run())
 	h.requireCounts(1)
-	err := h.runUntilFailure(func() { require.NoError(t, os.RemoveAll(h.dir)) })
+	// Unlike RemoveAll, a rename cannot race with the files that Pebble creates.
+	err := h.runUntilFailure(func() { require.NoError(t, os.Rename(h.dir, filepath.Join(t.TempDir(), "deleted"))) })
 	require.EqualError(t, err, "state directory "+h.dir+": "+filepath.Join(h.dir, "pebble")+": the database directory no longer exists: "+
 		"it was deleted or its disk was unmounted; restore it if possible, then restart the application; it resumes from the last commit")
 	h.produceForAllGuests("visits", "again")
