@@ -136,7 +136,10 @@ func (b *bank) refused(version string, flags ...string) string {
 // streamrun runs a command for a version of the job, checks its exit status, and returns all that it printed.
 func (b *bank) streamrun(status int, version string, args ...string) string {
 	b.t.Helper()
-	p := streamruntest.Start(b.t, slices.Concat(args, []string{"--brokers", b.addrs[0], "--"}, b.flags, []string{"-version", version})...)
+	if !slices.Contains(args, "export") { // it reads only the savepoint
+		args = append(slices.Clip(args), "--brokers", b.addrs[0])
+	}
+	p := streamruntest.Start(b.t, slices.Concat(args, []string{"--"}, b.flags, []string{"-version", version})...)
 	_ = p.Wait(b.t)
 	require.Equal(b.t, status, p.Cmd.ProcessState.ExitCode(), "%v\n%s%s", args, p.Out.String(), p.Err.String())
 	return p.Out.String() + p.Err.String()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,6 +62,37 @@ func TestRenamedFieldKeepsItsValue(t *testing.T) {
 		b.transact()
 		b.run(version)
 	}
+}
+
+func TestMigratedFieldOfEditableTable(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, "-editable")
+	b.streamrun(0, "first", "state", "set", b.job, "balances", "account-1", "--if-absent", "--value", `{"Cents":150}`, "--execute")
+	b.balances["account-1"] = 150
+	b.transact()
+	b.run("first")
+	dir := t.TempDir()
+	savepoint, _, _ := strings.Cut(b.streamrun(0, "first", "savepoint", "take", b.job, dir), "\n")
+
+	b.streamrun(1, "field-renamed", "plan", b.job, "--from", savepoint)
+	require.Regexp(t, `balances +changelog +migrated`, b.streamrun(4, "field-migrated", "plan", b.job, "--from", savepoint))
+	b.streamrun(0, "field-migrated", "restore", b.job, savepoint, "--execute")
+	require.False(t, b.exists(b.name+"-balances-edits"), "the edits would be applied again")
+	b.transact()
+	b.run("field-migrated")
+	b.streamrun(0, "field-migrated", "plan", b.job)
+
+	other, exported := newBank(t, "-editable"), filepath.Join(dir, "balances.jsonl")
+	output := b.streamrun(0, "first", "state", "export", b.job, "balances", "--from", savepoint)
+	rows := regexp.MustCompile(`(?m)^\{.*\n`).FindAllString(output, -1)
+	require.NoError(t, os.WriteFile(exported, []byte(strings.Join(rows, "")), 0o600))
+	other.streamrun(0, "first", "state", "import", b.job, "balances", exported, "--execute")
+	other.transact() // the same transactions as b had before its savepoint
+	for account := range other.balances {
+		other.balances[account] *= 2
+	}
+	other.balances["account-1"] += 150
+	other.run("first")
 }
 
 // kafka-consumer-groups.sh --reset-offsets commits offsets with empty metadata while the group is empty, as this test does.
