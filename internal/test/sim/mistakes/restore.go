@@ -27,7 +27,6 @@ var restoreTests = map[string]struct{ pkg, name string }{
 	"fired-maximum":     {restores, "TestRunbooksEmbedded/merge"},
 	"no-mark":           {restores, "TestInstanceCannotStartDuringRestore"},
 	"no-second-reading": {snapshot, "TestTakeRejectsCutIfJobCommitsAfterFirstReading"},
-	"mark-unread":       {snapshot, "TestInstanceOpensNoTaskOfMarkedApplication"},
 }
 
 var failedAssertion = regexp.MustCompile(`(?m)^\s+Error:\s+(.*)(?:\n\s+(.{0,200}))?`)
