@@ -35,6 +35,8 @@ var equivalents = map[string]struct{ field, kafkaStreams string }{
 	"standbys":                {"Standbys", "num.standby.replicas"},
 	"zone":                    {"Zone", "rack.aware.assignment.tags"},
 	"standby-rate":            {"StandbyRate", ""},
+	"drop-state":              {"DropState", ""},
+	"resume-watermark":        {"ResumeWatermarks", ""},
 	"http":                    {},
 	"queries":                 {"Queries", ""},
 	"queries-address":         {"QueriesAddress", "application.server"},
