@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/serde/internal/jsonplan"
 )
 
-// JSON returns a serde that is compatible with Marshal and Unmarshal of encoding/json, including struct tags. Decode
+// JSON returns a serde that is compatible with Marshal(&v) and Unmarshal of encoding/json, including struct tags. Decode
 // ignores unknown fields. Unexported fields and the dynamic types of interface values are not preserved.
 //
 // Structs, slices, maps and basic types are handled by a plan that is built once per type and is several times faster than

@@ -8,11 +8,13 @@ type arena[T any] struct {
 	at     int // the chunk in use
 	off    int // elements used in that chunk
 	kept   int // number of chunks to retain
+
+	full bool // until the next reset, allocations are left to the garbage collector
 }
 
 // take allocates n elements without zeroing them.
 func (a *arena[T]) take(n int) []T {
-	if n > a.chunk/4 {
+	if n > a.chunk/4 || a.full {
 		return make([]T, n)
 	}
 	if a.off+n > a.chunk {
@@ -35,5 +37,5 @@ func (a *arena[T]) reset() {
 		clear(a.chunks[a.kept:])
 		a.chunks = a.chunks[:a.kept]
 	}
-	a.at, a.off = 0, 0
+	a.at, a.off, a.full = 0, 0, false
 }

@@ -24,7 +24,10 @@ func (c *Client) Batch(on bool) { c.out.hold.batched = on }
 
 // produce sends or buffers a record.
 func (o *output) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
-	if o.hold.on || o.hold.batched || o.adder.busy() {
+	if o.records.full { // too much to buffer; franz-go blocks when its own buffer is full
+		o.adder.wait(o.c.cfg.Context)
+	}
+	if o.hold.on || o.hold.batched && !o.records.full || o.adder.busy() {
 		o.hold.records = append(o.hold.records, heldRecord{r, promise})
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -120,6 +121,9 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 	if o.err.Load() != nil {
 		return // the transaction will be aborted
 	}
+	if !o.records.full && o.size+o.sent*recordOverhead > o.c.cfg.BufferBytes/2 {
+		o.stopRetaining()
+	}
 	tr := o.tracker(t, partition)
 	tr.sent++
 	r := &o.records.take(1)[0]
@@ -128,6 +132,15 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 		Headers: headers, Timestamp: time.UnixMilli(ms),
 	}
 	o.produce(r, tr.promise)
+}
+
+// recordOverhead is the memory of a produced record without its key and value.
+const recordOverhead = int64(unsafe.Sizeof(kgo.Record{}))
+
+// stopRetaining makes the rest of the interval's records collectable once they are acknowledged. The worker commits long before that
+// is needed, except that it cannot commit between the results of one input record, such as the matches of a hot join key.
+func (o *output) stopRetaining() {
+	o.bytes.full, o.records.full, o.headers.full = true, true, true
 }
 
 // copy returns a copy of b that lives until the interval has ended; nil stays nil.

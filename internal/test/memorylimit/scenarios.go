@@ -3,7 +3,10 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +34,7 @@ var scenarios = []scenario{
 	{"small-maps", 160_000, 80_000, smallRecord, smallMaps},
 	{"join-distinct", 200_000, 100_000, joinRecord(200_000), pairs},
 	{"join-one-key", 200_000, 100_000, joinRecord(1), pairs},
+	{"fan-out", 1, 40_000, smallRecord, copies},
 }
 
 func (s scenario) topology() *stream.Topology {
@@ -65,6 +69,13 @@ func joinRecord(keys int) func(string, int) *kgo.Record {
 }
 
 func length(b []byte) int64 { return int64(len(b)) }
+
+// copies turns each record into 320 MB of output, which must be written in one transaction.
+func copies(left, _ func() input) stream.Stream[string, int64] {
+	many := func([]byte) iter.Seq[int64] { return slices.Values(make([]int64, 40_000)) }
+	key := strings.Repeat("k", 8000)
+	return left().FlatMap(many).SelectKey(func(int64) string { return key })
+}
 
 func lengths(left, _ func() input) stream.Stream[string, int64] { return left().Map(length) }
 
