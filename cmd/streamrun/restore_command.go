@@ -54,7 +54,7 @@ restore has been run again. Sink topics and databases are not rolled back.
 	f.BoolVar(&o.Again, "again", false, "restore a savepoint that the last restore has already restored")
 	f.StringVar(&o.Sources, "sources", "", "where to resume the sources: start, or a `file` with lines topic,partition,offset")
 	f.BoolVar(&o.AcceptGap, "accept-gap", false, "allow source records to be skipped or read a second time")
-	f.StringSliceVar(&o.Drop, "drop", nil, "`names` of saved stores and repartition topics to leave out")
+	f.StringSliceVar(&o.Drop, "drop", nil, "`names` of saved stores, repartition topics and edits topics to leave out")
 	f.StringVar(&watermark, "watermark", "", "cap the watermarks at this RFC 3339 `time`, or supply it if the savepoint has none")
 	f.BoolVar(&o.AcceptSkew, "accept-skew", false, "allow merging tasks whose watermarks differ")
 	f.BoolVar(&o.ReplayOutputs, "replay-outputs", false, "allow sink topics to receive results a second time")

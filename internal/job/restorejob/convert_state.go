@@ -36,7 +36,7 @@ func (c *topicCopy) savedRecords() (n int64) {
 // compareTopology matches the job's stores and internal topics with the saved ones.
 func (r *restore) compareTopology(ctx context.Context) error {
 	facts := inventory.Facts{
-		App: r.manifest.App, Savepoint: true, Drop: r.opts.Drop,
+		App: r.manifest.App, Savepoint: true, Drop: r.droppedState(),
 		Partitions: map[string]int32{}, Bytes: map[string]int64{}, Empty: map[string]bool{},
 	}
 	for _, t := range r.manifest.Topics {

@@ -18,7 +18,7 @@ import (
 // planEventTime gives every offset its metadata: the watermarks, and how far each store has closed its windows.
 func (r *restore) planEventTime(context.Context) error {
 	r.rows = &staterows.Restore{
-		Plan: r.plan, Layout: r.plan.Layout(r.layout.Partitions), Saved: map[string]staterows.Saved{}, Drop: r.opts.Drop,
+		Plan: r.plan, Layout: r.plan.Layout(r.layout.Partitions), Saved: map[string]staterows.Saved{}, Drop: r.droppedState(),
 	}
 	for _, sub := range r.plan.Subs {
 		store, hasState := r.savedStoreOf(sub)
@@ -93,7 +93,7 @@ func (r *restore) savedInputsOf(o describe.Operator) (names []string) {
 	}
 	pattern, err := graph.NewPattern(o.Topic)
 	for _, t := range r.manifest.Topics {
-		if err == nil && t.Source && pattern.Matches(t.Name) {
+		if err == nil && t.Source && !t.Former && pattern.Matches(t.Name) {
 			names = append(names, t.Name)
 		}
 	}

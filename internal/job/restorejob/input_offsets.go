@@ -21,6 +21,7 @@ type input struct {
 	// offsets holds what is committed, by partition. It is empty for a new source, which the job starts as it would any new source.
 	offsets []checkpoint.Offset
 	ends    []int64 // last stable offsets of a source
+	unknown bool    // the restore is refused because the source has no usable offsets
 
 	// stateMoves is set if stores read the topic directly, and did not do so with its present partition count.
 	stateMoves  bool
@@ -163,12 +164,14 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 	case isGiven:
 		return r.resumeAtGiven(ctx, in, s, at)
 	case !s.same:
+		in.unknown = true
 		r.report.refuse("the saved offsets do not apply to topic %s, because it is on another cluster, was recreated or is new; add "+
 			"--sources start if it holds only records that follow the savepoint, or list all its partitions in --sources FILE", s.topic)
 		return s.start, nil
 	case s.added:
 		offset = 0
 	case offset < 0:
+		in.unknown = true
 		r.report.refuse("the savepoint has no offsets for some partitions of topic %s; supply them with --sources FILE", s.topic)
 		return s.start, nil
 	}

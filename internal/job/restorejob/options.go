@@ -18,7 +18,7 @@ type Options struct {
 	Sources   string `json:"sources,omitempty"`
 	AcceptGap bool   `json:"accept_gap,omitempty"` // source records may be skipped or read again
 
-	Drop       []string   `json:"drop,omitempty"`      // saved stores and internal topics to leave out
+	Drop       []string   `json:"drop,omitempty"`      // saved stores, internal topics and edits topics to leave out
 	Watermark  *time.Time `json:"watermark,omitempty"` // caps saved watermarks, and replaces missing ones
 	AcceptSkew bool       `json:"accept_skew,omitempty"`
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
 )
 
 // sinkTopics lists the topics that the job writes results to, and reports whether it also chooses topics at run time.
@@ -69,18 +68,27 @@ func sum(offsets []int64) (total int64) {
 	return total
 }
 
+func hasWallClockTimers(n *graph.Node) bool {
+	if n.Store == nil {
+		return false
+	}
+	for _, piece := range n.Store.Pieces {
+		if strings.HasPrefix(piece.Kind, "wall-") {
+			return true
+		}
+	}
+	return false
+}
+
 // noteLimits lists the remaining effects that a restore cannot undo.
 func (r *restore) noteLimits() {
 	has := func(f func(*graph.Node) bool) bool { return slices.ContainsFunc(r.plan.Nodes, f) }
 	if !r.unchangedSinceSavepoint() && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
 		r.report.note("Records that became dead letters after the savepoint are read again. If they were redriven, they are processed twice.")
 	}
-	if has(func(n *graph.Node) bool { return n.Store != nil && n.Store.Kind == state.Processing }) {
+	if has(hasWallClockTimers) {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",
 			r.manifest.Created.UTC().Format(time.RFC3339))
-	}
-	if has((*graph.Node).ServesEdits) {
-		r.report.note("Edits of tables that were made after the savepoint, or were still queued at it, are lost.")
 	}
 	switch {
 	case r.isFork() || !r.sameCluster():

@@ -102,6 +102,9 @@ func (r *restore) describeSource(in *input) string {
 	if len(in.offsets) == 0 {
 		return in.topic + ": new; the job chooses its start offsets"
 	}
+	if in.unknown {
+		return in.topic + ": no usable offsets; give them with --sources"
+	}
 	var offsets []string
 	var unread int64
 	for p, o := range in.offsets {

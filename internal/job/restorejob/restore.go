@@ -47,6 +47,7 @@ type restore struct {
 	comparison *inventory.Comparison
 	given      map[topicPartition]position // by the operator
 	inputs     []*input
+	kept       []checkpoint.Offset // of former sources
 	rows       *staterows.Restore
 	copies     []*topicCopy
 	logs       []savedLog
@@ -109,8 +110,8 @@ func (r *restore) connect() error {
 func (r *restore) buildPlan(ctx context.Context) error {
 	r.step(1, "checking the savepoint and the cluster")
 	for _, check := range []func(context.Context) error{
-		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planEventTime, r.planCopies,
-		r.planDatabases, r.checkOutputs, r.checkRows, r.checkUnreadRecords,
+		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
+		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkRows, r.checkUnreadRecords,
 	} {
 		if err := check(ctx); err != nil {
 			return err
@@ -180,7 +181,7 @@ func (r *restore) offsets() (all []checkpoint.Offset) {
 	for _, in := range r.inputs {
 		all = append(all, in.offsets...)
 	}
-	return all
+	return append(all, r.kept...)
 }
 
 func (r *restore) step(number int, text string) {

@@ -129,6 +129,11 @@ func (r *restore) checkACLs(ctx context.Context) error {
 			app.Topics[n.Topic] = acl.Reads
 		}
 	}
+	for _, t := range r.formerSources() { // committing an offset needs Read on its topic
+		if r.topics.Catalog.Known(t.Name) != nil && r.topics.Catalog.ID(t.Name).String() == t.ID {
+			app.Topics[t.Name] = acl.Reads
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	needed, optional, err := acl.Missing(ctx, r.client, app)

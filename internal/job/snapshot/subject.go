@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -26,6 +27,7 @@ type subject struct {
 	// These lists hold existing topics, in order.
 	internal []string
 	sources  []string // external topics with offsets
+	former   []string // those of sources that the release does not read
 	sinks    []string
 
 	required map[string]bool // inputs that must have committed offsets
@@ -84,11 +86,9 @@ func (t *taker) inspect(ctx context.Context) (*subject, error) {
 	for _, topic := range inputs {
 		s.required[topic] = true
 	}
-	sources := description.With(describe.Source)
-	if t.opts.AnyRelease {
-		sources = union(sources, inputs, slices.Collect(maps.Keys(committed)))
-	}
-	sources = slices.DeleteFunc(sources, func(topic string) bool { return s.role(topic) != "" })
+	// The state includes the records of sources that earlier releases read, so their offsets belong to it too.
+	read := union(description.With(describe.Source), inputs)
+	sources := slices.DeleteFunc(union(read, topicsWithOffsets(committed)), func(topic string) bool { return s.role(topic) != "" })
 	sinks := description.With(describe.Sink, describe.DeadLetter)
 	if err := t.loadTopics(ctx, s, union(s.inventory.Names(), sources, sinks)); err != nil {
 		return nil, err
@@ -101,11 +101,22 @@ func (t *taker) inspect(ctx context.Context) (*subject, error) {
 	}
 	s.internal, s.sources = slices.DeleteFunc(s.inventory.Names(), missing), slices.DeleteFunc(sources, missing)
 	s.sinks = slices.DeleteFunc(sinks, missing)
+	s.former = slices.DeleteFunc(slices.Clone(s.sources), func(topic string) bool { return slices.Contains(read, topic) })
 	offsets, err := t.readOffsets(ctx, s, client.CommittedSoFar)
 	if err != nil {
 		return nil, err
 	}
 	return s, t.checkOffsets(s, offsets) // checked again at the cut, which may be an hour from now
+}
+
+// topicsWithOffsets leaves out topics that have only the offset -1, with which a restore removes an offset.
+func topicsWithOffsets(committed kadm.OffsetResponses) (names []string) {
+	committed.Each(func(o kadm.OffsetResponse) {
+		if o.At >= 0 {
+			names = append(names, o.Topic)
+		}
+	})
+	return names
 }
 
 // loadTopics fills the catalog. A topic that may not be described is an error, because it would otherwise be missing from the savepoint.

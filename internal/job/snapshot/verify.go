@@ -63,7 +63,7 @@ func verifyFiles(ctx context.Context, job *command.Job, location string) (*savep
 // checkSources lists the reasons why the sources cannot be read from the saved offsets.
 func checkSources(ctx context.Context, admin *kadm.Client, m *savepoint.Manifest) (problems []string, err error) {
 	for _, t := range m.Topics {
-		if !t.Source {
+		if !t.Source || t.Former { // retention soon passes the offsets of a topic that is no longer read
 			continue
 		}
 		metadata, err := admin.Metadata(ctx, t.Name)

@@ -65,6 +65,7 @@ func (c *cut) topics(s *subject) (list []savepoint.Topic) {
 		t := savepoint.Topic{
 			Name: name, ID: s.catalog.ID(name).String(), Role: s.role(name),
 			Source: slices.Contains(s.sources, name), Sink: slices.Contains(s.sinks, name),
+			Former: slices.Contains(s.former, name),
 		}
 		for _, p := range s.partitions(name) {
 			t.Ends = append(t.Ends, max(c.ends[p], c.external[p]))
@@ -95,7 +96,10 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 	defer t.progress.repeat(func() string {
 		return fmt.Sprintf("writing: %d of %d files, %d records", done.Load(), len(files), records.Load())
 	})()
-	offsets := slices.Collect(maps.Values(c.offsets))
+	// The offsets of a former source may describe an earlier store of the same name, so they must not close rows.
+	offsets := slices.DeleteFunc(slices.Collect(maps.Values(c.offsets)), func(o checkpoint.Offset) bool {
+		return slices.Contains(s.former, o.Topic)
+	})
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(concurrency)
 	for i, p := range partitions {

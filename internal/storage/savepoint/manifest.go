@@ -48,7 +48,8 @@ type Topic struct {
 	ID   string `json:"id"` // Kafka topic ID, as kadm.TopicID.String prints it
 	// Role is the inventory role of an internal topic, and empty for other topics.
 	Role   string `json:"role,omitempty"`
-	Source bool   `json:"source,omitempty"` // an external topic that the application reads
+	Source bool   `json:"source,omitempty"` // an external topic that the application reads, or has read
+	Former bool   `json:"former,omitempty"` // a source that the release no longer reads, but whose offsets the group has kept
 	Sink   bool   `json:"sink,omitempty"`   // an external topic that it writes, including dead-letter topics
 	// Ends holds the high watermark of each partition.
 	Ends []int64 `json:"ends"`

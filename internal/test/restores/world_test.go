@@ -199,6 +199,12 @@ func (w *world) catchUp(release ledger.Release) {
 
 func (w *world) awaitNoLag(release ledger.Release, ended <-chan struct{}) {
 	inputs := []string{w.source()}
+	if release.Second {
+		inputs = append(inputs, release.SecondSource())
+	}
+	if release.Editable {
+		inputs = append(inputs, w.app+"-balances-edits")
+	}
 	if release.Feedback {
 		inputs = append(inputs, release.Output+"-booked")
 	}

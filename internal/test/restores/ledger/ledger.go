@@ -21,6 +21,8 @@ type Release struct {
 	NoWindows bool // lacks the windowed stores
 	Pattern   bool // reads its source through a topic pattern
 	Feedback  bool // passes amounts through a topic that it writes and reads
+	Second    bool // also reads SecondSource
+	Editable  bool // balances can be edited
 
 	Database stream.Database[string, int64] // if set, receives every amount
 	Seen     func()                         // if set, is called for every source record
@@ -74,14 +76,24 @@ func (r Release) payments(top *stream.Topology) stream.Stream[string, int64] {
 	if r.Pattern {
 		return top.StreamPattern(stream.NewTopicPattern(r.Input+"-pay.*", serde.String, serde.Int64), inOrder)
 	}
-	return top.Stream(stream.NewTopic(r.Input+"-payments", serde.String, serde.Int64), inOrder)
+	first := top.Stream(stream.NewTopic(r.Input+"-payments", serde.String, serde.Int64), inOrder)
+	if r.Second {
+		return first.Merge(top.Stream(stream.NewTopic(r.SecondSource(), serde.String, serde.Int64), inOrder))
+	}
+	return first
 }
+
+// SecondSource returns the name of the optional second topic of payments.
+func (r Release) SecondSource() string { return r.Input + "-second-payments" }
 
 func (r Release) balances(top *stream.Topology, accounts stream.Grouped[string, int64]) stream.Stream[string, int64] {
 	if !r.Migrated {
-		return accounts.
-			Aggregate("balances", func() Balance { return Balance{} }, func(b Balance, n int64) Balance { return Balance{b.Cents + n} }).
-			Updates().Map(func(b Balance) int64 { return b.Cents })
+		table := accounts.
+			Aggregate("balances", func() Balance { return Balance{} }, func(b Balance, n int64) Balance { return Balance{b.Cents + n} })
+		if r.Editable {
+			table.Editable()
+		}
+		return table.Updates().Map(func(b Balance) int64 { return b.Cents })
 	}
 	top.Migrate("balances", func(b Balance) (Money, error) { return Money{Millis: 10 * b.Cents}, nil })
 	return accounts.
