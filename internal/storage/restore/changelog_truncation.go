@@ -82,7 +82,10 @@ func (r *Restorer) batchAt(ctx context.Context, s Store, offset int64) (batchHea
 		return batchHeader{}, kerr.UnknownTopicOrPartition
 	}
 	got := resp.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
+	switch err := kerr.ErrorForCode(got.ErrorCode); {
+	case errors.Is(err, kerr.OffsetOutOfRange): // callers have just listed the log's bounds, so it was purged since
+		return batchHeader{}, fmt.Errorf("%w: %w", ErrStartAdvanced, err)
+	case err != nil:
 		return batchHeader{}, err
 	}
 	return readHeader(got.RecordBatches), nil

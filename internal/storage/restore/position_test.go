@@ -55,3 +55,27 @@ func TestRestoreTrustsOnlyObservedOffsets(t *testing.T) {
 		})
 	}
 }
+
+// The job may purge a changelog after Restore has listed its start offset.
+func TestPurgeDuringChecksIsReportedAsAdvancedStart(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "changelog", 1, nil)
+	cl := kafkatest.NewClient(t, addrs)
+	for range 3 {
+		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "changelog", Key: []byte("k"), Value: []byte("v")}).FirstErr())
+	}
+	r := &Restorer{
+		Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl, Admin: kadm.NewClient(cl),
+		Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
+	}
+	s := Store{Topic: "changelog", DeleteRetention: time.Hour, Part: partition(t)}
+	s.Part.Reach(state.Mark{Next: 1, Producer: 7})
+	require.NoError(t, s.Part.Restore(nil, state.Position{Offset: 1, Wall: time.Now().UnixMilli()}, false))
+	_, err := r.Admin.DeleteRecords(t.Context(), kadm.Offsets{"changelog": {0: {Topic: "changelog", At: 2}}})
+	require.NoError(t, err)
+
+	require.ErrorIs(t, r.clearIfTruncated(t.Context(), s, 0, 3), ErrStartAdvanced)
+	require.ErrorIs(t, r.alignPosition(t.Context(), s, 0, 3), ErrStartAdvanced)
+	require.NoError(t, r.Restore(t.Context(), []Store{s}))
+	require.EqualValues(t, 1, r.Progress.Records.Load())
+}
