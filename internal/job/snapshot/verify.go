@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -63,7 +64,8 @@ func verifyFiles(ctx context.Context, job *command.Job, location string) (*savep
 // checkSources lists the reasons why the sources cannot be read from the saved offsets.
 func checkSources(ctx context.Context, admin *kadm.Client, m *savepoint.Manifest) (problems []string, err error) {
 	for _, t := range m.Topics {
-		if !t.Source || t.Former { // retention soon passes the offsets of a topic that is no longer read
+		// Retention soon passes the offsets of a topic that is no longer read, and a restore deletes the edits topics.
+		if !t.Source || t.Former || m.Inventory != nil && slices.Contains(m.Inventory.Edits, t.Name) {
 			continue
 		}
 		metadata, err := admin.Metadata(ctx, t.Name)
