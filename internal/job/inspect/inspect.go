@@ -77,7 +77,9 @@ func Describe(ctx context.Context, admin *kadm.Client, name string, topology *de
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the offsets of app %s: %w", name, err)
 	}
-	if app.DeniedTopics, err = deniedTopics(ctx, admin, inputTopics(group, topology), offsets); err != nil {
+	inputs := inputTopics(group, topology)
+	dropFormerInputs(offsets, inputs, topology)
+	if app.DeniedTopics, err = deniedTopics(ctx, admin, inputs, offsets); err != nil {
 		return nil, err
 	}
 	if len(offsets) == 0 && len(app.Members) == 0 {
@@ -87,6 +89,20 @@ func Describe(ctx context.Context, admin *kadm.Client, name string, topology *de
 		return nil, ErrUnknown
 	}
 	return app, app.computeLag(ctx, admin, offsets.Offsets())
+}
+
+// dropFormerInputs removes the partitions without an offset from topics that the application is not known to read. A restore
+// commits -1 for the sources that the new topology lacks, and brokers keep listing them. topology may be nil.
+func dropFormerInputs(offsets kadm.OffsetResponses, inputs []string, topology *describe.Topology) {
+	for topic, partitions := range offsets {
+		isRead := slices.Contains(inputs, topic) || topology != nil && slices.ContainsFunc(topology.Subs, func(sub describe.Sub) bool {
+			return slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return topology.Reads(o, topic) })
+		})
+		maps.DeleteFunc(partitions, func(_ int32, o kadm.OffsetResponse) bool { return !isRead && o.At < 0 })
+		if len(partitions) == 0 {
+			delete(offsets, topic)
+		}
+	}
 }
 
 // Group describes a consumer group. It retries for up to 10 seconds while the group coordinator is unavailable or
