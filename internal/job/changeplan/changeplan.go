@@ -71,7 +71,9 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		defer k.Client.Close()
 	}
 	if from == "" {
-		r.Comparison, err = k.Compare(ctx)
+		if r.Comparison, err = k.Compare(ctx); err == nil && r.Verdict != inventory.Refused {
+			err = checkOffsets(ctx, k, r.Comparison)
+		}
 		return r, err
 	}
 	sp, err := savepoint.Open(ctx, from)

@@ -109,6 +109,13 @@ type Comparison struct {
 	Resume []checkpoint.Offset `json:"-"`
 }
 
+// RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal takes precedence.
+func (c *Comparison) RequireRestore(reason string) {
+	if c.Restores = append(c.Restores, reason); c.Verdict != Refused {
+		c.Verdict = NeedsRestore
+	}
+}
+
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
 func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
 	inv := &Inventory{Layout: layout, Topics: maps.Clone(c.Next.Topics), Inputs: restoredInputs(p), Structure: StructureOf(p)}

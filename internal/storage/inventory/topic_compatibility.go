@@ -14,6 +14,9 @@ import (
 const (
 	// RestoreRemedy says how to rewrite the internal topics for a changed topology.
 	RestoreRemedy = `run "streamrun savepoint take" with the previous version, then "streamrun restore" with this one`
+	// LostOffsetsRemedy says how to keep the state of an application whose committed offsets are gone.
+	LostOffsetsRemedy = `run "streamrun restore" with an earlier savepoint, or "streamrun savepoint take --no-offsets" and then ` +
+		`"streamrun restore --sources FILE", with --watermark TIME if the job has windows, timers or expiring rows`
 	migrateRemedy = "to keep the data, declare Topology.Migrate for a changed value type, " + RestoreRemedy
 	emptyRemedy   = "to start with empty state, rename the operator and declare Topology.Dropped"
 )

@@ -33,7 +33,8 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	l.Added = k.added(has)
 	err = k.checkReplacedInputs(ctx, l)
 	if refused, ok := errors.AsType[*inventory.RefusedError](err); ok {
-		c.Verdict, c.Problems, err = inventory.Refused, append(c.Problems, refused.Error()), nil
+		c.RequireRestore(refused.Error()) // a restore commits the watermarks with the offsets of the new inputs
+		err = nil
 	}
 	return c, err
 }

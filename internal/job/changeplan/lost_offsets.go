@@ -1,0 +1,108 @@
+package changeplan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// checkOffsets requires a restore if an input that was processed before has no committed offset. Each task makes the same check
+// when it opens, and stops the job.
+func checkOffsets(ctx context.Context, k *topics.Manager, c *inventory.Comparison) error {
+	var stored []string
+	for _, change := range c.Changes {
+		if change.Topic != "" && change.Stored != "" {
+			stored = append(stored, change.Topic)
+		}
+	}
+	if len(stored) == 0 {
+		return nil
+	}
+	layout, err := k.SourceLayout(ctx)
+	if err != nil {
+		return err
+	}
+	h := history{plan: k.Plan}
+	var serr, eerr error
+	h.starts, serr = k.Admin.ListStartOffsets(ctx, stored...)
+	h.ends, eerr = k.Admin.ListEndOffsets(ctx, stored...)
+	if err := errors.Join(serr, eerr, h.starts.Error(), h.ends.Error()); err != nil {
+		return fmt.Errorf("cannot list the offsets of the internal topics: %w", err)
+	}
+	// Offsets are read last: a task that is starting commits them before it writes anything.
+	h.committed, err = k.Admin.FetchOffsets(ctx, k.Plan.App)
+	if err = errors.Join(err, h.committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
+	}
+	for _, s := range k.Plan.Subs {
+		for _, n := range s.Sources {
+			topic := k.Plan.TopicOf(n)
+			if !c.Next.Knows(topic) || n.Matched && h.hasOtherInput(s, topic) {
+				continue // a new input
+			}
+			for p := range layout.Partitions(topic) {
+				if evidence := h.evidenceOfLoss(s, topic, p); evidence != "" {
+					c.RequireRestore(fmt.Sprintf("consumer group %s has no committed offset for topic %s, partition %d, but %s; brokers expire "+
+						"the offsets of an empty group after offsets.retention.minutes; to keep the state, %s",
+						k.Plan.App, topic, p, evidence, inventory.LostOffsetsRemedy))
+					return nil
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// history holds what the brokers show of an application's earlier processing.
+type history struct {
+	plan         *graph.Plan
+	starts, ends kadm.ListedOffsets // of the internal topics
+	committed    kadm.OffsetResponses
+}
+
+func (h history) anyCommitted(topic string) bool {
+	for _, o := range h.committed[topic] {
+		if o.At >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOtherInput reports whether another input topic of the sub-topology has committed offsets.
+func (h history) hasOtherInput(s *graph.Sub, topic string) bool {
+	return slices.ContainsFunc(s.Sources, func(n *graph.Node) bool {
+		return h.plan.TopicOf(n) != topic && h.anyCommitted(h.plan.TopicOf(n))
+	})
+}
+
+// evidenceOfLoss describes a sign that a partition without a committed offset was processed before, or returns "".
+func (h history) evidenceOfLoss(s *graph.Sub, topic string, partition int32) string {
+	if o, ok := h.committed.Lookup(topic, partition); ok && o.At >= 0 {
+		return ""
+	}
+	if h.starts[topic][partition].Offset > 0 {
+		return "some of its records were already processed"
+	}
+	for _, n := range slices.Concat(s.Stores, s.Databases) {
+		if log := h.plan.ChangelogTopic(n); h.ends[log][partition].Offset > 0 {
+			return fmt.Sprintf("changelog %s holds state", log)
+		}
+	}
+	for _, n := range s.Repartitions {
+		for _, end := range h.ends[h.plan.RepartitionTopic(n)] {
+			if end.Offset > 0 && !h.anyCommitted(topic) {
+				return fmt.Sprintf("repartition topic %s holds records", end.Topic)
+			}
+		}
+	}
+	return ""
+}
