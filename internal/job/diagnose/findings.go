@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/activity"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -16,22 +17,24 @@ type Cause string
 
 // Causes.
 const (
-	NoOwner         Cause = "no_owner"
-	Restoring       Cause = "restoring"
-	Failing         Cause = "failing"
-	Lagging         Cause = "lagging"
-	OpenTransaction Cause = "open_transaction"
-	MissingTopic    Cause = "missing_topic"
-	PartitionEmpty  Cause = "partition_empty"
-	PartitionQuiet  Cause = "partition_quiet"
-	AllIdle         Cause = "all_idle"
-	AheadOfClock    Cause = "watermark_ahead_of_clock"
-	GraceNotOver    Cause = "grace_not_over"
-	NoRow           Cause = "no_row"
-	Closing         Cause = "closing"
-	Closed          Cause = "closed"
-	Advancing       Cause = "advancing"
-	Current         Cause = "current"
+	NoOwner           Cause = "no_owner"
+	RestoreIncomplete Cause = "restore_incomplete"
+	OffsetsLost       Cause = "offsets_lost"
+	Restoring         Cause = "restoring"
+	Failing           Cause = "failing"
+	Lagging           Cause = "lagging"
+	OpenTransaction   Cause = "open_transaction"
+	MissingTopic      Cause = "missing_topic"
+	PartitionEmpty    Cause = "partition_empty"
+	PartitionQuiet    Cause = "partition_quiet"
+	AllIdle           Cause = "all_idle"
+	AheadOfClock      Cause = "watermark_ahead_of_clock"
+	GraceNotOver      Cause = "grace_not_over"
+	NoRow             Cause = "no_row"
+	Closing           Cause = "closing"
+	Closed            Cause = "closed"
+	Advancing         Cause = "advancing"
+	Current           Cause = "current"
 )
 
 // Severities of a Cause.
@@ -45,7 +48,7 @@ func (c Cause) severity() string {
 	switch c {
 	case Advancing, Current, Closed, Closing:
 		return OK
-	case NoOwner, Failing, MissingTopic, AheadOfClock:
+	case NoOwner, RestoreIncomplete, OffsetsLost, Failing, MissingTopic, AheadOfClock:
 		return Problem
 	}
 	return Waiting
@@ -86,6 +89,21 @@ func durationText(ms int64) time.Duration { return time.Duration(ms) * time.Mill
 
 func (in input) String() string {
 	return fmt.Sprintf("%s partition %d", in.Topic, in.Partition.Partition)
+}
+
+// cannotStart returns the reason why starting a stopped job would fail.
+func (s *Snapshot) cannotStart() (f Finding, found bool) {
+	switch r := s.Restore; {
+	case r != nil:
+		return finding(RestoreIncomplete, "Wait for the restore to end. If it was interrupted, run streamrun restore again with the same "+
+			"arguments.", "The restore of savepoint %s from %s is in progress or was interrupted, so the job cannot start.",
+			r.Savepoint, r.Location), true
+	case s.WrittenWithoutOffsets != "":
+		return finding(OffsetsLost, "To keep the state, "+inventory.LostOffsetsRemedy+". To discard it, reset the application.",
+			"The consumer group has no committed offsets, but %s was written to, so the job cannot start. Brokers expire the offsets "+
+				"of an empty group after offsets.retention.minutes.", s.WrittenWithoutOffsets), true
+	}
+	return f, false
 }
 
 // notRunning returns the reason why a task processes nothing.
@@ -157,6 +175,11 @@ func (s *Snapshot) explainSource(in input, need int64) Finding {
 		return finding(PartitionEmpty, remedy, "Held by %v: the job has read no valid record from it, and %s.", in, timeout)
 	case newest == watermark.None:
 		return finding(PartitionEmpty, remedy, "Held by %v: it is empty, and %s.", in, timeout)
+	case in.High <= in.Earlier.High && newest != watermark.Infinite && newest > s.Now.UnixMilli()+recent:
+		return finding(PartitionQuiet, "If that event time is wrong, set MaxAhead on the source's watermark strategy, and lower the "+
+			"watermark: streamrun savepoint take --drain, and streamrun restore --watermark TIME. Otherwise: "+remedy,
+			"Held by %v: it is read to its end, and %s. Its newest event time, %s, is ahead of the clock, so records with the "+
+				"current time may be late.", in, timeout, timeText(newest))
 	case in.High > in.Earlier.High || newest > s.Now.UnixMilli()-recent && need == watermark.None:
 		return finding(Advancing, "Nothing to do: windows close as newer records arrive.",
 			"The slowest input is %v, which is receiving records. Its newest event time is %s.", in, timeText(newest))

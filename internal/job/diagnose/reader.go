@@ -11,10 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // history is how old the reading in Partition.Earlier may be, unless there is no newer one.
@@ -23,6 +25,7 @@ const history = 10 * time.Second
 // A Reader takes snapshots of an application from the brokers. It is not safe for concurrent use.
 type Reader struct {
 	Admin    *kadm.Client
+	Options  []kgo.Opt // for the consumer that reads the inventory
 	Topology *describe.Topology
 
 	readings []*Snapshot // oldest first
@@ -44,6 +47,12 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 	if s.Partitions, err = r.partitions(ctx, app); err != nil {
 		return nil, err
 	}
+	if len(app.Members) == 0 {
+		// An operator may lack access to the internal topics, and the rest of the snapshot is still of use.
+		if err := cmp.Or(r.readRestore(ctx, s), r.findLostOffsets(ctx, s)); err != nil {
+			s.Unchecked = err.Error()
+		}
+	}
 	for len(r.readings) > 1 && s.Now.Sub(r.readings[0].Now) > history {
 		r.readings = r.readings[1:]
 	}
@@ -57,6 +66,43 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 	}
 	r.readings = append(r.readings, s)
 	return s, nil
+}
+
+// readRestore sets s.Restore from the inventory.
+func (r *Reader) readRestore(ctx context.Context, s *Snapshot) error {
+	log := inventory.Log{Topic: inventory.TopicOf(r.Topology.App), Options: r.Options}
+	details, err := r.Admin.ListTopics(ctx, log.Topic)
+	switch err = cmp.Or(err, details[log.Topic].Err); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return nil
+	case err != nil:
+		return fmt.Errorf("cannot describe topic %s: %w", log.Topic, err)
+	}
+	inv, _, _, err := log.Read(ctx)
+	if inv != nil {
+		s.Restore = inv.Restoring
+	}
+	return err
+}
+
+// findLostOffsets sets s.WrittenWithoutOffsets. Tasks commit their start offsets before they write to any internal topic.
+func (r *Reader) findLostOffsets(ctx context.Context, s *Snapshot) error {
+	if slices.ContainsFunc(s.Group.Inputs, func(in inspect.Input) bool { return in.Committed >= 0 }) {
+		return nil
+	}
+	for _, topic := range r.Topology.With(describe.InternalRoles...) {
+		ends, err := r.Admin.ListEndOffsets(ctx, topic)
+		if err = cmp.Or(err, ends.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return fmt.Errorf("cannot list the offsets of %s: %w", topic, err)
+		}
+		for _, end := range ends[topic] {
+			if end.Offset > 0 {
+				s.WrittenWithoutOffsets = topic
+				return nil
+			}
+		}
+	}
+	return nil
 }
 
 func comparePartitions(a, b Partition) int {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -20,6 +21,11 @@ type Snapshot struct {
 	Now        time.Time
 	Group      inspect.App // only State and Members are used
 	Partitions []Partition // of all existing input topics, ordered by topic and number
+
+	// These are read only while no instance is running.
+	Restore               *inventory.Restore // that has begun and not completed
+	WrittenWithoutOffsets string             // an internal topic with records, if the group has no committed offsets
+	Unchecked             string             // why the two fields above may be incomplete
 
 	// Activity is nil if no query port could be reached. NoActivity then says why.
 	Activity   *activity.Group

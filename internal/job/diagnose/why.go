@@ -164,6 +164,11 @@ func (a Answer) rank() int {
 }
 
 func (tr *trace) finish(a Answer) Answer {
+	if f, found := tr.cannotStart(); found { // the other findings rest on topics and offsets that are gone
+		tr.findings, tr.path = []Finding{f}, nil
+	} else if tr.Unchecked != "" {
+		a.Notes = append(a.Notes, "An incomplete restore or lost offsets could not be ruled out: "+tr.Unchecked+".")
+	}
 	if len(tr.findings) == 0 {
 		tr.add(missingTopic, true)
 	}

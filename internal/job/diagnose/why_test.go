@@ -238,3 +238,11 @@ func TestTaskListDoesNotBlameLookupTable(t *testing.T) {
 	app := inspect.App{Inputs: []inspect.Input{{Topic: "shops", Meta: checkpoint.NoMeta}, {Topic: "tx", Meta: checkpoint.Meta{Partition: 5}}}}
 	require.Equal(t, "tx", app.List(w.Topology)[0].Holding.Topic)
 }
+
+func TestWhyDoesNotTakeFutureEventTimeForTraffic(t *testing.T) {
+	for ahead, want := range map[int64]diagnose.Cause{0: diagnose.Advancing, 30 * minute: diagnose.PartitionQuiet} {
+		w := newWorld(t, hourly(watermark.Bounded(0)))
+		w.flow(w.Now.UnixMilli()+ahead, w.Now.UnixMilli()+ahead)
+		require.Equal(t, want, w.why(t, diagnose.Question{Store: "hourly"}).Cause)
+	}
+}

@@ -72,7 +72,7 @@ type Monitor struct {
 func New(top *describe.Topology, client *kgo.Client, queries *get.Client, run Runner) *Monitor {
 	return &Monitor{
 		Topology: top, Client: client, Queries: queries, Run: run, Interval: time.Second,
-		turn: make(chan struct{}, 1), reader: diagnose.Reader{Admin: kadm.NewClient(client), Topology: top},
+		turn: make(chan struct{}, 1), reader: diagnose.Reader{Admin: kadm.NewClient(client), Options: client.Opts(), Topology: top},
 	}
 }
 
