@@ -68,18 +68,18 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	p.AwaitOutput(t, &p.Out, `topic flights is already loaded`)
 	url := p.AwaitOutput(t, &p.Out, `metrics +(http://\S+)/metrics`)
 	p.AwaitOutput(t, &p.Err, `HEALTHY: all records are processed.*held by flights, partition 0`)
-	require.Equal(t, "ok\n", get(t, url+"/healthz"))
-	require.Equal(t, "ready\n", get(t, url+"/readyz"))
+	require.Equal(t, "ok\n", httpGet(t, url+"/healthz"))
+	require.Equal(t, "ready\n", httpGet(t, url+"/readyz"))
 	kafkatest.Eventually(t, streamruntest.Timeout, func() error { // the counter appears after the first commit
-		if !strings.Contains(get(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
+		if !strings.Contains(httpGet(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
 			return io.ErrNoProgress
 		}
 		return nil
 	})
 	console := p.AwaitOutput(t, &p.Out, `console +(http://\S+)\n`)
-	require.Contains(t, get(t, console), "<title>Weir console</title>")
+	require.Contains(t, httpGet(t, console), "<title>Weir console</title>")
 	kafkatest.Eventually(t, streamruntest.Timeout, func() error {
-		if answer := get(t, console+"/api/why?store=departures&key=JFK"); !strings.Contains(answer, "is open, with the value") {
+		if answer := httpGet(t, console+"/api/why?store=departures&key=JFK"); !strings.Contains(answer, "is open, with the value") {
 			return errors.New(answer)
 		}
 		return nil
@@ -93,7 +93,7 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	require.Regexp(t, monthSessions, p.Out.String())
 }
 
-func get(t *testing.T, url string) string {
+func httpGet(t *testing.T, url string) string {
 	t.Helper()
 	resp, err := http.Get(url)
 	require.NoError(t, err)
