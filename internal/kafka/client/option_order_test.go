@@ -59,13 +59,15 @@ func TestNoClientOverridesAnHonoredOption(t *testing.T) {
 	}
 	// These files create options for users, or clients that never connect.
 	exempt := []string{"/job/settings/", "/client/request_size.go", "/client/user_options.go", "/internal/test/", "/kafka/embedded/"}
+	// The pause and the memory of these commands depend on their own fetch and buffer sizes.
+	exempt = append(exempt, "/job/snapshot/", "/job/restorejob/", "/job/stateedit/")
 	for _, root := range []string{"../../../internal", "../../../stream", "../../../postgres/outbox", "../../../postgres/cmd"} {
 		parseSources(t, root, func(path string, file *ast.File) {
 			if slices.ContainsFunc(exempt, func(part string) bool { return strings.Contains(path, part) }) {
 				return
 			}
 			for _, name := range overridingOptions(file) {
-				if !slices.Contains(harmless, name) {
+				if !slices.Contains(harmless, name) && (name != "FetchMinBytes" || !strings.HasSuffix(path, "/control_tail.go")) {
 					t.Errorf("%s: kgo.%s may override Config.Client; write append([]kgo.Opt{kgo.%[2]s(...)}, options...)", path, name)
 				}
 			}

@@ -30,8 +30,11 @@ const tailWait = 20 * time.Second
 // Tail returns a Tail at the start of the topic. The caller must call Close.
 func (l *Log) Tail() (*Tail, error) {
 	from := map[string]map[int32]kgo.Offset{l.Topic: {0: kgo.NewOffset().AtStart()}}
-	client, err := kgo.NewClient(append(slices.Clip(l.Options), kgo.ConsumePartitions(from), kgo.KeepControlRecords(),
-		kgo.FetchMaxWait(tailWait), kgo.FetchMinBytes(1), kgo.DisableFetchSessions())...)
+	defaults := []kgo.Opt{kgo.FetchMaxWait(tailWait), kgo.DisableFetchSessions()}
+	// A minimum fetch size from the application's options would delay a pause request by the whole wait.
+	client, err := kgo.NewClient(slices.Concat(defaults, l.Options, []kgo.Opt{
+		kgo.ConsumePartitions(from), kgo.KeepControlRecords(), kgo.FetchMinBytes(1),
+	})...)
 	return &Tail{log: l, client: client, at: -1}, err
 }
 
