@@ -101,12 +101,7 @@ func Take(ctx context.Context, job *command.Job, opts Options) (*savepoint.Savep
 	if err != nil {
 		return nil, err
 	}
-	cl, err := kgo.NewClient(job.Client...)
-	if err != nil {
-		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
-	}
-	defer cl.Close()
-	t := &taker{job: job, opts: opts, app: job.Plan.App, client: cl, admin: kadm.NewClient(cl), progress: newProgress(job.Progress)}
+	t := &taker{job: job, opts: opts, app: job.Plan.App, progress: newProgress(job.Progress)}
 	err = sp.CheckWritable(ctx)
 	for attempt := 1; err == nil; attempt++ {
 		if err = t.attempt(ctx, sp, id); err == nil {
@@ -137,6 +132,12 @@ func (o Options) Check() error {
 }
 
 func (t *taker) attempt(ctx context.Context, sp *savepoint.Savepoint, id string) (err error) {
+	// The client of an earlier attempt would still have the metadata of the replaced topics.
+	if t.client, err = kgo.NewClient(t.job.Client...); err != nil {
+		return fmt.Errorf("cannot create a Kafka client: %w", err)
+	}
+	defer t.client.Close()
+	t.admin = kadm.NewClient(t.client)
 	var s *subject
 	if err := t.retry(ctx, func() (err error) { s, err = t.inspect(ctx); return err }); err != nil {
 		return err
