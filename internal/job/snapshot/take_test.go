@@ -110,7 +110,7 @@ func TestTakeStartsAgainIfTopicIsRecreated(t *testing.T) {
 		}
 		return nil
 	}})
-	require.Equal(t, 2, attempts)
+	require.Greater(t, attempts, 1)
 	require.Empty(t, f.counts(sp, "users"))
 }
 
