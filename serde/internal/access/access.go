@@ -11,7 +11,9 @@ import (
 
 // A Type gives access to variables of one Go type.
 type Type struct {
-	reflect.Type
+	// Embedding would give this type a MethodByName method, and the linker would then keep every exported method of the program.
+	Type reflect.Type
+
 	nilPointer any // (*T)(nil)
 }
 
@@ -102,14 +104,14 @@ func SetUint(p unsafe.Pointer, size uintptr, n uint64) bool {
 
 // IsEmpty reports whether the variable at p is empty in the sense of the omitempty option. Structs never are.
 func (t *Type) IsEmpty(p unsafe.Pointer) bool {
-	switch t.Kind() {
+	switch t.Type.Kind() {
 	case reflect.String:
 		return *(*string)(p) == ""
 	case reflect.Bool:
 		return !*(*bool)(p)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return Uint(p, t.Size()) == 0
+		return Uint(p, t.Type.Size()) == 0
 	case reflect.Float32:
 		return *(*float32)(p) == 0
 	case reflect.Float64:
@@ -134,7 +136,7 @@ type Zeroer interface {
 
 // CallIsZero calls the IsZero method of the variable at p. A nil pointer is zero without a call.
 func (t *Type) CallIsZero(p unsafe.Pointer) bool {
-	if t.Kind() == reflect.Pointer {
+	if t.Type.Kind() == reflect.Pointer {
 		return *(*unsafe.Pointer)(p) == nil || t.Value(p).Interface().(Zeroer).IsZero()
 	}
 	return t.Pointer(p).(Zeroer).IsZero()

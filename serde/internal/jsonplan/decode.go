@@ -209,7 +209,7 @@ func (p *Plan) decodeSlice(src []byte, i int, v unsafe.Pointer, depth int) int {
 
 func (p *Plan) decodeArray(src []byte, i int, v unsafe.Pointer, depth int) int {
 	var more bool
-	n, length := 0, p.typ.Len()
+	n, length := 0, p.typ.Type.Len()
 	for i, more = enter(src, i, '[', ']'); more; i, more = advance(src, i, ']') {
 		if n == length {
 			return declined

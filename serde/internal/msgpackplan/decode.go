@@ -59,7 +59,7 @@ func (p *Plan) decode(r *reader, v unsafe.Pointer, depth int) (ok bool) {
 		return r.consumeNil() || p.elem.decode(r, p.elem.typ.New(v), depth)
 	case opArray:
 		n, ok := r.arrayLength(r.code())
-		return ok && n == p.typ.Len() && p.elem.decodeElements(r, v, n, depth)
+		return ok && n == p.typ.Type.Len() && p.elem.decodeElements(r, v, n, depth)
 	case opMap:
 		return r.consumeNil() || p.decodeMap(r, v, depth)
 	}

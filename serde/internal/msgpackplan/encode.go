@@ -58,7 +58,7 @@ func (p *Plan) encode(dst []byte, v unsafe.Pointer, depth int) []byte {
 		}
 		return append(dst, msgpcode.Nil)
 	case opArray:
-		return p.elem.encodeElements(dst, v, p.typ.Len(), depth)
+		return p.elem.encodeElements(dst, v, p.typ.Type.Len(), depth)
 	case opMap:
 		return p.encodeMap(dst, v, depth)
 	}

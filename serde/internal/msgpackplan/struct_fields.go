@@ -88,7 +88,7 @@ func (p *Plan) claim(name string, index int) bool {
 
 // canOmit reports whether isOmitted covers the field's type.
 func (f *field) canOmit() bool {
-	switch kind := f.plan.typ.Kind(); {
+	switch kind := f.plan.typ.Type.Kind(); {
 	case f.hasIsZero:
 		return kind != reflect.Slice && kind != reflect.Map
 	case kind == reflect.Struct:
