@@ -131,14 +131,35 @@ func inspect(opts ...kgo.Opt) (*kgo.Client, error) {
 // UsableOptions returns a copy of the options of Config.Client without the unsupported ones, and logs a warning for
 // each of those.
 func UsableOptions(opts []kgo.Opt, log *slog.Logger) []kgo.Opt {
-	return slices.Clip(slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
+	return slices.Clip(withSharedCompressor(slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
 		name := optionName(opt)
 		reason, unsupported := unsupportedOptions[name]
 		if unsupported {
 			log.Warn("ignoring an option in Config.Client", "option", "kgo."+name, "reason", reason)
 		}
 		return unsupported
-	}))
+	})))
+}
+
+// withSharedCompressor makes opts safe for creating clients concurrently. Otherwise each kgo.NewClient would build a compressor, and
+// thereby write to the slice of codecs inside the kgo.ProducerBatchCompression option.
+func withSharedCompressor(opts []kgo.Opt) []kgo.Opt {
+	compression := slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
+		name := optionName(opt)
+		return name != "ProducerBatchCompression" && name != "WithCompressor"
+	})
+	if len(compression) == 0 {
+		return opts
+	}
+	probe, err := inspect(compression...)
+	if err != nil { // CheckOptions reports it
+		return opts
+	}
+	defer probe.Close()
+	if compressor, ok := probe.OptValue(kgo.WithCompressor).(kgo.Compressor); ok {
+		return append(opts, kgo.WithCompressor(compressor))
+	}
+	return append(opts, kgo.ProducerBatchCompression()) // no compression, and no slice to write to
 }
 
 // closureOwner matches the function that encloses a closure in a symbol such as "kgo.Rack.func1".
