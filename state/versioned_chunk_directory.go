@@ -14,6 +14,12 @@ type chunkDirectory struct {
 	highest uint32       // no link has a greater ID
 }
 
+// chunkDirectories holds the directories of one store.
+type chunkDirectories struct {
+	directories      map[string]*chunkDirectory // by key
+	directoryEntries int
+}
+
 type chunkEntry struct {
 	id    uint32
 	first int64 // timestamp of the chunk's first version; the oldest chunk may have gained earlier ones

@@ -38,8 +38,7 @@ type Versioned[V any] struct {
 	*KeyValue[[]Version[V]]
 	retention int64
 
-	directories      map[string]*chunkDirectory // by key
-	directoryEntries int
+	*chunkDirectories // a pointer, so that this exported type is comparable
 }
 
 // OpenVersioned opens a versioned key-value store, which keeps the past values of each key. p is the store partition,
@@ -50,7 +49,7 @@ func OpenVersioned[V any](p *Partition, log Changelog, value serde.Serde[V]) (*V
 		return nil, err
 	}
 	p.view.enable(RowsByVersion(), func() Progress { return Progress{} })
-	s := &Versioned[V]{KeyValue: kv, retention: p.desc.TTL}
+	s := &Versioned[V]{KeyValue: kv, retention: p.desc.TTL, chunkDirectories: &chunkDirectories{}}
 	kv.hooks.split = s.splitRow
 	return s, kv.enableDeadlines(func(r *Row[[]Version[V]]) (Deadline, bool) {
 		return Deadline{Expiry, saturatingAdd(r.Time, s.retention)}, expires(r.Value)
