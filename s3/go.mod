@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20261226005808-4a02f915b68a
+	github.com/weirstream/weir v0.0.0-20261226010310-92101a3db43e
 )
 
 require (
