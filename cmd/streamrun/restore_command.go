@@ -32,7 +32,7 @@ restore has been run again. Sink topics and databases are not rolled back.
 		Example: `  streamrun restore ledger.job /backups/SAVEPOINT --brokers localhost:9092
   streamrun restore ledger.job /backups/SAVEPOINT --brokers localhost:9092 --replay-outputs --execute
   streamrun restore ledger.job /backups/SAVEPOINT --brokers new-cluster:9092 --sources start --execute`,
-		Args: jobAndSavepoint,
+		Args: positionalArgs("JOB", "SAVEPOINT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, own, err := flags.Brokers()
 			if err := errors.Join(err, completeRestoreOptions(&o, args[1], watermark)); err != nil {
@@ -61,17 +61,6 @@ restore has been run again. Sink topics and databases are not rolled back.
 	f.StringSliceVar(&o.ReplayInto, "replay-into", nil, "`names` of database sinks that may receive records a second time")
 	cmd.MarkFlagsMutuallyExclusive("backup", "no-backup")
 	return cmd
-}
-
-func jobAndSavepoint(cmd *cobra.Command, args []string) error {
-	own := len(args)
-	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		own = dash
-	}
-	if own != 2 {
-		return fmt.Errorf("expected the two arguments JOB and SAVEPOINT, got %d; put the job's own flags after --", own)
-	}
-	return nil
 }
 
 func completeRestoreOptions(o *restorejob.Options, savepoint, watermark string) (err error) {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 
@@ -44,7 +43,7 @@ fails or is killed, the application continues unharmed.
 ` + cli.JobHelp,
 		Example: `  streamrun savepoint take ledger.job /backups --brokers localhost:9092
   streamrun savepoint take ledger.job s3://backups/ledger --brokers localhost:9092 --drain --dir /var/tmp/ledger`,
-		Args: savepointArgs("JOB and DEST", 2),
+		Args: positionalArgs("JOB", "DEST"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, own, err := flags.Brokers()
 			if err := errors.Join(err, r.Take.Check(), setLocation(&r, args[1])); err != nil {
@@ -127,7 +126,7 @@ func storageCommand(r *snapshot.Request, argument string, cmd *cobra.Command) *c
 		flags = cli.AddBrokerSettings(cmd)
 	}
 	target := cmd.Flags().String("job", "", "`job` that imports the S3 module; required for an s3:// location")
-	cmd.Use, cmd.Args = r.Action+" "+argument+" [flags] [-- the job's own flags]", savepointArgs(argument, 1)
+	cmd.Use, cmd.Args = r.Action+" "+argument+" [flags] [-- the job's own flags]", positionalArgs(argument)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		var v, own settings.Values
 		if flags != nil {
@@ -170,17 +169,4 @@ func setLocation(r *snapshot.Request, location string) (err error) {
 		r.Location, err = filepath.Abs(location)
 	}
 	return err
-}
-
-func savepointArgs(names string, n int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		own := len(args)
-		if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-			own = dash
-		}
-		if own != n {
-			return fmt.Errorf("expected %s, got %d arguments; put the job's own flags after --", names, own)
-		}
-		return nil
-	}
 }

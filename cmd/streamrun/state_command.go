@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -40,16 +39,7 @@ type tableCommand struct {
 func newTableCommand(name string, more []string, run func(c *tableCommand, job *cli.Job, args []string) error) *tableCommand {
 	names := append([]string{"JOB", "STORE"}, more...)
 	c := &tableCommand{Command: &cobra.Command{Use: name + " " + strings.Join(names, " ") + " [flags] [-- the job's own flags]"}}
-	c.Args = func(cmd *cobra.Command, args []string) error {
-		own := len(args)
-		if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-			own = dash
-		}
-		if own != len(names) {
-			return fmt.Errorf("expected the %d arguments %s, got %d; put the job's own flags after --", len(names), strings.Join(names, " "), own)
-		}
-		return nil
-	}
+	c.Args = positionalArgs(names...)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		v, own, err := c.settings.Brokers()
 		if err != nil {

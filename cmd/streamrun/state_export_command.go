@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -22,16 +21,7 @@ as "weir:base64:" followed by its stored bytes. The lines of a table can be read
 
 ` + cli.JobHelp,
 		Example: `  streamrun state export ledger.job balances --from /backups/SAVEPOINT > balances.jsonl`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			own := len(args)
-			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-				own = dash
-			}
-			if own != 2 {
-				return fmt.Errorf("expected the two arguments JOB and STORE, got %d; put the job's own flags after --", own)
-			}
-			return nil
-		},
+		Args:    positionalArgs("JOB", "STORE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.Savepoint == "" {
 				return errors.New(`--from is required; create a savepoint with "streamrun savepoint take"`)
