@@ -118,12 +118,7 @@ func (c *Comparison) RequireRestore(reason string) {
 
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
 func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
-	inv := &Inventory{Layout: layout, Topics: maps.Clone(c.Next.Topics), Inputs: restoredInputs(p), Structure: StructureOf(p)}
-	for name, t := range inv.Topics {
-		t.ID, t.Unused = ids[name], nil
-		inv.Topics[name] = t
-	}
-	return inv
+	return fromTopics(p, maps.Clone(c.Next.Topics), ids)
 }
 
 // A RefusedError says that a topology cannot run on the existing state. Starting it again does not help.

@@ -45,12 +45,16 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 
 // New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
 func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
-	inv := &Inventory{Layout: layout, Topics: Of(p, tasks), Inputs: restoredInputs(p), Structure: StructureOf(p)}
-	for name, t := range inv.Topics {
-		t.ID = ids[name]
-		inv.Topics[name] = t
+	return fromTopics(p, Of(p, tasks), ids)
+}
+
+// fromTopics is like New for the given entries, which it modifies.
+func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *Inventory {
+	for name, t := range topics {
+		t.ID, t.Unused = ids[name], nil
+		topics[name] = t
 	}
-	return inv
+	return &Inventory{Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p)}
 }
 
 // withTypes adds the shapes and migrations of a node. Shapes without fields say no more than the encodings do.
