@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// ClosesByTime reports whether a store emits results as the watermark advances, and relies on offset metadata to emit them once.
-func ClosesByTime(n *graph.Node) bool {
+// EmitsOnWatermark reports whether a store emits results as the watermark advances, and relies on offset metadata to emit them once.
+func EmitsOnWatermark(n *graph.Node) bool {
 	for _, p := range n.Store.Pieces {
 		if p.Kind == "timer" || p.Kind == "schedule" {
 			return true
@@ -64,7 +64,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 	partition := int(offsets[0].Partition)
 	i := slices.IndexFunc(s.Stores, func(n *graph.Node) bool {
 		ends, known := c.facts.Ends[p.ChangelogTopic(n)]
-		return ClosesByTime(n) && (!known || partition < len(ends) && ends[partition] > 0)
+		return EmitsOnWatermark(n) && (!known || partition < len(ends) && ends[partition] > 0)
 	})
 	if i < 0 {
 		return true

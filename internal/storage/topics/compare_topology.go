@@ -103,14 +103,14 @@ func (k *Manager) topicIDs(l *Layout) map[string]string {
 	return ids
 }
 
-// gatherOffsets reads the committed offsets of the tasks whose stores close by time.
+// gatherOffsets reads the committed offsets of the tasks whose stores emit as the watermark advances.
 func (k *Manager) gatherOffsets(ctx context.Context, l *Layout, f *inventory.Facts) error {
 	parts := map[string][]int32{}
 	f.Ends = map[string][]int64{}
 	for _, s := range k.Plan.Subs {
 		written := false
 		for _, n := range s.Stores {
-			if topic := k.Plan.ChangelogTopic(n); inventory.ClosesByTime(n) {
+			if topic := k.Plan.ChangelogTopic(n); inventory.EmitsOnWatermark(n) {
 				ends, err := k.endOffsets(ctx, topic)
 				if err != nil {
 					return err
