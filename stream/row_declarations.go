@@ -49,7 +49,7 @@ func rowShape(t *graph.RowType) shape.Shape {
 func (top *Topology) declareRows(n *graph.Node, keys graph.RowKeys, key *graph.RowType, values ...*graph.RowType) {
 	n.Rows.Keys, n.Rows.Key, n.Rows.Values = keys, key, values
 	top.graph.AfterCheck = append(top.graph.AfterCheck, func() error {
-		if n.Kind != graph.Stateless { // a processor without state
+		if n.Kind != graph.Stateless { // a processor may turn out to have no state
 			recordShapes(n)
 		}
 		return nil

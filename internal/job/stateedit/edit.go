@@ -44,7 +44,7 @@ type batch struct {
 	lastProgress time.Time
 }
 
-// Edit validates the edits and prints the plan. With Execute, it writes them and reports what the job has made of them. Conflicts
+// Edit validates the edits and prints the plan. With Execute, it writes them and reports which of them the job applied. Conflicts
 // end it with command.Exit(1).
 func Edit(ctx context.Context, job *command.Job, o Options) error {
 	t, err := findTable(job.Plan, o.Store)

@@ -49,8 +49,8 @@ func (b *batch) await(ctx context.Context, ends map[int32]int64) (bool, error) {
 			least, since = left, time.Now()
 		}
 		if time.Since(since) > b.Wait {
-			return false, fmt.Errorf("the job has applied no edit for %v; they stay queued. Check that the deployed version calls Editable "+
-				"and that its tasks are running; %s", b.Wait, later)
+			return false, fmt.Errorf("the job has applied no edit for %v; the edits stay queued. Check that the deployed version calls "+
+				"Editable and that its tasks are running; %s", b.Wait, later)
 		}
 		b.progress("waiting for the job to apply %s", count(least, "edit"))
 		if err := sleep.For(ctx, pollInterval); err != nil {

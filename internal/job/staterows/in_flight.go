@@ -16,8 +16,8 @@ func (r Record) IsWatermark() bool {
 func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err error) {
 	r, n := c.restore, c.node
 	if rec.IsWatermark() {
-		// A watermark record names its writers by number, and vouches for the records before it in one partition. Writers send new
-		// ones when they start.
+		// A watermark record names its writers by number, and applies only to the records before it in one partition. Writers send
+		// new ones when they start.
 		if r.Capped || c.from != c.to || r.Layout != nil && c.saved.Topic.Writers != r.Layout.Tasks(r.Plan.Writer(n)) {
 			return rec, to, nil
 		}
