@@ -170,6 +170,16 @@ func TestNewInstanceIgnoresAbandonedPause(t *testing.T) {
 	f.awaitProgress()
 }
 
+// checkClosed returns an error with the given text if c is still open.
+func checkClosed(c <-chan struct{}, text string) error {
+	select {
+	case <-c:
+		return nil
+	default:
+		return errors.New(text)
+	}
+}
+
 func TestInstanceExitsOnRestore(t *testing.T) {
 	for want, change := range map[string]func(*inventory.Control){
 		"is being restored from savepoint /backups/x": func(c *inventory.Control) { c.Restoring = &inventory.Restore{Location: "/backups/x"} },
@@ -178,7 +188,7 @@ func TestInstanceExitsOnRestore(t *testing.T) {
 		f := newFixture(t)
 		exited, stop := f.start()
 		f.control(change)
-		<-exited
+		kafkatest.Eventually(t, deadline, func() error { return checkClosed(exited, "the instance is still running") })
 		require.ErrorContains(t, stop(), want)
 	}
 }
@@ -191,11 +201,13 @@ func TestInstanceOpensNoTaskOfMarkedApplication(t *testing.T) {
 	f.process(10)
 	before := kafkatest.CommittedOffsets(t, f.addrs, f.app)
 	f.produce(10)
-	joining, marked := make(chan struct{}), make(chan struct{})
+	joining := make(chan struct{})
+	held, release := context.WithCancel(t.Context())
+	defer release()
 	var once sync.Once
 	cluster.ControlKey(kmsg.JoinGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 		once.Do(func() { close(joining) })
-		cluster.SleepControl(func() { <-marked })
+		cluster.SleepControl(func() { <-held.Done() })
 		return nil, nil, false
 	})
 	var polls atomic.Int32
@@ -208,9 +220,11 @@ func TestInstanceOpensNoTaskOfMarkedApplication(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	app, result := f.build(), make(chan error, 1)
-	go func() { result <- app.Run(t.Context()) }()
-	<-joining
+	app, exited := f.build(), make(chan struct{})
+	var err error
+	go func() { defer close(exited); err = app.Run(t.Context()) }()
+	t.Cleanup(func() { <-exited })
+	kafkatest.Eventually(t, deadline, func() error { return checkClosed(joining, "the instance has not tried to join") })
 	kafkatest.Eventually(t, deadline, func() error {
 		if polls.Load() == 0 {
 			return errors.New("the instance does not follow the inventory yet")
@@ -218,8 +232,11 @@ func TestInstanceOpensNoTaskOfMarkedApplication(t *testing.T) {
 		return nil
 	})
 	f.control(func(c *inventory.Control) { c.Restoring = &inventory.Restore{Location: "/backups/x"} })
-	close(marked)
-	err := <-result
+	release()
+	kafkatest.Eventually(t, deadline, func() error {
+		require.Equal(t, before, kafkatest.CommittedOffsets(t, f.addrs, f.app), "the instance has processed records despite the mark")
+		return checkClosed(exited, "the instance is still running")
+	})
 	require.ErrorContains(t, err, "cannot start: this instance must not continue: application counter is being restored")
 	require.Equal(t, before, kafkatest.CommittedOffsets(t, f.addrs, f.app))
 }
