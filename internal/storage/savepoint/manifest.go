@@ -6,7 +6,6 @@ package savepoint
 
 import (
 	"crypto/rand"
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -90,8 +89,7 @@ type LastRecord struct {
 
 // HashRecord returns the hash of a record's key and value, in hexadecimal.
 func HashRecord(key, value []byte) string {
-	sum := sha256.Sum256(appendBytes(appendBytes(nil, key), value))
-	return hex.EncodeToString(sum[:])
+	return checksum(appendBytes(appendBytes(nil, key), value))
 }
 
 // File describes the data file of one partition of an internal topic.
