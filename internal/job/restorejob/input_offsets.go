@@ -111,16 +111,19 @@ type sourcePartition struct {
 }
 
 func (r *restore) planSource(ctx context.Context, in *input) error {
-	var listed [3]map[string][]int64
-	for i, list := range []func(context.Context, ...string) (kadm.ListedOffsets, error){
-		r.admin.ListStartOffsets, r.admin.ListCommittedOffsets, r.admin.ListEndOffsets,
-	} {
-		var err error
-		if listed[i], err = r.listOffsets(ctx, list, in.topic); err != nil {
-			return err
-		}
+	starts, err := r.listOffsets(ctx, r.admin.ListStartOffsets, in.topic)
+	if err != nil {
+		return err
 	}
-	in.ends = listed[1][in.topic]
+	stable, err := r.listOffsets(ctx, r.admin.ListCommittedOffsets, in.topic)
+	if err != nil {
+		return err
+	}
+	highWatermarks, err := r.listOffsets(ctx, r.admin.ListEndOffsets, in.topic)
+	if err != nil {
+		return err
+	}
+	in.ends = stable[in.topic]
 	isGiven := r.opts.Sources == SourcesAtStart
 	for p := range r.given {
 		isGiven = isGiven || p.topic == in.topic
@@ -131,14 +134,13 @@ func (r *restore) planSource(ctx context.Context, in *input) error {
 	saved := r.savedOffsets(in.saved)
 	for p := range int32(len(in.ends)) {
 		s := sourcePartition{
-			topicPartition: topicPartition{in.topic, p}, start: listed[0][in.topic][p], end: in.ends[p], highWatermark: listed[2][in.topic][p],
+			topicPartition: topicPartition{in.topic, p}, start: starts[in.topic][p], end: in.ends[p], highWatermark: highWatermarks[in.topic][p],
 			saved: savepoint.Offset{Offset: -1}, added: in.saved.Name != "" && int(p) >= len(saved), same: r.isSavedTopic(in.topic),
 		}
 		if int(p) < len(saved) {
 			s.saved = saved[p]
 		}
 		o := checkpoint.Offset{Topic: in.topic, Partition: p, Epoch: -1}
-		var err error
 		if o.Offset, err = r.resumeAt(ctx, in, s); err != nil {
 			return err
 		}
