@@ -96,9 +96,10 @@ func (r *restore) planCopies(ctx context.Context) error {
 			continue
 		}
 		copied := &topicCopy{name: c.Name, topic: c.Topic, files: r.manifest.FilesOf(t.Name)}
-		for _, f := range copied.files {
-			if c.Role == inventory.Repartition {
-				first, err := r.firstUnread(ctx, t, f)
+		if c.Role == inventory.Repartition {
+			offsets := r.savedOffsets(t)
+			for _, f := range copied.files {
+				first, err := r.firstUnread(ctx, t, f, offsets[f.Partition])
 				if err != nil {
 					return err
 				}

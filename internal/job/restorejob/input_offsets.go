@@ -300,10 +300,10 @@ func savedLag(t savepoint.Topic, o savepoint.Offset) int64 {
 
 // firstUnread returns the offset of the first unprocessed record in a saved repartition partition. Processed records are purged
 // only now and then, so without a committed offset the operator must decide.
-func (r *restore) firstUnread(ctx context.Context, t savepoint.Topic, f savepoint.File) (int64, error) {
+func (r *restore) firstUnread(ctx context.Context, t savepoint.Topic, f savepoint.File, saved savepoint.Offset) (int64, error) {
 	p := topicPartition{t.Name, f.Partition}
 	at, isGiven := r.given[p]
-	switch saved := r.savedOffsets(t)[f.Partition]; {
+	switch {
 	case saved.Offset >= 0:
 		if isGiven {
 			r.report.refuse("%s lists %v, but the savepoint has its offset; remove the line", r.opts.Sources, p)
