@@ -25,7 +25,7 @@ type savedLog struct {
 
 const replayText = "those results will be written again: upserts converge, but inserts and additive batches count twice"
 
-// planDatabases judges by Kafka alone. The database tells its position only to a claim, which would fence a running instance.
+// planDatabases decides from Kafka offsets alone. Reading the position in a database needs a claim, which would fence a running instance.
 func (r *restore) planDatabases(ctx context.Context) error {
 	known := map[string]bool{}
 	for _, c := range r.comparison.Changes {

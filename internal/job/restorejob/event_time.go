@@ -115,7 +115,7 @@ func (r *restore) savedMetas(sub *graph.Sub, t savepoint.Topic) (metas []checkpo
 			r.report.refuse("the savepoint has no watermarks for topic %s, so closed windows would be emitted again; add --watermark TIME "+
 				"with the event time that the application had reached", t.Name)
 		}
-		if len(sub.Stores) == 0 { // the stores have moved behind a new repartition topic
+		if len(sub.Stores) == 0 { // the stores have moved downstream of a new repartition topic
 			meta.Stores, meta.Frontiers = nil, nil
 		}
 		metas = append(metas, meta)

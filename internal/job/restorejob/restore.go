@@ -59,7 +59,7 @@ type restore struct {
 	created  map[string]kadm.TopicID
 }
 
-// Run prints the plan of a restore and, if opts.Execute is set and nothing stands against it, carries it out.
+// Run prints the plan of a restore and, if opts.Execute is set and all checks pass, carries it out.
 func Run(ctx context.Context, job *command.Job, opts Options) error {
 	if len(job.Client) == 0 {
 		return errors.New("no brokers configured: set --brokers or WEIR_BROKERS")

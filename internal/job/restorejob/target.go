@@ -270,7 +270,7 @@ const groupEmptyTimeout = 12 * time.Second
 
 // checkStopped waits for the sessions of stopped instances to expire, so that the plan describes an application at rest.
 func (r *restore) checkStopped(ctx context.Context) error {
-	for began, told := time.Now(), false; ; told = true {
+	for began, reported := time.Now(), false; ; reported = true {
 		err := r.requireEmptyGroup(ctx)
 		switch running := errors.Is(err, ErrRunning); {
 		case running && !r.opts.Execute:
@@ -278,7 +278,7 @@ func (r *restore) checkStopped(ctx context.Context) error {
 			return nil
 		case !running || time.Since(began) > groupEmptyTimeout:
 			return err
-		case !told:
+		case !reported:
 			fmt.Fprintf(r.job.Progress, "waiting for the members of consumer group %s to leave\n", r.plan.App)
 		}
 		if err := sleep.For(ctx, 250*time.Millisecond); err != nil {

@@ -112,7 +112,7 @@ func (c *storeCopy) restoreAll(ctx context.Context) error {
 	return nil
 }
 
-// Retries of a restoration whose changelog lost its head or its tail meanwhile.
+// Retries of a restoration whose changelog was truncated, or whose log start offset advanced, meanwhile.
 const (
 	maxRestores       = 10
 	restoreRetryDelay = 100 * time.Millisecond

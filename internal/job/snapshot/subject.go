@@ -24,10 +24,10 @@ type subject struct {
 	catalog   *client.Catalog
 	cluster   string
 
-	// These lists hold existing topics, in order.
+	// These lists hold existing topics, sorted by name.
 	internal []string
 	sources  []string // external topics with offsets
-	former   []string // those of sources that the release does not read
+	former   []string // the sources that the release no longer reads
 	sinks    []string
 
 	required map[string]bool // inputs that must have committed offsets
