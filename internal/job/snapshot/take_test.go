@@ -57,6 +57,41 @@ func TestTakeRejectsCutIfJobCommitsAfterFirstReading(t *testing.T) {
 	require.Equal(t, 300, consumed)
 }
 
+// The requests of one reading are concurrent, so A can have the end offsets from after a commit and the group's offsets from before it.
+func TestTakeRejectsCutIfOnlyCommittedOffsetsMove(t *testing.T) {
+	f := newFixture(t)
+	f.process(100)
+	earlier := kadm.Offsets{"counter-in": kafkatest.CommittedOffsets(t, f.addrs, f.app)["counter-in"]}
+	f.process(100)
+	latest := kafkatest.CommittedOffsets(t, f.addrs, f.app)
+	require.NoError(t, f.admin.CommitAllOffsets(t.Context(), f.app, earlier))
+	consumed, _ := f.requireConsistent(f.take(snapshot.Options{Step: func(step int) error {
+		if step != snapshot.StepReadB {
+			return nil
+		}
+		return f.admin.CommitAllOffsets(t.Context(), f.app, latest)
+	}}))
+	require.Equal(t, 200, consumed)
+}
+
+// A can also have the group's offsets from after a commit and the end offsets from before it.
+func TestTakeRejectsCutIfOnlyEndOffsetsMove(t *testing.T) {
+	f := newFixture(t)
+	f.process(100)
+	const topic = "counter-users-changelog"
+	late := &kgo.Record{Topic: topic, Key: []byte("late"), Value: kafkatest.ReadAll(t, f.addrs, topic, kgo.ReadCommitted())[0][0].Value}
+	readings := 0
+	sp := f.take(snapshot.Options{Step: func(step int) error {
+		if step == snapshot.StepReadB {
+			if readings++; readings == 1 {
+				kafkatest.Produce(t, f.addrs, late)
+			}
+		}
+		return nil
+	}})
+	require.Contains(t, f.counts(sp, "users"), "late")
+}
+
 func TestTakeNamesOpenTransaction(t *testing.T) {
 	f := newFixture(t)
 	f.process(100)
