@@ -97,6 +97,22 @@ func TestSafetySavepointUndoesInterruptedRestore(t *testing.T) {
 	w.finish()
 }
 
+func TestForeignRowsKeepRestoreFromCommitting(t *testing.T) {
+	t.Parallel()
+	w, saved := young(t, embedded(t))
+	_, err := w.try(options{Savepoint: saved, Execute: true, Hook: at(restorejob.AfterOffsets, func() error {
+		for range 10 { // more than the repeated transaction markers that a restore tolerates
+			kafkatest.Produce(t, w.addrs, &kgo.Record{Topic: w.app + "-balances-changelog", Key: []byte("account-0")})
+		}
+		return nil
+	})})
+	require.ErrorContains(t, err, "something else writes to the topic")
+	require.NotNil(t, w.control().Restoring)
+	w.restore(options{Savepoint: saved})
+	w.pay(3, 4)
+	w.finish()
+}
+
 func TestLaterRestoreWins(t *testing.T) {
 	t.Parallel()
 	overtakeAt(t, embedded(t), restorejob.BeforeDelete, restorejob.DuringRows)
