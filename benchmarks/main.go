@@ -65,7 +65,7 @@ func main() {
 	flag.Int64Var(&s.memory, "memory", 0, "Weir's MemoryLimit in `MiB`, instead of the default")
 	flag.IntVar(&s.cache, "kstreams-cache", -1, "Kafka Streams' record cache in `MiB`, instead of the best known size for each workload")
 	flag.StringVar(&s.curves, "curves", "", "measure Weir's scaling curves and write SVG charts to this `directory`")
-	flag.BoolVar(&s.latency, "latency", false, "measure the end-to-end latency of workload b at 20,000 records/s")
+	flag.BoolVar(&s.latency, "latency", false, "measure the end-to-end latency of windowed-count at 20,000 records/s")
 	flag.BoolVar(&s.nexmark, "nexmark", false, "run the Nexmark queries (all, or those in -only); -n sets the event count")
 	flag.BoolVar(&s.restore, "restore", false, "measure state restore time; -n sets the row count (default 10 million)")
 	flag.BoolVar(&s.limits, "limits", false, "measure memory use under several memory limits, with 1 and 10 million live keys")

@@ -38,9 +38,9 @@ type brokers struct {
 	pids []int
 	own  ownRequests
 
-	counter *exec.Cmd // reads the brokers' request metrics over JMX
-	ask     io.WriteCloser
-	answers *bufio.Reader
+	counter    *exec.Cmd // reads the brokers' request metrics over JMX
+	counterIn  io.WriteCloser
+	counterOut *bufio.Reader
 }
 
 func (b *brokers) cluster() cluster {
@@ -81,19 +81,19 @@ func (b *brokers) startCounter(program *java.Program) (err error) {
 	}
 	b.counter = program.Command([]string{"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, "weir.RequestCounts", pids...)
 	b.counter.Stderr = os.Stderr
-	if b.ask, err = b.counter.StdinPipe(); err != nil {
+	if b.counterIn, err = b.counter.StdinPipe(); err != nil {
 		return err
 	}
 	out, err := b.counter.StdoutPipe()
 	if err != nil {
 		return err
 	}
-	b.answers = bufio.NewReader(out)
+	b.counterOut = bufio.NewReader(out)
 	return b.counter.Start()
 }
 
 func (b *brokers) close() {
-	b.ask.Close()
+	b.counterIn.Close()
 	_ = b.counter.Wait() // a failure has already failed the runs
 	b.Close()
 }
@@ -108,8 +108,8 @@ var betweenBrokers = []string{
 // requests returns the number of requests that the brokers have handled, by type, without those of this process.
 func (b *brokers) requests() (counts map[string]int64, err error) {
 	var line []byte
-	if _, err = io.WriteString(b.ask, "\n"); err == nil {
-		line, err = b.answers.ReadBytes('\n')
+	if _, err = io.WriteString(b.counterIn, "\n"); err == nil {
+		line, err = b.counterOut.ReadBytes('\n')
 	}
 	if err == nil {
 		err = json.Unmarshal(line, &counts)
@@ -125,7 +125,7 @@ func (b *brokers) requests() (counts map[string]int64, err error) {
 	return counts, nil
 }
 
-// ownRequests is a client hook that counts answered requests by key.
+// ownRequests is a client hook that counts completed requests by key.
 type ownRequests [kmsg.MaxKey + 1]atomic.Int64
 
 func (o *ownRequests) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {

@@ -90,9 +90,9 @@ func (r *outputReader) begin(p *phase, start time.Time, settle time.Duration) {
 	r.phase, r.start, r.settle, r.latencies = p, start, settle, nil
 }
 
-// awaitPhase waits for all output of the current phase, and returns its latencies. It fails if none arrives for patience.
-func (r *outputReader) awaitPhase(ctx context.Context, patience time.Duration) (latencies []time.Duration, err error) {
-	err = r.await(ctx, patience, func() bool {
+// awaitPhase waits for all output of the current phase, and returns its latencies. It fails if none arrives for stallTimeout.
+func (r *outputReader) awaitPhase(ctx context.Context) (latencies []time.Duration, err error) {
+	err = r.await(ctx, func() bool {
 		latencies = r.latencies
 		return r.outputs == r.phase.outputs
 	})
@@ -100,9 +100,9 @@ func (r *outputReader) awaitPhase(ctx context.Context, patience time.Duration) (
 }
 
 // awaitEnd waits until every partition has been verified up to its endKey.
-func (r *outputReader) awaitEnd(ctx context.Context, patience time.Duration) error {
+func (r *outputReader) awaitEnd(ctx context.Context) error {
 	missing := 0
-	err := r.await(ctx, patience, func() bool {
+	err := r.await(ctx, func() bool {
 		missing = r.phase.outputs - r.outputs
 		return r.ended == partitions
 	})
@@ -112,7 +112,7 @@ func (r *outputReader) awaitEnd(ctx context.Context, patience time.Duration) err
 	return err
 }
 
-func (r *outputReader) await(ctx context.Context, patience time.Duration, reached func() bool) error {
+func (r *outputReader) await(ctx context.Context, reached func() bool) error {
 	progressAt, previous := time.Now(), 0
 	for {
 		r.mu.Lock()
@@ -123,8 +123,8 @@ func (r *outputReader) await(ctx context.Context, patience time.Duration, reache
 			return err
 		case outputs != previous:
 			progressAt, previous = time.Now(), outputs
-		case time.Since(progressAt) > patience:
-			return fmt.Errorf("%w: the results of %d of %d records arrived, and no more for %v", errMissing, outputs, want, patience)
+		case time.Since(progressAt) > stallTimeout:
+			return fmt.Errorf("%w: the results of %d of %d records arrived, and no more for %v", errMissing, outputs, want, stallTimeout)
 		}
 		if err := sleepUntil(ctx, time.Now().Add(10*time.Millisecond)); err != nil {
 			return err

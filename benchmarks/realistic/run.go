@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	patience = 90 * time.Second // how long a run may go without output before it fails
-	maxDrain = time.Second      // a system that needs longer for the rest of a steady load has not kept up
+	stallTimeout = 90 * time.Second // how long a run waits for output, or for the brokers, before it fails
+	maxDrain     = time.Second      // a system that needs longer for the rest of a steady load has not kept up
 )
 
 // A run is one process, which goes through all loads of a workload.
@@ -63,7 +63,7 @@ func (b *bench) measure(ctx context.Context, system string, w workload, in *inpu
 	if err := r.sender.client.ProduceSync(ctx, r.sender.everyPartition(endKey, outputTopic)...).FirstErr(); err != nil {
 		return nil, err
 	}
-	return results, r.reader.awaitEnd(ctx, patience)
+	return results, r.reader.awaitEnd(ctx)
 }
 
 func (r *run) start(ctx context.Context, in *input) (err error) {
@@ -94,7 +94,7 @@ func (b *bench) createTopic(ctx context.Context, topic string) error {
 	if _, err := b.admin.CreateTopic(ctx, partitions, -1, nil, topic); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(stallTimeout); ; {
 		ends, err := b.admin.ListEndOffsets(ctx, topic)
 		if err = errors.Join(err, ends.Error()); err == nil || time.Now().After(deadline) {
 			return err
@@ -145,14 +145,14 @@ func (r *run) load(ctx context.Context, p *phase) (result, error) {
 		if p.load == tableLoad {
 			return r.awaitTable(ctx)
 		}
-		_, err := r.reader.awaitPhase(ctx, patience)
+		_, err := r.reader.awaitPhase(ctx)
 		return err
 	})
 }
 
 // awaitTable waits until the job has committed all customers, so that every order finds its row.
 func (r *run) awaitTable(ctx context.Context) error {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(stallTimeout); time.Now().Before(deadline); {
 		if err := sleepUntil(ctx, time.Now().Add(r.commitInterval)); err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (r *run) awaitTable(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the job did not load its table within %v", patience)
+	return fmt.Errorf("the job did not load its table within %v", stallTimeout)
 }
 
 // steadyLoad measures a steady phase after it has settled.
@@ -183,7 +183,7 @@ func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
 	if err != nil {
 		return res, err
 	}
-	latencies, err := r.reader.awaitPhase(ctx, patience)
+	latencies, err := r.reader.awaitPhase(ctx)
 	if len(latencies) > 0 {
 		slices.Sort(latencies)
 		res.P50Ms, res.P99Ms = latencies[len(latencies)/2].Seconds()*1e3, latencies[len(latencies)*99/100].Seconds()*1e3

@@ -82,7 +82,7 @@ func (s *sender) findLeaders(ctx context.Context) (err error) {
 	for _, topic := range s.topics {
 		names = append(names, s.id+"."+topic)
 	}
-	for deadline := time.Now().Add(patience); ; { // the broker that answers may not know new topics yet
+	for deadline := time.Now().Add(stallTimeout); ; { // the broker that answers may not know new topics yet
 		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err == nil {
 			err = s.leaders.Error()
 		}

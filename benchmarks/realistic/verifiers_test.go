@@ -102,7 +102,7 @@ func TestVerifiersRejectWrongMissingAndDuplicateOutput(t *testing.T) {
 				require.NoError(t, err)
 				reader.begin(in.phases[len(in.phases)-1], time.Time{}, 0)
 				kafkatest.Produce(t, addrs, append(records, s.everyPartition(endKey, name)...)...)
-				err = reader.awaitEnd(t.Context(), patience)
+				err = reader.awaitEnd(t.Context())
 				reader.close()
 				require.ErrorIs(t, err, fault.want, name)
 			}
