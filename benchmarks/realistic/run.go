@@ -94,9 +94,16 @@ func (b *bench) createTopic(ctx context.Context, topic string) error {
 	if _, err := b.admin.CreateTopic(ctx, partitions, -1, nil, topic); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(stallTimeout); ; {
+	return retry(ctx, func() error {
 		ends, err := b.admin.ListEndOffsets(ctx, topic)
-		if err = errors.Join(err, ends.Error()); err == nil || time.Now().After(deadline) {
+		return errors.Join(err, ends.Error())
+	})
+}
+
+// retry repeats a request until it succeeds or stallTimeout has passed.
+func retry(ctx context.Context, request func() error) error {
+	for deadline := time.Now().Add(stallTimeout); ; {
+		if err := request(); err == nil || time.Now().After(deadline) {
 			return err
 		}
 		if err := sleepUntil(ctx, time.Now().Add(20*time.Millisecond)); err != nil {

@@ -77,22 +77,17 @@ func (s *sender) hold(ctx context.Context, p *phase) error {
 	return nil
 }
 
-func (s *sender) findLeaders(ctx context.Context) (err error) {
+func (s *sender) findLeaders(ctx context.Context) error {
 	var names []string
 	for _, topic := range s.topics {
 		names = append(names, s.id+"."+topic)
 	}
-	for deadline := time.Now().Add(stallTimeout); ; { // the broker that answers may not know new topics yet
-		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err == nil {
-			err = s.leaders.Error()
-		}
-		if err == nil || time.Now().After(deadline) {
+	return retry(ctx, func() (err error) { // the broker that responds may not know new topics yet
+		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err != nil {
 			return err
 		}
-		if err := sleepUntil(ctx, time.Now().Add(20*time.Millisecond)); err != nil {
-			return err
-		}
-	}
+		return s.leaders.Error()
+	})
 }
 
 // release makes the whole backlog visible at once.
