@@ -132,7 +132,7 @@ func (t *Task) checkEndOfInput(i int, in *Input) {
 }
 
 // Done reports whether a bounded run of the task is over.
-func (t *Task) Done() bool { return t.merge.Watermark() == watermark.Infinite && !t.due() }
+func (t *Task) Done() bool { return t.merge.Watermark() == watermark.Infinite && !t.Due() }
 
 // Progress returns the task's entry in a watermark record for the repartition sink node.
 func (t *Task) Progress(node int, tasks int32) watermark.Progress {

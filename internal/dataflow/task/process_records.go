@@ -38,7 +38,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 		defer t.meter.addBusy(time.Now())
 	}
 	for ; limit > 0; limit-- {
-		if t.due() {
+		if t.Due() {
 			return true, t.fire()
 		}
 		i := t.nextInput()
@@ -53,7 +53,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 			break
 		}
 	}
-	return t.due() || t.nextInput() >= 0, nil
+	return t.Due() || t.nextInput() >= 0, nil
 }
 
 // endSpan ends the span of the record that was read, if it has one.
@@ -73,7 +73,7 @@ func (t *Task) recoverPanic(err *error) {
 }
 
 // Ready reports whether Step has work to do.
-func (t *Task) Ready() bool { return !t.suspended && (t.due() || t.nextInput() >= 0) }
+func (t *Task) Ready() bool { return !t.suspended && (t.Due() || t.nextInput() >= 0) }
 
 // Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing }
@@ -172,8 +172,8 @@ func (t *Task) updateFired() {
 	}
 }
 
-// due reports whether a window or timer must fire.
-func (t *Task) due() bool {
+// Due reports whether a window or timer must fire before the next record is processed.
+func (t *Task) Due() bool {
 	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wallDeadline <= t.clock && t.wallDue()
 }
 

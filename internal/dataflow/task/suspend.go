@@ -6,6 +6,3 @@ func (t *Task) Suspend(suspended bool) { t.suspended = suspended }
 
 // Suspended reports whether the task is suspended.
 func (t *Task) Suspended() bool { return t.suspended }
-
-// Due reports whether a window or timer must fire before the next record is processed.
-func (t *Task) Due() bool { return t.due() }

@@ -136,6 +136,3 @@ func (c *Client) Rows(ctx context.Context, q Query) ([]Row, error) {
 
 // notFound marks the error for a key without a value.
 type notFound struct{ error }
-
-// Key returns the key that a KEY argument stands for.
-func Key(argument string) string { return keyParameter(argument) }

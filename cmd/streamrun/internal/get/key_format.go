@@ -22,8 +22,8 @@ func printedKey(key json.RawMessage) string {
 	return escapedKey + url.QueryEscape(text)
 }
 
-// keyParameter is the inverse of printedKey.
-func keyParameter(argument string) string {
+// KeyParameter returns the key that a KEY argument stands for. It is the inverse of printedKey.
+func KeyParameter(argument string) string {
 	if escaped, ok := strings.CutPrefix(argument, escapedKey); ok {
 		if text, err := url.QueryUnescape(escaped); err == nil {
 			return text

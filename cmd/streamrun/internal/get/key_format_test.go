@@ -15,6 +15,6 @@ func TestPrintedKeysCanBeLookedUp(t *testing.T) {
 		listed, err := json.Marshal(key)
 		require.NoError(t, err)
 		require.Equal(t, want, printedKey(listed))
-		require.Equal(t, key, keyParameter(want))
+		require.Equal(t, key, KeyParameter(want))
 	}
 }

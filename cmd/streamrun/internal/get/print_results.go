@@ -126,7 +126,7 @@ func (o *options) printStores(out io.Writer, all []store) error {
 // parameters returns the URL parameters common to all query types.
 func (o *options) parameters() url.Values {
 	p := url.Values{}
-	from, to := keyParameter(o.from), keyParameter(o.to)
+	from, to := KeyParameter(o.from), KeyParameter(o.to)
 	for name, text := range map[string]string{"from": from, "to": to, "start": o.start, "end": o.end, "stale": o.stale.String()} {
 		if o.isSet(name) {
 			p.Set(name, text)
@@ -136,7 +136,7 @@ func (o *options) parameters() url.Values {
 		p.Set("at", o.asOf)
 	}
 	if o.hasKey {
-		p.Set("key", keyParameter(o.key))
+		p.Set("key", KeyParameter(o.key))
 	}
 	return p
 }

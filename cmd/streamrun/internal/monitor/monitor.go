@@ -155,7 +155,7 @@ func (m *Monitor) Why(ctx context.Context, q Question) (*diagnose.Report, error)
 	if q.Key == nil {
 		return diagnose.Why(s, diagnose.Question{Store: q.Store})
 	}
-	r := locate.Request{Store: q.Store, Key: get.Key(*q.Key)}
+	r := locate.Request{Store: q.Store, Key: get.KeyParameter(*q.Key)}
 	if r.Tasks, r.Topics, err = s.Layout(q.Store); err != nil {
 		return nil, err
 	}
