@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/job/activity"
 )
 
 // List joins names with commas. It returns "nothing" for an empty list.
@@ -56,12 +55,4 @@ func isUnprintable(r rune) bool {
 }
 
 // EventTime formats a watermark in Unix milliseconds as a UTC timestamp, "none" or "end".
-func EventTime(ms int64) string {
-	switch ms {
-	case watermark.None:
-		return "none"
-	case watermark.Infinite:
-		return "end"
-	}
-	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
-}
+func EventTime(ms int64) string { return cmp.Or(activity.Time(ms), "none") }
