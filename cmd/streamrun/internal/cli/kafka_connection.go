@@ -35,6 +35,11 @@ func AddConnection(cmd *cobra.Command, further ...string) *Connection {
 	return &Connection{flags: AddSettings(cmd, append(append(connectionSettings(), "id"), further...)...)}
 }
 
+// AddBrokerSettings adds the broker connection flags to a command that also works without brokers.
+func AddBrokerSettings(cmd *cobra.Command) *Settings {
+	return AddSettings(cmd, connectionSettings()...)
+}
+
 // Connect creates the Kafka clients and checks that a broker responds within 10 seconds.
 func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Values, error) {
 	v, _, err := c.flags.Brokers()

@@ -1,12 +1,7 @@
 package monitor
 
 import (
-	"encoding/json"
-	"io"
 	"os"
-	"strconv"
-	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -67,24 +62,4 @@ func (f *Flags) Open(cmd *cobra.Command, target string, jobArgs []string) (m *Mo
 		return nil, nil, err
 	}
 	return New(job.Job.Topology, c.Client, queries, RunIn(job.Program, v, job.Flags)), done, nil
-}
-
-func writeJSON(w io.Writer, v any) error {
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	e.SetEscapeHTML(false)
-	return e.Encode(v)
-}
-
-// printable escapes the characters of keys and values that a terminal would interpret.
-func printable(text string) string {
-	var b strings.Builder
-	for _, r := range text {
-		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
-			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		} else {
-			b.WriteRune(r)
-		}
-	}
-	return b.String()
 }
