@@ -116,11 +116,17 @@ func (c *Connection) OpenJob(ctx context.Context, target string, args ...string)
 	return c.describe(ctx, v, target, args)
 }
 
-func (c *Connection) describe(ctx context.Context, v settings.Values, target string, args []string) error {
+// ExportID puts the id setting, if any, into the environment, so that the job process that reports the topology inherits it.
+func ExportID(v settings.Values) error {
 	if id := v.Text("id"); id != "" {
-		if err := os.Setenv("WEIR_ID", id); err != nil { // inherited by the job process that reports the topology
-			return err
-		}
+		return os.Setenv("WEIR_ID", id)
+	}
+	return nil
+}
+
+func (c *Connection) describe(ctx context.Context, v settings.Values, target string, args []string) error {
+	if err := ExportID(v); err != nil {
+		return err
 	}
 	p, err := program.Open(ctx, target, args...)
 	if err != nil {

@@ -1,8 +1,6 @@
 package monitor
 
 import (
-	"os"
-
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
@@ -34,10 +32,8 @@ func (f *Flags) Open(cmd *cobra.Command, target string, jobArgs []string) (m *Mo
 	if err != nil {
 		return nil, nil, err
 	}
-	if id := v.Text("id"); id != "" {
-		if err := os.Setenv("WEIR_ID", id); err != nil { // inherited by the job process that reports the topology
-			return nil, nil, err
-		}
+	if err := cli.ExportID(v); err != nil {
+		return nil, nil, err
 	}
 	job, err := cli.OpenJob(cmd, target, nil, own, jobArgs)
 	if err != nil {
