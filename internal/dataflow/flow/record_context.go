@@ -72,6 +72,17 @@ func Behind(watermark, hold int64) int64 {
 	return watermark - hold
 }
 
+// Shift moves a watermark by ms. It saturates, and leaves infinite watermarks unchanged.
+func Shift(watermark, ms int64) int64 {
+	switch {
+	case watermark == math.MinInt64 || watermark == math.MaxInt64:
+		return watermark
+	case ms >= 0:
+		return min(watermark, math.MaxInt64-ms) + ms
+	}
+	return max(watermark, math.MinInt64-ms) + ms
+}
+
 // Where describes the current record for error and log messages.
 func (c *Context) Where() string {
 	if r := c.Source; r != nil {

@@ -34,17 +34,6 @@ func storeHash(name string) uint64 {
 	return h.Sum64()
 }
 
-// shift moves a watermark by ms. It saturates, and leaves None and Infinite unchanged.
-func shift(w, ms int64) int64 {
-	switch {
-	case w == watermark.None || w == watermark.Infinite:
-		return w
-	case ms >= 0:
-		return ahead(w, ms)
-	}
-	return max(w, watermark.None-ms) + ms
-}
-
 // interruptedAt returns a store's position in a closing that the commit interrupted.
 func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
 	for _, s := range m.Stores {
@@ -64,9 +53,9 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 				continue
 			}
 			at, _ := interruptedAt(o.Meta, n)
-			f := frontier{state.Progress{Closed: shift(c.Closed, n.Grace), After: at.After}, watermark.None}
+			f := frontier{state.Progress{Closed: flow.Shift(c.Closed, n.Grace), After: at.After}, watermark.None}
 			if c.Target > c.Closed {
-				f.target = shift(c.Target, n.Grace)
+				f.target = flow.Shift(c.Target, n.Grace)
 			}
 			if !found || f.Closed > latest.Closed || f.Closed == latest.Closed && f.After > latest.After {
 				latest, found = f, true
@@ -96,7 +85,7 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fired int64) int64 {
 	for _, n := range sub.Stores {
 		if f, ok := committedFrontier(committed, n); ok && sub.Stages[n.ID] == stage {
-			fired = min(fired, shift(f.Closed, sub.Holds[n.ID]))
+			fired = min(fired, flow.Shift(f.Closed, sub.Holds[n.ID]))
 		}
 	}
 	return fired
@@ -155,7 +144,7 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 			target = max(closed, o.resumed.target, flow.Behind(at, o.hold))
 		}
 		list = append(list, checkpoint.Frontier{
-			Store: storeHash(o.node.Name), Closed: shift(closed, -o.node.Grace), Target: shift(target, -o.node.Grace),
+			Store: storeHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
 		})
 	}
 	return list

@@ -154,7 +154,7 @@ const recent = 60_000
 func (s *Snapshot) explainSource(in input, need int64) Finding {
 	send := "Send it records"
 	if need != watermark.None {
-		send = fmt.Sprintf("Send it a record with event time %s or later", timeText(plus(need, in.timing.Bound)))
+		send = fmt.Sprintf("Send it a record with event time %s or later", timeText(flow.Shift(need, in.timing.Bound)))
 	}
 	setIdle := fmt.Sprintf("stream.Watermarks(watermark.Bounded(%s).Idle(30*time.Second)", goDuration(in.timing.Bound))
 	remedy := fmt.Sprintf("%s, or give the source an idle timeout: %s).", send, setIdle)
@@ -167,7 +167,7 @@ func (s *Snapshot) explainSource(in input, need int64) Finding {
 		remedy = fmt.Sprintf("%s. No other partition is far enough ahead, so an idle timeout alone would not help. To let event time "+
 			"follow the clock when input stops, use %s.AdvanceWhenIdle()).", send, setIdle)
 	}
-	newest := plus(in.Meta.Partition, in.timing.Bound)
+	newest := flow.Shift(in.Meta.Partition, in.timing.Bound)
 	switch {
 	case newest == watermark.None && in.High > in.Earlier.High:
 		return finding(Advancing, "Wait for the next commit.", "Held by %v, which has just received its first records.", in)

@@ -173,16 +173,3 @@ func (s *Snapshot) live(id assignor.Task) (found activity.Task, ok bool) {
 	}
 	return found, ok
 }
-
-// plus adds ms to a watermark. It leaves None unchanged and saturates at Infinite.
-func plus(w, ms int64) int64 {
-	switch {
-	case w == watermark.None || w == watermark.Infinite:
-		return w
-	case ms > 0 && w > watermark.Infinite-ms:
-		return watermark.Infinite
-	case ms < 0 && w <= watermark.None-ms:
-		return watermark.None
-	}
-	return w + ms
-}

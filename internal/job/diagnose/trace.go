@@ -77,7 +77,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 			tr.add(finding(Advancing, "Wait for the next commit.", "The watermark is on its way through %v.", in), true)
 			return
 		}
-		t, stage, need = slowest, timing.Stage, plus(need, timing.Delay)
+		t, stage, need = slowest, timing.Stage, flow.Shift(need, timing.Delay)
 	}
 }
 

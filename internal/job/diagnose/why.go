@@ -287,7 +287,7 @@ func (tr *trace) explainKey(st store, t task, q Question, a Answer) (Answer, err
 		need := watermark.None
 		a.Summary = fmt.Sprintf("%s %s belongs to task %v, which %s.", st.Declared(), q.Key.Text, t.id, progressText(at))
 		if q.Time != nil {
-			need = plus(*q.Time, timing.Grace+timing.Delay)
+			need = flow.Shift(*q.Time, timing.Grace+timing.Delay)
 			a.Summary += fmt.Sprintf(" Timers and buffered records for %s are not due before %s.", timeText(*q.Time), timeText(need))
 		}
 		if w.at != nil && q.Key.NoRows == "" {
@@ -302,7 +302,8 @@ func (tr *trace) explainKey(st store, t task, q Question, a Answer) (Answer, err
 	if w.gap > 0 && row == nil {
 		a.Notes = append(a.Notes, "This assumes that the session has no record after the given time.")
 	}
-	return tr.explainWindow(st, t, a, target{span: span, ends: plus(span.EndMs(), w.gap), row: row, rowsKnown: q.Key.NoRows == ""}), nil
+	ends := flow.Shift(span.EndMs(), w.gap)
+	return tr.explainWindow(st, t, a, target{span: span, ends: ends, row: row, rowsKnown: q.Key.NoRows == ""}), nil
 }
 
 // A target is the window that an answer is about.
@@ -316,7 +317,7 @@ type target struct {
 func (tr *trace) explainWindow(st store, t task, a Answer, w target) Answer {
 	timing := timingOf(st.Operator)
 	at, _ := t.watermarks(timing.Stage)
-	need := plus(w.ends, timing.Grace+timing.Delay)
+	need := flow.Shift(w.ends, timing.Grace+timing.Delay)
 	a.Start, a.End, a.ClosesAt = activity.Time(w.span.StartMs()), activity.Time(w.span.EndMs()), activity.Time(need)
 	name := fmt.Sprintf("%s %s %v", st.Declared(), *a.Key, w.span)
 	if w.ends <= closedUpTo(st, t) {
