@@ -1,6 +1,10 @@
 package describe
 
-import "github.com/weirstream/weir/internal/dataflow/graph"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
 
 // Timing describes an operator's part in event time. Durations are in milliseconds.
 type Timing struct {
@@ -53,4 +57,11 @@ func (t *Topology) Reads(o Operator, topic string) bool {
 	}
 	pattern, err := graph.NewPattern(o.Topic)
 	return err == nil && pattern.Matches(topic)
+}
+
+// HasInput reports whether any sub-topology reads the named topic.
+func (t *Topology) HasInput(topic string) bool {
+	return slices.ContainsFunc(t.Subs, func(s Sub) bool {
+		return slices.ContainsFunc(s.Readers(), func(o Operator) bool { return t.Reads(o, topic) })
+	})
 }

@@ -122,11 +122,8 @@ func (r *Reader) inputTopics(ctx context.Context) (topics []string, err error) {
 		return nil, fmt.Errorf("cannot list topics: %w", err)
 	}
 	for _, d := range details {
-		isRead := slices.ContainsFunc(r.Topology.Subs, func(sub describe.Sub) bool {
-			return slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return r.Topology.Reads(o, d.Topic) })
-		})
 		switch {
-		case !isRead || errors.Is(d.Err, kerr.UnknownTopicOrPartition):
+		case !r.Topology.HasInput(d.Topic) || errors.Is(d.Err, kerr.UnknownTopicOrPartition):
 		case d.Err != nil:
 			return nil, fmt.Errorf("cannot describe topic %s: %w", d.Topic, d.Err)
 		default:

@@ -95,9 +95,7 @@ func Describe(ctx context.Context, admin *kadm.Client, name string, topology *de
 // commits -1 for the sources that the new topology lacks, and brokers keep listing them. topology may be nil.
 func dropFormerInputs(offsets kadm.OffsetResponses, inputs []string, topology *describe.Topology) {
 	for topic, partitions := range offsets {
-		isRead := slices.Contains(inputs, topic) || topology != nil && slices.ContainsFunc(topology.Subs, func(sub describe.Sub) bool {
-			return slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return topology.Reads(o, topic) })
-		})
+		isRead := slices.Contains(inputs, topic) || topology != nil && topology.HasInput(topic)
 		maps.DeleteFunc(partitions, func(_ int32, o kadm.OffsetResponse) bool { return !isRead && o.At < 0 })
 		if len(partitions) == 0 {
 			delete(offsets, topic)
