@@ -151,9 +151,9 @@ func Top(s *Snapshot) *Summary {
 		sum.Watermark = activity.Time(lowest)
 	}
 	slices.SortFunc(sum.Keys, func(a, b KeyShare) int {
-		return cmp.Or(cmp.Compare(b.Rate, a.Rate), strings.Compare(a.Topic, b.Topic), strings.Compare(a.Key, b.Key))
+		return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(b.Rate, a.Rate),
+			strings.Compare(a.Topic, b.Topic), strings.Compare(a.Key, b.Key))
 	})
-	slices.SortStableFunc(sum.Keys, func(a, b KeyShare) int { return cmp.Compare(b.rank(), a.rank()) })
 	slices.SortStableFunc(sum.Late, func(a, b Late) int { return strings.Compare(b.DroppedAt, a.DroppedAt) })
 	sum.Keys, sum.Late = sum.Keys[:min(len(sum.Keys), maxHotKeys)], sum.Late[:min(len(sum.Late), maxLate)]
 	return sum

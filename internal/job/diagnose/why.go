@@ -331,12 +331,11 @@ func (tr *trace) explainWindow(st store, t task, a Answer, w target) Answer {
 		value = ", with the value " + w.row.Value
 	}
 	a.Summary = fmt.Sprintf("%s is open%s. It closes at watermark %s; task %v %s.", name, value, timeText(need), t.id, progressText(at))
+	tr.add(tr.notRunning(t))
 	if at >= need {
-		tr.add(tr.notRunning(t))
 		tr.add(finding(Closing, "Wait: the task emits a large number of windows over several commits.", "The window is due."), true)
 		return tr.finish(a)
 	}
-	tr.add(tr.notRunning(t))
 	if w.row == nil && w.rowsKnown {
 		tr.add(finding(NoRow, noRowRemedy, "The window has no record for this key so far, so it may emit nothing."), true)
 	}
