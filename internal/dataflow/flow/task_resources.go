@@ -49,7 +49,7 @@ type Task struct {
 	// IdempotencyScheme returns how a node derives idempotency keys.
 	IdempotencyScheme func(node int) *IdempotencyScheme
 
-	Observer Observer // nil unless somebody is asking for the task's activity
+	Observer Observer // nil unless the task is measuring its activity
 
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
 	Waited  time.Duration // total time blocked on asynchronous calls

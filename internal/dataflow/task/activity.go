@@ -125,7 +125,7 @@ func (t *Task) attachMeter(now int64) {
 	}
 }
 
-// tickMeter starts a new period when one is due, and detaches the meter when nobody has asked for a while.
+// tickMeter starts a new period when one is due, and detaches the meter MeasureFor ms after the last call of Activity.
 func (t *Task) tickMeter(now int64) {
 	switch m := t.meter; {
 	case m == nil:

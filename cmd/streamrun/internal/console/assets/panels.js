@@ -84,7 +84,7 @@ export function keys(top) {
 export function late(top) {
   if (top.late_total == null) return unmeasured();
   if (!top.late.length) {
-    return top.late_total ? empty('None recently', 'Late records are kept only while this page or streamrun top is asking.') :
+    return top.late_total ? empty('None recently', 'Late records are kept only while this page is open or streamrun top is running.') :
       empty('No late records', 'A record that arrives after its window has closed appears here.');
   }
   return el('ul.list', top.late.map((record, i) => el('li',
