@@ -128,6 +128,23 @@ func (t *Type) IsEmpty(p unsafe.Pointer) bool {
 	return false
 }
 
+// Contains reports whether t, or a type that it holds without indirection, satisfies match.
+func Contains(t reflect.Type, match func(reflect.Type) bool) bool {
+	switch {
+	case match(t):
+		return true
+	case t.Kind() == reflect.Array:
+		return Contains(t.Elem(), match)
+	case t.Kind() == reflect.Struct:
+		for f := range t.Fields() {
+			if (f.IsExported() || f.Anonymous) && Contains(f.Type, match) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Zeroer is the method that both formats consult before they omit a field.
 type Zeroer interface {
 	// IsZero reports whether the value may be omitted.

@@ -149,7 +149,7 @@ func opOf(t reflect.Type) op {
 			return opSlice
 		}
 	case reflect.Map:
-		if t.Key().Kind() != reflect.Pointer && quoted(t.Key()) != nil && !needsAddress(t.Elem()) {
+		if quoted(t.Key()) != nil && !access.Contains(t.Elem(), needsAddress) {
 			return opMap
 		}
 	}
@@ -187,21 +187,7 @@ func methodOp(ptr reflect.Type) op {
 	return opDelegate
 }
 
-// needsAddress reports whether t contains, without indirection, a type with a marshal method on its pointer. encoding/json
-// ignores such methods in map values.
+// needsAddress reports whether t has a marshal method only on its pointer. encoding/json ignores such methods in map values.
 func needsAddress(t reflect.Type) bool {
-	if slices.ContainsFunc(marshalers, func(m reflect.Type) bool { return reflect.PointerTo(t).Implements(m) && !t.Implements(m) }) {
-		return true
-	}
-	switch t.Kind() {
-	case reflect.Array:
-		return needsAddress(t.Elem())
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if (f.IsExported() || f.Anonymous) && needsAddress(f.Type) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(marshalers, func(m reflect.Type) bool { return reflect.PointerTo(t).Implements(m) && !t.Implements(m) })
 }

@@ -181,7 +181,7 @@ func opOf(t reflect.Type) op {
 	case reflect.Array:
 		return sequenceOp(t.Elem(), opArray, opByteArray)
 	case reflect.Map:
-		if !contains(t.Key(), isUnstableKey) && !contains(t.Key(), needsAddress) && !contains(t.Elem(), needsAddress) {
+		if !access.Contains(t.Key(), isUnstableKey) && !access.Contains(t.Key(), needsAddress) && !access.Contains(t.Elem(), needsAddress) {
 			return opMap
 		}
 	}
@@ -236,20 +236,3 @@ func needsAddress(t reflect.Type) bool {
 
 // isUnstableKey reports whether a key of type t differs from the original after decoding.
 func isUnstableKey(t reflect.Type) bool { return t == timeType || t.Kind() == reflect.Pointer }
-
-// contains reports whether t, or a type that it holds without indirection, satisfies match.
-func contains(t reflect.Type, match func(reflect.Type) bool) bool {
-	switch {
-	case match(t):
-		return true
-	case t.Kind() == reflect.Array:
-		return contains(t.Elem(), match)
-	case t.Kind() == reflect.Struct:
-		for f := range t.Fields() {
-			if (f.IsExported() || f.Anonymous) && contains(f.Type, match) {
-				return true
-			}
-		}
-	}
-	return false
-}
