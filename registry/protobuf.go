@@ -3,7 +3,6 @@ package registry
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -156,14 +155,9 @@ func (f *protobufFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T
 
 // encodeMessageIndex returns an index path as Confluent's serializers write it. Comparing these bytes saves an allocation.
 func encodeMessageIndex(at []int) []byte {
-	if slices.Equal(at, []int{0}) {
-		return []byte{0}
-	}
-	out := binary.AppendVarint(nil, int64(len(at)))
-	for _, i := range at {
-		out = binary.AppendVarint(out, int64(i))
-	}
-	return out
+	const magicAndID = 5
+	header, _ := new(sr.ConfluentHeader).AppendEncode(nil, 0, at) // never fails
+	return header[magicAndID:]
 }
 
 // find returns the index path of a message, given its package-relative name.
