@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"slices"
 	"sort"
@@ -86,9 +85,6 @@ type Buffered[V any] struct {
 // JoinKind is the value of Descriptor.Kind for a [Buffer], the state store of a stream-stream join.
 const JoinKind = "join"
 
-// joinKeySuffixLen is the length of side ‖ time ‖ sequence number at the end of a row key.
-const joinKeySuffixLen = 1 + 8 + 4
-
 // OpenBuffer opens the state store of a stream-stream join. p is the store partition, already restored from its
 // changelog. log receives the store's changes, and value serializes its values. w defines how long records are
 // buffered. at is the expiry progress saved by the last commit; records that had expired by then are deleted.
@@ -125,7 +121,7 @@ func (s *Buffer[V]) groupKey(rowKey string) string {
 	if s.waits.Apart {
 		return rowKey
 	}
-	return rowKey[:len(rowKey)-joinKeySuffixLen]
+	return joinPrefix(rowKey)
 }
 
 func (s *Buffer[V]) group(prefixed []byte) (*Buffered[V], error) {
@@ -158,16 +154,6 @@ func (s *Buffer[V]) read(key string) (*Buffered[V], error) {
 		return true, nil
 	})
 	return g, err
-}
-
-// splitBuffered parses a row key and returns its side and the length of its length-prefixed record key.
-func splitBuffered(rowKey string) (side, n int, err error) {
-	size, l := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
-	n = len(rowKey) - joinKeySuffixLen
-	if l <= 0 || n < l || uint64(n-l) != size || rowKey[n] > 1 {
-		return 0, 0, fmt.Errorf("malformed join buffer row key %q", rowKey)
-	}
-	return int(rowKey[n]), n, nil
 }
 
 // add puts a row into the cache.
@@ -209,8 +195,7 @@ func (s *Buffer[V]) Insert(g *Buffered[V], side int, ms int64) *Row[V] {
 		i, _ = slices.BinarySearchFunc(rows, ms, func(r *Row[V], t int64) int { return cmp.Or(cmp.Compare(r.Start, t), -1) })
 	}
 	if i > 0 && rows[i-1].Start == ms {
-		k := rows[i-1].key
-		number = binary.BigEndian.Uint32([]byte(k[len(k)-4:])) + 1
+		number = joinSequence(rows[i-1].key) + 1
 	}
 	s.scratch = append(append(s.scratch[:0], g.key...), byte(side))
 	s.scratch = binary.BigEndian.AppendUint32(keys.AppendTime(s.scratch, ms), number)
@@ -228,15 +213,8 @@ func (s *Buffer[V]) newRow(side int, ms int64) *Row[V] {
 // Key returns the encoded record key of row r: its storage key without the join input, timestamp and sequence number.
 func (s *Buffer[V]) Key(r *Row[V]) string { return bufferedKey(r.key) }
 
-func bufferedKey(rowKey string) string {
-	_, l := binary.Uvarint([]byte(rowKey[:min(len(rowKey), binary.MaxVarintLen64)]))
-	return rowKey[l : len(rowKey)-joinKeySuffixLen]
-}
-
 // Side returns the index, 0 or 1, of the join input from which the buffered record r came.
 func (s *Buffer[V]) Side(r *Row[V]) int { return sideOf(r.key) }
-
-func sideOf(rowKey string) int { return int(rowKey[len(rowKey)-joinKeySuffixLen]) }
 
 // Evict removes keys that were not used recently from the cache until n bytes are freed, and returns the bytes freed.
 // Rows with uncommitted changes are never evicted.

@@ -116,15 +116,6 @@ func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore
 	return s, s.dropClosed()
 }
 
-// joinPrefix returns uvarint(len) ‖ key of a row key.
-func joinPrefix(rowKey string) string { return rowKey[:len(rowKey)-joinKeySuffixLen] }
-
-func joinTime(rowKey string) int64 { return keys.DecodeTime(rowKey[len(rowKey)-12:]) }
-
-func joinSequence(rowKey string) uint32 {
-	return binary.BigEndian.Uint32([]byte(rowKey[len(rowKey)-4:]))
-}
-
 func (s *joinStore) hashOf(rowKey string) uint64 { return maphash.String(s.seed, joinPrefix(rowKey)) }
 
 // Select implements storehooks.JoinStore.
