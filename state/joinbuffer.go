@@ -36,8 +36,8 @@ func (w Wait) OverAt(side int, ms int64) int64 { return w.closesAt(w.due(side, m
 // closesAt returns the watermark that closes a row whose join window ends at ms.
 func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, w.Grace), 1) }
 
-// A Buffer is the state store of a stream-stream join. It holds the records of both inputs until their join windows
-// close.
+// A Buffer is a state store that holds the decoded records of one or two join inputs until their join windows close.
+// As-of joins use it. Stream-stream joins write the same stored format, but cache their records in encoded form.
 //
 // Rows are sorted by record key, join input, timestamp and sequence number, so the records of one key are adjacent. A
 // secondary index, sorted by join input and timestamp, finds the rows that expire next.
@@ -82,10 +82,10 @@ type Buffered[V any] struct {
 	inline [2][1]*Row[V] // backing array while a side has a single row
 }
 
-// JoinKind is the value of Descriptor.Kind for a [Buffer], the state store of a stream-stream join.
+// JoinKind is the value of Descriptor.Kind for a [Buffer] and for the state store of a stream-stream join.
 const JoinKind = "join"
 
-// OpenBuffer opens the state store of a stream-stream join. p is the store partition, already restored from its
+// OpenBuffer opens a [Buffer] for the records of a join. p is the store partition, already restored from its
 // changelog. log receives the store's changes, and value serializes its values. w defines how long records are
 // buffered. at is the expiry progress saved by the last commit; records that had expired by then are deleted.
 func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait, at Progress) (*Buffer[V], error) {

@@ -139,13 +139,14 @@ func (s *EditSource) same(a, b *[]byte) bool {
 	return xerr == nil && yerr == nil && bytes.Equal(x, y)
 }
 
-// editTime returns the event time of an edit: its own, or else the table's present, or else the time at which it was written.
-func editTime(e Edit, present, written int64) int64 {
+// editTime returns the event time of an edit: its own, or else tableTime, which is the later of the row's time and the watermark,
+// or else the timestamp of the edit's record.
+func editTime(e Edit, tableTime, written int64) int64 {
 	switch {
 	case e.Time != nil:
 		return *e.Time
-	case present != watermark.None:
-		return present
+	case tableTime != watermark.None:
+		return tableTime
 	}
 	return written
 }

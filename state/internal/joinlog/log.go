@@ -59,7 +59,7 @@ type page struct {
 	decodedBytes int64
 }
 
-// A Log holds rows in arrival order, and finds them by hash and timestamp. The zero value is ready to use.
+// A Log holds rows in arrival order, and finds them by hash and timestamp. HashOf must be set before the first Append.
 type Log struct {
 	// HashOf returns the hash under which the row with this key was appended.
 	HashOf func(rowKey string) uint64
