@@ -118,15 +118,15 @@ func (c *Client) Poll(ctx context.Context, maxRecords int) kgo.Fetches {
 	return c.kgo.PollRecords(ctx, maxRecords)
 }
 
-// Brokers appends to dst the partition leader of each response that has records.
-func (c *Client) Brokers(dst []int32, fetches kgo.Fetches) []int32 {
+// RespondingBrokers returns the broker of each fetch response that has records. It assumes that partitions are fetched from their leaders.
+func (c *Client) RespondingBrokers(fetches kgo.Fetches) (brokers []int32) {
 	for _, f := range fetches {
 		if len(f.Topics) > 0 && len(f.Topics[0].Partitions) > 0 && (kgo.Fetches{f}).NumRecords() > 0 {
 			leader, _, _ := c.kgo.PartitionLeader(f.Topics[0].Topic, f.Topics[0].Partitions[0].Partition)
-			dst = append(dst, leader)
+			brokers = append(brokers, leader)
 		}
 	}
-	return dst
+	return brokers
 }
 
 // AllowRebalance lets a pending rebalance proceed. No transaction may be open.

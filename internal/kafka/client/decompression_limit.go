@@ -19,7 +19,7 @@ const ReaderBytes = 8 << 20
 // larger. Kafka's fetch limits apply to compressed bytes, and franz-go decompresses a whole response at once.
 func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) {
 	// franz-go builds its decompressor from the options, and exposes it only through a client.
-	probe, err := inspect(decompressorOptions(opts)...)
+	probe, err := inspect(optionsNamed(opts, "WithDecompressor", "MaxDecompressBatchBytes")...)
 	if err != nil {
 		return nil, err
 	}
@@ -28,13 +28,6 @@ func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) 
 		inner: probe.OptValue(kgo.WithDecompressor).(kgo.Decompressor), budget: decompressedBytes, responses: map[int32]*responseSize{},
 	}
 	return kgo.NewClient(append(slices.Clip(opts), kgo.WithDecompressor(l), kgo.WithHooks(l))...)
-}
-
-func decompressorOptions(opts []kgo.Opt) []kgo.Opt {
-	return slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
-		name := optionName(opt)
-		return name != "WithDecompressor" && name != "MaxDecompressBatchBytes"
-	})
 }
 
 // decompressionLimit stops decoding a response that exceeds its budget; franz-go then fetches the rest again. To make that rare, it

@@ -37,6 +37,9 @@ func (c *Catalog) LimitTo(cl *kgo.Client) {
 	}
 }
 
+// ApplyClientLimit lowers the size limit of a topic that is not cached, as LimitTo does for cached ones.
+func (c *Catalog) ApplyClientLimit(t *flow.Topic) { c.limit(t) }
+
 // sizeLimit returns a function that lowers a topic's MaxBytes to the largest batch that cl's options allow.
 func sizeLimit(cl *kgo.Client) func(*flow.Topic) {
 	request, _ := cl.OptValue(kgo.BrokerMaxWriteBytes).(int32)

@@ -144,10 +144,7 @@ func UsableOptions(opts []kgo.Opt, log *slog.Logger) []kgo.Opt {
 // withSharedCompressor makes opts safe for creating clients concurrently. Otherwise each kgo.NewClient would build a compressor, and
 // thereby write to the slice of codecs inside the kgo.ProducerBatchCompression option.
 func withSharedCompressor(opts []kgo.Opt) []kgo.Opt {
-	compression := slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
-		name := optionName(opt)
-		return name != "ProducerBatchCompression" && name != "WithCompressor"
-	})
+	compression := optionsNamed(opts, "ProducerBatchCompression", "WithCompressor")
 	if len(compression) == 0 {
 		return opts
 	}
@@ -160,6 +157,11 @@ func withSharedCompressor(opts []kgo.Opt) []kgo.Opt {
 		return append(opts, kgo.WithCompressor(compressor))
 	}
 	return append(opts, kgo.ProducerBatchCompression()) // no compression, and no slice to write to
+}
+
+// optionsNamed returns the options that one of the named franz-go functions created, in their order.
+func optionsNamed(opts []kgo.Opt, names ...string) []kgo.Opt {
+	return slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool { return !slices.Contains(names, optionName(opt)) })
 }
 
 // closureOwner matches the function that encloses a closure in a symbol such as "kgo.Rack.func1".

@@ -93,7 +93,7 @@ func (w *Worker) collect(ctx context.Context, limit int) (fetches kgo.Fetches) {
 	} else {
 		fetches = w.awaitFetch(ctx, min(max(time.Until(b.deadline), time.Microsecond), w.txn.pollTimeout()), limit)
 	}
-	b.collected(time.Now(), w.session.client.Brokers(nil, fetches))
+	b.collected(time.Now(), w.session.client.RespondingBrokers(fetches))
 	return fetches
 }
 
