@@ -137,8 +137,8 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 // recordOverhead is the memory of a produced record without its key and value.
 const recordOverhead = int64(unsafe.Sizeof(kgo.Record{}))
 
-// stopRetaining makes the rest of the interval's records collectable once they are acknowledged. The worker commits long before that
-// is needed, except that it cannot commit between the results of one input record, such as the matches of a hot join key.
+// stopRetaining makes the rest of the interval's records collectable once they are acknowledged. The worker usually commits before
+// that is needed, but it cannot commit between the results of one input record, such as the matches of a hot join key.
 func (o *output) stopRetaining() {
 	o.bytes.full, o.records.full, o.headers.full = true, true, true
 }

@@ -23,7 +23,7 @@ type inventoryWatch struct {
 	inventory  *inventory.Log
 	admin      *kadm.Client
 	log        *slog.Logger
-	generation int64 // at the start of the round
+	generation int64 // when the workers started
 	exists     bool  // the topic existed then; a job without internal topics has none
 	wake       func()
 
@@ -33,7 +33,7 @@ type inventoryWatch struct {
 	denied  atomic.Bool  // the instance may not read the topic
 
 	// These fields belong to the goroutine of run.
-	started bool        // the records that preceded the round have been read
+	started bool        // the records that preceded the workers' start have been read
 	last    leasedPause // the latest pause, also after it was withdrawn
 }
 
@@ -79,19 +79,19 @@ func (w *inventoryWatch) CheckRestore(ctx context.Context) error {
 			return w.checkMark(tail)
 		}
 	}
-	if w.isUnavailable(err) {
+	if w.recordDenial(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 		return nil
 	}
 	return fmt.Errorf("cannot check topic %s for a restore: %w", w.inventory.Topic, err)
 }
 
-// isUnavailable reports whether err means that the application runs without an inventory.
-func (w *inventoryWatch) isUnavailable(err error) bool {
+// recordDenial records if err shows that the instance may not read the inventory, and reports whether any error has shown that.
+func (w *inventoryWatch) recordDenial(err error) bool {
 	unauthorized := errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 	if unauthorized || !w.exists && client.Permanent(err) {
 		w.denied.Store(true)
 	}
-	return w.denied.Load() || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
+	return w.denied.Load()
 }
 
 // errRestored ends an instance whose state and offsets a restore has replaced.
@@ -122,7 +122,7 @@ func (w *inventoryWatch) run(ctx context.Context) error {
 			return nil
 		}
 		w.log.Debug("cannot follow the inventory, so savepoints cannot pause this instance", "error", err)
-		if w.isUnavailable(err) && w.denied.Load() || sleep.For(ctx, wait) != nil {
+		if w.recordDenial(err) || sleep.For(ctx, wait) != nil {
 			return nil
 		}
 	}
@@ -147,7 +147,8 @@ func (w *inventoryWatch) follow(ctx context.Context) error {
 	return err
 }
 
-// setPause starts the lease of a new pause. It ignores a pause that precedes the round, which a killed process may have left long ago.
+// setPause starts the lease of a new pause. It ignores a pause that precedes the workers' start, which a killed process may
+// have left long ago.
 func (w *inventoryWatch) setPause(p *inventory.Pause) {
 	if p == nil {
 		if w.pause.Swap(nil) != nil {

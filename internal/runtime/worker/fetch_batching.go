@@ -1,8 +1,6 @@
 package worker
 
-import (
-	"time"
-)
+import "time"
 
 // fetchBatcher reduces the cost of a steady input rate under exactly-once. A worker that keeps up with its input would fetch each small
 // producer batch separately, although its output is invisible until the commit. Instead it stops polling after the first fetch of an

@@ -125,7 +125,7 @@ func (m *taskManager) pendingWork() (ready bool, queued int) {
 
 // throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
 // buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-// Once the queues together hold more than total records, each is limited to its share.
+// total is the number of records that fit in memory. Once the queues together hold twice as many, each is limited to its share.
 func (m *taskManager) throttle(total int) {
 	var stop, resume map[string][]int32
 	each, queued := min(total, pollRecords), 0
