@@ -15,6 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,7 @@ import (
 
 const (
 	commitInterval = 100 * time.Millisecond
-	every          = 5 * time.Millisecond // between orders, and between prices
+	every          = 5 * time.Millisecond // between the records of a steady load
 	warmUp         = 400                  // orders
 	measured       = 600
 	tableDelay     = time.Millisecond // of responses from the broker with the prices
@@ -55,6 +56,13 @@ func (c slowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+// A load describes the input and the faults of a run.
+type load struct {
+	guarantee stream.Guarantee
+	every     time.Duration        // between orders, and between prices
+	fault     func(*kfake.Cluster) // if not nil, it is called when the measurement starts
+}
+
 // An outcome describes the measured orders.
 type outcome struct {
 	requests  requests
@@ -64,7 +72,7 @@ type outcome struct {
 
 // run joins orders with prices. Each order's value and each price is the time at which it was produced. The two topics are on different
 // brokers.
-func run(t *testing.T, guarantee stream.Guarantee) *outcome {
+func run(t *testing.T, l load) *outcome {
 	var o outcome
 	synctest.Test(t, func(t *testing.T) {
 		defer func() { _ = sleep.For(context.Background(), time.Minute) }() // lets closed clients finish
@@ -75,15 +83,15 @@ func run(t *testing.T, guarantee stream.Guarantee) *outcome {
 		for topic, broker := range map[string]int32{"orders": 0, "out": 0, "prices": 1} {
 			require.NoError(t, cluster.MoveTopicPartition(topic, 0, broker))
 		}
-		defer startJob(t, cluster, &network, guarantee, &o.requests)()
+		defer startJob(t, cluster, &network, l.guarantee, &o.requests)()
 		cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(network.DialContext), kgo.ProducerLinger(0),
 			kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		require.NoError(t, err)
 		defer cl.Close()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		go produce(ctx, cl)
-		o.read(t, cl)
+		go produce(ctx, cl, l.every)
+		o.read(t, cl, cluster, l)
 	})
 	return &o
 }
@@ -117,7 +125,7 @@ func startJob(t *testing.T, cluster *kfake.Cluster, network *kfake.VirtualNetwor
 	}
 }
 
-func produce(ctx context.Context, cl *kgo.Client) {
+func produce(ctx context.Context, cl *kgo.Client, every time.Duration) {
 	for sleep.For(ctx, every) == nil {
 		for _, topic := range []string{"prices", "orders"} {
 			cl.Produce(ctx, &kgo.Record{Topic: topic, Key: []byte("k"), Value: fmt.Append(nil, time.Now().UnixNano())}, nil)
@@ -125,7 +133,7 @@ func produce(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
-func (o *outcome) read(t *testing.T, cl *kgo.Client) {
+func (o *outcome) read(t *testing.T, cl *kgo.Client, cluster *kfake.Cluster, l load) {
 	var previous int64
 	for n := 0; n < warmUp+measured; {
 		fetches := cl.PollFetches(t.Context())
@@ -138,8 +146,11 @@ func (o *outcome) read(t *testing.T, cl *kgo.Client) {
 				for key := range o.requests {
 					o.requests[key].Store(0)
 				}
+				if l.fault != nil {
+					l.fault(cluster)
+				}
 			} else if n > warmUp {
-				require.Equal(t, every, time.Duration(order-previous), "orders must be complete and in order")
+				require.Equal(t, l.every, time.Duration(order-previous), "orders must be complete and in order")
 				o.latencies = append(o.latencies, time.Since(time.Unix(0, order)))
 				o.staleness = max(o.staleness, time.Duration(order-price))
 			}
@@ -149,7 +160,7 @@ func (o *outcome) read(t *testing.T, cl *kgo.Client) {
 }
 
 func TestExactlyOnceBatchesTowardTheCommit(t *testing.T) {
-	o := run(t, stream.ExactlyOnce)
+	o := run(t, load{guarantee: stream.ExactlyOnce, every: every})
 	require.Less(t, o.requests.perCommit(kmsg.Fetch), 8.0, "two brokers; each receives 20 batches per commit")
 	require.Less(t, o.requests.perCommit(kmsg.Produce), 2.5)
 	require.LessOrEqual(t, slices.Max(o.latencies), commitInterval+3*every)
@@ -157,6 +168,20 @@ func TestExactlyOnceBatchesTowardTheCommit(t *testing.T) {
 }
 
 func TestAtLeastOnceDoesNotWaitForTheCommit(t *testing.T) {
-	o := run(t, stream.AtLeastOnce)
+	o := run(t, load{guarantee: stream.AtLeastOnce, every: every})
 	require.LessOrEqual(t, slices.Max(o.latencies), 3*every)
+}
+
+func TestSparseInputIsNotDelayed(t *testing.T) {
+	o := run(t, load{guarantee: stream.ExactlyOnce, every: 37 * time.Millisecond})
+	require.LessOrEqual(t, slices.Max(o.latencies), commitInterval+3*every)
+}
+
+// run checks that every order arrives once and in order.
+func TestBatchingResumesAfterAnAbortedTransaction(t *testing.T) {
+	o := run(t, load{guarantee: stream.ExactlyOnce, every: every, fault: func(c *kfake.Cluster) {
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.TxnOffsetCommit}, Err: kerr.TransactionAbortable})
+	}})
+	require.Greater(t, slices.Max(o.latencies), commitInterval+3*every, "the orders of the aborted transaction are processed again")
+	require.Less(t, o.requests.perCommit(kmsg.Fetch), 10.0)
 }

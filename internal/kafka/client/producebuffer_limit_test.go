@@ -1,0 +1,41 @@
+package client
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+// One input record can have any number of results, and the worker cannot commit between them.
+func TestOutputBeyondTheBufferIsNotRetained(t *testing.T) {
+	const records, size = 2000, 8000
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "in", 1, nil)
+	kafkatest.CreateTopic(t, addrs, "out", 1, nil)
+	c := connect(t, addrs, kadm.NewClient(kafkatest.NewClient(t, addrs)), func(map[string][]int32) {}, "in")
+	out, err := c.cfg.Catalog.Topic("out")
+	require.NoError(t, err)
+	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, size) }
+
+	c.Batch(true)
+	for i := range records {
+		c.Outputs().Send(out, 0, nil, value(i), 0, nil)
+	}
+	require.Less(t, int64(len(c.out.bytes.chunks)*c.out.bytes.chunk), c.cfg.BufferBytes)
+	require.Empty(t, c.out.hold.records)
+	require.NoError(t, c.Flush(t.Context()))
+	require.NoError(t, c.End(t.Context()))
+
+	written := kafkatest.ReadAll(t, addrs, "out", kgo.ReadCommitted())[0]
+	require.Len(t, written, records)
+	for i, r := range written {
+		require.True(t, bytes.Equal(value(i), r.Value), "record %d", i)
+	}
+	c.Outputs().Send(out, 0, nil, value(0), 0, nil)
+	require.Len(t, c.out.hold.records, 1, "the next interval batches again")
+}
