@@ -1,8 +1,6 @@
 package task
 
 import (
-	"hash/fnv"
-
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -28,12 +26,6 @@ func hasFrontier(n *graph.Node) bool {
 	return closesByTime(n) || n.Store != nil && n.Store.Kind == state.Processing
 }
 
-func storeHash(name string) uint64 {
-	h := fnv.New64a()
-	h.Write([]byte(name))
-	return h.Sum64()
-}
-
 // interruptedAt returns a store's position in a closing that the commit interrupted.
 func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
 	for _, s := range m.Stores {
@@ -46,7 +38,7 @@ func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
 
 // committedFrontier returns the latest frontier of a store. Inputs disagree if the topology did not always read them all.
 func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest frontier, found bool) {
-	hash := storeHash(n.Name)
+	hash := flow.StoreHash(n.Name)
 	for _, o := range committed {
 		for _, c := range o.Meta.Frontiers {
 			if c.Store != hash {
@@ -144,7 +136,7 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 			target = max(closed, o.resumed.target, flow.Behind(at, o.hold))
 		}
 		list = append(list, checkpoint.Frontier{
-			Store: storeHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
+			Store: flow.StoreHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
 		})
 	}
 	return list

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"strings"
 
@@ -355,12 +354,11 @@ func (tr *trace) explainWindow(st store, t task, a Answer, w target) Answer {
 // closedUpTo returns the window end up to which a store has emitted its results. The committed frontier stays right when a release
 // changes the grace period; older commits have only the task's watermark.
 func closedUpTo(st store, t task) int64 {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(st.Store.Name)) // hash writes never fail
+	hash := flow.StoreHash(st.Store.Name)
 	closed, found := watermark.None, false
 	for _, in := range t.inputs {
 		for _, f := range in.Meta.Frontiers {
-			if f.Store == h.Sum64() {
+			if f.Store == hash {
 				closed, found = max(closed, f.Closed), true
 			}
 		}

@@ -3,7 +3,6 @@ package staterows
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"time"
 
@@ -117,9 +116,8 @@ func CapWatermark(p *graph.Plan, source *graph.Node, m checkpoint.Meta, ms int64
 	sub, saved := p.SubOf(source), m.Frontiers
 	m.Frontiers = nil
 	for _, n := range sub.Stores {
-		name := fnv.New64a()
-		name.Write([]byte(n.Name))
-		if i := slices.IndexFunc(saved, func(f checkpoint.Frontier) bool { return f.Store == name.Sum64() }); i >= 0 {
+		hash := flow.StoreHash(n.Name)
+		if i := slices.IndexFunc(saved, func(f checkpoint.Frontier) bool { return f.Store == hash }); i >= 0 {
 			closed := min(saved[i].Closed, flow.Behind(ms, sub.Holds[n.ID]+n.Grace))
 			m.Frontiers = append(m.Frontiers, checkpoint.Frontier{Store: saved[i].Store, Closed: closed, Target: closed})
 		}

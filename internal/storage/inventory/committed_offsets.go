@@ -2,12 +2,12 @@ package inventory
 
 import (
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/watermark"
 )
@@ -102,10 +102,9 @@ func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoi
 	}
 	change, was, is := &c.Changes[i], time.Duration(stored.Grace)*time.Millisecond, time.Duration(n.Grace)*time.Millisecond
 	change.note("grace period from %v to %v", was, is)
-	hash := fnv.New64a() // see checkpoint.Frontier
-	hash.Write([]byte(n.Name))
+	hash := flow.StoreHash(n.Name)
 	hasFrontier := func(o checkpoint.Offset) bool {
-		return slices.ContainsFunc(o.Meta.Frontiers, func(f checkpoint.Frontier) bool { return f.Store == hash.Sum64() })
+		return slices.ContainsFunc(o.Meta.Frontiers, func(f checkpoint.Frontier) bool { return f.Store == hash })
 	}
 	for partition, offsets := range byTask {
 		resumes := slices.ContainsFunc(c.Resume, func(r checkpoint.Offset) bool {
