@@ -131,7 +131,7 @@ func (in *Input) time() int64 {
 			in.ms = in.source.TimeOf(r)
 		}
 		// These have wall-clock timestamps, which would stall the later stages until all old input is processed.
-		if in.loops && (r.Attrs.IsControl() || isWatermarkRecord(r)) {
+		if in.loops && (r.Attrs.IsControl() || flow.IsWatermarkRecord(r.Headers)) {
 			in.ms = watermark.None
 		}
 	}
@@ -157,10 +157,6 @@ func (in *Input) unpop(r *kgo.Record) {
 
 // awaitsFetch reports whether the queue is empty although the partition has more records.
 func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.fetched < in.end && !in.done }
-
-func isWatermarkRecord(r *kgo.Record) bool {
-	return len(r.Headers) == 1 && r.Headers[0].Key == flow.ControlHeader
-}
 
 // applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
 func (in *Input) applyWatermarkRecord(r *kgo.Record, tasks int32) error {

@@ -113,7 +113,7 @@ func (t *Task) process(i int) {
 	case in.stopOffset >= 0 && r.Offset >= in.stopOffset: // beyond the end of a bounded run
 		in.next = in.stopOffset
 	case r.Attrs.IsControl(): // transaction marker
-	case in.Internal && isWatermarkRecord(r):
+	case in.Internal && flow.IsWatermarkRecord(r.Headers):
 		if err := in.applyWatermarkRecord(r, t.cfg.Upstream(in.Topic)); err != nil {
 			t.ctx.Fail(err)
 			return

@@ -68,7 +68,7 @@ func (r *restore) compareTopology(ctx context.Context) error {
 // hasDataRecords reports whether a file of a repartition topic holds more than watermark records.
 func (r *restore) hasDataRecords(ctx context.Context, f savepoint.File) (found bool, _ error) {
 	err := r.saved.Read(ctx, f, func(rec savepoint.Record) error {
-		found = found || !staterows.Record{Headers: rec.Headers}.IsWatermark()
+		found = found || !flow.IsWatermarkRecord(rec.Headers)
 		return nil
 	})
 	return found, err

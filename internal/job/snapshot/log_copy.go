@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/job/staterows"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
@@ -126,7 +126,7 @@ func (c *logCopy) apply(s *spool, f kgo.FetchTopicPartition) error {
 		if s.next = r.Offset + 1; r.Attrs.IsControl() {
 			continue
 		}
-		if !(staterows.Record{Headers: r.Headers}).IsWatermark() {
+		if !flow.IsWatermarkRecord(r.Headers) {
 			s.dataEnd = s.next
 		}
 		record := savepoint.Record{Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value, Headers: r.Headers}

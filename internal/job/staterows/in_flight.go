@@ -7,9 +7,7 @@ import (
 )
 
 // IsWatermark reports whether a record of a repartition topic is a watermark record.
-func (r Record) IsWatermark() bool {
-	return len(r.Headers) == 1 && r.Headers[0].Key == flow.ControlHeader
-}
+func (r Record) IsWatermark() bool { return flow.IsWatermarkRecord(r.Headers) }
 
 // convertInFlight converts an unread record of a repartition topic. It keeps the timestamp and headers, which hold the record's
 // event time and carried watermark.
