@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
@@ -74,7 +73,7 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 	if err != nil {
 		return err
 	}
-	job.In, job.Out, job.Progress = os.Stdin, stdout, stderr
+	job.Out, job.Progress = stdout, stderr
 	return run(ctx, job, r.Args)
 }
 

@@ -37,7 +37,7 @@ The exit status is the verdict: 0 if the job can run next to the deployed versio
 				return err
 			}
 			defer job.Close()
-			return job.Command(cmd, changeplan.Command, o, nil, cmd.OutOrStdout())
+			return job.Command(cmd, changeplan.Command, o, cmd.OutOrStdout())
 		},
 	}
 	flags = cli.AddSettings(cmd)

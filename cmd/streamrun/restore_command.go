@@ -43,7 +43,7 @@ restore has been run again. Sink topics and databases are not rolled back.
 				return err
 			}
 			defer job.Close()
-			return job.Command(cmd, restorejob.Command, o, nil, cmd.OutOrStdout())
+			return job.Command(cmd, restorejob.Command, o, cmd.OutOrStdout())
 		},
 	}
 	flags = cli.AddSettings(cmd)

@@ -54,7 +54,7 @@ fails or is killed, the application continues unharmed.
 				return err
 			}
 			defer job.Close()
-			return job.Command(cmd, snapshot.Command, r, nil, cmd.OutOrStdout())
+			return job.Command(cmd, snapshot.Command, r, cmd.OutOrStdout())
 		},
 	}
 	flags = cli.AddSettings(cmd)
@@ -143,7 +143,7 @@ func storageCommand(r *snapshot.Request, argument string, cmd *cobra.Command) *c
 			return err
 		}
 		defer job.Close()
-		return job.Command(cmd, snapshot.Command, r, nil, cmd.OutOrStdout())
+		return job.Command(cmd, snapshot.Command, r, cmd.OutOrStdout())
 	}
 	return cmd
 }

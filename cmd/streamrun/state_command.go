@@ -66,7 +66,7 @@ func (c *tableCommand) addEditFlags() {
 }
 
 func (c *tableCommand) edit(job *cli.Job) error {
-	return job.Command(c.Command, stateedit.EditCommand, c.options, nil, c.OutOrStdout())
+	return job.Command(c.Command, stateedit.EditCommand, c.options, c.OutOrStdout())
 }
 
 func stateSetCommand() *cobra.Command {
@@ -111,7 +111,7 @@ func stateDeleteCommand() *cobra.Command {
 
 func stateConflictsCommand() *cobra.Command {
 	c := newTableCommand("conflicts", nil, func(c *tableCommand, job *cli.Job, _ []string) error {
-		return job.Command(c.Command, stateedit.ConflictsCommand, c.options.Store, nil, c.OutOrStdout())
+		return job.Command(c.Command, stateedit.ConflictsCommand, c.options.Store, c.OutOrStdout())
 	})
 	c.Short = "List the edits that a table has rejected"
 	c.Long = "conflicts prints one JSON line for each edit that the job has rejected, oldest first.\n\n" + cli.JobHelp

@@ -36,7 +36,7 @@ as "weir:base64:" followed by its stored bytes. The lines of a table can be read
 			}
 			defer job.Close()
 			o.Store = args[1]
-			return job.Command(cmd, stateexport.Command, o, nil, cmd.OutOrStdout())
+			return job.Command(cmd, stateexport.Command, o, cmd.OutOrStdout())
 		},
 	}
 	flags = cli.AddSettings(cmd, "id")

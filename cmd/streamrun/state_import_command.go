@@ -62,7 +62,7 @@ output of "streamrun state export". The whole file is validated before anything 
 // which needs no conversion.
 func importShape(c *tableCommand, job *cli.Job, spec *fileimport.Spec, im *stateedit.Import) (*describe.Shape, error) {
 	var out bytes.Buffer
-	if err := job.Command(c.Command, stateedit.FormatCommand, c.options.Store, nil, &out); err != nil {
+	if err := job.Command(c.Command, stateedit.FormatCommand, c.options.Store, &out); err != nil {
 		return nil, err
 	}
 	var shape *describe.Shape

@@ -32,7 +32,6 @@ type Job struct {
 	Replication         int16 // -1 selects the brokers' default
 	InternalTopicConfig map[string]string
 
-	In       io.Reader
 	Out      io.Writer // results
 	Progress io.Writer // progress and warnings
 	Log      *slog.Logger

@@ -20,7 +20,6 @@ type Invocation struct {
 	Args     any      // encoded as JSON
 	Env      []string // the job's settings
 	Flags    []string // the job's own flags
-	In       io.Reader
 	Out, Err io.Writer
 }
 
@@ -43,7 +42,7 @@ func (p *Program) Run(ctx context.Context, in Invocation) error {
 	}
 	cmd := exec.CommandContext(ctx, p.Path, in.Flags...)
 	cmd.Env = slices.Concat(os.Environ(), in.Env, []string{command.Variable + "=" + string(request)})
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in.In, in.Out, in.Err
+	cmd.Stdout, cmd.Stderr = in.Out, in.Err
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = interruptGrace
 	err = cmd.Run()

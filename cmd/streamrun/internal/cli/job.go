@@ -35,10 +35,10 @@ func OpenJob(cmd *cobra.Command, target string, v, own settings.Values, args []s
 	return &Job{Program: p, Values: v, Flags: append(flags, args...)}, nil
 }
 
-// Command runs a command inside the job binary. It reads in, which may be nil, and writes its results to out.
-func (j *Job) Command(cmd *cobra.Command, name string, args any, in io.Reader, out io.Writer) error {
+// Command runs a command inside the job binary. It writes its results to out.
+func (j *Job) Command(cmd *cobra.Command, name string, args any, out io.Writer) error {
 	return Failed(j.Run(cmd.Context(), program.Invocation{
-		Name: name, Args: args, Env: j.Values.Environ(), Flags: j.Flags, In: in, Out: out, Err: cmd.ErrOrStderr(),
+		Name: name, Args: args, Env: j.Values.Environ(), Flags: j.Flags, Out: out, Err: cmd.ErrOrStderr(),
 	}))
 }
 
