@@ -14,7 +14,7 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
-	github.com/weirstream/weir v0.0.0-20261226010310-92101a3db43e
+	github.com/weirstream/weir v0.0.0-20261226013938-bb1251d69c08
 	golang.org/x/sync v0.25.0
 )
 
