@@ -20,11 +20,15 @@ var layers = map[string][]string{
 	"stream":     {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal"},
 	"registry":   {"serde"},
 	"s3":         {"internal"},
+	"event":      {"serde", "window", "watermark", "state", "stream"},
+	"bridge":     {"serde", "stream", "event"},
 	"streamtest": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream"},
-	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest"},
-	"cmd":        {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "examples"},
-	"examples":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "stream", "streamtest"},
-	"benchmarks": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest"},
+	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event"},
+	"cmd": {
+		"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event", "examples",
+	},
+	"examples":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "stream", "streamtest", "event"},
+	"benchmarks": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event"},
 }
 
 // internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.
@@ -36,10 +40,10 @@ func internalLayer(dir string) int {
 }
 
 // harnesses are the internal packages that run whole applications and may therefore import anything.
-var harnesses = []string{"internal/test", "postgres/internal/pgtest"}
+var harnesses = []string{"internal/test", "postgres/internal/pgtest", "postgres/internal/test", "bridge/internal/test"}
 
 // testOnly are packages that only tests, harnesses and programs import.
-var testOnly = []string{"internal/test", "internal/dataflow/task/tasktest", "postgres/internal/pgtest"}
+var testOnly = append([]string{"internal/dataflow/task/tasktest"}, harnesses...)
 
 // pure lists the packages that must be deterministic: no I/O, clocks or goroutines.
 var pure = []string{"window", "watermark", "serde", "join", "aggregate"}

@@ -10,8 +10,8 @@ import (
 // rootEntries are the files and directories that the root of the module may hold: it is the first thing a user sees.
 var rootEntries = []string{
 	".ci", ".gitignore", "CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "go.mod", "go.sum", "go.work",
-	"aggregate", "benchmarks", "checkpoint", "cmd", "docs", "examples", "internal", "join", "postgres", "registry", "s3", "serde", "state",
-	"stream", "streamtest", "watermark", "window",
+	"aggregate", "benchmarks", "bridge", "checkpoint", "cmd", "docs", "event", "examples", "internal", "join", "postgres", "registry", "s3",
+	"serde", "state", "stream", "streamtest", "watermark", "window",
 }
 
 // textRules apply to every line of every text file. The forbidden words are split so that this file passes.
