@@ -1,0 +1,152 @@
+// Package mapping converts between Kafka records and the messages of other brokers. All bridges use it, so that a record that
+// leaves Kafka through one of them returns unchanged. Its header names and encodings are a wire format: do not change them.
+package mapping
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+// Headers with a meaning to the bridges. The last three carry parts of a Kafka record that other brokers lack, and are removed on
+// the way into Kafka.
+const (
+	EventIDHeader   = "event-id"
+	KeyHeader       = "weir-key"       // the record key; absent if the key is empty
+	TimestampHeader = "weir-timestamp" // the record timestamp, in Unix milliseconds
+	TombstoneHeader = "weir-tombstone" // "true" if the record value is null
+)
+
+// A Message is a broker's message in a neutral form.
+type Message struct {
+	ID      string          // the broker's message ID
+	Key     []byte          // the record key, or the broker's closest equivalent
+	Time    time.Time       // zero if the broker has no timestamp
+	Headers []stream.Header // with binary values; see [Text] for brokers that accept only text
+	Body    []byte
+}
+
+// Record converts a received message to a record of topic. The bridge headers take precedence over m.Key and m.Time, and an
+// existing event ID over m.ID. An invalid bridge header is kept as an ordinary header. Record reuses m.Headers and m.Body.
+func (m Message) Record(topic string) *kgo.Record {
+	r := &kgo.Record{Topic: topic, Value: m.Body, Timestamp: m.Time, Headers: m.Headers[:0]}
+	if len(m.Key) > 0 {
+		r.Key = m.Key
+	}
+	if r.Value == nil {
+		r.Value = []byte{} // an empty message must not delete a row
+	}
+	hasID := false
+	for _, h := range m.Headers {
+		if !applyBridgeHeader(r, h) {
+			h.Key = canonicalName(h.Key)
+			hasID = hasID || h.Key == EventIDHeader && len(h.Value) > 0
+			r.Headers = append(r.Headers, h)
+		}
+	}
+	if !hasID && m.ID != "" {
+		r.Headers = append(r.Headers, stream.Header{Key: EventIDHeader, Value: []byte(m.ID)})
+	}
+	if !isValidTimestamp(r.Timestamp.UnixMilli()) {
+		r.Timestamp = time.Time{} // the producer uses the current time
+	}
+	return r
+}
+
+// applyBridgeHeader reports whether h is a valid bridge header, and if so stores its value in r.
+func applyBridgeHeader(r *kgo.Record, h stream.Header) bool {
+	switch h.Key {
+	case KeyHeader:
+		r.Key = h.Value
+		return true
+	case TimestampHeader:
+		ms, err := strconv.ParseInt(string(h.Value), 10, 64)
+		if err == nil && isValidTimestamp(ms) {
+			r.Timestamp = time.UnixMilli(ms)
+			return true
+		}
+	case TombstoneHeader:
+		if string(h.Value) == "true" {
+			r.Value = nil
+			return true
+		}
+	}
+	return false
+}
+
+// isValidTimestamp reports whether Kafka and the client, which computes in nanoseconds, can represent a time in milliseconds.
+func isValidTimestamp(ms int64) bool { return ms >= 0 && ms <= (1<<63-1)/int64(time.Millisecond) }
+
+// canonicalName returns the lowercase form of the headers that Weir reads. Publishers that use HTTP header types capitalize them.
+func canonicalName(name string) string {
+	for _, known := range [...]string{"traceparent", "tracestate", "baggage", EventIDHeader} {
+		if len(name) == len(known) && strings.EqualFold(name, known) {
+			return known
+		}
+	}
+	return name
+}
+
+// ID returns the message ID of the record at an offset of a sink's log. It is the same in every attempt to send the record. The
+// event ID cannot serve here: all records derived from one event inherit it, so a broker would discard them as duplicates.
+//
+// The result has at most 128 printable ASCII characters, which is the limit of SQS.
+func ID(log stream.Log, offset int64) string {
+	id := make([]byte, 0, 64)
+	id = append(append(id, log.ID...), '-')
+	id = append(strconv.AppendInt(id, int64(log.Partition), 10), '-')
+	return string(strconv.AppendInt(id, offset, 10))
+}
+
+// An Encoder converts records to messages.
+type Encoder[K, V any] struct {
+	Keys   serde.Serde[K]
+	Values serde.Serde[V]
+}
+
+// Check returns a permanent error if a serde is missing.
+func (e Encoder[K, V]) Check() error {
+	if e.Keys == nil || e.Values == nil {
+		return stream.Permanent(errors.New("the key serde or the value serde is nil; pass both to To"))
+	}
+	return nil
+}
+
+// Message converts a record to the message with the given ID. Its headers are those of the record, then the ID as the event ID if
+// the record has none, then the bridge headers. Their values may refer to r. An error is permanent: the record cannot be encoded.
+func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err error) {
+	m = Message{ID: id, Time: r.Time, Headers: make([]stream.Header, 0, len(r.Headers)+3)}
+	if m.Key, err = e.Keys.Append(nil, r.Key); err != nil {
+		return m, stream.Permanent(fmt.Errorf("cannot encode the key: %w", err))
+	}
+	if !r.Deleted {
+		if m.Body, err = e.Values.Append(nil, r.Value); err != nil {
+			return m, stream.Permanent(fmt.Errorf("cannot encode the value: %w", err))
+		}
+	}
+	for _, h := range r.Headers {
+		if h.Key != KeyHeader && h.Key != TimestampHeader && h.Key != TombstoneHeader {
+			m.Headers = append(m.Headers, h)
+		}
+	}
+	if len(r.Headers.Get(EventIDHeader)) == 0 {
+		m.Headers = append(m.Headers, stream.Header{Key: EventIDHeader, Value: []byte(id)})
+	}
+	if len(m.Key) > 0 {
+		m.Headers = append(m.Headers, stream.Header{Key: KeyHeader, Value: m.Key})
+	}
+	if ms := r.Time.UnixMilli(); isValidTimestamp(ms) {
+		m.Headers = append(m.Headers, stream.Header{Key: TimestampHeader, Value: strconv.AppendInt(nil, ms, 10)})
+	}
+	if r.Deleted {
+		m.Headers = append(m.Headers, stream.Header{Key: TombstoneHeader, Value: []byte("true")})
+	}
+	return m, nil
+}
