@@ -1,0 +1,85 @@
+package event
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/serde"
+)
+
+// newUnion validates the cases and indexes them by name and by type.
+func newUnion[E any](cases map[string]E, schema int) (*union[E], error) {
+	if len(cases) == 0 {
+		return nil, errors.New("there are no cases")
+	}
+	u := &union[E]{schema: schema, types: map[string]reflect.Type{}, prefixes: map[reflect.Type][]byte{}}
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		t := reflect.TypeOf(cases[name])
+		switch {
+		case name == "" || !utf8.ValidString(name):
+			return nil, fmt.Errorf("the name %q is empty or not valid UTF-8", name)
+		case t == nil || indirect(t).Kind() != reflect.Struct:
+			return nil, fmt.Errorf("case %q is %v; use a struct or a pointer to a struct", name, t)
+		case u.prefixes[t] != nil:
+			return nil, fmt.Errorf("%v has two names, one of them %q; to rename a type, add an upcaster", t, name)
+		}
+		if field := reservedField(indirect(t), nil); field != "" {
+			return nil, fmt.Errorf("field %s of %v collides with the JSON field %q or %q that Union adds; give it another name in a json tag",
+				field, t, typeField, schemaField)
+		}
+		quoted, _ := json.Marshal(name) // cannot fail for a string
+		prefix := fmt.Appendf(nil, "{%q:%s", typeField, quoted)
+		if schema > 1 {
+			prefix = fmt.Appendf(prefix, ",%q:%d", schemaField, schema)
+		}
+		u.types[name], u.prefixes[t] = t, prefix
+	}
+	return u, nil
+}
+
+func indirect(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
+
+// reservedField returns the name of a field into which encoding/json, which ignores case, would decode a field of Union. outer
+// lists the structs that embed t.
+func reservedField(t reflect.Type, outer []reflect.Type) string {
+	if slices.Contains(outer, t) {
+		return ""
+	}
+	for f := range t.Fields() {
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name := cmp.Or(tag, f.Name)
+		if f.Anonymous && tag == "" && indirect(f.Type).Kind() == reflect.Struct {
+			if field := reservedField(indirect(f.Type), append(outer, t)); field != "" {
+				return field
+			}
+		} else if f.IsExported() && (strings.EqualFold(name, typeField) || strings.EqualFold(name, schemaField)) {
+			return f.Name
+		}
+	}
+	return ""
+}
+
+// UnionCases returns the Go type of each case. The stored-type check uses it to detect removed cases and fields.
+func (u *union[E]) UnionCases() map[string]reflect.Type { return maps.Clone(u.types) }
+
+// invalidUnion is the serde for invalid cases. It is a [serde.Preparer] so that an app fails at startup, instead of applying its
+// error policy to every record.
+type invalidUnion[E any] struct{ err error }
+
+func (u invalidUnion[E]) Append(dst []byte, _ E) ([]byte, error)   { return dst, u.err }
+func (u invalidUnion[E]) Decode([]byte) (v E, err error)           { return v, u.err }
+func (u invalidUnion[E]) Prepare(context.Context, serde.Use) error { return u.err }
+func (u invalidUnion[E]) Describe() string                         { return "(" + u.err.Error() + ")" }
