@@ -1,0 +1,143 @@
+package saga
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// The outcomes of a command.
+const (
+	outcomeDone    = "done"
+	outcomeRefused = "refused" // nothing was done
+	outcomeFailed  = "failed"  // the outcome is unknown
+	outcomeTimeout = "timeout" // written by the saga's timer
+	outcomePanic   = "panic"   // the function of a Call panicked, or its result cannot be encoded
+)
+
+// The actions of an operator.
+const (
+	actionRetry  = "retry"
+	actionSkip   = "skip"
+	actionCancel = "cancel"
+)
+
+// maxErrorBytes limits the error texts in messages and stored rows.
+const maxErrorBytes = 512
+
+// A message is a record of the reply topic: a reply if it has an Outcome, or an operator's request if it has an Action. The
+// JSON names are a contract with participants, with streamrun and with other releases.
+type message struct {
+	ID      string `json:"id"` // of the command; optional in an operator's request
+	Attempt int    `json:"attempt"`
+	Outcome string `json:"outcome"`
+	Error   string `json:"error"`
+
+	Data   jsontext.Value `json:"data"`        // the reply's data, if that is JSON
+	Binary []byte         `json:"data_base64"` // the reply's data otherwise
+	State  *[]byte        `json:"state"`       // the encoded saga data that a Call returned
+
+	Action string `json:"action"`
+	Reason string `json:"reason"`
+}
+
+func (m *message) setError(err error) {
+	m.Outcome, m.Error = outcomeFailed, shorten(err.Error())
+	if errors.As(err, reflect.New(reflect.TypeOf(stream.Permanent(err))).Interface()) {
+		m.Outcome = outcomeRefused
+	}
+}
+
+// setData embeds data as JSON only if decoding is certain to return the same bytes.
+func (m *message) setData(data []byte) {
+	const maxNesting = 1000 // well below the decoder's limit, to which the enclosing object adds one level
+	v := jsontext.Value(data)
+	if v.IsValid() && v.Kind() != 'n' && len(bytes.TrimSpace(data)) == len(data) &&
+		bytes.Count(data, []byte("["))+bytes.Count(data, []byte("{")) < maxNesting {
+		m.Data = v
+		return
+	}
+	m.Binary = data
+}
+
+// data returns the reply's data, or nil if it has none.
+func (m *message) data() []byte {
+	if len(m.Data) > 0 && m.Data.Kind() != 'n' {
+		return m.Data
+	}
+	return m.Binary
+}
+
+// encode encodes a reply. It does not use a JSON encoder, which would reformat Data.
+func (m *message) encode() []byte {
+	b := make([]byte, 0, 80+len(m.ID)+len(m.Error)+len(m.Data))
+	b, _ = jsontext.AppendQuote(append(b, `{"id":`...), m.ID) // replaces invalid UTF-8
+	b = strconv.AppendInt(append(b, `,"attempt":`...), int64(m.Attempt), 10)
+	b = append(append(append(b, `,"outcome":"`...), m.Outcome...), '"')
+	switch {
+	case m.Error != "":
+		b, _ = jsontext.AppendQuote(append(b, `,"error":`...), m.Error)
+	case len(m.Data) > 0:
+		b = append(append(b, `,"data":`...), m.Data...)
+	case len(m.Binary) > 0:
+		b = append(base64.StdEncoding.AppendEncode(append(b, `,"data_base64":"`...), m.Binary), '"')
+	case m.State != nil:
+		b = append(base64.StdEncoding.AppendEncode(append(b, `,"state":"`...), *m.State), '"')
+	}
+	return append(b, '}')
+}
+
+// decodeMessage parses and validates a record of the reply topic. Unknown fields are ignored.
+func decodeMessage(value []byte) (*message, error) {
+	m := new(message)
+	if err := json.Unmarshal(value, m, jsontext.AllowInvalidUTF8(true)); err != nil {
+		return nil, fmt.Errorf("malformed saga reply: %s", shorten(err.Error()))
+	}
+	if err := m.validate(); err != nil {
+		return nil, fmt.Errorf("malformed saga reply: %w", err)
+	}
+	m.Error, m.Reason = shorten(m.Error), shorten(m.Reason)
+	return m, nil
+}
+
+func (m *message) validate() error {
+	switch {
+	case m.Action != "" && m.Outcome != "":
+		return errors.New(`it has both "action" and "outcome"`)
+	case m.Action == actionRetry, m.Action == actionSkip, m.Action == actionCancel:
+		return nil
+	case m.Action != "":
+		return fmt.Errorf(`"action" is %.40q, but must be retry, skip or cancel`, m.Action)
+	case m.ID == "":
+		return fmt.Errorf(`"id" is missing; copy it from the command's %s header`, idHeader)
+	}
+	switch m.Outcome {
+	case outcomeDone:
+		if len(m.Binary) > 0 && len(m.Data) > 0 && m.Data.Kind() != 'n' {
+			return errors.New(`it has both "data" and "data_base64"`)
+		}
+	case outcomeRefused, outcomeFailed, outcomeTimeout, outcomePanic:
+		if m.Attempt < 1 {
+			return fmt.Errorf(`"attempt" is missing or not positive; copy it from the command's %s header`, attemptHeader)
+		}
+	default:
+		return fmt.Errorf(`"outcome" is %.40q, but must be done, refused or failed`, m.Outcome)
+	}
+	return nil
+}
+
+// shorten returns text as valid UTF-8 of at most maxErrorBytes.
+func shorten(text string) string {
+	if len(text) > maxErrorBytes {
+		text = strings.Clone(text[:maxErrorBytes]) // a stored row must not retain the rest
+	}
+	return strings.ToValidUTF8(text, "")
+}
