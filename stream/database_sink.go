@@ -49,8 +49,8 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 			return err
 		}
 		n.Key, n.Value = serde.Describe(key), serde.Describe(value)
-		recordKey[K](top, n, "")
-		recordValue[V](top, n, "")
+		n.RecordType(graph.StoredType{Key: true, Shape: keyType[K](top, "").Shape()})
+		n.RecordType(graph.StoredType{Shape: valueType[V](top, "").Shape()})
 		n.Database = &flow.Database{Check: db.Check, Claim: databaseAdapter[K, V]{n, db, serde.Lossless(key), value}.claim}
 		return nil
 	}

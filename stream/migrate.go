@@ -115,8 +115,8 @@ func (p storedPart) addMigration(where string, old *graph.RowType, f func(any) (
 	if err != nil {
 		return nil // the operator's Check has reported it
 	}
-	from := rowShape(old)
-	if reflect.DeepEqual(from, rowShape(p.RowType)) {
+	from := old.Shape()
+	if reflect.DeepEqual(from, p.Shape()) {
 		return fmt.Errorf("%v and %v have the same encoding and fields, so a restore could not tell whether values are already "+
 			"converted: rename or add a field in the new type", old.Type, p.Type)
 	}

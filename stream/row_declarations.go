@@ -18,11 +18,20 @@ func keyType[T any](top *Topology, part string) *graph.RowType {
 
 // valueType returns the row type of values of type T.
 func valueType[T any](top *Topology, part string) *graph.RowType {
-	return rowTypeOf(part, lazyValueSerde[T](top))
+	t := rowTypeOf(part, lazyValueSerde[T](top))
+	t.Shape = keyType[T](top, part).Shape // of the user's serde, which the value serde wraps
+	return t
 }
 
 func rowTypeOf[T any](part string, getSerde func() (serde.Serde[T], error)) *graph.RowType {
-	return &graph.RowType{Part: part, Type: reflect.TypeFor[T](), Open: func() (graph.RowCodec, error) {
+	describe := func() shape.Shape {
+		s, err := getSerde()
+		if err != nil {
+			return shape.Shape{}
+		}
+		return shape.Of(reflect.TypeFor[T](), s)
+	}
+	return &graph.RowType{Part: part, Type: reflect.TypeFor[T](), Shape: describe, Open: func() (graph.RowCodec, error) {
 		s, err := getSerde()
 		return graph.RowCodec{
 			Serde:  s,
@@ -34,15 +43,6 @@ func rowTypeOf[T any](part string, getSerde func() (serde.Serde[T], error)) *gra
 			},
 		}, err
 	}}
-}
-
-// rowShape returns the shape of a row type. It is zero if the type has no serde, which Build reports.
-func rowShape(t *graph.RowType) shape.Shape {
-	c, err := t.Open()
-	if err != nil {
-		return shape.Shape{}
-	}
-	return shape.Of(t.Type, c.Serde)
 }
 
 // declareRows describes the rows of store n. The operator may complete n.Rows until its Check returns.
@@ -68,7 +68,7 @@ func (top *Topology) declareRecords(source *graph.Node, wrapper graph.Wrapper, k
 func recordShapes(n *graph.Node) {
 	record := func(t *graph.RowType, isKey bool) {
 		if t != nil {
-			n.RecordType(graph.StoredType{Part: t.Part, Key: isKey, Shape: rowShape(t)})
+			n.RecordType(graph.StoredType{Part: t.Part, Key: isKey, Shape: t.Shape()})
 		}
 	}
 	record(n.Rows.Key, true)

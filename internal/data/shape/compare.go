@@ -16,6 +16,7 @@ const (
 	Retyped          // the stored values cannot be decoded, or are misread
 	Aliased          // the field is written under a new name, and still read under the stored one
 	Reordered        // the fields of an object are written in another order
+	Omitted          // the zero value used to be omitted and is now written, or the reverse
 )
 
 // A Difference is one change of one field.
@@ -41,6 +42,8 @@ func (d Difference) String() string {
 		return fmt.Sprintf("%s is now %s but was %s", what, d.Is, d.Was)
 	case Aliased:
 		return what + " is read through an alias and written under another name"
+	case Omitted:
+		return what + " differs in whether its zero value is omitted"
 	}
 	return what + " has its fields in another order"
 }
@@ -75,6 +78,9 @@ func compare(path string, stored, current Field) (list []Difference) {
 			fallthrough
 		case i >= 0:
 			order = append(order, i)
+			if was.OmitEmpty != current.Fields[i].OmitEmpty {
+				list = append(list, Difference{Path: at, Change: Omitted})
+			}
 			list = append(list, compare(at, was, current.Fields[i])...)
 		}
 	}

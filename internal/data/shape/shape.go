@@ -4,6 +4,7 @@
 package shape
 
 import (
+	"bytes"
 	"cmp"
 	"encoding"
 	"encoding/json"
@@ -31,8 +32,8 @@ type Field struct {
 	Name      string  `json:"name"`           // as encoded
 	Kind      string  `json:"kind,omitempty"` // empty if unknown: the type decodes itself, is recursive, or is nested too deeply
 	Alias     string  `json:"alias,omitempty"`
-	OmitEmpty bool    `json:"omitempty,omitempty"`
-	Dropped   bool    `json:"dropped,omitempty"` // removed from the type, but old rows may still have it
+	OmitEmpty bool    `json:"omitempty,omitempty"` // the zero value is not encoded
+	Dropped   bool    `json:"dropped,omitempty"`   // removed from the type, but old rows may still have it
 	Fields    []Field `json:"fields,omitempty"`
 }
 
@@ -161,7 +162,7 @@ func (w *walker) structFields(t reflect.Type, outer []reflect.Type) (list []Fiel
 			continue
 		}
 		field := w.field(cmp.Or(name, f.Name), f.Type, outer)
-		field.OmitEmpty = slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
+		field.OmitEmpty = w.omitsZero(f.Type, options)
 		for _, o := range options {
 			if alias, ok := strings.CutPrefix(o, "alias:"); ok && w.tag == "msgpack" {
 				field.Alias = alias
@@ -172,6 +173,24 @@ func (w *walker) structFields(t reflect.Type, outer []reflect.Type) (list []Fiel
 		list = append(slices.DeleteFunc(list, func(o Field) bool { return o.Name == field.Name }), field)
 	}
 	return list
+}
+
+// omitsZero reports whether the encoder leaves out a field of type t with these tag options if it is zero. The options alone do not
+// decide that: JSON ignores omitempty on structs, and MessagePack does not know omitzero. So it encodes such a field.
+func (w *walker) omitsZero(t reflect.Type, options []string) (omitted bool) {
+	if !slices.Contains(options, "omitempty") && !slices.Contains(options, "omitzero") {
+		return false
+	}
+	defer func() { _ = recover() }() // a method of t has panicked on the zero value
+	tag := fmt.Sprintf("%s:%q", w.tag, ","+strings.Join(options, ","))
+	zero := reflect.New(reflect.StructOf([]reflect.StructField{{Name: "F", Type: t, Tag: reflect.StructTag(tag)}})).Interface()
+	marshal := msgpack.Marshal
+	if w.tag == "json" {
+		marshal = json.Marshal
+	}
+	encoded, _ := marshal(zero)
+	empty, _ := marshal(struct{}{})
+	return bytes.Equal(encoded, empty)
 }
 
 // embedded returns the fields of f, if it is an embedded struct that the encoding inlines.

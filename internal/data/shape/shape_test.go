@@ -1,9 +1,11 @@
 package shape_test
 
 import (
+	"bytes"
 	"fmt"
 	"math/big"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -60,6 +62,63 @@ func TestCompareFindsChangedFields(t *testing.T) {
 	} {
 		require.Equal(t, test.want, fmt.Sprint(shape.Compare(test.stored, test.current)), name)
 	}
+}
+
+// The verdict on a key type must agree with the bytes that its serde writes.
+func TestChangesBytesAgreesWithEncoder(t *testing.T) {
+	type key struct{ ID string }
+	type number struct {
+		ID string
+		N  int `json:",omitempty" msgpack:",omitempty"`
+	}
+	type zeroNumber struct {
+		ID string
+		N  int `json:",omitzero" msgpack:",omitzero"`
+	}
+	type writtenNumber struct {
+		ID string
+		N  int
+	}
+	type instant struct {
+		ID string
+		At time.Time `json:",omitempty" msgpack:",omitempty"`
+	}
+	type zeroInstant struct {
+		ID string
+		At time.Time `json:",omitzero" msgpack:",omitzero"`
+	}
+	type array struct {
+		ID   string
+		UUID [16]byte `json:",omitempty" msgpack:",omitempty"`
+	}
+	type nested struct {
+		ID      string
+		Line    Line  `json:",omitempty" msgpack:",omitempty"`
+		Pointer *Line `json:",omitempty" msgpack:",omitempty"`
+	}
+	requireAgreement[key, number](t)
+	requireAgreement[key, zeroNumber](t)
+	requireAgreement[key, instant](t)
+	requireAgreement[key, zeroInstant](t)
+	requireAgreement[key, array](t)
+	requireAgreement[key, nested](t)
+	requireAgreement[number, writtenNumber](t)
+	requireAgreement[writtenNumber, number](t)
+	requireAgreement[number, zeroNumber](t)
+}
+
+func requireAgreement[Old, New any](t *testing.T) {
+	check := func(before serde.Serde[Old], after serde.Serde[New]) {
+		old, err := before.Append(nil, *new(Old))
+		require.NoError(t, err)
+		now, err := after.Append(nil, *new(New))
+		require.NoError(t, err)
+		differences := shape.Compare(shape.Of(reflect.TypeFor[Old](), before), shape.Of(reflect.TypeFor[New](), after))
+		require.Equal(t, !bytes.Equal(old, now), slices.ContainsFunc(differences, shape.Difference.ChangesBytes),
+			"%T to %T: %q and %q", *new(Old), *new(New), old, now)
+	}
+	check(serde.JSON[Old](), serde.JSON[New]())
+	check(serde.MsgPack[Old](), serde.MsgPack[New]())
 }
 
 // Rows that were not rewritten keep their old fields.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -84,6 +85,8 @@ type RowType struct {
 	Type reflect.Type
 	// Open returns the codec. It is slow, and fails only for a topology that Build rejects.
 	Open func() (RowCodec, error)
+	// Shape describes the fields for the inventory. It is zero for a topology that Build rejects.
+	Shape func() shape.Shape
 
 	Entry *RowType // the key of a map or series
 	// RecordKey maps the encoded key of a task-scoped map's entry to the encoded record key whose task holds it. It may be nil.

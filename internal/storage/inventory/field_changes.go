@@ -55,7 +55,7 @@ func (t Topic) mayHaveEncoding(part, encoding string) bool {
 
 func sameFields(a, b shape.Shape) bool {
 	return a.Encoding == b.Encoding && !slices.ContainsFunc(shape.Compare(a, b), func(d shape.Difference) bool {
-		return d.Change != shape.Reordered
+		return d.Change != shape.Reordered && d.Change != shape.Omitted
 	})
 }
 
