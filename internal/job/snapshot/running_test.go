@@ -57,7 +57,7 @@ func TestCutsOfTwoInstancesUnderLoadAreConsistent(t *testing.T) {
 }
 
 func TestTakeOfCompactedChangelogsOnKafka(t *testing.T) {
-	broker := kafkatest.Start(t, kafkatest.Set("log.cleaner.backoff.ms=100"))
+	broker := kafkatest.Start(t, kafkatest.QuickCleaner())
 	f := fixtureOn(t, broker.Addrs(), "counter")
 	f.config.InternalTopicConfig = map[string]string{"segment.ms": "200", "min.cleanable.dirty.ratio": "0.01"}
 	f.process(100)

@@ -58,14 +58,13 @@ func Missing() string {
 }
 
 // Eventually calls f until it returns nil, and fails the test with its last error when that has not happened by the
-// deadline. It calls f at least once, from the caller's goroutine.
+// deadline. It calls f at least once, from the caller's goroutine. It backs off, so that waiting tests do not add to the load
+// of a slow broker.
 func Eventually(t testing.TB, deadline time.Duration, f func() error) {
 	t.Helper()
 	timeout := time.NewTimer(deadline)
 	defer timeout.Stop()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for began := time.Now(); ; {
 		err := f()
 		if err == nil {
 			return
@@ -74,7 +73,7 @@ func Eventually(t testing.TB, deadline time.Duration, f func() error) {
 		case <-timeout.C:
 			t.Fatalf("condition not met after %v: %v", deadline, err)
 			return
-		case <-tick.C:
+		case <-time.After(min(20*time.Millisecond+time.Since(began)/20, 500*time.Millisecond)):
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // helperTimeout is how long a helper tries before it fails its test: enough for a broker to come back after a crash on
 // a loaded machine.
-const helperTimeout = time.Minute
+const helperTimeout = 3 * time.Minute
 
 // Fake starts an embedded cluster, by default of one node, for the duration of the test. It supports groups,
 // transactions and fault injection, but has no disk or replication.
@@ -51,6 +51,7 @@ func CreateTopic(t testing.TB, addrs []string, name string, partitions int32, co
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
 	defer cancel()
 	admin := kadm.NewClient(NewClient(t, addrs))
+	defer admin.Close()
 	values := make(map[string]*string, len(configs))
 	for key, value := range configs {
 		values[key] = &value
@@ -102,6 +103,7 @@ func CommittedOffsets(t testing.TB, addrs []string, group string) kadm.Offsets {
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
 	defer cancel()
 	admin := kadm.NewClient(NewClient(t, addrs))
+	defer admin.Close()
 	var offsets kadm.Offsets
 	Eventually(t, helperTimeout, func() error {
 		fetched, err := admin.FetchOffsets(kadm.RequireStable(ctx), group)

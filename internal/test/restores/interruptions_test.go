@@ -56,12 +56,16 @@ func TestCrashedRestoreCanBeRepeated(t *testing.T) {
 
 func TestInterruptionsKafka(t *testing.T) {
 	c := cluster{addrs: kafkatest.Shared(t).Addrs()}
-	t.Parallel()
-	concurrently(t, map[string]func(*testing.T){
+	for name, test := range map[string]func(*testing.T){
 		"crash":     func(t *testing.T) { crashAt(t, c, restorejob.Points...) },
 		"overtaken": func(t *testing.T) { overtakeAt(t, c, restorejob.Points[:len(restorejob.Points)-1]...) },
 		"zombie":    func(t *testing.T) { abortZombie(t, c) },
-	}, func(t *testing.T, test func(*testing.T)) { test(t) })
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
 }
 
 // Each round rewinds the finished application, whose state is then as wrong as that of a bad release.

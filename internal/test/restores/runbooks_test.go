@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,11 +45,22 @@ func TestRunbooksEmbedded(t *testing.T) {
 	}
 }
 
-// The worlds age together, because the log cleaner runs only every 15 s.
+// The tests on Kafka are not parallel with each other, which limits the number of jobs that compete for a broker.
 func TestRunbooksKafka(t *testing.T) {
-	c := cluster{addrs: kafkatest.Shared(t).Addrs()}
-	t.Parallel()
-	concurrently(t, runbooks, func(t *testing.T, runbook func(*world)) { follow(newWorld(t, c), runbook) })
+	c := cluster{addrs: kafkatest.Start(t, kafkatest.QuickCleaner()).Addrs()}
+	for name, runbook := range runbooks {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			follow(newWorld(t, c), runbook)
+		})
+	}
+	// The second cluster runs Kafka 3, so this is also the restore under the original transaction protocol on a real broker.
+	t.Run("move", func(t *testing.T) {
+		t.Parallel()
+		to := cluster{addrs: kafkatest.Start(t, kafkatest.Version("3.9.2")).Addrs()}
+		follow(newWorld(t, c), func(w *world) { moveWithNewTopics(w, to) })
+		follow(newWorld(t, c), func(w *world) { moveWithCopiedTopics(w, to) })
+	})
 }
 
 func follow(w *world, runbook func(*world)) {
@@ -67,17 +77,6 @@ func TestMoveEmbedded(t *testing.T) {
 	t.Parallel()
 	follow(newWorld(t, embedded(t)), func(w *world) { moveWithNewTopics(w, embedded(t)) })
 	follow(newWorld(t, embedded(t)), func(w *world) { moveWithCopiedTopics(w, embedded(t)) })
-}
-
-// The second cluster runs Kafka 3, so this is also the restore under the original transaction protocol on a real broker.
-func TestMoveKafka(t *testing.T) {
-	from := cluster{addrs: kafkatest.Shared(t).Addrs()}
-	t.Parallel()
-	to := cluster{addrs: kafkatest.Start(t, kafkatest.Version("3.9.2")).Addrs()}
-	moves := map[string]func(*world, cluster){"new_topics": moveWithNewTopics, "copied_topics": moveWithCopiedTopics}
-	concurrently(t, moves, func(t *testing.T, move func(*world, cluster)) {
-		follow(newWorld(t, from), func(w *world) { move(w, to) })
-	})
 }
 
 func rollBack(w *world) {
@@ -261,13 +260,4 @@ func moveWithCopiedTopics(w *world, to cluster) {
 	w.refused(options{Savepoint: saved, Sources: w.offsetsFile(wrong...)}, "is not the last one that the application processed")
 	w.restore(options{Savepoint: saved, Sources: w.offsetsFile(right...)})
 	w.finish()
-}
-
-// concurrently runs all subtests at once, whatever the -parallel flag says. They mostly wait for the broker.
-func concurrently[T any](t *testing.T, cases map[string]T, test func(*testing.T, T)) {
-	var all sync.WaitGroup
-	for name, c := range cases {
-		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, c) }) })
-	}
-	all.Wait()
 }

@@ -28,7 +28,6 @@ import (
 	"github.com/weirstream/weir/internal/job/snapshot"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/restores/ledger"
 	"github.com/weirstream/weir/serde"
@@ -151,13 +150,10 @@ func (w *world) grow(partitions int32) {
 	})
 }
 
-// eagerCompaction makes Kafka roll a segment at nearly every transaction marker, and compact it.
-var eagerCompaction = map[string]string{"segment.ms": "50", "min.cleanable.dirty.ratio": "0.001"}
-
 func (w *world) build(release ledger.Release, hook checkpoint.Hook) *stream.App {
 	cfg := stream.Config{
 		Brokers: w.addrs, ID: w.app, Instance: "only", StateDir: w.dir, Workers: 1, CommitInterval: 20 * time.Millisecond,
-		MemoryLimit: 64 << 20, InternalTopicConfig: eagerCompaction, Logger: w.logger(),
+		MemoryLimit: 64 << 20, Logger: w.logger(),
 	}
 	hooks.Override(&cfg, hooks.Replacements{Hook: hook})
 	app, err := release.Topology().Build(cfg)
@@ -347,13 +343,16 @@ func (w *world) discard() {
 
 // age gives the application a past that cannot be replayed: hours 0 to 3 are processed and deleted, and changelogs are compacted.
 func (w *world) age() {
+	changelog := w.app + "-balances-changelog"
 	for h := range 3 {
 		w.pay(h, h+1)
 		w.catchUp(w.release)
+		if h == 0 {
+			kafkatest.CompactEagerly(w.t, w.addrs, changelog)
+		}
 	}
 	w.accept()
 	w.deleteProcessedInput()
-	changelog := w.app + "-balances-changelog"
 	kafkatest.Eventually(w.t, timeout, func() error {
 		if w.fake != nil {
 			w.fake.Compact()
@@ -363,7 +362,7 @@ func (w *world) age() {
 				return nil
 			}
 		}
-		return errors.Join(errors.New("the changelog is not compacted yet"), sleep.For(w.t.Context(), time.Second)) // spares the broker
+		return errors.New("the changelog is not compacted yet")
 	})
 }
 
@@ -378,7 +377,7 @@ func (w *world) job(out io.Writer) *command.Job {
 	require.NoError(w.t, err)
 	return &command.Job{
 		Plan: plan, Client: w.clientOptions(), ExactlyOnce: true, TransactionTimeout: time.Minute, Replication: -1,
-		InternalTopicConfig: eagerCompaction, Out: out, Progress: io.Discard, Log: w.logger(),
+		Out: out, Progress: io.Discard, Log: w.logger(),
 	}
 }
 

@@ -17,11 +17,19 @@ import (
 
 // These tests follow docs/operations/diagnosing.md.
 
-func TestRunbookWindowDoesNotEmit(t *testing.T) {
+func TestRunbooks(t *testing.T) {
+	addrs := kafkatest.Start(t, kafkatest.QuickCleaner()).Addrs()
 	t.Parallel()
-	w := newWorld(t, kafkatest.Shared(t).Addrs(), "hourly")
+	t.Run("a window does not emit", func(t *testing.T) { windowDoesNotEmit(t, addrs) })
+	t.Run("one key has most traffic", func(t *testing.T) { oneKeyHasMostTraffic(t, addrs) })
+}
+
+func windowDoesNotEmit(t *testing.T, addrs []string) {
+	t.Parallel()
+	w := newWorld(t, addrs, "hourly")
 	stop := w.start("first", nil)
 	w.awaitMeasuring(1)
+	w.compactEagerly("hourly")
 	want := map[string][]int64{"ann": {0}, "bob": {0}}
 	for round := range 4 { // several commits, so that the changelog has rows to compact
 		for i, merchant := range []string{"ann", "bob"} {
@@ -70,9 +78,9 @@ func TestRunbookWindowDoesNotEmit(t *testing.T) {
 	w.awaitWhy("all_idle", "hourly", "ann")
 }
 
-func TestRunbookOneKeyHasMostTraffic(t *testing.T) {
+func oneKeyHasMostTraffic(t *testing.T, addrs []string) {
 	t.Parallel()
-	w := newWorld(t, kafkatest.Shared(t).Addrs(), "totals")
+	w := newWorld(t, addrs, "totals")
 	stops := []func(){w.start("a", nil), w.start("b", nil)}
 	want := map[string]int64{}
 	// burst sends 300 payments, of which 240 go to one merchant.
@@ -89,6 +97,7 @@ func TestRunbookOneKeyHasMostTraffic(t *testing.T) {
 		w.send(records...)
 	}
 	w.awaitMeasuring(2)
+	w.compactEagerly("totals")
 	s := w.awaitTop(func(s diagnose.Summary) bool {
 		defer w.awaitCommitted()
 		defer burst()

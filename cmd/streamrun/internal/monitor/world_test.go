@@ -57,8 +57,6 @@ func (w *world) start(instance string, configure func(*stream.Config)) (stop fun
 	cfg := stream.Config{
 		Brokers: w.addrs, Instance: instance, StateDir: w.t.TempDir(), Workers: 1, CommitInterval: 50 * time.Millisecond,
 		Queries: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		// The cleaner ignores the active segment, so each commit must start a new one.
-		InternalTopicConfig: map[string]string{"segment.ms": "10", "min.cleanable.dirty.ratio": "0.001"},
 	}
 	if configure != nil {
 		configure(&cfg)
@@ -184,6 +182,11 @@ func (w *world) awaitCommitted() {
 			return err
 		})
 	}
+}
+
+// compactEagerly prepares for age. It must be called before the store is written.
+func (w *world) compactEagerly(store string) {
+	kafkatest.CompactEagerly(w.t, w.addrs, w.app+"-"+store+"-changelog")
 }
 
 // age deletes the processed input and waits for the compaction of a changelog, so that only the state can give the right results.
