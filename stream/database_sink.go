@@ -24,6 +24,9 @@ import (
 // A record that the database rejects (see [Database]) is retried on its own and then handled by the stream's error
 // policy; retries block subsequent records. Its dead letter is written before the position advances, so it may be
 // duplicated but is never lost. With [AtLeastOnce], the database may receive duplicates too.
+//
+// A target that cannot store a position, such as a message queue, receives the committed records at least once; see
+// [PositionInKafka].
 func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...IntoOption) {
 	top := s.h.top
 	n := top.graph.Add(graph.Database, "into", name, s.h.at.node)
@@ -107,15 +110,16 @@ func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, part
 	}
 	return &flow.Claim{Position: claim.Position, Apply: func(ctx context.Context, recs []*kgo.Record, position int64) error {
 		records := make([]Record[K, V], 0, len(recs))
+		offsets := make([]int64, 0, len(recs))
 		for _, rec := range recs {
 			r, err := h.decode(rec)
 			if err != nil {
 				where := flow.Context{Source: rec}
 				return &flow.RecordError{Operator: h.node.Name, Where: where.Where(), Err: err}
 			}
-			records = append(records, r)
+			records, offsets = append(records, r), append(offsets, rec.Offset)
 		}
-		return h.db.Apply(ctx, claim, records, position)
+		return h.db.Apply(context.WithValue(ctx, logOffsetsKey{}, offsets), claim, records, position)
 	}}, nil
 }
 

@@ -40,6 +40,8 @@ type follower struct {
 	batchSize   int          // current maximum records per write
 	epochs      epochHistory // leader epochs of the records read
 	aheadSince  time.Time    // since when the database's position has exceeded the high watermark
+
+	position *kafkaPosition // nil unless the target is at-least-once
 }
 
 func newFollower(k *Manager, n *graph.Node, partition int32, stop context.CancelFunc) *follower {
@@ -132,12 +134,7 @@ func (f *follower) follow(ctx context.Context) error {
 	if err := f.manager.checkOwner(ctx, task.ID{Sub: f.task.Sub, Partition: f.partition}); err != nil {
 		return err
 	}
-	id := f.manager.cfg.Catalog.ID(f.topic).String()
-	var claim *flow.Claim
-	err := guarded(ctx, func(ctx context.Context) (err error) {
-		claim, err = f.node.Database.Claim(ctx, f.topic, id, f.partition)
-		return err
-	})
+	claim, err := f.claim(ctx)
 	if err != nil {
 		return f.wrapError("cannot claim the log partition", err)
 	}
@@ -175,10 +172,29 @@ func (f *follower) follow(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if err := f.position.recommit(ctx); err != nil {
+			return err
+		}
 		if fetches.NumRecords() == 0 || f.written.Load() > claim.Position+1 { // reading only transaction markers does not prove recovery
 			f.health.markHealthy(f.partition)
 		}
 	}
+}
+
+// claim claims the partition. The result has a position even if the target cannot store one.
+func (f *follower) claim(ctx context.Context) (claim *flow.Claim, _ error) {
+	id := f.manager.cfg.Catalog.ID(f.topic).String()
+	err := guarded(ctx, func(ctx context.Context) (err error) {
+		if claim, err = f.node.Database.Claim(ctx, f.topic, id, f.partition); err != nil {
+			return err
+		}
+		if claim.Position == PositionInKafka {
+			return f.keepPositionInKafka(ctx, claim, id)
+		}
+		f.position = nil
+		return nil
+	})
+	return claim, err
 }
 
 // writeBatch applies fetched records to the database and skips transaction markers.

@@ -18,8 +18,8 @@ type GapError struct{ Text string }
 
 func (e *GapError) Error() string { return e.Text }
 
-// checkPosition returns an error unless the log contains every record after the database's position.
-func (f *follower) checkPosition(ctx context.Context, position int64) error {
+// logRange returns the log start offset and the high watermark of the follower's partition.
+func (f *follower) logRange(ctx context.Context) (_, _ int64, _ error) {
 	starts, serr := f.manager.cfg.Admin.ListStartOffsets(ctx, f.topic)
 	ends, eerr := f.manager.cfg.Admin.ListEndOffsets(ctx, f.topic)
 	start, ok1 := starts.Lookup(f.topic, f.partition)
@@ -28,16 +28,27 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 	if err == nil && !(ok1 && ok2) {
 		err = kerr.UnknownTopicOrPartition
 	}
+	if err != nil {
+		return 0, 0, &brokersError{fmt.Errorf("topic %s, partition %d: cannot list start and end offsets: %w", f.topic, f.partition, err)}
+	}
+	return start.Offset, end.Offset, nil
+}
+
+// checkPosition returns an error unless the log contains every record after the database's position.
+func (f *follower) checkPosition(ctx context.Context, position int64) error {
+	start, end, err := f.logRange(ctx)
 	switch {
 	case err != nil:
-		return &brokersError{fmt.Errorf("topic %s, partition %d: cannot list start and end offsets: %w", f.topic, f.partition, err)}
-	case start.Offset > position+1:
+		return err
+	case start > position+1 && f.position != nil: // an unfenced previous owner has delivered and purged more; the next claim skips that
+		return &brokersError{fmt.Errorf("topic %s, partition %d: the log start offset advanced to %d", f.topic, f.partition, start)}
+	case start > position+1:
 		return &GapError{fmt.Sprintf("the database of %s is missing records: it has applied topic %s, partition %d, up to "+
 			"offset %d, but the log starts at %d because the database was further ahead before; restore its latest "+
 			"state or a backup that the log still covers (stream.KeepLog retains more), run \"streamrun restore\" with a "+
 			"savepoint that the database has reached, or reset the application and empty the database's tables", f.node.Name, f.topic, f.partition,
-			position, start.Offset)}
-	case position < end.Offset:
+			position, start)}
+	case position < end:
 		f.aheadSince = time.Time{}
 		return nil
 	case f.aheadSince.IsZero():
@@ -45,7 +56,7 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 	}
 	text := fmt.Sprintf("the database of %s has applied topic %s, partition %d, up to offset %d, but the log ends at %d: the "+
 		"topic has lost records; to keep the state, run \"streamrun restore --replay-into %[1]s\" with an earlier savepoint; otherwise "+
-		"reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end.Offset)
+		"reset the application and empty the database's tables", f.node.Name, f.topic, f.partition, position, end)
 	if time.Since(f.aheadSince) < endOffsetGrace {
 		return errors.New(text)
 	}

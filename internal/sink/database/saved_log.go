@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -27,12 +29,21 @@ type SavedLog struct {
 
 // ClaimSaved claims a log partition, which fences its current writer. id is the saved topic ID. Records that the database rejects
 // follow the sink's error policy; producer, which must partition manually, writes their dead letters.
+//
+// An at-least-once target resumes at its position in Kafka, or at the first saved record if that position is gone. Its progress is not
+// committed, because the saved topic may no longer exist: a repeated restore sends the same records again, with the same IDs.
 func ClaimSaved(
-	ctx context.Context, plan *graph.Plan, n *graph.Node, id string, partition int32, catalog *client.Catalog, producer *kgo.Client,
+	ctx context.Context, plan *graph.Plan, n *graph.Node, id string, saved savepoint.File, catalog *client.Catalog, producer *kgo.Client,
 ) (*SavedLog, error) {
+	topic, partition := plan.ChangelogTopic(n), saved.Partition
 	var claim *flow.Claim
 	err := guarded(ctx, func(ctx context.Context) (err error) {
-		claim, err = n.Database.Claim(ctx, plan.ChangelogTopic(n), id, partition)
+		if claim, err = n.Database.Claim(ctx, topic, id, partition); err != nil || claim.Position != PositionInKafka {
+			return err
+		}
+		stored := kafkaPosition{admin: kadm.NewClient(producer), topic: topic, id: id, partition: partition}
+		next, err := stored.fetch(ctx)
+		claim.Position = max(next, saved.From) - 1
 		return err
 	})
 	if err != nil {

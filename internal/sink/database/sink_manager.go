@@ -1,8 +1,8 @@
-// Package database implements exactly-once database sinks.
+// Package database implements database sinks.
 //
 // Tasks write their results to a log topic inside their Kafka transactions. For each partition, a follower claims the
 // partition in the database, reads the position stored there, and applies the records committed since. Crash recovery
-// uses the same path.
+// uses the same path. An at-least-once target cannot store a position, so the follower commits it to Kafka after each write.
 package database
 
 import (

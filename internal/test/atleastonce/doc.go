@@ -1,0 +1,2 @@
+// Package atleastonce tests sinks whose position Weir keeps in Kafka.
+package atleastonce
