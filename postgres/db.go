@@ -99,10 +99,8 @@ func (db *DB) check(ctx context.Context) error {
 		return err
 	}
 	return db.withConn(ctx, func(conn *pgx.Conn) error {
-		// Text is sent as UTF-8. Any other client encoding would silently corrupt it.
-		if e := conn.PgConn().ParameterStatus("client_encoding"); e != "UTF8" && e != "SQL_ASCII" {
-			return stream.Permanent(fmt.Errorf("the connection's client_encoding is %s, and must be UTF8: set client_encoding=UTF8 in the "+
-				"database's URL", e))
+		if err := checkClientEncoding(conn); err != nil {
+			return err
 		}
 		t, err := readTable(ctx, conn, db.positions, "SELECT", "INSERT", "UPDATE")
 		if err != nil {
@@ -118,4 +116,13 @@ func (db *DB) check(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// checkClientEncoding rejects a connection that would silently corrupt text, which is sent as UTF-8.
+func checkClientEncoding(conn *pgx.Conn) error {
+	if e := conn.PgConn().ParameterStatus("client_encoding"); e != "UTF8" && e != "SQL_ASCII" {
+		return stream.Permanent(fmt.Errorf("the connection's client_encoding is %s, and must be UTF8: set client_encoding=UTF8 in the "+
+			"database's URL", e))
+	}
+	return nil
 }

@@ -1,0 +1,192 @@
+package eventstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/stream"
+)
+
+// pageSize limits the events that are in memory at once, and those in one transaction of a rebuild.
+const pageSize = 256
+
+// cursor is the progress of a projection in one aggregate.
+type cursor struct {
+	id      ID
+	applied int64 // the last version applied; valid only while the progress row is locked
+	target  int64 // the version to reach
+}
+
+// eventError is a failure to apply one event.
+type eventError struct {
+	id      ID
+	version int64
+	err     error
+}
+
+func (e *eventError) Error() string {
+	return fmt.Sprintf("aggregate %.200q, version %d: %v", e.id, e.version, e.err)
+}
+
+func (e *eventError) Unwrap() error { return e.err }
+
+// projectionTx is a transaction that advances a projection. The live consumer and rebuilds both use it, and both read the
+// events from weir_events, which is why they produce the same rows.
+type projectionTx[S, E any] struct {
+	store      *Store[S, E]
+	projection Projection[E]
+	tx         pgx.Tx
+	cursors    []cursor // sorted by ID, so that concurrent transactions lock in the same order
+}
+
+// lock creates and locks the progress rows, and reads their versions.
+func (p *projectionTx[S, E]) lock(ctx context.Context) error {
+	tenants, keys, _ := p.columns()
+	rows, err := p.tx.Query(ctx, `INSERT INTO weir_projections AS p (projection, aggregate, tenant, key, version)
+		SELECT $1, $2, tenant, key, 0 FROM unnest($3::text[], $4::text[]) WITH ORDINALITY c(tenant, key, n) ORDER BY n
+		ON CONFLICT (projection, aggregate, tenant, key) DO UPDATE SET version = p.version RETURNING tenant, key, version`,
+		unprepared, p.projection.Name, p.store.aggregate.Name, tenants, keys)
+	if err != nil {
+		return err
+	}
+	versions := make(map[ID]int64, len(p.cursors))
+	var id ID
+	var version int64
+	if _, err := pgx.ForEachRow(rows, []any{&id.Tenant, &id.Key, &version}, func() error { versions[id] = version; return nil }); err != nil {
+		return err
+	}
+	for i := range p.cursors {
+		c, locked := &p.cursors[i], false
+		if c.applied, locked = versions[c.id]; !locked {
+			return errors.New("a trigger on table weir_projections discarded or changed a row; drop that trigger")
+		}
+	}
+	return nil
+}
+
+func (p *projectionTx[S, E]) columns() (tenants, keys []string, applied []int64) {
+	for _, c := range p.cursors {
+		tenants, keys, applied = append(tenants, c.id.Tenant), append(keys, c.id.Key), append(applied, c.applied)
+	}
+	return tenants, keys, applied
+}
+
+// save stores the versions in the locked rows.
+func (p *projectionTx[S, E]) save(ctx context.Context) error {
+	tenants, keys, applied := p.columns()
+	// An upsert finds each row through the index, whereas the plan of a join depends on the table's statistics.
+	_, err := p.tx.Exec(ctx, `INSERT INTO weir_projections AS p (projection, aggregate, tenant, key, version)
+		SELECT $1, $2, * FROM unnest($3::text[], $4::text[], $5::bigint[])
+		ON CONFLICT (projection, aggregate, tenant, key) DO UPDATE SET version = excluded.version WHERE p.version < excluded.version`,
+		unprepared, p.projection.Name, p.store.aggregate.Name, tenants, keys, applied)
+	return err
+}
+
+// storedEvent is a row of weir_events.
+type storedEvent struct {
+	meta    event.Meta
+	payload []byte
+}
+
+// span is a run of consecutive versions of one aggregate. It starts after the cursor's applied version.
+type span struct {
+	cursor *cursor
+	last   int64
+}
+
+// nextPage selects up to pageSize events that the cursors lack.
+func (p *projectionTx[S, E]) nextPage() (spans []span) {
+	room := int64(pageSize)
+	for i := 0; i < len(p.cursors) && room > 0; i++ {
+		if c := &p.cursors[i]; c.applied < c.target {
+			n := min(room, c.target-c.applied)
+			spans, room = append(spans, span{c, c.applied + n}), room-n
+		}
+	}
+	return spans
+}
+
+func (p *projectionTx[S, E]) read(ctx context.Context, spans []span) ([]storedEvent, error) {
+	var tenants, keys []string
+	var after, last []int64
+	for _, s := range spans {
+		tenants, keys = append(tenants, s.cursor.id.Tenant), append(keys, s.cursor.id.Key)
+		after, last = append(after, s.cursor.applied), append(last, s.last)
+	}
+	// OFFSET 0 keeps the subquery from being turned into a join, so that it is always one index scan per span.
+	rows, err := p.tx.Query(ctx, `SELECT e.* FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[])
+		WITH ORDINALITY s(tenant, key, after, last, n), LATERAL (
+			SELECT tenant, key, version, id::text, type, schema_version, correlation, causation, recorded_at, payload FROM weir_events
+			WHERE aggregate = $1 AND tenant = s.tenant AND key = s.key AND version > s.after AND version <= s.last OFFSET 0) e
+		ORDER BY s.n, e.version`, unprepared, p.store.aggregate.Name, tenants, keys, after, last)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e storedEvent, err error) {
+		m := &e.meta
+		err = row.Scan(&m.Tenant, &m.AggregateID, &m.Version, &m.ID, &m.Type, &m.Schema, &m.Correlation, &m.Causation, &m.Time, &e.payload)
+		m.Aggregate, m.Time = p.store.aggregate.Name, m.Time.UTC()
+		return e, err
+	})
+}
+
+// advance applies the next page of events, and reports whether there were any. visit is called before each event.
+func (p *projectionTx[S, E]) advance(ctx context.Context, visit func(event.Meta) error) (bool, error) {
+	spans := p.nextPage()
+	if len(spans) == 0 {
+		return false, nil
+	}
+	events, err := p.read(ctx, spans)
+	if err != nil {
+		return false, err
+	}
+	for _, s := range spans {
+		for c := s.cursor; c.applied < s.last; c.applied, events = c.applied+1, events[1:] {
+			version := c.applied + 1
+			if len(events) == 0 || idOf(events[0].meta) != c.id || events[0].meta.Version != version {
+				err = missingEvent(version)
+			} else if err = visit(events[0].meta); err == nil {
+				err = p.apply(ctx, events[0])
+			}
+			if err != nil {
+				return false, &eventError{c.id, version, err}
+			}
+		}
+	}
+	return true, nil
+}
+
+func idOf(m event.Meta) ID { return ID{m.Tenant, m.AggregateID} }
+
+func (p *projectionTx[S, E]) apply(ctx context.Context, e storedEvent) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = stream.Permanent(fmt.Errorf("the projection panicked: %v\n%s", r, debug.Stack()))
+		}
+	}()
+	value, err := p.store.decode(e.meta.Version, e.payload)
+	if err != nil {
+		return err
+	}
+	if err := p.projection.Apply(ctx, borrowedTx{p.tx}, e.meta, value); err != nil {
+		return err
+	}
+	if conn := p.tx.Conn().PgConn(); !conn.IsClosed() && conn.TxStatus() != 'T' {
+		return errors.New("the projection's Apply function returned nil, but a statement failed or ended the transaction; " +
+			"return the errors of all statements")
+	}
+	return nil
+}
+
+// borrowedTx keeps a projection from committing its rows without their progress.
+type borrowedTx struct{ pgx.Tx }
+
+var errBorrowed = errors.New("a projection must not commit or roll back its transaction")
+
+func (borrowedTx) Commit(context.Context) error   { return errBorrowed }
+func (borrowedTx) Rollback(context.Context) error { return errBorrowed }

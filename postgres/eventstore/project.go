@@ -1,0 +1,148 @@
+package eventstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/postgres"
+	"github.com/weirstream/weir/stream"
+)
+
+// Projection defines a read model: tables in the store's database that are derived from its events.
+type Projection[E any] struct {
+	// Name identifies the projection's progress in the database. A projection with a new name starts from the first event.
+	Name string
+
+	// Apply writes one event to the read model. Each event takes effect exactly once, in the order of its aggregate; different
+	// aggregates are in no particular order, and may be applied concurrently. Apply must have no effect outside tx, because it
+	// is called again after a rollback. It rejects an event as a [postgres.Batch] function does.
+	//
+	// The envelope is the stored one: Type and Schema are those before any upcasting.
+	Apply func(ctx context.Context, tx pgx.Tx, m event.Meta, e E) error
+}
+
+func (p Projection[E]) check() error {
+	err := checkName("Projection.Name", p.Name)
+	if err == nil && p.Apply == nil {
+		err = fmt.Errorf("projection %q has no Apply function", p.Name)
+	}
+	if err != nil {
+		return stream.Permanent(fmt.Errorf("eventstore: %w", err))
+	}
+	return nil
+}
+
+// Project returns a database sink, for [stream.Stream.Into], that keeps p up to date with the records of [Store.Topic].
+//
+// A record's headers name an aggregate and a version. The sink applies that aggregate's events up to that version, reading them
+// from the store, so it skips duplicates and fills gaps. Filtering or changing records upstream does not change what p receives.
+//
+// The stream's error policy applies to a record that is not an event of this store, and to one whose event, or an earlier
+// event of the aggregate, is rejected or cannot be decoded. Only that aggregate stays behind. Once the cause is corrected, its
+// next record, a redrive or [Store.Rebuild] brings it up to date.
+func (s *Store[S, E]) Project(p Projection[E]) stream.Database[string, E] {
+	sink := &projectionSink[S, E]{store: s, projection: p}
+	sink.Database = postgres.Batch(s.db, sink.write)
+	return sink
+}
+
+type projectionSink[S, E any] struct {
+	stream.Database[string, E] // stores the Kafka offsets, and fences outdated writers
+
+	store      *Store[S, E]
+	projection Projection[E]
+}
+
+// tallyKey is the context key of the *tally of a call of Apply.
+type tallyKey struct{}
+
+func (s *projectionSink[S, E]) Check(ctx context.Context) error {
+	if err := s.projection.check(); err != nil {
+		return err
+	}
+	if err := s.store.check(ctx, nil, projector); err != nil {
+		return err
+	}
+	tally{}.addTo(s.store.counters, s.projection.Name)
+	return s.Database.Check(ctx)
+}
+
+func (s *projectionSink[S, E]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[string, E], position int64) error {
+	if err := s.projection.check(); err != nil {
+		return err
+	}
+	var t tally
+	if err := s.Database.Apply(context.WithValue(ctx, tallyKey{}, &t), c, records, position); err != nil {
+		return fmt.Errorf("projection %q of %s: %w", s.projection.Name, s.store.aggregate.Name, err)
+	}
+	t.addTo(s.store.counters, s.projection.Name)
+	return nil
+}
+
+// eventRef identifies an event by its position.
+type eventRef struct {
+	id      ID
+	version int64
+}
+
+func (s *projectionSink[S, E]) write(ctx context.Context, tx pgx.Tx, records []stream.Record[string, E]) error {
+	targets, eventIDs := map[ID]int64{}, map[eventRef][]string{}
+	for _, r := range records {
+		m, err := s.envelope(r)
+		if err != nil {
+			return err
+		}
+		ref := eventRef{idOf(m), m.Version}
+		targets[ref.id], eventIDs[ref] = max(targets[ref.id], m.Version), append(eventIDs[ref], m.ID)
+	}
+	p := projectionTx[S, E]{store: s.store, projection: s.projection, tx: tx}
+	for _, id := range slices.SortedFunc(maps.Keys(targets), ID.compare) {
+		p.cursors = append(p.cursors, cursor{id: id, target: targets[id]})
+	}
+	t := ctx.Value(tallyKey{}).(*tally)
+	visit := func(m event.Meta) error {
+		ids := eventIDs[eventRef{idOf(m), m.Version}]
+		if i := slices.IndexFunc(ids, func(id string) bool { return id != m.ID }); i >= 0 {
+			return stream.Permanent(fmt.Errorf("the record has event ID %.80q, but the stored event has %s; the record belongs to another "+
+				"database, or this one was restored from a backup", ids[i], m.ID))
+		}
+		if len(ids) == 0 {
+			t.filled++
+		} else {
+			t.applied++
+		}
+		return nil
+	}
+	err := p.lock(ctx)
+	for more := true; more && err == nil; {
+		more, err = p.advance(ctx, visit)
+	}
+	if t.duplicate = len(records) - t.applied; err != nil || t.applied == 0 {
+		return err
+	}
+	return p.save(ctx)
+}
+
+// envelope returns the envelope of a record, or a permanent error if the store cannot have published it.
+func (s *projectionSink[S, E]) envelope(r stream.Record[string, E]) (event.Meta, error) {
+	m, err := event.Read(r.Headers)
+	switch name := s.store.aggregate.Name; {
+	case err != nil:
+	case m.Aggregate != name:
+		err = fmt.Errorf("its aggregate header is %.80q, not %q; if the topic is shared, filter the stream", m.Aggregate, name)
+	case m.Version < 1:
+		err = errors.New("its aggregate-version header is missing or less than 1")
+	default:
+		err = idOf(m).check()
+	}
+	if err != nil {
+		return m, stream.Permanent(fmt.Errorf("the record is not an event of this store: %w", err))
+	}
+	return m, nil
+}
