@@ -67,9 +67,9 @@ var All = []Metric{
 	{"query_seconds", "histogram", nil, "Latency of interactive queries, including unsuccessful ones."},
 }
 
-// find returns the metric of that name, which must be in All or Relay.
+// find returns the metric of that name, which must be in All, Relay or Ingest.
 func find(name string) Metric {
-	for _, m := range slices.Concat(All, Relay) {
+	for _, m := range slices.Concat(All, Relay, Ingest) {
 		if m.Name == name {
 			return m
 		}
@@ -98,6 +98,8 @@ The [relay](../guides/outbox.md#monitoring) has these metrics instead. Its ID is
 
 `)
 	writeTable(&b, Relay)
+	b.WriteString("\n## Ingest\n\n[Ingest](../guides/ingest.md#monitoring), which runs CDC and the bridges, has these metrics instead.\n\n")
+	writeTable(&b, Ingest)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -21,6 +21,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+const cleanupPolicy, segmentBytes = "cleanup.policy", "segment.bytes"
+
 // refuseConfig makes the broker refuse topics with a config, as a hosted service's topic policy does.
 func refuseConfig(broker *kfake.Cluster, name string, code *kerr.Error) {
 	broker.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/faultnet"
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/outboxtable"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -62,7 +63,8 @@ func (s *fixedBatches) next(ctx context.Context, published int64) (batch, error)
 	}
 	b := batch{number: published + 1}
 	for _, e := range s.batches[published] {
-		b.events = append(b.events, storedEvent{e, time.Now()})
+		record, _ := (&outboxtable.Row{Topic: e.Topic, AggregateID: e.AggregateID, Payload: e.Payload, CreatedAt: time.Now()}).Record()
+		b.events = append(b.events, record)
 	}
 	return b, nil
 }
@@ -146,7 +148,7 @@ func lateProduceInNextTransaction(t *testing.T, cfg stream.Config) {
 		}
 		return nil
 	}}
-	cfg.Client = []kgo.Opt{kgo.Dialer(proxy.Dial), kgo.MetadataMinAge(metadataAge)}
+	cfg.Client = []kgo.Opt{kgo.Dialer(proxy.Dial)}
 	relayAll(t, cfg, source)
 	source.awaitPublished(t)
 	require.Equal(t, []int{1, 0}, []int{late.Fired(), late.Held()})
@@ -169,7 +171,7 @@ func lateProduceAfterAbort(t *testing.T, cfg stream.Config) {
 		return rejected
 	}}
 	faulty := cfg
-	faulty.Client = []kgo.Opt{kgo.Dialer(proxy.Dial), kgo.MetadataMinAge(metadataAge)}
+	faulty.Client = []kgo.Opt{kgo.Dialer(proxy.Dial)}
 	require.ErrorIs(t, Relay(t.Context(), faulty, source), kerr.InvalidRecord)
 	admin := kadm.NewClient(kafkatest.NewClient(t, cfg.Brokers))
 	kafkatest.Eventually(t, 20*time.Second, func() error { // well before the transaction timeout

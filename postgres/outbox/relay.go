@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/storage/topics"
-	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -27,131 +28,152 @@ import (
 // that records the relay's progress.
 func Relay(ctx context.Context, cfg stream.Config, from Source) error {
 	r := newRelay(cfg, from)
-	if err := errors.Join(from.validate(), checkClientOptions(r.cfg), topics.CheckOverrides(cfg.InternalTopicConfig)); err != nil {
+	if err := errors.Join(from.validate(), r.cfg.Check()); err != nil {
 		from.status().fail(err)
 		return fmt.Errorf("outbox: %w", err)
 	}
 	from.status().fail(errNotStarted)
-	defer r.metrics.start(ctx, cfg, r.log)()
+	defer r.metrics.start(ctx, cfg, r.cfg.Log)()
 	defer func() {
-		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), ingest.Grace)
 		defer cancel()
 		from.release(release)
 	}()
-	err := r.run(ctx)
+	err := (&ingest.Loop{Config: r.cfg, Source: r, Election: r, Observer: r}).Run(ctx)
+	if err != nil {
+		err = fmt.Errorf("outbox: %w", err)
+	}
 	from.status().fail(cmp.Or(err, errStopped))
 	return err
 }
 
+// relay adapts an outbox to ingest.Loop. The position is the batch number in decimal, and the outbox's lease is the election.
 type relay struct {
-	cfg     stream.Config // with defaults
+	cfg     *ingest.Config
 	from    Source
-	log     *slog.Logger
 	metrics *relayMetrics
-	warned  map[string]bool // see warnOnce
+
+	published int64 // number of the last batch in Kafka
+	current   int64 // number of the batch that Next returned
 }
 
 func newRelay(cfg stream.Config, from Source) *relay {
-	cfg.ID, cfg.Replication = cmp.Or(cfg.ID, "outbox"), cmp.Or(cfg.Replication, -1)
-	cfg.TransactionTimeout = cmp.Or(cfg.TransactionTimeout, 30*time.Second)
-	log := cmp.Or(cfg.Logger, slog.Default()).With("relay", cfg.ID)
-	cfg.Client = client.UsableOptions(cfg.Client, log)
-	return &relay{cfg: cfg, from: from, log: log, metrics: newRelayMetrics(cfg.ID, cfg.Instance, from), warned: map[string]bool{}}
+	id := cmp.Or(cfg.ID, "outbox")
+	log := cmp.Or(cfg.Logger, slog.Default()).With("relay", id)
+	return &relay{from: from, metrics: newRelayMetrics(id, cfg.Instance, from), cfg: &ingest.Config{
+		App: id, Name: identity{name: id}.inKafka().Name, Brokers: cfg.Brokers, Client: client.UsableOptions(cfg.Client, log),
+		Replication: cmp.Or(cfg.Replication, -1), InternalTopicConfig: cfg.InternalTopicConfig, Log: log,
+		TransactionTimeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), MaxBackoff: time.Second, SourceKeepsBatch: true,
+		Terms: ingest.Terms{Subject: "the relay", PositionTopic: "progress topic", Destination: "event topic", Record: describeRecord},
+	}}
 }
 
-// run starts sessions until ctx is done or an error is permanent.
-func (r *relay) run(ctx context.Context) error {
-	for {
-		err := r.session(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case isPermanent(err):
-			return fmt.Errorf("outbox: %w", err)
-		}
-		r.from.status().fail(fmt.Errorf("the outbox relay is recovering from an error: %w", err))
-		r.metrics.restarts.Add(1)
-		r.log.Warn("outbox relay failed; restarting it", "error", err)
-		if sleep.For(ctx, time.Second) != nil {
-			return nil
-		}
+// describeRecord names the event that r publishes.
+func describeRecord(r *kgo.Record) string {
+	header := func(key string) string { return string(stream.Headers(r.Headers).Get(key)) }
+	e := Event{Type: header(TypeHeader), Aggregate: header(AggregateHeader), AggregateID: string(r.Key)}
+	return fmt.Sprintf("event %s (%s)", header(IDHeader), e.describe())
+}
+
+// batchNumber decodes a position, which is nil before the first batch.
+func batchNumber(position []byte) (int64, error) {
+	if position == nil {
+		return 0, nil
+	}
+	number, err := strconv.ParseInt(string(position), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("the last value in the progress topic is not a batch number: %w", err)
+	}
+	return number, nil
+}
+
+func (b batch) position() []byte { return strconv.AppendInt(nil, b.number, 10) }
+
+// Open implements ingest.Source.
+func (r *relay) Open(_ context.Context, position []byte) (err error) {
+	r.published, err = batchNumber(position)
+	return err
+}
+
+// Next implements ingest.Source.
+func (r *relay) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
+	b, err := r.from.next(ctx, r.published)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.current = b.number
+	r.warnOfGap(r.cfg.Name, b, r.published)
+	return b.events, b.position(), nil
+}
+
+// Ack implements ingest.Source. The events are deleted in the database transaction that chooses the next batch.
+func (r *relay) Ack(context.Context) error {
+	r.published = r.current
+	return nil
+}
+
+// Close implements ingest.Source. The connection lasts until the next session, and the lease until Relay returns.
+func (*relay) Close() error { return nil }
+
+func (r *relay) warnOfGap(topic string, b batch, published int64) {
+	if b.number > published+1 {
+		r.cfg.Log.Warn("the progress topic lacks earlier batches; if its records were deleted after a crash, this batch may be a duplicate",
+			"topic", topic, "batch", b.number, "last_recorded", published)
 	}
 }
 
-// session relays events until an error occurs. It first resolves any unknown outcome of the previous session, in this
-// order: the claim stops other relays from choosing batches, the new producer epoch ends open transactions, and the
-// last batch number in Kafka then shows what was published.
-func (r *relay) session(ctx context.Context) error {
-	if err := r.from.open(ctx, r.cfg.ID); err != nil {
-		return err
-	}
-	kafka, err := connect(r.cfg, r.warnOnce)
+// Prepare implements ingest.Election.
+func (r *relay) Prepare(ctx context.Context) error { return r.from.open(ctx, r.cfg.App) }
+
+// Resign implements ingest.Election. A relay that cannot work stops renewing its lease instead.
+func (*relay) Resign() {}
+
+// Acquire implements ingest.Election. The lease stops other relays from choosing batches.
+func (r *relay) Acquire(ctx context.Context, kafka *ingest.Cluster, standingBy func()) (ingest.Identity, context.Context, error) {
+	logged := ""
+	taken, err := r.from.claim(ctx, func(holder string) {
+		standingBy()
+		if holder != logged {
+			logged = holder
+			r.cfg.Log.Info("standing by; another relay is publishing this outbox", "active", holder)
+		}
+	})
 	if err != nil {
-		return err
-	}
-	defer kafka.close()
-	// Before the claim, so that a relay that cannot reach Kafka leaves the lease to one that can.
-	if err := kafka.reach(ctx); err != nil {
-		return err
-	}
-	if err := kafka.ensureProgressTopic(ctx, identity{name: r.cfg.ID}.kafkaName()); err != nil {
-		return err
-	}
-	taken, err := r.claim(ctx)
-	if err != nil {
-		return err
+		return ingest.Identity{}, nil, err
 	}
 	for _, b := range taken.inherited {
 		if err := r.finish(ctx, kafka, b); err != nil {
-			return inheritedBatchError(b, err)
+			return ingest.Identity{}, nil, inheritedBatchError(b, err)
 		}
 	}
-	p, err := kafka.startPublisher(ctx, taken.own)
-	if err != nil {
-		return err
-	}
-	defer p.close()
-	r.log.Info("relaying events", "batches_so_far", p.published)
-	for {
-		b, err := r.from.next(ctx, p.published)
-		if err == nil {
-			err = r.publish(ctx, p, b)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// claim stands by until the relay holds the lease.
-func (r *relay) claim(ctx context.Context) (takeover, error) {
-	logged := ""
-	return r.from.claim(ctx, func(holder string) {
-		r.from.status().confirm(standby)
-		if holder != logged {
-			logged = holder
-			r.log.Info("standing by; another relay is publishing this outbox", "active", holder)
-		}
-	})
+	return taken.own.inKafka(), ctx, nil
 }
 
 // finish completes a batch that a relay with another ID left behind. It does so under that relay's identity, whose
 // transactional ID fences the relay and whose progress topic shows whether the batch was published. If that relay
 // resumes, it finds the batch in its progress topic and does not publish it again.
-func (r *relay) finish(ctx context.Context, kafka *cluster, b inheritedBatch) error {
-	if err := kafka.ensureProgressTopic(ctx, b.from.kafkaName()); err != nil {
+func (r *relay) finish(ctx context.Context, kafka *ingest.Cluster, b inheritedBatch) error {
+	id := b.from.inKafka()
+	if err := kafka.EnsurePositionTopic(ctx, id.Name); err != nil {
 		return err
 	}
-	p, err := kafka.startPublisher(ctx, b.from)
+	p, err := kafka.StartProducer(ctx, id)
 	if err != nil {
 		return err
 	}
-	defer p.close()
-	r.log.Info("finishing the last batch of another relay", "other", b.from.name, "already_published", b.number <= p.published)
-	if b.number > p.published {
-		if err := r.publish(ctx, p, b.batch); err != nil {
+	defer p.Close()
+	published, err := batchNumber(p.Committed.Value)
+	if err != nil {
+		return err
+	}
+	r.cfg.Log.Info("finishing the last batch of another relay", "other", b.from.name, "already_published", b.number <= published)
+	if b.number > published {
+		r.warnOfGap(id.Name, b.batch, published)
+		transaction := &ingest.Batch{Records: b.events, Position: ingest.Position{Value: b.position()}}
+		if err := p.Commit(ctx, transaction); err != nil {
 			return err
 		}
+		r.Committed(transaction)
 	}
 	return r.from.discard(ctx, b)
 }
@@ -164,29 +186,23 @@ func inheritedBatchError(b inheritedBatch, err error) error {
 	return fmt.Errorf("cannot finish batch %d of relay %s, which was active before: %w%s", b.number, b.from.name, err, remedy)
 }
 
-func (r *relay) publish(ctx context.Context, p *publisher, b batch) error {
-	if b.number > p.published+1 {
-		r.log.Warn("the progress topic lacks earlier batches; if its records were deleted after a crash, this batch may be a duplicate",
-			"topic", p.id.kafkaName(), "batch", b.number, "last_recorded", p.published)
-	}
-	if err := p.publish(ctx, b); err != nil {
-		return err
-	}
-	r.metrics.published.Add(int64(len(b.events)))
-	return nil
+// StandingBy implements ingest.Observer.
+func (r *relay) StandingBy() { r.from.status().confirm(standby) }
+
+// Working implements ingest.Observer. The source confirms the active role itself, whenever it renews the lease.
+func (r *relay) Working(ingest.Position) {
+	r.cfg.Log.Info("relaying events", "batches_so_far", r.published)
 }
 
-// warnOnce logs a warning the first time that it is called with its message.
-func (r *relay) warnOnce(message string, args ...any) {
-	if !r.warned[message] {
-		r.warned[message] = true
-		r.log.Warn(message, args...)
-	}
-}
+// Holding implements ingest.Observer.
+func (*relay) Holding(*ingest.Batch) {}
 
-// isPermanent reports whether err needs operator action. An unknown topic is permanent only for events, because the
-// progress topic may just have been created.
-func isPermanent(err error) bool {
-	var rejected *publishError
-	return client.Permanent(err) || errors.As(err, &rejected) && errors.Is(err, kerr.UnknownTopicOrPartition)
+// Committed implements ingest.Observer.
+func (r *relay) Committed(b *ingest.Batch) { r.metrics.published.Add(int64(len(b.Records))) }
+
+// Failed implements ingest.Observer.
+func (r *relay) Failed(err error, _ time.Duration) {
+	r.from.status().fail(fmt.Errorf("the outbox relay is recovering from an error: %w", err))
+	r.metrics.restarts.Add(1)
+	r.cfg.Log.Warn("outbox relay failed; restarting it", "error", err)
 }

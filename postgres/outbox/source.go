@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
 // Source supplies outbox events to a [Relay]. Use [Table] to create one. A Source serves one Relay call at a time.
@@ -37,8 +41,9 @@ type identity struct {
 	key  string // distinguishes relays of the same name in different databases
 }
 
-// kafkaName returns the transactional ID, which is also the name of the progress topic.
-func (i identity) kafkaName() string { return i.name + "-relay" }
+func (i identity) inKafka() ingest.Identity {
+	return ingest.Identity{Name: i.name + "-relay", Key: i.key}
+}
 
 // takeover is the result of acquiring the lease.
 type takeover struct {
@@ -49,7 +54,7 @@ type takeover struct {
 // batch is a set of events published in one Kafka transaction.
 type batch struct {
 	number int64
-	events []storedEvent
+	events []*kgo.Record
 }
 
 // inheritedBatch is a batch that a relay with another ID chose and may or may not have published.
@@ -57,11 +62,6 @@ type inheritedBatch struct {
 	batch
 	from identity
 	seqs []int64
-}
-
-type storedEvent struct {
-	Event
-	at time.Time
 }
 
 // backlog describes the events that are waiting in the outbox.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/outboxtable"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -118,7 +118,12 @@ func TestWriteNeedsOnlyTheDocumentedPrivileges(t *testing.T) {
 	writeEvents(t, asNewUser(t, admin, "writer"), keyed("events", "1")...)
 }
 
-func TestPublishErrorOmitsEmptyFields(t *testing.T) {
-	require.ErrorContains(t, &publishError{&Event{AggregateID: "a"}, kerr.MessageTooLarge}, " (aggregate a) cannot be written")
-	require.ErrorContains(t, &publishError{&Event{Type: "paid", AggregateID: "a"}, kerr.MessageTooLarge}, " (paid of aggregate a) ")
+func TestEventDescriptionOmitsEmptyFields(t *testing.T) {
+	for want, row := range map[string]outboxtable.Row{
+		" (aggregate a)": {AggregateID: "a"}, " (paid of aggregate a)": {Type: "paid", AggregateID: "a"},
+	} {
+		record, err := row.Record()
+		require.NoError(t, err)
+		require.Equal(t, "event "+row.ID.String()+want, describeRecord(record))
+	}
 }

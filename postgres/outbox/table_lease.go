@@ -4,16 +4,15 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/postgres/internal/outboxtable"
 )
 
 // weir_relays has a row for each relay ID that was ever used on the outbox. The lease is the ownership of all of them,
 // so only one relay is active, whatever the IDs. The clock affects only failover time, not correctness: the row's epoch
 // stops a former owner from choosing batches, and Kafka stops it from publishing one twice.
 
-// beginWrite is the first statement of each transaction that changes weir_relays. It serializes these transactions. It
-// also makes the commit durable: if a crash undid the choice of a published batch, its events would be published again.
-var beginWrite = query(`SELECT CASE current_setting('synchronous_commit')
-	WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END FROM weir_relays ORDER BY name FOR UPDATE`)
+// beginWrite is the first statement of each transaction that changes weir_relays.
+var beginWrite = query(outboxtable.LockRelays)
 
 // otherHolders selects the rows that an owner other than $1 has renewed within $2 microseconds.
 const otherHolders = `FROM weir_relays WHERE owner <> $1 AND seen_at >= clock_timestamp() - $2 * interval '1 microsecond'`
@@ -45,8 +44,7 @@ func (t *table) claim(ctx context.Context, standingBy func(holder string)) (take
 // acquireLease takes the lease unless another relay was faster, and loads the batches that are in progress.
 func (t *table) acquireLease(ctx context.Context) (taken takeover, ok bool, err error) {
 	t.claimed = true
-	// The row is committed first: of two relays that start together, at least one then locks the other's row.
-	if _, err := t.run(ctx, t.register()); err != nil {
+	if _, err := t.run(ctx, query(outboxtable.Register, t.relay)); err != nil {
 		return takeover{}, false, err
 	}
 	rows, err := t.run(ctx, beginWrite, query(`UPDATE weir_relays
@@ -79,12 +77,6 @@ func (t *table) acquireLease(ctx context.Context) (taken takeover, ok bool, err 
 		}
 	}
 	return taken, ok, nil
-}
-
-// register creates the relay's row if it is missing.
-func (t *table) register() statement {
-	return query(`INSERT INTO weir_relays (name, owner, epoch, number, seqs, asleep, seen_at)
-		VALUES ($1, '', 0, 0, '{}', false, '-infinity') ON CONFLICT DO NOTHING`, t.relay)
 }
 
 // renewOthers extends the lease on the rows of other IDs, for relays that look only at their own row.

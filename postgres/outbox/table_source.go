@@ -9,9 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/postgres/internal/outboxtable"
 )
 
 // An Option configures how the outbox table is read. Pass options such as [Batch] and [Lease] to [Table].
@@ -40,7 +41,7 @@ const (
 // connection from the pool, and briefly uses a second one if the relay has metrics. The pool may use any query mode, and
 // may connect to a pooler in transaction mode, such as PgBouncer.
 func Table(pool *pgxpool.Pool, opts ...Option) Source {
-	t := &table{pool: pool, owner: uuid.New().String(), lease: 10 * time.Second, size: 4000, timeout: queryTimeout}
+	t := &table{pool: pool, owner: uuid.New().String(), lease: outboxtable.DefaultLease, size: 4000, timeout: queryTimeout}
 	for _, opt := range opts {
 		opt(t)
 	}
@@ -239,7 +240,7 @@ func (t *table) wait(ctx context.Context) error {
 
 // read returns the events of a batch without locking rows. It omits those that were deleted, but fails if they may only be
 // hidden: they would later be deleted without having been published.
-func (t *table) read(ctx context.Context, seqs []int64) ([]storedEvent, error) {
+func (t *table) read(ctx context.Context, seqs []int64) ([]*kgo.Record, error) {
 	events, err := t.readVisible(ctx, seqs)
 	if err != nil || len(events) == len(seqs) {
 		return events, err
@@ -250,27 +251,21 @@ func (t *table) read(ctx context.Context, seqs []int64) ([]storedEvent, error) {
 	return t.readVisible(ctx, seqs) // the policy may have been corrected just before the check
 }
 
-func (t *table) readVisible(ctx context.Context, seqs []int64) ([]storedEvent, error) {
+func (t *table) readVisible(ctx context.Context, seqs []int64) ([]*kgo.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	rows, err := queryRows(ctx, t.conn.Conn(), query(`SELECT id, tenant, aggregate, aggregate_id, version, type, topic, payload,
-		header_keys, header_values, correlation, causation, created_at FROM weir_outbox WHERE `+inBatch+` ORDER BY seq`, seqs))
+	rows, err := queryRows(ctx, t.conn.Conn(), query("SELECT "+outboxtable.Columns+" FROM weir_outbox WHERE "+inBatch+" ORDER BY seq", seqs))
 	if err != nil {
 		return nil, err
 	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e storedEvent, err error) {
-		var id [16]byte
-		var keys []string
-		var values [][]byte
-		err = row.Scan(&id, &e.Tenant, &e.Aggregate, &e.AggregateID, &e.Version, &e.Type, &e.Topic, &e.Payload, &keys, &values,
-			&e.Correlation, &e.Causation, &e.at)
-		if e.ID = id; err == nil && len(keys) != len(values) {
-			return e, fmt.Errorf("event %s in weir_outbox has %d header_keys but %d header_values; correct the row", e.ID, len(keys), len(values))
+	var event outboxtable.Row
+	fields := event.Fields()
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (*kgo.Record, error) {
+		event = outboxtable.Row{}
+		if err := row.Scan(fields...); err != nil {
+			return nil, err
 		}
-		for i := 0; err == nil && i < len(keys); i++ {
-			e.Headers = append(e.Headers, stream.Header{Key: keys[i], Value: values[i]})
-		}
-		return e, err
+		return event.Record()
 	})
 }
 

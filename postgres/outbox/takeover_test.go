@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -9,7 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/runtime/ingest"
+	"github.com/weirstream/weir/internal/test/faultnet"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
@@ -50,17 +54,20 @@ func chooseBatch(t *testing.T, pool *pgxpool.Pool, name string) (stepped, batch)
 	return stepped{from, taken.own}, b
 }
 
-func (s stepped) startPublisher(t *testing.T, addrs []string) *publisher {
+func (s stepped) startProducer(t *testing.T, addrs []string, opts ...kgo.Opt) *ingest.Producer {
 	t.Helper()
-	r := newRelay(stream.Config{Brokers: addrs}, s.table)
-	kafka, err := connect(r.cfg, r.warnOnce)
+	kafka, err := ingest.Connect(t.Context(), newRelay(stream.Config{Brokers: addrs, Client: opts}, s.table).cfg, func(string, ...any) {})
 	require.NoError(t, err)
-	t.Cleanup(kafka.close)
-	require.NoError(t, kafka.ensureProgressTopic(t.Context(), s.id.kafkaName()))
-	p, err := kafka.startPublisher(t.Context(), s.id)
+	t.Cleanup(kafka.Close)
+	require.NoError(t, kafka.EnsurePositionTopic(t.Context(), s.id.inKafka().Name))
+	p, err := kafka.StartProducer(t.Context(), s.id.inKafka())
 	require.NoError(t, err)
-	t.Cleanup(p.close)
+	t.Cleanup(p.Close)
 	return p
+}
+
+func publish(t *testing.T, p *ingest.Producer, b batch) error {
+	return p.Commit(t.Context(), &ingest.Batch{Records: b.events, Position: ingest.Position{Value: b.position()}})
 }
 
 func expireLease(t *testing.T, pool *pgxpool.Pool) {
@@ -97,21 +104,40 @@ func TestTakeoverByAnotherID(t *testing.T) {
 	for name, pause := range map[string]func(t *testing.T, addrs []string, old stepped, b batch) (resume func()){
 		"chosen": func(t *testing.T, addrs []string, old stepped, b batch) func() {
 			return func() {
-				require.Equal(t, b.number, old.startPublisher(t, addrs).published, "it would publish the batch again")
+				require.Equal(t, b.position(), old.startProducer(t, addrs).Committed.Value, "it would publish the batch again")
 			}
 		},
 		"initialized": func(t *testing.T, addrs []string, old stepped, b batch) func() {
-			p := old.startPublisher(t, addrs)
-			return func() { require.Error(t, p.publish(t.Context(), b)) }
+			p := old.startProducer(t, addrs)
+			return func() { require.Error(t, publish(t, p, b)) }
 		},
 		"produced": func(t *testing.T, addrs []string, old stepped, b batch) func() {
-			p := old.startPublisher(t, addrs)
-			require.NoError(t, p.guard.Begin(t.Context(), p.producer))
-			require.NoError(t, p.produce(t.Context(), b))
-			return func() { require.Error(t, p.producer.EndTransaction(t.Context(), kgo.TryCommit)) }
+			ending, resumed, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+			pause := sync.OnceFunc(func() { close(ending) })
+			proxy := faultnet.Proxy{Select: func(req kmsg.Request) *faultnet.Fault {
+				if _, ok := req.(*kmsg.EndTxnRequest); ok {
+					pause()
+					select {
+					case <-resumed:
+					case <-t.Context().Done():
+					}
+				}
+				return nil
+			}}
+			p := old.startProducer(t, addrs, kgo.Dialer(proxy.Dial))
+			go func() { ended <- publish(t, p, b) }()
+			select {
+			case <-ending:
+			case err := <-ended:
+				require.FailNow(t, "the transaction ended without EndTxn", "%v", err)
+			}
+			return func() {
+				close(resumed)
+				require.Error(t, <-ended)
+			}
 		},
 		"committed": func(t *testing.T, addrs []string, old stepped, b batch) func() {
-			require.NoError(t, old.startPublisher(t, addrs).publish(t.Context(), b))
+			require.NoError(t, publish(t, old.startProducer(t, addrs), b))
 			return func() {}
 		},
 	} {

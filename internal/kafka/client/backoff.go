@@ -3,6 +3,8 @@ package client
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Retry backoff for requests. Brokers reject the first records of a transaction with CONCURRENT_TRANSACTIONS while the
@@ -17,4 +19,9 @@ const (
 func backoff(fails int) time.Duration {
 	d := min(minBackoff<<min(max(fails-1, 0), 10), maxBackoff)
 	return d*3/4 + rand.N(d/2)
+}
+
+// TxnRetryOptions returns the retry options for a transactional producer other than a worker's.
+func TxnRetryOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries)}
 }

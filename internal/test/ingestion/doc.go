@@ -1,0 +1,2 @@
+// Package ingestion tests stream.Ingest with an in-memory source.
+package ingestion

@@ -1,0 +1,98 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/settings"
+)
+
+// IngestMain runs [Ingest] as a standalone program; call it from your main function. It reads flags, environment variables and the
+// configuration file, logs, serves -http, handles SIGINT and SIGTERM, and exits as [Main] does. Settings that Ingest does not use
+// have no effect.
+//
+// setup is called after the flags are parsed. It returns the source, and may change cfg, for example to set OnError or a default ID.
+// If it fails, the exit status is 1, or 78 for a [Permanent] error.
+func IngestMain(setup func(ctx context.Context, cfg *Config) (Source, error)) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)                                         // restores default handling for a second signal
+	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // otherwise package flag exits with status 2, like a panic
+	var m mainFlags
+	m.register(flag.CommandLine)
+	if err := flag.CommandLine.Parse(joinSwitchValues(flag.CommandLine, os.Args[1:])); errors.Is(err, flag.ErrHelp) {
+		return
+	} else if err != nil {
+		os.Exit(describe.ExitConfig)
+	}
+	v, err := m.values(flag.CommandLine)
+	var level slog.Level
+	_ = level.UnmarshalText([]byte(v.Text("log-level"))) // already validated
+	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
+	switch {
+	case err != nil:
+		err = &usageError{err}
+	case flag.NArg() > 0:
+		err = &usageError{fmt.Errorf("unexpected argument %q; flags after it are not read", flag.Arg(0))}
+	case m.once:
+		err = &usageError{errors.New("-once is not supported, because a source has no end")}
+	case os.Getenv(describe.Request) != "":
+		err = &usageError{errors.New("this program runs Ingest and has no topology; start it directly, not with streamrun")}
+	default:
+		err = runIngestMain(ctx, setup, v, log)
+	}
+	if err == nil {
+		return
+	}
+	log.Error("stopped", "error", err)
+	if errors.As(err, new(*usageError)) {
+		os.Exit(describe.ExitConfig)
+	}
+	os.Exit(1)
+}
+
+func runIngestMain(ctx context.Context, setup func(context.Context, *Config) (Source, error), v settings.Values, log *slog.Logger) error {
+	cfg, err := configOf(v)
+	if err != nil {
+		return &usageError{err}
+	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	address := v.Text("http")
+	if cfg.Logger = log; address != "" {
+		cfg.Metrics = registry
+	}
+	from, err := setup(ctx, &cfg)
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case flow.IsPermanent(err):
+		return &usageError{err}
+	case err != nil:
+		return err
+	case len(cfg.Brokers) == 0:
+		return &usageError{errors.New("no brokers: set WEIR_BROKERS or give -brokers, as in -brokers localhost:9092")}
+	}
+	in, err := NewIngester(cfg, from)
+	if err != nil {
+		return &usageError{err}
+	}
+	if address != "" {
+		stop, err := serve(address, in.Handler(registry), log)
+		if err != nil {
+			return &usageError{err}
+		}
+		defer stop()
+	}
+	return in.Run(ctx)
+}
