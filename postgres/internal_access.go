@@ -119,7 +119,8 @@ func (t *table) mismatch(want dbaccess.Table) string {
 		}
 	}
 	key := slices.Sorted(slices.Values(want.Key))
-	if !slices.ContainsFunc(t.uniques, func(u unique) bool { return u.Arbiter && slices.Equal(slices.Sorted(slices.Values(u.Columns)), key) }) {
+	isKey := func(u unique) bool { return u.Arbiter && slices.Equal(slices.Sorted(slices.Values(u.Columns)), key) }
+	if !slices.ContainsFunc(t.uniques, isKey) {
 		return "has no primary key on (" + strings.Join(want.Key, ", ") + ")"
 	}
 	return ""

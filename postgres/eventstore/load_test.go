@@ -116,7 +116,7 @@ func TestEventTimesDoNotDecreaseWhenTheClockIsSetBack(t *testing.T) {
 func TestOldEventsAreUpcastForLoadsAndProjections(t *testing.T) {
 	type inEuros struct{ Euros int64 }
 	old := definition()
-	old.Events = event.Union(map[string]change{"deposited": inEuros{}})
+	old.Events, old.SnapshotEvery = event.Union(map[string]change{"deposited": inEuros{}}), 3
 	before := bankOn(t, pgtest.Shared(t).Pool(t, balancesTable("balances")), old)
 	_, err := before.Append(before.ctx, nil, alice, 0, event.Meta{}, inEuros{12})
 	require.NoError(t, err)
@@ -136,8 +136,8 @@ func TestOldEventsAreUpcastForLoadsAndProjections(t *testing.T) {
 	_, _, err = before.Execute(b.ctx, nil, alice, event.Meta{}, deposit(1))
 	require.ErrorContains(t, err, "cannot decode event 2")
 	require.True(t, flow.IsPermanent(err))
-	_, err = before.Append(b.ctx, nil, bob, 0, event.Meta{}, inEuros{1})
-	require.NoError(t, err)
+	_, err = before.Append(b.ctx, nil, alice, 2, event.Meta{}, inEuros{1})
+	require.NoError(t, err, "a snapshot that cannot be taken must not fail the command")
 }
 
 func TestMissingEventIsReported(t *testing.T) {

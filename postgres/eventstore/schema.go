@@ -3,7 +3,6 @@ package eventstore
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -163,7 +162,8 @@ func checkImmutable(ctx context.Context, conn *pgx.Conn) error {
 		WHERE tgrelid = 'weir_events'::regclass AND tgname = 'weir_events_immutable'`, unprepared).Scan(&enabled)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return stream.Permanent(fmt.Errorf("table weir_events lacks the trigger that keeps events immutable; its owner can run:%s", createTrigger))
+		return stream.Permanent(errors.New("table weir_events lacks the trigger that keeps events immutable; its owner can run:" +
+			createTrigger))
 	case err == nil && !enabled:
 		return stream.Permanent(errors.New("the trigger that keeps events immutable is disabled; the table's owner can run:\n" +
 			"ALTER TABLE weir_events ENABLE ALWAYS TRIGGER weir_events_immutable;"))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -62,12 +63,14 @@ func describeType(w io.Writer, t reflect.Type, seen map[reflect.Type]int) {
 // functions may have modified their copy.
 func (s *Store[S, E]) saveSnapshot(ctx context.Context, tx pgx.Tx, id ID, h head) error {
 	loaded, err := s.load(ctx, tx, id, bounds{version: h.version})
-	if err != nil {
-		return err
+	var state []byte
+	if err == nil {
+		state, err = s.snapshots.Append([]byte{}, loaded.state)
+	} else if !flow.IsPermanent(err) && !isTemporary(err) {
+		return err // from the database, so the transaction has failed
 	}
-	state, err := s.snapshots.Append([]byte{}, loaded.state)
 	if err != nil { // the command is valid, and loads work without a snapshot
-		slog.WarnContext(ctx, "cannot encode a snapshot; the aggregate is loaded from its events instead",
+		slog.WarnContext(ctx, "cannot take a snapshot; the aggregate is loaded from its events instead",
 			"aggregate", s.aggregate.Name, "id", id.String(), "error", err)
 		return nil
 	}
