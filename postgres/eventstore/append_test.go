@@ -217,3 +217,11 @@ func TestEventOnWhichApplyPanicsIsNotStored(t *testing.T) {
 	_, version := b.load(alice, latest)
 	require.Zero(t, version)
 }
+
+// A command that is repeated after a restore must publish its events under the same IDs, also in a later release.
+func TestEventIDsAreDerivedFromTheCommand(t *testing.T) {
+	b := newBank(t)
+	_, err := b.Append(b.ctx, nil, eventstore.ID{Tenant: "acme", Key: "7"}, 0, command("open"), deposited{1})
+	require.NoError(t, err)
+	require.Equal(t, "d51824ac-4dd8-8dad-8ab9-ee5ebc423638", b.text("SELECT id FROM weir_events"))
+}
