@@ -94,11 +94,19 @@ func (d *Driver) claim(n *graph.Node, partition int32) (*databaseWriter, error) 
 	if err != nil {
 		return nil, err
 	}
+	held := func(int64) {}
+	if claim.Position == database.PositionInKafka {
+		if d.delivered == nil {
+			d.delivered = map[topicPartition]int64{}
+		}
+		log := topicPartition{d.plan.ChangelogTopic(n), partition}
+		claim.Position, held = d.delivered[log]-1, func(position int64) { d.delivered[log] = position + 1 }
+	}
 	out := newProducer(d.broker)
 	t := flow.NewTask(d.plan.SubOf(n).ID, partition, out, d.plan.Names, nil)
 	t.App, t.Now = d.plan.App, func() int64 { return d.now }
 	w := &databaseWriter{next: claim.Position + 1, Writer: &database.Writer{
-		Node: n, Claim: claim, Task: t, Held: func(int64) {},
+		Node: n, Claim: claim, Task: t, Held: held,
 		Sleep: func(_ context.Context, wait time.Duration) error { return d.backOff(wait.Milliseconds()) },
 		Deliver: func(ctx context.Context) error {
 			log := &commitLog{producer: out}

@@ -36,6 +36,7 @@ type Driver struct {
 
 	globals     []*globaltable.Table              // nil while the app is down
 	writers     map[int]map[int32]*databaseWriter // database writers by node and partition; nil while the app is down
+	delivered   map[topicPartition]int64          // next log offsets of at-least-once sinks; like Kafka, it survives a crash
 	counted     map[topicPartition]int64          // global table offsets below which drops have been counted
 	workers     []*worker
 	steps       int // completed steps
