@@ -1,0 +1,109 @@
+// Package sqstest runs moto, an emulator of SQS, for tests and benchmarks. It installs moto on first use; see install.sh and server.py.
+// Nothing here reads AWS credentials or configuration, or connects to anything but 127.0.0.1.
+package sqstest
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+
+	"github.com/weirstream/weir/bridge/internal/test/process"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+)
+
+var (
+	//go:embed install.sh
+	installScript string
+	//go:embed server.py
+	serverScript string
+)
+
+// A Server is a running emulator. It keeps its queues in memory, so an outage is simulated with a [process.Gate].
+type Server struct {
+	dir  string
+	port int
+	moto *process.Process
+}
+
+var shared struct {
+	once   sync.Once
+	server *Server
+	err    error
+}
+
+// Shared returns the emulator of this test process, and starts it on the first call. TestMain must call [CloseShared].
+func Shared(t testing.TB) *Server {
+	t.Helper()
+	kafkatest.Require(t, process.Missing("bash", "flock", "python3"))
+	shared.once.Do(func() { shared.server, shared.err = Launch() })
+	if shared.err != nil {
+		t.Fatal(shared.err)
+	}
+	return shared.server
+}
+
+// CloseShared closes the emulator of [Shared], if it was started.
+func CloseShared() {
+	if shared.server != nil {
+		shared.server.Close()
+	}
+}
+
+// Launch starts a new emulator. The caller must close it. If the calling process dies first, the emulator is killed.
+func Launch() (*Server, error) {
+	prefix, err := process.Install(installScript)
+	if err != nil {
+		return nil, fmt.Errorf("cannot install moto: %w", err)
+	}
+	ports, err := process.FreePorts(1)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{port: ports[0]}
+	if s.dir, err = os.MkdirTemp("", "weir-moto-"); err != nil {
+		return nil, err
+	}
+	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "AWS_EC2_METADATA_DISABLED=true"}
+	s.moto, err = process.Start(filepath.Join(s.dir, "moto.log"), env, filepath.Join(prefix, "bin", "python"), "-c", serverScript,
+		strconv.Itoa(s.port))
+	if err == nil {
+		err = s.moto.Await(func() error { return process.Listening(s.port) })
+	}
+	if err != nil {
+		s.Close()
+		return nil, fmt.Errorf("cannot start moto: %w", err)
+	}
+	return s, nil
+}
+
+// Port returns the emulator's port.
+func (s *Server) Port() int { return s.port }
+
+// Client returns a client of the emulator.
+func (s *Server) Client() *sqs.Client { return Client(process.Address(s.port)) }
+
+// Client returns a client of the emulator or mock at address, with dummy credentials. It ignores proxy settings.
+func Client(address string) *sqs.Client {
+	return sqs.New(sqs.Options{
+		Region: "us-east-1", BaseEndpoint: new("http://" + address),
+		HTTPClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}},
+		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+			return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
+		}),
+	})
+}
+
+// Close kills the emulator.
+func (s *Server) Close() {
+	s.moto.Kill()
+	os.RemoveAll(s.dir)
+}

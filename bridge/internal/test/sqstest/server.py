@@ -1,0 +1,49 @@
+"""Serves moto's SQS on 127.0.0.1, at the port given as the argument.
+
+Two faults of moto would break the order of FIFO queues, which AWS documents, so this wrapper corrects them:
+
+- Its queues are not thread-safe. Requests therefore run one at a time; a long poll releases the lock while it waits.
+- When several messages of a group become visible again, it delivers the last one first. Expired messages are therefore
+  released before each receive.
+"""
+
+import io
+import logging
+import sys
+import threading
+import time
+
+from moto.moto_server.werkzeug_app import create_backend_app
+from moto.sqs.models import SQSBackend
+from werkzeug.serving import run_simple
+
+lock = threading.Condition()
+moto_app = create_backend_app("sqs")
+moto_receive = SQSBackend.receive_message
+
+
+def receive_message(self, queue_name, count, wait_seconds, *args):
+    deadline = time.monotonic() + wait_seconds
+    while True:
+        pending = self.get_queue(queue_name).pending_messages
+        pending.difference_update([m for m in pending if m.visible])
+        messages = moto_receive(self, queue_name, count, 0, *args)
+        if messages:
+            lock.notify()  # there may be more for the next poll
+        if messages or time.monotonic() >= deadline:
+            return messages
+        lock.wait(0.5)  # visibility timeouts expire without a request
+
+
+def app(environ, start_response):
+    # A client that is suspended in the middle of a request must not hold the lock.
+    environ["wsgi.input"] = io.BytesIO(environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0)))
+    with lock:
+        response = moto_app(environ, start_response)
+        lock.notify()
+        return response
+
+
+SQSBackend.receive_message = receive_message
+logging.getLogger("werkzeug").setLevel(logging.WARNING)
+run_simple("127.0.0.1", int(sys.argv[1]), app, threaded=True)
