@@ -1,0 +1,109 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/bridge/internal/mapping"
+	"github.com/weirstream/weir/bridge/internal/test/rabbitmqtest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+func (f *fixture) sink(exchange string) *sink {
+	return &sink{exchange: exchange, links: newPool(f.dial, 1, enableConfirms)}
+}
+
+func messagesWithKeys(keys ...string) (messages []mapping.Message) {
+	for i, key := range keys {
+		messages = append(messages, mapping.Message{ID: strconv.Itoa(i), Key: []byte(key), Body: []byte("value")})
+	}
+	return messages
+}
+
+func TestRecordsSurviveARoundTrip(t *testing.T) {
+	f, at := newFixture(t, quorum), time.UnixMilli(1_700_000_000_123)
+	headers := stream.Headers{
+		{Key: "binary", Value: []byte{0, 0xff}}, {Key: "correlation-id", Value: []byte("c1")}, {Key: "empty", Value: []byte{}},
+		{Key: "event-id", Value: []byte("e1")}, {Key: "null"},
+	}
+	encoder := mapping.Encoder[[]byte, []byte]{Keys: serde.Bytes, Values: serde.Bytes}
+	for _, want := range []stream.Record[[]byte, []byte]{
+		{Key: []byte{0xff, 0}, Value: []byte{0xfe}}, {Key: []byte("k"), Deleted: true}, {Value: []byte{}},
+	} {
+		want.Time, want.Headers = at, headers
+		m, err := encoder.Message(want, "id")
+		require.NoError(t, err)
+		_, err = f.sink(f.name).Send(bounded(t), 0, []mapping.Message{m})
+		require.NoError(t, err)
+		d := f.drain()[0]
+		require.Equal(t, []any{amqp.Persistent, "id", "c1"}, []any{d.DeliveryMode, d.MessageId, d.CorrelationId})
+		got := (&source{}).record(&d)
+		require.Equal(t, []any{want.Key, want.Value, at}, []any{got.Key, got.Value, got.Timestamp})
+		require.Subset(t, got.Headers, headers)
+	}
+}
+
+func TestUnroutableMessagesAreNotAccepted(t *testing.T) {
+	f := newFixture(t, quorum)
+	s := f.sink("")
+	accepted, err := s.Send(bounded(t), 0, messagesWithKeys(f.name, "nowhere", f.name, "nowhere"))
+	isPermanent(t, err, `routing key "nowhere" is unroutable`)
+	require.Equal(t, []bool{true, false, true, false}, accepted)
+	_, err = s.Send(bounded(t), 0, messagesWithKeys(f.name, f.name)) // no return is left over
+	require.NoError(t, err)
+	require.Len(t, f.drain(), 4)
+}
+
+func TestFullQueueIsATransientError(t *testing.T) {
+	f := newFixture(t, amqp.Table{"x-max-length": 2, "x-overflow": "reject-publish"})
+	accepted, err := f.sink(f.name).Send(bounded(t), 0, messagesWithKeys("a", "b", "c"))
+	isTransient(t, err, "may be full")
+	require.Equal(t, []bool{true, true, false}, accepted)
+}
+
+func TestMessagesThatRabbitMQCannotAcceptAreRejected(t *testing.T) {
+	f := newFixture(t, nil)
+	s := f.sink(f.name)
+	for text, m := range map[string]mapping.Message{
+		"larger than":   {Body: make([]byte, rabbitmqtest.MaxMessageSize+1)},
+		"frame_max":     {Headers: []stream.Header{{Key: "h", Value: make([]byte, 200_000)}}},
+		"header name":   {Headers: []stream.Header{{Key: strings.Repeat("h", 256)}}},
+		"routing key":   {Key: []byte(strings.Repeat("k", 256))},
+		"PRECONDITION_": {Headers: []stream.Header{{Key: "CC", Value: []byte("not an array")}}},
+	} {
+		accepted, err := s.Send(bounded(t), 0, []mapping.Message{m})
+		isPermanent(t, err, text)
+		require.NotContains(t, accepted, true)
+	}
+	_, err := s.Send(bounded(t), 0, messagesWithKeys("a"))
+	require.NoError(t, err)
+	require.Len(t, f.drain(), 1)
+}
+
+func TestMissingExchangeBlamesNoMessage(t *testing.T) {
+	f := newFixture(t, nil)
+	require.NoError(t, f.sink(f.name).Check(bounded(t)))
+	s := f.sink("missing")
+	isPermanent(t, s.Check(bounded(t)), "exchange missing does not exist")
+	_, err := s.Send(bounded(t), 0, messagesWithKeys("a"))
+	isTransient(t, err, "NOT_FOUND")
+}
+
+func TestInvalidSinkArguments(t *testing.T) {
+	refuse := func(context.Context) (*amqp.Connection, error) {
+		return nil, stream.Permanent(errors.New("no certificate"))
+	}
+	isPermanent(t, To(refuse, "", serde.String, serde.String).Check(t.Context()), "rabbitmq.RoutingKey")
+	isPermanent(t, To[string, string](refuse, "orders", nil, nil).Check(t.Context()), "serde")
+	isPermanent(t, To(refuse, "orders", serde.String, serde.String).Check(t.Context()), "no certificate")
+	_, err := (&sink{links: newPool(refuse, 1, nil)}).Send(t.Context(), 0, messagesWithKeys("a"))
+	isTransient(t, err, "no certificate")
+}

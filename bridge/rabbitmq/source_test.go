@@ -1,0 +1,194 @@
+package rabbitmq
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/stream"
+)
+
+func isPermanent(t *testing.T, err error, text string) {
+	t.Helper()
+	require.ErrorAs(t, err, new(*flow.PermanentError))
+	require.ErrorContains(t, err, text)
+}
+
+func isTransient(t *testing.T, err error, text string) {
+	t.Helper()
+	require.ErrorContains(t, err, text)
+	require.NotErrorAs(t, err, new(*flow.PermanentError))
+}
+
+func (f *fixture) open(opts ...FromOption) stream.Source {
+	s := From(f.dial, f.name, "topic", opts...)
+	f.t.Cleanup(func() { _ = s.Close() })
+	require.NoError(f.t, s.Open(bounded(f.t), nil))
+	return s
+}
+
+func (f *fixture) publishNumbers(n int) {
+	var messages []amqp.Publishing
+	for i := range n {
+		messages = append(messages, amqp.Publishing{Body: []byte(strconv.Itoa(i))})
+	}
+	require.NoError(f.t, f.publish(bounded(f.t), []string{"key"}, messages...))
+}
+
+func next(t *testing.T, s stream.Source) []*kgo.Record {
+	records, position, err := s.Next(bounded(t))
+	require.NoError(t, err)
+	require.Nil(t, position)
+	return records
+}
+
+func TestSourceAcknowledgesOnlyTheCommittedBatch(t *testing.T) {
+	f := newFixture(t, amqp.Table{"x-single-active-consumer": true})
+	s := f.open()
+	f.publishNumbers(1)
+	require.Len(t, next(t, s), 1)
+	f.publishNumbers(5)
+	kafkatest.Eventually(t, timeout, func() error {
+		if n := len(s.(*source).deliveries); n != 5 {
+			return fmt.Errorf("%d messages are prefetched", n)
+		}
+		return nil
+	})
+	require.NoError(t, s.Ack(bounded(t)))
+	require.NoError(t, s.Ack(bounded(t))) // without a batch
+	require.Len(t, next(t, s), 5)
+	require.NoError(t, s.Close())
+
+	require.NoError(t, s.Open(bounded(t), nil))
+	var values []string
+	for len(values) < 5 {
+		for _, r := range next(t, s) {
+			values = append(values, string(r.Value))
+		}
+	}
+	require.Equal(t, []string{"0", "1", "2", "3", "4"}, values)
+}
+
+func TestPrefetchLeavesTheRestInTheQueueAsLag(t *testing.T) {
+	f := newFixture(t, nil)
+	f.publishNumbers(10)
+	s := f.open(Prefetch(3))
+	kafkatest.Eventually(t, timeout, func() error {
+		lag, err := s.(stream.LagReporter).Lag(bounded(t))
+		if lag.Messages != 7 {
+			return fmt.Errorf("the lag is %d: %w", lag.Messages, err)
+		}
+		return nil
+	})
+}
+
+func TestSourceConvertsHeadersAndProperties(t *testing.T) {
+	f, at := newFixture(t, nil), time.Unix(1_700_000_000, 0)
+	require.NoError(t, f.publish(bounded(t), []string{"orders.created"}, amqp.Publishing{
+		MessageId: "m1", CorrelationId: "c1", ContentType: "text/plain", Type: "created", Timestamp: at,
+		Headers: amqp.Table{
+			"Traceparent": "00-1", "bytes": []byte{0xff}, "int": int32(-7), "bool": true, "null": nil, "time": at,
+			"decimal": amqp.Decimal{Scale: 2, Value: -1999}, "table": amqp.Table{"list": []any{"a", int64(1)}},
+		},
+	}))
+	r := next(t, f.open())[0]
+	require.Equal(t, "orders.created", string(r.Key))
+	require.Equal(t, []byte{}, r.Value, "an empty message is not a tombstone")
+	require.True(t, at.Equal(r.Timestamp))
+	headers := map[string]string{}
+	for _, h := range r.Headers {
+		headers[h.Key] = string(h.Value)
+	}
+	require.Equal(t, map[string]string{
+		"event-id": "m1", "correlation-id": "c1", "content-type": "text/plain", "amqp-type": "created", "traceparent": "00-1", "bytes": "\xff",
+		"int": "-7", "bool": "true", "null": "", "time": "2023-11-14T22:13:20Z", "decimal": "-19.99", "table": `{"list":["a",1]}`,
+	}, headers)
+}
+
+func TestKeyFunctionThatPanicsRejectsOnlyItsMessage(t *testing.T) {
+	f, brokers := newFixture(t, nil), kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, brokers, "topic", 1, nil)
+	kafkatest.CreateTopic(t, brokers, "dead", 1, nil)
+	f.publishNumbers(2)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() {
+		done <- stream.Ingest(ctx, stream.Config{Brokers: brokers, ID: "job", OnError: stream.DeadLetter("dead")},
+			From(f.dial, f.name, "topic", Key(func(d amqp.Delivery) []byte { return [][]byte{[]byte("first")}[d.Body[0]-'0'] })))
+	}()
+	defer func() {
+		cancel()
+		require.NoError(t, <-done)
+	}()
+	kafkatest.Eventually(t, timeout, func() error {
+		good := kafkatest.ReadAll(t, brokers, "topic", kgo.ReadCommitted())[0]
+		dead := kafkatest.ReadAll(t, brokers, "dead", kgo.ReadCommitted())[0]
+		if len(good) == 0 || len(dead) == 0 {
+			return fmt.Errorf("%d records and %d dead letters", len(good), len(dead))
+		}
+		require.Equal(t, "first", string(good[0].Key))
+		require.Contains(t, string(dead[0].Value), "1")
+		return nil
+	})
+}
+
+func TestDeletedQueueIsATransientError(t *testing.T) {
+	f := newFixture(t, nil)
+	s := f.open()
+	_, err := f.channel.QueueDelete(f.name, false, false, false)
+	require.NoError(t, err)
+	_, _, err = s.Next(bounded(t))
+	isTransient(t, err, "may have been deleted")
+	require.NoError(t, s.Close())
+	isTransient(t, s.Open(bounded(t), nil), "NOT_FOUND")
+}
+
+// A consumer of a stream starts at its end, so it would miss what was published while the bridge was down.
+func TestStreamQueueIsRefused(t *testing.T) {
+	f := newFixture(t, amqp.Table{"x-queue-type": "stream"})
+	isPermanent(t, From(f.dial, f.name, "topic").Open(bounded(t), nil), "classic or quorum")
+}
+
+func TestConnectionWithRecoveryIsRefused(t *testing.T) {
+	f := newFixture(t, nil)
+	dial := func(context.Context) (*amqp.Connection, error) {
+		return amqp.DialConfig(f.server.URL(), amqp.Config{Recovery: &amqp.Recovery{}})
+	}
+	isPermanent(t, From(dial, f.name, "topic").Open(bounded(t), nil), "automatic recovery")
+}
+
+func TestInvalidSourceArguments(t *testing.T) {
+	unused := func(context.Context) (*amqp.Connection, error) { return nil, nil }
+	for text, s := range map[string]stream.Source{
+		"dialer is nil":        From(nil, "queue", "topic"),
+		"neither a connection": From(unused, "queue", "topic"),
+		"queue name":           From(unused, "", "topic"),
+		"topic name":           From(unused, "queue", ""),
+		"Prefetch 0":           From(unused, "queue", "topic", Prefetch(0)),
+		"Prefetch 65536":       From(unused, "queue", "topic", Prefetch(65536)),
+		"invalid RabbitMQ URL": From(URL("amqp://user:secret%zz@127.0.0.1/"), "queue", "topic"),
+	} {
+		err := s.Open(t.Context(), nil)
+		isPermanent(t, err, text)
+		require.NotContains(t, err.Error(), "secret")
+		require.NoError(t, s.Close())
+	}
+}
+
+func TestOpenDoesNotWaitForADialerThatHangs(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	s := From(func(context.Context) (*amqp.Connection, error) {
+		cancel()
+		<-t.Context().Done()
+		return nil, amqp.ErrClosed
+	}, "queue", "topic")
+	require.ErrorIs(t, s.Open(ctx, nil), context.Canceled)
+}
