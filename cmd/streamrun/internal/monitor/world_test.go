@@ -169,6 +169,7 @@ func (w *world) output() map[string][]int64 {
 // awaitCommitted waits until the job has committed all input so far, including what it passed to the repartition topic.
 func (w *world) awaitCommitted() {
 	admin := kadm.NewClient(kafkatest.NewClient(w.t, w.addrs))
+	defer admin.Close()
 	for _, topic := range []string{w.app + "-payments", w.app + "-by-merchant-repartition"} {
 		ends, err := admin.ListEndOffsets(w.t.Context(), topic)
 		require.NoError(w.t, errors.Join(err, ends.Error()))
