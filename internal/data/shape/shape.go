@@ -9,6 +9,7 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -59,10 +60,26 @@ func Of(t reflect.Type, s any) Shape {
 	}
 	for w.depth = maxDepth; ; w.depth-- {
 		w.count = 0
-		if shape.Kind, shape.Fields = w.walk(t, nil); w.count <= maxFields || w.depth == 1 {
+		if shape.Kind, shape.Fields = w.root(t, s); w.count <= maxFields || w.depth == 1 {
 			return shape
 		}
 	}
+}
+
+// root returns the kind and the fields of a whole value. The cases of an event.Union are its fields, so that removing a case,
+// or a field of one, is detected.
+func (w *walker) root(t reflect.Type, s any) (kind string, fields []Field) {
+	u, ok := s.(interface {
+		UnionCases() map[string]reflect.Type
+	})
+	if !ok {
+		return w.walk(t, nil)
+	}
+	cases := u.UnionCases()
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		fields = append(fields, w.field(name, cases[name], nil))
+	}
+	return "union", fields
 }
 
 // walker derives fields according to the rules of one encoding.
