@@ -38,9 +38,10 @@ type Declared interface {
 type variable struct {
 	Piece
 	name       string
-	ttl        int64   // ms
-	taskScoped bool    // shared by all keys of the task
-	store      *Pieces // nil until the store is opened
+	ttl        int64     // ms
+	taskScoped bool      // shared by all keys of the task
+	store      *Pieces   // nil until the store is opened
+	count      *keyCount // nil unless it was passed to Count
 }
 
 func newVariable(name, kind, encoding string, opts []Option) variable {
@@ -91,6 +92,7 @@ type Pieces struct {
 	declared map[string]Declared
 	groups   map[string]*sortedRows[cell] // cached rows of lists and maps, by row key prefix
 
+	counted     []*variable         // see Count
 	callHeaders *[]kgo.RecordHeader // see UseHeaders
 	deferred    int                 // number of timers that a bounded run left for the next run
 
@@ -133,6 +135,11 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 	for _, d := range declared {
 		d.base().store = s
 		s.declared[d.base().name] = d
+		if d.base().count != nil {
+			if err := s.countKeys(d.base()); err != nil {
+				return nil, err
+			}
+		}
 	}
 	kv.onLoad, kv.onCache, kv.onUncache = s.decodeLoaded, s.addToGroup, s.removeFromGroup
 	return s, kv.enableDeadlines(func(r *Row[cell]) (Deadline, bool) { return r.Value.deadline(r.Time) })
@@ -151,6 +158,9 @@ func (s *Pieces) Begin(key []byte, time, now int64, revocable bool) {
 	s.firing, s.rejected, s.scans = nil, nil, s.scans[:0]
 	s.key = append(binary.AppendUvarint(s.key[:0], uint64(len(key))), key...)
 	s.time, s.now, s.active, s.journaled, s.keyless = time, now, true, revocable, key == nil
+	for _, p := range s.counted {
+		p.count.before = p.count.keys
+	}
 }
 
 // Clock sets the store's current wall-clock time to now, in Unix milliseconds. The store does not read the system
@@ -184,6 +194,9 @@ func (s *Pieces) Revoke() {
 		s.Touch(c.row)
 	}
 	s.journal, s.rejected = s.journal[:0], nil
+	for _, p := range s.counted {
+		p.count.keys = p.count.before
+	}
 }
 
 // End finishes the processor call started by Begin, and returns the first state read error, if any.
@@ -261,6 +274,9 @@ func (p *variable) update(suffix string, f func(r *Row[cell], existed bool)) {
 		return
 	}
 	s.beforeChange(r, existed)
+	if p.count != nil && !existed {
+		p.count.keys++
+	}
 	f(r, existed)
 	s.Touch(r)
 }
@@ -275,6 +291,9 @@ func (p *variable) remove(suffix string) {
 	if r != nil {
 		p.store.beforeChange(r, true)
 		p.store.Remove(r)
+		if p.count != nil {
+			p.count.keys--
+		}
 	}
 }
 

@@ -171,6 +171,10 @@ type processorRows struct {
 }
 
 func (processorRows) lowerBound(s *Selection) string {
+	if s.AllKeys {
+		s.prefix = s.Piece + "\x00"
+		return s.prefix
+	}
 	s.prefix = s.Piece + "\x00" + string(binary.AppendUvarint(nil, uint64(len(s.Key)))) + string(s.Key)
 	return s.prefix + string(s.From)
 }
@@ -182,6 +186,8 @@ func (p processorRows) match(s *Selection, it *viewIterator, r *Selected) (bool,
 		return false, ""
 	case entry == "" && p.variables[s.Piece].Kind == "list": // the list's append counter
 		return false, nextKey(it.key)
+	case s.AllKeys:
+		entry = PieceKey(it.key)
 	}
 	r.Key = []byte(entry)
 	return true, ""

@@ -19,6 +19,7 @@ type Selection struct {
 	From, To   []byte // otherwise, select keys in [From, To); nil is unbounded
 	Start, End int64  // select windows that start in, or sessions that overlap, [Start, End), in ms
 	Piece      string // processor stores: select the entries of Key in this state variable, within [From, To)
+	AllKeys    bool   // processor stores: select the value of Piece for every record key instead; From and To must be nil
 	After      []byte // Page.Next of the previous page
 	Limit      int    // maximum rows; 0 or more than MaxSelected means MaxSelected
 

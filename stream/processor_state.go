@@ -145,7 +145,8 @@ func (op *Operator) registerQueryable(name string, d state.Declared, c query.Cod
 	if op.queryable == nil {
 		op.queryable = map[string]query.StateVariable{}
 	}
-	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: state.OfTask(d)}
+	_, piece := state.Name(d)
+	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: state.OfTask(d), Single: piece.Kind == "value"}
 }
 
 // declareType notes the types of a state variable for savepoints. entry is nil unless it is a map or series.

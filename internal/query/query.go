@@ -24,6 +24,7 @@ const (
 	Versions                // versions of Key that were valid during [Start, End), ordered by time
 	Entries                 // entries in [From, To) of the processor state variable Piece, for Key
 	TaskEntries             // entries in [From, To) of the task-scoped state variable Piece, from all tasks
+	Values                  // the value of the processor state variable Piece for every record key
 )
 
 // Request is a query against one store. It is sent between instances of different versions, so the tags must not
@@ -101,6 +102,7 @@ type Store struct {
 type StateVariable struct {
 	Codec      Codec // decodes the variable's entries
 	TaskScoped bool  // shared by all keys of a task
+	Single     bool  // one value per key
 }
 
 // Stores provides the metadata of an app's state stores. Its methods return ErrNotReady until the app has loaded its

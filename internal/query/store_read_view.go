@@ -68,7 +68,7 @@ func (s Store) Check(r Request) error {
 func (s Store) checkVariable(r Request) error {
 	variable, ok := s.Variables[r.Piece]
 	switch {
-	case !ok || r.Kind != Entries && r.Kind != TaskEntries:
+	case !ok || r.Kind != Entries && r.Kind != TaskEntries && (r.Kind != Values || !variable.Single):
 		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRejected, s.Name,
 			strings.Join(slices.Sorted(maps.Keys(s.Variables)), ", "))
 	case variable.TaskScoped && r.Kind == Entries:
@@ -103,6 +103,8 @@ func selectPage(ctx context.Context, v *state.View, r Request) (state.Page, erro
 		s.Piece, s.Key = r.Piece, r.Key
 	case TaskEntries:
 		s.Piece = r.Piece
+	case Values:
+		s.Piece, s.AllKeys, s.From, s.To = r.Piece, true, nil, nil
 	}
 	return v.Select(ctx, s)
 }

@@ -108,10 +108,11 @@ const (
 	Older                      // it is older than a previous record with the same key
 	Past                       // its timestamp is older than the destination topic accepts
 	EditConflict               // an edit is invalid, or did not find the row as it expected
+	Unmatched                  // it refers to something that a processor does not know
 )
 
 var reasons = [...]string{"late", "null_key", "null_value", "undecodable", "failed", "too_large", "future", "no_time", "duplicate",
-	"older", "past", "edit_conflict"}
+	"older", "past", "edit_conflict", "unmatched"}
 
 // String returns the reason's metric label value.
 func (r Reason) String() string { return reasons[r] }

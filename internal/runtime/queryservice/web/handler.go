@@ -159,6 +159,13 @@ func (h Handler) processorState(r *http.Request) (any, error) {
 	}
 	q := p.request(s.Name, query.TaskEntries)
 	q.Piece = r.PathValue("piece")
+	if v := s.Variables[q.Piece]; v.Single && !p.Has("key") {
+		if p.Has("entry") || p.Has("from") || p.Has("to") {
+			return nil, badRequestf("state variable %s holds one value per key; entry, from and to apply only to maps and lists", q.Piece)
+		}
+		q.Kind, s.Codec = query.Values, keyedValues{s.Codec, v.Codec}
+		return h.list(r, s, p, q)
+	}
 	if p.Has("key") {
 		q.Kind = query.Entries
 	}
@@ -179,6 +186,14 @@ func (h Handler) processorState(r *http.Request) (any, error) {
 	}
 	return h.list(r, s, p, q)
 }
+
+// keyedValues decodes the rows of a query.Values request, which have a record key and the value of a state variable.
+type keyedValues struct {
+	query.Codec
+	values query.Codec
+}
+
+func (c keyedValues) Value(value []byte) (any, error) { return c.values.Value(value) }
 
 // parseRequest looks up the store and parses the query string. It accepts the known parameters and those common to all
 // routes.

@@ -1,0 +1,15 @@
+package task
+
+// A countingStore is an operator with processor state; see state.Pieces.EachCount.
+type countingStore interface {
+	EachCount(f func(variable string, keys int64))
+}
+
+// EachKeyCount calls f for each state variable that a processor exports as a gauge.
+func (t *Task) EachKeyCount(f func(operator, variable string, keys int64)) {
+	for _, o := range t.ops {
+		if store, ok := o.Stateful.(countingStore); ok {
+			store.EachCount(func(variable string, keys int64) { f(o.node.Declared(), variable, keys) })
+		}
+	}
+}
