@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -26,8 +27,9 @@ func DeadLetter(name string) ErrorPolicy {
 }
 
 // Retry returns a copy of p that retries a failed user function up to n times before the policy applies. The backoff
-// starts at wait and doubles each time. [Permanent] errors are not retried. Retries block subsequent records, so the
-// total backoff should stay below the transaction timeout.
+// starts at wait and doubles each time, with a jitter of up to 20% either way (none in streamtest). [Permanent] errors
+// are not retried. Except in [Stream.MapDurable], retries block subsequent records, so the total backoff should stay below
+// the transaction timeout.
 func (p ErrorPolicy) Retry(n int, wait time.Duration) ErrorPolicy {
 	p.p.Retry, p.p.Wait = n, wait
 	return p
@@ -36,8 +38,14 @@ func (p ErrorPolicy) Retry(n int, wait time.Duration) ErrorPolicy {
 // Permanent marks err as not retryable, so that the error policy applies immediately.
 func Permanent(err error) error { return &flow.PermanentError{Err: err} }
 
+// IsPermanent reports whether err, or an error that it wraps, was marked with [Permanent].
+func IsPermanent(err error) bool {
+	var permanent *flow.PermanentError
+	return errors.As(err, &permanent)
+}
+
 // Temporary marks err as transient: the record is valid, but a dependency such as an external service is unavailable.
 // The record is never skipped or dead-lettered. After any retries of the error policy, the app aborts the transaction,
 // backs off for up to 5 s and reprocesses from the last commit, indefinitely. Meanwhile it logs the error and reports
-// that it is not ready. Temporary(nil) returns nil.
+// that it is not ready. [Stream.MapDurable] instead repeats only the failed call. Temporary(nil) returns nil.
 func Temporary(err error) error { return serde.Temporary(err) }

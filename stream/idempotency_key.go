@@ -10,11 +10,12 @@ import (
 // crashes, instances and dead-letter redrives, so an external service that deduplicates by this key handles each record
 // exactly once. A function that makes several requests for one record should append a distinct suffix for each.
 //
-// ctx must be, or derive from, the context passed by [Stream.MapAsync] or [Stream.MapAsyncRecord] or to a [Processor].
-// IdempotencyKey panics on any other context.
+// ctx must be, or derive from, the context passed by [Stream.MapAsync], [Stream.MapAsyncRecord] or [Stream.MapDurable],
+// or to a [Processor]. IdempotencyKey panics on any other context.
 //
 // Some records, such as timer output and table updates, have no stable identity. For those the app stops with an
-// explanatory error, regardless of the error policy. Add a Repartition upstream to give each record an offset.
+// explanatory error, regardless of the error policy. Add a Repartition upstream to give each record an offset, or use
+// MapDurable, which stores a random key for such records; that key does not survive a redrive.
 func IdempotencyKey(ctx context.Context) string {
 	name, ok := ctx.Value(callKey{}).(func() (string, error))
 	if !ok {

@@ -40,7 +40,7 @@
 // # Processors and asynchronous calls
 //
 // Advance fires event-time timers, and Sleep fires wall-clock timers. To inspect a processor's state variable, call
-// Store with the name "processor.variable". MapAsync calls run one at a time on the test's goroutine; Seed determines
+// Store with the name "processor.variable". MapAsync and MapDurable calls run one at a time on the test's goroutine; Seed determines
 // their completion order.
 //
 // After a [stream.Temporary] error the driver aborts the transaction, advances the clock and reprocesses the records,

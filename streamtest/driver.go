@@ -51,6 +51,7 @@ type Driver struct {
 	deferred  []string // the topics that Advance has not reached yet
 
 	retries int        // consecutive attempts that ended in a transient error
+	callRng *rand.Rand // for MapDurable; separate from rng, so that calls do not change the other choices of a seed
 	serving sync.Mutex // serializes HTTP queries, each of which commits
 }
 
@@ -74,6 +75,7 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	}
 	d.now = d.opts.clock.UnixMilli()
 	d.rng = rand.New(rand.NewPCG(d.opts.seed, 0))
+	d.callRng = rand.New(rand.NewPCG(d.opts.seed, 1))
 	var err error
 	if d.plan, err = hooks.PlanOf(top, ""); err != nil {
 		t.Fatalf("streamtest: invalid topology:\n%v", err)
@@ -239,7 +241,7 @@ func (d *Driver) stepLimit() int {
 // A Drop identifies a counter of dropped records by operator and reason; see [Driver.Drops].
 type Drop struct {
 	Operator string // operator name, or the topic name for a source
-	Reason   string // late, null_key, null_value, undecodable, failed, too_large, future, past, no_time, duplicate or older
+	Reason   string // late, null_key, null_value, undecodable, failed, too_large, future, past, no_time, duplicate, older or unmatched
 }
 
 // Drops commits and returns the number of records dropped since New, by operator and reason. A late record counts once

@@ -62,13 +62,15 @@ func (d *Driver) tick(i int64, p time.Duration) int64 {
 }
 
 // Finish signals the end of input, as App.RunUntilEnd does, which closes all open windows. Records sent afterwards are
-// processed only after a Crash. Wall-clock timers that are not due yet stay pending.
+// processed only after a Crash. Wall-clock timers that are not due yet stay pending. The clock advances until all
+// MapDurable calls have finished their retries.
 func (d *Driver) Finish() {
 	d.t.Helper()
 	d.drain()
 	d.bounded = true
 	d.applyTimeOverrides()
 	d.commit()
+	d.awaitRetries()
 	for _, t := range d.tasks() {
 		t.LogPendingTimers()
 	}

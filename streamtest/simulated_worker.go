@@ -17,7 +17,8 @@ type worker struct {
 	tasks      []*task.Task
 	out        *producer
 	watermarks *task.WatermarkWriter
-	number     int64 // number of the next commit
+	number     int64    // number of the next commit
+	calls      []func() // see launch
 	ctx        context.Context
 	cancel     context.CancelFunc
 }
@@ -46,7 +47,8 @@ func (w *worker) openTask(id task.ID) error {
 		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.backOff, Upstream: d.layout.upstream,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
 		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep,
-		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log,
+		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log, Launch: w.launch, Random: d.callRng.Uint64,
+		ExactBackoff: true,
 	})
 	w.tasks = append(w.tasks, t)
 	if err == nil {
@@ -61,7 +63,7 @@ func (w *worker) close() {
 	for _, t := range w.tasks {
 		t.Close()
 	}
-	w.tasks = nil
+	w.tasks, w.calls = nil, nil
 	w.out.abort()
 }
 
@@ -84,6 +86,7 @@ func (w *worker) work() (bool, error) {
 			if more, err = t.Step(w.d.stepLimit()); err != nil {
 				return busy, err
 			}
+			more = w.runCalls() || more
 			busy = busy || more || t.Queued() != before
 			if !w.d.opts.commitWhileFiring && w.d.retries == 0 || !t.MayCommit() {
 				continue

@@ -45,6 +45,9 @@ type App struct {
 	DatabaseWritten *prometheus.GaugeVec
 	Queries         *prometheus.CounterVec
 	QueryTime       prometheus.Histogram
+	PendingCalls    *prometheus.GaugeVec
+	OldestCall      *prometheus.GaugeVec
+	ProcessorKeys   *prometheus.GaugeVec
 
 	labels     prometheus.Labels
 	registered []prometheus.Collector
@@ -93,6 +96,7 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	a.Tasks, a.Cache, a.Unwritten, a.Restored = gauge("tasks"), gauge("cache_bytes"), gauge("unwritten_rows"), gauge("restored_records")
 	a.GlobalRows, a.GlobalLag = gauge("global_table_rows"), gauge("global_table_lag_records")
 	a.DatabaseLag, a.DatabaseWritten = gauge("database_lag_records"), gauge("database_written_seconds")
+	a.PendingCalls, a.OldestCall, a.ProcessorKeys = gauge("pending_calls"), gauge("pending_call_oldest_seconds"), gauge("processor_keys")
 	a.Queries = counters("queries_total")
 	a.QueryTime = histograms("query_seconds", 0.0005, 14).WithLabelValues().(prometheus.Histogram)
 	if err := errors.Join(errs...); err != nil {
@@ -220,6 +224,7 @@ func (w *Worker) Observe(tasks []*task.Task, assigned int) {
 	w.Tasks.WithLabelValues(w.name, "running").Set(float64(len(tasks)))
 	w.observeStores(tasks)
 	for _, t := range tasks {
+		w.observeOperators(t)
 		setTime(w.Watermark, t.Watermark(), t.ID.String())
 		for _, in := range t.InputList() {
 			setTime(w.Input, in.Watermark(), t.ID.String(), in.Topic)
@@ -234,6 +239,19 @@ func (w *Worker) Observe(tasks []*task.Task, assigned int) {
 			w.Lag.WithLabelValues(in.Topic, strconv.Itoa(int(in.Partition))).Set(float64(max(in.End()-in.Position(), 0)))
 		}
 	}
+}
+
+func (w *Worker) observeOperators(t *task.Task) {
+	id := t.ID.String()
+	t.EachCallStats(func(operator string, s flow.CallStats) {
+		w.PendingCalls.WithLabelValues(operator, id, "running").Set(float64(s.Running))
+		w.PendingCalls.WithLabelValues(operator, id, "retrying").Set(float64(s.Retrying))
+		w.PendingCalls.WithLabelValues(operator, id, "queued").Set(float64(s.Queued))
+		w.OldestCall.WithLabelValues(operator, id).Set(float64(s.OldestMs) / 1000)
+	})
+	t.EachKeyCount(func(operator, variable string, keys int64) {
+		w.ProcessorKeys.WithLabelValues(operator, variable, id).Set(float64(keys))
+	})
 }
 
 func (w *Worker) observeStores(tasks []*task.Task) {
@@ -288,6 +306,9 @@ func (a *App) ForgetDatabase(operator string, partition int32) {
 // Stopped removes the gauges of a task that this worker no longer runs.
 func (w *Worker) Stopped(t *task.Task) {
 	w.Watermark.DeleteLabelValues(t.ID.String())
+	for _, g := range []*prometheus.GaugeVec{w.PendingCalls, w.OldestCall, w.ProcessorKeys} {
+		g.DeletePartialMatch(prometheus.Labels{"task": t.ID.String()})
+	}
 	for _, in := range t.InputList() {
 		w.Input.DeleteLabelValues(t.ID.String(), in.Topic)
 		w.Idle.DeleteLabelValues(t.ID.String(), in.Topic)

@@ -38,6 +38,13 @@ var All = []Metric{
 	{"process_seconds", "histogram", nil, "Processing time per record through a task's operators, averaged over a batch."},
 	{"end_to_end_seconds", "histogram", []string{"topic"},
 		"End-to-end latency: time from the Kafka timestamp of an input's newest record to the commit of its results."},
+	{"pending_calls", "gauge", []string{"operator", "task", "state"},
+		"Records that a MapDurable operator holds, by state: running, retrying (in a backoff) or queued. At 10,000 in total, the " +
+			"task pauses its input."},
+	{"pending_call_oldest_seconds", "gauge", []string{"operator", "task"},
+		"Time since the oldest pending record reached a MapDurable operator; 0 if there is none."},
+	{"processor_keys", "gauge", []string{"operator", "variable", "task"},
+		"Keys for which a processor's state variable holds a value; see Operator.Gauge."},
 	{"commits_total", "counter", nil, "Successful commits."},
 	{"commit_seconds", "histogram", nil, "Commit latency, from the start of the flush to the end of the transaction."},
 	{"aborts_total", "counter", nil, "Commit intervals aborted because the commit failed or its outcome was unknown."},

@@ -24,7 +24,7 @@ type Policy struct {
 	Action Action
 	Topic  string        // dead-letter topic
 	Retry  int           // maximum number of retries
-	Wait   time.Duration // backoff before the first retry; doubles with each retry
+	Wait   time.Duration // backoff before the first retry; see Delay
 }
 
 // A PermanentError wraps an error that must not be retried.
@@ -78,7 +78,6 @@ func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attemp
 // Try calls f, retrying according to the policy, and reports whether it succeeded. On failure it applies the policy to
 // the record.
 func (c *Context) Try(p *Policy, node int32, f func() error) bool {
-	wait := p.Wait
 	for attempt := 1; ; attempt++ {
 		err := c.attempt(node, f)
 		if err == nil {
@@ -88,11 +87,10 @@ func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 			c.Reject(p, node, Failed, err, attempt)
 			return false
 		}
-		if err := c.Task.Sleep(wait.Milliseconds()); err != nil {
+		if err := c.Task.Sleep(p.Delay(attempt, c.JitterSeed()).Milliseconds()); err != nil {
 			c.Fail(err)
 			return false
 		}
-		wait *= 2
 	}
 }
 

@@ -1,10 +1,14 @@
 package flow
 
-// FiredAt returns the watermark up to which node's stage has fired. It equals c.Fired unless node is in an early stage;
-// see graph.Sub.Stages.
+// FiredAt returns the watermark up to which node has fired. It equals c.Fired unless node is in an early stage (see
+// graph.Sub.Stages) or downstream of a Durable.
 func (c *Context) FiredAt(node int32) int64 {
+	fired := c.Fired
 	if early := c.Task.EarlyFired; early != nil && early[node] != nil {
-		return *early[node]
+		fired = *early[node]
 	}
-	return c.Fired
+	if held := c.Task.HeldFired; held != nil && held[node] != nil {
+		fired = min(fired, *held[node])
+	}
+	return fired
 }

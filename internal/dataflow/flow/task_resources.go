@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,6 +36,11 @@ type Task struct {
 
 	// EarlyFired replaces Context.Fired, by node, in all but the last stage of a task. It is nil if there is only one.
 	EarlyFired []*int64
+	// HeldFired limits Context.Fired, by node, downstream of a Durable. It is nil if the task has none.
+	HeldFired []*int64
+
+	AtLeastOnce  bool // the task's output is not written in transactions
+	ExactBackoff bool // retries have no jitter
 
 	Router Router // for dead letters and redriven records; nil outside of a topology
 	routes routeCache
@@ -46,6 +52,9 @@ type Task struct {
 	Life  context.Context
 	Log   *slog.Logger
 	Async func() Executor // creates an executor for asynchronous calls
+	// Launch starts the call of a Durable, and makes sure that the task is stepped after it has returned.
+	Launch func(call func())
+	Random func() uint64
 	// IdempotencyScheme returns how a node derives idempotency keys.
 	IdempotencyScheme func(node int) *IdempotencyScheme
 
@@ -76,6 +85,7 @@ func NewTask(sub, partition int32, out Output, names []string, open OpenStore) *
 		Drops: map[DropKey]int64{}, DeadLetters: map[string]int64{}, memo: map[int]any{}, tables: map[int]any{},
 		onDeadline: func(int, int64) {}, onWallDeadline: func(int64) {}, onPass: func(int, int64) {},
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
+		Launch: func(call func()) { call() }, Random: rand.Uint64,
 	}
 }
 

@@ -1,5 +1,9 @@
 package graph
 
+// MapDurable is the Op of an operator that stores its records until their calls return. It does not count as buffering,
+// because nothing waits for its results.
+const MapDurable = "map-durable"
+
 // keepOrder prevents other records from overtaking those buffered in the asynchronous operator h. Sources and stores
 // that share an order-sensitive downstream node with h must flush h first. If h's own input can reach its downstream
 // nodes by another path, h must run synchronously.

@@ -193,6 +193,13 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 // replaysRows reports whether a node is a table that can emit its current row instead of applying a record again.
 func (n *Node) replaysRows() bool { return n.isTable() && n.Store.Kind == "key-value" }
 
+// combinesRecords reports whether a node's output for a record may depend on the records that it has stored.
+func (n *Node) combinesRecords() bool {
+	return n.Kind == Stateful && !n.isStatefulFilter() && n.Op != MapDurable
+}
+
+func (n *Node) delays() bool { return n.Buffers || n.Op == MapDurable }
+
 func (n *Node) isStreamJoin() bool {
 	return n.Store != nil && n.Store.Kind == state.JoinKind && !slices.ContainsFunc(n.Parents, (*Node).isVersioned)
 }
@@ -210,7 +217,7 @@ func (g flowGraph) selectApplied(r *flow.Route, upstream, targets []*Node) {
 	}
 	for _, n := range passed {
 		exact := r.Applied[n.ID] && (n.isStreamJoin() || r.Site.Marked)
-		if n.Kind == Stateful && !n.isStatefulFilter() && !exact {
+		if n.combinesRecords() && !exact {
 			r.Inexact = append(r.Inexact, n.Name)
 		}
 	}
@@ -222,13 +229,13 @@ func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	forks := filter(upstream, (*Node).Forks)
 	if len(forks) == 0 || len(forks) != r.Site.Forks ||
 		slices.ContainsFunc(upstream, func(n *Node) bool {
-			return n.Kind == Stateful && !n.isStatefulFilter() && !(n.isStreamJoin() && r.Applied[n.ID])
+			return n.combinesRecords() && !(n.isStreamJoin() && r.Applied[n.ID])
 		}) {
 		return
 	}
 	undecided := closure(forks, g.parentsOf)
 	r.Exact = idSet(filter(slices.Concat(upstream, targets), func(n *Node) bool { return !slices.Contains(undecided, n) }))
-	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.Buffers && n.ID > forks[0].ID }) {
+	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.delays() && n.ID > forks[0].ID }) {
 		r.Fork = forks[0].ID
 	}
 }

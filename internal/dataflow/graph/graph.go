@@ -229,7 +229,7 @@ func caller() string {
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs)])
 	for {
 		f, more := frames.Next()
-		inside := strings.Contains(f.Function, "weirstream/weir/stream.") ||
+		inside := strings.Contains(f.Function, "weirstream/weir/stream.") || strings.Contains(f.Function, "weirstream/weir/event/saga.") ||
 			strings.Contains(f.Function, "weirstream/weir/internal/dataflow/graph.")
 		if !inside || strings.HasSuffix(f.File, "_test.go") {
 			return fmt.Sprintf("%s:%d", filepath.Base(f.File), f.Line)

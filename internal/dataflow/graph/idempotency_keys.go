@@ -80,7 +80,7 @@ func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 		case paths == 0:
 		case paths > 1 && n.Op != "split" && n.Op != "latest-version": // these send each record down one branch
 			return "one record can reach this operator by several paths from " + where
-		case n.isRoot(), n.Kind != Stateful && !n.emitsMany():
+		case n.isRoot(), n.Op == MapDurable, n.Kind != Stateful && !n.emitsMany():
 		case n.Kind == Stateful && (!n.isStatefulFilter() || len(n.roots()) > 1):
 			return "the output of " + where + " depends on other records, which may differ on reprocessing"
 		case n.emitsMany() && n.dependsOnLookups():

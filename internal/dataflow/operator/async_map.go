@@ -55,6 +55,7 @@ type pending[K, V, U any] struct {
 	key         K
 	id          string // the encoded key; empty if it has none
 	value       V
+	seed        uint64            // for jitter
 	previous    *pending[K, V, U] // preceding record with the same key; nil once this call starts
 
 	done     atomic.Bool // publishes the fields below to the task's goroutine
@@ -79,6 +80,9 @@ func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	w := &pending[K, V, U]{context: *c, key: k, value: v}
+	if op.user.Policy.Retry > 0 {
+		w.seed = c.JitterSeed()
+	}
 	if c.Source != nil {
 		w.source = *c.Source
 		w.context.Source = &w.source
@@ -154,17 +158,15 @@ func (op *async[K, V, U]) call(w *pending[K, V, U]) {
 		op.running.Add(-1)
 		w.done.Store(true)
 	}()
-	wait := op.user.Policy.Wait
 	for w.attempts = 1; ; w.attempts++ {
 		w.result, w.err = op.attempt(w)
 		if w.err == nil || w.attempts > op.user.Policy.Retry || flow.IsPermanent(w.err) {
 			return
 		}
-		if err := op.task.Sleep(wait.Milliseconds()); err != nil {
+		if err := op.task.Sleep(op.user.Policy.Delay(w.attempts, w.seed).Milliseconds()); err != nil {
 			w.err, w.fatal = err, true
 			return
 		}
-		wait *= 2
 	}
 }
 

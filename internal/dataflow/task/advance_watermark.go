@@ -132,12 +132,15 @@ func (t *Task) checkEndOfInput(i int, in *Input) {
 }
 
 // Done reports whether a bounded run of the task is over.
-func (t *Task) Done() bool { return t.merge.Watermark() == watermark.Infinite && !t.Due() }
+func (t *Task) Done() bool {
+	return t.merge.Watermark() == watermark.Infinite && !t.Due() && t.PendingCalls() == 0
+}
 
 // Progress returns the task's entry in a watermark record for the repartition sink node.
 func (t *Task) Progress(node int, tasks int32) watermark.Progress {
 	s := t.stageOf(node)
+	limit, pending := t.holdOf[node].progress()
 	return watermark.Progress{
-		Task: t.ID.Partition, Tasks: tasks, Watermark: flow.Behind(s.fired, t.sub.Holds[node]), Idle: t.idle(s),
+		Task: t.ID.Partition, Tasks: tasks, Watermark: flow.Behind(min(s.fired, limit), t.sub.Holds[node]), Idle: !pending && t.idle(s),
 	}
 }

@@ -72,7 +72,7 @@ func (t *Task) queueWatermark(watermark int64) {
 	hasBuffered := func(o *op) bool { return o.holder != nil && o.holder.Held() > 0 }
 	for _, o := range t.holders {
 		if hasBuffered(o) && !slices.ContainsFunc(o.flushFirst, hasBuffered) { // otherwise the earlier holder forwards the watermark
-			o.holder.Wait(&t.ctx, watermark)
+			o.holder.Wait(&t.ctx, min(watermark, o.held.fired()))
 		}
 	}
 }
@@ -80,6 +80,7 @@ func (t *Task) queueWatermark(watermark int64) {
 // propagateWatermark fires the operators downstream of h after h has released a watermark.
 func (t *Task) propagateWatermark(h *op, watermark int64) {
 	for _, o := range h.downstream {
+		watermark := min(watermark, o.held.limit())
 		at := flow.Behind(watermark, o.hold)
 		switch {
 		case t.ctx.Err != nil:
@@ -105,6 +106,7 @@ func (t *Task) fireDownstream(h, o *op, watermark int64) error {
 			}
 		}
 	}
+	watermark = min(watermark, flow.Behind(o.held.limit(), o.hold)) // the flush may have added pending calls
 	t.mustCommit = true
 	for more := true; more; {
 		var err error

@@ -129,10 +129,11 @@ func (t *Task) trackFrontiers() {
 func (t *Task) frontiers() []checkpoint.Frontier {
 	var list []checkpoint.Frontier
 	for _, o := range t.tracked {
-		at := t.commitWatermark(o.stage)
-		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, at), o.hold))
+		at := min(t.commitWatermark(o.stage), o.held.limit())
+		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, o.held.fired(), at), o.hold))
 		target := closed
-		if t.firing {
+		// Until a held store begins to close, upstream operators may still add calls that lower its limit.
+		if t.firing && (o.held == nil || o.Resume() != watermark.None) {
 			target = max(closed, o.resumed.target, flow.Behind(at, o.hold))
 		}
 		list = append(list, checkpoint.Frontier{
@@ -142,9 +143,9 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 	return list
 }
 
-// closingAt returns the watermark at which an operator fires when the task's is w, and whether it has to. An interrupted
+// closingAt returns the watermark at which an operator fires, and whether it has to. An interrupted
 // closing is completed even if the grace period is longer now: a window cannot stay closed for only some of its keys.
-func (o *op) closingAt(w int64) (at int64, due bool) {
-	at, resume := flow.Behind(w, o.hold), o.Resume()
+func (o *op) closingAt() (at int64, due bool) {
+	at, resume := o.watermark(), o.Resume()
 	return max(at, resume, o.resumed.target), resume != watermark.None || o.resumed.target > at || dueAt(o.Deadline(), at)
 }

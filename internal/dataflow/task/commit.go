@@ -142,6 +142,9 @@ func (t *Task) commitWatermark(s *stage) int64 {
 func (t *Task) Committed(commit, wall int64) {
 	t.committed, t.watermarkSent, t.mustCommit = t.summarize(), false, false
 	t.noteCommitted()
+	for _, h := range t.holds {
+		h.committed = h.fired()
+	}
 	positions := t.positions()
 	for _, o := range t.ops {
 		if o.log == nil {
@@ -150,7 +153,7 @@ func (t *Task) Committed(commit, wall int64) {
 		if m, ok := t.cfg.Out.(Marker); ok {
 			o.log.part.Reach(m.Mark(o.log.topic, t.ID.Partition))
 		}
-		o.log.part.Passed(flow.Behind(t.commitWatermark(o.stage), o.hold), positions)
+		o.log.part.Passed(flow.Behind(min(t.commitWatermark(o.stage), o.held.limit()), o.hold), positions)
 		o.Committed(commit, state.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
 	}
 }
@@ -257,7 +260,7 @@ func (t *Task) TakeDeadLetters() map[string]int64 {
 // to restore the last commit. After a bounded run, that is the first offset that the next run needs.
 func (t *Task) NeededFrom(f func(topic string, from int64)) {
 	for _, o := range t.ops {
-		fired := min(o.stage.firedAtCommit, t.commitWatermark(o.stage))
+		fired := min(o.stage.firedAtCommit, o.held.firedAtCommit(), t.commitWatermark(o.stage))
 		if from, ok := o.NeededFrom(flow.Behind(fired, o.hold)); ok {
 			f(o.log.topic.Name, from)
 		}

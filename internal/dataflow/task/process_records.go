@@ -37,13 +37,18 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	if t.meter != nil {
 		defer t.meter.addBusy(time.Now())
 	}
+	if t.callsReady() && !t.Due() {
+		if err := t.stepCalls(); err != nil {
+			return false, err
+		}
+	}
 	for ; limit > 0; limit-- {
 		if t.Due() {
 			return true, t.fire()
 		}
 		i := t.nextInput()
 		if i < 0 {
-			return false, nil
+			break
 		}
 		t.process(i)
 		if t.ctx.Err != nil {
@@ -53,8 +58,10 @@ func (t *Task) Step(limit int) (more bool, err error) {
 			break
 		}
 	}
-	return t.Due() || t.nextInput() >= 0, nil
+	return t.hasWork(), nil
 }
+
+func (t *Task) hasWork() bool { return t.Due() || t.nextInput() >= 0 || t.callsReady() }
 
 // endSpan ends the span of the record that was read, if it has one.
 func (t *Task) endSpan() {
@@ -73,15 +80,15 @@ func (t *Task) recoverPanic(err *error) {
 }
 
 // Ready reports whether Step has work to do.
-func (t *Task) Ready() bool { return !t.suspended && (t.Due() || t.nextInput() >= 0) }
+func (t *Task) Ready() bool { return !t.suspended && t.hasWork() }
 
 // Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing }
 
 // nextInput returns the index of the input whose next record has the earliest event time. It returns -1 if no record is
-// queued, an input awaits a fetch, or the task is backing off.
+// queued, an input awaits a fetch, the task is backing off, or too many calls are pending.
 func (t *Task) nextInput() int {
-	if t.inBackoff() {
+	if t.inBackoff() || t.callsFull() {
 		return -1
 	}
 	if len(t.inputs) == 1 {
@@ -163,6 +170,9 @@ func (t *Task) process(i int) {
 
 // updateFired advances the fired watermark to the current one, unless a window or timer is due.
 func (t *Task) updateFired() {
+	if len(t.holds) > 0 {
+		t.releaseHolds()
+	}
 	if len(t.early) > 0 && !t.advanceEarlyStages() {
 		return
 	}
@@ -174,7 +184,7 @@ func (t *Task) updateFired() {
 
 // Due reports whether a window or timer must fire before the next record is processed.
 func (t *Task) Due() bool {
-	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wallDeadline <= t.clock && t.wallDue()
+	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.wallDeadline <= t.clock && t.wallDue() && !t.callsFull()
 }
 
 // fire fires due windows and timers, upstream first, so that their results reach downstream windows before those close.
@@ -187,8 +197,7 @@ func (t *Task) fire() error {
 	}
 	t.firing = true
 	for _, o := range t.ops {
-		at, due := o.closingAt(o.stage.merge.Watermark())
-		if !due {
+		if _, due := o.closingAt(); !due {
 			continue
 		}
 		for _, up := range o.flushFirst {
@@ -196,7 +205,10 @@ func (t *Task) fire() error {
 				return fmt.Errorf("task %v: %w", t.ID, err)
 			}
 		}
-		t.mustCommit = true
+		at, due := o.closingAt() // the flush may have added pending calls
+		if t.mustCommit = true; !due && o.held != nil {
+			continue
+		}
 		if more, err := t.fireResult(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
 			return err
 		}
@@ -205,7 +217,7 @@ func (t *Task) fire() error {
 	t.firing = false
 	t.findDeadline()
 	t.updateFired()
-	if t.wallDue() {
+	if t.wallDue() && !t.callsFull() {
 		return t.fireWall()
 	}
 	return nil
@@ -250,7 +262,9 @@ func (t *Task) findDeadline() {
 	t.clearDeadlines()
 	t.wallDeadline = math.MaxInt64
 	for _, o := range t.ops {
-		o.stage.deadline = min(o.stage.deadline, ahead(o.Deadline(), o.hold))
+		if deadline := ahead(o.Deadline(), o.hold); deadline <= o.held.limit() {
+			o.stage.deadline = min(o.stage.deadline, deadline)
+		}
 		if clocked, ok := o.Stateful.(flow.Clocked); ok {
 			t.wallDeadline = min(t.wallDeadline, clocked.WallDeadline())
 		}

@@ -61,7 +61,9 @@ func (t *Task) noteCommitted() {
 func (t *Task) stageOf(node int) *stage { return t.stages[t.sub.Stages[node]] }
 
 // watermark returns the watermark of the operator's input.
-func (o *op) watermark() int64 { return flow.Behind(o.stage.merge.Watermark(), o.hold) }
+func (o *op) watermark() int64 {
+	return flow.Behind(min(o.stage.merge.Watermark(), o.held.limit()), o.hold)
+}
 
 // setWatermark reports the watermark of input i to the stages that wait for it.
 func (t *Task) setWatermark(i int, w int64) {

@@ -49,6 +49,13 @@ type Config struct {
 	Trace *flow.Tracer
 	// Async creates an executor for asynchronous calls. The default is flow.Inline.
 	Async func() flow.Executor
+	// Launch and Random override the fields of flow.Task if they are not nil.
+	Launch func(call func())
+	Random func() uint64
+	// AtLeastOnce is set if Out does not use transactions.
+	AtLeastOnce bool
+	// ExactBackoff disables jitter, so that tests can predict the simulated clock.
+	ExactBackoff bool
 	// Globals holds the instance's global tables, by node.
 	Globals map[int]flow.Global
 }
@@ -81,6 +88,10 @@ type Task struct {
 	inputs  []*Input
 	ops     []*op
 	holders []*op // the subset of ops that buffer records
+
+	durables []flow.Durable
+	holds    []*hold
+	holdOf   map[int]*hold // by node
 
 	// Event-time progress, saved with each commit.
 	stage           // the last stage, usually the only one
@@ -117,6 +128,7 @@ type op struct {
 	node       *graph.Node
 	stage      *stage
 	hold       int64
+	held       *hold      // nil unless it is downstream of MapDurable
 	flushFirst []*op      // operators to flush before this one fires
 	log        *changelog // nil if it has no store
 
@@ -161,7 +173,13 @@ func New(cfg Config) (*Task, error) {
 	if cfg.Log != nil {
 		t.flow.Log = cfg.Log
 	}
-	t.flow.Globals = cfg.Globals
+	if cfg.Launch != nil {
+		t.flow.Launch = cfg.Launch
+	}
+	if cfg.Random != nil {
+		t.flow.Random = cfg.Random
+	}
+	t.flow.Globals, t.flow.AtLeastOnce, t.flow.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	t.ctx.Task = t.flow
 	if err := t.resume(); err != nil {
 		return t, err
@@ -260,6 +278,7 @@ func (t *Task) linkOps() {
 		}
 	}
 	t.linkHolders(byNode)
+	t.linkDurables()
 }
 
 // Input returns the input of a topic, nil if the task does not read it.

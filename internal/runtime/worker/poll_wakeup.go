@@ -24,6 +24,14 @@ func (w *waker) wake() {
 	}
 }
 
+// launch runs call in a new goroutine, and then interrupts the poll.
+func (w *waker) launch(call func()) {
+	go func() {
+		defer w.wake()
+		call()
+	}()
+}
+
 // withTimeout returns a context that is canceled after d or by wake.
 func (w *waker) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, d)

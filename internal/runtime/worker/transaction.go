@@ -46,7 +46,7 @@ func (tx *transaction) reset() {
 // allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and
 // asynchronous calls need the whole interval.
 func allowsBatching(cfg *Config) bool {
-	async := slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers })
+	async := slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers || n.Op == graph.MapDurable })
 	return cfg.Client.Transactional && cfg.Bounded == nil && !async
 }
 

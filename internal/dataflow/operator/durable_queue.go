@@ -1,0 +1,324 @@
+package operator
+
+import (
+	"cmp"
+	"container/heap"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+// MaxPending is the number of pending records at which a task pauses its input, unless queuedPerCall per call is more.
+const MaxPending = 10_000
+
+// durable is a task's MapDurable operator. The store holds the pending records, and the other fields index them. All fields
+// except completed belong to the task's goroutine.
+type durable struct {
+	flow.Cache
+	neverFires
+	node    int32
+	policy  *flow.Policy
+	calls   int
+	task    *flow.Task
+	bind    func(a *attempt, value []byte) error
+	inspect func(key, value []byte, deleted bool) (k, v any, err error)
+
+	store     *state.KeyValue[[]byte]
+	changelog *flow.Topic
+	scheme    *flow.IdempotencyScheme
+	lag       int64 // of the input watermark behind the task's, in ms
+	sequence  int64 // of the next record
+
+	last      map[string]*pendingRecord // newest record, by key
+	byHold    pendingHeap               // all records
+	byCarried pendingHeap               // all records
+	byDue     pendingHeap               // records that wait for a retry
+	runnable  []*pendingRecord          // records that wait only for a free slot
+	running   int                       // attempts that have started, and whose outcome has not been handled
+	completed completions
+
+	added    awaitingCommit[*pendingRecord]
+	finished awaitingCommit[string] // row keys; see finish
+	obsolete []string               // row keys whose results are committed
+
+	logAt int64 // wall-clock time before which failures are not logged
+}
+
+// A pendingRecord is the index entry of a stored record.
+type pendingRecord struct {
+	rowKey    string
+	key       string // the encoded record key
+	sequence  int64
+	deleted   bool
+	since     int64          // wall-clock time of arrival
+	next      *pendingRecord // the following record with the same key
+	first     bool           // no earlier record of the key is pending
+	committed bool
+	retries   retryState
+
+	hold, carried, due heapSlot
+}
+
+// awaitingCommit collects items until the commit that includes them has succeeded.
+type awaitingCommit[T any] struct {
+	items   []T
+	flushed int
+}
+
+func (w *awaitingCommit[T]) flush() { w.flushed = len(w.items) }
+
+func (w *awaitingCommit[T]) commit(f func(T)) {
+	for _, item := range w.items[:w.flushed] {
+		f(item)
+	}
+	w.items, w.flushed = slices.Delete(w.items, 0, w.flushed), 0
+}
+
+func (op *durable) open(d state.Descriptor) error {
+	t := op.task
+	part, log, _, err := t.Store(int(op.node), d)
+	if err != nil {
+		return err
+	}
+	if op.store, err = state.OpenKeyValue[[]byte](part, log, serde.Bytes); err != nil {
+		return err
+	}
+	if op.changelog, err = t.Out.Topic(t.App + "-" + op.name() + "-changelog"); err != nil {
+		return err
+	}
+	op.Cache, op.scheme, op.lag = op.store, t.IdempotencyScheme(int(op.node)), t.Holds[int(op.node)]
+	op.last = map[string]*pendingRecord{}
+	t.Register(op)
+	return op.load()
+}
+
+// load indexes the restored records. They are committed, so their calls may start at once.
+func (op *durable) load() error {
+	var all []*pendingRecord
+	var bad error
+	err := op.store.All(func(rowKey string, r *state.Row[[]byte]) bool {
+		p, err := parsePendingKey(rowKey)
+		var stored storedRecord
+		if err == nil {
+			stored, err = decodeStoredRecord(r)
+		}
+		if err != nil {
+			bad = op.corrupt(rowKey, err)
+			return false
+		}
+		op.describe(p, &stored)
+		all = append(all, p)
+		return true
+	})
+	if err = cmp.Or(err, bad); err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(a, b *pendingRecord) int { return cmp.Compare(a.sequence, b.sequence) })
+	for _, p := range all {
+		op.index(p)
+		op.markCommitted(p)
+	}
+	return nil
+}
+
+func (op *durable) name() string { return op.task.Names[op.node] }
+
+func (op *durable) corrupt(rowKey string, err error) error {
+	return fmt.Errorf("operator %s: cannot decode the pending record in state store row %q: %w", op.name(), rowKey, err)
+}
+
+// add stores the current record.
+func (op *durable) add(c *flow.Context, key, value []byte) {
+	stored := captureRecord(c, op.node)
+	stored.since, stored.idempotencyKey = op.task.Now(), op.idempotencyKey(c)
+	p := newPendingRecord(key, op.sequence, c.Deleted)
+	headers := stored.encode()
+	size := flow.RecordSize(flow.View(p.rowKey), value, headers) + rowOverhead
+	if op.changelog.MaxBytes > 0 && size > int(op.changelog.MaxBytes) {
+		c.Reject(op.policy, op.node, flow.TooLarge, fmt.Errorf("the pending record and its input record have %d bytes, but topic %s "+
+			"accepts at most %d (max.message.bytes)", size, op.changelog.Name, op.changelog.MaxBytes), 1)
+		return
+	}
+	if err := op.put(p, c.Time, headers, value); err != nil {
+		c.Fail(err)
+		return
+	}
+	op.describe(p, &stored)
+	op.index(p)
+	op.added.items = append(op.added.items, p)
+}
+
+// rowOverhead covers the encoding of a row, and the growth of its retryState.
+const rowOverhead = 64
+
+// idempotencyKey prefers the derived key, which also survives a redrive. A record without a stable identity gets a random
+// one: no call sees it before it is committed.
+func (op *durable) idempotencyKey(c *flow.Context) string {
+	if op.scheme.Unavailable == "" {
+		if key, err := c.IdempotencyKey(op.scheme); err == nil {
+			return key
+		}
+	}
+	var id uuid.UUID
+	binary.BigEndian.PutUint64(id[:8], op.task.Random())
+	binary.BigEndian.PutUint64(id[8:], op.task.Random())
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // version 4
+	return id.String()
+}
+
+func (op *durable) put(p *pendingRecord, ms int64, headers []kgo.RecordHeader, value []byte) error {
+	r, _, err := op.store.Upsert(flow.View(p.rowKey))
+	if err != nil {
+		return err
+	}
+	r.Value, r.Time, r.Headers = value, ms, headers
+	op.store.Touch(r)
+	return nil
+}
+
+// describe copies the fields that scheduling needs into the index entry.
+func (op *durable) describe(p *pendingRecord, stored *storedRecord) {
+	p.since, p.retries = stored.since, stored.retries
+	p.carried.value = flow.Shift(stored.carried, op.lag)
+	p.hold.value = max(p.carried.value, stored.fired)
+}
+
+func (op *durable) index(p *pendingRecord) {
+	if previous := op.last[p.key]; previous != nil {
+		previous.next = p
+	} else {
+		p.first = true
+	}
+	op.last[p.key], op.sequence = p, p.sequence+1
+	op.byHold.add(&p.hold, p)
+	op.byCarried.add(&p.carried, p)
+}
+
+func (op *durable) markCommitted(p *pendingRecord) {
+	p.committed = true
+	op.schedule(p)
+}
+
+// schedule queues the next attempt for p, if p is committed and the first of its key.
+func (op *durable) schedule(p *pendingRecord) {
+	switch {
+	case !p.first || !p.committed:
+	case p.retries.attempts > 0:
+		p.due.value = p.retries.due
+		op.byDue.add(&p.due, p)
+	default:
+		op.runnable = append(op.runnable, p)
+	}
+}
+
+// finish removes a record whose outcome has been emitted. Without transactions, the row's tombstone could reach Kafka
+// although the result does not, so the row is deleted only after the commit.
+func (op *durable) finish(p *pendingRecord) error {
+	op.byHold.remove(&p.hold)
+	op.byCarried.remove(&p.carried)
+	if p.next == nil {
+		delete(op.last, p.key)
+	} else {
+		p.next.first = true
+		op.schedule(p.next)
+	}
+	if op.task.AtLeastOnce {
+		op.finished.items = append(op.finished.items, p.rowKey)
+		return nil
+	}
+	_, err := op.store.Delete(flow.View(p.rowKey))
+	return err
+}
+
+// Node implements flow.Stateful.
+func (op *durable) Node() int { return int(op.node) }
+
+// Flush implements flow.Stateful. It does not wait for calls.
+func (op *durable) Flush(_ *flow.Context, commit, _ int64) error {
+	op.added.flush()
+	op.finished.flush()
+	return op.store.Flush(commit, nil)
+}
+
+// Committed implements flow.Cache.
+func (op *durable) Committed(commit int64, pos state.Position) {
+	op.store.Committed(commit, pos)
+	op.added.commit(op.markCommitted)
+	op.finished.commit(func(rowKey string) { op.obsolete = append(op.obsolete, rowKey) })
+}
+
+// Pending implements flow.Durable.
+func (op *durable) Pending() int { return len(op.byHold) + len(op.finished.items) + len(op.obsolete) }
+
+// Full implements flow.Durable.
+func (op *durable) Full() bool { return len(op.byHold) >= max(MaxPending, queuedPerCall*op.calls) }
+
+// Hold implements flow.Durable.
+func (op *durable) Hold() int64 { return op.byHold.lowest() }
+
+// Carried implements flow.Durable.
+func (op *durable) Carried() int64 { return op.byCarried.lowest() }
+
+// Stats implements flow.Durable.
+func (op *durable) Stats() flow.CallStats {
+	s := flow.CallStats{Running: op.running, Retrying: len(op.byDue), Queued: len(op.byHold) - op.running - len(op.byDue)}
+	now := op.task.Now()
+	for _, slot := range op.byHold {
+		s.OldestMs = max(s.OldestMs, now-slot.record.since)
+	}
+	return s
+}
+
+// A pendingHeap is a min-heap from which any record can be removed.
+type pendingHeap []*heapSlot
+
+// A heapSlot is the place of a record in one pendingHeap.
+type heapSlot struct {
+	value  int64
+	index  int
+	record *pendingRecord
+}
+
+func (h *pendingHeap) add(s *heapSlot, p *pendingRecord) {
+	s.record = p
+	heap.Push(h, s)
+}
+
+func (h *pendingHeap) remove(s *heapSlot) { heap.Remove(h, s.index) }
+
+func (h pendingHeap) lowest() int64 {
+	if len(h) == 0 {
+		return math.MaxInt64
+	}
+	return h[0].value
+}
+
+func (h pendingHeap) Len() int           { return len(h) }
+func (h pendingHeap) Less(i, j int) bool { return h[i].value < h[j].value }
+
+func (h pendingHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
+}
+
+func (h *pendingHeap) Push(x any) {
+	s := x.(*heapSlot)
+	s.index = len(*h)
+	*h = append(*h, s)
+}
+
+func (h *pendingHeap) Pop() any {
+	last := len(*h) - 1
+	s := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return s
+}

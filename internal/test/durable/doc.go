@@ -1,0 +1,3 @@
+// Package durable tests Stream.MapDurable: its semantics in streamtest, and crashes, rebalances and hanging calls on the
+// embedded broker.
+package durable

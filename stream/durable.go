@@ -1,0 +1,92 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+// MapDurable replaces each value with the result of f, a function that may take or fail for a long time. Unlike with
+// [Stream.MapAsync], a slow call delays only the later records of its own key, and commits never wait for calls.
+//
+// Each record is saved in the state store called name, and f is called after that is committed. Each task runs up to n
+// calls concurrently, in separate goroutines. Results are emitted exactly once and in order per key, with the event
+// time and headers of their record. Calls are at least once: after a crash, a rebalance or an aborted transaction,
+// calls without a committed result are repeated with the same [IdempotencyKey]. ctx is canceled when the task stops, and
+// the outcome is then ignored. f should set its own timeout, because a call that hangs occupies one of the n slots.
+//
+// An error or panic in f is handled by the stream's error policy; see [Stream.OnError]. The backoff of
+// [ErrorPolicy.Retry] is stored, survives restarts and occupies no slot, so it may last hours. A [Temporary] error is
+// retried without limit and aborts nothing.
+//
+// A pending record holds back the watermark of the operators downstream, so that its result is not late. While 10,000
+// records are pending in a task (4n if that is more), the task reads no input and fires no wall-clock timers. A bounded
+// run ([App.RunUntilEnd]) waits for all pending records.
+//
+// The stream must be partitioned by key. Records without a key are dropped and counted in metrics. Tombstones are
+// forwarded in order without calling f. The returned stream needs no sink if f is called only for its side effects.
+func (s Stream[K, V]) MapDurable[U any](name string, n int, f func(ctx context.Context, r Record[K, V]) (U, error)) Stream[K, U] {
+	top := s.h.top
+	node := addDurable(top, s.h.at.node, name, n, keyType[K](top, ""), valueType[V](top, operator.PendingVariable))
+	requireFuncs(top, node, f)
+	check := node.Check
+	node.Check = func(node *graph.Node) error {
+		key, err := serdeOf[K](top)
+		if err == nil {
+			err = serde.CheckKey(key)
+		}
+		value, valueErr := valueSerdeOf[V](top)
+		if err = errors.Join(err, valueErr); err == nil {
+			node.Store.Key, node.Store.Pieces = serde.Describe(key), operator.PendingPieces(serde.Describe(value))
+		}
+		return errors.Join(err, check(node))
+	}
+	out := &outlet[K, U]{node: node}
+	attach(s.h.at, node, func(t *flow.Task) (flow.Push[K, V], error) {
+		next, err := out.build(t)
+		key, keyErr := serdeOf[K](top)
+		value, valueErr := valueSerdeOf[V](top)
+		if err = errors.Join(err, keyErr, valueErr); err != nil {
+			return nil, err
+		}
+		return operator.MapDurable[K, V, U]{
+			Node: int32(node.ID), Policy: node.Policy, Descriptor: *node.Store, Key: key, Value: value, Calls: n, Next: next,
+			Call: func(c *flow.Context, idempotencyKey string, k K, v V) (U, error) {
+				return f(withStoredKey(t.Life, idempotencyKey), recordOf(c, k, v))
+			},
+		}.Open(t)
+	})
+	return Stream[K, U]{handle[K, U]{top: top, at: out}}
+}
+
+// addDurable adds the node of MapDurable, with the checks that do not depend on its types.
+func addDurable(top *Topology, parent *graph.Node, name string, calls int, key, value *graph.RowType) *graph.Node {
+	n := top.graph.Add(graph.Stateful, graph.MapDurable, name, parent)
+	if name == "" {
+		top.graph.Fail(n, graph.ValidName(name))
+	}
+	n.Store, n.WindowLost = &state.Descriptor{Name: name, Kind: state.Processing}, false
+	n.Use() // no sink is required, since the call may exist only for its side effects
+	value.Entry = rowTypeOf(value.Part, fixedSerde[int64](serde.Int64))
+	top.declareRows(n, graph.ProcessorKeys, key, value)
+	n.Check = func(n *graph.Node) error {
+		n.Layout = state.RowsByPiece(n.Store.Pieces)
+		err := checkPartitionedByKey(n)
+		if calls < 1 || calls > maxAsync {
+			err = errors.Join(err, fmt.Errorf("MapDurable has invalid concurrency %d: must be between 1 and %d", calls, maxAsync))
+		}
+		return err
+	}
+	return n
+}
+
+// withStoredKey returns a context for which IdempotencyKey returns key.
+func withStoredKey(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, callKey{}, func() (string, error) { return key, nil })
+}
