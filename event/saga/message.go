@@ -7,7 +7,6 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"reflect"
 	"strconv"
 	"strings"
 
@@ -51,7 +50,7 @@ type message struct {
 
 func (m *message) setError(err error) {
 	m.Outcome, m.Error = outcomeFailed, shorten(err.Error())
-	if errors.As(err, reflect.New(reflect.TypeOf(stream.Permanent(err))).Interface()) {
+	if stream.IsPermanent(err) {
 		m.Outcome = outcomeRefused
 	}
 }

@@ -1,0 +1,140 @@
+package saga
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+const (
+	defaultTimeout  = 30 * time.Second
+	defaultBackoff  = time.Second
+	defaultAttempts = 5
+	defaultRetain   = 30 * 24 * time.Hour
+	defaultCalls    = 64
+)
+
+// A plan is the part of a saga's definition that decides its transitions. Durations are in milliseconds.
+type plan struct {
+	steps  []stepPlan
+	pivot  int // index into steps; len(steps) if there is no pivot
+	retain int64
+}
+
+type stepPlan struct {
+	name             string
+	hasUndo          bool
+	timeout, backoff int64
+	attempts         int
+}
+
+// index returns the position of the named step, or -1.
+func (p *plan) index(name string) int {
+	return slices.IndexFunc(p.steps, func(s stepPlan) bool { return s.name == name })
+}
+
+// A definition is a validated Saga with its defaults. It does not change after Run, and all tasks share it.
+type definition[S any] struct {
+	plan
+	name, replies string
+	calls         int
+	actions       [][2]boundAction[S] // by step: Do, then Undo
+	callsTag      stream.Tag[S]
+	dataSerde     func() (serde.Serde[S], error)
+}
+
+// A boundAction is an Action in its place in a saga.
+type boundAction[S any] struct {
+	Action[S]
+	eventType string
+	apply     func(S, []byte) (S, error)
+	emit      emitFunc[S]
+}
+
+func (d *definition[S]) action(step int, undo bool) *boundAction[S] {
+	if undo {
+		return &d.actions[step][1]
+	}
+	return &d.actions[step][0]
+}
+
+func newDefinition[S any](s Saga[S]) (*definition[S], error) {
+	d := &definition[S]{
+		plan: plan{pivot: len(s.Steps), retain: cmp.Or(s.Retain, defaultRetain).Milliseconds()},
+		name: s.Name, replies: s.Replies, calls: cmp.Or(s.Calls, defaultCalls), callsTag: stream.NewTag[S]("calls"),
+	}
+	var errs []error
+	for _, problem := range s.problems() {
+		errs = append(errs, fmt.Errorf("saga %s: %s", s.Name, problem))
+	}
+	for i, step := range s.Steps {
+		for _, problem := range step.problems(&d.plan, s.Replies) {
+			errs = append(errs, fmt.Errorf("saga %s: step %d (%q): %s", s.Name, i+1, step.Name, problem))
+		}
+		if step.Pivot {
+			d.pivot = min(d.pivot, i)
+		}
+		d.steps = append(d.steps, stepPlan{
+			name: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
+			timeout: cmp.Or(step.Timeout, defaultTimeout).Milliseconds(), backoff: cmp.Or(step.Backoff, defaultBackoff).Milliseconds(),
+		})
+		d.actions = append(d.actions, [2]boundAction[S]{
+			{Action: step.Do, eventType: s.Name + ":" + step.Name, apply: step.Apply},
+			{Action: step.Undo, eventType: s.Name + ":" + step.Name + undoSuffix},
+		})
+	}
+	return d, errors.Join(errs...)
+}
+
+// A problemList collects the faults of a definition.
+type problemList []string
+
+func (l *problemList) addIf(faulty bool, problem string) {
+	if faulty {
+		*l = append(*l, problem)
+	}
+}
+
+func invalidDuration(d time.Duration) bool { return d != 0 && d < time.Millisecond }
+
+func (s Saga[S]) problems() (l problemList) {
+	l.addIf(s.Replies == "", "Replies is empty; name the topic for replies")
+	l.addIf(len(s.Steps) == 0, "it has no steps")
+	l.addIf(invalidDuration(s.Retain), "Retain must be at least 1ms, or zero for the default")
+	l.addIf(s.Calls < 0, "Calls must not be negative")
+	return l
+}
+
+var validStepName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// problems checks a step against the steps before it.
+func (s Step[S]) problems(before *plan, replies string) (l problemList) {
+	afterPivot := before.pivot < len(before.steps)
+	l.addIf(!validStepName.MatchString(s.Name), "the name must have 1 to 64 letters, digits, dots, hyphens or underscores")
+	l.addIf(before.index(s.Name) >= 0, "an earlier step has the same name")
+	l.addIf(s.Do.kind == noAction, "Do is not set; use saga.Send or saga.Call")
+	l.addIf(s.Pivot && afterPivot, "an earlier step is already the pivot")
+	l.addIf(s.Undo.kind != noAction && (s.Pivot || afterPivot),
+		"Undo would never run, because the pivot and later steps are not compensated; remove it or move the pivot")
+	l.addIf(s.Apply != nil && s.Do.kind == callAction, "Apply would never run, because a Call returns the new data itself")
+	l.addIf(invalidDuration(s.Timeout), "Timeout must be at least 1ms, or zero for the default")
+	l.addIf(invalidDuration(s.Backoff), "Backoff must be at least 1ms, or zero for the default")
+	l.addIf(s.Attempts < 0, "Attempts must not be negative")
+	for _, a := range []Action[S]{s.Do, s.Undo} {
+		l.addIf(a.kind != noAction && a.build == nil && a.call == nil, "the function of an action is nil")
+		l.addIf(a.kind == sendAction && a.topic == replies, "a command is sent to the reply topic; use another topic")
+	}
+	return l
+}
+
+// onceSerde defers the lookup of the serde for S, because Topology.Use may be called after Run.
+func onceSerde[S any](top *stream.Topology) func() (serde.Serde[S], error) {
+	return sync.OnceValues(func() (serde.Serde[S], error) { return top.Serde[S]() })
+}

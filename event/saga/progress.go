@@ -1,0 +1,96 @@
+package saga
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"strconv"
+	"strings"
+)
+
+// progress is the stored state of one saga, without its data. The MessagePack names are a stored format, and are short because
+// the row is written at every transition. The JSON names are a contract with streamrun. Times are in Unix milliseconds.
+type progress struct {
+	ID    string `msgpack:"i" json:"id"` // distinguishes the sagas that have used one key
+	Phase Phase  `msgpack:"p" json:"phase"`
+	Step  string `msgpack:"s,omitempty" json:"step,omitempty"`
+
+	// Done lists the finished steps in the order in which they ran. Compensation removes each step when its Undo begins.
+	Done []string `msgpack:"d,omitempty" json:"done,omitempty"`
+
+	Attempt int  `msgpack:"a,omitempty" json:"attempt,omitempty"` // commands sent for Step in this phase
+	Spent   int  `msgpack:"n,omitempty" json:"-"`                 // Attempt at the last retry by an operator
+	Backoff bool `msgpack:"b,omitempty" json:"backoff,omitempty"` // the timer sends the next attempt
+	Stuck   bool `msgpack:"k,omitempty" json:"stuck,omitempty"`   // no timer is set
+	Acted   bool `msgpack:"x,omitempty" json:"-"`                 // Step succeeded, but its reply could not be applied
+
+	// Pivot only grows, so that a changed definition cannot make the saga compensate after its point of no return.
+	Pivot pivotState `msgpack:"v,omitempty" json:"pivot,omitempty"`
+
+	Error string `msgpack:"e,omitempty" json:"error,omitempty"` // the latest failure of Step
+	Cause string `msgpack:"c,omitempty" json:"cause,omitempty"` // why the saga compensates
+
+	Version int64 `msgpack:"q" json:"version"` // the number of transitions
+	Started int64 `msgpack:"t" json:"started"`
+	Updated int64 `msgpack:"u" json:"updated"`
+
+	// From the envelope of the start.
+	Tenant      string `msgpack:"T,omitempty" json:"tenant,omitempty"`
+	Correlation string `msgpack:"R,omitempty" json:"correlation,omitempty"`
+	Causation   string `msgpack:"C,omitempty" json:"causation,omitempty"`
+}
+
+// pivotState is a saga's position relative to the pivot. The values are stored.
+type pivotState uint8
+
+const (
+	beforePivot pivotState = iota
+	pivotSent
+	pivotPassed
+)
+
+const undoSuffix = ":undo"
+
+func (p *progress) ended() bool   { return p.Phase == Completed || p.Phase == Compensated }
+func (p *progress) undoing() bool { return p.Phase == Compensating }
+
+// retriable reports whether the current command is retried after a refusal.
+func (p *progress) retriable() bool { return p.undoing() || p.Pivot == pivotPassed }
+
+// commandID returns the ID of the current command.
+func (p *progress) commandID() string {
+	if p.undoing() {
+		return p.ID + ":" + p.Step + undoSuffix
+	}
+	return p.ID + ":" + p.Step
+}
+
+// owns reports whether id is the ID of this saga or has the form of its command IDs.
+func (p *progress) owns(id string) bool {
+	saga, _, _ := strings.Cut(id, ":")
+	return saga == p.ID
+}
+
+// stepOf returns the name of the step in a command ID.
+func stepOf(commandID string) string {
+	_, rest, _ := strings.Cut(commandID, ":")
+	step, _, _ := strings.Cut(rest, ":")
+	return step
+}
+
+// reason returns Status.Reason.
+func (p *progress) reason() string { return cmp.Or(p.Error, p.Cause) }
+
+// statusID returns the event ID of the latest status, which differs from all command IDs.
+func (p *progress) statusID() string { return p.ID + "#" + strconv.FormatInt(p.Version, 10) }
+
+// deriveID returns a saga ID. The encoding is a contract: a start that is processed again must yield the same command IDs.
+func deriveID(parts ...string) string {
+	text := make([]byte, 0, 192)
+	for _, part := range parts {
+		text = append(binary.AppendUvarint(text, uint64(len(part))), part...)
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:16])
+}

@@ -1,0 +1,160 @@
+package saga
+
+import (
+	"context"
+	"time"
+
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Saga defines a sequence of steps that share data of type S. [Saga.Run] runs it once for each key.
+type Saga[S any] struct {
+	// Name names the state store and is part of every command ID. Sagas with a [Call] also have the store Name+"-calls".
+	Name string
+
+	// Replies is the topic that carries replies, timeouts and operators' requests. It must exist, belong to this saga alone,
+	// and have as many partitions as the starts. Both must be partitioned by Murmur2, the default.
+	Replies string
+
+	Steps []Step[S]
+
+	// Retain is how long the key of an ended saga is remembered, so that a repeated start is ignored. The default is 30 days.
+	Retain time.Duration
+
+	// Calls limits the [Call] functions that each task runs concurrently. The default is 64.
+	Calls int
+}
+
+// Step is one step of a [Saga].
+type Step[S any] struct {
+	// Name is stored with open sagas and is part of command IDs: up to 64 letters, digits, dots, hyphens and underscores. A saga
+	// that has reached a step becomes stuck if that step is renamed or removed.
+	Name string
+
+	Do   Action[S]
+	Undo Action[S] // compensates for Do; optional, and not allowed from the pivot on
+
+	// Pivot marks the point of no return. Once its command is sent, the saga compensates only if that command is refused.
+	Pivot bool
+
+	// Apply merges the data of a successful reply to Do into the saga's data. It is optional, and only for a [Send]. It must have
+	// no side effects. If it fails or panics, the saga becomes stuck.
+	Apply func(S, []byte) (S, error)
+
+	Timeout  time.Duration // for the reply to each attempt; the default is 30 seconds
+	Backoff  time.Duration // before the second attempt; it doubles up to 5 minutes, less up to 50% jitter; the default is 1 second
+	Attempts int           // for Do, and again for Undo; the default is 5
+}
+
+// Action is what a step does or how it is undone. Create one with [Send] or [Call].
+type Action[S any] struct {
+	kind  actionKind
+	topic string
+
+	// build is the user's function of a Send, and route connects a side output with the given name to its topic.
+	build func(S) any
+	route func(out stream.Stream[string, Status[S]], name string) emitFunc[S]
+
+	call func(context.Context, Command, S) (S, error)
+}
+
+type actionKind uint8
+
+const (
+	noAction actionKind = iota
+	sendAction
+	callAction
+)
+
+// An emitFunc emits the result of Action.build.
+type emitFunc[S any] func(ctx *stream.Context[Status[S]], command any)
+
+// Send returns an action that writes command(data) to the topic to, with the saga's key and the headers of a [Command]. A
+// participant answers with [Command.Reply]. command is called for each attempt and must have no side effects. If it panics,
+// the saga becomes stuck.
+func Send[S, C any](to stream.Topic[string, C], command func(S) C) Action[S] {
+	a := Action[S]{kind: sendAction, topic: to.Name}
+	if command != nil {
+		a.build = func(data S) any { return command(data) }
+	}
+	a.route = func(out stream.Stream[string, Status[S]], name string) emitFunc[S] {
+		tag := stream.NewTag[C](name)
+		out.Side(tag).To(to)
+		return func(ctx *stream.Context[Status[S]], command any) {
+			c, _ := command.(C) // fails for a nil interface, which is the zero C
+			ctx.EmitTo(tag, c)
+		}
+	}
+	return a
+}
+
+// Call returns an action that calls f once the transition is committed. The result of f replaces the saga's data. Its error
+// has the same meaning as in [Command.Reply]. If f panics, the saga becomes stuck.
+//
+// f is a participant: it may be called several times with the same [Command.ID], and must be idempotent. It must return when
+// its context ends, which is after the step's Timeout, because the saga's next call waits for it.
+func Call[S any](f func(context.Context, Command, S) (S, error)) Action[S] {
+	return Action[S]{kind: callAction, call: f}
+}
+
+// Phase is the stage of a saga's life.
+type Phase string
+
+// The phases of a saga. Completed and Compensated are final.
+const (
+	Running      Phase = "running"
+	Compensating Phase = "compensating"
+	Completed    Phase = "completed"
+	Compensated  Phase = "compensated"
+)
+
+// Status is the state of one saga after a transition.
+type Status[S any] struct {
+	Data    S
+	Phase   Phase
+	Step    string // the step that is being done or undone; empty in a final phase
+	Reason  string // why the saga is stuck or retries, or else why it compensates or was compensated
+	Attempt int    // the number of commands sent for Step in this phase
+	Stuck   bool   // the saga waits for a late reply or an operator
+}
+
+// repliesIdle keeps a quiet reply topic from holding back the watermark of other operators.
+const repliesIdle = 5 * time.Second
+
+// Run adds the saga to top. Each record of starts begins a saga for its key, with its value as the data, unless the key
+// already has a saga that is open or retained. Run returns a stream with a Status for every transition, which need not be
+// used. An invalid definition is reported by Build.
+//
+// Duplicate and late replies are counted as dropped records. So are malformed replies, replies to unknown sagas, and starts
+// with a new event ID for a key that is in use; these also become dead letters if that is the error policy of starts. None
+// of them stops the app.
+func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stream.Stream[string, Status[S]] {
+	d, err := newDefinition(s)
+	if err != nil {
+		return starts.Map(startInput).Process(s.Name, func(*stream.Operator) *coordinator[S] { panic(err) })
+	}
+	topic := stream.NewTopic(s.Replies, serde.String, serde.Bytes)
+	d.dataSerde = onceSerde[S](top)
+	// The source can only reject a record's timestamp, which must not stop the app either.
+	replies := top.Stream(topic, stream.Watermarks(watermark.Bounded(0).Idle(repliesIdle)), stream.OnError(stream.Skip()))
+	out := starts.Map(startInput).Merge(replies.Map(replyInput[S])).Process(s.Name, d.newCoordinator)
+	out.Side(timeoutsTag).To(topic)
+	hasCalls := false
+	for i := range d.actions {
+		for direction := range d.actions[i] {
+			a := &d.actions[i][direction]
+			hasCalls = hasCalls || a.kind == callAction
+			if a.kind == sendAction {
+				a.emit = a.route(out, a.eventType)
+			}
+		}
+	}
+	if hasCalls {
+		out.Side(d.callsTag).MapDurable(s.Name+"-calls", d.calls, d.runCall).
+			SetHeaders(func(r stream.Record[string, []byte]) stream.Headers { return traceHeaders(r.Headers) }).
+			To(topic)
+	}
+	return out
+}

@@ -1,0 +1,362 @@
+package saga
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+)
+
+// This file holds the rules of a saga. It reads no clock, state store or topic.
+
+const (
+	maxBackoff = 5 * 60_000 // ms
+
+	// minTimeoutRepeat is the least time after which a timeout is written again if it has not come back, in ms. The first copy
+	// may be lost to retention, or to a restore in another cluster.
+	minTimeoutRepeat = 60_000
+)
+
+// userFunctions runs the user's code for a transition, and converts panics to errors.
+type userFunctions interface {
+	// prepare builds the command that the transition will send.
+	prepare(step int, undo bool) error
+	// apply updates the saga's data from a successful reply.
+	apply(step int, undo bool, reply *message) error
+}
+
+// A transition computes the next state of one saga, and the effects, from a start, a message or the timer. Use it once.
+type transition struct {
+	progress // updated in place
+	effects
+
+	plan *plan
+	user userFunctions
+	now  int64 // wall clock, ms
+}
+
+// effects is what the caller of a transition must do.
+type effects struct {
+	changed bool  // store the progress and emit a status
+	send    bool  // send the prepared command
+	timeout bool  // write a timeout for the current attempt to the reply topic
+	expired bool  // delete the saga
+	wake    int64 // if not 0, set the timer to this time
+
+	ignored ignoreReason
+	why     error // set unless ignored is notIgnored or stale
+}
+
+// ignoreReason is why a message changed nothing.
+type ignoreReason uint8
+
+const (
+	notIgnored ignoreReason = iota
+	stale                   // a duplicate or late message, which at-least-once delivery makes normal
+	unknown                 // a reply to a command that this saga did not send
+	rejected                // an operator's request that the saga's state does not allow
+)
+
+// start begins a saga. The caller has set its ID and envelope.
+func (t *transition) start() {
+	t.Phase, t.Started = Running, t.now
+	t.doNext()
+}
+
+// fire handles the saga's timer. A timeout only takes effect when it comes back from the reply topic, so that it cannot
+// overtake a reply that is already there.
+func (t *transition) fire() {
+	switch {
+	case t.ended():
+		t.expired = true
+	case !t.matchPlan():
+	case t.Backoff:
+		t.sendCommand()
+	default:
+		t.timeout, t.wake = true, t.now+max(t.step().timeout, minTimeoutRepeat)
+	}
+}
+
+// receive handles a record of the reply topic.
+func (t *transition) receive(m *message) {
+	switch {
+	case m.Action != "":
+		t.request(m)
+	case !t.owns(m.ID):
+		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
+	case t.ended() || m.ID != t.commandID():
+		t.ignored = stale
+	case t.Attempt == 0 || m.Outcome != outcomeDone && m.Attempt > t.Attempt && !t.isReplayed(m):
+		t.ignored, t.why = unknown, fmt.Errorf("attempt %d of command %s has not been sent", m.Attempt, m.ID)
+	case !t.matchPlan():
+	case m.Outcome == outcomeDone: // from any attempt
+		t.succeed(m)
+	case m.Attempt >= t.Attempt:
+		if t.isReplayed(m) {
+			t.Attempt, t.Backoff = m.Attempt, false
+		}
+		t.fail(m)
+	}
+	if !t.changed && t.ignored == notIgnored {
+		t.ignored = stale
+	}
+}
+
+// isReplayed reports whether m answers the attempt that the backoff timer has yet to send. That happens when the reply topic
+// is read again after a restore. Accepting m makes the saga repeat the decisions that its participants have already seen.
+func (t *transition) isReplayed(m *message) bool { return t.Backoff && m.Attempt == t.Attempt+1 }
+
+func (t *transition) step() *stepPlan { return &t.plan.steps[t.plan.index(t.Step)] }
+
+// matchPlan reports whether the definition has every step that the saga refers to. If not, the saga becomes stuck: a
+// renamed step might otherwise run twice, and a removed one would not be undone.
+func (t *transition) matchPlan() bool {
+	if name := t.unknownStep(); name != "" {
+		t.stick(fmt.Sprintf("step %s is not in the saga's definition; restore it and retry, or skip it", name))
+		return false
+	}
+	t.updatePivot()
+	return true
+}
+
+func (t *transition) unknownStep() string {
+	if i := slices.IndexFunc(t.Done, t.isUnknown); i >= 0 {
+		return t.Done[i]
+	}
+	if t.isUnknown(t.Step) {
+		return t.Step
+	}
+	return ""
+}
+
+func (t *transition) isUnknown(step string) bool { return t.plan.index(step) < 0 }
+
+// updatePivot derives the position relative to the pivot from the current definition.
+func (t *transition) updatePivot() {
+	if t.Phase != Running {
+		return
+	}
+	current, pivot := t.plan.index(t.Step), t.plan.pivot
+	switch {
+	case current > pivot || slices.ContainsFunc(t.Done, func(name string) bool { return t.plan.index(name) >= pivot }):
+		t.Pivot = pivotPassed
+	case current == pivot && t.Attempt > 0:
+		t.Pivot = max(t.Pivot, pivotSent)
+	}
+}
+
+func (t *transition) succeed(m *message) {
+	if err := t.user.apply(t.plan.index(t.Step), t.undoing(), m); err != nil {
+		t.stick(fmt.Sprintf("%s succeeded, but its reply cannot be applied: %v", t.subject(), err))
+		if !t.Acted {
+			t.Acted = true
+			t.change()
+		}
+		return
+	}
+	t.finishStep()
+}
+
+// fail handles a refusal, failure or timeout of the current attempt.
+func (t *transition) fail(m *message) {
+	reason := t.describeFailure(m)
+	switch {
+	case t.Backoff: // even a refusal waits for the next attempt, so that no decision depends on when the timer fires
+	case m.Outcome == outcomeRefused && !t.retriable() && !t.Acted:
+		t.compensate(reason, false)
+	case t.Stuck: // this attempt has already failed
+	case m.Outcome == outcomePanic:
+		t.stick(reason)
+	case t.Attempt-t.Spent < t.step().attempts:
+		t.Backoff, t.Error, t.wake = true, shorten(reason), t.now+t.backoff()
+		t.change()
+	case t.Phase == Running && t.Pivot == beforePivot:
+		t.compensate(reason, true)
+	default:
+		t.stick(reason)
+	}
+}
+
+func (t *transition) describeFailure(m *message) string {
+	text := t.subject() + " failed"
+	switch m.Outcome {
+	case outcomeRefused:
+		text = t.subject() + " was refused"
+	case outcomeTimeout:
+		text = t.subject() + " timed out"
+	}
+	if m.Error != "" {
+		text += ": " + m.Error
+	}
+	return text
+}
+
+func (t *transition) subject() string {
+	if t.undoing() {
+		return "the undo of step " + t.Step
+	}
+	return "step " + t.Step
+}
+
+// backoff returns the wait before the next attempt. The jitter is derived from the command, so a transition is repeatable.
+func (t *transition) backoff() int64 {
+	wait := t.step().backoff
+	for n := t.Attempt - t.Spent; n > 1 && wait < maxBackoff; n-- {
+		wait = min(2*wait, maxBackoff)
+	}
+	jitter := int64(crc32.ChecksumIEEE([]byte(strconv.Itoa(t.Attempt)+t.commandID())) % 1000)
+	return wait - wait*jitter/2000
+}
+
+// request handles an operator's request. Its optional ID and attempt keep a repeated request from acting on a later state.
+func (t *transition) request(m *message) {
+	var err error
+	switch {
+	case t.ended():
+		err = fmt.Errorf("the saga is %s", t.Phase)
+	case m.ID != "" && m.ID != t.ID && m.ID != t.commandID(), m.Attempt != 0 && m.Attempt != t.Attempt:
+		err = errors.New("the saga has changed since the request was made")
+	case m.Action == actionCancel:
+		err = t.cancel(m.Reason)
+	case !t.Stuck:
+		err = errors.New("the saga is not stuck")
+	case m.Action == actionSkip && (t.matchPlan() || !t.changed): // otherwise the operator has not seen the new reason
+		t.skip()
+	case t.matchPlan():
+		t.retry()
+	default:
+		err = errors.New(t.Error)
+	}
+	if err != nil {
+		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: %w", m.Action, err)
+	}
+}
+
+func (t *transition) cancel(reason string) error {
+	switch {
+	case t.undoing():
+		return errors.New("the saga is already compensating")
+	case !t.matchPlan():
+		return errors.New(t.Error)
+	case t.Pivot != beforePivot:
+		return errors.New("the pivot's command has been sent")
+	}
+	t.compensate("canceled: "+cmp.Or(reason, "no reason given"), t.Attempt > 0)
+	return nil
+}
+
+// retry gives the current command a new set of attempts.
+func (t *transition) retry() {
+	t.Spent = t.Attempt
+	if t.undoing() && !t.step().hasUndo {
+		t.undoNext()
+		return
+	}
+	t.change() // even if the command still cannot be built, so that the operator sees that the retry ran
+	t.sendCommand()
+}
+
+// skip treats the current command as successful. If the saga is stuck on unknown steps, it forgets those instead.
+func (t *transition) skip() {
+	if t.unknownStep() != "" {
+		if t.Done = slices.DeleteFunc(t.Done, t.isUnknown); len(t.Done) == 0 {
+			t.Done = nil
+		}
+		if !t.isUnknown(t.Step) {
+			t.retry()
+			return
+		}
+	}
+	t.finishStep()
+}
+
+func (t *transition) finishStep() {
+	if t.undoing() {
+		t.undoNext()
+		return
+	}
+	if !t.isUnknown(t.Step) {
+		t.Done = append(t.Done, t.Step)
+	}
+	if t.Pivot == pivotSent {
+		t.Pivot = pivotPassed
+	}
+	t.doNext()
+}
+
+// doNext begins the first step that is not done, so that no change of the definition makes a saga omit a step.
+func (t *transition) doNext() {
+	for _, s := range t.plan.steps {
+		if !slices.Contains(t.Done, s.name) {
+			t.enter(s.name)
+			t.sendCommand()
+			return
+		}
+	}
+	t.end(Completed)
+}
+
+// compensate turns the saga around. If undoCurrent is set, the current step may have taken effect.
+func (t *transition) compensate(cause string, undoCurrent bool) {
+	if undoCurrent {
+		t.Done = append(t.Done, t.Step)
+	}
+	t.Phase, t.Cause = Compensating, shorten(cause)
+	t.undoNext()
+}
+
+// undoNext begins the Undo of the latest finished step that has one.
+func (t *transition) undoNext() {
+	for len(t.Done) > 0 {
+		last := len(t.Done) - 1
+		t.enter(t.Done[last])
+		if t.Done = t.Done[:last]; last == 0 {
+			t.Done = nil
+		}
+		if t.step().hasUndo {
+			t.sendCommand()
+			return
+		}
+	}
+	t.end(Compensated)
+}
+
+// enter resets the state of the current command.
+func (t *transition) enter(step string) {
+	t.Step, t.Attempt, t.Spent, t.Backoff, t.Stuck, t.Acted, t.Error = step, 0, 0, false, false, false, ""
+	t.change()
+}
+
+func (t *transition) sendCommand() {
+	if err := t.user.prepare(t.plan.index(t.Step), t.undoing()); err != nil {
+		t.updatePivot()
+		t.stick(fmt.Sprintf("the command for %s cannot be built: %v", t.subject(), err))
+		return
+	}
+	t.Attempt++
+	t.Backoff, t.Stuck, t.send, t.wake = false, false, true, t.now+t.step().timeout
+	t.updatePivot()
+	t.change()
+}
+
+func (t *transition) stick(reason string) {
+	if reason = shorten(reason); !t.Stuck || t.Error != reason {
+		t.Stuck, t.Backoff, t.Error = true, false, reason
+		t.change()
+	}
+}
+
+func (t *transition) end(phase Phase) {
+	t.enter("")
+	t.Phase, t.wake = phase, t.now+t.plan.retain
+}
+
+// change records that the transition has changed the saga.
+func (t *transition) change() {
+	if !t.changed {
+		t.changed, t.Updated = true, t.now
+		t.Version++
+	}
+}

@@ -1,0 +1,128 @@
+package saga
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// planOf parses step names. The suffix ! marks the pivot; earlier steps have an Undo unless they have the suffix -.
+func planOf(text string) *plan {
+	names := strings.Fields(text)
+	p := &plan{pivot: len(names), retain: 1000}
+	for i, name := range names {
+		if strings.HasSuffix(name, "!") {
+			p.pivot = i
+		}
+		hasUndo := i < p.pivot && !strings.HasSuffix(name, "-")
+		p.steps = append(p.steps, stepPlan{name: strings.TrimRight(name, "!-"), hasUndo: hasUndo, timeout: 100, backoff: 10, attempts: 1})
+	}
+	return p
+}
+
+// play runs events, separated by commas, and returns the commands and the final state. "deploy STEPS" changes the definition.
+func play(steps, events string) string {
+	var sent []string
+	saga, p := progress{ID: simulatedID}, planOf(steps)
+	run := func(f func(*transition)) {
+		t := &transition{progress: saga, plan: p, user: &faultyFunctions{}, now: 1}
+		if f(t); t.send {
+			sent = append(sent, strings.TrimPrefix(t.commandID(), simulatedID+":"))
+		}
+		saga = t.progress
+	}
+	run((*transition).start)
+	for event := range strings.SplitSeq(events, ", ") {
+		switch steps, deploys := strings.CutPrefix(event, "deploy "); {
+		case deploys:
+			p = planOf(steps)
+		case event == actionRetry || event == actionSkip || event == actionCancel:
+			run(func(t *transition) { t.receive(&message{Action: event}) })
+		default:
+			run(func(t *transition) { t.receive(&message{ID: t.commandID(), Attempt: t.Attempt, Outcome: event}) })
+		}
+	}
+	if saga.Stuck {
+		return strings.Join(sent, " ") + " => stuck"
+	}
+	return fmt.Sprint(strings.Join(sent, " "), " => ", saga.Phase)
+}
+
+func TestFailuresByPositionOfStep(t *testing.T) {
+	for events, want := range map[string]string{
+		"done, done, done, done":          "a b c d => completed",
+		"refused":                         "a => compensated",
+		"done, refused, done":             "a b a:undo => compensated",
+		"done, timeout, done, done":       "a b b:undo a:undo => compensated",
+		"done, done, refused, done, done": "a b c b:undo a:undo => compensated",
+		"done, done, timeout":             "a b c => stuck",
+		"done, done, timeout, cancel":     "a b c => stuck",
+		"done, done, timeout, done":       "a b c d => running",
+		"done, done, timeout, refused":    "a b c b:undo => compensating",
+		"done, done, done, refused":       "a b c d => stuck",
+		"done, done, done, failed, skip":  "a b c d => completed",
+		"done, refused, refused":          "a b a:undo => stuck",
+		"done, refused, timeout, retry":   "a b a:undo a:undo => compensating",
+		"done, cancel, cancel":            "a b b:undo => compensating",
+		"done, skip, retry":               "a b => running",
+	} {
+		require.Equal(t, want, play("a b c! d", events), events)
+	}
+}
+
+func TestChangedDefinition(t *testing.T) {
+	for _, c := range []struct{ name, events, want string }{
+		{"a renamed step does not run again", "done, deploy a2 b c! d, done, retry", "a b => stuck"},
+		{"a rollback allows a retry", "done, deploy a2 b c! d, done, deploy a b c! d, retry, done", "a b b c => running"},
+		{"a step that is not reached may be renamed", "done, deploy a b c2! d, done", "a b c2 => running"},
+		{"skip forgets a removed earlier step", "done, deploy b c! d, done, skip, refused", "a b b => compensated"},
+		{"skip passes a removed current step", "done, deploy a c! d, done, skip", "a b c => running"},
+		{"skip passes a removed Undo", "done, cancel, deploy a c! d, done, skip", "a b b:undo a:undo => compensating"},
+		{"skip first reports a new reason", "done, done, timeout, deploy a2 b c! d, skip", "a b c => stuck"},
+		{"an inserted step runs", "done, deploy x a b c! d, done, done", "a b x c => running"},
+		{"reordering omits no step", "deploy b a c! d, done, done", "a b c => running"},
+		{"a step inserted too late cannot compensate", "done, done, deploy x a b c! d, done, refused", "a b c x => stuck"},
+		{"a sent pivot stays one", "done, done, deploy a b c d!, timeout, cancel", "a b c => stuck"},
+		{"a passed pivot stays passed", "done, done, done, deploy a b c d, refused", "a b c d => stuck"},
+		{"a new earlier pivot applies", "done, deploy a! b c d, refused", "a b => stuck"},
+		{"a removed Undo is passed over", "done, cancel, failed, deploy a b- c! d, retry", "a b b:undo a:undo => compensating"},
+	} {
+		require.Equal(t, c.want, play("a b c! d", c.events), c.name)
+	}
+}
+
+func TestRepeatedRequestDoesNotActOnLaterState(t *testing.T) {
+	saga := progress{ID: simulatedID, Phase: Running, Step: "b", Done: []string{"a"}, Attempt: 2, Stuck: true, Pivot: pivotPassed}
+	for _, m := range []message{
+		{Action: actionSkip, ID: simulatedID + ":a", Attempt: 2},
+		{Action: actionRetry, ID: simulatedID + ":b", Attempt: 1},
+		{Action: actionCancel, ID: deriveID("earlier")},
+	} {
+		tr := &transition{progress: saga, plan: planOf("a! b"), user: &faultyFunctions{}}
+		tr.receive(&m)
+		require.Equal(t, rejected, tr.ignored)
+		require.ErrorContains(t, tr.why, "the saga has changed since")
+		require.Equal(t, saga, tr.progress)
+	}
+}
+
+func TestBackoffDoublesWithJitterUpToLimit(t *testing.T) {
+	for base, limits := range map[int64]map[int]int64{
+		1:         {1: 1, 2: 2},
+		1000:      {1: 1000, 2: 2000, 3: 4000, 10: maxBackoff, 1 << 40: maxBackoff},
+		3_600_000: {1: 3_600_000, 5: 3_600_000},
+	} {
+		for attempt, limit := range limits {
+			waits := map[int64]bool{}
+			for i := range 50 {
+				tr := &transition{progress: progress{ID: deriveID(fmt.Sprint(i)), Step: "a", Attempt: attempt + 7, Spent: 7}, plan: planOf("a")}
+				tr.plan.steps[0].backoff = base
+				waits[tr.backoff()] = true
+				require.True(t, tr.backoff() <= limit && 2*tr.backoff() >= limit, "base %d, attempt %d: %d", base, attempt, tr.backoff())
+			}
+			require.True(t, limit < 1000 || len(waits) > 25, "sagas that fail together retry at different times")
+		}
+	}
+}

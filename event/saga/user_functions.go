@@ -1,0 +1,118 @@
+package saga
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// Errors and panics of user functions affect one saga only. They never reach the error policy, which would stop the app or
+// consume the saga's timer.
+
+// prepare implements userFunctions.
+func (c *coordinator[S]) prepare(step int, undo bool) error {
+	switch a := c.action(step, undo); a.kind {
+	case noAction:
+		return errors.New("the step no longer has an Undo; retry to continue without it")
+	case sendAction:
+		data, _ := c.data.Get()
+		return catchPanic(func() error { c.command = a.build(data); return nil })
+	}
+	return nil
+}
+
+// apply implements userFunctions. The reply shows whether it comes from a Call, because the step may have changed since.
+func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
+	var data S
+	var err error
+	switch apply := c.action(step, undo).apply; {
+	case reply.State != nil:
+		err = catchPanic(func() error {
+			s, err := c.dataSerde()
+			if err == nil {
+				data, err = s.Decode(*reply.State)
+			}
+			return err
+		})
+	case apply != nil:
+		data, _ = c.data.Get()
+		err = catchPanic(func() (err error) { data, err = apply(data, reply.data()); return err })
+	default:
+		return nil
+	}
+	if err == nil {
+		c.data.Set(data)
+	}
+	return err
+}
+
+// runCall runs the function of a Call and returns its reply. MapDurable calls it concurrently for different sagas.
+func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S]) ([]byte, error) {
+	command, err := CommandOf(r.Headers)
+	if err != nil {
+		return nil, err
+	}
+	step, undo := d.index(stepOf(command.ID)), command.Undoes != ""
+	if step < 0 || d.action(step, undo).kind != callAction {
+		return command.Reply(nil, errors.New("the action is no longer a Call")), nil
+	}
+	limited, cancel := context.WithTimeout(ctx, time.Duration(d.steps[step].timeout)*time.Millisecond)
+	defer cancel()
+	reply := message{ID: command.ID, Attempt: command.Attempt, Outcome: outcomeDone}
+	err = catchPanic(func() error {
+		data, err := d.action(step, undo).call(limited, command, r.Value)
+		if err != nil {
+			reply.setError(err)
+			return nil
+		}
+		return d.setState(&reply, data)
+	})
+	if err != nil {
+		reply.Outcome, reply.Error = outcomePanic, shorten(err.Error())
+	}
+	if reply.Outcome != outcomeDone && ctx.Err() != nil { // the task is stopping; its next owner repeats the call
+		return nil, ctx.Err()
+	}
+	return reply.encode(), nil
+}
+
+func (d *definition[S]) setState(reply *message, data S) error {
+	s, err := d.dataSerde()
+	if err != nil {
+		return err
+	}
+	encoded, err := s.Append(nil, data)
+	if err != nil {
+		return fmt.Errorf("the call succeeded, but its result cannot be encoded: %w", err)
+	}
+	reply.State = &encoded
+	return nil
+}
+
+// catchPanic calls f and converts a panic to an error that names its source line.
+func catchPanic(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic at %s: %v", panicSite(), p)
+		}
+	}()
+	return f()
+}
+
+// panicSite must be called by the deferred function that recovered.
+func panicSite() string {
+	var pcs [16]uintptr
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs[:])])
+	for {
+		f, more := frames.Next()
+		if !more || !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/runtime/") {
+			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)
+		}
+	}
+}
