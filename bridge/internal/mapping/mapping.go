@@ -94,17 +94,6 @@ func canonicalName(name string) string {
 	return name
 }
 
-// ID returns the message ID of the record at an offset of a sink's log. It is the same in every attempt to send the record. The
-// event ID cannot serve here: all records derived from one event inherit it, so a broker would discard them as duplicates.
-//
-// The result has at most 128 printable ASCII characters, which is the limit of SQS.
-func ID(log stream.Log, offset int64) string {
-	id := make([]byte, 0, 64)
-	id = append(append(id, log.ID...), '-')
-	id = append(strconv.AppendInt(id, int64(log.Partition), 10), '-')
-	return string(strconv.AppendInt(id, offset, 10))
-}
-
 // An Encoder converts records to messages.
 type Encoder[K, V any] struct {
 	Keys   serde.Serde[K]
@@ -120,15 +109,18 @@ func (e Encoder[K, V]) Check() error {
 }
 
 // Message converts a record to the message with the given ID. Its headers are those of the record, then the ID as the event ID if
-// the record has none, then the bridge headers. Their values may refer to r. An error is permanent: the record cannot be encoded.
+// the record has none, then the bridge headers. Their values may refer to r. An error is permanent, unless the serde's is temporary.
+//
+// id must be the record's [stream.Log.MessageID]. The event ID cannot serve: all records derived from one event inherit it, so a
+// broker would discard them as duplicates.
 func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err error) {
 	m = Message{ID: id, Time: r.Time, Headers: make([]stream.Header, 0, len(r.Headers)+3)}
 	if m.Key, err = e.Keys.Append(nil, r.Key); err != nil {
-		return m, stream.Permanent(fmt.Errorf("cannot encode the key: %w", err))
+		return m, encodingError("key", err)
 	}
 	if !r.Deleted {
 		if m.Body, err = e.Values.Append(nil, r.Value); err != nil {
-			return m, stream.Permanent(fmt.Errorf("cannot encode the value: %w", err))
+			return m, encodingError("value", err)
 		}
 	}
 	for _, h := range r.Headers {
@@ -149,4 +141,11 @@ func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err
 		m.Headers = append(m.Headers, stream.Header{Key: TombstoneHeader, Value: []byte("true")})
 	}
 	return m, nil
+}
+
+func encodingError(part string, err error) error {
+	if err = fmt.Errorf("cannot encode the %s: %w", part, err); errors.As(err, new(*serde.TemporaryError)) {
+		return err // an outage of the schema registry is not the record's fault
+	}
+	return stream.Permanent(err)
 }
