@@ -60,26 +60,48 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
-var shared struct {
+// sharedServer is a server that starts on first use.
+type sharedServer struct {
 	sync.Mutex
 	server *Server
 	err    error
 }
 
+var shared, sharedLogical sharedServer
+
 // Shared returns a server shared by all tests in the process, starting it on first use. It exits with the process.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	kafkatest.Require(t, Missing())
-	shared.Lock()
-	defer shared.Unlock()
-	if shared.server == nil && shared.err == nil {
-		shared.server, shared.err = Launch()
-	}
-	if shared.err != nil {
-		t.Fatal(shared.err)
-	}
-	return shared.server
+	return shared.get(t)
 }
+
+// Logical holds the settings for logical replication, with room for the slots that tests leave behind.
+var Logical = []string{"wal_level=logical", "max_replication_slots=200", "max_wal_senders=20", "wal_sender_timeout=10min"}
+
+// SharedLogical is like [Shared] for a second server, which has the [Logical] settings. The creation of a slot waits for write
+// transactions in all databases, so tests that keep one open must not be parallel.
+func SharedLogical(t testing.TB) *Server {
+	t.Helper()
+	kafkatest.Require(t, Missing())
+	return sharedLogical.get(t, Logical...)
+}
+
+func (s *sharedServer) get(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	s.Lock()
+	defer s.Unlock()
+	if s.server == nil && s.err == nil {
+		s.server, s.err = Launch(settings...)
+	}
+	if s.err != nil {
+		t.Fatal(s.err)
+	}
+	return s.server
+}
+
+// Program returns the path of one of PostgreSQL's programs, such as pg_recvlogical.
+func Program(name string) (string, error) { return program(name) }
 
 var databases atomic.Int64
 

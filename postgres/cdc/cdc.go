@@ -1,0 +1,48 @@
+// Package cdc copies changes from PostgreSQL to Kafka through logical replication. [Tables] captures ordinary tables, and
+// [Outbox] publishes the events of package outbox. Both return a source for [stream.Ingest]:
+//
+//	source := cdc.Tables(dsn, "shop", "shop", func(table string) string { return "db." + table })
+//	err := stream.Ingest(ctx, stream.Config{Brokers: brokers, ID: "shop-cdc"}, source)
+//
+// Each change is written to Kafka exactly once, and the changes of one key are in commit order. The server must be a primary of
+// version 15 or later with wal_level=logical. See docs/guides/cdc.md for the record format and the behavior on failure.
+package cdc
+
+import "github.com/weirstream/weir/stream"
+
+// Headers of the records of [Tables].
+const (
+	TableHeader     = "cdc-table"     // the name that the topic function received
+	OperationHeader = "cdc-operation" // snapshot, insert, update or delete
+	LSNHeader       = "cdc-lsn"       // where the transaction's commit record starts, or the snapshot's position, such as 0/16B3748
+)
+
+// Tables returns a source that captures the tables of a publication, which must exist. It first writes a snapshot of each table,
+// including tables that are added later, and then the table's changes.
+//
+// A record's key is the row's primary key: the value as text for one column, and a JSON array for several. Its value is the row as
+// a JSON object. A DELETE is a tombstone, and a change of the key is a tombstone followed by the new row.
+//
+// The topic function receives names such as "public.orders"; for a partition, it receives the name of the partitioned table. It
+// returns the table's topic, which must exist, or "" to ignore the table. If it is nil, the name is the topic.
+//
+// dsn is a connection string or URL in pgx's syntax; an empty one uses the PG* variables. The source creates the replication slot
+// if it has no position yet, and never drops it. A slot serves one Config.ID.
+//
+// The source stops with a permanent error instead of skipping changes: on TRUNCATE, or if the slot is lost or has been advanced.
+func Tables(dsn, slot, publication string, topic func(table string) string) stream.Source {
+	if topic == nil {
+		topic = func(table string) string { return table }
+	}
+	return newSource(dsn, slot, publication, func(s *session) feed { return newTablesFeed(s, topic) })
+}
+
+// Outbox returns a source that publishes the events stored by outbox.Write, as the same records that outbox.Relay writes. It first
+// publishes the events that are already in weir_outbox, and then reads new ones from the log. It deletes them from the table once
+// they are in Kafka.
+//
+// The source creates the outbox tables, the replication slot, and a publication of the same name as the slot, unless they exist.
+// It claims the outbox: polling relays stand by from then on, even while the source is not running. See [Tables] for dsn and slot.
+func Outbox(dsn, slot string) stream.Source {
+	return newSource(dsn, slot, slot, func(s *session) feed { return &outboxFeed{session: s} })
+}

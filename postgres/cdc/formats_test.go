@@ -1,0 +1,83 @@
+package cdc
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
+
+func TestPositionFormatIsStable(t *testing.T) {
+	const stored = `{"format":1,"system":"7","timeline":2,"slot":"s","client":"C","lsn":"1/A0","commit":"1/B0","changes":5,"stops":1,` +
+		`"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"m":9,"p":"ab","copy":"first","after":["42"],"removed":"2/0"}},` +
+		`"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
+	p, err := decodePosition([]byte(stored))
+	require.NoError(t, err)
+	require.Equal(t, lsn(1<<32|0xA0), p.LSN)
+	seqs, err := decodeSeqs(p.Outbox.Seqs)
+	require.NoError(t, err)
+	require.Equal(t, []int64{1, 2, 3}, seqs)
+	encoded, err := p.encode()
+	require.NoError(t, err)
+	require.Equal(t, stored, string(encoded))
+}
+
+func TestBadArgumentsArePermanentErrors(t *testing.T) {
+	dsn := "host=" + t.TempDir()
+	for _, c := range []struct{ dsn, slot, position, want string }{
+		{dsn, "Orders", "", "lower-case"},
+		{dsn + " password=secret port=x", "s", "", "invalid connection string"},
+		{dsn, "s", "42", "not written by package cdc"},
+		{dsn, "s", `{"format":2}`, "later version"},
+		{dsn, "s", `{"format":1,"slot":"other"}`, "belongs to slot other"},
+	} {
+		source := Tables(c.dsn, c.slot, "pub", nil)
+		err := source.Open(t.Context(), []byte(c.position))
+		require.ErrorContains(t, err, c.want)
+		require.NotContains(t, err.Error(), "secret")
+		require.True(t, flow.IsPermanent(err))
+		require.NoError(t, source.Close())
+	}
+}
+
+func TestLargestBatchOfScatteredEventsFitsIntoThePosition(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	seqs := []int64{math.MinInt64, math.MaxInt64}
+	for next := int64(0); len(seqs) < 2*maxBatchRecords; seqs = append(seqs, next) {
+		next += 1 + random.Int64N(1_000_000)
+	}
+	p := position{Outbox: &outboxState{Seqs: encodeSeqs(slices.Clone(seqs))}}
+	_, err := p.encode()
+	require.NoError(t, err)
+	got, err := decodeSeqs(p.Outbox.Seqs)
+	require.NoError(t, err)
+	require.Equal(t, slices.Sorted(slices.Values(seqs)), got)
+}
+
+func TestTruncatedMessagesAreMalformed(t *testing.T) {
+	update := []byte("\x00\x00\x40\x00K\x00\x02t\x00\x00\x00\x011nN\x00\x02t\x00\x00\x00\x00u")
+	described := []byte("\x00\x00\x40\x00public\x00t\x00d\x00\x01\x01id\x00\x00\x00\x00\x17\xff\xff\xff\xff")
+	var c change
+	for n := range len(update) + 1 {
+		d := decoder{rest: update[:n]}
+		d.change(updateMessage, &c)
+		require.Equal(t, n < len(update), d.malformed, n)
+	}
+	require.Equal(t, tuple{values: [][]byte{{}, nil}, unchanged: []int{1}}, c.new)
+	for n := range len(described) + 1 {
+		d := decoder{rest: described[:n]}
+		d.relation(nil)
+		require.Equal(t, n < len(described), d.malformed, n)
+	}
+}
+
+func TestTransactionIDsAreWidenedAcrossEpochs(t *testing.T) {
+	v := visibility{xmax: 1<<32 + 5, running: map[uint64]bool{1<<32 - 2: true}}
+	for xid, want := range map[uint32]bool{math.MaxUint32: true, math.MaxUint32 - 1: false, 4: true, 5: false} {
+		require.Equal(t, want, v.sees(v.widen(xid)), xid)
+	}
+}

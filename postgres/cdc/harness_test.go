@@ -1,0 +1,214 @@
+package cdc
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/pgtest"
+	"github.com/weirstream/weir/stream"
+)
+
+const deadline = 3 * time.Minute
+
+// pipeline plays the part of Ingest and Kafka, so that a test decides exactly when a source crashes.
+type pipeline struct {
+	t      *testing.T
+	pool   *pgxpool.Pool
+	source *source
+	topics map[string]string // overrides of the default topic, which is the table's name without "public."
+	logs   *bytes.Buffer
+
+	position []byte
+	records  []*kgo.Record // committed, and not yet returned by take
+	batches  []int         // sizes of the committed batches that had records
+}
+
+var slots atomic.Int64
+
+func newPipeline(t *testing.T, server *pgtest.Server, statements ...string) *pipeline {
+	p := &pipeline{t: t, pool: server.Pool(t, statements...), topics: map[string]string{}, logs: new(bytes.Buffer)}
+	previous := slog.Default()
+	slog.SetDefault(slog.New(slog.NewTextHandler(p.logs, nil)))
+	t.Cleanup(func() { slog.SetDefault(previous) })
+	return p
+}
+
+// captureTables returns a pipeline for the publication "pub", which the statements create.
+func captureTables(t *testing.T, statements ...string) *pipeline {
+	return captureTablesOn(t, pgtest.SharedLogical(t), statements...)
+}
+
+func captureTablesOn(t *testing.T, server *pgtest.Server, statements ...string) *pipeline {
+	p := newPipeline(t, server, statements...)
+	return p.use(Tables(p.pool.Config().ConnString(), fmt.Sprint("slot_", slots.Add(1)), "pub", func(table string) string {
+		if topic, ok := p.topics[table]; ok {
+			return topic
+		}
+		return strings.TrimPrefix(table, "public.")
+	}))
+}
+
+func (p *pipeline) use(from stream.Source) *pipeline {
+	p.source = from.(*source)
+	p.source.interval = 50 * time.Millisecond
+	p.t.Cleanup(func() { from.Close() })
+	return p
+}
+
+// successor returns another instance that starts from p's position.
+func (p *pipeline) successor() *pipeline {
+	next := &pipeline{t: p.t, pool: p.pool, topics: p.topics, logs: p.logs, position: p.position}
+	return next.use(newSource(p.source.dsn, p.source.slot, p.source.publication, p.source.newFeed))
+}
+
+// exec runs each statement in its own transaction.
+func (p *pipeline) exec(statements ...string) {
+	p.t.Helper()
+	for _, statement := range statements {
+		_, err := p.pool.Exec(p.t.Context(), statement)
+		require.NoError(p.t, err, statement)
+	}
+}
+
+func (p *pipeline) query(sql string, args ...any) []string {
+	p.t.Helper()
+	rows, _ := p.pool.Query(p.t.Context(), sql, args...)
+	values, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(p.t, err, sql)
+	return values
+}
+
+// await waits until a query returns true.
+func (p *pipeline) await(condition string, args ...any) {
+	p.t.Helper()
+	kafkatest.Eventually(p.t, deadline, func() error {
+		var ok bool
+		if err := p.pool.QueryRow(p.t.Context(), condition, args...).Scan(&ok); err != nil || !ok {
+			return fmt.Errorf("not true: %s: %w", condition, err)
+		}
+		return nil
+	})
+}
+
+func (p *pipeline) crash() { require.NoError(p.t, p.source.Close()) }
+
+// commit commits the next batch without acknowledging it.
+func (p *pipeline) commit() error {
+	ctx, cancel := context.WithTimeout(p.t.Context(), deadline)
+	defer cancel()
+	if p.source.session == nil {
+		if err := p.source.Open(ctx, p.position); err != nil {
+			return err
+		}
+	}
+	records, position, err := p.source.Next(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range records {
+		c := &kgo.Record{Topic: r.Topic, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Timestamp: r.Timestamp, Context: r.Context}
+		for _, h := range r.Headers {
+			c.Headers = append(c.Headers, kgo.RecordHeader{Key: h.Key, Value: bytes.Clone(h.Value)})
+		}
+		p.records = append(p.records, c)
+	}
+	if p.position = bytes.Clone(position); len(records) > 0 {
+		p.batches = append(p.batches, len(records))
+	}
+	return nil
+}
+
+// step commits and acknowledges the next batch. After an error, the source is closed.
+func (p *pipeline) step() error {
+	err := p.commit()
+	if err == nil {
+		err = p.source.Ack(p.t.Context())
+	}
+	if err != nil {
+		p.crash()
+	}
+	return err
+}
+
+// until runs the source until done returns true, and returns the permanent error that stops it earlier.
+func (p *pipeline) until(done func() bool) error {
+	p.t.Helper()
+	for end := time.Now().Add(deadline); ; {
+		err := p.step()
+		if flow.IsPermanent(err) || err == nil && done() {
+			return err
+		}
+		require.True(p.t, time.Now().Before(end), "the source makes no progress; position %s, error %v", p.position, err)
+		if err != nil {
+			p.t.Log("transient error:", err)
+			_ = pause(p.t.Context(), 100*time.Millisecond)
+		}
+	}
+}
+
+// catchUp runs the source until it has seen everything that is committed.
+func (p *pipeline) catchUp() error {
+	p.t.Helper()
+	target, err := parseLSN(p.query("SELECT pg_current_wal_flush_lsn()::text")[0])
+	require.NoError(p.t, err)
+	began := time.Now()
+	return p.until(func() bool {
+		s := p.source.session
+		return s.pos.LSN >= target && !s.feed.needsCopy() && s.inspectAt.After(began.Add(s.interval)) && s.fatal == nil
+	})
+}
+
+// take returns the records since its last call as "topic operation key value".
+func (p *pipeline) take() (lines []string) {
+	for _, r := range p.records {
+		line := fmt.Sprintf("%s %s %s", r.Topic, stream.Headers(r.Headers).Get(OperationHeader), r.Key)
+		if r.Value != nil {
+			line += " " + string(r.Value)
+		}
+		lines = append(lines, line)
+	}
+	p.records = nil
+	return lines
+}
+
+// expect catches up and checks the new records.
+func (p *pipeline) expect(lines ...string) {
+	p.t.Helper()
+	require.NoError(p.t, p.catchUp())
+	require.Equal(p.t, lines, p.take())
+}
+
+// expectStop checks that the source stops with an error that contains the texts, and does so again after a restart.
+func (p *pipeline) expectStop(texts ...string) {
+	p.t.Helper()
+	for range 2 {
+		err := p.until(func() bool { return false })
+		for _, text := range texts {
+			require.ErrorContains(p.t, err, text)
+		}
+	}
+}
+
+func (p *pipeline) untilRecords(n int) {
+	p.t.Helper()
+	require.NoError(p.t, p.until(func() bool { return len(p.records) >= n }))
+}
+
+// release closes the source and waits until its slot is free.
+func (p *pipeline) release() {
+	p.crash()
+	p.await("SELECT NOT active FROM pg_replication_slots WHERE slot_name = $1", p.source.slot)
+}

@@ -1,0 +1,127 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// rowFormat encodes the rows of one version of a table. The snapshot and the log use the same code on the same text.
+type rowFormat struct {
+	columns []column
+	types   []*valueType
+	labels  [][]byte // what precedes each value, such as ,"name":
+	key     []int    // indexes of the key columns
+}
+
+// findColumns returns the indexes of the named columns, or nil if one is missing.
+func findColumns(columns []column, names []string) (indexes []int) {
+	for _, name := range names {
+		i := slices.IndexFunc(columns, func(c column) bool { return c.Name == name })
+		if i < 0 {
+			return nil
+		}
+		indexes = append(indexes, i)
+	}
+	return indexes
+}
+
+func (f *rowFormat) appendRow(dst []byte, row [][]byte) (_ []byte, err error) {
+	for i, value := range row {
+		if dst, err = f.types[i].appendJSON(append(dst, f.labels[i]...), value); err != nil {
+			return dst, fmt.Errorf("column %s: %w", f.columns[i].Name, err)
+		}
+	}
+	return append(dst, '}'), nil
+}
+
+func (f *rowFormat) appendKey(dst []byte, row [][]byte) (_ []byte, err error) {
+	if len(f.key) == 1 {
+		return f.types[f.key[0]].appendKey(dst, row[f.key[0]])
+	}
+	separator := byte('[')
+	for _, i := range f.key {
+		if dst, err = f.types[i].appendJSON(append(dst, separator), row[i]); err != nil {
+			return dst, err
+		}
+		separator = ','
+	}
+	return append(dst, ']'), nil
+}
+
+// keyText returns the values of the key columns, as the server accepts them in a query.
+func (f *rowFormat) keyText(row [][]byte) []string {
+	key := make([]string, len(f.key))
+	for n, i := range f.key {
+		key[n] = string(row[i])
+	}
+	return key
+}
+
+var builtinKinds = map[uint32]valueKind{
+	pgtype.Int2OID: numberValue, pgtype.Int4OID: numberValue, pgtype.Int8OID: numberValue, pgtype.OIDOID: numberValue,
+	pgtype.Float4OID: numberValue, pgtype.Float8OID: numberValue, pgtype.NumericOID: numberValue,
+	pgtype.BoolOID: boolValue, pgtype.JSONOID: jsonValue, pgtype.JSONBOID: jsonValue, pgtype.ByteaOID: byteaValue,
+	pgtype.TimestampOID: timestampValue, pgtype.TimestamptzOID: timestampValue,
+	pgtype.TextOID: textValue, pgtype.VarcharOID: textValue, pgtype.UUIDOID: textValue,
+}
+
+// typeCatalog resolves type OIDs. It has an entry for each column type that the session has seen.
+type typeCatalog struct {
+	conn  *pgx.Conn
+	known map[uint32]*valueType
+}
+
+func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int) (*rowFormat, error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	f := &rowFormat{columns: columns, key: key}
+	separator := byte('{')
+	for _, col := range columns {
+		t, err := c.resolve(ctx, col.Type, col.baseType)
+		if err != nil {
+			return nil, fmt.Errorf("look up the type of column %s: %w", col.Name, err)
+		}
+		f.types = append(f.types, t)
+		f.labels = append(f.labels, append(appendString([]byte{separator}, []byte(col.Name)), ':'))
+		separator = ','
+	}
+	return f, nil
+}
+
+// resolve looks up a type. If it has been dropped since the change, the built-in type named fallback takes its place, or else text.
+func (c *typeCatalog) resolve(ctx context.Context, oid uint32, fallback string) (*valueType, error) {
+	if kind, ok := builtinKinds[oid]; ok {
+		return &valueType{kind: kind}, nil
+	}
+	if t := c.known[oid]; t != nil {
+		return t, nil
+	}
+	var found, base, element uint32
+	var delimiter string
+	err := c.conn.QueryRow(ctx, `SELECT oid, typbasetype, CASE typoutput WHEN 'array_out'::regproc THEN typelem ELSE 0::oid END,
+		typdelim::text FROM pg_type WHERE oid = $1 OR typname = $2 AND typnamespace = 'pg_catalog'::regnamespace
+		ORDER BY oid <> $1 LIMIT 1`, oid, fallback).Scan(&found, &base, &element, &delimiter)
+	t := &valueType{kind: textValue}
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		err = nil
+	case err != nil:
+	case found != oid:
+		t, err = c.resolve(ctx, found, "")
+	case base != 0: // a domain
+		t, err = c.resolve(ctx, base, "")
+	case element != 0 && len(delimiter) == 1:
+		t.kind, t.delimiter = arrayValue, delimiter[0]
+		t.element, err = c.resolve(ctx, element, "")
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.known[oid] = t
+	return t, nil
+}
