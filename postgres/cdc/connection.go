@@ -24,6 +24,7 @@ const (
 	insufficientPrivilege    = "42501"
 	undefinedObject          = "42704"
 	objectInUse              = "55006"
+	lockNotAvailable         = "55P03"
 	undefinedFile            = "58P01"
 )
 

@@ -87,8 +87,15 @@ LATERAL (SELECT encode(sha256(string_agg(l.oid::text, ',' ORDER BY l.oid)::bytea
 WHERE p.pubname = $1 ORDER BY c.oid`
 
 func (s *session) readPublication(ctx context.Context) (p publication, err error) {
-	rows, _ := s.conn.Query(ctx, tablesQuery, s.publication, s.server.version >= postgres18)
-	if p.tables, err = pgx.CollectRows(rows, pgx.RowTo[*table]); err != nil {
+	// PostgreSQL locks tables to describe them. The timeout is below the default deadlock_timeout, so that this query gives way to a
+	// migration instead of aborting it.
+	var b pgx.Batch
+	b.Queue("SELECT set_config('lock_timeout', '200ms', true)")
+	b.Queue(tablesQuery, s.publication, s.server.version >= postgres18).Query(func(rows pgx.Rows) (err error) {
+		p.tables, err = pgx.CollectRows(rows, pgx.RowTo[*table])
+		return err
+	})
+	if err := s.conn.SendBatch(ctx, &b).Close(); err != nil {
 		return p, fmt.Errorf("read the tables of publication %s: %w", s.publication, err)
 	}
 	var end string

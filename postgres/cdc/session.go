@@ -77,6 +77,9 @@ func (s *session) open(ctx context.Context, stored []byte) (err error) {
 		}
 	}
 	s.inspectAt = time.Now().Add(s.interval)
+	if _, err := s.pos.encode(); err != nil { // before the slot exists and retains the log
+		return err
+	}
 	return s.openSlot(ctx)
 }
 
@@ -112,7 +115,8 @@ func (s *session) fill(ctx context.Context) error {
 		return nil // a successor needs the position's Client to evict this instance from the slot
 	}
 	if s.snap == nil && !time.Now().Before(s.inspectAt) {
-		if err := withTimeout(ctx, s.feed.inspect); err != nil {
+		// A long migration of one table must not hold up the others.
+		if err := withTimeout(ctx, s.feed.inspect); err != nil && !hasCode(err, lockNotAvailable) {
 			return err
 		}
 		s.inspectAt = time.Now().Add(s.interval)

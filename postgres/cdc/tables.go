@@ -46,11 +46,12 @@ func (f *tablesFeed) open(ctx context.Context) error {
 }
 
 // inspect brings the position's tables in line with the publication.
-func (f *tablesFeed) inspect(ctx context.Context) (err error) {
-	if f.published, err = f.readPublication(ctx); err != nil {
+func (f *tablesFeed) inspect(ctx context.Context) error {
+	published, err := f.readPublication(ctx)
+	if err != nil {
 		return err
 	}
-	f.tables = map[uint32]*table{}
+	f.published, f.tables = published, map[uint32]*table{}
 	var problems []error
 	for _, t := range f.published.tables {
 		if topic := f.topic(t.Name); topic != "" {

@@ -95,8 +95,8 @@ func TestRowFilterAndColumnList(t *testing.T) {
 
 	p.exec("ALTER TABLE t REPLICA IDENTITY FULL", "ALTER PUBLICATION pub SET TABLE t")
 	p.expect(`t snapshot 2 {"id":2,"n":2,"secret":"s"}`, `t snapshot 12 {"id":12,"n":2,"secret":"s"}`)
-	p.exec("UPDATE t SET n = 3 WHERE id = 2")
-	p.expect(`t update 2 {"id":2,"n":3,"secret":"s"}`)
+	p.exec("INSERT INTO t VALUES (3, 3, 's')")
+	p.expect(`t insert 3 {"id":3,"n":3,"secret":"s"}`)
 }
 
 func TestTablesThatJoinAndLeaveThePublication(t *testing.T) {
@@ -208,4 +208,19 @@ func TestRowLevelSecurityCannotHideRowsFromTheSnapshot(t *testing.T) {
 	p.expectStop("BYPASSRLS")
 	p.exec("ALTER ROLE " + role + " BYPASSRLS")
 	p.expect(`t snapshot 1 {"id":1,"n":1}`)
+}
+
+func TestLockedTableDoesNotHoldUpTheOthers(t *testing.T) {
+	p := captureTables(t, simpleTable, "CREATE TABLE locked (id int PRIMARY KEY) PARTITION BY RANGE (id)",
+		"CREATE TABLE locked1 PARTITION OF locked DEFAULT", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect()
+	p.exec("INSERT INTO t VALUES (1, 1)")
+	p.expect(`t insert 1 {"id":1,"n":1}`)
+	migration, err := p.pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer migration.Rollback(t.Context())
+	_, err = migration.Exec(t.Context(), "LOCK TABLE locked")
+	require.NoError(t, err)
+	p.exec("INSERT INTO t VALUES (2, 2)")
+	p.expect(`t insert 2 {"id":2,"n":2}`)
 }
