@@ -10,17 +10,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-
-	"github.com/weirstream/weir/postgres/outbox"
 )
 
 // handler serves the probes and metrics. /healthz always succeeds, because a restart never helps: the relay retries
 // transient errors with timeouts, and exits on the others.
-func handler(source outbox.Source, metrics prometheus.Gatherer) http.Handler {
+func handler(ready func() error, metrics prometheus.Gatherer) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := outbox.Ready(source); err != nil {
+		if err := ready(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}

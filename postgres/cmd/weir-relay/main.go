@@ -2,6 +2,9 @@
 // with WEIR_BROKERS, WEIR_ID, WEIR_TLS and the other variables of stream.FromEnv. Configure the database with
 // DATABASE_URL or the PG* variables. With WEIR_HTTP set to host:port, it serves /healthz, /readyz and /metrics.
 // WEIR_LOG_LEVEL sets the log level. See docs/guides/outbox.md.
+//
+// With CDC_SLOT set to the name of a replication slot, it reads the outbox through logical replication instead of polling. With
+// CDC_PUBLICATION as well, it captures the tables of that publication into the topics that CDC_TOPICS names. See docs/guides/cdc.md.
 package main
 
 import (
@@ -48,21 +51,54 @@ func run(ctx context.Context, logs io.Writer) error {
 	var level slog.Level
 	_ = level.UnmarshalText([]byte(env.Text("log-level"))) // already validated
 	cfg.Logger = slog.New(slog.NewTextHandler(logs, &slog.HandlerOptions{Level: level}))
-	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
-	if err != nil {
-		return fmt.Errorf("DATABASE_URL: %w", err)
-	}
-	defer pool.Close()
-	source := outbox.Table(pool)
-	if address := env.Text("http"); address != "" {
-		registry := prometheus.NewRegistry()
+	registry := prometheus.NewRegistry()
+	address := env.Text("http")
+	if address != "" {
 		registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 		cfg.Metrics = registry
-		stop, err := serve(address, handler(source, registry), cfg.Logger)
+	}
+	r, err := newRelay(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	if address != "" {
+		stop, err := serve(address, handler(r.ready, registry), cfg.Logger)
 		if err != nil {
 			return err
 		}
 		defer stop()
 	}
-	return outbox.Relay(ctx, cfg, source)
+	return r.run(ctx)
+}
+
+// relay is the polling relay or change data capture.
+type relay struct {
+	run   func(context.Context) error
+	ready func() error
+	close func()
+}
+
+func newRelay(ctx context.Context, cfg stream.Config) (relay, error) {
+	capture, err := captureSource(&cfg)
+	if err != nil {
+		return relay{}, err
+	}
+	if capture != nil {
+		in, err := stream.NewIngester(cfg, capture)
+		if err != nil {
+			return relay{}, err
+		}
+		return relay{run: in.Run, ready: in.Ready, close: func() {}}, nil
+	}
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		return relay{}, fmt.Errorf("DATABASE_URL: %w", err)
+	}
+	source := outbox.Table(pool)
+	return relay{
+		run:   func(ctx context.Context) error { return outbox.Relay(ctx, cfg, source) },
+		ready: func() error { return outbox.Ready(source) },
+		close: pool.Close,
+	}, nil
 }

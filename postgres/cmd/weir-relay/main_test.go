@@ -52,7 +52,7 @@ func start(t *testing.T) string {
 // await waits until a URL responds with the status and with a body that matches all patterns.
 func await(t *testing.T, url string, status int, patterns ...string) {
 	t.Helper()
-	kafkatest.Eventually(t, time.Minute, func() error {
+	kafkatest.Eventually(t, 3*time.Minute, func() error {
 		resp, err := http.Get("http://" + url)
 		if err != nil {
 			return err

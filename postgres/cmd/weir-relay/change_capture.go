@@ -1,0 +1,74 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/weirstream/weir/postgres/cdc"
+	"github.com/weirstream/weir/stream"
+)
+
+// captureSource returns the source that the CDC_* variables describe, and completes cfg. It returns nil if none of them is set.
+func captureSource(cfg *stream.Config) (stream.Source, error) {
+	slot, publication, dsn := os.Getenv("CDC_SLOT"), os.Getenv("CDC_PUBLICATION"), os.Getenv("DATABASE_URL")
+	topics, deadLetters := os.Getenv("CDC_TOPICS"), os.Getenv("CDC_DEAD_LETTER_TOPIC")
+	switch {
+	case slot+publication+topics+deadLetters == "":
+		return nil, nil
+	case slot == "":
+		return nil, errors.New("change data capture needs the name of a replication slot: set CDC_SLOT, as in CDC_SLOT=shop")
+	case publication == "" && topics != "":
+		return nil, errors.New("CDC_TOPICS needs CDC_PUBLICATION; without it, the relay publishes the outbox, whose events name their topics")
+	}
+	cfg.ID = cmp.Or(cfg.ID, slot)
+	if deadLetters != "" {
+		cfg.OnError = stream.DeadLetter(deadLetters)
+	}
+	if publication == "" {
+		return cdc.Outbox(dsn, slot), nil
+	}
+	topic, err := parseTopics(topics)
+	if err != nil {
+		return nil, fmt.Errorf("CDC_TOPICS: %w; an example is public.orders=orders,public.audit=,db.{schema}.{table}", err)
+	}
+	return cdc.Tables(dsn, slot, publication, topic), nil
+}
+
+// parseTopics parses a comma-separated list. An entry is TABLE=TOPIC, TABLE= to ignore the table, or the pattern for all other tables.
+func parseTopics(list string) (func(table string) string, error) {
+	topics, pattern := map[string]string{}, ""
+	for entry := range strings.SplitSeq(list, ",") {
+		table, topic, named := strings.Cut(entry, "=")
+		table, topic = strings.TrimSpace(table), strings.TrimSpace(topic)
+		_, repeated := topics[table]
+		switch {
+		case !named && table == "":
+		case !named && pattern != "":
+			return nil, fmt.Errorf("%q and %q are both patterns", pattern, table)
+		case !named && (!strings.Contains(table, "{table}") || strings.ContainsAny(expand(table, "a.b"), "{}")):
+			return nil, fmt.Errorf("the pattern %q must contain {table}, and no placeholder other than that and {schema}", table)
+		case !named:
+			pattern = table
+		case !strings.Contains(table, "."):
+			return nil, fmt.Errorf("table %q lacks its schema", table)
+		case repeated:
+			return nil, fmt.Errorf("table %s is listed twice", table)
+		default:
+			topics[table] = topic
+		}
+	}
+	return func(table string) string {
+		if topic, ok := topics[table]; ok {
+			return topic
+		}
+		return expand(cmp.Or(pattern, "{schema}.{table}"), table)
+	}, nil
+}
+
+func expand(pattern, qualified string) string {
+	schema, table, _ := strings.Cut(qualified, ".")
+	return strings.NewReplacer("{schema}", schema, "{table}", table).Replace(pattern)
+}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/pgtest"
+	"github.com/weirstream/weir/postgres/outbox"
+)
+
+func TestChangeCapture(t *testing.T) {
+	pool := pgtest.SharedLogical(t).Pool(t, outbox.Schema, "CREATE TABLE orders (id int PRIMARY KEY)", "INSERT INTO orders VALUES (1)",
+		"CREATE PUBLICATION shop FOR TABLE orders")
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "db.orders", "events", "rejected")).ListenAddrs()
+	t.Setenv("DATABASE_URL", pool.Config().ConnString())
+	t.Setenv("WEIR_BROKERS", brokers[0])
+	t.Setenv("WEIR_INSTANCE", "pod-0")
+	reader := func(t *testing.T, topic string) func() string {
+		consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		return func() string {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			for {
+				records := consumer.PollRecords(ctx, 1).Records()
+				if require.NoError(t, ctx.Err()); len(records) > 0 {
+					return string(records[0].Key) + "=" + string(records[0].Value)
+				}
+			}
+		}
+	}
+
+	t.Run("tables", func(t *testing.T) {
+		t.Setenv("CDC_SLOT", "tables")
+		t.Setenv("CDC_PUBLICATION", "shop")
+		t.Setenv("CDC_TOPICS", "db.{table}")
+		address, next := start(t), reader(t, "db.orders")
+		require.Equal(t, `1={"id":1}`, next())
+		_, err := pool.Exec(t.Context(), "DELETE FROM orders")
+		require.NoError(t, err)
+		require.Equal(t, "1=", next())
+		await(t, address+"/readyz", http.StatusOK, "^ready$")
+		await(t, address+"/metrics", http.StatusOK, `^weir_ingest_retained_bytes\{app="tables",instance_id="pod-0"\} \d`)
+	})
+	t.Run("outbox", func(t *testing.T) {
+		t.Setenv("CDC_SLOT", "outbox")
+		t.Setenv("CDC_DEAD_LETTER_TOPIC", "rejected")
+		require.NoError(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
+			return outbox.Write(t.Context(), tx, outbox.Event{Topic: "no such topic", AggregateID: "6", Payload: []byte("lost")},
+				outbox.Event{Topic: "events", AggregateID: "7", Payload: []byte("paid")})
+		}))
+		start(t)
+		require.Equal(t, "7=paid", reader(t, "events")())
+		require.Equal(t, "6=lost", reader(t, "rejected")())
+	})
+}
+
+func TestTopicMapping(t *testing.T) {
+	topic, err := parseTopics("public.orders = orders, public.audit=, db.{schema}.{table}")
+	require.NoError(t, err)
+	require.Equal(t, []string{"orders", "", "db.crm.leads"}, []string{topic("public.orders"), topic("public.audit"), topic("crm.leads")})
+	topic, err = parseTopics("")
+	require.NoError(t, err)
+	require.Equal(t, "public.orders", topic("public.orders"))
+
+	for list, want := range map[string]string{
+		"orders": "must contain {table}", "{db}.{table}": "no placeholder other", "{table},x.{table}": "both patterns",
+		"orders=orders": "lacks its schema", "a.b=x,a.b=y": "listed twice",
+	} {
+		_, err := parseTopics(list)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestIncompleteCaptureSettingsDoNotStartThePollingRelay(t *testing.T) {
+	t.Setenv("WEIR_BROKERS", kafkatest.Fake(t).ListenAddrs()[0])
+	t.Setenv("DATABASE_URL", "postgres:///unused?host="+t.TempDir())
+	t.Setenv("CDC_TOPICS", "{table}")
+	require.ErrorContains(t, run(t.Context(), io.Discard), "set CDC_SLOT")
+	t.Setenv("CDC_SLOT", "shop")
+	require.ErrorContains(t, run(t.Context(), io.Discard), "needs CDC_PUBLICATION")
+}
