@@ -21,7 +21,7 @@ import (
 // startTimeout bounds the start of a server, which may have to recover from a crash on a loaded machine.
 const startTimeout = 2 * time.Minute
 
-// Server is a PostgreSQL server in a temporary directory that listens only on a Unix socket. The superuser is
+// Server is a PostgreSQL server in a temporary directory that by default listens only on a Unix socket. The superuser is
 // "postgres", without a password. Methods that change its state must not be called concurrently.
 type Server struct {
 	home     string // holds the socket, the log and data
@@ -69,7 +69,13 @@ func (s *Server) data() string { return filepath.Join(s.home, "data") }
 
 // URL returns the connection URL of a database.
 func (s *Server) URL(database string) string {
-	return "postgres:///" + database + "?user=postgres&host=" + url.QueryEscape(s.home)
+	address := "postgres:///" + database + "?user=postgres&host=" + url.QueryEscape(s.home)
+	for _, setting := range s.settings {
+		if strings.HasPrefix(setting, "port=") { // part of the socket's name
+			address += "&" + setting
+		}
+	}
+	return address
 }
 
 // createData creates the data directory with initdb or pg_basebackup.

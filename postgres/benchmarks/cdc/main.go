@@ -1,0 +1,156 @@
+// Command cdc compares change data capture by Weir with Debezium and pg_recvlogical, on one PostgreSQL server and one Kafka broker
+// that it starts.
+//
+//	cd postgres && go run ./benchmarks/cdc [-n 500000] [-reps 1] [-only weir,debezium]
+//
+// Each reader runs as a process of its own. After a warm-up, it drains a backlog of changes. Its output must have one record for each
+// change and must reproduce the table. The command prints one JSON object per run to standard output and a table of medians to
+// standard error. It exits with status 1 if a run fails or gives a wrong result.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/pgtest"
+)
+
+// contender is a program that reads the publication.
+type contender struct {
+	name  string
+	start func(context.Context, *run) (output, error)
+}
+
+var contenders = []contender{
+	{"weir", startWeir},
+	{"debezium", func(ctx context.Context, r *run) (output, error) { return startDebezium(ctx, r, false) }},
+	{"debezium-unwrapped", func(ctx context.Context, r *run) (output, error) { return startDebezium(ctx, r, true) }},
+	{"pg_recvlogical", startRecvlogical},
+}
+
+func names() (all []string) {
+	for _, c := range contenders {
+		all = append(all, c.name)
+	}
+	return all
+}
+
+// result holds the measurements of one run.
+type result struct {
+	Reader        string  `json:"reader"`
+	Rows          int     `json:"rows"`
+	RowsS         float64 `json:"rows_s"`
+	RowsPerCPUS   float64 `json:"rows_per_cpu_s"`    // of the reader's process, user and system
+	RowsPerDBCPUS float64 `json:"rows_per_db_cpu_s"` // of the WAL sender
+	PeakMiB       float64 `json:"peak_mib"`          // the reader's resident memory
+}
+
+func main() {
+	if os.Getenv(weirEnv) != "" {
+		runWeir()
+	}
+	n := flag.Int("n", 500_000, "number of changes to measure; the warm-up has half as many")
+	reps := flag.Int("reps", 1, "number of repetitions")
+	only := flag.String("only", strings.Join(names(), ","), "comma-separated readers to run")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	if err := benchmark(ctx, *n, *reps, strings.Split(*only, ",")); err != nil {
+		fmt.Fprintln(os.Stderr, "cdc:", err)
+		os.Exit(1)
+	}
+}
+
+func benchmark(ctx context.Context, n, reps int, only []string) error {
+	for _, name := range only {
+		if !slices.Contains(names(), name) {
+			return fmt.Errorf("-only: unknown reader %s; choose from %s", name, strings.Join(names(), ", "))
+		}
+	}
+	if n < 100*changesPerTransaction || reps < 1 {
+		return fmt.Errorf("-n must be at least %d, and -reps at least 1", 100*changesPerTransaction)
+	}
+	if why := kafkatest.Missing() + pgtest.Missing(); why != "" {
+		return errors.New(why)
+	}
+	broker, err := kafkatest.Launch()
+	if err != nil {
+		return err
+	}
+	defer broker.Close()
+	port, err := freePort() // Java's driver has no Unix sockets, so all readers use TCP
+	if err != nil {
+		return err
+	}
+	server, err := pgtest.Launch(append(pgtest.Logical, "listen_addresses='127.0.0.1'", fmt.Sprint("port=", port), "max_wal_size=4GB",
+		"autovacuum=off")...)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	var results []result
+	for rep := range reps {
+		for i, c := range contenders {
+			if !slices.Contains(only, c.name) {
+				continue
+			}
+			r := &run{name: fmt.Sprintf("run_%d_%d", rep, i), port: port, brokers: broker.Addrs()}
+			measured, err := r.measure(ctx, c, n/changesPerTransaction)
+			if err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+			if err := json.NewEncoder(os.Stdout).Encode(measured); err != nil {
+				return err
+			}
+			results = append(results, measured)
+		}
+	}
+	return report(os.Stderr, results)
+}
+
+func freePort() (int, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return 0, err
+	}
+	return l.Addr().(*net.TCPAddr).Port, l.Close()
+}
+
+// report writes the medians. Weir is compared with the better of Debezium's configurations.
+func report(w io.Writer, results []result) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(t, "\trows/s\tper reader CPU-s\tper WAL sender CPU-s\tpeak MiB\t")
+	perCPU := map[string]float64{}
+	for _, name := range names() {
+		runs := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.Reader != name })
+		median := func(of func(result) float64) float64 {
+			var all []float64
+			for _, r := range runs {
+				all = append(all, of(r))
+			}
+			slices.Sort(all)
+			return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+		}
+		if len(runs) > 0 {
+			perCPU[name] = median(func(r result) float64 { return r.RowsPerCPUS })
+			fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.0f\t%.0f\t\n", name, median(func(r result) float64 { return r.RowsS }), perCPU[name],
+				median(func(r result) float64 { return r.RowsPerDBCPUS }), median(func(r result) float64 { return r.PeakMiB }))
+		}
+	}
+	err := t.Flush()
+	if debezium := max(perCPU["debezium"], perCPU["debezium-unwrapped"]); debezium > 0 && perCPU["weir"] > 0 {
+		fmt.Fprintf(w, "Weir captures %.1f times as many rows per CPU-second as Debezium.\n", perCPU["weir"]/debezium)
+	}
+	return err
+}
