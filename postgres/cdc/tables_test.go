@@ -42,15 +42,16 @@ func TestTablesWritesSnapshotAndThenChangesInCommitOrder(t *testing.T) {
 func TestKeys(t *testing.T) {
 	p := captureTables(t, `CREATE TABLE pair (a int, "b ""x""" text, n int, PRIMARY KEY ("b ""x""", a) INCLUDE (n))`,
 		"CREATE TABLE named (name text PRIMARY KEY)",
-		"CREATE TABLE indexed (id int PRIMARY KEY, code int NOT NULL UNIQUE)", "ALTER TABLE indexed REPLICA IDENTITY USING INDEX indexed_code_key",
+		"CREATE TABLE indexed (id int PRIMARY KEY, code int NOT NULL UNIQUE)",
+		"ALTER TABLE indexed REPLICA IDENTITY USING INDEX indexed_code_key",
 		`INSERT INTO pair VALUES (1, 'x"', 0); INSERT INTO named VALUES (''); INSERT INTO indexed VALUES (1, 7)`,
 		"CREATE PUBLICATION pub FOR ALL TABLES")
 	require.NoError(t, p.catchUp())
 	require.NotNil(t, p.records[1].Key, "an empty key is not a null key")
 	p.expect(`pair snapshot ["x\"",1] {"a":1,"b \"x\"":"x\"","n":0}`, `named snapshot  {"name":""}`, `indexed snapshot 7 {"id":1,"code":7}`)
 	p.exec("UPDATE pair SET a = 2", "UPDATE named SET name = 'a b'", "UPDATE indexed SET id = 2", "DELETE FROM indexed")
-	p.expect(`pair delete ["x\"",1]`, `pair insert ["x\"",2] {"a":2,"b \"x\"":"x\"","n":0}`, `named delete `, `named insert a b {"name":"a b"}`,
-		`indexed update 7 {"id":2,"code":7}`, `indexed delete 7`)
+	p.expect(`pair delete ["x\"",1]`, `pair insert ["x\"",2] {"a":2,"b \"x\"":"x\"","n":0}`, `named delete `,
+		`named insert a b {"name":"a b"}`, `indexed update 7 {"id":2,"code":7}`, `indexed delete 7`)
 }
 
 func TestUnusableTablesAreRejectedWithARemedy(t *testing.T) {
@@ -103,7 +104,8 @@ func TestTablesThatJoinAndLeaveThePublication(t *testing.T) {
 	p := captureTables(t, simpleTable, "CREATE TABLE late (id int PRIMARY KEY)", "INSERT INTO late VALUES (1), (2)", publishT)
 	p.expect()
 	p.crash()
-	p.exec("ALTER PUBLICATION pub ADD TABLE late", "INSERT INTO late VALUES (3)", "INSERT INTO t VALUES (1, 1)", "DELETE FROM late WHERE id = 1")
+	p.exec("ALTER PUBLICATION pub ADD TABLE late", "INSERT INTO late VALUES (3)", "INSERT INTO t VALUES (1, 1)",
+		"DELETE FROM late WHERE id = 1")
 	p.expect(`t insert 1 {"id":1,"n":1}`, `late snapshot 2 {"id":2}`, `late snapshot 3 {"id":3}`)
 
 	p.crash()

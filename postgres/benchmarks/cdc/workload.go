@@ -75,7 +75,8 @@ func (r *run) verify(ctx context.Context, out output, changes int) error {
 	}
 	var o order
 	rows, _ := r.conn.Query(ctx, "SELECT id, customer, status, amount::text, quantity, note, updated_at FROM orders")
-	_, err = pgx.ForEachRow(rows, []any{&o.ID, &o.Customer, &o.Status, (*string)(&o.Amount), &o.Quantity, &o.Note, &o.UpdatedAt}, func() error {
+	fields := []any{&o.ID, &o.Customer, &o.Status, (*string)(&o.Amount), &o.Quantity, &o.Note, &o.UpdatedAt}
+	_, err = pgx.ForEachRow(rows, fields, func() error {
 		captured := got[o.ID]
 		if o.UpdatedAt, captured.UpdatedAt = o.UpdatedAt.UTC(), captured.UpdatedAt.UTC(); captured != o {
 			return fmt.Errorf("wrong result: captured %+v instead of %+v", captured, o)

@@ -1,0 +1,139 @@
+package capture
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/cdc"
+	"github.com/weirstream/weir/stream"
+)
+
+const (
+	deadline = 5 * time.Minute
+	jobEnv   = "CDC_TEST_JOB"
+)
+
+// job describes a child process that captures the publication "pub" into one topic.
+type job struct {
+	Brokers    []string
+	DSN, Topic string
+	CrashAfter string // if set, the process kills itself after it has committed a record with this cdc-operation
+}
+
+func TestMain(m *testing.M) {
+	var j job
+	if json.Unmarshal([]byte(os.Getenv(jobEnv)), &j) != nil {
+		os.Exit(m.Run())
+	}
+	go func() { // the parent holds standard input open
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		os.Exit(1)
+	}()
+	source := &crashingSource{Source: cdc.Tables(j.DSN, slotOf(j.DSN), "pub", func(string) string { return j.Topic }), after: j.CrashAfter}
+	err := stream.Ingest(context.Background(), stream.Config{Brokers: j.Brokers, ID: j.Topic, SessionTimeout: 6 * time.Second}, source)
+	fmt.Fprintln(os.Stderr, err)
+	os.Exit(1)
+}
+
+type crashingSource struct {
+	stream.Source
+	after string
+	due   bool
+}
+
+func (s *crashingSource) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
+	records, position, err := s.Source.Next(ctx)
+	s.due = false
+	for _, r := range records {
+		s.due = s.due || string(stream.Headers(r.Headers).Get(cdc.OperationHeader)) == s.after
+	}
+	return records, position, err
+}
+
+func (s *crashingSource) Ack(ctx context.Context) error {
+	if s.due {
+		return syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	}
+	return s.Source.Ack(ctx)
+}
+
+// newJob creates the topic, on a real broker in thorough runs.
+func newJob(t *testing.T, d database) job {
+	j := job{DSN: d.Address(), Topic: "cdc-" + slotOf(d.Address())}
+	if kafkatest.Thorough {
+		j.Brokers = kafkatest.Shared(t).Addrs()
+		kafkatest.CreateTopic(t, j.Brokers, j.Topic, 3, nil)
+	} else {
+		j.Brokers = kafkatest.Fake(t, kfake.SeedTopics(3, j.Topic)).ListenAddrs()
+	}
+	return j
+}
+
+type process struct {
+	*exec.Cmd
+	exited chan struct{}
+}
+
+func (j job) start(t *testing.T) process {
+	encoded, err := json.Marshal(j)
+	require.NoError(t, err)
+	var logs bytes.Buffer
+	p := process{exec.Command(os.Args[0]), make(chan struct{})}
+	p.Env, p.Stderr = append(os.Environ(), jobEnv+"="+string(encoded), "GOGC=100", "GOMEMLIMIT=off"), &logs
+	_, err = p.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, p.Start())
+	go func() {
+		_ = p.Wait()
+		close(p.exited)
+	}()
+	t.Cleanup(func() {
+		_ = p.Process.Kill()
+		if <-p.exited; t.Failed() {
+			t.Logf("log of the process:\n%s", &logs)
+		}
+	})
+	return p
+}
+
+func (p process) awaitCrash(t *testing.T) {
+	select {
+	case <-p.exited:
+		require.Equal(t, "signal: killed", p.ProcessState.String())
+	case <-time.After(deadline):
+		t.Fatal("the process did not reach the point of its crash")
+	}
+}
+
+// peakMemory returns the greatest resident set size so far, in bytes.
+func (p process) peakMemory(t *testing.T) int {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Process.Pid))
+	require.NoError(t, err)
+	match := regexp.MustCompile(`VmHWM:\s*(\d+) kB`).FindSubmatch(status)
+	require.NotNil(t, match)
+	kilobytes, _ := strconv.Atoi(string(match[1]))
+	return kilobytes << 10
+}
+
+// size returns the second value in thorough runs.
+func size(small, full int) int {
+	if kafkatest.Thorough {
+		return full
+	}
+	return small
+}
