@@ -1,0 +1,31 @@
+package bridge_test
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
+	const root = "github.com/weirstream/weir"
+	clients := map[string]string{
+		root + "/bridge/nats": "github.com/nats-io/", root + "/bridge/rabbitmq": "github.com/rabbitmq/", root + "/bridge/sqs": "github.com/aws/",
+	}
+	imports := [][]string{{root + "/bridge", root + "/stream", root + "/streamtest", root + "/event/...", root + "/cmd/streamrun"}}
+	for bridge := range clients {
+		imports = append(imports, []string{bridge})
+	}
+	for _, packages := range imports {
+		var stderr strings.Builder
+		list := exec.CommandContext(t.Context(), "go", append([]string{"list", "-deps"}, packages...)...)
+		list.Stderr = &stderr
+		compiled, err := list.Output()
+		require.NoError(t, err, stderr.String())
+		for bridge, client := range clients {
+			require.Equal(t, packages[0] == bridge, strings.Contains(string(compiled), client), "whether %s compiles %s", packages, client)
+		}
+		require.False(t, strings.Contains(string(compiled), "github.com/jackc/"), "%s compiles a PostgreSQL client", packages)
+	}
+}
