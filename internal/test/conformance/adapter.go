@@ -68,6 +68,8 @@ type Source struct {
 	Setup func(t *testing.T, topic string) Publisher
 	// Connect returns the source. It runs in the child process, while the server is running.
 	Connect func(ctx context.Context, address, topic string) (stream.Source, error)
+	// Run, if set, replaces Connect and stream.Ingest, for a source that has its own entry point and no error policy.
+	Run func(ctx context.Context, cfg stream.Config, address string) error
 	// Decode, if set, extracts the key and value that were published from a record, for a source that encodes them, as rows are.
 	Decode func(*kgo.Record) (key string, value []byte, err error)
 	// NoHeaders declares that the source has no event IDs and headers.

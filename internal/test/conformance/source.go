@@ -14,6 +14,9 @@ import (
 // TestSource runs the suite for a source, as subtests of t. In a child process it runs the bridge and does not return.
 func TestSource(t *testing.T, source Source) {
 	runIfChild(func(ctx context.Context, c *child) error {
+		if source.Run != nil {
+			return source.Run(ctx, c.config(), c.Address)
+		}
 		from, err := source.Connect(context.WithoutCancel(ctx), c.Address, c.Topic)
 		if err != nil {
 			return err
@@ -25,12 +28,14 @@ func TestSource(t *testing.T, source Source) {
 		source.scenario(t, suite, nil).testFaults(
 			killAt(beforeCommit), killAt(afterCommit), zombieAt(beforeCommit), zombieAt(afterCommit), restartServerAt(afterCommit))
 	})
-	t.Run("error policies", func(t *testing.T) {
-		tooLarge := numberedMessage(999_999_999, 200_000)
-		tooLarge.Key = "too-large"
-		s := source.scenario(t, suite, map[string]string{"max.message.bytes": "65536"})
-		s.testErrorPolicies([]Message{tooLarge}, func(letter *kgo.Record, m Message) bool { return bytes.Contains(letter.Value, m.Value) })
-	})
+	if source.Run == nil {
+		t.Run("error policies", func(t *testing.T) {
+			tooLarge := numberedMessage(999_999_999, 200_000)
+			tooLarge.Key = "too-large"
+			s := source.scenario(t, suite, map[string]string{"max.message.bytes": "65536"})
+			s.testErrorPolicies([]Message{tooLarge}, func(letter *kgo.Record, m Message) bool { return bytes.Contains(letter.Value, m.Value) })
+		})
+	}
 	t.Run("memory", func(t *testing.T) {
 		s := source.scenario(t, suite, nil)
 		s.testMemory(source.Backlog, s.withoutKafka, s.restartServer)
