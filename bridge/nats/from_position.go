@@ -114,7 +114,7 @@ func (t *sequenceTracker) warnOfSkip(sequence uint64) {
 // observe advances the position to a delivered message, and reports whether the message is new.
 func (t *sequenceTracker) observe(meta *natsgo.MsgMetadata) (isNew bool, err error) {
 	if meta.Sequence.Consumer != t.delivered+1 {
-		return false, fmt.Errorf("delivery %d of consumer %s was lost in transit", t.delivered+1, t.consumer)
+		return false, t.lostDeliveryError()
 	}
 	t.delivered++
 	if sequence := meta.Sequence.Stream; sequence > t.Sequence {
@@ -137,22 +137,71 @@ func (t *sequenceTracker) skipTo(sequence uint64) {
 	t.Sequence, t.Time = sequence, time.Time{}
 }
 
-// catchUp advances the position over the messages that an idle consumer has passed. Without it, the position of a filter that rarely
-// matches would fall behind the stream's limits, and look like a gap.
+// catchUp moves the position of an idle consumer to the end of the stream, if no message before it is due. Without this, the position
+// of a filter that rarely matches would fall behind the stream's limits, and look like a gap.
 func (t *sequenceTracker) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	handle, err := t.source.js.Stream(ctx, t.Stream)
+	if err != nil {
+		return err
+	}
+	end := handle.CachedInfo().State.LastSeq
+	if end <= t.Sequence {
+		return nil
+	}
+	filters := t.source.filters
+	if len(filters) == 0 {
+		filters = []string{">"}
+	}
+	for _, filter := range filters {
+		if isDue, err := t.hasUnread(ctx, filter); err != nil {
+			return fmt.Errorf("cannot look for unread messages: %w", err)
+		} else if isDue {
+			return t.checkDeliveries(ctx)
+		}
+	}
+	t.skipTo(end)
+	return nil
+}
+
+// hasUnread reports whether a message after the position matches a filter. It asks the stream's leader. The client's GetMsg may ask a
+// replica or a mirror, which can lag.
+func (t *sequenceTracker) hasUnread(ctx context.Context, filter string) (bool, error) {
+	request, err := json.Marshal(map[string]any{"seq": t.Sequence + 1, "next_by_subj": filter})
+	if err != nil {
+		return false, err
+	}
+	m, err := t.source.js.Conn().RequestWithContext(ctx, apiPrefix(t.source.js)+"STREAM.MSG.GET."+t.Stream, request)
+	if err != nil {
+		return false, err
+	}
+	var response struct {
+		Error *jetstream.APIError `json:"error"`
+	}
+	if err := json.Unmarshal(m.Data, &response); err != nil || response.Error == nil {
+		return true, err
+	}
+	if response.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound {
+		return false, nil
+	}
+	return false, response.Error
+}
+
+// checkDeliveries detects the loss of the last deliveries, which no later message would reveal.
+func (t *sequenceTracker) checkDeliveries(ctx context.Context) error {
 	consumer, err := t.source.js.Consumer(ctx, t.Stream, t.consumer)
 	if err != nil {
 		return fmt.Errorf("cannot get the state of consumer %s: %w", t.consumer, err)
 	}
-	switch last := consumer.CachedInfo().Delivered; {
-	case last.Consumer != t.delivered:
-		return fmt.Errorf("delivery %d of consumer %s was lost in transit", t.delivered+1, t.consumer)
-	case last.Stream > t.Sequence:
-		t.skipTo(last.Stream)
+	if consumer.CachedInfo().Delivered.Consumer > t.delivered {
+		return t.lostDeliveryError()
 	}
 	return nil
+}
+
+func (t *sequenceTracker) lostDeliveryError() error {
+	return fmt.Errorf("delivery %d of consumer %s was lost in transit", t.delivered+1, t.consumer)
 }
 
 // verifiedPosition returns the encoded position, or nil if it has not changed. It fails if there is a gap before it.
