@@ -56,6 +56,7 @@ type Store struct {
 	db      dbaccess.DB
 	masters []masterKey // the first one wraps
 	cache   *cache
+	timeout time.Duration  // of one call
 	checked [2]atomic.Bool // the table, for reading and for writing
 }
 
@@ -96,7 +97,7 @@ func New(db *postgres.DB, master []byte, opts ...Option) (*Store, error) {
 	case o.cacheSize < 0 || o.cacheTTL < 0:
 		return nil, fmt.Errorf("keystore: Cache(%d, %v) is invalid; neither may be negative", o.cacheSize, o.cacheTTL)
 	}
-	s := &Store{db: dbaccess.Of(db), cache: newCache(o.cacheSize, o.cacheTTL)}
+	s := &Store{db: dbaccess.Of(db), cache: newCache(o.cacheSize, o.cacheTTL), timeout: callTimeout}
 	for _, secret := range o.masters {
 		m, err := newMasterKey(secret)
 		if err != nil {
@@ -160,7 +161,7 @@ func (s *Store) prepare(ctx context.Context, forWriting bool) error {
 }
 
 func (s *Store) read(ctx context.Context, where string, arg any) (r row, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.prepare(ctx, false); err != nil {
 		return r, err
@@ -173,7 +174,7 @@ func (s *Store) read(ctx context.Context, where string, arg any) (r row, err err
 }
 
 func (s *Store) write(ctx context.Context, f func(context.Context, pgx.Tx) error) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	if err := s.prepare(ctx, true); err != nil {
 		return err

@@ -27,6 +27,7 @@ func open(t *testing.T, pool *pgxpool.Pool, master []byte, opts ...Option) *Stor
 	t.Helper()
 	s, err := New(postgres.New(pool), master, opts...)
 	require.NoError(t, err)
+	s.timeout = 5 * time.Minute
 	return s
 }
 
@@ -147,10 +148,11 @@ func TestRewrapDoesNotRestoreAKeyThatIsBeingErased(t *testing.T) {
 	var rewrapping sync.WaitGroup
 	rewrapping.Go(func() {
 		changed, err := rotated.Rewrap(ctx)
-		assert.True(t, changed == 0 && (err == nil || errors.Is(err, context.DeadlineExceeded)), "%d, %v", changed, err)
+		assert.Equal(t, []any{0, nil}, []any{changed, err})
 	})
 	require.Eventually(t, func() (isWaiting bool) {
-		_ = pool.QueryRow(ctx, "SELECT true FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'").Scan(&isWaiting)
+		const waiting = "SELECT true FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+		_ = pool.QueryRow(ctx, waiting).Scan(&isWaiting)
 		return isWaiting
 	}, 3*time.Minute, 5*time.Millisecond)
 	require.NoError(t, erasing.Commit(ctx))
