@@ -53,6 +53,9 @@ func NewMonitor(cfg *Config, instance string) *Monitor {
 	host, _ := os.Hostname()
 	labels := prometheus.Labels{"app": cfg.App, "instance_id": cmp.Or(instance, host)}
 	m := &Monitor{cfg: cfg, descs: map[string]*prometheus.Desc{}, unready: errStarting, rejected: map[string]int64{}, lag: unknownLag}
+	for _, reason := range reasons { // increase() misses the first increment of a series that was absent
+		m.rejected[reason] = 0
+	}
 	for _, metric := range metrics.Ingest {
 		m.descs[metric.Name] = prometheus.NewDesc("weir_"+metric.Name, metric.Help, metric.Labels, labels)
 	}

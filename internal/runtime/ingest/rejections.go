@@ -26,6 +26,12 @@ const (
 	reasonInvalid = "invalid"
 )
 
+// reasons lists all values of Rejection.Reason.
+var reasons = []string{
+	flow.Undecodable.String(), flow.TooLarge.String(), flow.NullKey.String(), flow.Future.String(), flow.Past.String(),
+	reasonNoTopic, reasonInvalid,
+}
+
 // A Rejection says why a record is handed to the error policy.
 type Rejection struct {
 	Reason string // for metrics and dead letters

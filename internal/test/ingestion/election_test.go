@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/faultnet"
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 )
 
 func TestActiveInstanceKeepsItsRoleUntilItStops(t *testing.T) {
@@ -51,17 +52,20 @@ func TestDisconnectedInstanceYieldsAndThenStandsBy(t *testing.T) {
 	s.awaitAcked(t)
 	isCut.Store(true)
 	await(t, "the source is closed", func() bool { return from.closes.Load() == from.opens.Load() && old.Ready() != nil })
-	successor := start(t, cfg, &source{t: t, server: s})
+	successor := &source{t: t, server: s}
+	start(t, cfg, successor)
 	s.add(4).awaitAcked(t)
 
+	opens := from.opens.Load()
 	isCut.Store(false)
 	await(t, "the old instance stands by", old.isStandby)
 	s.add(4).awaitAcked(t)
-	require.Zero(t, successor.metric("restarts_total"))
+	require.Equal(t, []int32{opens, 1}, []int32{from.opens.Load(), successor.opens.Load()})
 	require.Equal(t, indexes(12), keys(committed(t, cfg, out)))
 }
 
 func TestInstanceWhoseSourceFailsLetsStandbyTry(t *testing.T) {
+	tier.Integration(t, "waits for six backoffs")
 	t.Parallel()
 	cfg, s := fake(t), (&server{size: 2}).add(4)
 	unreachable := &source{t: t, server: s, before: func(string) error { return errors.New("no route to host") }}

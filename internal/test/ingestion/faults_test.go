@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/test/faultnet"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -41,6 +43,7 @@ func (f *freezer) step(counts bool) {
 // An instance stops at each step of two batches. While it is stopped, it has crashed as far as its successor can tell. Then it resumes
 // as a zombie.
 func TestCrashAndZombieAtEveryStep(t *testing.T) {
+	tier.Integration(t, "starts about 70 embedded brokers")
 	t.Parallel()
 	// CreateTopics, JoinGroup, SyncGroup, the start record, InitProducerID, Open; per batch Next, Produce, EndTxn, Ack; Next.
 	const leastSteps = 15
@@ -76,7 +79,8 @@ func freezeAt(t *testing.T, cfg stream.Config, n int32, isQueue bool) (hadFinish
 	zombie := start(t, faulty, &source{t: t, server: s, before: func(string) error { f.step(true); return nil }})
 	select {
 	case <-f.frozen:
-	case <-t.Context().Done():
+	case <-time.After(deadline):
+		require.FailNow(t, "the instance did not reach the step")
 	}
 	acked, _ := s.progress()
 	evict(t, cfg)

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	deadline = 3 * time.Minute
-	out      = "out" // the destination topic
+	deadline = 5 * time.Minute // outlasts the session of an instance whose LeaveGroup timed out
+	out      = "out"           // the destination topic
 	name     = "app-ingest"
 )
 
@@ -147,7 +147,7 @@ func fake(t *testing.T, opts ...kfake.Opt) stream.Config {
 }
 
 func config(addrs []string) stream.Config {
-	return stream.Config{Brokers: addrs, ID: "app", SessionTimeout: 4 * time.Minute, TransactionTimeout: 4 * time.Minute}
+	return stream.Config{Brokers: addrs, ID: "app", SessionTimeout: 2 * time.Minute, TransactionTimeout: 2 * time.Minute}
 }
 
 // instance is a running Ingester.

@@ -76,7 +76,7 @@ func TestInvalidConfig(t *testing.T) {
 	require.ErrorContains(t, err, "the source is nil")
 	cfg := fake(t, kfake.GroupMinSessionTimeout(5*time.Minute))
 	_, err = play(t, cfg)
-	require.ErrorContains(t, err, "session-timeout (Config.SessionTimeout) is 4m0s")
+	require.ErrorContains(t, err, "session-timeout (Config.SessionTimeout) is 2m0s")
 }
 
 // The ACLs are those in docs/guides/ingest.md. Each is needed, and the error says which one is missing.
