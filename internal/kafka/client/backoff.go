@@ -21,7 +21,7 @@ func backoff(fails int) time.Duration {
 	return d*3/4 + rand.N(d/2)
 }
 
-// TxnRetryOptions returns the retry options for a transactional producer other than a worker's.
-func TxnRetryOptions() []kgo.Opt {
-	return []kgo.Opt{kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries)}
+// WithTxnRetries returns opts after the retry defaults of a transactional producer other than a worker's.
+func WithTxnRetries(opts ...kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries)}, opts...)
 }

@@ -54,7 +54,8 @@ type Producer struct {
 // StartProducer fences the identity's previous producer, ends its open transaction, and then reads its position.
 func (c *Cluster) StartProducer(ctx context.Context, id Identity) (p *Producer, err error) {
 	p = &Producer{kafka: c, id: id, guard: client.NewTxnGuard()}
-	p.client, err = kgo.NewClient(append(c.cfg.clientOptions(append(client.TxnRetryOptions(), kgo.MaxBufferedRecords(1<<20))...),
+	defaults := client.WithTxnRetries(kgo.MaxBufferedRecords(1 << 20))
+	p.client, err = kgo.NewClient(append(c.cfg.clientOptions(defaults...),
 		kgo.TransactionalID(id.Name), kgo.TransactionTimeout(c.cfg.TransactionTimeout), kgo.WithHooks(p.guard),
 		kgo.RecordPartitioner(partitioner{positionTopic: id.Name}), kgo.ProducerBatchMaxBytesFn(c.batchLimit))...)
 	if err != nil {

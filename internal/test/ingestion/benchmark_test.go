@@ -47,8 +47,8 @@ func BenchmarkBatch(b *testing.B) {
 			records[i] = &kgo.Record{Topic: topic, Key: strconv.AppendInt(nil, int64(i), 10), Value: fmt.Appendf(nil, "%0200x", rand.Uint64())}
 		}
 		b.Run(fmt.Sprint(size, "/plain"), func(b *testing.B) {
-			cl := kafkatest.NewClient(b, addrs, kgo.TransactionalID(topic), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
-				kgo.ProducerBatchCompression(kgo.Lz4Compression()), client.TxnRetryOptions()[0])
+			cl := kafkatest.NewClient(b, addrs, client.WithTxnRetries(kgo.TransactionalID(topic),
+				kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.ProducerBatchCompression(kgo.Lz4Compression()))...)
 			commit := func() {
 				require.NoError(b, cl.BeginTransaction())
 				require.NoError(b, cl.ProduceSync(context.Background(), records...).FirstErr())
