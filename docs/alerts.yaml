@@ -76,11 +76,27 @@ groups:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
           description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
       - alert: WeirRecordsDropped
-        expr: sum by (app, operator, reason) (increase(weir_records_dropped_total{reason!="late"}[15m])) > 0
+        # Sagas receive duplicate replies in normal operation.
+        expr: >-
+          sum by (app, operator, reason) (increase(weir_records_dropped_total{reason!="late"}[15m])
+          unless (weir_records_dropped_total{reason="duplicate"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} records: {{ $labels.reason }}"
           description: "Give the stream a dead-letter topic to keep them."
+      - alert: WeirCallsPending
+        expr: max by (app, operator) (weir_pending_call_oldest_seconds) > 3600
+        labels: {severity: warn}
+        annotations:
+          summary: "a call of {{ $labels.operator }} in {{ $labels.app }} has been pending for more than an hour"
+          description: "weir_pending_calls shows whether calls are running, retrying or queued. Check the log and the service that they call."
+      - alert: WeirSagasStuck
+        expr: sum by (app, operator) (weir_processor_keys{variable="stuck-sagas"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} sagas of {{ $labels.operator }} in {{ $labels.app }} are stuck"
+          description: "streamrun saga list --stuck shows the reasons. Fix the cause, then run streamrun saga retry."
   - name: weir-relay
     rules:
       - alert: WeirOutboxBehind
@@ -104,3 +120,36 @@ groups:
         annotations:
           summary: "relay {{ $labels.app }} restarted {{ $value }} times in 15 minutes"
           description: "No event is lost or duplicated. The log has the errors. Relays of different databases need different IDs."
+  - name: weir-ingest
+    rules:
+      - alert: WeirIngestStopped
+        # An instance that has exited exports nothing, so the rule remembers the readers of the last day.
+        expr: max by (app) (max_over_time(weir_ingest_active[1d])) unless on (app) weir_ingest_active == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "no instance of {{ $labels.app }} is reading its source"
+          description: "The instances' logs and /readyz show the cause."
+      - alert: WeirIngestBehind
+        expr: max by (app) (weir_ingest_oldest_message_seconds) > 300
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: "the oldest message in the source of {{ $labels.app }} has waited for {{ $value }} seconds"
+          description: "Check Kafka and the source's server."
+      - alert: WeirIngestRetention
+        expr: max by (app) (weir_ingest_retained_bytes) > 10e9
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: "the source's server keeps {{ $value }} bytes for {{ $labels.app }}"
+          description: "The WAL of a replication slot can fill the database's disk. Get the reader running, or drop the slot."
+      - alert: WeirIngestRejects
+        # The counter appears with the first rejection, which increase() alone would miss.
+        expr: >-
+          sum by (app, reason) (increase(weir_ingest_rejected_records_total[15m]) > 0
+          or (weir_ingest_rejected_records_total unless weir_ingest_rejected_records_total offset 15m)) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.app }} skipped or dead-lettered {{ $value }} records: {{ $labels.reason }}"
+          description: "The log names the first rejected record of each batch."

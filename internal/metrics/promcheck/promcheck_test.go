@@ -139,9 +139,45 @@ var scenarios = map[string]scenario{
 		labels: `{app="a", task="0_0", topic="t"}`,
 	},
 	"WeirRecordsDropped": {
-		bad:    `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
-		good:   `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30`,
+		bad: `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
+		good: `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30
+			weir_records_dropped_total{app="a", operator="checkout", reason="duplicate"} 0+9x30
+			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
 		labels: `{app="a", operator="parse", reason="failed"}`,
+	},
+	"WeirCallsPending": {
+		bad:    `weir_pending_call_oldest_seconds{app="a", operator="pay", task="0_0"} 3000+60x30`,
+		good:   `weir_pending_call_oldest_seconds{app="a", operator="pay", task="0_0"} 9000x20 2x10`,
+		labels: `{app="a", operator="pay"}`,
+	},
+	"WeirIngestStopped": {
+		bad: `weir_ingest_active{app="a", instance_id="exited"} 1x10
+			weir_ingest_active{app="b", instance_id="i"} 1x30`,
+		good: `weir_ingest_active{app="a", instance_id="i"} 1x10 0x20
+			weir_ingest_active{app="a", instance_id="j"} 0x10 1x20`,
+		labels: `{app="a"}`,
+	},
+	"WeirIngestBehind": {
+		bad:    `weir_ingest_oldest_message_seconds{app="a", instance_id="i"} 0+60x30`,
+		good:   `weir_ingest_oldest_message_seconds{app="a", instance_id="i"} 600x20 2x10`,
+		labels: `{app="a"}`,
+	},
+	"WeirIngestRetention": {
+		bad:    `weir_ingest_retained_bytes{app="a", instance_id="i"} 0+1000000000x30`,
+		good:   `weir_ingest_retained_bytes{app="a", instance_id="i"} 50000000x30`,
+		labels: `{app="a"}`,
+	},
+	"WeirIngestRejects": {
+		bad:    `weir_ingest_rejected_records_total{app="a", reason="too_large"} 0x20 1x10`,
+		good:   `weir_ingest_rejected_records_total{app="a", reason="too_large"} 5x30`,
+		labels: `{app="a", reason="too_large"}`,
+	},
+	"WeirSagasStuck": {
+		bad: `weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x20 1x10
+			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_1"} 0x30`,
+		good: `weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 1x20 0x10
+			weir_processor_keys{app="a", operator="carts", variable="open", task="0_0"} 7x30`,
+		labels: `{app="a", operator="checkout"}`,
 	},
 	"WeirOutboxBehind": {
 		bad: `weir_relay_oldest_event_seconds{app="a", instance_id="i"} 0+60x30
