@@ -30,7 +30,15 @@ var commandACLs = map[string]string{
 	"streamrun dlq edit":    redriveACLs,
 	"streamrun dlq purge":   redriveACLs,
 	"streamrun dlq redrive": redriveACLs + "; Describe, DescribeConfigs and Write on the original source topics",
+
+	"streamrun saga list":   "Describe on the app's group",
+	"streamrun saga show":   "Describe on the app's group",
+	"streamrun saga retry":  sagaRequestACLs,
+	"streamrun saga skip":   sagaRequestACLs,
+	"streamrun saga cancel": sagaRequestACLs,
 }
+
+const sagaRequestACLs = "Describe on the app's group; Describe and Write on the saga's reply topic"
 
 const redriveACLs = "Read, Write, Delete and DescribeConfigs on the dead-letter topic; Describe and Write on the " +
 	"transactional ID streamrun-dlq-TOPIC"

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/dev"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
+	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
 	"github.com/weirstream/weir/cmd/streamrun/internal/schema"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/sys/version"
@@ -43,6 +44,7 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(
 		dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
+		sagas.Command(),
 		monitor.WhyCommand(), monitor.TopCommand(), console.Command(),
 		planCommand(), savepointCommand(), restoreCommand(), stateCommand(),
 		txnCommand(), resetCommand(), versionCommand(),

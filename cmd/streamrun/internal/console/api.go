@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
+	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
 	"github.com/weirstream/weir/internal/job/activity"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/diagnose"
@@ -23,6 +24,7 @@ import (
 const (
 	maxRows       = 50
 	maxLetters    = 20
+	maxSagas      = 20
 	maxTextLength = 500
 )
 
@@ -53,7 +55,10 @@ func (a *api) job(context.Context, url.Values) (any, error) {
 	for _, o := range a.Topology.Globals {
 		stores = append(stores, storeInfo{Name: o.Name, Kind: describe.GlobalTable})
 	}
-	return map[string]any{"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": stores, "diagram": a.diagram}, nil
+	return map[string]any{
+		"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": stores, "diagram": a.diagram,
+		"has_sagas": len(sagas.Of(a.Monitor)) > 0,
+	}, nil
 }
 
 // liveResponse holds the results of top and why for one snapshot.
@@ -155,6 +160,34 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 	}
 	keepNewest()
 	return map[string]any{"topics": topics, "open": open, "letters": letters}, nil
+}
+
+// stuckSaga is a line of streamrun saga list --stuck, with the saga's data as text: JavaScript would round large integers.
+type stuckSaga struct {
+	sagas.State
+	Data string `json:"data"`
+}
+
+// stuckSagas returns the first stuck sagas, by definition and partition.
+func (a *api) stuckSagas(ctx context.Context, _ url.Values) (any, error) {
+	list, more := []stuckSaga{}, false
+	for _, d := range sagas.Of(a.Monitor) {
+		for s, err := range d.List(ctx, true) {
+			if err != nil {
+				return nil, err
+			}
+			if more = len(list) == maxSagas; more {
+				break
+			}
+			data, err := d.Data(ctx, s.Key)
+			text := string(data)
+			if err != nil {
+				text = err.Error()
+			}
+			list = append(list, stuckSaga{s, cli.Brief(text, maxTextLength)})
+		}
+	}
+	return map[string]any{"sagas": list, "more": more}, nil
 }
 
 // savepoints runs inside the job's binary, because only that may have the S3 driver.

@@ -1,5 +1,5 @@
-// Package console implements streamrun console: a read-only web page that shows the JSON of why, top, get, dlq list and savepoint
-// list. The page is embedded and loads nothing from elsewhere.
+// Package console implements streamrun console: a read-only web page that shows the JSON of why, top, get, dlq list, saga list and
+// savepoint list. The page is embedded and loads nothing from elsewhere.
 package console
 
 import (
@@ -17,7 +17,7 @@ func Command() *cobra.Command {
 		Use:   "console JOB [flags] [-- the job's own flags]",
 		Short: "Serve a read-only web page about a job",
 		Long: `console serves a web page with the live topology of a job: rates, lag, watermarks, the path that holds event time
-back, task skew, hot keys, row lookup, late records, dead letters and savepoints. Press Ctrl-C to stop.
+back, task skew, hot keys, row lookup, late records, dead letters, stuck sagas and savepoints. Press Ctrl-C to stop.
 
 The page has no login and shows whatever this command's credentials can read, so it listens only on loopback. To use it
 from another machine, forward the port with ssh. Rates, keys and rows need instances with --queries.

@@ -45,8 +45,8 @@ Write string keys as is, numeric keys in decimal, and other keys as JSON.
 For a versioned table, --as-of returns the value that a key had at a given time, and --start and --end return its
 versions in a time range.
 
-For processor state, --kept names the state variable (a value, list or map). Omit KEY if the variable is shared by
-all keys of a task. --from and --to then select a range of map keys.
+For processor state, --kept names the state variable (a value, list or map). Omit KEY to list a value for all keys,
+or if the variable is shared by all keys of a task. --from and --to select a range of map keys.
 
 The instances must be started with --queries (see docs/guides/interactive-queries.md). get discovers them through
 the brokers. With --at it connects to one instance directly, for example through kubectl port-forward.

@@ -12,8 +12,8 @@ import (
 // escapedKey starts a percent-encoded key.
 const escapedKey = "weir:text:"
 
-// printedKey returns a listed key in a form that can be copied from the terminal and passed to get.
-func printedKey(key json.RawMessage) string {
+// PrintedKey returns a listed key in a form that can be copied from the terminal and passed to get.
+func PrintedKey(key json.RawMessage) string {
 	text, printed := jsonview.Text(key), formatJSON(key)
 	isCopyable := printed == text && text == strings.TrimSpace(text) && !strings.ContainsFunc(text, unicode.IsControl)
 	if text == "" || isCopyable && !strings.HasPrefix(text, escapedKey) {
@@ -22,7 +22,7 @@ func printedKey(key json.RawMessage) string {
 	return escapedKey + url.QueryEscape(text)
 }
 
-// KeyParameter returns the key that a KEY argument stands for. It is the inverse of printedKey.
+// KeyParameter returns the key that a KEY argument stands for. It is the inverse of PrintedKey.
 func KeyParameter(argument string) string {
 	if escaped, ok := strings.CutPrefix(argument, escapedKey); ok {
 		if text, err := url.QueryUnescape(escaped); err == nil {

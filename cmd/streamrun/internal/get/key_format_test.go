@@ -14,7 +14,7 @@ func TestPrintedKeysCanBeLookedUp(t *testing.T) {
 	} {
 		listed, err := json.Marshal(key)
 		require.NoError(t, err)
-		require.Equal(t, want, printedKey(listed))
+		require.Equal(t, want, PrintedKey(listed))
 		require.Equal(t, key, KeyParameter(want))
 	}
 }

@@ -203,9 +203,9 @@ func (o *options) printRows(ctx context.Context, out io.Writer, client *queryCli
 				_, err := fmt.Fprintln(out, r.printedValue())
 				return err
 			case windows:
-				t.Row(printedKey(r.Key), r.Start, r.End, r.printedValue())
+				t.Row(PrintedKey(r.Key), r.Start, r.End, r.printedValue())
 			default:
-				t.Row(printedKey(r.Key), r.printedValue())
+				t.Row(PrintedKey(r.Key), r.printedValue())
 			}
 		}
 		left -= len(page.Rows)

@@ -139,6 +139,7 @@ var dropReasons = map[string]struct{ symptom, remedy string }{
 	"past":          {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
 	"edit_conflict": {"an edit conflicts with the stored row", "List them with streamrun state conflicts JOB STORE."},
 	"no_time":       {"no event time could be extracted", "Check the function passed to Timestamps."},
+	"unmatched":     {"refers to nothing in the processor's state", "Check the log, and that the input topics are co-partitioned."},
 }
 
 // state returns a one-word status and a short explanation.

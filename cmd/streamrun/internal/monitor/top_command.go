@@ -80,11 +80,11 @@ func printSummary(w io.Writer, s *diagnose.Summary) error {
 	err := errors.Join(printTasks(w, s), printKeys(w, s), printMissingResults(w, s))
 	for _, t := range s.Tasks {
 		if t.Reason != "" {
-			fmt.Fprintf(w, "\nwarning: task %s is %s: %s\n", t.Task, t.State, printable(t.Reason))
+			fmt.Fprintf(w, "\nwarning: task %s is %s: %s\n", t.Task, t.State, cli.EscapeControls(t.Reason))
 		}
 	}
 	for _, text := range s.Warnings {
-		fmt.Fprintf(w, "\nwarning: %s\n", printable(text))
+		fmt.Fprintf(w, "\nwarning: %s\n", cli.EscapeControls(text))
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func keyText(key string, isNull bool) string {
 	case key == "":
 		return `""`
 	}
-	return printable(cli.Brief(strings.ReplaceAll(key, "\n", `\n`), 60))
+	return cli.EscapeControls(cli.Brief(strings.ReplaceAll(key, "\n", `\n`), 60))
 }
 
 func printKeys(w io.Writer, s *diagnose.Summary) error {

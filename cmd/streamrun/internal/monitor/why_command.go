@@ -99,7 +99,7 @@ func printReport(w io.Writer, r *diagnose.Report) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintln(&b, printable(a.Summary))
+		fmt.Fprintln(&b, cli.EscapeControls(a.Summary))
 		for _, f := range a.Findings {
 			label := strings.ReplaceAll(string(f.Cause), "_", " ")
 			if first, seen := printedFor[f]; seen && f.Cause != diagnose.Current {
@@ -107,7 +107,7 @@ func printReport(w io.Writer, r *diagnose.Report) error {
 				continue
 			}
 			printedFor[f] = cmp.Or(a.Store, "the output above")
-			fmt.Fprintf(&b, "  %s: %s\n", label, printable(f.Text))
+			fmt.Fprintf(&b, "  %s: %s\n", label, cli.EscapeControls(f.Text))
 			if f.Cause != diagnose.Current {
 				fmt.Fprintf(&b, "    %s\n", f.Remedy)
 			}
@@ -120,7 +120,7 @@ func printReport(w io.Writer, r *diagnose.Report) error {
 			b.WriteString("\n")
 		}
 		for _, note := range a.Notes {
-			fmt.Fprintf(&b, "  note: %s\n", printable(note))
+			fmt.Fprintf(&b, "  note: %s\n", cli.EscapeControls(note))
 		}
 	}
 	if len(current) > 0 {

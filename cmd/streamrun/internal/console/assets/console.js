@@ -4,7 +4,7 @@ import {byId, count, el, empty, notice, show, time} from './dom.js';
 import * as panels from './panels.js';
 import {Topology} from './topology.js';
 
-const liveEvery = 2000, listsEvery = 30000; // ms; listing dead letters reads their whole topic
+const liveEvery = 2000, sagasEvery = 5000, listsEvery = 30000; // ms; listing dead letters reads their whole topic
 const historyLength = 60;
 
 const state = {live: undefined, history: [], store: undefined, paused: false, lookups: 0};
@@ -82,6 +82,11 @@ const refreshLists = () => Promise.all([
   }),
   load('savepoints', api('savepoints'), panels.savepoints),
 ]);
+
+const refreshSagas = () => load('sagas', api('stuck-sagas'), ({sagas, more}) => {
+  show(byId('sagas-count'), sagas.length > 0 && el('span.pill.problem', `${sagas.length}${more ? '+' : ''} stuck`));
+  return panels.sagas(sagas, more);
+});
 
 function adaptForm() {
   const {elements} = byId('lookup'), store = job.stores.find(s => s.name === elements.store.value);
@@ -166,6 +171,8 @@ async function start() {
   setUpLookup();
   poll(refreshLive, liveEvery);
   poll(refreshLists, listsEvery);
+  byId('sagas-card').hidden = !job.has_sagas;
+  if (job.has_sagas) poll(refreshSagas, sagasEvery);
 }
 
 setUpHeader();
