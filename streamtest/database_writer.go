@@ -104,7 +104,7 @@ func (d *Driver) claim(n *graph.Node, partition int32) (*databaseWriter, error) 
 	}
 	out := newProducer(d.broker)
 	t := flow.NewTask(d.plan.SubOf(n).ID, partition, out, d.plan.Names, nil)
-	t.App, t.Now = d.plan.App, func() int64 { return d.now }
+	t.App, t.Now, t.ExactBackoff = d.plan.App, func() int64 { return d.now }, true
 	w := &databaseWriter{next: claim.Position + 1, Writer: &database.Writer{
 		Node: n, Claim: claim, Task: t, Held: held,
 		Sleep: func(_ context.Context, wait time.Duration) error { return d.backOff(wait.Milliseconds()) },

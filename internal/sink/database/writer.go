@@ -80,12 +80,11 @@ func (w *Writer) handleRejected(ctx context.Context, rec *kgo.Record, cause erro
 	if err := guarded(ctx, w.Node.Database.Check); err != nil { // the database, not the record, is at fault
 		return err
 	}
-	attempts, wait := 1, w.Node.Policy.Wait
+	attempts, seed := 1, (&flow.Context{Task: w.Task, Source: rec}).JitterSeed()
 	for ; attempts <= w.Node.Policy.Retry; attempts++ {
-		if err := w.Sleep(ctx, wait); err != nil {
+		if err := w.Sleep(ctx, w.Node.Policy.Delay(attempts, seed)); err != nil {
 			return err
 		}
-		wait *= 2
 		if cause = w.apply(ctx, []*kgo.Record{rec}, rec.Offset); !isRejection(cause) {
 			return cause
 		}
