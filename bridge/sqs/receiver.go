@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	longPollSeconds = 20 // the maximum, which makes an idle queue cheapest
+	longPollSeconds  = 20 // the maximum, which makes an idle queue cheapest
+	extraPollSeconds = 1
 	// A receiver starts no request while it holds this much. The requests in flight can add ten messages each.
 	maxHeldMessages = 2000
 	maxHeldBytes    = 16 << 20
@@ -38,6 +39,7 @@ type receiver struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	arrived    chan struct{} // signals a change of waiting or err
+	backlog    chan struct{} // wakes an extra poller
 
 	mu        sync.Mutex
 	room      *sync.Cond // signals that held has shrunk, or that the receiver is closing
@@ -55,16 +57,31 @@ type waitingMessage struct {
 func startReceiver(q queue, visibility time.Duration, log *slog.Logger) *receiver {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &receiver{queue: q, visibility: visibility, log: log, stop: stop, arrived: make(chan struct{}, 1), held: map[*lease]struct{}{}}
-	r.room = sync.NewCond(&r.mu)
-	for range concurrency {
-		r.running.Go(func() {
-			for r.awaitRoom(ctx) {
-				r.add(r.poll(ctx))
-			}
-		})
+	r.room, r.backlog = sync.NewCond(&r.mu), make(chan struct{}, 1)
+	r.running.Go(func() {
+		for r.awaitRoom(ctx) {
+			r.poll(ctx, longPollSeconds)
+		}
+	})
+	for range concurrency - 1 {
+		r.running.Go(func() { r.pollDuringBacklogs(ctx) })
 	}
 	r.running.Go(func() { r.keepInvisible(ctx) })
 	return r
+}
+
+// pollDuringBacklogs polls from a full response until an empty one. Its polls are short, because SQS may hand messages to a poll whose
+// client has gone, and they then stay invisible until their timeout.
+func (r *receiver) pollDuringBacklogs(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.backlog:
+		}
+		for r.awaitRoom(ctx) && r.poll(ctx, extraPollSeconds) > 0 {
+		}
+	}
 }
 
 // awaitRoom waits until the receiver may hold more messages. It returns false if polling must end.
@@ -77,17 +94,30 @@ func (r *receiver) awaitRoom(ctx context.Context) bool {
 	return ctx.Err() == nil && r.err == nil
 }
 
-func (r *receiver) poll(ctx context.Context) ([]types.Message, error) {
+// poll sends one request, and returns the number of messages that it has added.
+func (r *receiver) poll(ctx context.Context, waitSeconds int32) int {
 	ctx, cancel := context.WithTimeout(ctx, longPollSeconds*time.Second+requestTimeout)
 	defer cancel()
 	out, err := r.client.ReceiveMessage(ctx, &awssqs.ReceiveMessageInput{
-		QueueUrl: &r.url, MaxNumberOfMessages: maxEntries, WaitTimeSeconds: longPollSeconds, VisibilityTimeout: int32(r.visibility / time.Second),
+		QueueUrl: &r.url, MaxNumberOfMessages: maxEntries, WaitTimeSeconds: waitSeconds, VisibilityTimeout: int32(r.visibility / time.Second),
 		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: systemAttributes,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot receive from SQS queue %s: %w", r.url, err)
+		r.add(nil, fmt.Errorf("cannot receive from SQS queue %s: %w", r.url, err))
+		return 0
 	}
-	return out.Messages, nil
+	if r.add(out.Messages, nil); len(out.Messages) == maxEntries {
+		signal(r.backlog)
+	}
+	return len(out.Messages)
+}
+
+// signal fills a channel of capacity 1, unless it is full.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // add records the result of a poll.
@@ -104,10 +134,7 @@ func (r *receiver) add(messages []types.Message, err error) {
 		}
 		r.held[l], r.heldBytes, r.waiting = struct{}{}, r.heldBytes+l.size, append(r.waiting, waitingMessage{m, l})
 	}
-	select {
-	case r.arrived <- struct{}{}:
-	default:
-	}
+	signal(r.arrived)
 }
 
 // take waits for messages and returns them with their leases. It reports the failure of a poll only when no message is left.

@@ -1,8 +1,10 @@
 package sqs
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/internal/test/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -101,7 +104,7 @@ func TestVisibilityIsExtendedByTheQueuesTimeoutAndReleasedOnClose(t *testing.T) 
 	require.Len(t, next(t, s), 1)
 	kafkatest.Eventually(t, timeout, func() error {
 		if !extended.Load() {
-			return fmt.Errorf("the visibility timeout was not extended")
+			return errors.New("the visibility timeout was not extended")
 		}
 		return nil
 	})
@@ -149,6 +152,15 @@ func TestEveryEntryOfADeletionIsChecked(t *testing.T) {
 }
 
 func TestPollingStopsAtTheLimitAndResumesAfterAck(t *testing.T) {
+	testLimit(t, "x", maxHeldMessages)
+}
+
+func TestPollingStopsAtTheLimitInBytes(t *testing.T) {
+	tier.Integration(t, "decodes 50 MiB of JSON")
+	testLimit(t, strings.Repeat("x", 64<<10), maxHeldBytes/(64<<10))
+}
+
+func testLimit(t *testing.T, body string, limit int) {
 	var delivered atomic.Int64
 	s := open(t, mockQueue(t, "", func(r request) object {
 		if r.action != "ReceiveMessage" {
@@ -156,17 +168,17 @@ func TestPollingStopsAtTheLimitAndResumesAfterAck(t *testing.T) {
 		}
 		var messages []object
 		for range maxEntries {
-			messages = append(messages, object{"ReceiptHandle": strconv.FormatInt(delivered.Add(1), 10), "Body": "x"})
+			messages = append(messages, object{"ReceiptHandle": strconv.FormatInt(delivered.Add(1), 10), "Body": body})
 		}
 		return object{"Messages": messages}
 	}))
 	kafkatest.Eventually(t, timeout, func() error {
-		if n := delivered.Load(); n < maxHeldMessages {
+		if n := delivered.Load(); n < int64(limit) {
 			return fmt.Errorf("%d messages were received", n)
 		}
 		return nil
 	})
-	const most = maxHeldMessages + concurrency*maxEntries
+	most := limit + concurrency*maxEntries
 	for acked := 0; acked <= most; {
 		n := len(next(t, s))
 		require.LessOrEqual(t, int(delivered.Load())-acked, most)

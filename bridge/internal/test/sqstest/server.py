@@ -5,21 +5,26 @@ Two faults of moto would break the order of FIFO queues, which AWS documents, so
 - Its queues are not thread-safe. Requests therefore run one at a time; a long poll releases the lock while it waits.
 - When several messages of a group become visible again, it delivers the last one first. Expired messages are therefore
   released before each receive.
+
+It also removes work that makes moto too slow for backlogs; see speed_up.
 """
 
+import functools
 import io
 import logging
+import select
 import sys
 import threading
 import time
 
+from flask import request
 from moto.moto_server.werkzeug_app import create_backend_app
-from moto.sqs.models import SQSBackend
+from moto.sqs import models
 from werkzeug.serving import run_simple
 
 lock = threading.Condition()
 moto_app = create_backend_app("sqs")
-moto_receive = SQSBackend.receive_message
+moto_receive = models.SQSBackend.receive_message
 
 
 def receive_message(self, queue_name, count, wait_seconds, *args):
@@ -33,6 +38,8 @@ def receive_message(self, queue_name, count, wait_seconds, *args):
         if messages or time.monotonic() >= deadline:
             return messages
         lock.wait(0.5)  # visibility timeouts expire without a request
+        if select.select([request.environ["werkzeug.socket"]], [], [], 0)[0]:
+            return []  # the client has disconnected; a test would only have to wait for the visibility timeout
 
 
 def app(environ, start_response):
@@ -44,6 +51,20 @@ def app(environ, start_response):
         return response
 
 
-SQSBackend.receive_message = receive_message
+def speed_up():
+    """moto computes all attributes of a queue, including its message counts, several times for each message."""
+
+    def on_request(count):
+        return property(lambda queue: count.fget(queue) if request.headers["X-Amz-Target"].endswith("GetQueueAttributes") else 0)
+
+    for suffix in ("", "_delayed", "_not_visible"):
+        name = "approximate_number_of_messages" + suffix
+        setattr(models.Queue, name, on_request(getattr(models.Queue, name)))
+    models.camelcase_to_underscores = functools.cache(models.camelcase_to_underscores)
+    models.unix_time_millis = lambda: time.time() * 1000
+
+
+speed_up()
+models.SQSBackend.receive_message = receive_message
 logging.getLogger("werkzeug").setLevel(logging.WARNING)
 run_simple("127.0.0.1", int(sys.argv[1]), app, threaded=True)
