@@ -15,6 +15,9 @@ import (
 
 const timeout = 3 * time.Minute
 
+// patient is the query of a URL whose connection survives a loaded machine.
+const patient = "?heartbeat=600&connection_timeout=180000"
+
 func TestMain(m *testing.M) {
 	defer rabbitmqtest.CloseShared()
 	m.Run()
@@ -48,7 +51,7 @@ func newFixture(t *testing.T, queueArguments amqp.Table) *fixture {
 	return f
 }
 
-// connect connects unless the channel is open. Heartbeats are rare, because a loaded machine must not end the connection.
+// connect connects unless the channel is open.
 func (f *fixture) connect() (err error) {
 	if f.channel != nil && !f.channel.IsClosed() {
 		return nil
@@ -65,7 +68,7 @@ func (f *fixture) connect() (err error) {
 }
 
 func (f *fixture) dial(ctx context.Context) (*amqp.Connection, error) {
-	return URL(f.server.URL() + "?heartbeat=600&connection_timeout=180000")(ctx)
+	return URL(f.server.URL() + patient)(ctx)
 }
 
 // publish returns when all messages are confirmed.

@@ -65,6 +65,7 @@ func TestSourceAcknowledgesOnlyTheCommittedBatch(t *testing.T) {
 	require.NoError(t, s.Ack(bounded(t)))
 	require.NoError(t, s.Ack(bounded(t))) // without a batch
 	require.Len(t, next(t, s), 5)
+	require.NoError(t, s.(*source).link.channel.Qos(1, 0, false)) // Close waits only briefly for the server to process the acknowledgement
 	require.NoError(t, s.Close())
 
 	require.NoError(t, s.Open(bounded(t), nil))
@@ -160,7 +161,7 @@ func TestStreamQueueIsRefused(t *testing.T) {
 func TestConnectionWithRecoveryIsRefused(t *testing.T) {
 	f := newFixture(t, nil)
 	dial := func(context.Context) (*amqp.Connection, error) {
-		return amqp.DialConfig(f.server.URL(), amqp.Config{Recovery: &amqp.Recovery{}})
+		return amqp.DialConfig(f.server.URL()+patient, amqp.Config{Recovery: &amqp.Recovery{}})
 	}
 	isPermanent(t, From(dial, f.name, "topic").Open(bounded(t), nil), "automatic recovery")
 }
