@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -65,6 +66,8 @@ type cell interface {
 	deadline(written int64) (Deadline, bool)
 	// inspect returns the value for tests and consistency checks.
 	inspect() any
+	// heapSize estimates the memory of the cell, without the timer or serde that it shares with other cells.
+	heapSize() int
 }
 
 // cellSerde encodes cells. It decodes to a rawCell, because the type depends on the row key.
@@ -78,6 +81,7 @@ type rawCell string
 
 func (r rawCell) encode(dst []byte) ([]byte, error) { return append(dst, r...), nil }
 func (r rawCell) inspect() any                      { return []byte(r) }
+func (r rawCell) heapSize() int                     { return int(unsafe.Sizeof(r)) + len(r) }
 func (rawCell) deadline(int64) (Deadline, bool)     { return Deadline{}, false }
 
 // Pieces is the state store of a user-defined processor. It holds all of the processor's state variables: values,

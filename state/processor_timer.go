@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"time"
+	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -129,6 +130,8 @@ func (a *timerCell) encode(dst []byte) ([]byte, error) {
 }
 
 func (a *timerCell) inspect() any { return time.UnixMilli(a.at).UTC() }
+
+func (a *timerCell) heapSize() int { return int(unsafe.Sizeof(*a)) + len(a.headers) }
 
 func (a *timerCell) deadline(int64) (Deadline, bool) { return Deadline{a.timer.clock, a.at}, true }
 

@@ -2,6 +2,8 @@ package state
 
 import (
 	"fmt"
+	"reflect"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
@@ -75,6 +77,10 @@ func (c *valueCell[T]) deadline(written int64) (Deadline, bool) {
 }
 
 func (c *valueCell[T]) inspect() any { return deepcopy.For[any]().Of(c.value) }
+
+func (c *valueCell[T]) heapSize() int {
+	return int(unsafe.Sizeof(*c)) + deepcopy.HeapSize(reflect.ValueOf(&c.value).Elem())
+}
 
 func decodeValueCell[T any](raw []byte, s serde.Serde[T], ttl int64) (cell, error) {
 	v, err := safeDecode(s, raw)

@@ -84,12 +84,20 @@ func (s *sizeEstimator) observe(encoded []byte, decoded any) {
 	if c.values++; c.values%sampleEvery != 1 {
 		return
 	}
-	heap := deepcopy.HeapSize(reflect.ValueOf(decoded).Elem())
+	heap := heapSize(decoded)
 	if s.newValue == 0 || heap < s.newValue {
 		s.newValue = max(heap, 1)
 	}
 	weight := max(1/float32(c.values/sampleEvery+1), 1.0/8) // the mean of the first samples, then a moving average
 	c.factor += weight * (float32(heap)/float32(len(encoded)) - c.factor)
+}
+
+// heapSize measures the memory that the value at a pointer refers to.
+func heapSize(pointer any) int {
+	if c, ok := pointer.(*cell); ok && *c != nil {
+		return (*c).heapSize()
+	}
+	return deepcopy.HeapSize(reflect.ValueOf(pointer).Elem())
 }
 
 // groupSize estimates the memory used by a cached key, excluding its rows, in bytes.
