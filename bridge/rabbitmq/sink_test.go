@@ -3,8 +3,12 @@ package rabbitmq
 import (
 	"context"
 	"errors"
+	"net"
+	"os"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -95,6 +99,56 @@ func TestMissingExchangeBlamesNoMessage(t *testing.T) {
 	isPermanent(t, s.Check(bounded(t)), "exchange missing does not exist")
 	_, err := s.Send(bounded(t), 0, messagesWithKeys("a"))
 	isTransient(t, err, "NOT_FOUND")
+}
+
+// stallingConn stops writing, as a socket does while a resource alarm blocks its connection, until it is given a deadline.
+type stallingConn struct {
+	net.Conn
+	stalled  atomic.Bool
+	onStall  func()
+	deadline chan struct{}
+	once     sync.Once
+}
+
+func (c *stallingConn) Write(b []byte) (int, error) {
+	if !c.stalled.Load() {
+		return c.Conn.Write(b)
+	}
+	c.onStall()
+	<-c.deadline
+	return 0, os.ErrDeadlineExceeded
+}
+
+func (c *stallingConn) SetDeadline(at time.Time) error {
+	if c.stalled.Load() {
+		c.once.Do(func() { close(c.deadline) })
+	}
+	return c.Conn.SetDeadline(at)
+}
+
+func TestBlockedConnectionIsAbandonedWithItsContext(t *testing.T) {
+	f := newFixture(t, nil)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	first := &stallingConn{onStall: cancel, deadline: make(chan struct{})}
+	s := f.sink(f.name)
+	s.links.dial = func(context.Context) (*amqp.Connection, error) {
+		return amqp.DialConfig(f.server.URL()+patient, amqp.Config{Dial: func(network, address string) (_ net.Conn, err error) {
+			first.Conn, err = net.Dial(network, address)
+			return first, err
+		}})
+	}
+	require.NoError(t, s.Check(bounded(t)))
+	first.stalled.Store(true)
+	accepted, err := s.Send(ctx, 0, messagesWithKeys("a"))
+	isTransient(t, err, "disk alarm")
+	require.NotContains(t, accepted, true)
+	<-first.deadline
+
+	s.links.dial = f.dial
+	_, err = s.Send(bounded(t), 0, messagesWithKeys("a"))
+	require.NoError(t, err)
+	require.Len(t, f.drain(), 1)
 }
 
 func TestInvalidSinkArguments(t *testing.T) {

@@ -141,6 +141,20 @@ func TestKeyFunctionThatPanicsRejectsOnlyItsMessage(t *testing.T) {
 	})
 }
 
+func TestRestartsApproachTheDeliveryLimitWithAWarning(t *testing.T) {
+	f := newFixture(t, quorum)
+	f.publishNumbers(1)
+	s := f.open()
+	for range deliveryCountWarning {
+		next(t, s)
+		require.False(t, s.(*source).warned)
+		require.NoError(t, s.Close())
+		require.NoError(t, s.Open(bounded(t), nil))
+	}
+	next(t, s)
+	require.True(t, s.(*source).warned)
+}
+
 func TestDeletedQueueIsATransientError(t *testing.T) {
 	f := newFixture(t, nil)
 	s := f.open()
