@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,7 +129,7 @@ func (c *cluster) awaitEnded(n int) (ended map[string]saga.Status[Order]) {
 		for _, r := range c.read(statuses.Name) {
 			var s saga.Status[Order]
 			if require.NoError(c.t, json.Unmarshal(r.Value, &s)); s.Step == "" {
-				require.NotContains(c.t, ended, string(r.Key), "a saga ends once")
+				require.Empty(c.t, ended[string(r.Key)].Phase, "a saga ends once")
 				ended[string(r.Key)] = s
 			}
 		}
@@ -276,6 +278,32 @@ func TestHangingCallTimesOutAndBlocksNoOtherSaga(t *testing.T) {
 	c.run("second")
 	for key, status := range c.awaitEnded(n) {
 		require.Equal(t, saga.Compensated, status.Phase, key)
-		require.Contains(t, status.Reason, "step second", key)
+		require.Contains(t, status.Reason, "step second timed out", key)
 	}
+}
+
+// Most calls wait for a slot for longer than their Timeout. The thorough size also exceeds the limit of pending calls.
+func TestBacklogOfCallsCausesNoRetries(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int64
+	n, took := 200, 5*time.Millisecond
+	checkout := saga.Saga[Order]{Name: "checkout", Replies: replies.Name, Calls: 1, Steps: []saga.Step[Order]{{
+		Name: "charge", Timeout: 50 * time.Millisecond, Do: saga.Call(func(_ context.Context, _ saga.Command, o Order) (Order, error) {
+			calls.Add(1)
+			<-time.After(took)
+			return o, nil
+		}),
+	}}}
+	if os.Getenv("WEIR_TESTS") == "thorough" {
+		n, took, checkout.Calls, checkout.Steps[0].Timeout = 24_000, 200*time.Millisecond, 0, 0
+	}
+	c := newCluster(t, checkout)
+	c.start(n)
+	c.run("only")
+	kafkatest.Eventually(t, deadline, func() error { return countIs(calls.Load() >= int64(n), true) })
+	for key, status := range c.awaitEnded(n) {
+		require.Equal(t, saga.Completed, status.Phase, key)
+	}
+	require.Equal(t, 2*n, len(c.read(statuses.Name)), "no saga has retried")
+	t.Logf("%d sagas made %d calls", n, calls.Load())
 }

@@ -19,6 +19,12 @@ const (
 	timerVariable    = "due"
 )
 
+// Limits of what is copied into every row and command.
+const (
+	maxEnvelopeBytes = 16 << 10
+	maxTraceBytes    = 512 // per header; the length that W3C Trace Context requires to be propagated
+)
+
 var timeoutsTag = stream.NewTag[[]byte]("timeouts")
 
 // An input is a start or a record of the reply topic.
@@ -41,6 +47,7 @@ type coordinator[S any] struct {
 	timer    *stream.Timer          // set for every saga that is not stuck
 
 	warnings logLimiter
+	scratch  []byte
 
 	// Valid during one call.
 	current transition
@@ -67,32 +74,40 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 	case r.Deleted: // a tombstone neither starts nor ends a saga
 		ctx.Drop(stream.DropUnmatched, nil)
 	case r.Value.IsStart:
-		c.onStart(ctx, &r)
+		return c.onStart(ctx, &r)
 	default:
 		c.onMessage(ctx, r.Key, r.Value.Message)
 	}
 	return nil
 }
 
-func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) {
+// onStart returns an error for a start that is too large, which thus follows the error policy like any invalid input.
+func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
 	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
 	if p, exists := c.progress.Get(); exists {
 		if meta.ID == "" || id == p.ID {
 			ctx.Drop(stream.DropDuplicate, nil)
-			return
+			return nil
 		}
 		c.discard(ctx, stream.DropDuplicate, fmt.Errorf("event %.120q cannot start a saga, because its key is in use by saga %s, "+
 			"which is %s; use a new key, or lower Retain", meta.ID, p.ID, p.Phase))
-		return
+		return nil
+	}
+	if n := len(r.Key) + len(meta.ID) + len(meta.Tenant) + len(meta.Correlation); n > maxEnvelopeBytes {
+		return stream.Permanent(fmt.Errorf("cannot start a saga: its key, event ID, tenant and correlation ID have %d bytes, "+
+			"but the limit is %d", n, maxEnvelopeBytes))
+	}
+	if err := c.setData(r.Value.Data); err != nil {
+		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
 	}
 	now := ctx.Now()
 	if meta.ID == "" {
 		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
 	}
-	c.data.Set(r.Value.Data)
 	c.begin(progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID}, now).start()
 	c.finish(ctx, r.Key, now, false)
+	return nil
 }
 
 // position identifies a start that has no event ID. The timestamp tells apart equal offsets of a recreated topic.
@@ -217,7 +232,7 @@ func (p *progress) envelope(id, eventType string) event.Meta {
 // traceHeaders returns the W3C trace context in h.
 func traceHeaders(h stream.Headers) (trace stream.Headers) {
 	for _, name := range [...]string{"traceparent", "tracestate"} {
-		if value := h.Get(name); value != nil {
+		if value := h.Get(name); value != nil && len(value) <= maxTraceBytes {
 			trace = append(trace, stream.Header{Key: name, Value: value})
 		}
 	}

@@ -31,6 +31,8 @@ type plan struct {
 type stepPlan struct {
 	name             string
 	hasUndo          bool
+	doCalls          bool // Do is a Call
+	undoCalls        bool
 	timeout, backoff int64
 	attempts         int
 }
@@ -83,6 +85,7 @@ func newDefinition[S any](s Saga[S]) (*definition[S], error) {
 		}
 		d.steps = append(d.steps, stepPlan{
 			name: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
+			doCalls: step.Do.kind == callAction, undoCalls: step.Undo.kind == callAction,
 			timeout: cmp.Or(step.Timeout, defaultTimeout).Milliseconds(), backoff: cmp.Or(step.Backoff, defaultBackoff).Milliseconds(),
 		})
 		d.actions = append(d.actions, [2]boundAction[S]{

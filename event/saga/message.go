@@ -19,7 +19,7 @@ const (
 	outcomeRefused = "refused" // nothing was done
 	outcomeFailed  = "failed"  // the outcome is unknown
 	outcomeTimeout = "timeout" // written by the saga's timer
-	outcomePanic   = "panic"   // the function of a Call panicked, or its result cannot be encoded
+	outcomePanic   = "panic"   // the function of a Call panicked, or its result cannot be stored
 )
 
 // The actions of an operator.

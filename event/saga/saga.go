@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// Saga defines a sequence of steps that share data of type S. [Saga.Run] runs it once for each key.
+// Saga defines a sequence of steps that share data of type S, of at most 512 KiB when encoded. [Saga.Run] runs it once for each key.
 type Saga[S any] struct {
 	// Name names the state store and is part of every command ID. Sagas with a [Call] also have the store Name+"-calls".
 	Name string
@@ -43,7 +43,7 @@ type Step[S any] struct {
 	// no side effects. If it fails or panics, the saga becomes stuck.
 	Apply func(S, []byte) (S, error)
 
-	Timeout  time.Duration // for the reply to each attempt; the default is 30 seconds
+	Timeout  time.Duration // of each attempt, from when a Send is written or a Call starts to run; the default is 30 seconds
 	Backoff  time.Duration // before the second attempt; it doubles up to 5 minutes, less up to 50% jitter; the default is 1 second
 	Attempts int           // for Do, and again for Undo; the default is 5
 }
@@ -81,7 +81,7 @@ func Send[S, C any](to stream.Topic[string, C], command func(S) C) Action[S] {
 	}
 	a.route = func(out stream.Stream[string, Status[S]], name string) emitFunc[S] {
 		tag := stream.NewTag[C](name)
-		out.Side(tag).To(to)
+		out.Side(tag).OnError(stream.Skip()).To(to) // a command that cannot be written times out, and stops no other saga
 		return func(ctx *stream.Context[Status[S]], command any) {
 			c, _ := command.(C) // fails for a nil interface, which is the zero C
 			ctx.EmitTo(tag, c)
@@ -154,6 +154,7 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 	if hasCalls {
 		out.Side(d.callsTag).MapDurable(s.Name+"-calls", d.calls, d.runCall).
 			SetHeaders(func(r stream.Record[string, []byte]) stream.Headers { return traceHeaders(r.Headers) }).
+			OnError(stream.Skip()).
 			To(topic)
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -358,6 +359,50 @@ func TestCallsReplaceDataRetryAndCompensate(t *testing.T) {
 		}, s.status("refused"))
 		require.Len(t, ids, 8)
 	})
+}
+
+func TestOversizedDataAffectsOneSaga(t *testing.T) {
+	const limit = 512 << 10
+	receipt := func(o Order) string { return strings.Repeat("\x00", int(o.Cents)) } // six times as long in JSON
+	withCall, withApply := withAttempts(1), withAttempts(1)
+	withCall.Steps[1].Apply, withCall.Steps[1].Do = nil, saga.Call(func(_ context.Context, _ saga.Command, o Order) (Order, error) {
+		o.Receipt = receipt(o)
+		return o, nil
+	})
+	withApply.Steps[1].Apply = func(o Order, _ []byte) (Order, error) {
+		o.Receipt = receipt(o)
+		return o, nil
+	}
+	for _, checkout := range []saga.Saga[Order]{withCall, withApply} {
+		top := stream.New("shop")
+		checkout.Run(top, top.Stream(orders)).Map(func(s saga.Status[Order]) saga.Status[Order] {
+			s.Data = Order{}
+			return s
+		}).To(statuses)
+		s := newShop(t, top, streamtest.MaxMessageBytes(1_000_000))
+		for key, size := range map[string]int64{"data": 4 * limit, "command": limit - 100, "good": 1} {
+			s.Send(orders, key, Order{Cents: size}, noon)
+		}
+		for _, topic := range []string{"reserves", "charges"} {
+			for _, c := range s.commands(topic) {
+				s.SendRecord(replies, stream.Record[string, []byte]{
+					Key: c.Key, Value: c.Reply(nil, nil), Time: noon, Headers: stream.Headers{}.With("tracestate", make([]byte, 999_000)),
+				})
+			}
+		}
+		s.reply(s.command("shipments"), nil)
+		s.Sleep(time.Hour)
+		require.Equal(t, saga.Completed, s.status("good").Phase)
+		require.Contains(t, s.status("data").Reason, "but the limit is 524288")
+		require.Equal(t, "step ship timed out", s.status("command").Reason)
+		require.Equal(t, 2, s.rows(".stuck-sagas"))
+		require.Equal(t, map[string]int64{"shipments too_large": 1}, s.drops())
+
+		require.ErrorContains(t, s.Fails(func() { s.Send(orders, "start", Order{Item: strings.Repeat("x", limit)}, noon) }),
+			"cannot start a saga: the saga's data has")
+	}
+	s := newShop(t, topologyOf(newCheckout()))
+	require.ErrorContains(t, s.Fails(func() { s.start("a", strings.Repeat("x", 16<<10)) }), "cannot start a saga: its key")
 }
 
 // secret has no default serde.

@@ -17,6 +17,10 @@ const (
 	// minTimeoutRepeat is the least time after which a timeout is written again if it has not come back, in ms. The first copy
 	// may be lost to retention, or to a restore in another cluster.
 	minTimeoutRepeat = 60_000
+
+	// maxCallQueueing is how long a Call may wait for a free slot, in ms. A Call times itself out once it runs, so the saga's
+	// timer only has to notice a result that never arrives. A shorter wait would turn a backlog into retries and compensations.
+	maxCallQueueing = 60 * 60_000
 )
 
 // userFunctions runs the user's code for a transition, and converts panics to errors.
@@ -336,9 +340,17 @@ func (t *transition) sendCommand() {
 		return
 	}
 	t.Attempt++
-	t.Backoff, t.Stuck, t.send, t.wake = false, false, true, t.now+t.step().timeout
+	t.Backoff, t.Stuck, t.send, t.wake = false, false, true, t.now+t.replyTimeout()
 	t.updatePivot()
 	t.change()
+}
+
+func (t *transition) replyTimeout() int64 {
+	s := t.step()
+	if t.undoing() && s.undoCalls || !t.undoing() && s.doCalls {
+		return s.timeout + maxCallQueueing
+	}
+	return s.timeout
 }
 
 func (t *transition) stick(reason string) {

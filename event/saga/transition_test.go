@@ -108,6 +108,17 @@ func TestRepeatedRequestDoesNotActOnLaterState(t *testing.T) {
 	}
 }
 
+func TestCallMayQueueBeforeItTimesOut(t *testing.T) {
+	p := planOf("a")
+	p.steps[0].undoCalls = true
+	sent := &transition{plan: p, user: &faultyFunctions{}}
+	sent.start()
+	require.EqualValues(t, 100, sent.wake)
+	called := &transition{progress: sent.progress, plan: p, user: sent.user}
+	called.receive(&message{Action: actionCancel})
+	require.EqualValues(t, 100+maxCallQueueing, called.wake)
+}
+
 func TestBackoffDoublesWithJitterUpToLimit(t *testing.T) {
 	for base, limits := range map[int64]map[int]int64{
 		1:         {1: 1, 2: 2},

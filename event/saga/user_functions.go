@@ -46,10 +46,36 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 	default:
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	return c.setData(data)
+}
+
+// setData stores data if it can be encoded and is small enough. Otherwise the commit would fail and stop the app.
+func (c *coordinator[S]) setData(data S) error {
+	err := catchPanic(func() (err error) { c.scratch, err = c.encode(c.scratch[:0], data); return err })
 	if err == nil {
 		c.data.Set(data)
 	}
 	return err
+}
+
+// maxDataBytes keeps the data's row, and a Call's result in base64, below Kafka's default limit of 1 MB for a record.
+const maxDataBytes = 512 << 10
+
+func (d *definition[S]) encode(dst []byte, data S) ([]byte, error) {
+	s, err := d.dataSerde()
+	if err != nil {
+		return nil, err
+	}
+	if dst, err = s.Append(dst, data); err != nil {
+		return nil, fmt.Errorf("the saga's data cannot be encoded: %w", err)
+	}
+	if len(dst) > maxDataBytes {
+		return nil, fmt.Errorf("the saga's data has %d bytes, but the limit is %d; store large values elsewhere", len(dst), maxDataBytes)
+	}
+	return dst, nil
 }
 
 // runCall runs the function of a Call and returns its reply. MapDurable calls it concurrently for different sagas.
@@ -68,10 +94,17 @@ func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S])
 	err = catchPanic(func() error {
 		data, err := d.action(step, undo).call(limited, command, r.Value)
 		if err != nil {
-			reply.setError(err)
+			if reply.setError(err); reply.Outcome == outcomeFailed && limited.Err() != nil {
+				reply.Outcome = outcomeTimeout
+			}
 			return nil
 		}
-		return d.setState(&reply, data)
+		encoded, err := d.encode(nil, data)
+		if err != nil {
+			return fmt.Errorf("the call succeeded, but %w", err)
+		}
+		reply.State = &encoded
+		return nil
 	})
 	if err != nil {
 		reply.Outcome, reply.Error = outcomePanic, shorten(err.Error())
@@ -80,19 +113,6 @@ func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S])
 		return nil, ctx.Err()
 	}
 	return reply.encode(), nil
-}
-
-func (d *definition[S]) setState(reply *message, data S) error {
-	s, err := d.dataSerde()
-	if err != nil {
-		return err
-	}
-	encoded, err := s.Append(nil, data)
-	if err != nil {
-		return fmt.Errorf("the call succeeded, but its result cannot be encoded: %w", err)
-	}
-	reply.State = &encoded
-	return nil
 }
 
 // catchPanic calls f and converts a panic to an error that names its source line.
