@@ -1,0 +1,2 @@
+// Package participant tests postgres.Participant on a real server.
+package participant
