@@ -35,7 +35,7 @@ type ParticipantOption func(*Participant)
 
 // NewParticipant returns a participant that works in db. Each command in progress uses one connection of the pool.
 func NewParticipant(db *DB, opts ...ParticipantOption) *Participant {
-	p := &Participant{db: db, results: resultsTable{name: parseTable("weir_commands"), retention: 90 * 24 * time.Hour}}
+	p := &Participant{db: db, results: resultsTable{name: parseTable("weir_saga_results"), retention: 90 * 24 * time.Hour}}
 	for _, opt := range opts {
 		opt(p)
 	}
@@ -43,7 +43,7 @@ func NewParticipant(db *DB, opts ...ParticipantOption) *Participant {
 }
 
 // CommandsTable sets the name, optionally schema-qualified, of the table that stores the results of commands. The default is
-// weir_commands. A step's Do and Undo must use the same table. Back up and restore it together with the data tables.
+// weir_saga_results. A step's Do and Undo must use the same table. Back up and restore it together with the data tables.
 func CommandsTable(table string) ParticipantOption {
 	return func(p *Participant) { p.results.name = parseTable(table) }
 }

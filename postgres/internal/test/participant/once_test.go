@@ -195,7 +195,7 @@ func TestDeadlockIsRetriedWithinLimit(t *testing.T) {
 func TestFaultsOfTheTableAreNotRefusals(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, ledger)
 	for message, p := range map[string]*postgres.Participant{
-		`CREATE TABLE "weir_commands"`:        postgres.NewParticipant(postgres.New(pool, postgres.WithoutDDL())),
+		`CREATE TABLE "weir_saga_results"`:        postgres.NewParticipant(postgres.New(pool, postgres.WithoutDDL())),
 		"another name with postgres.Commands": newParticipant(pool, postgres.CommandsTable("ledger")),
 		"must be positive":                    newParticipant(pool, postgres.CommandRetention(0)),
 	} {
@@ -215,12 +215,12 @@ func TestExpiredResultsAreDeletedButNeverGuessed(t *testing.T) {
 	for _, step := range []string{"expired", "kept"} {
 		require.Equal(t, "done: do", outcome(p.Once(t.Context(), do(step), write(step, "do", nil))))
 	}
-	require.Equal(t, 90, query[int](t, pool, "SELECT round(extract(epoch FROM min(expires_at) - now()) / 86400)::int FROM weir_commands"))
-	exec(t, pool, "UPDATE weir_commands SET expires_at = now() - interval '2 hours' WHERE id = 'expired'")
+	require.Equal(t, 90, query[int](t, pool, "SELECT round(extract(epoch FROM min(expires_at) - now()) / 86400)::int FROM weir_saga_results"))
+	exec(t, pool, "UPDATE weir_saga_results SET expires_at = now() - interval '2 hours' WHERE id = 'expired'")
 	for range 100 {
 		require.Equal(t, "done: do", outcome(p.Once(t.Context(), do("kept"), write("kept", "again", nil))))
 	}
-	require.Equal(t, []string{"kept"}, query[[]string](t, pool, "SELECT array_agg(id) FROM weir_commands"))
+	require.Equal(t, []string{"kept"}, query[[]string](t, pool, "SELECT array_agg(id) FROM weir_saga_results"))
 
 	for _, cmd := range []saga.Command{old(do("expired")), old(undo("expired"))} {
 		_, err := p.Once(t.Context(), cmd, write("expired", "again", nil))
