@@ -4,9 +4,11 @@
 //	go run ./internal/test/sim/mistakes [-seeds N] [-only NAME,...] [-at-once N]
 //	go run ./internal/test/sim/mistakes -matrix [-only NAME,...]
 //	go run ./internal/test/sim/mistakes -restore [-only NAME,...]
+//	go run ./internal/test/sim/mistakes -checkout [-only NAME,...] [-at-once N]
 //
-// The patches are in mistakes.txt, in matrix.txt for the fault matrix, and in restore.txt for the restore tests. They are applied
-// as a build overlay, so no source file changes. The exit status is 1 if any bug goes undetected.
+// The patches are in mistakes.txt, in matrix.txt for the fault matrix, in restore.txt for the restore tests, and in checkout.txt
+// for the chaos test of the order flow. They are applied as a build overlay, so no source file changes.
+// The exit status is 1 if any bug goes undetected.
 package main
 
 import (
@@ -32,6 +34,7 @@ func main() {
 	atOnce := flag.Int("at-once", runtime.NumCPU(), "number of bugs to test in parallel")
 	matrix := flag.Bool("matrix", false, "test the fault matrix, with the mistakes of matrix.txt, instead of the simulator")
 	restore := flag.Bool("restore", false, "test the restore tests, with the mistakes of restore.txt, instead of the simulator")
+	checkout := flag.Bool("checkout", false, "test the order flow's chaos test, with the mistakes of checkout.txt, instead of the simulator")
 	flag.Parse()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer cancel()
@@ -42,6 +45,8 @@ func main() {
 		found, err = runMatrix(ctx, *only)
 	case *restore:
 		found, err = runRestore(ctx, *only)
+	case *checkout:
+		found, err = runCheckout(ctx, *only, *atOnce)
 	default:
 		found, err = run(ctx, *seeds, *only, *atOnce)
 	}

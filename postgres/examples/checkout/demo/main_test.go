@@ -1,0 +1,27 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kafkatest"
+	"github.com/weirstream/weir/postgres/internal/pgtest"
+)
+
+func TestDemoPrintsWhatTheGuideShows(t *testing.T) {
+	kafkatest.Require(t, pgtest.Missing())
+	guide, err := os.ReadFile("../../../../docs/guides/order-flow.md")
+	require.NoError(t, err)
+	var out strings.Builder
+	for range 3 { // on a busy machine, a step may use up its attempts, or another process may take a port
+		out.Reset()
+		if err = run(t.Context(), &out, false); err == nil && !strings.Contains(out.String(), "timed out") && !strings.Contains(out.String(), "failed") {
+			break
+		}
+	}
+	require.NoError(t, err)
+	require.Contains(t, string(guide), "```text\n"+out.String()+"```")
+}
