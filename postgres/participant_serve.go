@@ -17,7 +17,8 @@ import (
 // stays in the app's state until its reply is committed; after a crash, the stored result supplies that reply. A repeated command
 // is answered again. If f fails, the reply says so, and the saga decides whether to retry.
 //
-// The stream's error policy applies to records that are not saga commands, and to replies whose topic does not exist.
+// The stream's error policy applies to records that are not saga commands, and to replies whose topic does not exist. A command
+// must have a value: f is not called for a tombstone, so the step times out.
 func (p *Participant) Serve[C any](name string, n int, commands stream.Stream[string, C],
 	f func(ctx context.Context, tx pgx.Tx, cmd saga.Command, value C) ([]byte, error)) {
 	answer := func(ctx context.Context, r stream.Record[string, C]) ([]byte, error) {

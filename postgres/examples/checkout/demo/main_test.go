@@ -18,7 +18,8 @@ func TestDemoPrintsWhatTheGuideShows(t *testing.T) {
 	var out strings.Builder
 	for range 3 { // on a busy machine, a step may use up its attempts, or another process may take a port
 		out.Reset()
-		if err = run(t.Context(), &out, false); err == nil && !strings.Contains(out.String(), "timed out") && !strings.Contains(out.String(), "failed") {
+		err = run(t.Context(), &out, false)
+		if err == nil && !strings.Contains(out.String(), "timed out") && !strings.Contains(out.String(), "failed") {
 			break
 		}
 	}

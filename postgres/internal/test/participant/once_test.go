@@ -195,7 +195,7 @@ func TestDeadlockIsRetriedWithinLimit(t *testing.T) {
 func TestFaultsOfTheTableAreNotRefusals(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, ledger)
 	for message, p := range map[string]*postgres.Participant{
-		`CREATE TABLE "weir_saga_results"`:        postgres.NewParticipant(postgres.New(pool, postgres.WithoutDDL())),
+		`CREATE TABLE "weir_saga_results"`:    postgres.NewParticipant(postgres.New(pool, postgres.WithoutDDL())),
 		"another name with postgres.Commands": newParticipant(pool, postgres.CommandsTable("ledger")),
 		"must be positive":                    newParticipant(pool, postgres.CommandRetention(0)),
 	} {
