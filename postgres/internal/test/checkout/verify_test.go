@@ -19,7 +19,8 @@ import (
 // answered. A participant handles the commands of one saga in order, so no earlier command is still in progress then.
 func (r *run) redeliver() {
 	unanswered := map[string]*kgo.Record{}
-	for _, record := range slices.Concat(r.read(Warehouse), r.read(Carrier)) {
+	// Backward, because an Undo that followed its Do again would repair the effect of a Do that was wrongly accepted.
+	for _, record := range slices.Backward(slices.Concat(r.read(Warehouse), r.read(Carrier))) {
 		cmd, err := saga.CommandOf(record.Headers)
 		require.NoError(r.t, err)
 		if !r.redelivered[cmd.ID] {
