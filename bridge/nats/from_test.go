@@ -273,3 +273,33 @@ func TestFromRejectsSettingsThatCannotWork(t *testing.T) {
 		(&reader{fixture: f, source: source}).expectError(want)
 	}
 }
+
+func TestFromExtendsTheDeadlineOfMessagesThatWaitForKafka(t *testing.T) {
+	f := newFixture(t, jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy})
+	_, err := f.stream.CreateConsumer(f.ctx, jetstream.ConsumerConfig{Durable: "weir-orders", AckWait: time.Second})
+	require.NoError(t, err)
+	responses, err := f.js.Conn().SubscribeSync("$JS.ACK.>")
+	require.NoError(t, err)
+	f.publish("orders.1", "a")
+	r := f.reader()
+	r.source = withoutAck{r.source}
+	require.NoError(t, r.readUntil(func() bool { return len(r.records) > 0 }))
+	for {
+		m, err := responses.NextMsgWithContext(f.ctx)
+		require.NoError(t, err)
+		require.NotEqual(t, "+ACK", string(m.Data))
+		if string(m.Data) == "+WPI" {
+			return
+		}
+	}
+}
+
+func TestFromAppliesTheErrorPolicyIfTheKeyFunctionPanics(t *testing.T) {
+	f := newFixture(t, jetstream.StreamConfig{})
+	f.publish("orders.1", "")
+	brokers := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, brokers, "orders", 1, nil)
+	source := nats.From(f.js, streamName, "orders", nats.Key(func(m *natsgo.Msg) []byte { return []byte{m.Data[0]} }))
+	err := stream.Ingest(f.ctx, stream.Config{Brokers: brokers, ID: "panics"}, source)
+	require.ErrorContains(t, err, "the Key function panicked on a message with subject orders.1")
+}
