@@ -17,6 +17,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 	t.clock = nowMs
 	t.tickMeter(nowMs)
 	t.warnOfWaitingTimers()
+	t.warnOfPausedInput()
 	for i, in := range t.inputs {
 		if in.Internal || in.strategy.IdleMs() == 0 || in.done {
 			continue

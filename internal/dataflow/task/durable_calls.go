@@ -3,6 +3,7 @@ package task
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
@@ -101,6 +102,27 @@ func (t *Task) callsReady() bool { return slices.ContainsFunc(t.durables, flow.D
 // cannot deadlock, even if the results return to the task through a topic.
 func (t *Task) callsFull() bool {
 	return len(t.durables) > 0 && slices.ContainsFunc(t.durables, flow.Durable.Full)
+}
+
+// warnOfPausedInput logs the operators that pause the task. Quick calls also reach the limit while there is a backlog, so it
+// ignores an operator whose records are all recent.
+func (t *Task) warnOfPausedInput() {
+	const checkEvery, minAge, warnEvery = 1000, 10_000, 60_000 // ms
+	if t.clock < t.warnAt || !t.callsFull() {
+		return
+	}
+	t.warnAt = t.clock + checkEvery
+	for _, d := range t.durables {
+		s := d.Stats()
+		if !d.Full() || s.OldestMs < minAge {
+			continue
+		}
+		t.warnAt = t.clock + warnEvery
+		t.flow.Log.Warn("MapDurable has reached its limit of pending records, so the task's input is paused", "task", t.ID,
+			"operator", t.cfg.Plan.Nodes[d.Node()].Declared(), "pending", d.Pending(), "running", s.Running, "retrying", s.Retrying,
+			"oldest", time.Duration(s.OldestMs)*time.Millisecond,
+			"hint", "check the called service, give the call a timeout, or raise the operator's concurrency")
+	}
 }
 
 // PendingCalls returns the number of records that the task's MapDurable operators hold.

@@ -92,6 +92,7 @@ type Task struct {
 	durables []flow.Durable
 	holds    []*hold
 	holdOf   map[int]*hold // by node
+	warnAt   int64         // see warnOfPausedInput
 
 	// Event-time progress, saved with each commit.
 	stage           // the last stage, usually the only one

@@ -193,6 +193,15 @@ func TestTableUpdatesGetDistinctStoredKeys(t *testing.T) {
 	require.NotEqual(t, s.keys["v1"], s.keys["v2"])
 }
 
+// A testLog collects the warnings of a driver.
+type testLog struct {
+	testing.TB
+	text strings.Builder
+}
+
+func (l *testLog) Log(args ...any)                 { fmt.Fprintln(&l.text, args...) }
+func (l *testLog) Logf(format string, args ...any) { fmt.Fprintf(&l.text, format, args...) }
+
 // Each result returns to the task through a topic, and is called once more.
 func TestLimitPausesInputWithoutDeadlockInACycle(t *testing.T) {
 	const records = operator.MaxPending + 500
@@ -202,12 +211,15 @@ func TestLimitPausesInputWithoutDeadlockInACycle(t *testing.T) {
 		Map(func(v string) string { read++; return v }).MapDurable("call", 100, s.call)
 	results.Filter(func(v string) bool { return v == "first" }).Map(func(string) string { return "second" }).To(other)
 	results.Filter(func(v string) bool { return v == "second" }).To(out)
-	d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.CommitEvery(1000))
+	log := &testLog{TB: t}
+	d := streamtest.New(log, top, streamtest.Partitions(1), streamtest.CommitEvery(1000))
 	for i := range records {
 		d.Send(in, fmt.Sprint(i), "first", at(0))
 	}
 	require.Empty(t, d.Values(out))
 	require.Equal(t, operator.MaxPending, read)
+	d.Sleep(50 * time.Second)
+	require.Equal(t, 1, strings.Count(log.text.String(), "the task's input is paused"))
 	s.fail = nil
 	d.Sleep(2 * time.Hour)
 	require.Len(t, d.Values(out), records)
