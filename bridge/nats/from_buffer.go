@@ -8,10 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Limits of one pull request. No request is sent while the buffer holds this much, so a batch has at most twice as much.
 const (
-	pullMessages = 5000
-	pullBytes    = 4 << 20
+	// bufferMessages limits the buffer, and so a batch.
+	bufferMessages = 10_000
+	// pullBytes limits one pull request. None is sent while the buffer holds this much, so a batch has at most twice as much.
+	pullBytes = 4 << 20
 )
 
 // A batch is consecutive messages of a consumer.
@@ -64,21 +65,21 @@ func (p *prefetchBuffer) fail(err error) {
 	notify(p.filled)
 }
 
-// awaitRoom waits until the result of another pull request fits.
-func (p *prefetchBuffer) awaitRoom(ctx context.Context) error {
+// awaitRoom waits until the buffer is not full, and returns how many more messages fit.
+func (p *prefetchBuffer) awaitRoom(ctx context.Context) (int, error) {
 	for ctx.Err() == nil {
 		p.mu.Lock()
-		hasRoom := max(len(p.waiting.records), len(p.waiting.replies)) < pullMessages && p.waiting.bytes < pullBytes
+		room, bytes := bufferMessages-max(len(p.waiting.records), len(p.waiting.replies)), p.waiting.bytes
 		p.mu.Unlock()
-		if hasRoom {
-			return nil
+		if room > 0 && bytes < pullBytes {
+			return room, nil
 		}
 		select {
 		case <-p.drained:
 		case <-ctx.Done():
 		}
 	}
-	return ctx.Err()
+	return 0, ctx.Err()
 }
 
 // take waits for messages and returns all of them. It returns the error of fail after the messages that preceded it.

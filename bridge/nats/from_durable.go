@@ -32,7 +32,7 @@ func (s *source) openDurable(ctx context.Context, handle jetstream.Stream) (*jet
 	case errors.Is(err, jetstream.ErrConsumerNotFound):
 		cfg := jetstream.ConsumerConfig{
 			Durable: name, Description: "Weir: copies the stream to Kafka topic " + s.topic, AckPolicy: jetstream.AckExplicitPolicy,
-			MaxAckPending: capped(4*pullMessages, handle.CachedInfo().Config.ConsumerLimits.MaxAckPending), // two full batches
+			MaxAckPending: capped(2*bufferMessages, handle.CachedInfo().Config.ConsumerLimits.MaxAckPending), // two full batches
 		}
 		s.applyFilters(&cfg)
 		if consumer, err = handle.CreateConsumer(ctx, cfg); err != nil {

@@ -44,20 +44,22 @@ type puller struct {
 
 // prefetch fills the session's buffer until an error occurs or ctx is done.
 func (s *source) prefetch(ctx context.Context, ss *session, cfg jetstream.ConsumerConfig) error {
-	in, err := openInbox(s.js.Conn(), pullMessages+16) // with room for control messages
+	in, err := openInbox(s.js.Conn(), bufferMessages+16) // with room for control messages
 	if err != nil {
 		return err
 	}
 	defer in.close()
 	p := &puller{source: s, session: ss, inbox: in}
 	usual := pullRequest{
-		Batch: capped(pullMessages, cfg.MaxRequestBatch), MaxBytes: capped(pullBytes, cfg.MaxRequestMaxBytes),
+		Batch: capped(bufferMessages, cfg.MaxRequestBatch), MaxBytes: capped(pullBytes, cfg.MaxRequestMaxBytes),
 		Expires: capped(pullExpiry, cfg.MaxRequestExpires),
 	}
 	for request := usual; ; {
-		if err := ss.buffer.awaitRoom(ctx); err != nil {
+		room, err := ss.buffer.awaitRoom(ctx)
+		if err != nil {
 			return err
 		}
+		request.Batch = min(request.Batch, room)
 		result, err := p.pull(ctx, request)
 		if err == nil && result == expired && ss.tracker != nil {
 			err = ss.tracker.catchUp(ctx)
