@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,16 +25,16 @@ import (
 )
 
 const (
-	limitMiB   = 128
-	tolerance  = 1.1
-	partitions = 4
+	defaultLimitMiB = 128
+	tolerance       = 1.1
+	partitions      = 4
 	// childVariable names the scenario whose job the process runs.
 	childVariable = "WEIR_MEMORY_SCENARIO"
 )
 
 func main() {
 	if name := os.Getenv(childVariable); name != "" {
-		stream.Main(scenarios[slices.IndexFunc(scenarios, func(s scenario) bool { return s.name == name })].topology)
+		stream.Main(scenarios[slices.IndexFunc(scenarios, func(s scenario) bool { return s.name == name })].job)
 		fmt.Print(peakKiB())
 		return
 	}
@@ -79,6 +80,18 @@ func (s scenario) measure(ctx context.Context, broker string) error {
 	if err := s.load(ctx, broker); err != nil {
 		return err
 	}
+	if err := s.runJob(ctx, broker, s.name); err != nil {
+		return err
+	}
+	if s.respond != nil {
+		return s.measureResponses(ctx, broker)
+	}
+	return s.readOutput(ctx, broker, s.outputs, nil)
+}
+
+// runJob runs the job to the end of its input, and prints its resource usage after the label.
+func (s scenario) runJob(ctx context.Context, broker, label string) error {
+	limitMiB := cmp.Or(s.limitMiB, defaultLimitMiB)
 	dir, err := os.MkdirTemp("", "weir-memorylimit-")
 	if err != nil {
 		return err
@@ -98,11 +111,11 @@ func (s scenario) measure(ctx context.Context, broker string) error {
 		return err
 	}
 	cpu := job.ProcessState.UserTime() + job.ProcessState.SystemTime()
-	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds\n", s.name, peak>>10, limitMiB, cpu.Seconds())
-	if float64(peak>>10) > tolerance*limitMiB {
+	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds\n", label, peak>>10, limitMiB, cpu.Seconds())
+	if peak>>10 > cmp.Or(s.limitMiB, int(tolerance*float64(limitMiB))) {
 		return fmt.Errorf("the peak of %d MiB exceeds the limit", peak>>10)
 	}
-	return s.checkOutput(ctx, broker)
+	return nil
 }
 
 func (s scenario) load(ctx context.Context, broker string) error {
@@ -121,19 +134,28 @@ func (s scenario) load(ctx context.Context, broker string) error {
 	return first.Err()
 }
 
-// checkOutput checks that the job wrote as many committed records as expected.
-func (s scenario) checkOutput(ctx context.Context, broker string) error {
+// readOutput checks that the job wrote want committed records, and passes them to f unless it is nil.
+func (s scenario) readOutput(ctx context.Context, broker string, want int, f func(*kgo.Record) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeTopics(s.name+".out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	read := 0
-	for read < s.outputs && ctx.Err() == nil {
-		read += cl.PollFetches(ctx).NumRecords()
+	for read < want && ctx.Err() == nil {
+		for r := range cl.PollFetches(ctx).RecordsAll() {
+			if read++; f == nil {
+				continue
+			}
+			if err := f(r); err != nil {
+				return err
+			}
+		}
 	}
-	if read != s.outputs {
-		return fmt.Errorf("the job wrote %d records, want %d", read, s.outputs)
+	if read != want {
+		return fmt.Errorf("the job wrote %d records, want %d", read, want)
 	}
 	return nil
 }

@@ -24,20 +24,29 @@ type scenario struct {
 	records, outputs int
 	record           func(name string, i int) *kgo.Record
 	build            func(left, right func() input) stream.Stream[string, int64]
+
+	// Optional.
+	limitMiB int                                    // replaces defaultLimitMiB, and has no tolerance
+	topology func() *stream.Topology                // replaces build
+	respond  func(*kgo.Record) (*kgo.Record, error) // see measureResponses
 }
 
 type input = stream.Stream[string, []byte]
 
 var scenarios = []scenario{
-	{"compressible", 400, 400, compressibleRecord, lengths},
-	{"sketches", 160_000, 80_000, smallRecord, distributions},
-	{"small-maps", 160_000, 80_000, smallRecord, smallMaps},
-	{"join-distinct", 200_000, 100_000, joinRecord(200_000), pairs},
-	{"join-one-key", 200_000, 100_000, joinRecord(1), pairs},
-	{"fan-out", 1, 40_000, smallRecord, copies},
+	{name: "compressible", records: 400, outputs: 400, record: compressibleRecord, build: lengths},
+	{name: "sketches", records: 160_000, outputs: 80_000, record: smallRecord, build: distributions},
+	{name: "small-maps", records: 160_000, outputs: 80_000, record: smallRecord, build: smallMaps},
+	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
+	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
+	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
+	openSagas,
 }
 
-func (s scenario) topology() *stream.Topology {
+func (s scenario) job() *stream.Topology {
+	if s.topology != nil {
+		return s.topology()
+	}
 	top := stream.New(s.name)
 	source := func(suffix string) func() input {
 		return func() input { return top.Stream(stream.NewTopic(s.name+suffix, serde.String, serde.Bytes)) }
