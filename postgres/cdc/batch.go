@@ -9,7 +9,9 @@ const (
 	maxBatchBytes   = 4 << 20
 )
 
-// batch collects the records of one Kafka transaction. Its memory is reused by the next batch.
+const dataChunk = 256 << 10
+
+// batch collects the records of one Kafka transaction. They are valid until reset.
 type batch struct {
 	limit   int // number of records
 	records []*kgo.Record
@@ -39,8 +41,15 @@ func (b *batch) reset() {
 	clear(b.records)
 	clear(b.slab)
 	b.records, b.size, b.slab, b.headers, b.data = b.records[:0], 0, b.slab[:0], b.headers[:0], b.data[:0]
-	if cap(b.data) > 4*maxBatchBytes { // left by a very large row
+	if cap(b.data) > dataChunk { // left by a large row
 		b.data = nil
+	}
+}
+
+// reserve makes room for about n bytes in b.data. Growing one array instead would keep all its earlier copies alive.
+func (b *batch) reserve(n int) {
+	if cap(b.data)-len(b.data) < n {
+		b.data = make([]byte, 0, max(n, dataChunk))
 	}
 }
 

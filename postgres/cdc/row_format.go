@@ -30,6 +30,18 @@ func findColumns(columns []column, names []string) (indexes []int) {
 	return indexes
 }
 
+// estimate returns a size that the key and the value of a record rarely exceed.
+func (f *rowFormat) estimate(row [][]byte, keyOnly bool) (size int) {
+	const punctuation = 4
+	for _, i := range f.key {
+		size += len(row[i]) + punctuation
+	}
+	for i := 0; i < len(row) && !keyOnly; i++ {
+		size += len(f.labels[i]) + len(row[i]) + punctuation
+	}
+	return size + size/8
+}
+
 func (f *rowFormat) appendRow(dst []byte, row [][]byte) (_ []byte, err error) {
 	for i, value := range row {
 		if dst, err = f.types[i].appendJSON(append(dst, f.labels[i]...), value); err != nil {

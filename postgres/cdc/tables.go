@@ -164,6 +164,7 @@ func (f *tablesFeed) write(from *origin, operation []byte, row [][]byte, tombsto
 	r := b.newRecord(kgo.RecordHeader{Key: TableHeader, Value: from.table}, kgo.RecordHeader{Key: OperationHeader, Value: operation},
 		kgo.RecordHeader{Key: LSNHeader, Value: f.lsnText})
 	r.Topic, r.Timestamp = from.topic, from.time
+	b.reserve(from.format.estimate(row, tombstone))
 	start := len(b.data)
 	b.data, err = from.format.appendKey(b.data, row)
 	r.Key = b.since(start)
