@@ -13,7 +13,7 @@ import (
 
 func TestPositionFormatIsStable(t *testing.T) {
 	const stored = `{"format":1,"system":"7","timeline":2,"slot":"s","client":"C","lsn":"1/A0","commit":"1/B0","changes":5,"stops":1,` +
-		`"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"m":9,"p":"ab","copy":"first","after":["42"],"removed":"2/0"}},` +
+		`"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,"p":"ab","copy":"first","after":["42"],"removed":"2/0"}},` +
 		`"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
 	p, err := decodePosition([]byte(stored))
 	require.NoError(t, err)

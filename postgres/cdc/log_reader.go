@@ -60,9 +60,12 @@ func (s *session) readLog(ctx context.Context) error {
 	switch {
 	case hasCode(err, undefinedFile):
 		err = stop("the slot is lost: %w; %s", err, s.startOver())
-	case hasCode(err, undefinedObject, characterNotInRepertoire, untranslatableCharacter):
-		err = stop("PostgreSQL cannot decode the log after %s, because the publication did not exist then or a value is not valid "+
-			"text: %w; %s", s.pos.LSN, err, s.startOver())
+	case hasCode(err, undefinedObject):
+		err = stop("PostgreSQL cannot decode the log after %s, because the publication did not exist then: %w; %s",
+			s.pos.LSN, err, s.startOver())
+	case hasCode(err, characterNotInRepertoire, untranslatableCharacter):
+		err = stop("a change after %s has text that cannot be converted to UTF-8, which the encoding SQL_ASCII permits: %w; correct the "+
+			"value in its table, and then %s", s.pos.LSN, err, s.startOver())
 	}
 	if isStop(err) && r.inTransaction {
 		s.batch.truncate(r.start)

@@ -39,6 +39,8 @@ type tableState struct {
 	Topic      string   `json:"t"`
 	Key        []string `json:"k"`           // names of the key columns, as the log last gave them
 	KeyNumbers []int    `json:"n"`           // their attnums, which survive a rename
+	KeyForms   []string `json:"f,omitempty"` // see keyColumn.form
+	Attachment string   `json:"a,omitempty"` // see table.Attachment
 	Membership uint32   `json:"m"`           // see table.Membership
 	Partitions string   `json:"p,omitempty"` // see table.Partitions
 

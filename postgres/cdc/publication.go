@@ -23,6 +23,7 @@ type table struct {
 	SQLName     string // quoted
 	Name        string // for the topic function
 	Partitioned bool
+	IsPartition bool
 	Columns     []column // those that the log includes
 	ColumnList  bool
 	RowFilter   string
@@ -32,7 +33,10 @@ type table struct {
 	// Membership is the OID of the catalog row that puts the table into the publication. It changes if the table is removed and added
 	// again, even between two inspections, and if its row filter or column list changes.
 	Membership uint32
-	Partitions string   // a hash of the OIDs of a partitioned table's partitions
+	// Attachment does the same for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
+	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change for good. The last one cannot be told apart from other rewrites.
+	Attachment string
+	Partitions string   // a hash of a partitioned table's partitions, their attachments and their files
 	Incomplete []string // the table or its partitions, if an UPDATE can omit a published value from the log
 }
 
@@ -42,6 +46,10 @@ type keyColumn struct {
 	Type      string // SQL
 	Collation string // a COLLATE clause, if the type has one
 	Operators string // the schema of the index's comparison operators
+
+	BaseType uint32 // OID of Type
+	Modifier int32
+	Labels   []string // of an enum, in the order of their creation
 }
 
 func (t *table) keyNames() (names []string) {
@@ -61,14 +69,21 @@ func (t *table) keyNumbers() (numbers []int) {
 // tablesQuery returns a table as JSON per row. Before version 18 ($2), the log omits generated columns, but attnames can list them.
 const tablesQuery = `
 SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspname, c.relname), 'Partitioned', c.relkind = 'p',
+	'IsPartition', c.relispartition,
+	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256(concat_ws('/', c.relfilenode,
+		(SELECT string_agg(xmin::text, ',' ORDER BY inhrelid) FROM pg_inherits WHERE inhrelid = ANY (lineage) AND c.relispartition),
+		(SELECT string_agg(xmin::text, ',' ORDER BY objid) FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = ANY (lineage)
+			AND refclassid = 'pg_namespace'::regclass AND member.oid IS NULL AND NOT p.puballtables))::bytea), 'hex'), 8) END,
 	'Name', (SELECT rn.nspname || '.' || r.relname FROM pg_class r JOIN pg_namespace rn ON rn.oid = r.relnamespace
 		WHERE r.oid = coalesce(pg_partition_root(c.oid), c.oid)),
 	'Columns', cols.list, 'ColumnList', member.column_list, 'RowFilter', t.rowfilter, 'Deferrable', NOT i.indimmediate,
 	'Key', (SELECT json_agg(json_build_object('Name', a.attname, 'Number', a.attnum, 'Operators', o.opcnamespace::regnamespace::text,
-			'Type', CASE y.typtype WHEN 'd' THEN format_type(y.typbasetype, y.typtypmod) ELSE format_type(a.atttypid, a.atttypmod) END,
+			'Type', format_type(base, modifier), 'BaseType', base::bigint, 'Modifier', modifier,
+			'Labels', (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum e WHERE enumtypid = base),
 			'Collation', ' COLLATE ' || nullif(i.indcollation[k], 0)::regcollation::text) ORDER BY k)
 		FROM generate_series(0, i.indnkeyatts - 1) k JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[k]
-		JOIN pg_opclass o ON o.oid = i.indclass[k] JOIN pg_type y ON y.oid = a.atttypid),
+		JOIN pg_opclass o ON o.oid = i.indclass[k] JOIN pg_type y ON y.oid = a.atttypid,
+		LATERAL (SELECT coalesce(nullif(y.typbasetype, 0), a.atttypid), greatest(y.typtypmod, a.atttypmod)) b(base, modifier)),
 	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
 		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
 	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Incomplete', CASE WHEN cols.toastable THEN leaves.incomplete END)
@@ -79,9 +94,11 @@ LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND (indisrepli
 LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bigint) ORDER BY attnum) AS list,
 		bool_or(attstorage <> 'p' AND attnum <> ALL ((i.indkey::int2[])[0:i.indnkeyatts - 1])) AS toastable
 	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND attname = ANY (t.attnames) AND (attgenerated = '' OR $2)) cols,
-LATERAL (SELECT min(oid::bigint) AS oid, bool_or(prattrs IS NOT NULL) AS column_list FROM pg_publication_rel
-	WHERE prpubid = p.oid AND prrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))) member,
-LATERAL (SELECT encode(sha256(string_agg(l.oid::text, ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
+LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)) OFFSET 0) ancestors(lineage),
+LATERAL (SELECT min(oid::bigint) AS oid, bool_or(prattrs IS NOT NULL) AS column_list, bool_or(prrelid = c.oid) AS direct
+	FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY (lineage)) member,
+LATERAL (SELECT encode(sha256(string_agg(concat_ws('/', l.oid, l.relfilenode,
+			(SELECT max(xmin::text) FROM pg_inherits WHERE inhrelid = l.oid)), ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
 		array_agg(l.oid::regclass::text ORDER BY l.oid) FILTER (WHERE l.reltoastrelid <> 0 AND l.relreplident <> 'f') AS incomplete
 	FROM pg_class l WHERE l.relkind = 'r' AND l.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))) leaves
 WHERE p.pubname = $1 ORDER BY c.oid`

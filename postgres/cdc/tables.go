@@ -19,7 +19,8 @@ type tablesFeed struct {
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, by OID
 	logged    map[uint32]*version // the latest Relation message of each table
-	warned    map[uint32]bool     // tables whose replica identity has been reported
+	untracked map[uint32]*untrackedTable
+	warned    map[uint32]bool // tables whose replica identity has been reported
 
 	copying   *tableCopy     // the running query of the snapshot
 	undecided []undecidedKey // see finish
@@ -28,7 +29,8 @@ type tablesFeed struct {
 }
 
 func newTablesFeed(s *session, topic func(string) string) *tablesFeed {
-	return &tablesFeed{session: s, topic: topic, logged: map[uint32]*version{}, warned: map[uint32]bool{}}
+	return &tablesFeed{session: s, topic: topic, logged: map[uint32]*version{}, warned: map[uint32]bool{},
+		untracked: map[uint32]*untrackedTable{}}
 }
 
 func (f *tablesFeed) open(ctx context.Context) error {
@@ -52,10 +54,17 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		return err
 	}
 	f.published, f.tables = published, map[uint32]*table{}
-	var problems []error
+	topics := map[uint32]string{}
 	for _, t := range f.published.tables {
 		if topic := f.topic(t.Name); topic != "" {
-			f.tables[t.OID] = t
+			f.tables[t.OID], topics[t.OID] = t, topic
+		}
+	}
+	f.reportMoves(topics)
+	f.reportUntracked()
+	var problems []error
+	for _, t := range f.published.tables {
+		if topic := topics[t.OID]; topic != "" {
 			problems = append(problems, f.track(t, topic))
 		}
 	}
@@ -76,6 +85,47 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	return errors.Join(problems...)
 }
 
+// reportMoves warns about rows that a table leaves behind in a topic. It gets the new topic of each table, before they are tracked.
+func (f *tablesFeed) reportMoves(topics map[uint32]string) {
+	vacated := map[string]bool{}
+	for oid, state := range f.pos.Tables {
+		if !state.followsLog() || topics[oid] == state.Topic {
+			continue
+		}
+		if vacated[state.Topic] = true; topics[oid] != "" {
+			f.log.Warn("a table has moved to another topic; the old topic keeps its rows, and may lack its last changes",
+				"table", f.tables[oid].SQLName, "old_topic", state.Topic, "topic", topics[oid])
+		}
+	}
+	for oid, topic := range topics {
+		if state := f.pos.Tables[oid]; vacated[topic] && (state == nil || state.Topic != topic) {
+			f.log.Warn("a table will be copied into a topic that holds the rows of another table; keys that only the other table had "+
+				"stay in the topic", "table", f.tables[oid].SQLName, "topic", topic)
+		}
+	}
+}
+
+// untrackedTable is a table without a state whose changes were skipped.
+type untrackedTable struct {
+	name     string
+	first    lsn
+	resolved bool
+}
+
+// reportUntracked warns about skipped changes that no snapshot will replace. The topic function cannot excuse them: the log names a
+// partition, and its former parent is unknown.
+func (f *tablesFeed) reportUntracked() {
+	for oid, u := range f.untracked {
+		if u.resolved || !f.inspectedAfter(u.first) {
+			continue
+		}
+		if u.resolved = true; f.published.find(oid) == nil {
+			f.log.Warn("a table or partition left the publication before the source could copy it; its changes are not captured",
+				"table", u.name, "lsn", u.first)
+		}
+	}
+}
+
 // maxDropped is the number of dropped tables or types that a session remembers.
 const maxDropped = 10_000
 
@@ -85,6 +135,7 @@ func (f *tablesFeed) forgetDropped() {
 		f.closeReader()
 		clear(f.logged)
 		clear(f.warned)
+		clear(f.untracked)
 		clear(f.types.known)
 	}
 }
@@ -109,15 +160,19 @@ func (f *tablesFeed) track(t *table, topic string) error {
 	case !slices.Equal(state.KeyNumbers, t.keyNumbers()) && !slices.Equal(state.Key, t.keyNames()):
 		return stop("the key of table %s has changed from (%s) to (%s), so new records would not replace those in topic %s; "+
 			"map the table to a new topic", t.SQLName, strings.Join(state.Key, ", "), strings.Join(t.keyNames(), ", "), topic)
-	case state.Membership != t.Membership || state.Removed != 0:
-		f.log.Warn("a table was published again or with other options, and will be copied again; rows that were deleted while it was "+
+	case t.reformedKey(state.KeyForms) != "":
+		return stop("the type or an enum label of key column %s of table %s has changed, so new records may not replace those in topic %s; "+
+			"map the table to a new topic", t.reformedKey(state.KeyForms), t.SQLName, topic)
+	case state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0:
+		f.log.Warn("a table was rewritten, or published again, and will be copied again; rows that were deleted while it was "+
 			"not published, or that a new row filter excludes, stay in the topic", "table", t.SQLName, "topic", topic)
 		state.Copy, state.After, state.Removed = repeatCopy, nil, 0
 	case state.Partitions != t.Partitions:
-		f.log.Warn("the partitions of a table have changed; with publish_via_partition_root, rows that were attached, detached or dropped "+
-			"with a partition are not captured", "table", t.SQLName, "topic", topic)
+		f.log.Warn("the partitions of a table have changed; with publish_via_partition_root, the log lacks rows that were attached, "+
+			"detached, dropped or truncated with a partition, or written while it was detached or unlogged", "table", t.SQLName, "topic", topic)
 	}
 	state.KeyNumbers, state.Membership, state.Partitions = t.keyNumbers(), t.Membership, t.Partitions
+	state.KeyForms, state.Attachment = t.keyForms(), t.Attachment
 	return nil
 }
 

@@ -28,11 +28,13 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 	if c.kind == truncateMessage {
 		return f.truncate(txn, c.truncated)
 	}
-	state := f.pos.Tables[c.oid]
+	state, v := f.pos.Tables[c.oid], f.logged[c.oid]
+	if state == nil && v != nil && f.untracked[c.oid] == nil {
+		f.untracked[c.oid] = &untrackedTable{name: v.relation.name, first: txn.commit}
+	}
 	if !state.followsLog() {
 		return nil
 	}
-	v := f.logged[c.oid]
 	if v == nil || !v.fits(c.old, c.kind == deleteMessage) || !v.fits(c.new, c.kind != deleteMessage) {
 		return fmt.Errorf("the server sent a change at %s that does not match its description of table %d", txn.commit, c.oid)
 	}
@@ -71,6 +73,10 @@ func (v *version) fits(t tuple, required bool) bool {
 // prepare sets v.format. It leaves it nil for a removed table whose key cannot be found.
 func (f *tablesFeed) prepare(ctx context.Context, v *version, state *tableState) (err error) {
 	current := f.tables[v.oid]
+	if current != nil && !current.IsPartition && !f.inspectedAfter(f.pos.Commit) && f.topic(v.relation.name) != state.Topic {
+		// Another table may have taken over the topic. The next session starts with an inspection.
+		return fmt.Errorf("table %s was renamed to %s; checking the publication again", current.Name, v.relation.name)
+	}
 	key := v.findKey(state.Key)
 	if key == nil && current != nil { // a key column may have been renamed since the last inspection
 		if current, err = f.currentTable(ctx, v.oid); err != nil {

@@ -83,6 +83,9 @@ func copyError(t *table, err error) error {
 	if hasCode(err, insufficientPrivilege) {
 		return stop("cannot copy table %s: %w; the user needs SELECT on it, and BYPASSRLS if it has row-level security", t.SQLName, err)
 	}
+	if hasCode(err, characterNotInRepertoire, untranslatableCharacter) {
+		return stop("table %s has text that cannot be converted to UTF-8: %w; correct the value and restart the source", t.SQLName, err)
+	}
 	return fmt.Errorf("copy table %s: %w", t.SQLName, err)
 }
 
@@ -171,6 +174,7 @@ type undecidedKey struct {
 
 // finish removes the changes of keys that the interrupted copy has not reached. Only the server knows the order of keys.
 func (f *tablesFeed) finish(ctx context.Context) error {
+	f.reportUntracked() // before the commit that passes their changes
 	undecided := slices.DeleteFunc(f.undecided, func(u undecidedKey) bool {
 		return u.record >= len(f.batch.records) || f.pos.Tables[u.oid].Copy != firstCopy
 	})

@@ -1,0 +1,68 @@
+package cdc
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var partitionedT = []string{"CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT"}
+
+func TestTableThatLeavesAndReturnsUnnoticedIsCopiedAgain(t *testing.T) {
+	for name, c := range map[string]struct{ setup, absence []string }{
+		"detached": {append(partitionedT, publishT),
+			[]string{"ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t1 VALUES (1, 1)", "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"}},
+		"unlogged": {[]string{simpleTable, "CREATE PUBLICATION pub FOR ALL TABLES"},
+			[]string{"ALTER TABLE t SET UNLOGGED", "INSERT INTO t VALUES (1, 1)", "ALTER TABLE t SET LOGGED"}},
+		"other schema": {[]string{simpleTable, "CREATE SCHEMA away", "CREATE PUBLICATION pub FOR TABLES IN SCHEMA public"},
+			[]string{"ALTER TABLE t SET SCHEMA away", "INSERT INTO away.t VALUES (1, 1)", "ALTER TABLE away.t SET SCHEMA public"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := captureTables(t, c.setup...)
+			p.expect()
+			p.exec(c.absence...)
+			p.expect(`t snapshot 1 {"id":1,"n":1}`)
+			require.Contains(t, p.logs.String(), "will be copied again")
+			p.exec("VACUUM (FREEZE, ANALYZE) t, pg_inherits, pg_depend", "GRANT SELECT ON t TO PUBLIC", "CREATE INDEX ON t (n)")
+			p.expect()
+		})
+	}
+}
+
+func TestChangedTextOfKeysStopsTheSource(t *testing.T) {
+	p := captureTables(t, "CREATE TYPE mood AS ENUM ('ok')", "CREATE TABLE t (i int, s varchar(5), n numeric(5, 1), m mood, "+
+		"PRIMARY KEY (i, s, n, m))", "INSERT INTO t VALUES (1, 'a', 2, 'ok')", publishT)
+	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
+	p.exec("ALTER TABLE t ALTER i TYPE bigint, ALTER s TYPE text, ALTER n TYPE numeric(9, 1)", "ALTER TYPE mood ADD VALUE 'bad' BEFORE 'ok'")
+	p.expect()
+	p.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
+	p.expectStop("key column m", "new topic")
+	p.topics["public.t"] = "v2"
+	p.expect(`v2 snapshot [1,"a",2.0,"fine"] {"i":1,"s":"a","n":2.0,"m":"fine"}`)
+	p.exec("ALTER TABLE t ALTER n TYPE numeric(9, 2)")
+	p.expectStop("key column n")
+}
+
+func TestShortLivedPartitionIsReportedOnce(t *testing.T) {
+	p := captureTables(t, append(partitionedT, "CREATE TABLE ignored (id int)", "CREATE PUBLICATION pub FOR TABLE t, ignored")...)
+	p.topics["public.ignored"] = ""
+	p.expect()
+	p.exec("CREATE TABLE t2 PARTITION OF t FOR VALUES FROM (0) TO (9)", "INSERT INTO t VALUES (1, 1)", "INSERT INTO t VALUES (2, 2)",
+		"ALTER TABLE t DETACH PARTITION t2", "INSERT INTO ignored VALUES (1)")
+	p.expect()
+	p.expect()
+	require.Equal(t, 1, strings.Count(p.logs.String(), "its changes are not captured"))
+	require.Contains(t, p.logs.String(), "table=public.t2")
+}
+
+func TestSwappedTablesDoNotShareATopicUnnoticed(t *testing.T) {
+	p := captureTables(t, simpleTable, "CREATE TABLE fresh (LIKE t INCLUDING ALL)", "INSERT INTO t VALUES (1, 1)",
+		"CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1,"n":1}`)
+	p.exec("ALTER TABLE t RENAME TO retired; ALTER TABLE fresh RENAME TO t", "UPDATE retired SET n = 2", "INSERT INTO t VALUES (5, 5)")
+	p.source.session.inspectAt = p.source.session.inspectAt.Add(deadline) // the log is first to show the swap
+	require.NoError(t, p.until(func() bool { return len(p.records) > 0 }))
+	p.expect(`retired snapshot 1 {"id":1,"n":2}`, `t snapshot 5 {"id":5,"n":5}`)
+	require.Contains(t, p.logs.String(), "holds the rows of another table")
+}

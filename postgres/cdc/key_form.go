@@ -1,0 +1,59 @@
+package cdc
+
+import (
+	"fmt"
+	"hash/crc32"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// form identifies how the column's values are written. If it changes, so can the keys of existing rows, without a change in the log.
+func (k keyColumn) form() string {
+	switch k.BaseType {
+	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID:
+		return "i"
+	case pgtype.TextOID, pgtype.VarcharOID:
+		return "s"
+	case pgtype.NumericOID:
+		const header, scaleBits = 4, 0x7ff
+		if k.Modifier < 0 {
+			return "n"
+		}
+		return fmt.Sprint("n", (k.Modifier-header)&scaleBits) // the precision does not affect the text
+	}
+	if len(k.Labels) > 0 {
+		return enumForm(k.Labels)
+	}
+	return fmt.Sprintf("%d/%d", k.BaseType, k.Modifier)
+}
+
+func enumForm(labels []string) string {
+	return fmt.Sprintf("e%d/%x", len(labels), crc32.ChecksumIEEE([]byte(strings.Join(labels, "\x00"))))
+}
+
+// keeps reports whether values that were written in an earlier form still have the same text. An enum may have gained labels.
+func (k keyColumn) keeps(earlier string) bool {
+	var n int
+	if _, err := fmt.Sscanf(earlier, "e%d/", &n); err == nil && n > 0 && n <= len(k.Labels) {
+		return enumForm(k.Labels[:n]) == earlier
+	}
+	return k.form() == earlier
+}
+
+func (t *table) keyForms() (forms []string) {
+	for _, k := range t.Key {
+		forms = append(forms, k.form())
+	}
+	return forms
+}
+
+// reformedKey returns the name of a key column that does not keep its earlier form, or "".
+func (t *table) reformedKey(earlier []string) string {
+	for i, k := range t.Key {
+		if i < len(earlier) && !k.keeps(earlier[i]) {
+			return k.Name
+		}
+	}
+	return ""
+}
