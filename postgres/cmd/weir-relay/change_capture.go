@@ -2,9 +2,12 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/postgres/cdc"
@@ -30,15 +33,49 @@ func captureSource(cfg *stream.Config) (stream.Source, error) {
 	if publication == "" {
 		return cdc.Outbox(dsn, slot), nil
 	}
-	topic, err := parseTopics(topics)
+	topic, listed, err := parseTopics(topics)
 	if err != nil {
 		return nil, fmt.Errorf("CDC_TOPICS: %w; an example is public.orders=orders,public.audit=,db.{schema}.{table}", err)
 	}
-	return cdc.Tables(dsn, slot, publication, topic), nil
+	checked := &checkedTopics{listed: listed, seen: map[string]bool{}}
+	checked.Source = cdc.Tables(dsn, slot, publication, func(table string) string {
+		if slices.Contains(listed, table) {
+			checked.seen[table] = true
+		}
+		return topic(table)
+	})
+	checked.LagReporter = checked.Source.(stream.LagReporter)
+	return checked, nil
+}
+
+// checkedTopics reports entries of CDC_TOPICS that match no table. A mistyped exclusion would otherwise publish its table.
+type checkedTopics struct {
+	stream.Source
+	stream.LagReporter
+	listed []string
+	seen   map[string]bool // the listed tables whose topics the source has asked for
+}
+
+// Open fails at the first start. Later it only warns, because a listed table may have been dropped.
+func (c *checkedTopics) Open(ctx context.Context, position []byte) error {
+	clear(c.seen)
+	if err := c.Source.Open(ctx, position); err != nil {
+		return err
+	}
+	unknown := slices.DeleteFunc(slices.Clone(c.listed), func(table string) bool { return c.seen[table] })
+	switch {
+	case len(unknown) == 0:
+	case len(position) == 0:
+		return stream.Permanent(fmt.Errorf("CDC_TOPICS lists %s, which the publication does not include; correct or remove the entry "+
+			"(the replication slot exists, and retains WAL until the relay runs)", strings.Join(unknown, ", ")))
+	default:
+		stream.IngestLogger(ctx).Warn("CDC_TOPICS lists tables that the publication does not include", "tables", unknown)
+	}
+	return nil
 }
 
 // parseTopics parses a comma-separated list. An entry is TABLE=TOPIC, TABLE= to ignore the table, or the pattern for all other tables.
-func parseTopics(list string) (func(table string) string, error) {
+func parseTopics(list string) (_ func(table string) string, listed []string, _ error) {
 	topics, pattern := map[string]string{}, ""
 	for entry := range strings.SplitSeq(list, ",") {
 		table, topic, named := strings.Cut(entry, "=")
@@ -47,15 +84,15 @@ func parseTopics(list string) (func(table string) string, error) {
 		switch {
 		case !named && table == "":
 		case !named && pattern != "":
-			return nil, fmt.Errorf("%q and %q are both patterns", pattern, table)
+			return nil, nil, fmt.Errorf("%q and %q are both patterns", pattern, table)
 		case !named && (!strings.Contains(table, "{table}") || strings.ContainsAny(expand(table, "a.b"), "{}")):
-			return nil, fmt.Errorf("the pattern %q must contain {table}, and no placeholder other than that and {schema}", table)
+			return nil, nil, fmt.Errorf("the pattern %q must contain {table}, and no placeholder other than that and {schema}", table)
 		case !named:
 			pattern = table
 		case !strings.Contains(table, "."):
-			return nil, fmt.Errorf("table %q lacks its schema", table)
+			return nil, nil, fmt.Errorf("table %q lacks its schema", table)
 		case repeated:
-			return nil, fmt.Errorf("table %s is listed twice", table)
+			return nil, nil, fmt.Errorf("table %s is listed twice", table)
 		default:
 			topics[table] = topic
 		}
@@ -65,7 +102,7 @@ func parseTopics(list string) (func(table string) string, error) {
 			return topic
 		}
 		return expand(cmp.Or(pattern, "{schema}.{table}"), table)
-	}, nil
+	}, slices.Sorted(maps.Keys(topics)), nil
 }
 
 func expand(pattern, qualified string) string {

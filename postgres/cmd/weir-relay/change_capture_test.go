@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,7 +42,9 @@ func TestChangeCapture(t *testing.T) {
 	t.Run("tables", func(t *testing.T) {
 		t.Setenv("CDC_SLOT", "tables")
 		t.Setenv("CDC_PUBLICATION", "shop")
-		t.Setenv("CDC_TOPICS", "db.{table}")
+		t.Setenv("CDC_TOPICS", "public.oders=,db.{table}")
+		require.ErrorContains(t, run(t.Context(), io.Discard), "CDC_TOPICS lists public.oders")
+		t.Setenv("CDC_TOPICS", "public.orders=db.orders")
 		address, next := start(t), reader(t, "db.orders")
 		require.Equal(t, `1={"id":1}`, next())
 		_, err := pool.Exec(t.Context(), "DELETE FROM orders")
@@ -63,11 +66,21 @@ func TestChangeCapture(t *testing.T) {
 	})
 }
 
+func TestHelpDoesNotStartTheRelay(t *testing.T) {
+	var stdout, stderr strings.Builder
+	require.True(t, checkArguments(nil, &stdout, &stderr))
+	require.Empty(t, stdout.String()+stderr.String())
+	require.True(t, checkArguments([]string{"-brokers"}, &stdout, &stderr))
+	require.Contains(t, stderr.String(), "ignores its arguments")
+	require.False(t, checkArguments([]string{"--help"}, &stdout, &stderr))
+	require.Contains(t, stdout.String(), "CDC_SLOT")
+}
+
 func TestTopicMapping(t *testing.T) {
-	topic, err := parseTopics("public.orders = orders, public.audit=, db.{schema}.{table}")
+	topic, _, err := parseTopics("public.orders = orders, public.audit=, db.{schema}.{table}")
 	require.NoError(t, err)
 	require.Equal(t, []string{"orders", "", "db.crm.leads"}, []string{topic("public.orders"), topic("public.audit"), topic("crm.leads")})
-	topic, err = parseTopics("")
+	topic, _, err = parseTopics("")
 	require.NoError(t, err)
 	require.Equal(t, "public.orders", topic("public.orders"))
 
@@ -75,7 +88,7 @@ func TestTopicMapping(t *testing.T) {
 		"orders": "must contain {table}", "{db}.{table}": "no placeholder other", "{table},x.{table}": "both patterns",
 		"orders=orders": "lacks its schema", "a.b=x,a.b=y": "listed twice",
 	} {
-		_, err := parseTopics(list)
+		_, _, err := parseTopics(list)
 		require.ErrorContains(t, err, want)
 	}
 }

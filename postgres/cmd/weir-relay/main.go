@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -26,7 +27,39 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+const usage = `Usage: weir-relay
+
+Publishes a PostgreSQL outbox, or the changes of tables, to Kafka until it is interrupted. It has no flags. Its variables are:
+
+  WEIR_BROKERS           Kafka brokers, such as localhost:9092 (required)
+  DATABASE_URL           the database; if unset, the PG* variables apply
+  WEIR_ID                the name under which progress is stored (default: outbox, or CDC_SLOT)
+  WEIR_HTTP              host:port for /healthz, /readyz and /metrics
+  WEIR_LOG_LEVEL         debug, info, warn or error
+  CDC_SLOT               a replication slot; reads the log instead of polling
+  CDC_PUBLICATION        captures the tables of this publication instead of the outbox
+  CDC_TOPICS             their topics, such as public.orders=orders,public.audit=,db.{schema}.{table}
+  CDC_DEAD_LETTER_TOPIC  receives the records that Kafka cannot accept
+
+See docs/guides/outbox.md and docs/guides/cdc.md, and docs/reference/configuration.md for TLS and SASL.
+`
+
+// checkArguments reports whether the relay should run.
+func checkArguments(args []string, stdout, stderr io.Writer) bool {
+	if slices.ContainsFunc(args, func(arg string) bool { return slices.Contains([]string{"-h", "-help", "--help", "help"}, arg) }) {
+		fmt.Fprint(stdout, usage)
+		return false
+	}
+	if len(args) > 0 { // not printed, because they may hold a password
+		fmt.Fprintln(stderr, "warning: weir-relay ignores its arguments and reads only environment variables; see weir-relay -help")
+	}
+	return true
+}
+
 func main() {
+	if !checkArguments(os.Args[1:], os.Stdout, os.Stderr) {
+		return
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal terminates the process at once
