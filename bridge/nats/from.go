@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
@@ -105,6 +106,7 @@ func (s *source) open(ctx context.Context, position []byte) error {
 		return err
 	}
 	info := handle.CachedInfo()
+	s.warnOfSurprises(stream.IngestLogger(ctx), info.Config)
 	ss := &session{buffer: newPrefetchBuffer(), idPrefix: s.stream + "-" + strconv.FormatInt(info.Created.UnixNano(), 36) + "-"}
 	var consumer *jetstream.ConsumerInfo
 	if info.Config.Retention == jetstream.LimitsPolicy {
@@ -139,6 +141,22 @@ func (s *source) checkSettings() error {
 		}
 	}
 	return nil
+}
+
+// warnOfSurprises logs the settings under which messages can fail to arrive without an error.
+func (s *source) warnOfSurprises(log *slog.Logger, cfg jetstream.StreamConfig) {
+	if cfg.MaxMsgsPerSubject > 0 && !cfg.DiscardNewPerSubject {
+		log.Warn("the JetStream stream has a limit per subject; messages that are replaced before they are read are not copied",
+			"stream", s.stream, "max_msgs_per_subject", cfg.MaxMsgsPerSubject)
+	}
+	if cfg.Mirror != nil || len(cfg.Sources) > 0 || cfg.SubjectTransform != nil {
+		return // it stores other subjects than it lists
+	}
+	for _, filter := range s.filters {
+		if !slices.ContainsFunc(cfg.Subjects, func(subject string) bool { return overlaps(subject, filter) }) {
+			log.Warn("the filter matches no subject of the JetStream stream", "stream", s.stream, "filter", filter, "subjects", cfg.Subjects)
+		}
+	}
 }
 
 // Next implements stream.Source.

@@ -97,8 +97,12 @@ func (t *sequenceTracker) checkStream(info *jetstream.StreamInfo, unread uint64)
 		return err
 	}
 	if !t.source.skipGaps {
+		doubt := ""
+		if len(t.source.filters) > 0 {
+			doubt = " (the server cannot tell whether the removed messages matched the filter)"
+		}
 		return stream.Permanent(fmt.Errorf("the stream's limits or a purge removed message %d before it was read, and the stream now "+
-			"starts at %d; to continue without the removed messages, use the option SkipGaps", unread, info.State.FirstSeq))
+			"starts at %d%s; to continue without the removed messages, use the option SkipGaps", unread, info.State.FirstSeq, doubt))
 	}
 	t.warnOfSkip(unread)
 	return nil

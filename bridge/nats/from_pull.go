@@ -1,9 +1,9 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -65,7 +65,7 @@ func (s *source) prefetch(ctx context.Context, ss *session, cfg jetstream.Consum
 			err = ss.tracker.catchUp(ctx)
 		}
 		// Also after an error: the messages before it are valid, and those of a durable consumer must be returned to the server.
-		if err = errors.Join(p.flush(ctx), err); err != nil {
+		if err = cmp.Or(p.flush(ctx), err); err != nil {
 			return err
 		}
 		if request = usual; result == nextIsTooLarge {

@@ -1,10 +1,13 @@
 package nats
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	natsgo "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/stretchr/testify/require"
 )
 
@@ -18,6 +21,19 @@ func TestCovers(t *testing.T) {
 	} {
 		require.Equal(t, c.want, covers(c.pattern, c.other), "%s covers %s", c.pattern, c.other)
 	}
+}
+
+func TestSourceWarnsOfSettingsThatOmitMessages(t *testing.T) {
+	warnings := func(cfg jetstream.StreamConfig, filters ...string) string {
+		var log strings.Builder
+		(&source{fromSettings: fromSettings{filters: filters}}).warnOfSurprises(slog.New(slog.NewTextHandler(&log, nil)), cfg)
+		return log.String()
+	}
+	orders := jetstream.StreamConfig{Subjects: []string{"orders.*.new"}}
+	require.Empty(t, warnings(orders, "orders.eu.*", ">", "*.eu.>"))
+	require.Equal(t, 3, strings.Count(warnings(orders, "order.>", "orders.eu", "orders.*.new.>"), "matches no subject"))
+	require.Empty(t, warnings(jetstream.StreamConfig{Mirror: &jetstream.StreamSource{}}, "orders.>"))
+	require.Contains(t, warnings(jetstream.StreamConfig{MaxMsgsPerSubject: 1}), "limit per subject")
 }
 
 func TestResumeOffset(t *testing.T) {

@@ -49,6 +49,16 @@ func covers(pattern, other string) bool {
 	}
 }
 
+// overlaps reports whether some subject matches both patterns, which must be valid.
+func overlaps(a, b string) bool {
+	x, aRest, aHasMore := strings.Cut(a, ".")
+	y, bRest, bHasMore := strings.Cut(b, ".")
+	if x == ">" || y == ">" {
+		return true
+	}
+	return (x == y || x == "*" || y == "*") && aHasMore == bHasMore && (!aHasMore || overlaps(aRest, bRest))
+}
+
 func anyCovers(patterns []string, other string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return covers(pattern, other) })
 }

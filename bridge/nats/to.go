@@ -212,6 +212,9 @@ func (t *target[K, V]) convert(r stream.Record[K, V], log stream.Log, offset int
 	if err != nil {
 		return outgoing{}, err
 	}
+	if len(m.Key) == 0 { // or From would use the subject as the key
+		m.Headers = append(m.Headers, stream.Header{Key: mapping.KeyHeader})
+	}
 	out := outgoing{Msg: natsgo.Msg{Subject: t.subject, Header: natsHeaders(m), Data: m.Body}, key: m.Key, offset: offset}
 	if t.exactlyOnce {
 		out.headerBytes = batchHeaderBytes

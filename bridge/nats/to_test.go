@@ -80,6 +80,7 @@ func TestRecordsReturnUnchangedFromJetStream(t *testing.T) {
 				{Key: []byte("\x00\xff\r\n"), Value: []byte("\x00"), Headers: headers("a", "2", "a", "1", "b", "", "c", " \xfe\n", "event-id", "1")},
 				{Key: []byte("same event"), Value: nil, Headers: headers("event-id", "1")},
 				{Key: []byte("empty"), Value: []byte{}, Headers: headers("Status", "404", "event-id", "1")},
+				{Key: nil, Value: []byte("no key"), Headers: headers("event-id", "3")},
 				{Key: []byte("names"), Value: []byte("v"), Headers: headers("", "1", "Nats-Msg-Id", "x", "Nats-Rollup", "all", "a: b\r\n", "2",
 					"event-id", "2", "weir-header-YQ", "3", "weir-position", "4")},
 			}
@@ -88,7 +89,7 @@ func TestRecordsReturnUnchangedFromJetStream(t *testing.T) {
 			}
 			f.startApp(nats.To(f.js, "orders.new", serde.String, serde.String, opts...))(sent...)
 			r := f.reader()
-			r.expect("\x00", "", "", "v")
+			r.expect("\x00", "", "", "no key", "v")
 			for i, got := range r.records {
 				require.Equal(t, sent[i].Key, got.Key)
 				require.Equal(t, sent[i].Value, got.Value)

@@ -19,7 +19,7 @@ import (
 // the way into Kafka.
 const (
 	EventIDHeader   = "event-id"
-	KeyHeader       = "weir-key"       // the record key; absent if the key is empty
+	KeyHeader       = "weir-key"       // the record key; absent or empty if there is none
 	TimestampHeader = "weir-timestamp" // the record timestamp, in Unix milliseconds
 	TombstoneHeader = "weir-tombstone" // "true" if the record value is null
 )
@@ -45,9 +45,8 @@ func (m Message) Record(topic string) *kgo.Record {
 	}
 	hasID := false
 	for _, h := range m.Headers {
-		if !applyBridgeHeader(r, h) {
-			h.Key = canonicalName(h.Key)
-			hasID = hasID || h.Key == EventIDHeader && len(h.Value) > 0
+		if h.Key = canonicalName(h.Key); !applyBridgeHeader(r, h) && !isEmptyEventID(h) {
+			hasID = hasID || h.Key == EventIDHeader
 			r.Headers = append(r.Headers, h)
 		}
 	}
@@ -60,11 +59,15 @@ func (m Message) Record(topic string) *kgo.Record {
 	return r
 }
 
+func isEmptyEventID(h stream.Header) bool { return h.Key == EventIDHeader && len(h.Value) == 0 }
+
 // applyBridgeHeader reports whether h is a valid bridge header, and if so stores its value in r.
 func applyBridgeHeader(r *kgo.Record, h stream.Header) bool {
 	switch h.Key {
 	case KeyHeader:
-		r.Key = h.Value
+		if r.Key = h.Value; len(r.Key) == 0 {
+			r.Key = nil
+		}
 		return true
 	case TimestampHeader:
 		ms, err := strconv.ParseInt(string(h.Value), 10, 64)
@@ -124,11 +127,11 @@ func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err
 		}
 	}
 	for _, h := range r.Headers {
-		if h.Key != KeyHeader && h.Key != TimestampHeader && h.Key != TombstoneHeader {
+		if h.Key != KeyHeader && h.Key != TimestampHeader && h.Key != TombstoneHeader && !isEmptyEventID(h) {
 			m.Headers = append(m.Headers, h)
 		}
 	}
-	if len(r.Headers.Get(EventIDHeader)) == 0 {
+	if stream.Headers(m.Headers).Get(EventIDHeader) == nil {
 		m.Headers = append(m.Headers, stream.Header{Key: EventIDHeader, Value: []byte(id)})
 	}
 	if len(m.Key) > 0 {

@@ -47,6 +47,14 @@ func TestRecordOfAForeignMessage(t *testing.T) {
 		headers("traceparent", "t", "Other", "o", "weir-timestamp", "99999999999999999", "weir-tombstone", "no", "event-id", "id"), out.Headers)
 }
 
+func TestEmptyEventIDIsReplaced(t *testing.T) {
+	require.Equal(t, headers("event-id", "id"), mapping.Message{ID: "id", Headers: headers("event-id", "")}.Record("topic").Headers)
+	encoder := mapping.Encoder[string, string]{Keys: serde.String, Values: serde.String}
+	m, err := encoder.Message(stream.Record[string, string]{Headers: headers("event-id", "")}, "id")
+	require.NoError(t, err)
+	require.Equal(t, headers("event-id", "id"), m.Headers)
+}
+
 type failingSerde struct {
 	serde.Serde[string]
 	err error
