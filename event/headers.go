@@ -12,7 +12,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// IDHeader is the header that carries [Meta.ID]. Pass it to [stream.EventID].
+// IDHeader is the header that carries [Meta.ID]. An ID is unique only per source and tenant, so to derive idempotency keys
+// from it, use stream.ScopedEventID(event.IDHeader, "event-source", "tenant").
 const IDHeader = "event-id"
 
 // The fields of Meta, as indexes into headerNames.

@@ -40,8 +40,14 @@ func withIdempotencyKey(ctx context.Context, c *flow.Context, n *flow.Idempotenc
 // EventID makes [IdempotencyKey] identify source records by the given header instead of by offset, so that an event
 // produced twice gets the same key. Records without the header are still identified by offset.
 //
-// IDs must be unique per event. Note that an upstream app that propagates headers, as Weir does, gives the same ID to
-// all records derived from one event.
+// IDs must be unique per event in the whole topic; otherwise use [ScopedEventID]. Note that an upstream app that
+// propagates headers, as Weir does, gives the same ID to all records derived from one event.
 func EventID(header string) SourceOption {
 	return func(o *sourceSettings) { o.id = header }
+}
+
+// ScopedEventID is [EventID] for IDs that are unique only among the records with equal values in the scope headers, such as
+// those of one tenant or producer. For CloudEvents, use ScopedEventID("ce_id", "ce_source").
+func ScopedEventID(header string, scope ...string) SourceOption {
+	return EventID(flow.ScopedID(header, scope))
 }

@@ -15,7 +15,7 @@ import (
 type IdempotencyScheme struct {
 	Operator    string            // user-assigned operator name; empty if there is none
 	Numbers     map[string]int    // for an unnamed operator: its index among the calls fed by each topic or window store
-	IDs         map[string]string // by topic: the header that holds the record ID
+	IDs         map[string]string // by topic: the header that holds the record ID, or the result of ScopedID
 	Unavailable string            // why no key can be derived; empty if one can
 }
 
@@ -52,12 +52,33 @@ func noIdempotencyKey(reason string) error {
 		"sees only committed records, each with a unique offset"}
 }
 
-// idOf identifies a record within its topic: by the given ID header if present, otherwise by its original position.
-func idOf(r *kgo.Record, header string) string {
+const scopeSeparator = "\x00"
+
+// ScopedID combines the name of an ID header with those of the headers within whose values the ID is unique.
+func ScopedID(header string, scope []string) string {
+	return strings.Join(append([]string{header}, scope...), scopeSeparator)
+}
+
+// lastValue returns the last non-empty value of a header, or nil.
+func lastValue(r *kgo.Record, header string) []byte {
 	for i := len(r.Headers) - 1; i >= 0 && header != ""; i-- {
 		if h := r.Headers[i]; h.Key == header && len(h.Value) > 0 {
-			return fmt.Sprintf("id %x", h.Value)
+			return h.Value
 		}
+	}
+	return nil
+}
+
+// idOf identifies a record within its topic: by the given ID headers if it has an ID, otherwise by its original position.
+func idOf(r *kgo.Record, headers string) string {
+	header, scope, scoped := strings.Cut(headers, scopeSeparator)
+	if value := lastValue(r, header); value != nil {
+		id := fmt.Sprintf("id %x", value)
+		for scoped {
+			header, scope, scoped = strings.Cut(scope, scopeSeparator)
+			id += fmt.Sprintf(" %x", lastValue(r, header))
+		}
+		return id
 	}
 	if n := len(r.Headers) - 1; n >= 0 && r.Headers[n].Key == HeaderOrigin {
 		if at := string(r.Headers[n].Value); strings.HasPrefix(at, partitionOf(r.Topic, r.Partition)) {
