@@ -34,8 +34,8 @@ const (
 // Each element of up converts events to the next schema version, as in [serde.Upcast]. It receives events of all types, and
 // may change their type. Union maintains the version in the field "schema_version", which is absent in version 1.
 //
-// If the cases are invalid, for example because a struct has its own field named "type", all calls of the serde fail, and so
-// does the startup of an app that uses it.
+// If the cases are invalid, for example because a struct has its own field named "type" or an unexported field, all calls of the
+// serde fail, and so does the startup of an app that uses it.
 func Union[E any](cases map[string]E, up ...serde.Upcaster) serde.Serde[E] {
 	u, err := newUnion(cases, len(up)+1)
 	if err != nil {

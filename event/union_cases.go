@@ -3,7 +3,9 @@ package event
 import (
 	"cmp"
 	"context"
+	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,6 +36,9 @@ func newUnion[E any](cases map[string]E, schema int) (*union[E], error) {
 		if field := reservedField(indirect(t), nil); field != "" {
 			return nil, fmt.Errorf("field %s of %v collides with the JSON field %q or %q that Union adds; give it another name in a json tag",
 				field, t, typeField, schemaField)
+		}
+		if field := unencodedField(t, map[reflect.Type]bool{}); field != "" {
+			return nil, fmt.Errorf(`field %s is unexported, so its value would be lost; export it, or tag it json:"-"`, field)
 		}
 		quoted, _ := json.Marshal(name) // cannot fail for a string
 		prefix := fmt.Appendf(nil, "{%q:%s", typeField, quoted)
@@ -67,6 +72,33 @@ func reservedField(t reflect.Type, outer []reflect.Type) string {
 			}
 		} else if f.IsExported() && (strings.EqualFold(name, typeField) || strings.EqualFold(name, schemaField)) {
 			return f.Name
+		}
+	}
+	return ""
+}
+
+// unencodedField returns the name of a field within t that encoding/json skips only because it is unexported.
+func unencodedField(t reflect.Type, seen map[reflect.Type]bool) string {
+	p := reflect.PointerTo(t)
+	if seen[t] || p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[jsonv2.MarshalerTo]()) ||
+		p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+		return ""
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return unencodedField(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if f.Name == "_" || f.Tag.Get("json") == "-" {
+				continue
+			}
+			if !f.IsExported() && !(f.Anonymous && indirect(f.Type).Kind() == reflect.Struct) {
+				return fmt.Sprintf("%s of %v", f.Name, t)
+			}
+			if field := unencodedField(f.Type, seen); field != "" {
+				return field
+			}
 		}
 	}
 	return ""
