@@ -22,7 +22,7 @@ var ErrConflict = errors.New("version conflict")
 
 // Execute runs a command: it locks the aggregate until the transaction ends, loads its state, calls decide, and appends the
 // returned events to the store and to the outbox. It returns the new state and version. If decide returns an error, Execute
-// appends nothing and returns that error unchanged.
+// appends nothing and returns that error unchanged. decide must not modify the state, or run another command on the same aggregate.
 //
 // If the aggregate has already accepted a command with the same ID and Source, Execute does not call decide, and returns the
 // state and version that the first call returned. A command without an ID is never a duplicate. The events get the command's
@@ -55,7 +55,9 @@ func (s *Store[S, E]) Execute(ctx context.Context, tx pgx.Tx, id ID, command eve
 			return err
 		}
 		for _, e := range encoded { // before writing, so that an event on which Apply panics is never stored
-			result.state, result.version = s.aggregate.Apply(result.state, e.value), e.meta.Version
+			if err := s.apply(&result, e.meta.Version, e.value); err != nil {
+				return err
+			}
 		}
 		return s.write(ctx, tx, id, command, h, encoded, result.replayed)
 	})
@@ -68,7 +70,7 @@ func (s *Store[S, E]) Execute(ctx context.Context, tx pgx.Tx, id ID, command eve
 
 // Append appends events if the aggregate's version is expected, and returns the new version. A new aggregate has version 0.
 // Otherwise it appends nothing, and the error wraps [ErrConflict]. A duplicate command returns the version that the first call
-// returned, whatever expected is. See [Store.Execute] for tx and command.
+// returned, whatever expected is. Append does not load the aggregate or call Apply. See [Store.Execute] for tx and command.
 func (s *Store[S, E]) Append(ctx context.Context, tx pgx.Tx, id ID, expected int64, command event.Meta, events ...E) (int64, error) {
 	var version int64
 	err := s.withLock(ctx, tx, id, command, func(tx pgx.Tx, h head) error {

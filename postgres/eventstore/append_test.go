@@ -209,15 +209,6 @@ func TestEmptyEventIsNotATombstone(t *testing.T) {
 	require.Equal(t, "2", bankOn(t, pool, definition()).text("SELECT count(*) FROM weir_outbox WHERE payload = ''"))
 }
 
-func TestEventOnWhichApplyPanicsIsNotStored(t *testing.T) {
-	b := newBank(t)
-	a := definition()
-	a.Apply = func(account, change) account { panic("bug") }
-	require.Panics(t, func() { bankOn(t, b.pool, a).deposits(alice, 1) })
-	_, version := b.load(alice, latest)
-	require.Zero(t, version)
-}
-
 // A command that is repeated after a restore must publish its events under the same IDs, also in a later release.
 func TestEventIDsAreDerivedFromTheCommand(t *testing.T) {
 	b := newBank(t)

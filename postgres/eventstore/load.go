@@ -108,7 +108,10 @@ func (s *Store[S, E]) replay(ctx context.Context, q querier, sql string, args []
 		if err != nil {
 			return l, err
 		}
-		l.state, l.version, l.replayed = s.aggregate.Apply(l.state, e), version, l.replayed+1
+		if err := s.apply(&l, version, e); err != nil {
+			return l, err
+		}
+		l.replayed++
 	}
 	return l, rows.Err()
 }

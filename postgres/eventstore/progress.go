@@ -176,7 +176,10 @@ func (p *projectionTx[S, E]) apply(ctx context.Context, e storedEvent) (err erro
 	if err := p.projection.Apply(ctx, borrowedTx{p.tx}, e.meta, value); err != nil {
 		return err
 	}
-	if conn := p.tx.Conn().PgConn(); !conn.IsClosed() && conn.TxStatus() != 'T' {
+	switch conn := p.tx.Conn().PgConn(); {
+	case conn.IsBusy():
+		return errors.New("the projection's Apply function returned with a query still running; close all rows and batch results")
+	case !conn.IsClosed() && conn.TxStatus() != 'T':
 		return errors.New("the projection's Apply function returned nil, but a statement failed or ended the transaction; " +
 			"return the errors of all statements")
 	}

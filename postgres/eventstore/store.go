@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
@@ -23,6 +25,8 @@ const unprepared = pgx.QueryExecModeExec
 
 // defaultMaxEventBytes leaves room for the key and the headers below Kafka's default limit of 1 MiB.
 const defaultMaxEventBytes = 900_000
+
+var validTopic = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // Aggregate defines a type of aggregate, with state S and events E. Name, Topic, Events and Apply are required.
 type Aggregate[S, E any] struct {
@@ -68,6 +72,8 @@ func New[S, E any](db *postgres.DB, a Aggregate[S, E]) *Store[S, E] {
 		s.err = errors.New("the DB is nil")
 	case a.Topic == "" || a.Events == nil || a.Apply == nil:
 		s.err = errors.New("the fields Topic, Events and Apply of Aggregate are required")
+	case !validTopic.MatchString(a.Topic): // one event for such a topic would block the relay
+		s.err = fmt.Errorf("Aggregate.Topic is %.80q; a topic name has up to 249 letters, digits, dots, hyphens and underscores", a.Topic)
 	case a.SnapshotEvery < 0 || a.MaxEventBytes < 0:
 		s.err = errors.New("the fields SnapshotEvery and MaxEventBytes of Aggregate must not be negative")
 	case a.SnapshotEvery > 0:
@@ -142,6 +148,17 @@ func (s *Store[S, E]) decode(version int64, payload []byte) (E, error) {
 		return e, permanentUnlessTemporary(fmt.Errorf("cannot decode event %d: %w", version, err))
 	}
 	return e, nil
+}
+
+// apply adds one event to l. A panic of the aggregate's Apply function becomes an error, so that it affects one aggregate only.
+func (s *Store[S, E]) apply(l *loaded[S], version int64, e E) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = stream.Permanent(fmt.Errorf("Aggregate.Apply panicked on event %d: %v\n%s", version, p, debug.Stack()))
+		}
+	}()
+	l.state, l.version = s.aggregate.Apply(l.state, e), version
+	return nil
 }
 
 func permanentUnlessTemporary(err error) error {
