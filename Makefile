@@ -58,7 +58,7 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
 
-module-versions: ## make postgres, registry and s3 require the root module at the current commit, and tidy their go.mod and go.sum
+module-versions: ## make bridge, postgres, registry and s3 require the root module at the current commit, and tidy their go.mod and go.sum
 	@GOWORK=off $(GO) run ./internal/test/install update
 
 check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)
@@ -92,6 +92,9 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/brokers ./internal/test/queries
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 -p 1 ./event/... ./postgres/eventstore ./postgres/internal/test/...
+	go run ./internal/test/sim/mistakes -checkout
+	WEIR_TESTS=thorough go test -timeout 3h -count=1 -p 1 -parallel 1 ./bridge/...
 
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./internal/test/downtime $(ARGS)
