@@ -57,8 +57,11 @@ type SourceLag struct {
 
 // Rejected marks r as a message that a [Source] cannot convert, and returns r. The source puts it in the message's place in the batch,
 // with the raw content as its value, and [Ingest] applies Config.OnError to it. If cause is [Temporary], Ingest reopens the source
-// instead. Rejected overwrites r.Context.
+// instead. Rejected overwrites r.Context. A nil r stands for an empty record.
 func Rejected(r *kgo.Record, cause error) *kgo.Record {
+	if r == nil {
+		r = new(kgo.Record)
+	}
 	if cause == nil {
 		cause = errors.New("no cause given")
 	}

@@ -185,3 +185,9 @@ func TestRecordsThatOnlyKafkaRejectsAreIsolated(t *testing.T) {
 	s.awaitAcked(t)
 	require.Len(t, committed(t, cfg, topic), 38, "a restart resumes from the position")
 }
+
+func TestRejectedAcceptsNilRecord(t *testing.T) {
+	t.Parallel()
+	s := (&server{size: 1}).put(stream.Rejected(nil, errors.New("unreadable")))
+	require.ErrorContains(t, start(t, fake(t), &source{t: t, server: s}).wait(), "cannot convert a record without a key: unreadable")
+}
