@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 const (
@@ -38,7 +36,9 @@ func (s *Store[S, E]) Await(ctx context.Context, projection string, id ID, versi
 		default:
 			return s.wrap(id, err)
 		}
-		if sleep.For(ctx, wait) != nil {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
 			return s.wrap(id, fmt.Errorf("waiting for projection %q to reach version %d: %w; %s", projection, version, ctx.Err(), status))
 		}
 	}

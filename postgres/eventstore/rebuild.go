@@ -12,8 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/event"
-	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/stream"
 )
 
 const (
@@ -94,7 +93,7 @@ func (r *rebuild[S, E]) list(ctx context.Context, after ID) (page []cursor, err 
 // catchUp advances the cursors to their targets. After a rejection, it splits them to find the aggregate at fault.
 func (r *rebuild[S, E]) catchUp(ctx context.Context, cursors []cursor) error {
 	left, err := r.advance(ctx, cursors)
-	if !flow.IsPermanent(err) || ctx.Err() != nil {
+	if !stream.IsPermanent(err) || ctx.Err() != nil {
 		return err
 	}
 	if half := len(left) / 2; half > 0 {
@@ -106,7 +105,7 @@ func (r *rebuild[S, E]) catchUp(ctx context.Context, cursors []cursor) error {
 	var rejected *eventError
 	if errors.As(err, &rejected) { // the events before it were rolled back too
 		left[0].target = rejected.version - 1
-		if _, err := r.advance(ctx, left); err != nil && !flow.IsPermanent(err) {
+		if _, err := r.advance(ctx, left); err != nil && !stream.IsPermanent(err) {
 			return err
 		}
 	} else { // a deferred constraint
@@ -160,12 +159,14 @@ func (r *rebuild[S, E]) retry(ctx context.Context, f func() error) error {
 		if ctx.Err() == nil {
 			slog.WarnContext(ctx, "transient error in a projection rebuild; retrying", "projection", r.projection.Name, "in", wait, "error", err)
 		}
-		if sleep.For(ctx, wait) != nil {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
 			return fmt.Errorf("%w; the last error was: %v", ctx.Err(), err)
 		}
 	}
 }
 
 func (s *Store[S, E]) isTransient(err error) bool {
-	return !flow.IsPermanent(err) && (isTemporary(err) || s.access.IsTransient(err))
+	return !stream.IsPermanent(err) && (isTemporary(err) || s.access.IsTransient(err))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/postgres"
 	"github.com/weirstream/weir/postgres/internal/dbaccess"
 	"github.com/weirstream/weir/serde"
@@ -127,7 +126,7 @@ func (s *Store[S, E]) ready(ctx context.Context, held pgx.Tx, r role) error {
 		return nil
 	}
 	err := s.check(ctx, held, r)
-	if flow.IsPermanent(err) {
+	if stream.IsPermanent(err) {
 		return errors.New(err.Error())
 	}
 	return err
