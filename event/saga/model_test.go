@@ -19,7 +19,8 @@ import (
 type model struct {
 	plan   *plan
 	faults *faultyFunctions
-	hidden int // a step that the deployed definition lacks, or -1
+	hidden int     // a step that the deployed definition lacks, or -1
+	byHand [5]bool // the steps that an operator has skipped
 
 	phase          Phase
 	step           int
@@ -46,15 +47,18 @@ func (m *model) goTo(phase Phase, step int) {
 	for phase == Compensating && step >= 0 && !m.plan.steps[step].hasUndo {
 		step--
 	}
-	*m = model{plan: m.plan, faults: m.faults, hidden: m.hidden, phase: phase, step: step}
+	*m = model{plan: m.plan, faults: m.faults, hidden: m.hidden, byHand: m.byHand, phase: phase, step: step}
 	switch step {
 	case -1:
 		m.phase = Compensated
 	case len(m.plan.steps):
 		m.phase = Completed
 	default:
-		m.left = m.plan.steps[step].attempts
-		m.send()
+		if m.left = m.plan.steps[step].attempts; phase == Compensating && m.byHand[step] {
+			m.block()
+		} else {
+			m.send()
+		}
 	}
 }
 
@@ -117,6 +121,7 @@ func (m *model) request(action string) {
 	case cancel:
 		m.goTo(Compensating, m.step)
 	case action == actionSkip:
+		m.byHand[m.step] = m.phase == Running && !m.acted
 		m.advance()
 	default:
 		m.left = m.plan.steps[m.step].attempts
@@ -225,6 +230,9 @@ func (s *simulation) run(what string, f func(*transition)) {
 	s.check(t.Phase == m.phase && t.Attempt == m.attempt && t.Stuck == m.stuck && t.Backoff == m.backoff, "the state equals the model's")
 	s.check(!m.open() || t.Step == m.plan.steps[m.step].name, "the step equals the model's")
 	isNew := t.Attempt > 0 && (t.Attempt != before.Attempt || t.commandID() != before.commandID())
+	if t.undoing() && m.byHand[m.step] && t.Stuck && t.Attempt == 0 {
+		s.seen["undo of a skipped step"]++
+	}
 	s.check(t.send == (isNew && !t.Backoff && !t.Stuck), "each attempt is sent once")
 }
 
@@ -435,7 +443,7 @@ func TestModelOfTransitions(t *testing.T) {
 		}
 	}
 	for _, situation := range []string{
-		"done unknown step", "retry unknown step", "cancel unknown step", "cancel completed", "skip compensated",
+		"done unknown step", "retry unknown step", "cancel unknown step", "cancel completed", "skip compensated", "undo of a skipped step",
 	} {
 		require.Contains(t, seen, situation)
 	}

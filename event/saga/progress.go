@@ -18,6 +18,8 @@ type progress struct {
 
 	// Done lists the finished steps in the order in which they ran. Compensation removes each step when its Undo begins.
 	Done []string `msgpack:"d,omitempty" json:"done,omitempty"`
+	// Skipped lists the steps that an operator has done by hand. Their participants have no record of them, and would undo nothing.
+	Skipped []string `msgpack:"h,omitempty" json:"skipped,omitempty"`
 
 	Attempt int  `msgpack:"a,omitempty" json:"attempt,omitempty"` // commands sent for Step in this phase
 	Spent   int  `msgpack:"n,omitempty" json:"-"`                 // Attempt at the last retry by an operator

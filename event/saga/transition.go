@@ -272,6 +272,8 @@ func (t *transition) skip() {
 			t.retry()
 			return
 		}
+	} else if !t.undoing() && !t.Acted {
+		t.Skipped = append(t.Skipped, t.Step)
 	}
 	t.finishStep()
 }
@@ -319,7 +321,12 @@ func (t *transition) undoNext() {
 		if t.Done = t.Done[:last]; last == 0 {
 			t.Done = nil
 		}
-		if t.step().hasUndo {
+		switch {
+		case !t.step().hasUndo:
+		case slices.Contains(t.Skipped, t.Step):
+			t.stick(fmt.Sprintf("step %s was skipped, so its participant cannot undo it; undo what was done by hand, then retry", t.Step))
+			return
+		default:
 			t.sendCommand()
 			return
 		}
