@@ -5,6 +5,7 @@
 package shred
 
 import (
+	"bytes"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
@@ -18,7 +19,7 @@ import (
 )
 
 // format is the first byte of Sealed.Data. The rest is a random 12-byte nonce, the AES-256-GCM ciphertext and the 16-byte tag. The
-// associated data is the key ID.
+// associated data is the key ID. The plaintext is the name of the value's encoding, a zero byte, and the value.
 const format = 1
 
 // Sealed is an encrypted T, for use as a field of events and state. Serdes treat it as an ordinary struct, so it stays encrypted in
@@ -37,7 +38,7 @@ func Seal[T any](ctx context.Context, k Keys, subject string, v T) (Sealed[T], e
 	if err != nil {
 		return Sealed[T]{}, err
 	}
-	plaintext, err := codec.Append(nil, v)
+	plaintext, err := codec.Append(encodingPrefix(codec), v)
 	if err != nil { // its text may quote the value
 		return Sealed[T]{}, stream.Permanent(fmt.Errorf("shred: cannot encode the %v (%T)", reflect.TypeFor[T](), err))
 	}
@@ -82,13 +83,17 @@ func (s Sealed[T]) Open(ctx context.Context, k Keys) (v T, erased bool, err erro
 	if err != nil {
 		return v, false, stream.Permanent(fmt.Errorf("shred: the value is corrupt, or was not sealed with key %.64q", s.KeyID))
 	}
-	decoded, err := codec.Decode(plaintext)
-	if err != nil { // its text may quote the value
+	encoded, isSameEncoding := bytes.CutPrefix(plaintext, encodingPrefix(codec))
+	decoded, err := codec.Decode(encoded)
+	if !isSameEncoding || err != nil { // its text may quote the value
 		return v, false, stream.Permanent(fmt.Errorf("shred: the value with key %.64q is not a %v; open it as the type that was sealed",
 			s.KeyID, reflect.TypeFor[T]()))
 	}
 	return decoded, false, nil
 }
+
+// encodingPrefix keeps a value from being decoded in another encoding, in which its bytes might be valid too.
+func encodingPrefix(codec any) []byte { return append([]byte(serde.Describe(codec)), 0) }
 
 func keyError(operation string, err error) error {
 	wrapped := fmt.Errorf("shred: cannot %s: %w", operation, err)
@@ -122,6 +127,7 @@ func codecOf[T any]() (serde.Serde[T], error) {
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("shred: cannot seal a %v; change the type, or encode it and seal the bytes: %w", t, err))
 	}
+	codec = serde.Lossless(codec)
 	codecs.Store(t, codec)
 	return codec, nil
 }

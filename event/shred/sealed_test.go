@@ -93,7 +93,7 @@ func TestStoredFormat(t *testing.T) {
 	require.EqualValues(t, 1, first.Data[0])
 	plaintext, err := gcm.Open(nil, first.Data[1:13], first.Data[13:], []byte("id"))
 	require.NoError(t, err)
-	require.Equal(t, "text", string(plaintext))
+	require.Equal(t, "string\x00text", string(plaintext))
 	second, err := shred.Seal(t.Context(), keys, "subject", "text")
 	require.NoError(t, err)
 	require.NotEqual(t, first.Data[1:13], second.Data[1:13], "the nonce was reused")
@@ -180,4 +180,32 @@ func BenchmarkSealAndOpen(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+func reopen[From, To any](t *testing.T, v From) (To, error) {
+	keys := new(shred.MemoryKeys)
+	sealed, err := shred.Seal(t.Context(), keys, "alice", v)
+	require.NoError(t, err)
+	opened, _, err := shred.Sealed[To](sealed).Open(t.Context(), keys)
+	return opened, err
+}
+
+func TestValueOfAnotherEncodingIsNotMisread(t *testing.T) {
+	type address struct{ Street string }
+	_, err := reopen[string, int64](t, "a@b.test")
+	require.ErrorContains(t, err, "is not a int64")
+	_, err = reopen[int64, float64](t, 42)
+	require.ErrorContains(t, err, "is not a float64")
+	_, err = reopen[address, string](t, address{"Main Street"})
+	require.ErrorContains(t, err, "is not a string")
+
+	extended, err := reopen[address, struct{ Street, City string }](t, address{"Main Street"})
+	require.NoError(t, err)
+	require.Equal(t, "Main Street", extended.Street)
+}
+
+func TestSealedTimeKeepsItsOffset(t *testing.T) {
+	born, err := reopen[time.Time, time.Time](t, time.Date(1990, 5, 1, 0, 30, 0, 0, time.FixedZone("CEST", 2*3600)))
+	require.NoError(t, err)
+	require.Equal(t, "1990-05-01T00:30:00+02:00", born.Format(time.RFC3339))
 }

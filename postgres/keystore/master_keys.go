@@ -29,6 +29,9 @@ func newMasterKey(secret []byte) (m masterKey, err error) {
 		return m, fmt.Errorf("a master key has %d bytes, but needs %d random ones; if it is hex or base64 text, decode it",
 			len(secret), masterKeySize)
 	}
+	if [masterKeySize]byte(secret) == [masterKeySize]byte{} {
+		return m, errors.New("a master key consists of zeros; it must be random")
+	}
 	derived, err := hkdf.Expand(sha256.New, secret, "weir keystore master key", masterKeySize+8)
 	if err != nil {
 		return m, err
