@@ -15,7 +15,9 @@ import (
 func TestStoredTypeCheckSeesTheCasesOfUnion(t *testing.T) {
 	type cases = map[string]change
 	type sameFields struct{ Cents int64 }
-	of := func(c cases, up ...serde.Upcaster) shape.Shape { return shape.Of(reflect.TypeFor[change](), event.Union(c, up...)) }
+	of := func(c cases, up ...serde.Upcaster) shape.Shape {
+		return shape.Of(reflect.TypeFor[change](), event.Union(c, up...))
+	}
 	stored := of(cases{"paid": paid{}, "closed": closed{}})
 	for _, test := range []struct {
 		current shape.Shape

@@ -18,6 +18,7 @@ import (
 const (
 	commandTimeout     = 2 * time.Minute // bounds one call of Participant.Once
 	maxConflictRetries = 4               // after deadlocks and serialization failures
+	maxResultBytes     = 512 << 10       // fits a reply of Kafka's default size, also in Base64
 )
 
 // A Participant carries out the commands of sagas, each at most once. It stores a command's result in the same transaction
@@ -69,7 +70,7 @@ func (p *Participant) Check(ctx context.Context) error {
 //   - If f succeeds, its changes and its data are committed together. A repeated command returns that data.
 //   - If f returns a [stream.Permanent] error, its changes are rolled back and the refusal is stored, so that no later attempt
 //     can succeed. The refusal of a [saga.Command.Retriable] command is not stored.
-//   - After any other error or a panic, nothing is stored, and the next attempt calls f again.
+//   - After any other error, a panic, or more than 512 KiB of data, nothing is stored, and the next attempt calls f again.
 //   - An Undo calls f only if its Do has succeeded. If that Do has not run yet, it is refused from then on.
 //
 // Once returns a Permanent error only for a refusal. f must not commit or roll back tx, or leave it idle for longer than
@@ -82,9 +83,9 @@ func (p *Participant) Once(ctx context.Context, cmd saga.Command, f func(context
 	switch {
 	case flow.IsPermanent(err):
 		// The saga would take this for a refusal, although an earlier attempt may have succeeded.
-		return nil, fmt.Errorf("command %s failed: %s", cmd.ID, err.Error())
+		return nil, fmt.Errorf("%s (command %s)", err.Error(), cmd.ID)
 	case err != nil:
-		return nil, fmt.Errorf("command %s failed: %w", cmd.ID, err)
+		return nil, fmt.Errorf("%w (command %s)", err, cmd.ID)
 	}
 	return r.data, r.refusal
 }
@@ -197,6 +198,8 @@ func callInSavepoint(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandRe
 	data, err := f(ctx, savepoint)
 	var permanent *flow.PermanentError
 	switch {
+	case err == nil && len(data) > maxResultBytes: // once committed, every repetition would return it
+		err = fmt.Errorf("the participant's function returned %d bytes, but a reply holds at most %d; return less", len(data), maxResultBytes)
 	case err == nil:
 		r.data, err = data, savepoint.Commit(ctx)
 	case errors.As(err, &permanent):

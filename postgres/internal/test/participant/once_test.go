@@ -292,3 +292,12 @@ func TestConcurrentDoAndUndoLeaveNoEffect(t *testing.T) {
 		})
 	}
 }
+
+func TestResultTooLargeForReplyIsNotCommitted(t *testing.T) {
+	pool := pgtest.Shared(t).Pool(t, ledger)
+	p := newParticipant(pool)
+	_, err := p.Once(t.Context(), do("a"), write("a", strings.Repeat("x", 512<<10+1), nil))
+	require.ErrorContains(t, err, "a reply holds at most 524288")
+	require.Equal(t, "done: small", outcome(p.Once(t.Context(), do("a"), write("a", "small", nil))))
+	require.Equal(t, "small", entries(t, pool, "a"))
+}

@@ -35,7 +35,7 @@ func TestServeAnswersEveryCommand(t *testing.T) {
 		{do("a"), "1", `{"id":"a","attempt":1,"outcome":"done","data":1}`},
 		{do("a"), "2", `{"id":"a","attempt":2,"outcome":"done","data":1}`},
 		{undo("a"), "3", `{"id":"a:undo","attempt":3,"outcome":"done","data":3}`},
-		{do("b"), "fail", `{"id":"b","attempt":4,"outcome":"failed","error":"command b failed: unavailable"}`},
+		{do("b"), "fail", `{"id":"b","attempt":4,"outcome":"failed","error":"unavailable (command b)"}`},
 		{do("b"), "refuse", `{"id":"b","attempt":5,"outcome":"refused","error":"no"}`},
 		{do("b"), "4", `{"id":"b","attempt":6,"outcome":"refused","error":"no"}`},
 	} {
