@@ -34,10 +34,11 @@ func TestPanicOfApplyIsAnErrorThatNamesTheEvent(t *testing.T) {
 func TestRebuildStopsIfProjectionLeavesRowsOpen(t *testing.T) {
 	b := newBank(t)
 	b.deposits(alice, 1)
-	err := b.Rebuild(b.ctx, eventstore.Projection[change]{Name: "p", Apply: func(ctx context.Context, tx pgx.Tx, _ event.Meta, _ change) error {
+	leak := func(ctx context.Context, tx pgx.Tx, _ event.Meta, _ change) error {
 		_, err := tx.Query(ctx, "SELECT 1")
 		return err
-	}})
+	}
+	err := b.Rebuild(b.ctx, eventstore.Projection[change]{Name: "p", Apply: leak})
 	require.ErrorContains(t, err, `aggregate "alice", version 1: the projection's Apply function returned with a query still running`)
 	require.NoError(t, b.ctx.Err())
 }
