@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"sync/atomic"
 )
 
 // Message types of the protocol of epmd, Erlang's port mapper.
@@ -14,6 +15,10 @@ const (
 	aliveRequest  = 120
 	portRequest   = 122
 )
+
+// registrations gives each start of a node a new creation number, which is part of its process IDs. With a repeated one, a quorum queue
+// can mistake a new process for a consumer or publisher from before the restart.
+var registrations atomic.Uint32
 
 // servePortMapper stands in for epmd until the listener is closed. A node does not start without one, and the real one always listens on
 // ::1 too, and stays behind as a daemon. A single node only checks that its name is free, registers it, and looks it up.
@@ -47,7 +52,7 @@ func answerPortMapper(conn net.Conn, nodePort int) {
 		response = binary.BigEndian.AppendUint16(append(response, 'M', 0, 0, 6, 0, 6), uint16(len(name)))
 		_, _ = conn.Write(append(append(response, name...), 0, 0))
 	case aliveRequest: // success and a creation number; the registration lasts as long as the connection
-		_, _ = conn.Write([]byte{aliveResponse, 0, 0, 0, 0, 4})
+		_, _ = conn.Write(binary.BigEndian.AppendUint32([]byte{aliveResponse, 0}, 3+registrations.Add(1))) // 0 to 3 are reserved
 		_, _ = io.Copy(io.Discard, conn)
 	}
 }
