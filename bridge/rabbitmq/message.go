@@ -25,10 +25,19 @@ const (
 	appIDHeader           = "amqp-app-id"
 )
 
+// directReplyTo is a reply-to value for which RabbitMQ closes the channel, unless that channel consumes the replies.
+const directReplyTo = "amq.rabbitmq.reply-to"
+
+// isRoutingHeader reports whether RabbitMQ reads a header as an array of further routing keys. It closes the channel for any other type.
+func isRoutingHeader(name string) bool { return name == "CC" || name == "BCC" }
+
 // incoming converts a delivery. Its headers are sorted by name, so that every delivery of a message gives the same order.
 func incoming(d *amqp.Delivery) mapping.Message {
 	headers := make([]stream.Header, 0, len(d.Headers)+2)
 	for name, value := range d.Headers {
+		if isRoutingHeader(name) { // renamed, so that the record can be published again without being routed by it
+			name = "amqp-" + strings.ToLower(name)
+		}
 		headers = append(headers, stream.Header{Key: name, Value: headerValue(value)})
 	}
 	for _, p := range [...]struct{ name, value string }{
@@ -61,11 +70,38 @@ func headerValue(field any) []byte {
 		scale := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(v.Scale)), nil)
 		return []byte(new(big.Rat).SetFrac(big.NewInt(int64(v.Value)), scale).FloatString(int(v.Scale)))
 	case amqp.Table, []any:
-		if text, err := json.Marshal(v); err == nil { // fails for NaN, for example
+		if text, err := json.Marshal(jsonValue(v)); err == nil {
 			return text
 		}
 	}
 	return fmt.Append(nil, field)
+}
+
+// jsonValue replaces the fields that package json rejects or would write as structs, such as NaN and times after the year 9999.
+func jsonValue(field any) any {
+	switch v := field.(type) {
+	case amqp.Table:
+		object := make(map[string]any, len(v))
+		for name, value := range v {
+			object[name] = jsonValue(value)
+		}
+		return object
+	case []any:
+		array := make([]any, len(v))
+		for i, value := range v {
+			array[i] = jsonValue(value)
+		}
+		return array
+	case time.Time:
+		return string(headerValue(v))
+	case amqp.Decimal, float32, float64:
+		text := headerValue(v)
+		if json.Valid(text) {
+			return json.RawMessage(text)
+		}
+		return string(text)
+	}
+	return field
 }
 
 const (
@@ -86,6 +122,9 @@ func publishing(m mapping.Message) (p amqp.Publishing, frameSize int, _ error) {
 	for _, h := range m.Headers {
 		if len(h.Key) > maxShortText || !utf8.ValidString(h.Key) {
 			return p, 0, fmt.Errorf("the header name %.40q is not UTF-8 of at most %d bytes, as AMQP requires", h.Key, maxShortText)
+		}
+		if isRoutingHeader(h.Key) {
+			return p, 0, fmt.Errorf("RabbitMQ reserves the header name %s for routing; rename or remove the header", h.Key)
 		}
 		frameSize += fieldOverhead + len(h.Key) + len(h.Value)
 		switch {
@@ -115,7 +154,9 @@ func setProperty(p *amqp.Publishing, name, value string) {
 	case correlationIDHeader:
 		p.CorrelationId = value
 	case replyToHeader:
-		p.ReplyTo = value
+		if value != directReplyTo {
+			p.ReplyTo = value
+		}
 	case typeHeader:
 		p.Type = value
 	case appIDHeader:

@@ -171,7 +171,7 @@ func (s *sink) publish(l *link, envelopes []envelope, accepted []bool) error {
 	unroutable := unmarkReturned(l, envelopes, accepted)
 	switch {
 	case err != nil || nacked && l.channel.IsClosed():
-		if err = l.cause(errors.Join(amqp.ErrClosed, err)); hasCode(err, amqp.PreconditionFailed) { // too large, or an invalid CC header
+		if err = l.cause(errors.Join(amqp.ErrClosed, err)); hasCode(err, amqp.PreconditionFailed) { // too large
 			return stream.Permanent(err)
 		}
 		return err

@@ -77,11 +77,10 @@ func TestMessagesThatRabbitMQCannotAcceptAreRejected(t *testing.T) {
 	f := newFixture(t, nil)
 	s := f.sink(f.name)
 	for text, m := range map[string]mapping.Message{
-		"larger than":   {Body: make([]byte, rabbitmqtest.MaxMessageSize+1)},
-		"frame_max":     {Headers: []stream.Header{{Key: "h", Value: make([]byte, 200_000)}}},
-		"header name":   {Headers: []stream.Header{{Key: strings.Repeat("h", 256)}}},
-		"routing key":   {Key: []byte(strings.Repeat("k", 256))},
-		"PRECONDITION_": {Headers: []stream.Header{{Key: "CC", Value: []byte("not an array")}}},
+		"larger than": {Body: make([]byte, rabbitmqtest.MaxMessageSize+1)},
+		"frame_max":   {Headers: []stream.Header{{Key: "h", Value: make([]byte, 200_000)}}},
+		"header name": {Headers: []stream.Header{{Key: strings.Repeat("h", 256)}}},
+		"routing key": {Key: []byte(strings.Repeat("k", 256))},
 	} {
 		accepted, err := s.Send(bounded(t), 0, []mapping.Message{m})
 		isPermanent(t, err, text)
@@ -90,6 +89,23 @@ func TestMessagesThatRabbitMQCannotAcceptAreRejected(t *testing.T) {
 	_, err := s.Send(bounded(t), 0, messagesWithKeys("a"))
 	require.NoError(t, err)
 	require.Len(t, f.drain(), 1)
+}
+
+// A closed channel would leave the other messages of the batch unconfirmed, and they would be repeated.
+func TestReservedHeadersDoNotCloseTheChannel(t *testing.T) {
+	f := newFixture(t, nil)
+	s, messages := f.sink(f.name), messagesWithKeys("a", "b")
+	for _, name := range []string{"CC", "BCC"} {
+		messages[1].Headers = []stream.Header{{Key: name, Value: []byte("other")}}
+		_, err := s.Send(bounded(t), 0, messages)
+		isPermanent(t, err, "reserves the header name "+name)
+	}
+	messages[1].Headers = incoming(&amqp.Delivery{ReplyTo: directReplyTo, Headers: amqp.Table{"CC": []any{"other"}}}).Headers
+	_, err := s.Send(bounded(t), 0, messages)
+	require.NoError(t, err)
+	got := f.drain()
+	require.Len(t, got, 2)
+	require.Equal(t, amqp.Table{"amqp-cc": `["other"]`, "amqp-reply-to": directReplyTo}, got[1].Headers)
 }
 
 func TestMissingExchangeBlamesNoMessage(t *testing.T) {

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"testing"
 	"time"
@@ -112,6 +113,11 @@ func TestSourceConvertsHeadersAndProperties(t *testing.T) {
 		"event-id": "m1", "correlation-id": "c1", "content-type": "text/plain", "amqp-type": "created", "traceparent": "00-1", "bytes": "\xff",
 		"int": "-7", "bool": "true", "null": "", "time": "2023-11-14T22:13:20Z", "decimal": "-19.99", "table": `{"list":["a",1]}`,
 	}, headers)
+}
+
+func TestEveryTableBecomesJSON(t *testing.T) {
+	fields := []any{time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC), math.NaN(), float32(1.5), amqp.Decimal{Scale: 2, Value: 1999}}
+	require.Equal(t, `{"list":["10000-01-01T00:00:00Z","NaN",1.5,19.99]}`, string(headerValue(amqp.Table{"list": fields})))
 }
 
 func TestKeyFunctionThatPanicsRejectsOnlyItsMessage(t *testing.T) {
