@@ -44,7 +44,7 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 // apply writes records, which may be empty, and advances the database's position.
 func (w *Writer) apply(ctx context.Context, records []*kgo.Record, position int64) error {
 	if err := guarded(ctx, func(ctx context.Context) error { return w.Claim.Apply(ctx, records, position) }); err != nil {
-		return fmt.Errorf("cannot write a batch of size %d, up to offset %d, to the sink database: %w", len(records), position, err)
+		return fmt.Errorf("cannot write a batch of size %d, up to offset %d, to the sink's target: %w", len(records), position, err)
 	}
 	w.Held(position)
 	return nil
