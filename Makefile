@@ -110,7 +110,9 @@ bench: ## run all benchmarks, the realistic ones first (over an hour); prints JS
 	@go run ./benchmarks
 	@$(AS_PACKAGED) go run ./benchmarks -limits
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark -n 1000000 -only q3,q4,q8
-	@cd postgres && go run ./benchmarks
+	@cd postgres && go run ./benchmarks && go run ./benchmarks/cdc
+	@go run -C postgres/internal/test/sagabench .
+	@go run ./bridge/benchmarks
 
 nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)
