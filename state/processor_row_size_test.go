@@ -37,5 +37,5 @@ func TestProcessorRowSizeExcludesSharedMemory(t *testing.T) {
 		require.NoError(t, s.End())
 	}
 	require.NoError(t, s.Flush(1, nil))
-	require.InDelta(t, 700, s.Bytes()/keys, 300, "bytes per key")
+	require.InDelta(t, 850, s.Bytes()/keys, 300, "bytes per key")
 }

@@ -92,10 +92,20 @@ func (s *sizeEstimator) observe(encoded []byte, decoded any) {
 	c.factor += weight * (float32(heap)/float32(len(encoded)) - c.factor)
 }
 
+// Memory of a processor's row that its cell does not refer to, in bytes. These rows are never packed, so it adds up.
+const (
+	cellOverhead     = 48 // rounding of the key and the cell to size classes, and unused slots of the map and the queues
+	deadlineOverhead = 80 // the deadlineState, and an entry in a deadlineHeap that may be half stale
+)
+
 // heapSize measures the memory that the value at a pointer refers to.
 func heapSize(pointer any) int {
 	if c, ok := pointer.(*cell); ok && *c != nil {
-		return (*c).heapSize()
+		size := (*c).heapSize() + cellOverhead
+		if _, ok := (*c).deadline(0); ok {
+			size += deadlineOverhead
+		}
+		return size
 	}
 	return deepcopy.HeapSize(reflect.ValueOf(pointer).Elem())
 }

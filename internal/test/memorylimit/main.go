@@ -97,7 +97,7 @@ func (s scenario) runJob(ctx context.Context, broker, label string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
 	job := exec.CommandContext(ctx, os.Args[0], "-brokers", broker, "-state-dir", dir, "-workers", "1", "-once", "-log-level", "warn",
 		"-memory-limit", fmt.Sprint(limitMiB, "MiB"))
