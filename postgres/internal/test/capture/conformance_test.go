@@ -71,7 +71,9 @@ func setUpOutbox(t *testing.T, topic string) conformance.Publisher {
 func TestConformanceOfOutbox(t *testing.T) {
 	conformance.TestSource(t, conformance.Source{
 		Guarantee: exact, Setup: setUpOutbox,
-		Connect: func(_ context.Context, dsn, _ string) (stream.Source, error) { return cdc.Outbox(dsn, slotOf(dsn)), nil },
+		Connect: func(_ context.Context, dsn, _ string) (stream.Source, error) {
+			return cdc.Outbox(dsn, slotOf(dsn)), nil
+		},
 	})
 }
 
