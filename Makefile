@@ -55,7 +55,7 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (run go fmt ./...):"; echo "$$unformatted"; exit 1; fi
 	for module in $(MODULES); do (cd $$module && $(GO) vet ./...) || exit; done
-	for module in $(filter-out ./internal/%,$(MODULES)); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
+	for module in $(MODULES); do (cd $$module && $(GO) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/tidy
 
 module-versions: ## make bridge, postgres, registry and s3 require the root module at the current commit, and tidy their go.mod and go.sum
