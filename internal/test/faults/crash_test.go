@@ -84,22 +84,28 @@ func TestCrashPoints(t *testing.T) {
 			c := crash{at, 2 + (n+m)%4, unsynced}
 			t.Run(fmt.Sprintf("%s/%d", at, unsynced), func(t *testing.T) {
 				t.Parallel()
-				seed := seedOf(t)
-				records := input(rand.New(rand.NewPCG(uint64(seed), 0)), 600)
-				addrs := kafkatest.Fake(t).ListenAddrs()
-				cluster(t, addrs, records)
-				left := runUntilCrash(t, &instance{cfg: configOf(addrs)}, c, seed)
-				require.NotNil(t, left, "the crash point was not reached")
-				next := start(t, &instance{cfg: configOf(addrs), fs: crashed(left, 100, 0)}, (*stream.App).RunUntilEnd)
-				require.NoError(t, next.wait())
-				v := check(t, addrs, records, next.fs)
-				if inOpenTransaction[c.at] {
-					require.Positive(t, v.aborted, "the crash aborted nothing")
+				// Timing decides whether the interrupted transaction holds records, or only offsets. Every round is checked.
+				for round := 1; !crashAndRecover(t, c) && inOpenTransaction[c.at]; round++ {
+					require.Less(t, round, 10, "no crash aborted a record")
 				}
-				auditCrashedDisk(t, v.audit, left)
 			})
 		}
 	}
+}
+
+// crashAndRecover verifies the results after one crash, and reports whether the crash aborted records.
+func crashAndRecover(t *testing.T, c crash) (aborted bool) {
+	seed := seedOf(t)
+	records := input(rand.New(rand.NewPCG(uint64(seed), 0)), 600)
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	cluster(t, addrs, records)
+	left := runUntilCrash(t, &instance{cfg: configOf(addrs)}, c, seed)
+	require.NotNil(t, left, "the crash point was not reached")
+	next := start(t, &instance{cfg: configOf(addrs), fs: crashed(left, 100, 0)}, (*stream.App).RunUntilEnd)
+	require.NoError(t, next.wait())
+	v := check(t, addrs, records, next.fs)
+	auditCrashedDisk(t, v.audit, left)
+	return v.aborted > 0
 }
 
 // auditCrashedDisk compares the state on a crashed disk with the changelogs.

@@ -162,8 +162,15 @@ func TestStopWhileCallHangs(t *testing.T) {
 }
 
 // An instance stopped during a retry backoff keeps its static membership, as after any other stop.
+// It may leave instead if it stops during a rebalance, or if the group is not described within a second.
 func TestStopDuringRetryBackoff(t *testing.T) {
 	t.Parallel()
+	for round := 1; len(membersAfterStopDuringBackoff(t)) < 2; round++ {
+		require.Less(t, round, 10, "the stopped instance always left the group")
+	}
+}
+
+func membersAfterStopDuringBackoff(t *testing.T) (members []string) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "done", 1, nil)
@@ -188,11 +195,11 @@ func TestStopDuringRetryBackoff(t *testing.T) {
 	r, ctx := reader(t, addrs)
 	groups, err := r.Admin().DescribeGroups(ctx, "job")
 	require.NoError(t, err)
-	var members []string
 	for _, m := range groups["job"].Members {
 		members = append(members, *m.InstanceID)
 	}
-	require.ElementsMatch(t, []string{"one.0", "other.0"}, members)
+	require.Subset(t, []string{"one.0", "other.0"}, members)
+	return members
 }
 
 // A user function can stop its own app, and stopping is idempotent.
