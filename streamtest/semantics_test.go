@@ -24,12 +24,14 @@ func TestExamplesOfSemantics(t *testing.T) {
 		return strings.ReplaceAll(all.String(), "\t", "") // the pages indent Go excerpts differently
 	}
 	pages := read("../docs/reference/*.md")
-	for language, pattern := range map[string]string{"transcript": "testdata/scenarios/*.txt", "go": "example_reference_test.go"} {
-		source := read(pattern)
+	for language, source := range map[string]string{
+		"transcript": read("testdata/scenarios/*.txt"),
+		"go":         read("example_reference_test.go") + read("../internal/test/durable/example_test.go"),
+	} {
 		examples := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(pages, -1)
 		require.NotEmpty(t, examples)
 		for _, e := range examples {
-			require.True(t, strings.Contains(source, e[1]), "example not found in %s:\n%s", pattern, e[1])
+			require.True(t, strings.Contains(source, e[1]), "no test has this %s example:\n%s", language, e[1])
 		}
 	}
 }

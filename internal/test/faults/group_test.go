@@ -53,21 +53,27 @@ func TestZombie(t *testing.T) {
 		}
 		t.Run(string(at), func(t *testing.T) {
 			t.Parallel()
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
-			addrs, zombie, successor, revive := startZombie(t, at, stream.ExactlyOnce, job, records[:450])
-			revive()
-			fill(t, addrs, records[450:])
-			awaitCaughtUp(t, addrs)
-			require.NoError(t, successor.stop())
-			require.NoError(t, zombie.stop())
-			last := finish(t, configFor(addrs, "zombie"), zombie.fs)
-			v := check(t, addrs, records, last.fs)
-			if inOpenTransaction[at] {
-				require.Positive(t, v.aborted, "the zombie was not fenced")
+			// Timing decides whether the paused transaction holds records, or only offsets. Every round is checked.
+			for round := 1; !pauseAndResume(t, at) && inOpenTransaction[at]; round++ {
+				require.Less(t, round, 10, "the zombie was never fenced")
 			}
-			auditCrashedDisk(t, v.audit, successor.fs)
 		})
 	}
+}
+
+// pauseAndResume verifies the results after a zombie has resumed, and reports whether records were aborted.
+func pauseAndResume(t *testing.T, at checkpoint.Point) (aborted bool) {
+	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+	addrs, zombie, successor, revive := startZombie(t, at, stream.ExactlyOnce, job, records[:450])
+	revive()
+	fill(t, addrs, records[450:])
+	awaitCaughtUp(t, addrs)
+	require.NoError(t, successor.stop())
+	require.NoError(t, zombie.stop())
+	last := finish(t, configFor(addrs, "zombie"), zombie.fs)
+	v := check(t, addrs, records, last.fs)
+	auditCrashedDisk(t, v.audit, successor.fs)
+	return v.aborted > 0
 }
 
 // Without transactions, a zombie's writes cannot be aborted. It must verify task ownership before writing to a
