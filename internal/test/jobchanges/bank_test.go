@@ -3,6 +3,7 @@
 package jobchanges
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kafkatest"
 	"github.com/weirstream/weir/internal/test/streamruntest"
 	"github.com/weirstream/weir/serde"
@@ -111,9 +113,23 @@ func (b *bank) run(version string, flags ...string) {
 	b.t.Helper()
 	p := b.start(version, flags...)
 	b.awaitResults(p)
+	b.awaitInventory()
 	require.NoError(b.t, p.Stop(b.t, syscall.SIGTERM))
 	_, err := b.admin.DeleteRecords(b.t.Context(), b.ends())
 	require.NoError(b.t, err)
+}
+
+// awaitInventory waits until the running job has recorded its inputs, which it does in the background. Plans compare with them.
+func (b *bank) awaitInventory() {
+	b.t.Helper()
+	log := &inventory.Log{Topic: inventory.TopicOf(b.name), Options: []kgo.Opt{kgo.SeedBrokers(b.addrs...)}}
+	kafkatest.Eventually(b.t, streamruntest.Timeout, func() error {
+		inv, _, _, err := log.Read(b.t.Context())
+		if err == nil && (inv == nil || len(inv.Inputs) == 0 || slices.Contains(b.flags, "-editable") && !inv.Knows(b.name+"-balances-edits")) {
+			err = errors.New("the inventory does not list the job's inputs yet")
+		}
+		return err
+	})
 }
 
 // ends returns the end offsets of the input.
