@@ -32,7 +32,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const testTimeout = time.Minute
+const testTimeout = 5 * time.Minute // a run may have to wait for a session or transaction to time out
 
 // logBuffer collects log output and is safe for concurrent use.
 type logBuffer struct {

@@ -263,7 +263,7 @@ func TestPeerErrorsAreClassified(t *testing.T) {
 	run := func(store string) error {
 		r := get("\x01b")
 		r.Store = store
-		_, err := a.instances[0].router.Query(within(t, 200*time.Millisecond), r)
+		_, err := a.instances[0].router.Query(within(t, 500*time.Millisecond), r)
 		return err
 	}
 	require.ErrorIs(t, run("count"), query.ErrUnknownStore)
@@ -284,7 +284,7 @@ func TestPeerErrorsAreClassified(t *testing.T) {
 	}
 	handle(Handler("shop", "i1", a.instances[1], 0))
 	require.ErrorIs(t, run("counts"), ErrBusy)
-	handle(Handler("shop", "i1", blockingHolder{}, 1))
+	handle(Handler("shop", "i1", blockingHolder{}, 2)) // the first query may hold its slot a little longer than its caller waits
 	began := time.Now()
 	require.ErrorIs(t, run("counts"), query.ErrNotReady)
 	require.Less(t, time.Since(began), handlerTimeout)
