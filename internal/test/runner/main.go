@@ -136,8 +136,12 @@ func (r *runner) runJobs(ctx context.Context, jobs []*job) error {
 }
 
 func (r *runner) runJob(ctx context.Context, j *job) error {
+	parallel := max(r.parallel, 1)
+	if j.race { // these tests are bound by the CPU; with too many at once, transactions time out and are repeated without end
+		parallel = min(parallel, runtime.GOMAXPROCS(0)+1)
+	}
 	cmd := exec.CommandContext(ctx, j.binary, "-test.v=test2json", "-test.paniconexit0", "-test.timeout="+r.timeout.String(),
-		fmt.Sprint("-test.parallel=", max(r.parallel, 1)))
+		fmt.Sprint("-test.parallel=", parallel))
 	if r.integration {
 		cmd.Args = append(cmd.Args, "-test.run=^("+strings.Join(j.tests, "|")+")$")
 	}
