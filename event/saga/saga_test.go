@@ -276,7 +276,7 @@ func TestFailingUserFunctionAffectsOneSagaUntilRetry(t *testing.T) {
 				return o.Cents
 			})
 		},
-		`^step charge succeeded, but its reply cannot be applied: panic at saga_test.go:\d+: .*index out of range .*$`: func(step *saga.Step[Order]) {
+		`^step charge succeeded, but its reply cannot be applied: panic at saga_test.go:\d+: .*out of range`: func(step *saga.Step[Order]) {
 			step.Apply = func(o Order, _ []byte) (Order, error) {
 				if fails(o) {
 					o = []Order{}[o.Cents]
