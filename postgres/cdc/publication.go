@@ -34,7 +34,7 @@ type table struct {
 	// again, even between two inspections, and if its row filter or column list changes.
 	Membership uint32
 	// Attachment does the same for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
-	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change for good. The last one cannot be told apart from other rewrites.
+	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change permanently. SET UNLOGGED is indistinguishable from other table rewrites.
 	Attachment string
 	Partitions string   // a hash of a partitioned table's partitions, their attachments and their files
 	Incomplete []string // the table or its partitions, if an UPDATE can omit a published value from the log
