@@ -39,6 +39,7 @@ func lookupsOf(top *describe.Topology, topic string) (isLookedUp, isTimeless boo
 				if o.Kind == "repartition-sink" && !slices.Contains(carriers, o.Topic) {
 					carriers = append(carriers, o.Topic)
 				}
+				// Behind a repartition topic, rows and lookups arrive in no fixed order, so a time column would not help.
 				isLookedUp = isLookedUp || i == 0 && looksUp && (o.Op == "table" || o.Op == "to-table")
 				isTimeless = isTimeless && (o.Kind != "source" || o.IsLookupOnly()) && (o.Store == nil || o.Store.TTL == 0)
 			}
