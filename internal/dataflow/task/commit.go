@@ -219,6 +219,9 @@ func (t *Task) Bytes() (n int64) {
 	return n
 }
 
+// IsStateless reports whether the task holds nothing that a commit must flush.
+func (t *Task) IsStateless() bool { return len(t.ops) == 0 }
+
 // Dirty returns the number of rows changed since the last flush.
 func (t *Task) Dirty() (n int) {
 	for _, o := range t.ops {

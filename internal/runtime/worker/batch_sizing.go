@@ -120,7 +120,10 @@ func (p *pace) step(entry *assignedTask, dirty int) (more bool, err error) {
 	t := entry.task
 	began, before := time.Now(), t.Read()
 	entry.step, entry.closeStep = cmp.Or(entry.step, initialStepRecords), cmp.Or(entry.closeStep, initialCloseResults)
-	limit := min(entry.step, p.recordBudget(dirty))
+	limit := entry.step
+	if !t.IsStateless() {
+		limit = min(limit, p.recordBudget(dirty))
+	}
 	if workLimit := p.workLimit; workLimit > 0 {
 		limit, entry.closeStep = min(limit, workLimit), min(entry.closeStep, workLimit)
 	}

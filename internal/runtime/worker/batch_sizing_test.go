@@ -29,7 +29,7 @@ func TestDirtyRowLimitShrinksOnlyForSlowFunctions(t *testing.T) {
 	require.Greater(t, p.maxDirtyRows, changed)
 }
 
-// A topology that is stateless or rarely changes a row gets large steps from the start.
+// A topology that rarely changes a row gets large steps from the start.
 func TestRecordBudgetGrowsWhenFewRowsChange(t *testing.T) {
 	p := pace{maxDirtyRows: initialDirtyRows}
 	require.Equal(t, initialDirtyRows, p.recordBudget(0), "no records have been processed yet")
