@@ -1,7 +1,10 @@
 package task
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,6 +44,7 @@ type Input struct {
 		epoch int32
 	}
 	fetched    int64 // offset of the next record to queue
+	copied     int64 // queued records below this offset are copies; see CopyQueued
 	end        int64 // latest known end offset
 	stopOffset int64 // end offset of a bounded run; -1 if unbounded
 	received   bool  // a record with an event time was processed since the last idleness check
@@ -79,6 +83,29 @@ func (in *Input) End() int64 { return in.end }
 
 // Queued returns the number of fetched records that await processing.
 func (in *Input) Queued() int { return len(in.queue) - in.head }
+
+// HasUnfetched reports whether the partition is known to have records beyond those that were queued.
+func (in *Input) HasUnfetched() bool { return in.fetched < in.end && !in.done }
+
+// CopyQueued replaces the queued records by copies. A fetched record keeps its whole fetch response in memory, and a copy does not.
+func (t *Task) CopyQueued() {
+	for _, in := range t.inputs {
+		for i := len(in.queue) - 1; i >= in.head && in.queue[i].Offset >= in.copied; i-- {
+			in.queue[i] = copyRecord(in.queue[i])
+		}
+		in.copied = in.fetched
+	}
+}
+
+func copyRecord(r *kgo.Record) *kgo.Record {
+	c := *r
+	c.Key, c.Value, c.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	c.Context = nil // it refers to the record's batch, for Recycle
+	for i, h := range c.Headers {
+		c.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return &c
+}
 
 // UpdateBackpressure sets Paused when more than limit records are queued and clears it below half of limit. It reports
 // whether Paused changed.
@@ -147,7 +174,7 @@ func (in *Input) unpop(r *kgo.Record) {
 }
 
 // awaitsFetch reports whether the queue is empty although the partition has more records.
-func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.fetched < in.end && !in.done }
+func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.HasUnfetched() }
 
 // applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
 func (in *Input) applyWatermarkRecord(r *kgo.Record) error {

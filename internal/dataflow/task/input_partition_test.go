@@ -1,6 +1,7 @@
 package task
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +35,33 @@ func TestQueueReclaimsSpace(t *testing.T) {
 	}
 	require.Equal(t, int64(19_997), in.next)
 	require.Less(t, cap(in.queue), 100)
+}
+
+func TestCopyQueuedSharesNoMemoryWithTheResponse(t *testing.T) {
+	response := []byte("key-value-header")
+	fetched := func(offset int64) *kgo.Record {
+		return &kgo.Record{
+			Offset: offset, LeaderEpoch: 7, Key: response[:3], Value: response[4:9], Context: context.Background(),
+			Headers: []kgo.RecordHeader{{Key: "h", Value: response[10:]}, {Key: "null"}},
+		}
+	}
+	in := &Input{}
+	task := &Task{inputs: []*Input{in}}
+	in.add([]*kgo.Record{fetched(0), fetched(1), {Offset: 2, Key: []byte{}}}, 0)
+	in.pop()
+	task.CopyQueued()
+	first := in.peek()
+	in.add([]*kgo.Record{fetched(3)}, 0)
+	task.CopyQueued()
+	require.Same(t, first, in.peek(), "a record is copied only once")
+
+	clear(response)
+	want := &kgo.Record{
+		Offset: 1, LeaderEpoch: 7, Key: []byte("key"), Value: []byte("value"),
+		Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("header")}, {Key: "null"}},
+	}
+	require.Equal(t, want, in.pop())
+	require.Equal(t, &kgo.Record{Offset: 2, Key: []byte{}}, in.pop(), "a tombstone with an empty key")
+	want.Offset = 3
+	require.Equal(t, want, in.pop())
 }

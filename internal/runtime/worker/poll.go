@@ -17,6 +17,7 @@ import (
 const (
 	pollRecords = 20_000                // maximum records per poll
 	stepRecords = 1_000                 // maximum records per task step
+	noLimit     = 0                     // a poll that takes all buffered records
 	tick        = 50 * time.Millisecond // maximum poll wait, and target duration of a step
 )
 
@@ -50,9 +51,12 @@ func (w *Worker) poll(ctx context.Context) error {
 // maxQueued returns how many fetched records fit in memory.
 func (w *Worker) maxQueued() int { return w.txn.queues.records(w.cfg.Client.BufferBytes / 2) }
 
+// queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
+func (w *Worker) queueCapacity() int { return min(w.maxQueued(), pollRecords) }
+
 // fetch takes records from the client.
 func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
-	b, limit := &w.txn.batcher, min(w.maxQueued(), pollRecords)
+	b := &w.txn.batcher
 	if b.isCollecting() {
 		return w.collect(ctx)
 	}
@@ -73,20 +77,20 @@ func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
 		b.wake(time.Now())
 		return w.collect(ctx)
 	case ready:
-		//lint:ignore SA1012 nil means: do not wait
-		return w.pollClient(nil, max(limit-queued, 1))
+		return w.pollInTurn(queued)
 	}
-	fetches := w.awaitFetch(ctx, w.txn.pollTimeout(), limit)
+	fetches := w.awaitFetch(ctx, w.txn.pollTimeout(), w.queueCapacity())
 	if mayBatch && fetches.NumRecords() > 0 {
 		b.smallFetches++
 	}
 	return fetches
 }
 
-// pollClient is the only caller of the client's Poll, so that it sees every pause between polls.
+// pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.
 func (w *Worker) pollClient(ctx context.Context, limit int) kgo.Fetches {
 	w.refreshAfterPause()
 	fetches := w.session.client.Poll(ctx, limit)
+	w.txn.turn.observe(fetches, limit, w.queueCapacity())
 	if w.txn.outdated.polled = (time.Time{}); w.txn.batcher.enabled {
 		w.txn.outdated.polled = time.Now()
 	}
@@ -102,7 +106,6 @@ func (w *Worker) awaitFetch(ctx context.Context, timeout time.Duration, limit in
 // collect polls in the collect phase of the fetchBatcher. It takes whole responses, which the client holds in memory anyway, because a
 // part of one may contain a task's stream without its table.
 func (w *Worker) collect(ctx context.Context) (fetches kgo.Fetches) {
-	const noLimit = 0
 	b := &w.txn.batcher
 	if b.phase == draining {
 		//lint:ignore SA1012 nil means: do not wait

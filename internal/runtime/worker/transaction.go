@@ -24,6 +24,7 @@ type transaction struct {
 	batcher  fetchBatcher
 	outdated outdatedInputs
 	queues   queueLimits
+	turn     fetchTurn
 
 	cacheBytes     int64 // size of the store caches after the last commit
 	lastCommitEnd  time.Time
@@ -38,7 +39,7 @@ type commitMark struct {
 
 // reset discards the current interval after an abort or at the start of a session. Interval numbers keep increasing.
 func (tx *transaction) reset() {
-	tx.began, tx.marks = time.Time{}, nil
+	tx.began, tx.marks, tx.turn = time.Time{}, nil, fetchTurn{}
 	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
 	tx.outdated = outdatedInputs{pending: map[input]time.Time{}}
 	tx.session.client.Batch(false)
