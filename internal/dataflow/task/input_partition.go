@@ -84,8 +84,13 @@ func (in *Input) End() int64 { return in.end }
 // Queued returns the number of fetched records that await processing.
 func (in *Input) Queued() int { return len(in.queue) - in.head }
 
-// HasUnfetched reports whether the partition is known to have records beyond those that were queued.
-func (in *Input) HasUnfetched() bool { return in.fetched < in.end && !in.done }
+// Unfetched returns the number of offsets that are known to follow those that were queued.
+func (in *Input) Unfetched() int64 {
+	if in.done {
+		return 0
+	}
+	return in.end - in.fetched
+}
 
 // CopyQueued replaces the queued records by copies. A fetched record keeps its whole fetch response in memory, and a copy does not.
 func (t *Task) CopyQueued() {
@@ -174,7 +179,7 @@ func (in *Input) unpop(r *kgo.Record) {
 }
 
 // awaitsFetch reports whether the queue is empty although the partition has more records.
-func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.HasUnfetched() }
+func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.Unfetched() > 0 }
 
 // applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
 func (in *Input) applyWatermarkRecord(r *kgo.Record) error {

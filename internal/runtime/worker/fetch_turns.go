@@ -18,8 +18,8 @@ import (
 //  1. A partition that stays at the head for maxTurn loses the rest of its fetch, and is fetched again after the others.
 //  2. The partition at the head may queue its share of the capacity, even if other queues hold all of it.
 //
-// The queues then hold at most twice their capacity, and work steps all their tasks in turn. The price is one repeated fetch per turn. A
-// fast worker does not pay it, because a turn starts anew whenever it has delivered as many records as the queues hold.
+// The shares add one capacity to the queues, within the limits of throttle, and work steps all their tasks in turn. The price is one
+// repeated fetch per turn. A fast worker does not pay it, because a turn starts anew whenever it has delivered a whole capacity.
 //
 // Neither rule changes the order in which a task reads its inputs. A partition loses records only if its task knows that more follow, and
 // so waits for them.
@@ -57,12 +57,12 @@ func (w *Worker) pollInTurn(queued int) kgo.Fetches {
 	room := capacity - queued
 	switch head := w.tasks.input(w.txn.turn.head); {
 	case head == nil || head.Paused || len(w.tasks.running) == 1:
-	case time.Since(w.txn.turn.began) >= maxTurn && head.HasUnfetched():
+	case time.Since(w.txn.turn.began) >= maxTurn && head.Unfetched() > 0:
 		resume := w.endTurn(head)
 		defer resume()
 	default:
 		share := capacity / len(w.tasks.byInput)
-		room = max(room, min(share-head.Queued(), 2*capacity-queued))
+		room = max(room, int(min(int64(share-head.Queued()), head.Unfetched()))) // any more would go to the next partition
 	}
 	//lint:ignore SA1012 nil means: do not wait
 	return w.pollClient(nil, max(room, 1))

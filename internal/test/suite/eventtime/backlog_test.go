@@ -26,6 +26,22 @@ func (w *world) writeBacklog(partition int32, n int) {
 	w.transact(kgo.TryCommit, records...)
 }
 
+// rowEvery is the number of lookups between two updates of their row.
+const rowEvery = 100
+
+// writeRows gives a partition of the table right a backlog too, mostly of a key that is not looked up. The values are indexes.
+func (w *world) writeRows(partition int32) {
+	rows := make([]*kgo.Record, backlog)
+	for i := range rows {
+		key := "other"
+		if i%rowEvery == 0 {
+			key = "k"
+		}
+		rows[i] = into(partition, record(right, key, strconv.Itoa(i), second(i+1).Add(-time.Millisecond)))
+	}
+	w.write(rows...)
+}
+
 // slow returns an identity function that takes d for the values with a prefix.
 func slow(d time.Duration, prefix string) func(string) string {
 	return func(v string) string {
@@ -47,23 +63,32 @@ func inOrder(t *testing.T, values []string) map[string]int {
 	return counts
 }
 
-// The first fetch of each partition is five minutes of work.
+// The first fetch of each partition is five minutes of work. A join fills the queue of one input while it waits for the other.
 func TestAllPartitionsOfASlowBacklogAdvance(t *testing.T) {
 	const partitions = 4
-	simulate(t, partitions, func(t *testing.T, w *world) {
-		w.cfg.MemoryLimit = 512 << 20
-		for p := range int32(partitions) {
-			w.writeBacklog(p, backlog)
-		}
-		top := stream.New("job")
-		top.Stream(left).Map(slow(10*time.Millisecond, "")).To(out)
-		w.start(top)
+	for _, operator := range []string{"map", "join"} {
+		t.Run(operator, func(t *testing.T) {
+			simulate(t, partitions, func(t *testing.T, w *world) {
+				w.cfg.MemoryLimit = 512 << 20
+				for p := range int32(partitions) {
+					w.writeRows(p)
+					w.writeBacklog(p, backlog)
+				}
+				top := stream.New("job")
+				values := top.Stream(left)
+				if operator == "join" {
+					values = values.LeftJoinTable(top.Table(right), func(v string, _ *string) string { return v })
+				}
+				values.Map(slow(10*time.Millisecond, "")).To(out)
+				w.start(top)
 
-		counts := inOrder(t, w.output(20*time.Second))
-		for p := range partitions {
-			require.Greater(t, counts[strconv.Itoa(p)], 300, "an equal share is 500 records: %v", counts)
-		}
-	})
+				counts := inOrder(t, w.output(40*time.Second))
+				for p := range partitions {
+					require.Greater(t, counts[strconv.Itoa(p)], 600, "an equal share is 1000 records: %v", counts)
+				}
+			})
+		})
+	}
 }
 
 // The slow partition fills the queues, and takes almost nothing out of them.
@@ -86,19 +111,11 @@ func TestFastPartitionKeepsUpBesideASlowBacklog(t *testing.T) {
 
 // A partition whose turn ends is fetched again. Meanwhile its task must not go ahead with its other input.
 func TestLookupsAreExactWhilePartitionsTakeTurns(t *testing.T) {
-	const partitions, rowEvery = 2, 100
+	const partitions = 2
 	simulate(t, partitions, func(t *testing.T, w *world) {
 		w.cfg.MemoryLimit = 512 << 20
 		for p := range int32(partitions) {
-			var rows []*kgo.Record
-			for i := range backlog { // the table has a backlog too, mostly of another key
-				key := "other"
-				if i%rowEvery == 0 {
-					key = "k"
-				}
-				rows = append(rows, into(p, record(right, key, strconv.Itoa(i), second(i+1).Add(-time.Millisecond))))
-			}
-			w.write(rows...)
+			w.writeRows(p)
 			w.writeBacklog(p, backlog)
 		}
 		var joined atomic.Int64
