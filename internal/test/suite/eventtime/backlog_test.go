@@ -42,11 +42,11 @@ func (w *world) writeRows(partition int32) {
 	w.write(rows...)
 }
 
-// slow returns an identity function that takes d for the values with a prefix.
+// slow returns an identity function that takes d of simulated time for the values with a prefix.
 func slow(d time.Duration, prefix string) func(string) string {
 	return func(v string) string {
 		if strings.HasPrefix(v, prefix) {
-			time.Sleep(d)
+			<-time.After(d)
 		}
 		return v
 	}
@@ -122,7 +122,7 @@ func TestLookupsAreExactWhilePartitionsTakeTurns(t *testing.T) {
 		top := stream.New("job")
 		top.Stream(left).LeftJoinTable(top.Table(right), func(v string, found *string) string {
 			if joined.Add(1)%100 == 0 {
-				time.Sleep(20 * time.Millisecond)
+				v = slow(20*time.Millisecond, "")(v)
 			}
 			return v + "=" + row(v, found)
 		}).To(out)
