@@ -28,6 +28,8 @@ type Process struct {
 	log     *os.File
 	partial []byte // of a line of output
 
+	startedAt map[string]time.Time // the latest start of each task; like partial, it belongs to the reader of the output
+
 	mu           sync.Mutex
 	latest       Status
 	ran          int            // tasks that began to run
@@ -56,13 +58,18 @@ const (
 	Lost      EventKind = "lost"      // log truncation removed processed records
 )
 
+func newProcess(note Note) *Process {
+	return &Process{note: note, startedAt: map[string]time.Time{}, runningTasks: map[string]int{}}
+}
+
 // Launch re-executes this program as a child process, which must call Run. The child's log is saved to a file in dir.
 func Launch(name, dir string, c Config, note Note) (*Process, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{Name: name, LogPath: filepath.Join(dir, name+".log"), note: note, runningTasks: map[string]int{}}
+	p := newProcess(note)
+	p.Name, p.LogPath = name, filepath.Join(dir, name+".log")
 	if p.log, err = os.Create(p.LogPath); err != nil {
 		return nil, err
 	}
@@ -91,7 +98,7 @@ type line struct {
 	Task   json.RawMessage `json:"task"`
 	Error  json.RawMessage `json:"error"`
 
-	IdleSince time.Time `json:"idle_since"` // when the stopped task last did any work
+	IdleSince time.Time `json:"idle_since"` // when the stopped task's worker last did any work
 }
 
 // output handles a process's standard output. The process counts as alive until all of it has been handled.
@@ -132,6 +139,7 @@ func (p *Process) handleLogLine(l line) {
 	switch l.Msg {
 	case "task started":
 		p.note(l.Time, Runs, p.Name, string(l.Task))
+		p.startedAt[string(l.Task)] = l.Time
 		p.mu.Lock()
 		p.ran, p.lastRan = p.ran+1, l.Time
 		p.runningTasks[string(l.Task)]++
@@ -140,6 +148,9 @@ func (p *Process) handleLogLine(l line) {
 		at := l.Time
 		if !l.IdleSince.IsZero() {
 			at = l.IdleSince
+		}
+		if started := p.startedAt[string(l.Task)]; at.Before(started) { // it was revoked while it opened, and never did any work
+			at = started
 		}
 		p.note(at, Stops, p.Name, string(l.Task))
 		p.mu.Lock()
