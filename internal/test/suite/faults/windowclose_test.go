@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,11 +20,20 @@ import (
 )
 
 // large returns a windowed count, for tests that close more windows than fit in one step.
-func large() *stream.Topology {
+func large() *stream.Topology { return largeWith(func() {}) }
+
+// largeWithSlowResult is large with a first result that makes a commit due, on a machine of any speed. A worker processes for at least
+// half as long as its last commit took, which can be enough to close all windows. So the result takes as long as everything before it.
+func largeWithSlowResult() *stream.Topology {
+	built := time.Now()
+	return largeWith(sync.OnceFunc(func() { <-time.After(time.Since(built)) }))
+}
+
+func largeWith(onResult func()) *stream.Topology {
 	top := stream.New("large")
 	top.Stream(stream.NewTopic("wide", serde.String, serde.String)).GroupByKey().
 		Windowed(window.Tumbling(10 * time.Second)).Count("counts").Final().
-		Map(func(n int64) string { return fmt.Sprint(n) }).
+		Map(func(n int64) string { onResult(); return fmt.Sprint(n) }).
 		SelectKeyRecord(func(r stream.Record[string, string]) string {
 			return oracle.Key(r.Key, r.Window.StartMs(), r.Window.EndMs())
 		}).
@@ -53,6 +63,9 @@ func TestCrashBetweenClosing(t *testing.T) {
 			fs := vfs.NewCrashableMem()
 			for nth := 1; nth <= 3; nth++ { // crash after nth-1 commits between steps
 				i := &instance{cfg: stream.Config{Brokers: addrs, Instance: "one", CommitInterval: time.Millisecond}, fs: fs, top: large}
+				if nth == 1 {
+					i.top = largeWithSlowResult
+				}
 				left := runUntilCrash(t, i, crash{checkpoint.BetweenClosing, nth, unsynced}, seed)
 				if left == nil && nth > 1 {
 					break // the windows closed in fewer commits, because step sizes depend on the machine's speed
