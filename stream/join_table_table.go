@@ -19,13 +19,13 @@ var errSharedRows = errors.New("both sides of the join derive from the same tabl
 // The watermark is the minimum of both inputs. A row with a TTL stays joined until that watermark reaches its expiry, so
 // a retraction always matches the earlier result. In a left or outer join, an unmatched row keeps its own headers.
 func (t Table[K, V]) Join[V2, R any](other Table[K, V2], f func(V, V2) R) Table[K, R] {
-	return joinTables(t, other, "join-tables", f, operator.Joiner[V, V2, R]{Pair: f})
+	return joinTables(t, other, graph.InnerTableJoin, f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
 // LeftJoin is a left join of two tables on their primary key: the result has a row for every key of t. f computes it
 // from both values, and receives nil if other lacks the key. The tables must be co-partitioned; see [Table.Join].
 func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) Table[K, R] {
-	return joinTables(t, other, "left-join-tables", f, operator.Joiner[V, V2, R]{
+	return joinTables(t, other, graph.LeftTableJoin, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
 		Left: func(l V) R { return f(l, nil) },
 	})

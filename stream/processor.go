@@ -84,12 +84,12 @@ func (top *Topology) addProcessor(
 
 // checkProcessor calls declare, validates the declared state and timers, and records them in n.
 func (top *Topology) checkProcessor(n *graph.Node, types processorTypes, declare func(*Operator) any) error {
-	op, _, err := top.callDeclare(declare)
+	op, _, err := top.callDeclare(n, declare)
 	if err != nil {
 		return err
 	}
 	errs := op.errs
-	n.SharedStores = nil
+	n.SharedStores, n.Timers = nil, op.timerNames
 	for _, s := range op.shared {
 		n.SharedStores = append(n.SharedStores, s.node)
 	}
@@ -138,14 +138,14 @@ func checkCallback(name string, t declaredTimer, want any) error {
 	return fmt.Errorf("schedule %s has a callback of type %s, but requires %s", name, scheduleType(t.callback), scheduleType(want))
 }
 
-// callDeclare calls the constructor of a processor, and converts a panic to an error.
-func (top *Topology) callDeclare(declare func(*Operator) any) (op *Operator, processor any, err error) {
+// callDeclare calls the constructor of the processor n, and converts a panic to an error.
+func (top *Topology) callDeclare(n *graph.Node, declare func(*Operator) any) (op *Operator, processor any, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("processor constructor failed: %w", flow.Recovered(r))
 		}
 	}()
-	op = &Operator{top: top, names: map[string]bool{}}
+	op = &Operator{top: top, node: n, names: map[string]bool{}}
 	return op, declare(op), nil
 }
 
@@ -161,7 +161,7 @@ type startedProcessor struct {
 func (top *Topology) startProcessor(
 	t *flow.Env, n *graph.Node, declare func(*Operator) any, next any, sides map[string]any,
 ) (*startedProcessor, error) {
-	op, user, err := top.callDeclare(declare)
+	op, user, err := top.callDeclare(n, declare)
 	if err != nil {
 		return nil, err
 	}

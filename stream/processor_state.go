@@ -15,6 +15,7 @@ import (
 // the app may declare more of them. Removing a declaration does not delete its stored data.
 type Operator struct {
 	top       *Topology
+	node      *graph.Node
 	names     map[string]bool
 	variables []state.Declared
 	timers    map[string]declaredTimer
@@ -22,6 +23,7 @@ type Operator struct {
 	queryable map[string]query.StateVariable // state variables available to interactive queries
 
 	rowTypes     []*graph.RowType // of the state variables that hold values
+	timerNames   []string         // as declared, without schedules
 	shared       []sharedStoreRef
 	hasSchedules bool
 	keyed        bool // the processor has per-key state or timers
@@ -119,8 +121,10 @@ func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series
 }
 
 func (op *Operator) timer(name string, c state.Clock, callback any) *Timer {
-	t := state.NewTimer(name, c)
-	op.declareTimer(name, t, callback)
+	stored := op.top.graph.StoredTimerName(op.node, name)
+	t := state.NewTimer(stored, c)
+	op.declareTimer(stored, t, callback)
+	op.timerNames = append(op.timerNames, name)
 	return &Timer{t}
 }
 

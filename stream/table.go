@@ -88,7 +88,7 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[K, V] {
 	old, ok := top.tables[t.Name].(*tableOutlets[K, V])
 	if !ok {
-		table := toTable(top.Stream(t, opts...).h, "table", t.Name, nil)
+		table := toTable(top.Stream(t, opts...).h, graph.TopicTable, t.Name, nil)
 		top.tables[t.Name] = table.out
 		d := declare(t.untyped(), top.streams[t.Name][0].settings, opts)
 		d.node, top.tableDecls[table.out.node] = table.out.node, d
@@ -101,7 +101,7 @@ func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[
 
 // ToTable materializes the latest value of each key in the state store called name. Tombstones delete rows.
 func (s Stream[K, V]) ToTable[_ OnDemand](name string, opts ...state.Option) Table[K, V] {
-	return toTable(s.h, "to-table", name, opts)
+	return toTable(s.h, graph.StreamTable, name, opts)
 }
 
 func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Table[K, V] {

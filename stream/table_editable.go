@@ -28,7 +28,7 @@ func (t Table[K, V]) Editable[_ OnDemand]() Table[K, V] {
 }
 
 // editableOps are the operations whose rows depend only on their input stream.
-var editableOps = []string{"table", "to-table", "count", "reduce", "aggregate"}
+var editableOps = []string{graph.TopicTable, graph.StreamTable, "count", "reduce", "aggregate"}
 
 func (top *Topology) makeEditable(table *graph.Node, stored bool, e *graph.Editor) {
 	if !stored || !slices.Contains(editableOps, table.Op) || table.Store.Kind != keyValueKind {

@@ -100,7 +100,7 @@ func KeepRows(name string, d time.Duration) RowsOption { return RowsOption{name,
 func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsOption) *tableOutlets[K, V] {
 	top := t.h.top
 	whole, longer := t.windows.grace(0), t.windows.grace(o.keep)
-	n := top.addStateful(typeOf[K](), typeOf[V](), "keep-rows", o.name, from.node.Store.Kind, whole.String(),
+	n := top.addStateful(typeOf[K](), typeOf[V](), graph.KeepRows, o.name, from.node.Store.Kind, whole.String(),
 		from.node.Rows.Keys, from.node, nil)
 	if longer.session != nil {
 		declareWindows(n, *longer.session)

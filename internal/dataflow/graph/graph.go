@@ -106,6 +106,8 @@ type Node struct {
 	Grace       int64        // grace period, in ms
 	Horizon     int64        // how long after its event time a record can be checked for duplicates, in ms; 0 if not applicable
 
+	Timers []string // the declared names of a processor's timers; see Graph.StoredTimerName
+
 	// Global table: the constructor, which takes the cache size in bytes.
 	NewGlobal func(rows *state.Global, bytes int64) flow.Global
 

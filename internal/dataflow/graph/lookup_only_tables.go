@@ -76,7 +76,7 @@ func (p *Plan) components(s *Sub) map[*Node]int {
 // expiry is evaluated at the event time of each lookup.
 func (n *Node) usesEventTime() bool {
 	switch n.Op {
-	case "table", "to-table", "count-table", "reduce-table", "aggregate-table":
+	case TopicTable, StreamTable, "count-table", "reduce-table", "aggregate-table":
 		return false
 	case "count", "reduce", "aggregate":
 		return n.Store != nil && (n.Store.Window != "" || n.Store.TTL > 0)

@@ -74,6 +74,23 @@ func (g *Graph) firstName(name string) string {
 	return name
 }
 
+// StoredTimerName returns the name under which a timer of the processor n was first deployed.
+func (g *Graph) StoredTimerName(n *Node, timer string) string {
+	prefix := n.Declared() + "."
+	if first, ok := strings.CutPrefix(g.firstName(prefix+timer), prefix); ok && g.names[prefix+timer] == nil {
+		return first
+	}
+	return timer
+}
+
+// renamesTimer reports whether r is the last rename of a timer.
+func (g *Graph) renamesTimer(r rename) bool {
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool {
+		timer, ok := strings.CutPrefix(r.to, n.Declared()+".")
+		return ok && slices.Contains(n.Timers, timer) && g.StoredTimerName(n, timer) != timer
+	})
+}
+
 // Drop allows the topology to abandon the named store or, if fields are given, those fields of its values.
 func (g *Graph) Drop(name string, fields []string) {
 	if err := ValidName(name); err != nil {
@@ -104,8 +121,10 @@ func (g *Graph) applyRenames() (errs []error) {
 		case g.names[r.from] != nil:
 			fail("the old name is used by the %s at %s; it stays reserved for the renamed operator", g.names[r.from].Op, g.names[r.from].Where)
 		case slices.ContainsFunc(g.renames, func(next rename) bool { return next.from == r.to }): // renamed again later
+		case n == nil && g.renamesTimer(r):
 		case n == nil:
-			fail("the topology has no operator with the new name; the arguments are the old name, then the new one")
+			fail(`the topology has no operator with the new name, and no such timer ("processor.timer", with the same processor in both ` +
+				"names); the arguments are the old name, then the new one")
 		case n.Kind == Global:
 			fail("a global table is read again from its topic, so it has no state to keep; remove the call")
 		default:

@@ -17,7 +17,7 @@ import (
 // task count of each sub-topology. It is a pure function; "streamrun plan", startup and restore all decide by it.
 func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
 	c := newComparer(p.App, stored, f)
-	c.nodes, c.drops = nodesOf(p), slices.Concat(p.Dropped, f.Drop)
+	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
 	want := Of(p, tasks)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		partitions := want[name].Partitions
@@ -26,6 +26,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 		}
 		c.compareTopic(name, want[name], partitions)
 	}
+	c.compareViews()
 	c.compareOrphans()
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
@@ -40,6 +41,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 type comparer struct {
 	Comparison
 	app    string
+	plan   *graph.Plan
 	stored *Inventory // never nil
 	facts  Facts
 	nodes  map[string]*graph.Node // by topic
@@ -85,7 +87,7 @@ var noID = kadm.TopicID{}.String()
 
 // compareTopic judges one topic of the topology, and records it in Next. partitions is the count that it needs, or 0 for any.
 func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
-	from := c.facts.App + strings.TrimPrefix(name, c.app)
+	from := c.storedName(name)
 	stored, recorded := c.stored.Topics[from]
 	change := Change{Name: t.Store, Role: t.Role, Action: StartsEmpty, Topic: name, ToPartitions: partitions, Node: c.nodes[name]}
 	if change.Node != nil {
@@ -121,6 +123,14 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 	}
 	c.Next.Topics[name], c.Changes = t, append(c.Changes, change)
 }
+
+// storedName returns the name that a topic of the topology has in the stored inventory.
+func (c *comparer) storedName(topic string) string {
+	return c.facts.App + strings.TrimPrefix(topic, c.app)
+}
+
+// unusedLayout formats Topic.Unused.
+const unusedLayout = "2006-01-02 15:04 MST"
 
 // describeData notes where the stored data is, and its size.
 func (c *comparer) describeData(change *Change, topic string) {
@@ -162,9 +172,13 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	} else if !empty {
 		change.compareKeys(*t, stored)
 		c.compareValues(change, *t, stored)
+		if t.Stamp != nil {
+			change.compareOperation(*t, stored)
+			c.compareTimers(change, *t, stored)
+		}
 	}
 	if stored.Unused != nil && t.Role == Changelog {
-		change.note("unused since %s, so it lacks the records processed since", stored.Unused.Format("2006-01-02 15:04 MST"))
+		change.note("unused since %s, so it lacks the records processed since", stored.Unused.Format(unusedLayout))
 	}
 	t.carryOver(stored, empty)
 }

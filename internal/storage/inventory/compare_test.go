@@ -90,7 +90,7 @@ func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
 	inv = inv.clone()
 	inv.Structure, inv.Adopted = "", nil
 	for name, t := range inv.Topics {
-		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Migrations = 0, 0, nil, nil, nil
+		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Migrations, t.Stamp = 0, 0, nil, nil, nil, nil
 		inv.Topics[name] = t
 	}
 	return inv

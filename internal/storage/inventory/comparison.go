@@ -54,6 +54,7 @@ const (
 	Migrated     Action = "migrated"
 	Rekeyed      Action = "re-keyed"
 	Incompatible Action = "incompatible"
+	Incomplete   Action = "incomplete" // the rows are readable, but would not match the table or topic that they are derived from
 )
 
 // A Change describes what a topology does with one store, repartition topic or database log.
@@ -73,6 +74,8 @@ type Change struct {
 
 	Node    *graph.Node       `json:"-"` // writes the topic; nil if the topology does not use it
 	Migrate []graph.Migration `json:"-"` // must run on the stored values, also if Action is Rekeyed
+	// UnlessEmpty lists stored topics that the verdict takes to hold data, besides Stored. Facts.Empty may change it.
+	UnlessEmpty []string `json:"-"`
 }
 
 func (c *Change) note(format string, args ...any) {

@@ -11,49 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// pendingMigrations returns the migrations that the stored values still need, at most one for each part.
-func (c *Change) pendingMigrations(t, stored Topic) (pending []graph.Migration) {
-	if c.Node == nil {
-		return nil
-	}
-	for _, part := range slices.Sorted(maps.Keys(t.Shapes)) {
-		var exact, readable []graph.Migration
-		was, recorded := stored.Shapes[part]
-		for _, m := range c.Node.Migrations {
-			switch {
-			case m.Part != part || slices.Contains(stored.Migrations, migrationID(m)):
-			case !recorded:
-				if stored.Shapes == nil && stored.mayHaveEncoding(part, m.From.Encoding) {
-					readable = append(readable, m)
-				}
-			case sameFields(was, m.From):
-				exact = append(exact, m)
-			case was.Encoding == m.From.Encoding && !sameFields(was, t.Shapes[part]) &&
-				!slices.ContainsFunc(shape.Compare(was, m.From), shape.Difference.Loses):
-				readable = append(readable, m)
-			}
-		}
-		if len(exact) > 0 {
-			readable = exact
-		}
-		if len(readable) > 1 {
-			c.refuse("%s: cannot tell whether the stored values need the migration at %s or the one at %s; remove the one that "+
-				"does not apply", c.subject(), readable[0].Where, readable[1].Where)
-		} else {
-			pending = append(pending, readable...)
-		}
-	}
-	return pending
-}
-
-// mayHaveEncoding reports whether a part can have the encoding, for an entry that was recorded without shapes.
-func (t Topic) mayHaveEncoding(part, encoding string) bool {
-	if p, ok := t.Pieces[part]; ok {
-		return strings.Contains(p.Encoding, encoding)
-	}
-	return strings.Contains(t.Value, encoding) || part == "" && strings.Contains(fmt.Sprint(t.Pieces), encoding)
-}
-
 // certain returns a copy of shapes in which each is known to be exact.
 func certain(shapes map[string]shape.Shape) map[string]shape.Shape {
 	shapes = maps.Clone(shapes)
@@ -61,12 +18,6 @@ func certain(shapes map[string]shape.Shape) map[string]shape.Shape {
 		shapes[part] = s.Certain()
 	}
 	return shapes
-}
-
-func sameFields(a, b shape.Shape) bool {
-	return a.Encoding == b.Encoding && !slices.ContainsFunc(shape.Compare(a, b), func(d shape.Difference) bool {
-		return d.Change != shape.Reordered && d.Change != shape.Omitted
-	})
 }
 
 // compareKeys refuses a key type that encodes the stored keys to other bytes. Records in flight matter too: their key bytes
@@ -119,6 +70,10 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 	switch {
 	case d.Change == shape.Added:
 		change.note("adds field %s", d.Path)
+		if change.Node != nil && change.Node.Op == graph.TopicTable {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: field %s is new, and stays zero in each existing row until its key gets another "+
+				`record; if the topic already has the field, run "streamrun reset" to read it again`, change.subject(), d.Path))
+		}
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
 		c.stopFirst("%s: %v, which the previous version cannot read", change.subject(), d)

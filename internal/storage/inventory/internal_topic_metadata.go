@@ -71,8 +71,9 @@ type Topic struct {
 	Window string           `json:"window,omitempty"`
 	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable ever declared
 	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes.
-	Partitions int32 `json:"partitions,omitempty"`
-	Grace      int64 `json:"grace,omitempty"` // in ms
+	Partitions int32  `json:"partitions,omitempty"`
+	Grace      int64  `json:"grace,omitempty"` // in ms
+	Stamp      *Stamp `json:"stamp,omitempty"`
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`

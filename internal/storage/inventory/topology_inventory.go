@@ -2,11 +2,9 @@ package inventory
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
 )
@@ -19,7 +17,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 		for _, n := range s.Stores {
 			t := Topic{
 				Format: state.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
-				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace,
+				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n),
 			}
 			for name, piece := range n.Store.Pieces {
 				put(&t.Pieces, name, Piece{piece.Kind, piece.Encoding})
@@ -72,12 +70,6 @@ func (t Topic) withTypes(n *graph.Node) Topic {
 	}
 	slices.Sort(t.Migrations)
 	return t
-}
-
-// migrationID identifies a migration by what it reads. Go type names and the new type may change while it stays declared.
-func migrationID(m graph.Migration) string {
-	from, _ := json.Marshal(m.From) // cannot fail: strings and booleans
-	return shape.Join(m.Part, fmt.Sprintf("%.8x", sha256.Sum256(from)))
 }
 
 func put[V any](m *map[string]V, key string, value V) {

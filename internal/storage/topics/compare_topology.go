@@ -82,8 +82,15 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 		k.gatherSizes(ctx, slices.Concat(names, has.Names()), &f)
 	}
 	f.Empty = map[string]bool{}
-	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, f).Changes {
-		matters := len(change.Problems) > 0 || len(change.Migrate) > 0
+	changes := inventory.Compare(k.Plan, l.Tasks, has, f).Changes
+	var inputs []string // of refused views
+	for _, change := range changes {
+		if len(change.Problems) > 0 {
+			inputs = append(inputs, change.UnlessEmpty...)
+		}
+	}
+	for _, change := range changes {
+		matters := len(change.Problems) > 0 || len(change.Migrate) > 0 || slices.Contains(inputs, change.Stored)
 		if change.Stored != "" && (matters || all && change.Role == inventory.Changelog) {
 			if f.Empty[change.Stored], err = k.isEmpty(ctx, change); err != nil {
 				return f, fmt.Errorf("cannot check whether internal topic %s holds data: %w", change.Stored, err)

@@ -88,7 +88,7 @@ func converterOf(p *graph.Plan, n *graph.Node, m *savepoint.Manifest) (*rows.Con
 	if !ok {
 		return nil, "", fmt.Errorf("savepoint %s of application %s has no store %s", m.ID, m.App, n.Declared())
 	}
-	if len(change.Problems) > 0 {
+	if change.Action == inventory.Incompatible {
 		return nil, "", fmt.Errorf("this release cannot read the saved rows; export them with the release that took the savepoint:\n%s",
 			strings.Join(change.Problems, "\n"))
 	}

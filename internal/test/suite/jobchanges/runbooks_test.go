@@ -31,7 +31,8 @@ func TestRenamedStoreKeepsItsState(t *testing.T) {
 	require.Contains(t, b.streamrun(1, "store-renamed", "plan", b.job), `top.Renamed("balances", "new-name")`)
 	require.Contains(t, b.refused("store-renamed"), "store balances is not in the topology")
 	require.False(t, b.exists(b.name+"-account-balances-changelog"), "the refused version created a topic")
-	require.Regexp(t, `balances +changelog +dropped`, b.streamrun(3, "store-dropped", "plan", b.job))
+	require.Regexp(t, `total +changelog +incomplete`, b.streamrun(1, "store-dropped", "plan", b.job), "it still sums the dropped rows")
+	require.Regexp(t, `balances +changelog +dropped`, b.streamrun(3, "store-and-total-dropped", "plan", b.job))
 
 	var report changeplan.Report
 	require.NoError(t, json.Unmarshal([]byte(b.streamrun(0, "store-declared", "plan", b.job, "--json")), &report))

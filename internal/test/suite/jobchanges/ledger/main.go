@@ -17,6 +17,9 @@ var (
 	editable = flag.Bool("editable", false, "allow edits")
 )
 
+// total is the name of the store that sums the balances.
+var total = "total"
+
 // Balance is the stored type of the first version.
 type Balance struct {
 	Cents int64
@@ -52,6 +55,11 @@ func topology() *stream.Topology {
 	case "store-dropped":
 		top.Dropped("balances")
 		ledger(top, "account-balances", cents)
+	case "store-and-total-dropped":
+		top.Dropped("balances")
+		top.Dropped("total")
+		total = "bank-total"
+		ledger(top, "account-balances", cents)
 	case "field-renamed":
 		ledger(top, "balances", func(b *renamedField) *int64 { return &b.Total })
 	case "field-tagged":
@@ -83,7 +91,7 @@ func ledger[B any](top *stream.Topology, store string, cents func(*B) *int64) {
 	amounts := balances.Map(func(b B) int64 { return *cents(&b) })
 	amounts.Updates().To(topic("balances"))
 	amounts.GroupBy("by-bank", func(int64) string { return "bank" }).
-		Reduce("total", func(a, b int64) int64 { return a + b }, func(a, b int64) int64 { return a - b }).
+		Reduce(total, func(a, b int64) int64 { return a + b }, func(a, b int64) int64 { return a - b }).
 		Updates().To(topic("total"))
 	transactions.GroupByKey().Windowed(window.Tumbling(time.Hour)).Count("hourly").Final().
 		SelectKeyRecord(func(r stream.Record[string, int64]) string { return fmt.Sprint(r.Key, "@", r.Window.StartMs()) }).

@@ -1,0 +1,82 @@
+package graph
+
+import "strings"
+
+// Operations that the planner and the inventory tell apart. The inventory stores the operations of stores and of derived tables, so
+// none of them may be renamed.
+const (
+	TopicTable     = "table"    // Topology.Table
+	StreamTable    = "to-table" // Stream.ToTable
+	KeepRows       = "keep-rows"
+	InnerTableJoin = "join-tables"
+	LeftTableJoin  = "left-join-tables"
+)
+
+// IsView reports whether n is a store that is maintained from the changes of tables: an aggregate of a table, or a part of a
+// foreign-key join. A change retracts the row's previous value, so a view is right only if it has received every change of its inputs.
+func (n *Node) IsView() bool {
+	return n.Kind == Stateful && (n.Rows.Wrapper == GroupWrapper || n.Rows.ForeignJoin != nil)
+}
+
+// Lineage describes how the input of a view is derived from the nearest stores, as in "by-bank(regroup(filter-table(balances)))".
+// Stores and repartition topics have their stored names, and other operators their operation.
+func (n *Node) Lineage() string {
+	var inputs []string
+	for _, parent := range n.Parents {
+		switch parent.Kind {
+		case Stateful:
+			inputs = append(inputs, parent.Name)
+		case RepartitionSource:
+			inputs = append(inputs, parent.Name+"("+parent.Twin.Lineage()+")")
+		default:
+			inputs = append(inputs, parent.Op+"("+parent.Lineage()+")")
+		}
+	}
+	return strings.Join(inputs, ", ")
+}
+
+// inputs is like Parents, but crosses a repartition topic.
+func (n *Node) inputs() []*Node {
+	if n.Kind == RepartitionSource {
+		return n.Twin.Parents
+	}
+	return n.Parents
+}
+
+// InputStores returns the nearest stores upstream of a view.
+func (n *Node) InputStores() []*Node {
+	upstream := closure(n.Parents, func(up *Node) []*Node {
+		if up.Kind == Stateful {
+			return nil
+		}
+		return up.inputs()
+	})
+	return filter(upstream, func(up *Node) bool { return up.Kind == Stateful })
+}
+
+// MissedInputs returns the stores and repartition sinks whose data a view would miss if it started empty now. holdsData says which
+// of them have rows or unprocessed records. Rows that only wait for a match are not missed, because the match will look them up.
+func (n *Node) MissedInputs(holdsData func(*Node) bool) []*Node {
+	inputs := n.inputs()
+	if n.Op == LeftTableJoin || n.Rows.Wrapper == SubscriberWrapper {
+		inputs = inputs[:1]
+	}
+	var missed []*Node
+	for _, in := range inputs {
+		var found []*Node
+		if in.Kind == Stateful && holdsData(in) {
+			found = append(found, in)
+		}
+		if in.Kind != Stateful || in.Op == KeepRows { // KeepRows forwards the retractions of its input, also for rows that it lacks
+			found = append(found, in.MissedInputs(holdsData)...)
+		}
+		if in.Kind == RepartitionSource && holdsData(in.Twin) {
+			found = append(found, in.Twin)
+		}
+		if len(found) == 0 && n.Op == InnerTableJoin {
+			return nil
+		}
+		missed = append(missed, found...)
+	}
+	return missed
+}

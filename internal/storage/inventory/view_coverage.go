@@ -1,0 +1,132 @@
+package inventory
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// A view (see graph.Node.IsView) must always equal its definition applied to the present rows of its inputs. It never repairs itself:
+// a sum that has missed a row subtracts that row when it changes. A release preserves the equality in one of two ways:
+//
+//   - The view continues. It has the same operation and lineage, its inputs continue too, and it was in use whenever they were.
+//   - The view is empty, and so is its input.
+//
+// Everything else is refused, so that no list of harmful changes is needed. What cannot be checked is that the user's functions are
+// the same.
+
+const reprocessRemedy = `to compute it from all input that the source topics retain, run "streamrun reset"`
+
+// compareViews refuses views and tables of topics that would not match their input. It needs the changes of all topics in use.
+func (c *comparer) compareViews() {
+	for i := range c.Changes {
+		switch change := &c.Changes[i]; {
+		case change.Action == Incompatible:
+		case change.Node.IsView():
+			c.compareView(change)
+		case change.Node.Op == graph.TopicTable:
+			c.compareTopicTable(change)
+		}
+	}
+}
+
+func (c *comparer) compareView(view *Change) {
+	interruption := c.interruption(view)
+	if interruption == "" {
+		return
+	}
+	var missed []string
+	holdsData := func(n *graph.Node) bool { return c.holdsData(view, c.changeOf(n)) }
+	for _, n := range view.Node.MissedInputs(holdsData) {
+		missed = append(missed, c.changeOf(n).subject())
+	}
+	const mismatch = "%s %s, so its rows would not match its input"
+	switch {
+	case len(missed) > 0 && c.isNew(view):
+		view.refuseIncomplete("%s %s, so it would lack what is already in %s"+remedy.List(
+			reprocessRemedy,
+			`to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`,
+		), view.subject(), interruption, strings.Join(missed, " and "))
+	case len(missed) > 0:
+		view.refuseIncomplete(mismatch+remedy.List("revert the change", reprocessRemedy), view.subject(), interruption)
+	case holdsData(view.Node):
+		view.refuseIncomplete(mismatch+remedy.List("revert the change", emptyRemedy), view.subject(), interruption)
+	}
+}
+
+// interruption says why a view does not continue, or returns "".
+func (c *comparer) interruption(view *Change) string {
+	if c.isNew(view) {
+		return "starts empty"
+	}
+	stored := c.storedEntry(view)
+	switch is, was := stampOf(view.Node), stored.Stamp; {
+	case was == nil:
+	case is.Op != was.Op:
+		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
+	case is.Lineage != was.Lineage:
+		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
+	}
+	for _, n := range view.Node.InputStores() {
+		switch in := c.changeOf(n); {
+		case c.isNew(in):
+			return fmt.Sprintf("is derived from %s, which starts empty", in.subject())
+		case stored.Unused != nil && !sameTime(stored.Unused, c.storedEntry(in).Unused): // RecordUsage marks all topics at once
+			return fmt.Sprintf("has missed the changes of %s since %s", in.subject(), stored.Unused.Format(unusedLayout))
+		}
+	}
+	return ""
+}
+
+func sameTime(a, b *time.Time) bool { return a != nil && b != nil && a.Equal(*b) }
+
+// compareTopicTable refuses a table whose topic the application has read without it. A source is not read again for a new consumer.
+func (c *comparer) compareTopicTable(table *Change) {
+	source, _, _ := c.plan.KeySource(table.Node)
+	stored := c.storedEntry(table)
+	isAdded := stored.Role == "" && table.Stored == ""
+	if (isAdded || stored.Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
+		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
+			"if the table had another name, declare top.Renamed to keep its rows",
+			reprocessRemedy,
+			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table",
+		), table.subject(), source.Topic)
+	}
+}
+
+// isNew reports whether a topic begins without its past. One that is recorded but not found is not new: it may be missing only from
+// outdated metadata, while another instance already writes it.
+func (c *comparer) isNew(change *Change) bool {
+	return change.Stored == "" && c.storedEntry(change).Role == "" || c.isDiscarded(change)
+}
+
+// isDiscarded reports whether a restore leaves out the data of a topic that the topology still uses.
+func (c *comparer) isDiscarded(change *Change) bool {
+	return c.facts.Savepoint && slices.ContainsFunc(c.facts.Drop, change.Node.HasName)
+}
+
+// holdsData reports whether a topic may have rows or unprocessed records. If so, it notes that the verdict on view depends on that.
+func (c *comparer) holdsData(view, of *Change) bool {
+	if of.Stored == "" || c.facts.Empty[of.Stored] || c.isDiscarded(of) {
+		return false
+	}
+	view.UnlessEmpty = append(view.UnlessEmpty, of.Stored)
+	return true
+}
+
+func (c *comparer) changeOf(n *graph.Node) *Change {
+	return &c.Changes[slices.IndexFunc(c.Changes, func(change Change) bool { return change.Node == n })]
+}
+
+func (c *comparer) storedEntry(change *Change) Topic {
+	return c.stored.Topics[c.storedName(change.Topic)]
+}
+
+func (c *Change) refuseIncomplete(format string, args ...any) {
+	c.Action = Incomplete
+	c.refuse(format, args...)
+}
