@@ -130,6 +130,20 @@ func compare(path string, stored, current Field) (list []Difference) {
 	return list
 }
 
+// Aliases lists the fields that are also read under another name, as in "Lines[].Total=Cents".
+func (s Shape) Aliases() []string { return aliases("", s.Fields) }
+
+func aliases(path string, fields []Field) (list []string) {
+	for _, f := range fields {
+		at := Join(path, f.Name)
+		if f.Alias != "" {
+			list = append(list, at+"="+f.Alias)
+		}
+		list = append(list, aliases(at, f.Fields)...)
+	}
+	return list
+}
+
 // Join appends a field name or a path to a path.
 func Join(path, name string) string {
 	if path == "" || name == "" || strings.HasPrefix(name, "[") {

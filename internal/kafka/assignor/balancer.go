@@ -22,6 +22,9 @@ type Config struct {
 	Instance string
 	// Topology lists the sub-topologies that have source topics. It is fixed for the life of the balancer.
 	Topology []SubTopology
+	// Aliases describes the field aliases of the stored types, or is empty if that is unknown. Members that differ in it must not
+	// share a group: one writes a field under a name that the other ignores.
+	Aliases string
 	// Warm returns the tasks for which the instance has local state; nil means none. The client's goroutine calls it on
 	// each join, so it must not block and must be safe for concurrent use. One or all of an instance's workers may
 	// report the list.
@@ -54,6 +57,7 @@ func New(cfg Config) (*Balancer, error) {
 		return nil, err
 	}
 	b := &Balancer{cfg: cfg, layout: newLayout(cfg.Topology)}
+	b.layout.aliases = cfg.Aliases
 	b.now.Store(&Ownership{Generation: -1})
 	return b, nil
 }
@@ -121,7 +125,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	b.now.Store(&now)
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
-		copying: copying, address: b.cfg.Address, stores: b.layout.stores}
+		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)
 	}
@@ -173,6 +177,9 @@ func (b *Balancer) check(d shareData) error {
 	}
 	if d.fingerprint == b.layout.fingerprint && d.stores != "" && d.stores != b.layout.stores {
 		return &TopologyError{Own: "stores " + b.layout.stores, Group: "stores " + d.stores, Refused: d.verdict != accepted}
+	}
+	if d.fingerprint == b.layout.fingerprint && d.aliases != "" && b.layout.aliases != "" && d.aliases != b.layout.aliases {
+		return &TopologyError{Own: "field aliases: " + b.layout.aliases, Group: "field aliases: " + d.aliases, Refused: d.verdict != accepted}
 	}
 	if d.verdict != accepted || d.fingerprint != b.layout.fingerprint {
 		return &TopologyError{Own: b.layout.fingerprint, Group: d.fingerprint, Refused: d.verdict != accepted}

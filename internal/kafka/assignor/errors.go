@@ -8,7 +8,7 @@ import (
 
 // TopologyError reports that this instance's topology differs from the one that its group runs.
 type TopologyError struct {
-	Own   string // this instance's Fingerprint or, if only those differ, its stores
+	Own   string // this instance's Fingerprint or, if only those differ, its stores or field aliases
 	Group string // the same for the group
 	// Refused is true if the group leader rejected this topology; the worker must then stop and leave the group. If
 	// false, the broker only replayed a stored assignment to a restarted static member. The client rejoins

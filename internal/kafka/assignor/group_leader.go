@@ -30,15 +30,18 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 			verdicts[i] = unreadable
 		}
 	}
-	topology := l.groupTopology(parsed, verdicts)
-	stores := l.groupStores(parsed, verdicts, topology)
-	foreign := topology != l.layout.fingerprint
+	group := shareData{fingerprint: l.groupTopology(parsed, verdicts)}
+	for i, d := range parsed {
+		if verdicts[i] == accepted && d.fingerprint != group.fingerprint {
+			verdicts[i] = wrongTopology
+		}
+	}
+	group.stores = l.agreeOn(parsed, verdicts, l.layout.stores, func(d memberData) string { return d.stores })
+	group.aliases = l.agreeOn(parsed, verdicts, l.layout.aliases, func(d memberData) string { return d.aliases })
+	foreign := group.fingerprint != l.layout.fingerprint
 	planned := make([]Member, len(l.members))
 	for i, m := range l.members {
 		d := parsed[i]
-		if verdicts[i] == accepted && (d.fingerprint != topology || d.stores != "" && d.stores != stores) {
-			verdicts[i] = wrongTopology
-		}
 		planned[i] = Member{
 			ID: stableID(m), Instance: d.instance, Owned: d.owned, Generation: d.generation, Warm: d.warm, Refused: verdicts[i] != accepted,
 			Copying: d.copying,
@@ -55,7 +58,7 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 	} else {
 		plan = Plan(l.generation, l.layout.tasks, planned, l.layout.stateful...)
 	}
-	return l.write(plan, planned, parsed, verdicts, topology, stores)
+	return l.write(plan, planned, parsed, verdicts, group)
 }
 
 // groupTopology returns the fingerprint whose members own the most tasks, or the leader's if no tasks are owned. A new
@@ -76,23 +79,29 @@ func (l *leader) groupTopology(parsed []memberData, verdicts []verdict) string {
 	return best
 }
 
-// groupStores is like groupTopology for the store lists of the members that run that topology and send one.
-func (l *leader) groupStores(parsed []memberData, verdicts []verdict, topology string) string {
+// agreeOn is like groupTopology for an optional section of the accepted members' metadata, and rejects those that send another
+// value. own is the leader's value. Members that do not send the section stay accepted.
+func (l *leader) agreeOn(parsed []memberData, verdicts []verdict, own string, section func(memberData) string) string {
 	owned := map[string]int{}
 	for i, d := range parsed {
-		if verdicts[i] != accepted || d.fingerprint != topology || d.stores == "" {
+		if verdicts[i] != accepted || section(d) == "" {
 			continue
 		}
 		tasks := 0
 		if d.generation == l.generation-1 {
 			tasks = len(d.owned)
 		}
-		owned[d.stores] += tasks
+		owned[section(d)] += tasks
 	}
 	best := ""
-	for _, stores := range slices.Sorted(maps.Keys(owned)) {
-		if n := owned[stores]; best == "" || n > owned[best] || n == owned[best] && stores == l.layout.stores {
-			best = stores
+	for _, value := range slices.Sorted(maps.Keys(owned)) {
+		if n := owned[value]; best == "" || n > owned[best] || n == owned[best] && value == own {
+			best = value
+		}
+	}
+	for i, d := range parsed {
+		if verdicts[i] == accepted && section(d) != "" && section(d) != best {
+			verdicts[i] = wrongTopology
 		}
 	}
 	return best
@@ -106,10 +115,8 @@ func stableID(m kmsg.JoinGroupResponseMember) string {
 	return "dynamic " + m.MemberID
 }
 
-// write turns the plan into the members' assignments.
-func (l *leader) write(
-	plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, topology, stores string,
-) syncAssignments {
+// write turns the plan into the members' assignments. group holds the fields that describe the group's topology.
+func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, verdicts []verdict, group shareData) syncAssignments {
 	assignments := make(syncAssignments, 0, len(l.members))
 	seen := map[string]bool{}
 	for i, m := range l.members {
@@ -119,13 +126,13 @@ func (l *leader) write(
 		seen[planned[i].ID] = true
 		share := plan.Shares[planned[i].ID]
 		d := shareData{
-			verdict: verdicts[i], generation: l.generation, fingerprint: topology, stores: stores,
+			verdict: verdicts[i], generation: l.generation, fingerprint: group.fingerprint, stores: group.stores, aliases: group.aliases,
 			tasks: share.Tasks, release: share.Release, rejoin: share.Rejoin,
 			copies: share.Copies, awaited: share.Awaited, followUp: len(plan.Withheld) > 0,
 		}
 		switch {
 		case verdicts[i] != accepted:
-		case topology == l.layout.fingerprint:
+		case group.fingerprint == l.layout.fingerprint:
 			d.partitions = l.layout.partitions(share.Tasks)
 		case len(share.Tasks) == len(parsed[i].owned):
 			d.partitions = parsed[i].partitions

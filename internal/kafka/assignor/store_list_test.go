@@ -51,3 +51,23 @@ func TestMemberWithoutStoreListJoins(t *testing.T) {
 	require.Equal(t, accepted, share.verdict)
 	require.Len(t, share.tasks, 2)
 }
+
+func TestGroupRejectsDifferentAliases(t *testing.T) {
+	for _, newcomerLeads := range []bool{false, true} {
+		s := &script{t: t}
+		running, earlier := s.add(withStores("x"), false), s.add(withStores("x"), false)
+		running.b.layout.aliases = "none"
+		s.round(s.members)
+		newcomer := s.add(withStores("x"), false)
+		newcomer.b.layout.aliases = "x:Total=Cents"
+		members := s.members
+		if newcomerLeads {
+			members = []*simMember{newcomer, running, earlier}
+		}
+		s.round(members)
+		require.Len(t, running.b.Owned().Tasks, 2)
+		require.Len(t, earlier.b.Owned().Tasks, 2, "a version that sends no aliases may join")
+		want := &TopologyError{Own: "field aliases: x:Total=Cents", Group: "field aliases: none", Refused: true}
+		require.Equal(t, want, newcomer.b.Owned().Err)
+	}
+}

@@ -68,6 +68,7 @@ type layout struct {
 	topics      []string
 	fingerprint string
 	stores      string // see storeList
+	aliases     string // see Config.Aliases
 	subs        map[int32]SubTopology
 	stateful    []int32 // IDs of the stateful sub-topologies
 }

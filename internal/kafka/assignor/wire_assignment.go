@@ -30,6 +30,7 @@ type shareData struct {
 	awaited     []Task // the warm-up replicas among copies
 	followUp    bool   // a follow-up rebalance is needed
 	stores      string // of the group's topology; empty if unknown
+	aliases     string // likewise
 }
 
 // Section tags in an assignment.
@@ -48,6 +49,9 @@ func (d shareData) sections() (list []section) {
 	}
 	if d.stores != "" {
 		list = append(list, section{storesTag, []byte(d.stores)})
+	}
+	if d.aliases != "" {
+		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
 	return list
 }
@@ -94,7 +98,7 @@ func parseShare(assignment []byte) (shareData, error) {
 		r.within(body, func(r *wireReader) { d.copies, d.awaited = r.tasks(), r.tasks() })
 	}
 	_, d.followUp = sections[followUpTag]
-	d.stores = sections[storesTag]
+	d.stores, d.aliases = sections[storesTag], sections[aliasesTag]
 	if err := r.finish(); err != nil {
 		return shareData{}, fmt.Errorf("assign: invalid user data in assignment: %w", err)
 	}

@@ -22,6 +22,7 @@ type memberData struct {
 	copying     *ReplicaStatus     // nil if the instance cannot host replicas
 	address     string             // interactive query address, or empty
 	stores      string             // see storeList; empty if the member's version does not send it
+	aliases     string             // see Config.Aliases; empty likewise
 }
 
 // Section tags in member metadata.
@@ -29,6 +30,7 @@ const (
 	copyingTag = 1 // replica status
 	addressTag = 2 // interactive query address
 	storesTag  = 3 // state stores; in an assignment, those of the group
+	aliasesTag = 4 // field aliases; in an assignment, those of the group
 )
 
 // sections returns the optional tagged fields.
@@ -43,6 +45,9 @@ func (d memberData) sections() (list []section) {
 	}
 	if d.stores != "" {
 		list = append(list, section{storesTag, []byte(d.stores)})
+	}
+	if d.aliases != "" {
+		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
 	return list
 }
@@ -93,7 +98,7 @@ func parseMember(metadata []byte) (memberData, error) {
 		d.warm = append(d.warm, WarmTask{last, r.number(math.MaxInt64)})
 	}
 	sections := r.sections()
-	d.address, d.stores = sections[addressTag], sections[storesTag]
+	d.address, d.stores, d.aliases = sections[addressTag], sections[storesTag], sections[aliasesTag]
 	if body, has := sections[copyingTag]; has {
 		d.copying = &ReplicaStatus{}
 		r.within(body, func(r *wireReader) {

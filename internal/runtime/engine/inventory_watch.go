@@ -26,6 +26,7 @@ type inventoryWatch struct {
 	generation int64 // when the workers started
 	exists     bool  // the topic existed then; a job without internal topics has none
 	wake       func()
+	admit      func(context.Context) error
 
 	// Safe for concurrent use.
 	pause   atomic.Pointer[leasedPause]
@@ -47,7 +48,7 @@ func (e *Engine) newInventoryWatch() *inventoryWatch {
 	log := e.topicManager.Inventory
 	return &inventoryWatch{
 		app: e.cfg.Plan.App, inventory: log, admin: e.admin, log: e.cfg.Log, generation: e.layout.Generation,
-		exists: e.catalog.Known(log.Topic) != nil, wake: e.workers.wake,
+		exists: e.catalog.Known(log.Topic) != nil, wake: e.workers.wake, admit: e.topicManager.Admit,
 	}
 }
 
@@ -58,6 +59,9 @@ func (w *inventoryWatch) Pause() *inventory.Pause {
 	}
 	return nil
 }
+
+// Admit implements worker.Control.
+func (w *inventoryWatch) Admit(ctx context.Context) error { return w.admit(ctx) }
 
 // CheckRestore implements worker.Control. It usually costs one ListOffsets request, because run has already read the topic.
 func (w *inventoryWatch) CheckRestore(ctx context.Context) error {

@@ -10,12 +10,13 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/storage/changelog"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64) worker.Config {
 	c, workers := e.cfg, int64(e.cfg.Workers)
 	var read []string
-	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address()}
+	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address(), Aliases: inventory.AliasesOf(c.Plan)}
 	for s, sub := range c.Plan.Subs {
 		a := assignor.SubTopology{ID: sub.ID, Partitions: e.layout.Tasks[s], Counts: map[string]int32{}, Stateful: len(sub.Stores) > 0}
 		for _, n := range sub.Stores {

@@ -81,6 +81,9 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	if o.err = m.cfg.Control.CheckRestore(ctx); o.err != nil {
 		return o
 	}
+	if o.err = m.cfg.Control.Admit(ctx); o.err != nil {
+		return o
+	}
 	id := task.ID(g.Task)
 	if len(m.cfg.Plan.Subs[id.Sub].Repartitions) > 0 {
 		if o.err = topics.CheckReplacedInputs(ctx, m.cfg.AdminClient, m.cfg.Plan, m.cfg.Layout, true); o.err != nil {

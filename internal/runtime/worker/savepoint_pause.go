@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// Control is the worker's view of the requests that savepoints and restores make through the inventory.
+// Control is the worker's view of the inventory, through which savepoints and restores make their requests.
 type Control interface {
 	// Pause returns the pause that is in effect, or nil. It does not block.
 	Pause() *inventory.Pause
@@ -15,6 +15,8 @@ type Control interface {
 	// is already a member of the group. A restore marks the inventory before it checks that the group is empty, so either the restore
 	// sees the member or the member sees the mark.
 	CheckRestore(ctx context.Context) error
+	// Admit makes sure that the inventory describes the topology, which the group has accepted. A worker calls it before it opens a task.
+	Admit(ctx context.Context) error
 }
 
 // commitIfDue commits if the commit interval is over or tasks must be suspended for a savepoint, and then suspends those tasks. The

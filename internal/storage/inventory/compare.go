@@ -30,6 +30,8 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c.compareOrphans()
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
+		c.Next.Aliases = AliasesOf(p)
+		c.Next.releaseReservations()
 		c.checkRestoreMark()
 		c.compareStructure(p)
 		c.compareOffsets(p, tasks)
@@ -103,7 +105,7 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 		if !c.facts.Savepoint { // it may be too new to be in the metadata, so keep the entry until its ID is known
 			t = stored
 		}
-	case !exists:
+	case !exists, !recorded && slices.Contains(c.stored.Reserved, from):
 	case stored.Role == "" || t.ID != "" && stored.ID != "" && stored.ID != noID && stored.ID != t.ID:
 		c.describeData(&change, from)
 		if !c.facts.Empty[from] {
@@ -266,5 +268,8 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 	}
 	if len(c.Reasons) == 0 && c.stored.Structure != "" && c.stored.Structure != StructureOf(p) {
 		c.stopFirst("the sub-topologies have other inputs or stores, or another order")
+	}
+	if len(c.Reasons) == 0 && c.stored.Aliases != "" && c.stored.Aliases != c.Next.Aliases {
+		c.stopFirst("the field aliases are now %s but were %s", c.Next.Aliases, c.stored.Aliases)
 	}
 }

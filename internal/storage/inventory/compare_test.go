@@ -88,7 +88,7 @@ func dropsCents(g *graph.Graph, _ *graph.Node) { g.Drop("balances", []string{"Ce
 // rewrittenByEarlierWeir removes the fields that releases up to 535911c do not know.
 func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
 	inv = inv.clone()
-	inv.Structure, inv.Adopted = "", nil
+	inv.Structure, inv.Aliases, inv.Adopted = "", "", nil
 	for name, t := range inv.Topics {
 		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Migrations, t.Stamp = 0, 0, nil, nil, nil, nil
 		inv.Topics[name] = t

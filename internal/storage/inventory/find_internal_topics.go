@@ -38,7 +38,7 @@ func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string
 			return nil, err
 		}
 		if inv != nil {
-			known = slices.Concat(known, inv.Names(), inv.Edits)
+			known = slices.Concat(known, inv.Names(), inv.Edits, inv.Reserved)
 		}
 	}
 	slices.Sort(known)

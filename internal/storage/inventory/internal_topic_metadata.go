@@ -53,6 +53,10 @@ type Inventory struct {
 	Edits []string `json:"edits,omitempty"`
 	// Structure is the result of StructureOf for the topology that set Inputs.
 	Structure string `json:"structure,omitempty"`
+	// Aliases is the result of AliasesOf for the last topology, or empty if its version of Weir did not record it.
+	Aliases string `json:"aliases,omitempty"`
+	// Reserved lists the topics that were created for a topology before the group had accepted it. No task has used them.
+	Reserved []string `json:"reserved,omitempty"`
 	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.
 	Adopted []string `json:"adopted,omitempty"`
 
@@ -137,6 +141,21 @@ func (inv *Inventory) Match(topics []string) *Inventory {
 	next := inv.clone()
 	next.Matched = slices.Sorted(slices.Values(topics))
 	return next
+}
+
+// Reserve returns a copy of the inventory in which topics are reserved, unless they are in use.
+func (inv *Inventory) Reserve(topics []string) *Inventory {
+	next := inv.clone()
+	next.Reserved = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Reserved, topics))))
+	next.releaseReservations()
+	return next
+}
+
+// releaseReservations removes the reservations of the topics that have an entry.
+func (inv *Inventory) releaseReservations() {
+	inv.Reserved = slices.DeleteFunc(slices.Clone(inv.Reserved), func(topic string) bool {
+		return inv.Topics[topic].Role != "" || slices.Contains(inv.Edits, topic)
+	})
 }
 
 // Names lists the internal topics, in order.

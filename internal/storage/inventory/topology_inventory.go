@@ -1,10 +1,13 @@
 package inventory
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
 )
@@ -52,7 +55,7 @@ func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *
 		t.ID, t.Unused = ids[name], nil
 		topics[name] = t
 	}
-	return &Inventory{Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p)}
+	return &Inventory{Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p), Aliases: AliasesOf(p)}
 }
 
 // withTypes adds the shapes and migrations of a node. Shapes without fields say no more than the encodings do.
@@ -133,4 +136,18 @@ func StructureOf(p *graph.Plan) string {
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, lines)))
+}
+
+// AliasesOf lists the field aliases of all stored values, on which the members of a group must agree too. It is never empty.
+func AliasesOf(p *graph.Plan) string {
+	var list []string
+	for _, n := range nodesOf(p) {
+		for _, typ := range n.Types {
+			for _, alias := range typ.Shape.Aliases() {
+				list = append(list, dropEntry(n.Name, shape.Join(typ.Part, alias)))
+			}
+		}
+	}
+	slices.Sort(list)
+	return cmp.Or(strings.Join(list, " "), "none")
 }

@@ -40,6 +40,7 @@ type Manager struct {
 	resume          []checkpoint.Offset // see inventory.Comparison
 	inventoryDenied bool                // the inventory is inaccessible, and a warning was logged
 	warned          map[Problem]bool
+	admission       admission
 }
 
 // Prepare waits for the user topics, validates existing internal topics and creates the missing ones.
@@ -71,7 +72,7 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 
 // prepareInternal checks the topology against the existing state, and only then creates the missing internal topics.
 func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
-	facts, err := k.checkTopology(ctx, layout)
+	verdict, facts, err := k.checkTopology(ctx, layout)
 	if err != nil {
 		return err
 	}
@@ -87,22 +88,32 @@ func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
 	if err != nil {
 		return err
 	}
-	// Record topics before creating them, so that a crash cannot leave an untracked topic.
-	if err := k.reconcileInventory(ctx, layout, facts); err != nil {
+	if err := k.recordAndCreate(ctx, layout, verdict, facts, slices.Concat(missing, missingEdits)); err != nil {
 		return err
-	}
-	if err := k.create(ctx, slices.Concat(missing, missingEdits)...); err != nil {
-		return err
-	}
-	if len(missing) > 0 {
-		if err := k.reconcileInventory(ctx, layout, facts); err != nil {
-			return err
-		}
 	}
 	for _, w := range specs {
 		layout.Counts[w.name] = w.partitions
 	}
 	return k.commitWatermarks(ctx, layout, k.resume)
+}
+
+// recordAndCreate records topics in the inventory before it creates them, so that a crash cannot leave an untracked topic.
+func (k *Manager) recordAndCreate(ctx context.Context, l *Layout, v inventory.Verdict, facts inventory.Facts, missing []topicSpec) error {
+	undecided, err := k.mayBeRejected(ctx, v)
+	switch {
+	case err != nil:
+	case undecided:
+		err = k.reserveTopics(ctx, l, facts, missing)
+	default:
+		err = k.reconcileInventory(ctx, l, facts)
+	}
+	if err == nil {
+		err = k.create(ctx, missing...)
+	}
+	if err != nil || undecided || len(missing) == 0 {
+		return err
+	}
+	return k.reconcileInventory(ctx, l, facts) // for the IDs
 }
 
 // checkRequests warns about the optional requests that the brokers lack, and rejects overrides that only make sense without them.

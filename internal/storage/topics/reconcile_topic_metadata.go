@@ -12,51 +12,64 @@ import (
 )
 
 // checkTopology compares the topology with the inventory, the committed offsets and the local state. It changes nothing in Kafka,
-// and returns the facts for reconcileInventory.
-func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Facts, error) {
+// and returns the verdict and the facts for reconcileInventory.
+func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdict, inventory.Facts, error) {
 	if k.Inventory == nil {
-		return inventory.Facts{}, nil
+		return inventory.Rolling, inventory.Facts{}, nil
 	}
 	var has *inventory.Inventory
 	if !k.inventoryDenied && len(k.reservedNameProblems()) == 0 {
 		var err error
 		if has, err = k.readInventory(ctx); err != nil && !denied(err) { // reconcileInventory warns of a denial
-			return inventory.Facts{}, err
+			return "", inventory.Facts{}, err
 		}
 	}
 	facts, err := k.gatherFacts(ctx, l, has, false)
 	if err != nil {
-		return facts, err
+		return "", facts, err
 	}
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	if err := c.StartErr(); err != nil {
-		return facts, err
+		return "", facts, err
 	}
 	l.Added = k.added(has)
 	if err := CheckReplacedInputs(ctx, k.Client, k.Plan, l, false); err != nil {
-		return facts, err
+		return "", facts, err
 	}
 	for _, warning := range c.Warnings {
 		k.Log.Warn(warning)
 	}
 	k.resume = c.Resume
-	return facts, k.checkLocalState()
+	return c.Verdict, facts, k.checkLocalState()
 }
 
-// reconcileInventory records the topology's internal topics. It compares again, because another instance may have written the
-// inventory since checkTopology.
+// reconcileInventory records the topology's internal topics.
 func (k *Manager) reconcileInventory(ctx context.Context, l *Layout, facts inventory.Facts) error {
+	return k.updateAtStartup(ctx, l, k.recordTopology(l, facts))
+}
+
+// An inventoryChange is an argument of inventory.Log.Update.
+type inventoryChange = func(*inventory.Inventory) (*inventory.Inventory, error)
+
+// recordTopology returns the change that records the topology. It compares again, because another instance may have written the
+// inventory since checkTopology.
+func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChange {
+	facts.IDs = k.topicIDs(l)
+	return func(has *inventory.Inventory) (*inventory.Inventory, error) {
+		c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+		return c.Next, c.StartErr()
+	}
+}
+
+// updateAtStartup changes the inventory, and copies to l what the tasks need to know of the result.
+func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change inventoryChange) error {
 	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
-	facts.IDs = k.topicIDs(l)
 	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
-			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
-				c := inventory.Compare(k.Plan, l.Tasks, has, facts)
-				return c.Next, c.StartErr()
-			})
+			k.current, _, err = k.Inventory.Update(ctx, change)
 			return err
 		})
 		if l.Added = k.added(k.current); k.current != nil {
@@ -65,6 +78,11 @@ func (k *Manager) reconcileInventory(ctx context.Context, l *Layout, facts inven
 			}
 		}
 	}
+	return k.tolerateDenial(err)
+}
+
+// tolerateDenial returns err, unless it shows that the application must run without an inventory.
+func (k *Manager) tolerateDenial(err error) error {
 	if !denied(err) {
 		return err
 	}

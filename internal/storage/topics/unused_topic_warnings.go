@@ -16,6 +16,9 @@ const usageTimeout = 10 * time.Second
 // RecordUsage records in the inventory which inputs have committed offsets and which internal topics are no longer
 // used, and warns once about the latter. The caller must repeat it until it returns true.
 func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
+	if err := k.Admit(ctx); err != nil { // a bounded run can end without having had a task
+		return false, err
+	}
 	if k.current == nil || k.inventoryDenied {
 		return true, nil
 	}
