@@ -97,6 +97,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	$(MAKE) chaos-jobs ARGS=-upgrade
 	WEIR_TESTS=thorough go test -count=1 -v -run '^TestChaos$$' ./internal/test/cmd/chaos
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
+	go test -timeout 2h -count=1 -run '^TestAcceptedReleases' ./streamtest -release.sequences $(CHAOS_CASES)
 	go test -timeout 2h -count=1 -v -run '^TestStreamtest$$' ./internal/test/kit/topogen -cases $(CHAOS_CASES)
 	go test -timeout 4h -count=1 -v -run '^TestGenerated$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
