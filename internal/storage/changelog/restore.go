@@ -143,7 +143,6 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	now := r.Now()
 	j := &job{Store: s, next: start, end: end, wall: now.UnixMilli(), endWall: now.UnixMilli()}
 	age := now.Sub(time.UnixMilli(pos.Wall))
-	oldest := s.DeleteRetention / 2 // older state may have missed expired tombstones
 	switch {
 	case !ok:
 		err = s.Part.Clear() // rows without a position cannot be trusted
@@ -152,7 +151,7 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		r.Progress.Rebuilt.Add(1)
 		err = s.Part.Clear()
 	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may not be written yet
-		pos.Offset < end && age > oldest:
+		pos.Offset < end && client.TombstonesAtRisk(age, s.DeleteRetention):
 		r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog",
 			"store", s.Part.Name(), "partition", s.Part.Number(),
 			"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/state"
 )
 
@@ -87,7 +88,7 @@ func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 	}
 	for p, next := range t.extent.Next {
 		at, truncated := topic.Truncated.Lookup(t.Node.Topic, p)
-		switch age := now - t.extent.Whole; {
+		switch age := time.Duration(now-t.extent.Whole) * time.Millisecond; {
 		case truncated:
 			return fmt.Sprintf("partition %d was truncated: it was read to offset %d, but diverges at offset %d",
 				p, next, at.At)
@@ -95,9 +96,8 @@ func (t *Table) reloadReason(topic Topic, from string, now int64) string {
 			return fmt.Sprintf("partition %d has lost records", p)
 		case next < topic.Starts[p]:
 			return fmt.Sprintf("records of partition %d were deleted before they were read", p)
-		case next < topic.Ends[p] && age > topic.DeleteRetention.Milliseconds()/2:
-			return fmt.Sprintf("the local state is %v old, so tombstones may have expired",
-				(time.Duration(age) * time.Millisecond).Round(time.Second))
+		case next < topic.Ends[p] && client.TombstonesAtRisk(age, topic.DeleteRetention):
+			return fmt.Sprintf("the local state is %v old, so tombstones may have expired", age.Round(time.Second))
 		}
 	}
 	return ""
