@@ -92,7 +92,10 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		return r, err
 	}
 	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
-	return r, nil
+	if k != nil && r.Verdict != inventory.Refused {
+		err = checkTombstones(ctx, job, k, sp, r.Comparison)
+	}
+	return r, err
 }
 
 // savedLayout returns the plan and its layout for sources that are as the savepoint describes them.

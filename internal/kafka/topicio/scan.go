@@ -29,10 +29,12 @@ type Range struct{ From, To int64 }
 type Ranges map[client.TopicPartition]Range
 
 // NewConsumer returns a client for one call of [ScanWith]. It may be used for other requests before.
-func NewConsumer(opts ...kgo.Opt) (*kgo.Client, error) {
+func NewConsumer(opts ...kgo.Opt) (*kgo.Client, error) { return newConsumer(kgo.ReadCommitted(), opts) }
+
+func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*kgo.Client, error) {
 	// The last record of a range is often a transaction marker, without which the end of the range would go unnoticed.
 	return client.NewConsumer(client.ReaderBytes, append(slices.Clip(opts), fetchwakeup.Opt(),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
+		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 }
 
 // Scan yields the committed data records in the ranges, in offset order per partition. No range may end beyond its log. An error is
@@ -54,6 +56,19 @@ func Scan(ctx context.Context, opts []kgo.Opt, ranges Ranges) iter.Seq2[*kgo.Rec
 
 // ScanWith is [Scan] with a client from [NewConsumer].
 func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
+	return func(yield func(*kgo.Record, error) bool) {
+		for record, err := range scanLog(ctx, consumer, ranges) {
+			wanted := err != nil || !record.Attrs.IsControl() && record.Offset < ranges[client.Partition(record.Topic, record.Partition)].To
+			if wanted && !yield(record, err) {
+				return
+			}
+		}
+	}
+}
+
+// scanLog yields all that the consumer receives, including markers. If the last offset of a range is skipped, it also yields the first
+// record beyond the range.
+func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		left := Ranges{}
 		from := map[string]map[int32]kgo.Offset{}
@@ -83,7 +98,7 @@ func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq
 					delete(left, p)
 					consumer.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
 				}
-				if record.Offset < r.To && !record.Attrs.IsControl() && !yield(record, nil) {
+				if !yield(record, nil) {
 					return
 				}
 			}

@@ -112,7 +112,7 @@ func (r *restore) buildPlan(ctx context.Context) error {
 	r.step(1, "checking the savepoint and the cluster")
 	for _, check := range []func(context.Context) error{
 		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
-		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkRows, r.checkUnreadRecords,
+		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkTombstones, r.checkRows, r.checkUnreadRecords,
 	} {
 		if err := check(ctx); err != nil {
 			return err

@@ -54,6 +54,10 @@ func TestRunbooksKafka(t *testing.T) {
 			follow(newWorld(t, c), runbook)
 		})
 	}
+	t.Run("expired_tombstone", func(t *testing.T) {
+		t.Parallel()
+		resetAfterExpiredTombstone(t, c)
+	})
 	// The second cluster runs Kafka 3, so this is also the restore under the original transaction protocol on a real broker.
 	t.Run("move", func(t *testing.T) {
 		t.Parallel()

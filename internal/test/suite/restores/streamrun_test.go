@@ -20,6 +20,15 @@ type shell struct {
 	streamrun, binary string
 }
 
+func newShell(w *world) shell {
+	streamrun, err := streamruntest.Build()
+	require.NoError(w.t, err)
+	s := shell{world: w, streamrun: streamrun, binary: filepath.Join(w.t.TempDir(), "ledger")}
+	require.NoError(w.t, streamruntest.Command("go", "build", "-ldflags=-w", "-o", s.binary,
+		"github.com/weirstream/weir/internal/test/suite/restores/ledger/job"))
+	return s
+}
+
 func (s shell) try(args ...string) (string, error) {
 	args = append(args, "--brokers", strings.Join(s.addrs, ","), "--id", s.app, "--", "-input", s.release.Input, "-output", s.release.Output)
 	if s.release.KeepTasks > 0 {
@@ -53,12 +62,7 @@ func (s shell) take(flags ...string) string {
 func TestRunbooksThroughStreamrun(t *testing.T) {
 	c := cluster{addrs: kafkatest.Shared(t).Addrs()}
 	t.Parallel()
-	s := shell{world: newWorld(t, c), binary: filepath.Join(t.TempDir(), "ledger")}
-	var err error
-	s.streamrun, err = streamruntest.Build()
-	require.NoError(t, err)
-	require.NoError(t, streamruntest.Command("go", "build", "-ldflags=-w", "-o", s.binary,
-		"github.com/weirstream/weir/internal/test/suite/restores/ledger/job"))
+	s := newShell(newWorld(t, c))
 	advance := func(from, to int) {
 		s.pay(from, to)
 		s.catchUp(s.release)

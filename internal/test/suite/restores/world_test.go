@@ -79,6 +79,8 @@ type world struct {
 	random  *rand.Rand
 	log     *slog.Logger // replaces the default, which shows errors
 
+	other func() *stream.Topology // replaces the ledger
+
 	partitions int32
 	payments   []payment
 	results    results
@@ -159,10 +161,17 @@ func (w *world) build(release ledger.Release, hook checkpoint.Hook) *stream.App 
 		MemoryLimit: 64 << 20, Logger: w.logger(),
 	}
 	hooks.Override(&cfg, hooks.Replacements{Hook: hook})
-	app, err := release.Topology().Build(cfg)
+	app, err := w.topology(release).Build(cfg)
 	require.NoError(w.t, err)
 	app.Leave()
 	return app
+}
+
+func (w *world) topology(release ledger.Release) *stream.Topology {
+	if w.other != nil {
+		return w.other()
+	}
+	return release.Topology()
 }
 
 func (w *world) logger() *slog.Logger {
@@ -376,7 +385,7 @@ func (w *world) deleteProcessedInput() {
 }
 
 func (w *world) job(out io.Writer) *command.Job {
-	plan, err := hooks.PlanOf(w.release.Topology(), w.app)
+	plan, err := hooks.PlanOf(w.topology(w.release), w.app)
 	require.NoError(w.t, err)
 	return &command.Job{
 		Plan: plan, Client: w.clientOptions(), ExactlyOnce: true, TransactionTimeout: time.Minute, Replication: -1,
