@@ -2,7 +2,9 @@ package brokers
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,6 +78,49 @@ func rejectingCluster(t *testing.T, topology string, key kmsg.Key, refuse func(k
 		return refuse(req), nil, true
 	})
 	return c.ListenAddrs()
+}
+
+// Brokers report group metadata that is too large as UNKNOWN_SERVER_ERROR, so a worker then reads the limit. The error has other
+// causes too, and the worker must rejoin whatever becomes of that request.
+func TestWorkerRejoinsAfterAnUnexplainedError(t *testing.T) {
+	for _, outcome := range []string{"answered", "rejected", "disconnected", "unanswered"} {
+		t.Run(outcome, kafkatest.Simulated(func(t *testing.T) {
+			c := kafkatest.Fake(t)
+			addrs := c.ListenAddrs()
+			kafkatest.CreateTopic(t, addrs, "copy-in", 1, nil)
+			kafkatest.CreateTopic(t, addrs, "copy-out", 1, nil)
+			write(t, addrs, "copy-in", "k=a")
+			c.ControlKey(kmsg.JoinGroup.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
+				resp.ErrorCode = kerr.UnknownServerError.Code
+				return resp, nil, true
+			})
+			var asked atomic.Bool
+			c.ControlKey(kmsg.DescribeConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				c.KeepControl()
+				resource := req.(*kmsg.DescribeConfigsRequest).Resources[0]
+				if resource.ResourceName != "__consumer_offsets" {
+					return nil, nil, false
+				}
+				asked.Store(true)
+				switch outcome {
+				case "rejected":
+					resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+					resp.Resources = []kmsg.DescribeConfigsResponseResource{{ErrorCode: kerr.TopicAuthorizationFailed.Code,
+						ResourceType: resource.ResourceType, ResourceName: resource.ResourceName}}
+					return resp, nil, true
+				case "disconnected":
+					return nil, errors.New("connection closed"), true
+				}
+				return nil, nil, outcome == "unanswered"
+			})
+			a := newApp(t, addrs, "")
+			hooks.Override(&a.Config, hooks.Replacements{Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}})
+			a.runUntilEnd(t, copying("copy"))
+			require.True(t, asked.Load())
+			require.Equal(t, []string{"k=a"}, read(t, addrs, "copy-out"))
+		}))
+	}
 }
 
 // If offset.metadata.max.bytes is too small, no commit can succeed.

@@ -99,6 +99,14 @@ func (r *run) during(step func(), phases ...phase) {
 	r.must(r.fault.Deliver(max(r.fault.Held()-1, 1)))
 }
 
+// expects reports whether a running instance may send a request type.
+func (r *run) expects(key kmsg.Key) bool {
+	// After that error, a worker asks whether the group's metadata is too large. A cell has one fault and cannot fail this request
+	// too; TestWorkerRejoinsAfterAnUnexplainedError does.
+	diagnosis := key == kmsg.DescribeConfigs && r.code == kerr.UnknownServerError
+	return isListed(key) || diagnosis || r.byPattern // a pattern source repeats the startup requests when its topics change
+}
+
 // selectFault returns the fault if it applies to a request of an instance.
 func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 	seen, key := i.observe(req), kmsg.Key(req.Key())
@@ -106,7 +114,7 @@ func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 		return nil
 	}
 	r.observeProtocol(req)
-	if !isListed(key) && !r.byPattern { // a pattern source repeats the startup requests when its topics change
+	if !r.expects(key) {
 		r.fail(fmt.Errorf("instance %s sent %s, which the matrix does not list: add a row for it", i.name, key.Name()))
 	}
 	if r.key == kmsg.FindCoordinator && key == kmsg.Heartbeat && r.armed.Load() {
