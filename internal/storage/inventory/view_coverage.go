@@ -87,9 +87,7 @@ func sameTime(a, b *time.Time) bool { return a != nil && b != nil && a.Equal(*b)
 // compareTopicTable refuses a table whose topic the application has read without it. A source is not read again for a new consumer.
 func (c *comparer) compareTopicTable(table *Change) {
 	source, _, _ := c.plan.KeySource(table.Node)
-	stored := c.storedEntry(table)
-	isAdded := stored.Role == "" && table.Stored == ""
-	if (isAdded || stored.Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
+	if (c.isNew(table) || c.storedEntry(table).Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
 			"if the table had another name, declare top.Renamed to keep its rows",
 			reprocessRemedy,
@@ -98,10 +96,17 @@ func (c *comparer) compareTopicTable(table *Change) {
 	}
 }
 
-// isNew reports whether a topic begins without its past. One that is recorded but not found is not new: it may be missing only from
+// isNew reports whether a topic begins without its past. One that is in use but not found is not new: it may be missing only from
 // outdated metadata, while another instance already writes it.
 func (c *comparer) isNew(change *Change) bool {
-	return change.Stored == "" && c.storedEntry(change).Role == "" || c.isDiscarded(change)
+	switch stored := c.storedEntry(change); {
+	case c.isDiscarded(change):
+		return true
+	case stored.Role == "": // an administrator may have created it. Without any entries, the inventory may have been lost instead.
+		return change.Stored == "" || len(c.stored.Topics) > 0 && c.facts.Empty[change.Stored]
+	default: // it was deleted after its store had been dropped
+		return stored.Unused != nil && c.facts.IDs != nil && stored.ID != "" && c.facts.IDs[c.storedName(change.Topic)] != stored.ID
+	}
 }
 
 // isDiscarded reports whether a restore leaves out the data of a topic that the topology still uses.
@@ -111,7 +116,7 @@ func (c *comparer) isDiscarded(change *Change) bool {
 
 // holdsData reports whether a topic may have rows or unprocessed records. If so, it notes that the verdict on view depends on that.
 func (c *comparer) holdsData(view, of *Change) bool {
-	if of.Stored == "" || c.facts.Empty[of.Stored] || c.isDiscarded(of) {
+	if of.Stored == "" || c.facts.Empty[of.Stored] || c.isNew(of) {
 		return false
 	}
 	view.UnlessEmpty = append(view.UnlessEmpty, of.Stored)

@@ -81,7 +81,9 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 	if all {
 		k.gatherSizes(ctx, slices.Concat(names, has.Names()), &f)
 	}
-	f.Empty = map[string]bool{}
+	if f.Empty, err = k.emptyUnrecorded(ctx, has, f.IDs); err != nil {
+		return f, err
+	}
 	changes := inventory.Compare(k.Plan, l.Tasks, has, f).Changes
 	var inputs []string // of refused views
 	for _, change := range changes {
@@ -91,13 +93,28 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 	}
 	for _, change := range changes {
 		matters := len(change.Problems) > 0 || len(change.Migrate) > 0 || slices.Contains(inputs, change.Stored)
-		if change.Stored != "" && (matters || all && change.Role == inventory.Changelog) {
+		if change.Stored != "" && !f.Empty[change.Stored] && (matters || all && change.Role == inventory.Changelog) {
 			if f.Empty[change.Stored], err = k.isEmpty(ctx, change); err != nil {
 				return f, fmt.Errorf("cannot check whether internal topic %s holds data: %w", change.Stored, err)
 			}
 		}
 	}
 	return f, nil
+}
+
+// emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for
+// an application that may not, so they are as new as topics that do not exist.
+func (k *Manager) emptyUnrecorded(ctx context.Context, has *inventory.Inventory, ids map[string]string) (_ map[string]bool, err error) {
+	empty, recorded := map[string]bool{}, has.Names()
+	for _, name := range slices.Sorted(maps.Keys(ids)) {
+		if len(recorded) == 0 || slices.Contains(recorded, name) {
+			continue
+		}
+		if empty[name], err = k.isEmpty(ctx, inventory.Change{Topic: name, Stored: name}); err != nil {
+			return nil, fmt.Errorf("cannot check whether internal topic %s holds data: %w", name, err)
+		}
+	}
+	return empty, nil
 }
 
 // topicIDs returns the IDs of the topology's internal topics that are known to exist.
