@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -134,6 +135,11 @@ func (inv *Inventory) equal(other *Inventory) bool {
 		return b
 	}
 	return inv != nil && bytes.Equal(content(*inv), content(*other))
+}
+
+// SameTopics reports whether two inventories, which may be nil, have the same entries.
+func (inv *Inventory) SameTopics(other *Inventory) bool {
+	return reflect.DeepEqual(inv.clone().Topics, other.clone().Topics)
 }
 
 // Match returns a copy of the inventory with Matched set to topics.

@@ -17,19 +17,11 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 	if k.Inventory == nil {
 		return inventory.Rolling, inventory.Facts{}, nil
 	}
-	var has *inventory.Inventory
-	if !k.inventoryDenied && len(k.reservedNameProblems()) == 0 {
-		var err error
-		if has, err = k.readInventory(ctx); err != nil && !denied(err) { // reconcileInventory warns of a denial
-			return "", inventory.Facts{}, err
-		}
+	has, facts, c, err := k.compareAtStartup(ctx, l)
+	if err == nil {
+		err = c.StartErr()
 	}
-	facts, err := k.gatherFacts(ctx, l, has, false)
 	if err != nil {
-		return "", facts, err
-	}
-	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
-	if err := c.StartErr(); err != nil {
 		return "", facts, err
 	}
 	l.Added = k.added(has)
@@ -41,6 +33,39 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 	}
 	k.resume = c.Resume
 	return c.Verdict, facts, k.checkLocalState()
+}
+
+// compareAtStartup compares the topology with the inventory. The facts are read later than the inventory, so they may include rows
+// that another instance of this topology has written since it recorded itself. A refusal therefore stands only if the entries of the
+// inventory are still the same.
+func (k *Manager) compareAtStartup(
+	ctx context.Context, l *Layout,
+) (has *inventory.Inventory, facts inventory.Facts, c *inventory.Comparison, _ error) {
+	for {
+		latest, err := k.readableInventory(ctx)
+		if err != nil || c != nil && latest.SameTopics(has) {
+			return has, facts, c, err
+		}
+		has = latest
+		if facts, err = k.gatherFacts(ctx, l, has, false); err != nil {
+			return has, facts, nil, err
+		}
+		if c = inventory.Compare(k.Plan, l.Tasks, has, facts); c.StartErr() == nil {
+			return has, facts, c, nil
+		}
+	}
+}
+
+// readableInventory is like readInventory, but returns nil if the application may not use the topic. reconcileInventory warns of that.
+func (k *Manager) readableInventory(ctx context.Context) (*inventory.Inventory, error) {
+	if k.inventoryDenied || len(k.reservedNameProblems()) > 0 {
+		return nil, nil
+	}
+	has, err := k.readInventory(ctx)
+	if denied(err) {
+		return nil, nil
+	}
+	return has, err
 }
 
 // reconcileInventory records the topology's internal topics.
