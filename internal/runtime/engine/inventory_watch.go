@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -26,7 +27,8 @@ type inventoryWatch struct {
 	generation int64 // when the workers started
 	exists     bool  // the topic existed then; a job without internal topics has none
 	wake       func()
-	admit      func(context.Context) error
+	topics     *topics.Manager
+	layout     *topics.Layout
 
 	// Safe for concurrent use.
 	pause   atomic.Pointer[leasedPause]
@@ -48,7 +50,7 @@ func (e *Engine) newInventoryWatch() *inventoryWatch {
 	log := e.topicManager.Inventory
 	return &inventoryWatch{
 		app: e.cfg.Plan.App, inventory: log, admin: e.admin, log: e.cfg.Log, generation: e.layout.Generation,
-		exists: e.catalog.Known(log.Topic) != nil, wake: e.workers.wake, admit: e.topicManager.Admit,
+		exists: e.catalog.Known(log.Topic) != nil, wake: e.workers.wake, topics: e.topicManager, layout: e.layout,
 	}
 }
 
@@ -61,7 +63,12 @@ func (w *inventoryWatch) Pause() *inventory.Pause {
 }
 
 // Admit implements worker.Control.
-func (w *inventoryWatch) Admit(ctx context.Context) error { return w.admit(ctx) }
+func (w *inventoryWatch) Admit(ctx context.Context) error { return w.topics.Admit(ctx) }
+
+// MarkUsage implements worker.Control.
+func (w *inventoryWatch) MarkUsage(ctx context.Context) error {
+	return w.topics.MarkUsage(ctx, w.layout)
+}
 
 // CheckRestore implements worker.Control. It usually costs one ListOffsets request, because run has already read the topic.
 func (w *inventoryWatch) CheckRestore(ctx context.Context) error {

@@ -106,7 +106,10 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	if o.err = m.offsets.resolve(ctx, id, &o, stores); o.err != nil {
 		return o
 	}
-	o.err = m.cfg.Restorer.Restore(ctx, stores)
+	if o.err = m.cfg.Restorer.Restore(ctx, stores); o.err != nil {
+		return o
+	}
+	o.err = m.cfg.Control.MarkUsage(ctx) // last, so that a release that is stopped while it restores can still be rolled back
 	return o
 }
 

@@ -17,6 +17,8 @@ type Control interface {
 	CheckRestore(ctx context.Context) error
 	// Admit makes sure that the inventory describes the topology, which the group has accepted. A worker calls it before it opens a task.
 	Admit(ctx context.Context) error
+	// MarkUsage makes sure that the inventory says which stores are in use. A worker calls it before a restored task processes records.
+	MarkUsage(ctx context.Context) error
 }
 
 // commitIfDue commits if the commit interval is over or tasks must be suspended for a savepoint, and then suspends those tasks. The

@@ -3,6 +3,8 @@ package inventory
 import (
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // RecordUsage returns a copy of the inventory updated for the running topology. want holds its internal topics. inputs
@@ -33,4 +35,20 @@ func (inv *Inventory) RecordUsage(
 		next.Topics[name] = t
 	}
 	return next, unused, reused
+}
+
+// UsageDiffers reports whether RecordUsage would mark a topic as unused, or remove such a mark.
+func (inv *Inventory) UsageDiffers(want map[string]Topic) bool {
+	for name, t := range inv.Topics {
+		if _, used := want[name]; used == (t.Unused != nil) {
+			return true
+		}
+	}
+	return false
+}
+
+// ForgetFormerInputs removes the inputs that p does not read. An unused table whose topic is listed counts as having missed records.
+func (inv *Inventory) ForgetFormerInputs(p *graph.Plan) {
+	read := inputsOf(p)
+	inv.Inputs = slices.DeleteFunc(slices.Clone(inv.Inputs), func(topic string) bool { return !slices.Contains(read, topic) })
 }

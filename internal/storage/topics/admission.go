@@ -21,6 +21,7 @@ type admission struct {
 	mu     sync.Mutex
 	layout *Layout // nil if no update is waiting
 	facts  inventory.Facts
+	marked bool // MarkUsage has succeeded
 }
 
 // mayBeRejected reports whether the group may have members that the topology cannot join.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -26,9 +27,35 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	if err := k.writeUsage(ctx, l, inputs); err != nil {
+		return denied(err), err
+	}
+	return inputs != nil, nil
+}
+
+// MarkUsage records which internal topics the topology stops or resumes using. It must be called before a task processes records,
+// because the marks decide whether a derived table has missed any, and is safe for concurrent use.
+func (k *Manager) MarkUsage(ctx context.Context, l *Layout) error {
+	a := &k.admission
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.marked || k.current == nil || k.inventoryDenied {
+		return nil
+	}
+	if k.current.UsageDiffers(inventory.Of(k.Plan, l.Tasks)) {
+		if err := client.Retry(ctx, k.Log, func() error { return k.writeUsage(ctx, l, nil) }); err != nil && !denied(err) {
+			return err
+		}
+	}
+	a.marked = true
+	return nil
+}
+
+// writeUsage updates the inventory and warns of the changes. inputs is the result of committedInputs.
+func (k *Manager) writeUsage(ctx context.Context, l *Layout, inputs []string) error {
 	found, err := k.Admin.ListTopics(ctx, k.current.Names()...)
 	if err != nil {
-		return false, err
+		return err
 	}
 	want := inventory.Of(k.Plan, l.Tasks)
 	exists := func(topic string) bool { return !errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition) }
@@ -43,6 +70,8 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 		next, l, b := has.RecordUsage(want, inputs, exists, time.Now())
 		if inputs != nil {
 			next.Structure = inventory.StructureOf(k.Plan)
+		} else if len(l) > 0 {
+			next.ForgetFormerInputs(k.Plan)
 		}
 		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
 			unused, reused = l, b
@@ -50,14 +79,11 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 		}
 		return next, nil
 	})
-	if err != nil {
-		return denied(err), err
-	}
-	if wrote { // otherwise another instance warns
+	if err == nil && wrote { // otherwise another instance warns
 		k.warnUnused(ctx, inv, unused)
 		k.warnReused(reused, want)
 	}
-	return inputs != nil, nil
+	return err
 }
 
 // committedInputs returns the topology's input topics if all their partitions have committed offsets, and nil

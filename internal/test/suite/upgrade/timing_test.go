@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -73,16 +74,17 @@ func TestUnusedChangelogWarningSurvivesShutdown(t *testing.T) {
 		if r.(*kmsg.ProduceRequest).Topics[0].TopicID == topic.TopicID && strings.Contains(log.String(), "msg=running") {
 			shutdown()
 			cluster.SleepControl(func() {
-				assert.Eventually(t, func() bool { return strings.Contains(log.String(), "task stopped") }, time.Minute, time.Millisecond)
+				stopping := func() bool { return strings.Contains(log.String(), "worker shutdown is still waiting") }
+				assert.Eventually(t, stopping, time.Minute, time.Millisecond)
 			})
 		}
 		return nil, nil, false
 	})
 	renamed := first()
 	renamed.store, renamed.drops = "renamed", []string{"amounts"}
-	app, err := renamed.topology().Build(stream.Config{
-		Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: log.Logger(),
-	})
+	cfg := stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Logger: log.Logger()}
+	hooks.Override(&cfg, hooks.Replacements{StuckAfter: 100 * time.Millisecond})
+	app, err := renamed.topology().Build(cfg)
 	require.NoError(t, err)
 	require.NoError(t, app.Run(ctx))
 	require.ErrorIs(t, ctx.Err(), context.Canceled)
