@@ -176,6 +176,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		c.compareValues(change, *t, stored)
 		if t.Stamp != nil {
 			change.compareOperation(*t, stored)
+			change.compareSides(*t, stored)
 			c.compareTimers(change, *t, stored)
 		}
 	}

@@ -15,11 +15,12 @@ import (
 type Stamp struct {
 	Op      string   `json:"op"`                // see graph.Node.Op
 	Lineage string   `json:"lineage,omitempty"` // of a view; see graph.Node.Lineage
+	Sides   []string `json:"sides,omitempty"`   // of a stream-stream join; see graph.Node.JoinSides
 	Timers  []string `json:"timers,omitempty"`  // those that the processor declares; Topic.Pieces also has all earlier ones
 }
 
 func stampOf(n *graph.Node) *Stamp {
-	s := &Stamp{Op: n.Op}
+	s := &Stamp{Op: n.Op, Sides: n.JoinSides()}
 	if n.Op == graph.TopicTable { // a table keeps its rows when it is rewritten with ToTable, to get a TTL for example
 		s.Op = graph.StreamTable
 	}
@@ -50,6 +51,19 @@ func (c *Change) compareOperation(t, stored Topic) {
 		"to keep the state, revert the change",
 		emptyRemedy,
 	), c.subject(), t.Stamp.Op, stored.Stamp.Op)
+}
+
+// compareSides refuses a join whose inputs have changed places. The types do not show that if both have the same one.
+func (c *Change) compareSides(t, stored Topic) {
+	if stored.Stamp == nil || len(stored.Stamp.Sides) != 2 {
+		return
+	}
+	if left, right := stored.Stamp.Sides[0], stored.Stamp.Sides[1]; left != right && slices.Equal(t.Stamp.Sides, []string{right, left}) {
+		c.refuse("%s: the left input is now %s but was %s, so stored records would be joined with their own stream"+remedy.List(
+			"to keep the state, revert the change",
+			emptyRemedy,
+		), c.subject(), right, left)
+	}
 }
 
 // compareTimers refuses to abandon the pending deadlines of a timer.
