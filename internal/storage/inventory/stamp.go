@@ -41,16 +41,18 @@ func isTimer(kind string) bool { return kind == "timer" || kind == "wall-timer" 
 // compareOperation refuses to continue rows that another operation has computed, unless a migration converts them. compareViews
 // judges views, which can be wrong without holding rows.
 func (c *Change) compareOperation(t, stored Topic) {
-	if stored.Stamp == nil || t.Stamp.Op == stored.Stamp.Op || c.Node.IsView() {
-		return
-	}
-	if slices.ContainsFunc(c.Migrate, func(m graph.Migration) bool { return m.Part == "" }) {
+	if stored.Stamp == nil || t.Stamp.Op == stored.Stamp.Op || c.Node.IsView() || c.migratesRows() {
 		return
 	}
 	c.refuse("%s: the operation is now %s but was %s, so the stored rows would mean something else"+remedy.List(
 		"to keep the state, revert the change",
 		emptyRemedy,
 	), c.subject(), t.Stamp.Op, stored.Stamp.Op)
+}
+
+// migratesRows reports whether a migration converts the store's own values, as opposed to a state variable or a side of a join.
+func (c *Change) migratesRows() bool {
+	return slices.ContainsFunc(c.Migrate, func(m graph.Migration) bool { return m.Part == "" })
 }
 
 // compareSides refuses a join whose inputs have changed places. The types do not show that if both have the same one.

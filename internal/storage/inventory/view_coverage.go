@@ -52,10 +52,18 @@ func (c *comparer) compareView(view *Change) {
 			`to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`,
 		), view.subject(), interruption, strings.Join(missed, " and "))
 	case len(missed) > 0:
-		view.refuseIncomplete(mismatch+remedy.List("revert the change", reprocessRemedy), view.subject(), interruption)
+		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), reprocessRemedy), view.subject(), interruption)
 	case holdsData(view.Node):
-		view.refuseIncomplete(mismatch+remedy.List("revert the change", emptyRemedy), view.subject(), interruption)
+		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), emptyRemedy), view.subject(), interruption)
 	}
+}
+
+// keepRemedy says how to keep the rows of a view. Its lineage includes names, so a rename that was not declared changes it too.
+func (c *comparer) keepRemedy(view *Change) string {
+	if was := c.storedEntry(view).Stamp; was != nil && was.Lineage != view.Node.Lineage() {
+		return "revert the change or, if a store or GroupBy was only renamed, declare top.Renamed"
+	}
+	return "revert the change"
 }
 
 // interruption says why a view does not continue, or returns "".
@@ -66,7 +74,7 @@ func (c *comparer) interruption(view *Change) string {
 	stored := c.storedEntry(view)
 	switch is, was := stampOf(view.Node), stored.Stamp; {
 	case was == nil:
-	case is.Op != was.Op:
+	case is.Op != was.Op && (view.Node.Rows.ForeignJoin != nil || !view.migratesRows()): // a migration cannot add or remove rows
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
 	case is.Lineage != was.Lineage:
 		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
