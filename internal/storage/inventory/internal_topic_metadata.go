@@ -48,7 +48,7 @@ type Inventory struct {
 	// Inputs lists the source topics of the last topology that committed offsets for all its tasks, or is nil if none
 	// has.
 	Inputs []string `json:"inputs"`
-	// Matched lists the topics that the group has agreed to read through patterns.
+	// Matched lists the topics that the group has agreed to read through patterns, also through those of other releases.
 	Matched []string `json:"matched,omitempty"`
 	// Edits lists the topics of editable tables. They hold no state, but an application reset deletes them.
 	Edits []string `json:"edits,omitempty"`

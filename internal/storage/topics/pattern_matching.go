@@ -89,7 +89,7 @@ func (k *Manager) Agree(ctx context.Context) (m *Match, err error) {
 			}
 			k.current, _, err = k.Inventory.Update(ctx, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 				m = k.match(found)
-				return has.Match(slices.Collect(maps.Keys(m.seen))), nil
+				return has.Match(slices.AppendSeq(k.agreedByOthers(found, has), maps.Keys(m.seen))), nil
 			})
 			return err
 		})
@@ -98,6 +98,19 @@ func (k *Manager) Agree(ctx context.Context) (m *Match, err error) {
 		return k.match(found), nil
 	}
 	return m, err
+}
+
+// agreedByOthers returns the agreed topics that still exist, and that only the patterns of another release match. They stay listed
+// because this release may yet be refused, and the savepoints of the deployed one need them.
+func (k *Manager) agreedByOthers(found kadm.TopicDetails, has *inventory.Inventory) []string {
+	if has == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(has.Matched), func(topic string) bool {
+		matches := func(n *graph.Node) bool { return n.Pattern.Matches(topic) }
+		isOwn := k.Plan.Named(topic) == nil && slices.ContainsFunc(k.Plan.Patterns(), matches)
+		return isOwn || !found.Has(topic) || found[topic].Err != nil
+	})
 }
 
 // addAgreed adds the previously agreed topics that still exist to found.

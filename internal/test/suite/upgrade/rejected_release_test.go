@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -140,4 +141,17 @@ func TestRejectedSumIsStillNew(t *testing.T) {
 	b.await("100", 1)
 	deployed.Stop()
 	b.refuses(summed, "store total starts empty")
+}
+
+// Savepoints take the topics of a pattern from the inventory.
+func TestRefusedReleaseLeavesTheTopicsOfAPattern(t *testing.T) {
+	b := newBank(t)
+	counted := func(pattern, store string) func(*stream.Topology) {
+		return func(top *stream.Topology) {
+			top.StreamPattern(stream.NewTopicPattern(pattern, serde.String, serde.Int64)).GroupByKey().Count(store).Queried()
+		}
+	}
+	b.set(orders, "ann", 1)
+	b.run(counted("orders|more", "counts"))
+	b.refuses(counted("more", "renamed"), "store counts is not in the topology")
 }
