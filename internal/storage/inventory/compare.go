@@ -116,7 +116,7 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 		c.describeData(&change, from)
 		c.compareContents(&change, &t, stored)
 	}
-	if t.Role != DatabaseLog && len(c.stored.Inputs) > 0 && (!recorded || stored.Unused != nil) {
+	if t.Role != DatabaseLog && (len(c.stored.Inputs) > 0 || c.facts.Stateless) && (!recorded || stored.Unused != nil) {
 		c.stopFirst("%s is not part of the deployed version", change.subject())
 	}
 	c.comparePartitions(&change)

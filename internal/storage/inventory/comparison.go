@@ -21,6 +21,9 @@ type Facts struct {
 	Bytes      map[string]int64
 	Empty      map[string]bool // topics known to have no rows or unprocessed records
 
+	// Stateless says that a release without internal topics has run: the group has offsets, but the inventory has no entries.
+	Stateless bool
+
 	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
 	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written
 

@@ -30,6 +30,7 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	if err != nil {
 		return nil, err
 	}
+	facts.Stateless = k.wasStateless(ctx, l, has)
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
@@ -100,6 +101,21 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 		}
 	}
 	return f, nil
+}
+
+// wasStateless determines inventory.Facts.Stateless. An error counts as no, because a new cluster has no group coordinator yet, and
+// the group rejects the topology in any case.
+func (k *Manager) wasStateless(ctx context.Context, l *Layout, has *inventory.Inventory) bool {
+	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 {
+		return false
+	}
+	for name := range k.topicIDs(l) {
+		if has == nil || !slices.Contains(has.Reserved, name) { // the inventory may be lost or inaccessible
+			return false
+		}
+	}
+	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
+	return err == nil && len(offsets) > 0
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

@@ -2,13 +2,18 @@ package upgrade
 
 import (
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/job/changeplan"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -154,4 +159,30 @@ func TestRefusedReleaseLeavesTheTopicsOfAPattern(t *testing.T) {
 	b.set(orders, "ann", 1)
 	b.run(counted("orders|more", "counts"))
 	b.refuses(counted("more", "renamed"), "store counts is not in the topology")
+}
+
+// A release without internal topics has no inventory.
+func TestFirstStoreOfAJobNeedsAStop(t *testing.T) {
+	b := newBank(t)
+	b.start(func(top *stream.Topology) {
+		top.Stream(orders).Map(func(n int64) string { return fmt.Sprint(n) }).To(sums)
+	}, "a")
+	b.set(orders, "total", 100)
+	kafkatest.Eventually(t, time.Minute, func() error {
+		if last(t, b.addrs)["total"] == "" {
+			return fmt.Errorf("topic %s is not processed yet", orders.Name)
+		}
+		return nil
+	})
+
+	top := stream.New("shop")
+	plainTotals(top)
+	plan, err := hooks.PlanOf(top, "shop")
+	require.NoError(t, err)
+	job := &command.Job{Plan: plan, Client: []kgo.Opt{kgo.SeedBrokers(b.addrs...)}, Out: t.Output(), Log: slog.New(slog.DiscardHandler)}
+	for range 2 { // the second attempt finds the topics of the first
+		require.Equal(t, command.Exit(inventory.StopFirst.ExitCode()), changeplan.Run(t.Context(), job, changeplan.Options{}))
+		require.ErrorAs(t, b.start(plainTotals, "b").Wait(), new(*assignor.TopologyError))
+		require.Empty(t, inventoryOf(t, b.addrs, "shop").Topics, "the deployed release could not take a savepoint")
+	}
 }
