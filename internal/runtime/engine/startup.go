@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/internal/job/savepoint/tombstones"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 	"github.com/weirstream/weir/internal/kafka/txn"
@@ -52,6 +53,7 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	}
 	warnOfLogAppendTime(e.cfg, e.catalog)
 	warnOfReplays(e.cfg.Plan, e.catalog.Known, e.cfg.Log)
+	tombstones.WarnAtRestart(ctx, e.topicManager, e.clientOptions())
 	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
 		return err
 	}
