@@ -70,9 +70,8 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 	switch {
 	case d.Change == shape.Added:
 		change.note("adds field %s", d.Path)
-		if change.Node != nil && change.Node.Op == graph.TopicTable {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: field %s is new, and stays zero in each existing row until its key gets another "+
-				`record; if the topic already has the field, run "streamrun reset" to read it again`, change.subject(), d.Path))
+		if effect := effectOfNewField(change.Node); effect != "" {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: field %s is new, and %s", change.subject(), d.Path, effect))
 		}
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
@@ -91,6 +90,23 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 		change.refuse("%s: %v, so its stored values would be lost%s", change.subject(), d,
 			remedy.List("if it was renamed, keep its encoded name with a struct tag", others...))
 	}
+}
+
+// effectOfNewField says why a zero may be wrong in a store that must match its input, or returns "". It is no reason to refuse: zero is
+// right if the input gains the field too, and Weir cannot see how a field is computed.
+func effectOfNewField(n *graph.Node) string {
+	switch {
+	case n == nil:
+	case n.Op == graph.TopicTable:
+		return `stays zero in each existing row until its key gets another record; if the topic already has the field, run "streamrun reset" ` +
+			"to read it again"
+	case n.IsView() && n.Rows.ForeignJoin == nil:
+		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to " +
+			`it, run "streamrun reset", or it stays wrong`
+	case n.IsView() && n.Rows.ForeignJoin.Result == n.ID:
+		return `stays zero in each existing row until one of its inputs changes; to compute it for all rows, run "streamrun reset"`
+	}
+	return ""
 }
 
 // dropped reports whether the topology or the operator has given up a field of a topic, or if field is empty, the topic.

@@ -2,12 +2,14 @@ package upgrade
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/aggregate"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
@@ -160,4 +162,47 @@ func TestFieldAddedToATableWarns(t *testing.T) {
 	require.Contains(t, log, "store orders: field Note is new, and stays zero in each existing row")
 	b.reset()
 	require.Equal(t, "rush", b.run(withNote))
+}
+
+func TestFieldAddedToATableAggregateWarns(t *testing.T) {
+	type counted struct{ Rows int64 }
+	type totaled struct{ Rows, Sum int64 }
+	grouped := func(top *stream.Topology) stream.GroupedTable[string, int64] {
+		return top.Table(orders).GroupBy("all", func(int64) string { return "total" })
+	}
+	b := newBank(t)
+	b.set(orders, "ann", 100)
+	b.set(orders, "bob", 5)
+	b.run(func(top *stream.Topology) {
+		grouped(top).Summarize("total", aggregate.Into(func(c *counted) *int64 { return &c.Rows }, aggregate.Count[int64]())).Queried()
+	})
+	withSum := func(top *stream.Topology) {
+		grouped(top).Summarize("total", aggregate.All(
+			aggregate.Into(func(s *totaled) *int64 { return &s.Rows }, aggregate.Count[int64]()),
+			aggregate.Into(func(s *totaled) *int64 { return &s.Sum }, aggregate.Sum(func(n int64) int64 { return n })),
+		)).Updates().Map(func(s totaled) string { return fmt.Sprint(s.Sum) }).To(sums)
+	}
+	b.set(orders, "ann", 30)
+	log, err := b.deploy(withSum)
+	require.NoError(t, err)
+	require.Equal(t, "-70", last(t, b.addrs)["total"])
+	require.Contains(t, log, "store total: field Sum is new, and lacks the rows that are already in its group")
+	b.reset()
+	require.Equal(t, "35", b.run(withSum))
+}
+
+func TestFieldAddedToAForeignKeyJoinWarns(t *testing.T) {
+	b := newBank(t)
+	b.set(orders, "ann", 100)
+	b.set(more, "rate", 2)
+	rate := func(int64) string { return "rate" }
+	b.run(func(top *stream.Topology) {
+		top.Table(orders).JoinForeign("joined", top.Table(more), rate, func(l, r int64) order { return priced(l * r) }).Queried()
+	})
+	log, err := b.deploy(func(top *stream.Topology) {
+		top.Table(orders).JoinForeign("joined", top.Table(more), rate, func(l, r int64) noted { return annotated(l * r) }).Queried()
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1, strings.Count(log, "field Note is new"), log)
+	require.Contains(t, log, "store joined: field Note is new, and stays zero in each existing row until one of its inputs changes")
 }
