@@ -99,6 +99,7 @@ type File struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	// From is the offset from which the file holds all committed records of a repartition topic or database log, up to Topic.Ends.
+	// For a changelog it is the log start offset, or 0 if that was not recorded.
 	From     int64  `json:"from,omitempty"`
 	Records  int64  `json:"records"`
 	Closed   int64  `json:"closed_rows,omitempty"` // rows that were left out because their windows had closed

@@ -105,11 +105,11 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 	g.SetLimit(concurrency)
 	for i, p := range partitions {
 		g.Go(func() (err error) {
-			var from, closed int64
+			var closed int64
+			from := c.neededFrom(p)
 			files[i], err = sp.WriteFile(ctx, p.Topic, p.Partition, func(add func(savepoint.Record) error) error {
 				add = counting(add, &records)
 				if s.role(p.Topic) != inventory.Changelog {
-					from = c.neededFrom(p)
 					return scratch.logs.each(p, from, add)
 				}
 				isClosed := t.closedRows(s, p, offsets)
