@@ -45,6 +45,6 @@ type Restore struct {
 	Location  string `json:"location"`
 	Attempt   string `json:"attempt"`          // unique ID of the attempt
 	Backup    string `json:"backup,omitempty"` // location of the savepoint of the replaced state
-	// Created lists the IDs of the topics that a completed restore wrote. Local state of other topics is then outdated by design.
+	// Created lists the IDs of the topics that a completed restore wrote or kept. Local state of other topics is outdated by design.
 	Created []string `json:"created,omitempty"`
 }

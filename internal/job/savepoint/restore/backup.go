@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
-	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -23,7 +21,7 @@ func (r *restore) backupPlan() (dest, existing, text string) {
 		return "", "", "none; the unfinished restore took none"
 	case len(r.target.internal) == 0 && len(r.target.committed) == 0:
 		return "", "", "not needed; the application has no state"
-	case r.unchangedSinceSavepoint():
+	case r.hasNothingNew(&r.target):
 		return "", absolute(r.saved.Location), "not needed; the application has not changed since this savepoint"
 	case r.opts.NoBackup:
 		return "", "", "none (--no-backup); the present state will be lost"
@@ -58,29 +56,6 @@ func (r *restore) backUp(ctx context.Context) error {
 		fmt.Fprintf(r.job.Progress, "safety savepoint: %s\n", r.mark.Backup)
 	}
 	return r.reach(AfterBackup)
-}
-
-// unchangedSinceSavepoint reports whether the savepoint holds exactly the target's state.
-func (r *restore) unchangedSinceSavepoint() bool {
-	for name, id := range r.target.internal {
-		if t, ok := r.manifest.Topic(name); !ok || t.ID != id.String() || !slices.Equal(t.Ends, r.target.ends[name]) {
-			return false
-		}
-	}
-	// Without topic IDs, equal end offsets prove nothing once a restore has recreated the topics.
-	identified := !slices.ContainsFunc(r.manifest.Topics, func(t savepoint.Topic) bool { return t.ID == noTopicID })
-	return r.sameCluster() && !r.isFork() && identified && !r.offsetsMoved()
-}
-
-// offsetsMoved reports whether the group has committed an offset that the savepoint does not have.
-func (r *restore) offsetsMoved() bool {
-	same := 0
-	for _, o := range r.manifest.Offsets {
-		if now, ok := r.target.committed[client.Partition(o.Topic, o.Partition)]; ok && now.At == o.Offset {
-			same++
-		}
-	}
-	return same != len(r.target.committed)
 }
 
 func parentOf(location string) string {

@@ -25,6 +25,7 @@ type topicCopy struct {
 	files   []savepoint.File
 	unread  []int64      // of a repartition topic: the first offset to copy, by partition
 	records atomic.Int64 // after conversion
+	inPlace bool         // the topic already holds the rows, and is neither recreated nor written
 }
 
 func (c *topicCopy) savedRecords() (n int64) {
@@ -214,6 +215,9 @@ func (r *restore) describeChange(c inventory.Change) string {
 		if copied.topic == c.Topic {
 			text += fmt.Sprintf(", %d records", copied.savedRecords())
 		}
+	}
+	if r.isInPlace(c.Topic) {
+		text += ", left in place"
 	}
 	for _, note := range c.Notes {
 		text += "; " + note

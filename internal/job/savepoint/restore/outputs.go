@@ -51,7 +51,7 @@ func (r *restore) checkOutputs(ctx context.Context) error {
 		t, _ := r.manifest.Topic(name)
 		return sum(ends[name]) <= sum(t.Ends)
 	})
-	if routes && r.offsetsMoved() {
+	if routes && r.offsetsMoved(&r.target) {
 		grown = append(grown, "that Route chooses")
 	}
 	if len(grown) > 0 {
@@ -83,7 +83,7 @@ func hasWallClockTimers(n *graph.Node) bool {
 // noteLimits lists the remaining effects that a restore cannot undo.
 func (r *restore) noteLimits() {
 	has := func(f func(*graph.Node) bool) bool { return slices.ContainsFunc(r.plan.Nodes, f) }
-	if !r.unchangedSinceSavepoint() && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
+	if !r.hasNothingNew(&r.target) && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
 		r.report.note("Records that became dead letters after the savepoint are read again. If they were redriven, they are processed twice.")
 	}
 	if has(hasWallClockTimers) {

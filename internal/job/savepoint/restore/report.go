@@ -85,7 +85,7 @@ func (r *restore) printPlan() {
 		}
 	}
 	printSection(out, "Sources", lines)
-	printSection(out, "Topics to delete", slices.Sorted(maps.Keys(r.target.internal)))
+	printSection(out, "Topics to delete", slices.Sorted(maps.Keys(r.withoutInPlace(r.target.internal))))
 	printSection(out, "Consequences", r.report.notes)
 }
 

@@ -1,5 +1,6 @@
 // Package restore replaces the internal topics and committed offsets of a stopped application with the contents of a savepoint.
 // It writes only to Kafka and to sink databases: instances notice the new topic IDs and discard their local state.
+// Changelogs that need no change can stay in place; see planInPlace.
 //
 // A restore first builds a plan without changing anything. It then marks the application's inventory, which keeps instances from
 // running, rewrites the topics, and removes the mark. An interrupted restore leaves the mark, and is repeated from the start.
@@ -57,7 +58,7 @@ type restore struct {
 	// The state of steps 2 to 7.
 	mark     inventory.Restore
 	producer *producer
-	created  map[string]kadm.TopicID
+	created  map[string]kadm.TopicID // all internal topics of the job, also those left in place
 }
 
 // Run prints the plan of a restore and, if opts.Execute is set and all checks pass, carries it out.
@@ -113,6 +114,7 @@ func (r *restore) buildPlan(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
 		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
 		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkTombstones, r.checkRows, r.checkUnreadRecords,
+		r.planInPlace,
 	} {
 		if err := check(ctx); err != nil {
 			return err
@@ -169,6 +171,9 @@ func (r *restore) takeOver(ctx context.Context) error {
 		return err
 	}
 	if err := r.reach(AfterFence); err != nil {
+		return err
+	}
+	if err := r.confirmInPlace(ctx); err != nil {
 		return err
 	}
 	if err := r.settleDatabases(ctx); err != nil {

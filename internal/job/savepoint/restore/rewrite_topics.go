@@ -83,19 +83,20 @@ func (r *restore) deleteState(ctx context.Context) error {
 	if err := r.producer.commitOffsets(ctx, removed); err != nil {
 		return err
 	}
-	return r.retry(ctx, func() error { return r.topics.DeleteByID(ctx, old) })
+	return r.retry(ctx, func() error { return r.topics.DeleteByID(ctx, r.withoutInPlace(old)) })
 }
 
 // write is step 6.
 func (r *restore) write(ctx context.Context) error {
 	r.step(6, "writing rows and offsets")
+	copies := slices.DeleteFunc(slices.Clone(r.copies), func(c *topicCopy) bool { return c.inPlace })
 	var total int64
-	for _, c := range r.copies {
+	for _, c := range copies {
 		total += c.savedRecords()
 	}
 	progress := startProgress(r.job.Progress, "wrote", total)
 	defer progress.stop()
-	for _, c := range r.copies {
+	for _, c := range copies {
 		if err := r.writeCopy(ctx, c, progress); err != nil {
 			return err
 		}
@@ -169,6 +170,12 @@ func (r *restore) verifyTopics(ctx context.Context) error {
 		return err
 	}
 	for _, name := range names {
+		if r.isInPlace(name) {
+			if err := r.verifyInPlace(name, ends[name]); err != nil {
+				return err
+			}
+			continue
+		}
 		for p, end := range ends[name] {
 			w := r.producer.writtenTo(name, int32(p))
 			text := fmt.Sprintf("topic %s, partition %d, ends at offset %d (last stable offset %d), but the restore wrote %d records "+

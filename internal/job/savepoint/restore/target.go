@@ -26,6 +26,7 @@ type target struct {
 	cluster   string
 	control   inventory.Control
 	internal  map[string]kadm.TopicID // existing internal topics
+	starts    map[string][]int64      // their log start offsets
 	ends      map[string][]int64      // their high watermarks
 	committed map[client.TopicPartition]kadm.Offset
 }
@@ -150,9 +151,24 @@ func (r *restore) checkACLs(ctx context.Context) error {
 	return nil
 }
 
-func (r *restore) surveyTarget(ctx context.Context) error {
-	t := &r.target
-	err := r.retry(ctx, func() error {
+func (r *restore) surveyTarget(ctx context.Context) (err error) {
+	if r.target, err = r.survey(ctx); err != nil {
+		return err
+	}
+	switch c := r.target.control; {
+	case c.Restoring != nil:
+		r.report.note("A restore of savepoint %s is unfinished. This one replaces it, and stops it if it is still running.",
+			c.Restoring.Savepoint)
+	case c.Restored != nil && c.Restored.Savepoint == r.manifest.ID && !r.opts.Again:
+		r.report.refuse("savepoint %s has already been restored to this application, and that restore is complete; to rewind the "+
+			"application to it once more, add --again", r.manifest.ID)
+	}
+	return nil
+}
+
+// survey reads the present state of the target.
+func (r *restore) survey(ctx context.Context) (t target, err error) {
+	err = r.retry(ctx, func() error {
 		brokers, err := r.admin.BrokerMetadata(ctx)
 		if err != nil {
 			return fmt.Errorf("cannot read the cluster ID: %w", err)
@@ -168,20 +184,13 @@ func (r *restore) surveyTarget(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return err
+		return t, err
 	}
-	if t.ends, err = r.listOffsets(ctx, r.ends.ListEndOffsets, slices.Collect(maps.Keys(t.internal))...); err != nil {
-		return err
+	names := slices.Collect(maps.Keys(t.internal))
+	if t.starts, err = r.listOffsets(ctx, r.admin.ListStartOffsets, names...); err == nil {
+		t.ends, err = r.listOffsets(ctx, r.ends.ListEndOffsets, names...)
 	}
-	switch c := t.control; {
-	case c.Restoring != nil:
-		r.report.note("A restore of savepoint %s is unfinished. This one replaces it, and stops it if it is still running.",
-			c.Restoring.Savepoint)
-	case c.Restored != nil && c.Restored.Savepoint == r.manifest.ID && !r.opts.Again:
-		r.report.refuse("savepoint %s has already been restored to this application, and that restore is complete; to rewind the "+
-			"application to it once more, add --again", r.manifest.ID)
-	}
-	return nil
+	return t, err
 }
 
 func (r *restore) readControl(ctx context.Context) (inventory.Control, error) {

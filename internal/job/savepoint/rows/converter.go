@@ -3,6 +3,7 @@ package rows
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -100,6 +101,12 @@ func (r *Restore) Converter(topic string) (*Converter, error) {
 	}
 	c.earliest, c.dropped = slices.Min(c.closed), r.droppedVariables(n, saved.Topic)
 	return c, nil
+}
+
+// IsVerbatim reports whether the converter is that of a store, and emits each open row unchanged, to the partition that it came from.
+func (c *Converter) IsVerbatim() bool {
+	drops := slices.Contains(slices.Collect(maps.Values(c.dropped)), true)
+	return c.node.Kind == graph.Stateful && !c.checks && !c.renumbered && !drops && len(c.saved.Migrate) == 0
 }
 
 // partitions returns the new partition count of a store or repartition source.

@@ -230,6 +230,49 @@ func TestDroppedVariablesAreLeftOut(t *testing.T) {
 		require.Equal(t, int32(partition), rec.Partition)
 		require.Equal(t, "flush\x00\x00", string(rec.Key))
 	}
+
+	sameCount := restoreOf(r.Plan, 1, 1)
+	sameCount.Drop = r.Drop
+	c, err := sameCount.Converter(topic)
+	require.NoError(t, err)
+	require.False(t, c.IsVerbatim())
+}
+
+// A restore does not write the rows of a verbatim converter, so any conversion that IsVerbatim overlooks would be skipped.
+func TestVerbatimConvertersChangeNoRow(t *testing.T) {
+	eachKeying(t, func(t *testing.T, tr trial) {
+		tr.counts = []int{2}
+		d, p := tr.start(t), planOf(t, tr.topology(0))
+		tr.send(d, tr.events)
+		var verbatim, stores int
+		for _, grown := range []string{"", "a", "b"} {
+			r := restoreOf(p, 2, 2)
+			r.Layout = p.Layout(func(topic string) int32 {
+				if topic == grown {
+					return 4
+				}
+				return 2
+			})
+			for _, n := range p.Nodes {
+				if n.Kind != graph.Stateful {
+					continue
+				}
+				topic := p.ChangelogTopic(n)
+				c, err := r.Converter(topic)
+				require.NoError(t, err)
+				if stores++; !c.IsVerbatim() {
+					require.NotEmpty(t, grown, "store %s does not change", n.Name)
+					continue
+				}
+				verbatim++
+				saved := changelogOf(d, topic)
+				out, err := convert(r, topic, saved...)
+				require.NoError(t, err)
+				require.Equal(t, saved, out, "store %s", n.Name)
+			}
+		}
+		require.Less(t, verbatim, stores)
+	})
 }
 
 // Conversion recovers panics, and would report one as a *flow.PanicError.

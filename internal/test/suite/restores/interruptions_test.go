@@ -60,6 +60,7 @@ func TestInterruptionsKafka(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"crash":     func(t *testing.T) { crashAt(t, c, restore.Points...) },
 		"overtaken": func(t *testing.T) { overtakeAt(t, c, restore.Points[:len(restore.Points)-1]...) },
+		"migration": func(t *testing.T) { crashMigrationAt(t, c, restore.AfterMark, restore.AfterDelete, restore.DuringRows) },
 		"zombie":    func(t *testing.T) { abortZombie(t, c) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -33,6 +33,8 @@ var runbooks = map[string]func(*world){
 	"rewritten_offsets": recoverRewrittenOffsets,
 	"fork":              fork,
 	"migration":         migrate,
+	"in_place":          migrateInPlace,
+	"in_place_backlog":  migrateInPlaceWithRecordsInFlight,
 	"poisoned":          capPoisonedWatermark,
 }
 

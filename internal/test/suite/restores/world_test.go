@@ -219,7 +219,7 @@ func (w *world) awaitNoLag(release ledger.Release, ended <-chan struct{}) {
 	if release.KeepTasks > 0 {
 		inputs = append(inputs, w.app+"-by-account-repartition")
 	}
-	if !release.NoWindows {
+	if !release.NoWindows && !release.NoRegions {
 		inputs = append(inputs, w.app+"-by-region-repartition")
 	}
 	for _, topic := range inputs {
@@ -302,6 +302,9 @@ func (w *world) finish() {
 	w.evict()
 	w.accept()
 	want := expected(w.payments)
+	if w.release.NoRegions {
+		want.sums = slices.DeleteFunc(want.sums, func(sum string) bool { return strings.HasPrefix(sum, "region-") })
+	}
 	require.Equal(w.t, want.balances, w.results.balances, "balances")
 	if !w.release.NoWindows {
 		require.Equal(w.t, want.sums, slices.Sorted(slices.Values(w.results.sums)), "every hourly sum must be emitted exactly once")

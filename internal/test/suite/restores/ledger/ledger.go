@@ -19,6 +19,7 @@ type Release struct {
 	KeepTasks int  // if positive, the state follows a repartition topic with this many partitions
 	Migrated  bool // balances are Money instead of Balance
 	NoWindows bool // lacks the windowed stores
+	NoRegions bool // lacks the windowed store that follows a repartition topic
 	Pattern   bool // reads its source through a topic pattern
 	Feedback  bool // passes amounts through a topic that it writes and reads
 	Second    bool // also reads SecondSource
@@ -67,7 +68,9 @@ func (r Release) Topology() *stream.Topology {
 	}
 	sums := stream.NewTopic(r.Output+"-sums", serde.String, serde.String)
 	hourlySums(amounts.GroupByKey(), "hourly").To(sums)
-	hourlySums(amounts.GroupBy("by-region", Region), "regional").To(sums)
+	if !r.NoRegions {
+		hourlySums(amounts.GroupBy("by-region", Region), "regional").To(sums)
+	}
 	return top
 }
 

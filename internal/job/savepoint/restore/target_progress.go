@@ -1,0 +1,51 @@
+package restore
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+)
+
+// hasNothingNew reports whether the savepoint holds all of the target's state. The target may have lost topics or offsets.
+func (r *restore) hasNothingNew(target *target) bool {
+	for name, id := range target.internal {
+		if t, ok := r.manifest.Topic(name); !ok || t.ID != id.String() || !slices.Equal(t.Ends, target.ends[name]) {
+			return false
+		}
+	}
+	// Without topic IDs, equal end offsets prove nothing once a restore has recreated the topics.
+	identified := !slices.ContainsFunc(r.manifest.Topics, func(t savepoint.Topic) bool { return t.ID == noTopicID })
+	return r.sameCluster() && !r.isFork() && identified && !r.offsetsMoved(target)
+}
+
+// isAtSavepoint reports whether the target is known to have stood still since the savepoint. An offset that has expired may have moved
+// before it did.
+func (r *restore) isAtSavepoint(target *target) bool {
+	return r.hasNothingNew(target) && !slices.ContainsFunc(r.manifest.Offsets, func(o savepoint.Offset) bool {
+		_, committed := target.committed[client.Partition(o.Topic, o.Partition)]
+		return o.Offset >= 0 && !committed
+	})
+}
+
+// offsetsMoved reports whether the group has committed an offset or a watermark that the savepoint does not have.
+func (r *restore) offsetsMoved(target *target) bool {
+	same := 0
+	for _, o := range r.manifest.Offsets {
+		if now, ok := target.committed[client.Partition(o.Topic, o.Partition)]; ok && now.At == o.Offset {
+			was, _ := o.Meta()
+			if is, err := checkpoint.DecodeMeta(now.Metadata); err == nil && sameEventTime(was, is) {
+				same++
+			}
+		}
+	}
+	return same != len(target.committed)
+}
+
+// sameEventTime reports whether two offsets have the same watermarks, and the same windows closed.
+func sameEventTime(a, b checkpoint.Meta) bool {
+	a.Idle, a.Topic, a.Partitions = b.Idle, b.Topic, b.Partitions
+	return reflect.DeepEqual(a, b)
+}
