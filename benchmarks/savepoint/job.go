@@ -25,14 +25,18 @@ const (
 	changelog = app + "-rows-changelog"
 	keyBytes  = 16
 
+	smallStore = "writes" // has only the keys that the job itself receives
+
 	roleEnv = "SAVEPOINTBENCH_ROLE" // roleJob, or a fillRequest as JSON
 	roleJob = "job"
 )
 
 func topology() *stream.Topology {
 	top := stream.New(app)
-	top.Stream(stream.NewTopic(input, serde.String, serde.Bytes)).ToTable("rows").Updates().
+	values := top.Stream(stream.NewTopic(input, serde.String, serde.Bytes))
+	values.ToTable("rows").Updates().
 		Map(func(value []byte) int64 { return int64(len(value)) }).To(stream.NewTopic(output, serde.String, serde.Int64))
+	values.GroupByKey().Count(smallStore)
 	return top
 }
 

@@ -1,5 +1,6 @@
 // Command savepoint measures savepoints on a real Kafka broker. In one run it reports wall time, CPU time and peak resident
-// memory of a plain changelog restore, of savepoint take on the running job and of restore, and the job's pause during take.
+// memory of a plain changelog restore, of savepoint take on the running job, and of restore with and without rewriting the large store.
+// It also reports the job's pause during take.
 //
 //	go run ./benchmarks/savepoint -state 1g
 //

@@ -39,8 +39,8 @@ type bench struct {
 	lastOutput atomic.Int64 // when output last arrived, in Unix nanoseconds
 	longestGap atomic.Int64 // between arrivals, since it was last reset
 
-	changelogRestore, take, restore usage
-	usualGap, takeGap               time.Duration
+	changelogRestore, take, restore, restoreInPlace usage
+	usualGap, takeGap                               time.Duration
 }
 
 func run(ctx context.Context, o options, out io.Writer) (err error) {
@@ -68,7 +68,10 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	for _, phase := range []struct {
 		name string
 		run  func(context.Context) error
-	}{{"fill", b.fill}, {"changelog restore", b.measureChangelogRestore}, {"take", b.measureTake}, {"restore", b.measureRestore}} {
+	}{
+		{"fill", b.fill}, {"changelog restore", b.measureChangelogRestore}, {"take", b.measureTake}, {"restore", b.measureRestore},
+		{"restore in place", b.measureRestoreInPlace},
+	} {
 		fmt.Fprintln(os.Stderr, "==", phase.name)
 		if err := phase.run(ctx); err != nil {
 			return fmt.Errorf("%s: %w", phase.name, err)
@@ -133,9 +136,7 @@ func (b *bench) measureTake(ctx context.Context) error {
 		}
 		b.usualGap = b.takeLongestGap()
 	}
-	dest := filepath.Join(b.dir, "savepoints")
-	request := take.Request{Action: take.ActionTake, Location: dest, Take: take.Options{Dest: dest}}
-	if b.take, err = b.command(ctx, take.Command, request); err != nil {
+	if b.saved, b.take, err = b.takeSavepoint(ctx, "running"); err != nil {
 		return err
 	}
 	if err := sleep.For(ctx, time.Second); err != nil { // the job may resume after take has ended
@@ -146,17 +147,32 @@ func (b *bench) measureTake(ctx context.Context) error {
 	if _, err := job.stop(); err != nil {
 		return err
 	}
+	return os.RemoveAll(filepath.Join(b.dir, "state"))
+}
+
+// takeSavepoint takes a savepoint into a new directory, and checks that it has all rows.
+func (b *bench) takeSavepoint(ctx context.Context, name string) (*savepoint.Savepoint, usage, error) {
+	dest := filepath.Join(b.dir, name)
+	used, err := b.command(ctx, take.Command, take.Request{Action: take.ActionTake, Location: dest, Take: take.Options{Dest: dest}})
+	if err != nil {
+		return nil, used, err
+	}
 	taken, err := filepath.Glob(filepath.Join(dest, "*"))
 	if err != nil || len(taken) != 1 {
-		return fmt.Errorf("expected one savepoint in %s, found %v", dest, taken)
+		return nil, used, fmt.Errorf("expected one savepoint in %s, found %v", dest, taken)
 	}
-	if b.saved, err = savepoint.Open(ctx, taken[0]); err != nil {
-		return err
+	saved, err := savepoint.Open(ctx, taken[0])
+	if err != nil {
+		return nil, used, err
 	}
-	if rows, _ := b.saved.Manifest.Size(); rows != b.rows() {
-		return fmt.Errorf("the savepoint has %d rows instead of %d", rows, b.rows())
+	var rows int64
+	for _, f := range saved.Manifest.FilesOf(changelog) {
+		rows += f.Records
 	}
-	return os.RemoveAll(filepath.Join(b.dir, "state"))
+	if rows != b.rows() {
+		return nil, used, fmt.Errorf("the savepoint has %d rows instead of %d", rows, b.rows())
+	}
+	return saved, used, nil
 }
 
 // sendInput overwrites existing rows at a steady rate.
@@ -188,6 +204,24 @@ func (b *bench) measureRestore(ctx context.Context) (err error) {
 	return err
 }
 
+// measureRestoreInPlace drops the small store of the stopped job, which leaves the changelog of the large one in place.
+func (b *bench) measureRestoreInPlace(ctx context.Context) error {
+	saved, _, err := b.takeSavepoint(ctx, "stopped")
+	if err != nil {
+		return err
+	}
+	b.restoreInPlace, err = b.command(ctx, restore.Command,
+		restore.Options{Savepoint: saved.Location, Execute: true, Drop: []string{smallStore}})
+	if err != nil {
+		return err
+	}
+	topics, err := kadm.NewClient(b.client).ListTopics(ctx, changelog)
+	if was, _ := saved.Manifest.Topic(changelog); err == nil && topics[changelog].ID.String() != was.ID {
+		return fmt.Errorf("topic %s was not left in place", changelog)
+	}
+	return err
+}
+
 func (b *bench) report(out io.Writer) error {
 	_, bytes := b.saved.Manifest.Size()
 	fmt.Fprintf(out, "%.0f MB of state: %d rows of %d bytes in %d tasks; the savepoint has %.0f MB\n\n",
@@ -201,6 +235,7 @@ func (b *bench) report(out io.Writer) error {
 	row("changelog restore", b.changelogRestore)
 	row("savepoint take", b.take)
 	row("restore", b.restore)
+	row("restore in place", b.restoreInPlace)
 	if err := table.Flush(); err != nil {
 		return err
 	}
