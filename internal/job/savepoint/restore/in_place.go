@@ -40,8 +40,14 @@ func (r *restore) planInPlace(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		saved, _ := r.manifest.Topic(change.Stored)
+		former, err := r.formerInputs(saved)
+		if err != nil {
+			return err
+		}
 		// An empty store may change its types freely, so its changelog can hold overwritten records that the job cannot read.
-		if c.savedRecords() == 0 || !converter.IsVerbatim() || !r.target.startsAsSaved(c) || !r.keepsEventTime(r.plan.SubOf(change.Node)) {
+		if c.savedRecords() == 0 || !converter.IsVerbatim() || !r.target.startsAsSaved(c) ||
+			!r.keepsEventTime(r.plan.SubOf(change.Node), former) {
 			continue
 		}
 		err = r.retry(ctx, func() (err error) {
@@ -62,14 +68,15 @@ func (r *restore) changesState() bool {
 	})
 }
 
-// keepsEventTime reports whether the restore commits the saved watermarks for every input of a sub-topology.
-func (r *restore) keepsEventTime(sub *graph.Sub) bool {
+// keepsEventTime reports whether the restore commits the saved watermarks for every input of a sub-topology, and whether they
+// are those of a store's former inputs. The offsets of other topics do not say which windows the store has closed.
+func (r *restore) keepsEventTime(sub *graph.Sub, former []string) bool {
 	for _, in := range r.inputs {
 		if r.plan.SubOf(in.node) != sub {
 			continue
 		}
 		saved := r.savedOffsets(in.saved)
-		if len(saved) != len(in.offsets) {
+		if len(saved) != len(in.offsets) || len(saved) > 0 && !slices.Contains(former, in.saved.Name) {
 			return false
 		}
 		for p, o := range saved {

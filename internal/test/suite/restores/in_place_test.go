@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,11 @@ import (
 
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/suite/restores/ledger"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
 )
 
 var windowed = []string{"hourly", "regional"}
@@ -66,6 +72,14 @@ func (w *world) rebuiltStores() (stores []string) {
 	}
 	slices.Sort(stores)
 	return slices.Compact(stores)
+}
+
+// ignorePurges keeps the rows of closed windows in their changelogs, and the log start offsets where they are.
+func (w *world) ignorePurges() {
+	w.fake.ControlKey(kmsg.DeleteRecords.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		w.fake.KeepControl()
+		return r.ResponseKind(), nil, true
+	})
 }
 
 // The changelogs that stay have rows of closed windows, which the savepoint lacks. An instance without local state reads them.
@@ -167,10 +181,7 @@ func TestWindowsThatClosedAfterTheSavepointAreRestored(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, embedded(t))
-			w.fake.ControlKey(kmsg.DeleteRecords.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-				w.fake.KeepControl()
-				return r.ResponseKind(), nil, true
-			})
+			w.ignorePurges()
 			w.release.NoRegions = true
 			w.pay(0, 3)
 			w.catchUp(w.release)
@@ -185,6 +196,45 @@ func TestWindowsThatClosedAfterTheSavepointAreRestored(t *testing.T) {
 			w.finish()
 		})
 	}
+}
+
+// Only the offsets of its former input say which windows a store has closed. The task that it joins has a store and an input that
+// stay as they are, and an earlier watermark.
+func TestStoreThatMovesToAnotherInputDoesNotRepeatWindows(t *testing.T) {
+	t.Parallel()
+	w, moved := newWorld(t, embedded(t)), false
+	w.ignorePurges()
+	w.release.NoRegions, w.release.Second = true, true
+	kafkatest.CreateTopic(t, w.addrs, w.release.SecondSource(), w.partitions, nil)
+	w.other = func() *stream.Topology {
+		top := stream.New("ledger")
+		read := func(topic string) stream.Grouped[string, int64] {
+			return top.Stream(stream.NewTopic(topic, serde.String, serde.Int64), stream.Watermarks(watermark.Bounded(0))).GroupByKey()
+		}
+		input := read(w.release.SecondSource())
+		input.Count("counts").Queried()
+		if moved {
+			top.Dropped("balances")
+		} else {
+			input = read(w.source())
+			input.Count("balances").Queried()
+		}
+		input.Windowed(window.Tumbling(time.Hour)).Count("hourly").Final().
+			MapRecord(func(r stream.Record[string, int64]) string { return ledger.FormatSum(r.Window.Start(), r.Value) }).
+			To(stream.NewTopic(w.release.Output+"-sums", serde.String, serde.String))
+		return top
+	}
+	for h := range 2 {
+		w.pay(h, h+1)
+		w.catchUp(w.release)
+	}
+	saved := w.take()
+	moved = true
+	w.restore(options{Savepoint: saved})
+	w.dir = t.TempDir()
+	require.NoError(t, w.build(w.release, nil).RunUntilEnd(t.Context()))
+	w.accept()
+	require.Len(t, w.results.sums, len(w.payments)/2, "one result per account and hour")
 }
 
 func TestCrashedMigrationCanBeRepeated(t *testing.T) {
