@@ -52,9 +52,9 @@ func (k *Manager) DryRunInternal(ctx context.Context, l *Layout) (map[string]*fl
 	return all, nil
 }
 
-// IsAsSpecified reports whether an existing internal topic has the replication factor that was asked for, and no config that startup
-// would reject or warn of. If the brokers do not describe the topic, the answer is no.
-func (k *Manager) IsAsSpecified(ctx context.Context, l *Layout, name string) (bool, error) {
+// IsAsSpecified reports whether an existing internal topic has the replication factor that was asked for, accepts batches of
+// batchBytes, and has no config that startup would reject or warn of. If the brokers do not describe the topic, the answer is no.
+func (k *Manager) IsAsSpecified(ctx context.Context, l *Layout, name string, batchBytes int32) (bool, error) {
 	specs := k.internal(l)
 	w := specs[slices.IndexFunc(specs, func(w topicSpec) bool { return w.name == name })]
 	details, err := k.Admin.ListTopics(ctx, name)
@@ -66,7 +66,8 @@ func (k *Manager) IsAsSpecified(ctx context.Context, l *Layout, name string) (bo
 	}
 	has, err := k.Catalog.Configs(name)
 	isReplicated := k.Replication <= 0 || details[name].Partitions.NumReplicas() == int(k.Replication)
-	return err == nil && len(has) > 0 && isReplicated && len(w.configProblems(has)) == 0, nil
+	t := k.Catalog.Known(name)
+	return err == nil && len(has) > 0 && isReplicated && t != nil && t.MaxBytes >= batchBytes && len(w.configProblems(has)) == 0, nil
 }
 
 // CreateInternal creates the internal topics of a layout that do not exist, and validates all of them.

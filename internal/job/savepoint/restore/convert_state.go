@@ -25,6 +25,7 @@ type topicCopy struct {
 	files   []savepoint.File
 	unread  []int64      // of a repartition topic: the first offset to copy, by partition
 	records atomic.Int64 // after conversion
+	limit   int32        // the largest batch that a new topic would accept, in bytes
 	inPlace bool         // the topic already holds the rows, and is neither recreated nor written
 }
 
@@ -141,6 +142,7 @@ func (r *restore) checkRows(ctx context.Context) error {
 	for _, c := range r.copies {
 		limit := limits[c.topic]
 		r.topics.Catalog.ApplyClientLimit(limit)
+		c.limit = limit.MaxBytes
 		err := r.convert(ctx, c, min(runtime.GOMAXPROCS(0), maxReaders), progress, func(rec rows.Record) error {
 			c.records.Add(1)
 			if rejected := limit.CheckRecord(rec.Key, rec.Value, rec.Headers, rec.Time, now); rejected != nil {

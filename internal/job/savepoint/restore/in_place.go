@@ -22,7 +22,7 @@ import (
 //     windows in its local state without writing tombstones.
 //   - Nothing was deleted from the changelog since then, and the restore would write back the rows that the savepoint has.
 //   - Its tasks get the same event time, which decides whether the closed rows that only the changelog has stay closed.
-//   - The topic is configured as the job needs it.
+//   - The topic is configured as the job needs it, and accepts records as large as a new one would.
 //
 // A restore that converts and drops nothing is run for the sake of new topics, so it leaves none. Neither does one that follows an
 // unfinished restore, whose process may yet delete any topic that exists now.
@@ -51,7 +51,7 @@ func (r *restore) planInPlace(ctx context.Context) error {
 			continue
 		}
 		err = r.retry(ctx, func() (err error) {
-			c.inPlace, err = r.topics.IsAsSpecified(ctx, r.layout, c.topic)
+			c.inPlace, err = r.topics.IsAsSpecified(ctx, r.layout, c.topic, c.limit)
 			return err
 		})
 		if err != nil {

@@ -158,6 +158,11 @@ func TestChangelogIsRewrittenUnlessARestartWouldDo(t *testing.T) {
 			require.NoError(w.t, err)
 			return []string{"regional"}
 		},
+		"the source allows larger records": func(w *world, _ *options) []string {
+			kafkatest.SetTopicConfigs(w.t, w.addrs, w.source(), map[string]string{"max.message.bytes": "8000000"})
+			kafkatest.SetTopicConfigs(w.t, w.addrs, w.changelog("regional"), map[string]string{"max.message.bytes": "9000000"})
+			return []string{"regional"}
+		},
 		"a config is unsuitable": func(w *world, _ *options) []string {
 			kafkatest.SetTopicConfigs(w.t, w.addrs, w.changelog("regional"), map[string]string{"delete.retention.ms": "1000"})
 			return []string{"hourly"}
