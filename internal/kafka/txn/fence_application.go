@@ -18,17 +18,10 @@ import (
 // A worker without an open transaction needs no fencing: it is no group member, so the coordinator rejects its offsets, and it
 // commits nothing without them.
 func AbortAll(ctx context.Context, cl *kgo.Client, group string, topics []string) error {
-	h, admin := &OrphanFencer{Client: cl, Group: group}, kadm.NewClient(cl)
 	for {
-		open, err := h.open(ctx, admin, ListTimeout)
-		if err != nil {
+		open, err := OpenOn(ctx, cl, group, topics)
+		if err != nil || len(open) == 0 {
 			return err
-		}
-		open = slices.DeleteFunc(open, func(d kadm.DescribedTransaction) bool {
-			return !slices.ContainsFunc(topics, func(t string) bool { return d.Topics[t] != nil })
-		})
-		if len(open) == 0 {
-			return nil
 		}
 		for _, d := range open {
 			if err := fence(ctx, cl, d); err != nil {
@@ -39,4 +32,12 @@ func AbortAll(ctx context.Context, cl *kgo.Client, group string, topics []string
 			return err
 		}
 	}
+}
+
+// OpenOn returns the open transactions of an application that include one of topics. With an error, the list may be incomplete.
+func OpenOn(ctx context.Context, cl *kgo.Client, group string, topics []string) ([]kadm.DescribedTransaction, error) {
+	open, err := (&OrphanFencer{Client: cl, Group: group}).open(ctx, kadm.NewClient(cl), ListTimeout)
+	return slices.DeleteFunc(open, func(d kadm.DescribedTransaction) bool {
+		return !slices.ContainsFunc(topics, func(t string) bool { return d.Topics[t] != nil })
+	}), err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
@@ -28,6 +29,10 @@ import (
 // unfinished restore, whose process may yet delete any topic that exists now.
 func (r *restore) planInPlace(ctx context.Context) error {
 	if len(r.report.problems) > 0 || r.target.control.Restoring != nil || !r.changesState() || !r.isAtSavepoint(&r.target) {
+		return nil
+	}
+	// Step 4 aborts open transactions, which moves end offsets even if they have no records. It also reports a failure to list them.
+	if open, _ := txn.OpenOn(ctx, r.client, r.plan.App, slices.Collect(maps.Keys(r.target.internal))); len(open) > 0 {
 		return nil
 	}
 	for _, change := range r.comparison.Changes {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/suite/restores/ledger"
 	"github.com/weirstream/weir/serde"
@@ -72,6 +73,19 @@ func (w *world) rebuiltStores() (stores []string) {
 	}
 	slices.Sort(stores)
 	return slices.Compact(stores)
+}
+
+// openEmptyTransaction leaves what an instance does that is killed just before its first write. No end offset moves until the abort.
+func (w *world) openEmptyTransaction(topic string) {
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.TransactionalID = txn.ID(w.app, "killed-0")
+	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: topic, Partitions: []int32{0}}}
+	killed := kafkatest.NewClient(w.t, w.addrs, kgo.TransactionalID(req.TransactionalID), kgo.TransactionTimeout(2*timeout))
+	var err error
+	req.ProducerID, req.ProducerEpoch, err = killed.ProducerID(w.t.Context())
+	require.NoError(w.t, err)
+	_, err = req.RequestWith(w.t.Context(), killed)
+	require.NoError(w.t, err)
 }
 
 // ignorePurges keeps the rows of closed windows in their changelogs, and the log start offsets where they are.
@@ -162,6 +176,10 @@ func TestChangelogIsRewrittenUnlessARestartWouldDo(t *testing.T) {
 			kafkatest.SetTopicConfigs(w.t, w.addrs, w.source(), map[string]string{"max.message.bytes": "8000000"})
 			kafkatest.SetTopicConfigs(w.t, w.addrs, w.changelog("regional"), map[string]string{"max.message.bytes": "9000000"})
 			return []string{"regional"}
+		},
+		"a killed instance left a transaction without records": func(w *world, _ *options) []string {
+			w.openEmptyTransaction(w.changelog("hourly"))
+			return nil
 		},
 		"a config is unsuitable": func(w *world, _ *options) []string {
 			kafkatest.SetTopicConfigs(w.t, w.addrs, w.changelog("regional"), map[string]string{"delete.retention.ms": "1000"})
