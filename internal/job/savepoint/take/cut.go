@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -107,6 +108,11 @@ func (t *taker) tryCut(ctx context.Context, s *subject, scratch *scratch, pause 
 	if c.external, err = topicio.List(ctx, t.client, topicio.HighWatermark, union(s.sources, s.sinks)...); err != nil {
 		return nil, err
 	}
+	if !pause.since.IsZero() { // the transaction of a stopped job cannot commit
+		if err := t.checkSinksCommitted(ctx, s, c); err != nil {
+			return nil, err
+		}
+	}
 	if err := t.step(StepReadB); err != nil {
 		return nil, err
 	}
@@ -114,6 +120,30 @@ func (t *taker) tryCut(ctx context.Context, s *subject, scratch *scratch, pause 
 		return nil, err
 	}
 	return c, nil
+}
+
+// checkSinksCommitted returns a rejection if the end offsets of the sinks include records that the job may commit after the cut. A
+// task that closes windows writes to no internal topic, so nothing else shows its transaction, and a restore would repeat its results
+// without asking. If the transaction has committed meanwhile, step 5 sees its offsets. Other producers may share a sink, so an open
+// transaction counts only if the brokers list it as the job's.
+func (t *taker) checkSinksCommitted(ctx context.Context, s *subject, c *cut) error {
+	stable, err := topicio.List(ctx, t.client, topicio.LastStable, s.sinks...)
+	if err != nil {
+		return err
+	}
+	for p, offset := range stable {
+		if offset >= c.external[p] {
+			continue
+		}
+		open, err := txn.OpenOn(ctx, t.client, t.app, s.sinks)
+		if len(open) > 0 {
+			return rejectf("transaction %s is still writing results", open[0].TxnID)
+		} else if err != nil {
+			t.job.Log.Debug("cannot tell whose transaction is open on a sink", "partition", p, "error", err)
+		}
+		break
+	}
+	return nil
 }
 
 // confirm is step 5.

@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
 func TestPruneAfterRollbackKeepsTheRestoredSavepoint(t *testing.T) {
@@ -45,6 +48,41 @@ func TestPruneAfterRollbackKeepsTheRestoredSavepoint(t *testing.T) {
 }
 
 // Local state is expected to be outdated after a restore, but not after a changelog was lost.
+// A task that closes windows writes to no internal topic. A savepoint must not count its uncommitted results as emitted, or a restore
+// would repeat them without asking. A transaction of another producer must not prevent the savepoint.
+func TestCutWaitsForOwnTransactionOnASink(t *testing.T) {
+	for name, isOwn := range map[string]bool{"own": true, "foreign": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, _ := young(t, embedded(t))
+			ended, _ := w.start(w.release)
+			w.pay(3, 4)
+			w.awaitNoLag(w.release, ended)
+			id := "another-producer"
+			if isOwn {
+				id = txn.ID(w.app, "closing-0")
+			}
+			writer := kafkatest.NewClient(t, w.addrs, kgo.TransactionalID(id), kgo.TransactionTimeout(2*timeout))
+			require.NoError(t, writer.BeginTransaction())
+			require.NoError(t, writer.ProduceSync(t.Context(), &kgo.Record{Topic: w.release.Output + "-sums"}).FirstErr())
+			const patience = 20 // attempts, which suffice for the job itself to pause
+			attempts := 0
+			w.takeWith(take.Options{Step: func(step int) error {
+				if step != take.StepCatchUp {
+					return nil
+				}
+				if attempts++; attempts == patience && isOwn {
+					return writer.EndTransaction(t.Context(), kgo.TryCommit)
+				}
+				return nil
+			}})
+			if isOwn {
+				require.GreaterOrEqual(t, attempts, patience, "the cut was made while the transaction was open")
+			}
+		})
+	}
+}
+
 func TestOnlyALostChangelogWarnsOfStaleState(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
