@@ -22,15 +22,15 @@ func (r *restore) planEventTime(context.Context) error {
 		Plan: r.plan, Layout: r.plan.Layout(r.layout.Partitions), Saved: map[string]rows.Saved{}, Drop: r.droppedState(),
 	}
 	for _, sub := range r.plan.Subs {
-		store, hasState := r.savedStoreOf(sub)
-		former, err := r.formerInputs(store)
-		if err != nil {
-			return err
-		}
-		resumes := false
+		stores := r.savedStoresOf(sub)
+		hasState, resumes := len(stores) > 0, false
 		for _, in := range r.inputs {
 			if r.plan.SubOf(in.node) != sub || len(in.offsets) == 0 {
 				continue
+			}
+			store, former, err := r.formerReader(in, stores)
+			if err != nil {
+				return err
 			}
 			metas := r.savedMetas(sub, in.saved)
 			isNew := in.saved.Name == "" || former != nil && !slices.Contains(former, in.saved.Name)
@@ -47,7 +47,7 @@ func (r *restore) planEventTime(context.Context) error {
 				"task"+remedy.List(
 				"give the new inputs' offsets with --sources",
 				"leave the state out with --drop",
-			), store.Name)
+			), stores[0].Name)
 		}
 	}
 	if r.rows.Capped {
@@ -57,14 +57,25 @@ func (r *restore) planEventTime(context.Context) error {
 	return nil
 }
 
-// savedStoreOf returns the saved changelog of one of a sub-topology's stores.
-func (r *restore) savedStoreOf(sub *graph.Sub) (savepoint.Topic, bool) {
+// savedStoresOf returns the saved changelogs of a sub-topology's stores.
+func (r *restore) savedStoresOf(sub *graph.Sub) (stores []savepoint.Topic) {
 	for _, c := range r.comparison.Changes {
 		if t, ok := r.manifest.Topic(c.Stored); ok && slices.Contains(sub.Stores, c.Node) && !r.isDropped(c) {
-			return t, true
+			stores = append(stores, t)
 		}
 	}
-	return savepoint.Topic{}, false
+	return stores
+}
+
+// formerReader returns the store whose task read an input at the savepoint, or else the first store, and the former inputs of that task.
+// The stores of one task may come from several, and only the metadata of its own inputs says which windows a store has closed.
+func (r *restore) formerReader(in *input, stores []savepoint.Topic) (store savepoint.Topic, former []string, err error) {
+	for _, store = range slices.Backward(stores) {
+		if former, err = r.formerInputs(store); err != nil || slices.Contains(former, in.saved.Name) {
+			break
+		}
+	}
+	return store, former, err
 }
 
 // formerInputs returns the topics that a store's task read at the savepoint, or nil if the savepoint does not say.
