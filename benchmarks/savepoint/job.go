@@ -36,7 +36,7 @@ func topology() *stream.Topology {
 	values := top.Stream(stream.NewTopic(input, serde.String, serde.Bytes))
 	values.ToTable("rows").Updates().
 		Map(func(value []byte) int64 { return int64(len(value)) }).To(stream.NewTopic(output, serde.String, serde.Int64))
-	values.GroupByKey().Count(smallStore)
+	values.GroupByKey().Count(smallStore).Queried()
 	return top
 }
 
