@@ -21,11 +21,6 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// shortSessions starts an embedded broker that allows short session timeouts.
-func shortSessions(t *testing.T) *kfake.Cluster {
-	return kafkatest.Fake(t, kfake.GroupMinSessionTimeout(500*time.Millisecond))
-}
-
 func configFor(addrs []string, name string) stream.Config {
 	cfg := configOf(addrs)
 	cfg.Instance, cfg.SessionTimeout, cfg.TransactionTimeout = name, 2*time.Second, 2*time.Second
