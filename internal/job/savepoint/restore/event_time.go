@@ -18,6 +18,9 @@ import (
 
 // planEventTime gives every offset its metadata: the watermarks, and how far each store has closed its windows.
 func (r *restore) planEventTime(context.Context) error {
+	if err := r.readFormerInputs(); err != nil {
+		return err
+	}
 	r.rows = &rows.Restore{
 		Plan: r.plan, Layout: r.plan.Layout(r.layout.Partitions), Saved: map[string]rows.Saved{}, Drop: r.droppedState(),
 	}
@@ -28,11 +31,8 @@ func (r *restore) planEventTime(context.Context) error {
 			if r.plan.SubOf(in.node) != sub || len(in.offsets) == 0 {
 				continue
 			}
-			store, former, err := r.formerReader(in, stores)
-			if err != nil {
-				return err
-			}
-			metas := r.savedMetas(sub, in.saved)
+			store := r.formerReader(in, stores)
+			former, metas := r.formerInputs[store.Name], r.savedMetas(sub, in.saved)
 			isNew := in.saved.Name == "" || former != nil && !slices.Contains(former, in.saved.Name)
 			if hasState && isNew {
 				metas = r.inheritedMetas(sub, in, former, metas, store.Partitions())
@@ -67,38 +67,40 @@ func (r *restore) savedStoresOf(sub *graph.Sub) (stores []savepoint.Topic) {
 	return stores
 }
 
-// formerReader returns the store whose task read an input at the savepoint, or else the first store, and the former inputs of that task.
-// The stores of one task may come from several, and only the metadata of its own inputs says which windows a store has closed.
-func (r *restore) formerReader(in *input, stores []savepoint.Topic) (store savepoint.Topic, former []string, err error) {
-	for _, store = range slices.Backward(stores) {
-		if former, err = r.formerInputs(store); err != nil || slices.Contains(former, in.saved.Name) {
-			break
-		}
+// formerReader returns a store whose task read an input at the savepoint, or else the first store. A release can combine stores that
+// were in different tasks, and only the offset metadata of its own former inputs says which windows a store has closed.
+func (r *restore) formerReader(in *input, stores []savepoint.Topic) savepoint.Topic {
+	if len(stores) == 0 {
+		return savepoint.Topic{}
 	}
-	return store, former, err
+	i := slices.IndexFunc(stores, func(t savepoint.Topic) bool { return slices.Contains(r.formerInputs[t.Name], in.saved.Name) })
+	return stores[max(i, 0)]
 }
 
-// formerInputs returns the topics that a store's task read at the savepoint, or nil if the savepoint does not say.
-func (r *restore) formerInputs(store savepoint.Topic) ([]string, error) {
-	if store.Name == "" || len(r.manifest.Topology) == 0 {
-		return nil, nil
+// readFormerInputs fills r.formerInputs from the savepoint's description of its topology, if it has one.
+func (r *restore) readFormerInputs() error {
+	if len(r.manifest.Topology) == 0 {
+		return nil
 	}
 	var topology describe.Topology
 	if err := json.Unmarshal(r.manifest.Topology, &topology); err != nil {
-		return nil, fmt.Errorf("savepoint %s: cannot read the description of its topology: %w", r.saved.Location, err)
+		return fmt.Errorf("savepoint %s: cannot read the description of its topology: %w", r.saved.Location, err)
 	}
-	var names []string
+	r.formerInputs = map[string][]string{}
 	for _, sub := range topology.Subs {
-		if !slices.ContainsFunc(sub.Operators, func(o describe.Operator) bool { return o.Store != nil && o.Store.Changelog == store.Name }) {
-			continue
-		}
+		var names []string
 		for _, o := range sub.Operators {
 			if o.Kind == "source" || o.Kind == "repartition-source" {
 				names = append(names, r.savedInputsOf(o)...)
 			}
 		}
+		for _, o := range sub.Operators {
+			if o.Store != nil {
+				r.formerInputs[o.Store.Changelog] = names
+			}
+		}
 	}
-	return names, nil
+	return nil
 }
 
 // savedInputsOf returns the topic of a saved source operator, or the topics that its pattern matched.

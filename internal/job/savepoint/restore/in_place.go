@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
@@ -25,13 +24,13 @@ import (
 //   - Its tasks get the same event time, which decides whether the closed rows that only the changelog has stay closed.
 //   - The topic is configured as the job needs it, and accepts records as large as a new one would.
 //
-// A restore that converts and drops nothing is run for the sake of new topics, so it leaves none. Neither does one that follows an
-// unfinished restore, whose process may yet delete any topic that exists now.
+// A restore that neither converts nor drops anything rewrites every topic, because it would otherwise have no effect. So does one that
+// follows an unfinished restore, whose process may yet delete any topic that exists now.
 func (r *restore) planInPlace(ctx context.Context) error {
 	if len(r.report.problems) > 0 || r.target.control.Restoring != nil || !r.changesState() || !r.isAtSavepoint(&r.target) {
 		return nil
 	}
-	// Step 4 aborts open transactions, which moves end offsets even if they have no records. It also reports a failure to list them.
+	// Step 4 aborts open transactions, which moves end offsets even if they have no records. If the listing fails, step 4 reports that.
 	if open, _ := txn.OpenOn(ctx, r.client, r.plan.App, slices.Collect(maps.Keys(r.target.internal))); len(open) > 0 {
 		return nil
 	}
@@ -45,14 +44,8 @@ func (r *restore) planInPlace(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		saved, _ := r.manifest.Topic(change.Stored)
-		former, err := r.formerInputs(saved)
-		if err != nil {
-			return err
-		}
 		// An empty store may change its types freely, so its changelog can hold overwritten records that the job cannot read.
-		if c.savedRecords() == 0 || !converter.IsVerbatim() || !r.target.startsAsSaved(c) ||
-			!r.keepsEventTime(r.plan.SubOf(change.Node), former) {
+		if c.savedRecords() == 0 || !converter.IsVerbatim() || !r.target.startsAsSaved(c) || !r.keepsEventTime(change) {
 			continue
 		}
 		err = r.retry(ctx, func() (err error) {
@@ -73,9 +66,10 @@ func (r *restore) changesState() bool {
 	})
 }
 
-// keepsEventTime reports whether the restore commits the saved watermarks for every input of a sub-topology, and whether they
-// are those of a store's former inputs. The offsets of other topics do not say which windows the store has closed.
-func (r *restore) keepsEventTime(sub *graph.Sub, former []string) bool {
+// keepsEventTime reports whether the restore commits the saved watermarks for every input of a store's task, and whether they
+// are those of the store's former inputs. The offsets of other topics do not say which windows the store has closed.
+func (r *restore) keepsEventTime(store inventory.Change) bool {
+	sub, former := r.plan.SubOf(store.Node), r.formerInputs[store.Stored]
 	for _, in := range r.inputs {
 		if r.plan.SubOf(in.node) != sub {
 			continue

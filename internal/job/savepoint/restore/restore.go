@@ -55,6 +55,9 @@ type restore struct {
 	logs       []savedLog
 	report     report
 
+	// formerInputs holds, by saved changelog, the topics that its task read. It is nil if the savepoint does not say.
+	formerInputs map[string][]string
+
 	// The state of steps 2 to 7.
 	mark     inventory.Restore
 	producer *producer
