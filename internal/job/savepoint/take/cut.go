@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -131,17 +132,16 @@ func (t *taker) checkSinksCommitted(ctx context.Context, s *subject, c *cut) err
 	if err != nil {
 		return err
 	}
-	for p, offset := range stable {
-		if offset >= c.external[p] {
-			continue
-		}
-		open, err := txn.OpenOn(ctx, t.client, t.app, s.sinks)
-		if len(open) > 0 {
-			return rejectf("transaction %s is still writing results", open[0].TxnID)
-		} else if err != nil {
-			t.job.Log.Debug("cannot tell whose transaction is open on a sink", "partition", p, "error", err)
-		}
-		break
+	maps.DeleteFunc(stable, func(p client.TopicPartition, offset int64) bool { return offset >= c.external[p] })
+	if len(stable) == 0 {
+		return nil
+	}
+	open, err := txn.OpenOn(ctx, t.client, t.app, s.sinks)
+	if len(open) > 0 {
+		return rejectf("transaction %s is still writing results", open[0].TxnID)
+	}
+	if err != nil {
+		t.job.Log.Debug("cannot tell whose transaction is open on a sink", "error", err)
 	}
 	return nil
 }
