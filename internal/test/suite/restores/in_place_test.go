@@ -2,9 +2,6 @@ package restores
 
 import (
 	"errors"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,16 +57,9 @@ func (w *world) restoreLeaving(o options, stores ...string) {
 
 // rebuiltStores runs the job, and returns the stores whose local state it discarded.
 func (w *world) rebuiltStores() (stores []string) {
-	file, err := os.Create(filepath.Join(w.t.TempDir(), "log"))
-	require.NoError(w.t, err)
-	defer file.Close()
-	w.log = slog.New(slog.NewTextHandler(file, nil))
-	w.catchUp(w.release)
-	w.log = nil
-	text, err := os.ReadFile(file.Name())
-	require.NoError(w.t, err)
-	for _, match := range regexp.MustCompile(`(?:rebuilding local state|local state is stale).*? store=(\w+)`).FindAllSubmatch(text, -1) {
-		stores = append(stores, string(match[1]))
+	discarded := regexp.MustCompile(`(?:rebuilding local state|local state is stale).*? store=(\w+)`)
+	for _, match := range discarded.FindAllStringSubmatch(w.catchUpLogged(), -1) {
+		stores = append(stores, match[1])
 	}
 	slices.Sort(stores)
 	return slices.Compact(stores)
@@ -156,6 +146,13 @@ func TestChangelogIsRewrittenUnlessARestartWouldDo(t *testing.T) {
 			w.release.Migrated = false
 			w.reach(hour(2))
 			o.Savepoint, o.Watermark = w.take(), new(hour(1))
+			w.release.Migrated = true
+			return nil
+		},
+		"all windows have closed, so the stores are empty": func(w *world, o *options) []string {
+			w.release.Migrated = false
+			w.finish()
+			o.Savepoint = w.take()
 			w.release.Migrated = true
 			return nil
 		},

@@ -3,7 +3,6 @@ package restores
 import (
 	"bytes"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -47,7 +46,6 @@ func TestPruneAfterRollbackKeepsTheRestoredSavepoint(t *testing.T) {
 	w.finish()
 }
 
-// Local state is expected to be outdated after a restore, but not after a changelog was lost.
 // A task that closes windows writes to no internal topic. A savepoint must not count its uncommitted results as emitted, or a restore
 // would repeat them without asking. A transaction of another producer must not prevent the savepoint.
 func TestCutWaitsForOwnTransactionOnASink(t *testing.T) {
@@ -83,21 +81,15 @@ func TestCutWaitsForOwnTransactionOnASink(t *testing.T) {
 	}
 }
 
+// Local state is expected to be outdated after a restore, but not after a changelog was lost.
 func TestOnlyALostChangelogWarnsOfStaleState(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
 	w.runBadRelease()
 	w.restore(options{Savepoint: saved, ReplayOutputs: true})
 	logged := func() string {
-		file, err := os.Create(filepath.Join(t.TempDir(), "log"))
-		require.NoError(t, err)
-		defer file.Close()
-		w.log = slog.New(slog.NewTextHandler(file, nil))
 		w.pay(5, 6)
-		w.catchUp(w.release)
-		text, err := os.ReadFile(file.Name())
-		require.NoError(t, err)
-		return string(text)
+		return w.catchUpLogged()
 	}
 	log := logged()
 	require.Contains(t, log, `level=INFO msg="rebuilding local state after the restore of a savepoint" store=balances`)

@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/suite/restores/ledger"
 	"github.com/weirstream/weir/serde"
@@ -203,6 +204,15 @@ func (w *world) catchUp(release ledger.Release) {
 	w.awaitNoLag(release, ended)
 	require.NoError(w.t, stop())
 	w.evict()
+}
+
+// catchUpLogged is catchUp of the current release, and returns its log.
+func (w *world) catchUpLogged() string {
+	log := &apptest.Log{}
+	w.log = log.Logger()
+	defer func() { w.log = nil }()
+	w.catchUp(w.release)
+	return log.String()
 }
 
 func (w *world) awaitNoLag(release ledger.Release, ended <-chan struct{}) {
