@@ -5,7 +5,7 @@
 //	go run ./benchmarks/savepoint -state 1g
 //
 // Every phase is a process of its own that enters through stream.Main, as it does under streamrun. The broker's CPU time is not
-// included. The temporary directory needs about five times the state size.
+// included. The temporary directory needs about six times the state size.
 package main
 
 import (
