@@ -182,5 +182,6 @@ func aggregateByKey[K, V, A any](h handle[K, V], op, name string, fold operator.
 		}
 		return operator.Aggregate(t, s)
 	})
+	n.OpenTable = openerOfLast(h.at)
 	return Table[K, A]{h: handle[K, A]{top: top}, out: out}
 }

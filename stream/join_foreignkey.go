@@ -252,4 +252,5 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachResult(leftUpdates, responses *outl
 	}
 	attachInput(leftUpdates, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushLeft })
 	attachInput(responses, n, build, func(op *operator.ForeignResult[K, O]) flow.Push[K, operator.Report[O]] { return op.PushResponse })
+	n.OpenTable = openerOfLast(responses)
 }

@@ -93,7 +93,7 @@ func declareWindows(n *graph.Node, w any) {
 		n.Rows.Fixed = w
 	case window.Growing:
 		if w.Validate() == nil {
-			n.Rows.Fixed = w.Steps()
+			n.Rows.Fixed, n.Rows.Growing = w.Steps(), &w
 		}
 	case window.Session:
 		n.Rows.Session = w

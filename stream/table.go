@@ -118,6 +118,7 @@ func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Tab
 		}
 		return operator.Table(t, sp)
 	})
+	n.OpenTable = openerOfLast(s.at)
 	n.Use() // no consumer is required, since the store can be queried
 	return Table[K, V]{h: handle[K, V]{top: top}, out: out}
 }

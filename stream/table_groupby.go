@@ -141,5 +141,6 @@ func aggregateTable[K, V, A any](
 		}
 		return operator.GroupedTable(t, s, r)
 	})
+	n.OpenTable = openerOfLast(g.from.at)
 	return Table[K, A]{h: handle[K, A]{top: top}, out: out}
 }

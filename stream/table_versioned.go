@@ -58,6 +58,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 			return operator.NewVersioned(t, sp)
 		})
 	}
+	s.h.at.consumers = append(s.h.at.consumers, n)
 	s.h.at.next = append(s.h.at.next, func(t *flow.Env) (flow.Push[K, V], error) {
 		op, err := build(t)
 		if err != nil {

@@ -1,5 +1,11 @@
 package stream
 
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
 // Renamed declares that the operator now called to was deployed as from, so that it keeps its state. It applies to state stores,
 // repartition topics and database sinks, and to a timer as "processor.timer", with the processor's current name in both arguments.
 //
@@ -19,3 +25,25 @@ func (top *Topology) Renamed(from, to string) { top.graph.Rename(from, to) }
 //
 // The call can be removed once the version that has it has run.
 func (top *Topology) Dropped(name string, fields ...string) { top.graph.Drop(name, fields) }
+
+// Backfill declares that a new or corrected state store, or a new sink, gets the contents that it would have had if this topology had
+// run from the start. name is that of a store, a sink topic or a database sink. The stores and the new sinks downstream are filled with
+// it. Other stores keep their rows, and existing sinks receive nothing for the past.
+//
+// "streamrun deploy" performs the backfill while the deployed release keeps running. Until then, this topology does not start on
+// existing state. revision starts at 1; raise it to fill a store again. Once it is deployed, the call has no further effect, and may
+// stay or go. See docs/operations/backfill.md.
+func (top *Topology) Backfill(name string, revision int, opts ...BackfillOption) {
+	b := graph.Backfill{Name: name, Revision: revision}
+	for _, opt := range opts {
+		b.Since = opt.since
+	}
+	top.graph.Backfill(b)
+}
+
+// BackfillOption is an option of [Topology.Backfill].
+type BackfillOption struct{ since time.Time }
+
+// Since makes a backfill read its streams from the first record with a Kafka timestamp at or after t, so that older records may have
+// been deleted. Windows that begin before t are not emitted; sessions and joins lack the earlier records. Tables are read whole.
+func Since(t time.Time) BackfillOption { return BackfillOption{t} }

@@ -26,22 +26,36 @@ type outlet[K, V any] struct {
 	node *graph.Node
 	next []func(*flow.Env) (flow.Push[K, V], error)
 
-	consumers map[int]*graph.Node     // by index in next
+	consumers []*graph.Node           // by index in next
 	borrowed  func() deepcopy.Func[V] // returns the copier for values that the producer retains; nil if it transfers ownership
 }
 
 // build creates the downstream operators for task t and returns a function that pushes to all of them.
 func (o *outlet[K, V]) build(t *flow.Env) (flow.Push[K, V], error) {
-	pushes := make([]flow.Push[K, V], 0, len(o.next))
-	for _, next := range o.next {
+	pushes, nodes := make([]flow.Push[K, V], 0, len(o.next)), make([]*graph.Node, 0, len(o.next))
+	for i, next := range o.next {
+		if t.Omits(o.consumers[i].ID) {
+			continue
+		}
 		p, err := next(t)
 		if err != nil {
 			return nil, err
 		}
-		pushes = append(pushes, p)
+		pushes, nodes = append(pushes, p), append(nodes, o.consumers[i])
 	}
-	isolate(o, pushes)
+	isolate(o, pushes, nodes)
 	return operator.FanOut(pushes), nil
+}
+
+// openerOfLast returns a function that creates the operator of the node that was last attached to o; see graph.Node.OpenTable.
+//
+//go:noinline
+func openerOfLast[K, V any](o *outlet[K, V]) func(*flow.Env) error {
+	build := o.next[len(o.next)-1]
+	return func(t *flow.Env) error {
+		_, err := build(t)
+		return err
+	}
 }
 
 // buildIfUsed calls o.build, or returns nil if o is nil.
@@ -66,10 +80,7 @@ func attach[K, V any](o *outlet[K, V], n *graph.Node, build func(t *flow.Env) (f
 func attachInput[K, V, Op any](
 	o *outlet[K, V], n *graph.Node, build func(t *flow.Env) (Op, error), push func(Op) flow.Push[K, V],
 ) {
-	if o.consumers == nil {
-		o.consumers = map[int]*graph.Node{}
-	}
-	o.consumers[len(o.next)] = n
+	o.consumers = append(o.consumers, n)
 	o.next = append(o.next, func(t *flow.Env) (flow.Push[K, V], error) {
 		op, err := flow.Memo(t, n.ID, func() (Op, error) { return build(t) })
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // isolate gives each consumer of an outlet a value that it owns. The last one takes the original, unless that is borrowed.
-func isolate[K, V any](o *outlet[K, V], consumers []flow.Push[K, V]) {
+func isolate[K, V any](o *outlet[K, V], consumers []flow.Push[K, V], nodes []*graph.Node) {
 	if operator.IsChange[V]() && o.node.Kind != graph.RepartitionSource {
 		return // changes are immutable, except those decoded for table aggregates
 	}
@@ -20,7 +20,7 @@ func isolate[K, V any](o *outlet[K, V], consumers []flow.Push[K, V]) {
 		copyValue, consumers = operator.ArgumentCopier[V](), consumers[:len(consumers)-1]
 	}
 	for i, push := range consumers {
-		if copyValue != nil && !readsOnly(o.consumers[i]) {
+		if copyValue != nil && !readsOnly(nodes[i]) {
 			consumers[i] = operator.Copying(copyValue, push)
 		}
 	}
@@ -37,9 +37,6 @@ func detachKeys[K, V any](o *outlet[K, V], next flow.Push[K, V]) flow.Push[K, V]
 
 // readsOnly reports whether an operator neither retains values nor passes them to a user function.
 func readsOnly(n *graph.Node) bool {
-	if n == nil {
-		return false
-	}
 	switch n.Op {
 	case "sink", "repartition":
 		return n.CustomPartitioner == nil

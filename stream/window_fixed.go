@@ -167,7 +167,7 @@ func lateStream[K, V any](h handle[K, V], late *lateOutlet[K, V]) Stream[K, V] {
 		n := h.top.graph.Add(graph.Output, "late", "", h.at.node)
 		late.out = &outlet[K, V]{node: n, borrowed: operator.ArgumentCopier[V]} // a count does not own its input
 		n.Check = func(n *graph.Node) error {
-			if late.node == nil {
+			if n.LateOf = late.node; late.node == nil {
 				return errLateWithoutAggregation
 			}
 			return nil

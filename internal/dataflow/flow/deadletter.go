@@ -38,6 +38,11 @@ const (
 // has no source record, so its store key is written without a value. The timestamp is the failure time rather than the
 // event time, so that retention does not delete dead letters of old events early.
 func (c *Context) deadLetter(topic string, node int32, reason Reason, err error, attempts int) {
+	if b := c.Env.Backfill; b != nil {
+		if c.recordFailure(node, err); b.Deployed[int(node)] {
+			return
+		}
+	}
 	t, terr := c.Env.Out.Topic(topic)
 	if terr != nil {
 		c.Fail(fmt.Errorf("dead-letter topic of operator %s: %w", c.Env.Names[node], terr))
@@ -84,7 +89,7 @@ func (c *Context) deadLetterHeaders(
 		}
 	}
 	add := func(key, value string) { headers = append(headers, kgo.RecordHeader{Key: key, Value: []byte(value)}) }
-	add(HeaderApp, c.Env.App)
+	add(HeaderApp, c.Env.owner())
 	add(HeaderOperator, c.Env.Names[node])
 	add(HeaderReason, reason.String())
 	add(HeaderError, truncate(err.Error(), maxError))
@@ -92,7 +97,7 @@ func (c *Context) deadLetterHeaders(
 	at := c.Time
 	if r := c.Source; r != nil {
 		at = r.Timestamp.UnixMilli()
-		add(HeaderTopic, r.Topic)
+		add(HeaderTopic, c.Env.ownersTopic(r.Topic))
 		add(HeaderPartition, strconv.Itoa(int(r.Partition)))
 		add(HeaderOffset, strconv.FormatInt(r.Offset, 10))
 		if c.Env.Router != nil {

@@ -137,7 +137,7 @@ func (c *Context) resolveRoute(header []byte) *Route {
 			"record", c.Where(), "error", err)
 		return nil
 	}
-	if site.App != c.Env.App {
+	if site.App != c.Env.owner() {
 		return nil
 	}
 	route := c.Env.Router.RouteTo(c.Source.Topic, site)
@@ -160,7 +160,7 @@ func (c *Context) failureSite(node int32) FailureSite {
 		if cache.sites == nil {
 			cache.sites = map[siteKey]FailureSite{}
 		}
-		site = c.Env.Router.FailureSite(key.topic, int(node))
+		site = c.Env.Router.FailureSite(c.Env.ownersTopic(key.topic), int(node))
 		cache.sites[key] = site
 	}
 	site.Part, site.Via, site.Pair, site.Marked = c.Part, c.Via, c.Pair, c.Env.marks.evaluating

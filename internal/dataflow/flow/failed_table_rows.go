@@ -150,6 +150,9 @@ func (c *Context) findMark(node int, key []byte, remove bool) bool {
 // mark puts a mark on each row from which node derives the row of key.
 func (c *Context) mark(node int, key []byte, record string) {
 	for _, table := range c.markTables(node) {
+		if b := c.Env.Backfill; b != nil && b.Copied[table] {
+			c.failUnmarked(table, node, key)
+		}
 		store := c.Env.marks.stores[table]
 		headers, exists := store.RowHeaders(c, key)
 		marks := c.decodeMarks(headers)
@@ -168,7 +171,7 @@ func (c *Context) markTables(node int) []int {
 }
 
 func (c *Context) markedNode(m failureMark) int {
-	if c.Env.Router == nil || c.Env.marks.nodes == nil || m.Site.App != c.Env.App {
+	if c.Env.Router == nil || c.Env.marks.nodes == nil || m.Site.App != c.Env.owner() {
 		return -1
 	}
 	id := m.Table + m.Site.Encode()

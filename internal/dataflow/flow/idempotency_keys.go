@@ -43,7 +43,7 @@ func (c *Context) IdempotencyKey(n *IdempotencyScheme) (string, error) {
 	default:
 		return "", noIdempotencyKey("after a crash, a timer may fire at a different time or not at all")
 	}
-	text := fmt.Appendf(nil, "%q %q %d %q %q %d", c.Env.App, n.Operator, n.Numbers[from], from, id, c.Part)
+	text := fmt.Appendf(nil, "%q %q %d %q %q %d", c.Env.owner(), n.Operator, n.Numbers[from], from, id, c.Part)
 	return uuid.NewHash(sha256.New(), uuid.Nil, text, 8).String(), nil
 }
 

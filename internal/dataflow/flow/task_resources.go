@@ -46,6 +46,8 @@ type Env struct {
 	routes routeCache
 	marks  markState
 
+	Backfill *Backfill // nil unless the task belongs to a side run
+
 	Globals map[int]Global // global tables, by node
 
 	// Life is canceled when the task must stop.

@@ -21,6 +21,7 @@ type Plan struct {
 	Nodes []*Node
 
 	Globals []*Node // global tables
+	Slice   *Slice  // nil unless this is the plan of a side run
 
 	// Decisions about existing state, from the topology and the settings.
 	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
@@ -113,7 +114,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	return p, errors.Join(errs...)
 }
 
-// resolveNames applies renames and drops. It runs after the nodes' checks, which may replace a store's descriptor.
+// resolveNames applies renames, drops and backfills. It runs after the nodes' checks, which may replace a store's descriptor.
 func (g *Graph) resolveNames(p *Plan) []error {
 	errs := g.applyRenames()
 	p.nameEditTopics()
@@ -125,7 +126,7 @@ func (g *Graph) resolveNames(p *Plan) []error {
 	}
 	dropped, dropErrs := g.resolveDrops()
 	p.Dropped = dropped
-	return append(errs, dropErrs...)
+	return slices.Concat(errs, dropErrs, g.resolveBackfills())
 }
 
 // Prepare initializes the serdes of all topics; if dry is set, it only checks that this would succeed. It returns all
@@ -226,16 +227,7 @@ func (p *Plan) drivers(s *Sub) []*Node {
 // MovedByClock reports whether the wall clock can advance the event time of a node: that of its own sub-topology, or that of the
 // writers of a repartition topic upstream.
 func (p *Plan) MovedByClock(n *Node) bool {
-	upstream := closure([]*Node{n}, func(to *Node) (sinks []*Node) {
-		s := p.SubOf(to)
-		for _, source := range s.Sources {
-			if source.Kind == RepartitionSource && !source.LookupOnly && s.Stages[source.ID] <= s.Stages[to.ID] {
-				sinks = append(sinks, source.Twin)
-			}
-		}
-		return sinks
-	})
-	return slices.ContainsFunc(upstream, func(up *Node) bool { return p.FollowsClock(p.SubOf(up)) })
+	return slices.ContainsFunc(closure([]*Node{n}, p.drivingWriters), func(up *Node) bool { return p.FollowsClock(p.SubOf(up)) })
 }
 
 // HasUntimedTombstones reports whether a source may read tombstones that have a Kafka timestamp instead of an event time,

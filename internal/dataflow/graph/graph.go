@@ -31,8 +31,9 @@ type Graph struct {
 
 	redeclared int // nodes added by Redeclare and AddEdits
 
-	renames []rename
-	drops   []drop
+	renames   []rename
+	drops     []drop
+	backfills []Backfill
 }
 
 // New returns an empty graph.
@@ -52,6 +53,7 @@ const (
 	RepartitionSource             // reads a repartition topic
 	Global                        // a global table; belongs to no sub-topology
 	Database                      // writes the changelog of a database sink
+	Omitted                       // keeps the ID of a node that a side run leaves out; belongs to no sub-topology
 )
 
 // A Node is one operator.
@@ -72,6 +74,7 @@ type Node struct {
 	SharedStores []*Node // stores used in addition to the node's own; see SharedStore
 	Globals      []*Node // global tables used for lookups
 	Twin         *Node   // the other end of a repartition topic
+	LateOf       *Node   // the aggregation that emits an Output of late records; only its ID is valid in a derived plan
 
 	// Operator behavior.
 	Attr              // attributes of the output stream
@@ -117,6 +120,10 @@ type Node struct {
 	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
 
 	Editor *Editor // set on an editable table
+
+	Backfill Backfill // zero unless one is declared
+	// OpenTable creates the operator of a table without windows, for a task in which no parent does. It is nil for other nodes.
+	OpenTable func(t *flow.Env) error
 
 	// Stored types, for the inventory.
 	Types      []StoredType // of the rows, or of the records in the node's internal topic

@@ -25,7 +25,8 @@ type RowAccess struct {
 	Values []*RowType
 
 	// The windows of a store that closes by time, with their grace period. Keys selects the field.
-	Fixed   window.Fixed // WindowKeys: the windows or, for cumulative windows, their steps
+	Fixed   window.Fixed    // WindowKeys: the windows or, for cumulative windows, their steps
+	Growing *window.Growing // nil unless the windows are cumulative
 	Session window.Session
 	Slide   window.Slide
 	Wait    state.Wait

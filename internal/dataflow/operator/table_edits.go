@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -51,6 +52,12 @@ type editTarget interface {
 }
 
 var _ editTarget = (*table[string, string])(nil)
+
+// findEditTarget returns the operator of a table, which the task must have built.
+func findEditTarget(t *flow.Env, table int32) editTarget {
+	ops := t.Stateful()
+	return ops[slices.IndexFunc(ops, func(op flow.Stateful) bool { return op.Node() == int(table) })].(editTarget)
+}
 
 // An EditSource applies the records of an edits topic to a table. The table's operator reports the changes like any others.
 type EditSource struct {
@@ -100,11 +107,7 @@ func (s *EditSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 // apply compares and sets a row. The conflict has no reason if the edit was applied.
 func (s *EditSource) apply(c *flow.Context, key []byte, e Edit) (conflict EditConflict, _ error) {
 	if s.target == nil { // the table's operator is built by its other input
-		for _, op := range c.Env.Stateful() {
-			if op.Node() == int(s.Table) {
-				s.target = op.(editTarget)
-			}
-		}
+		s.target = findEditTarget(c.Env, s.Table)
 	}
 	current, rowTime, err := s.target.currentRow(c, key)
 	switch {
@@ -190,7 +193,7 @@ func (op *aggregate[K, V, A]) replaceRow(c *flow.Context, key []byte, value *[]b
 	} else {
 		r.Value = a
 	}
-	r.Time, r.Headers = c.Time, nil
+	r.Time, r.Headers = c.Time, c.Headers
 	op.touch(c, r)
 	if value != nil {
 		change.New = entryOf(r)

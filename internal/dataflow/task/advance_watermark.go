@@ -16,6 +16,10 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 	}
 	t.clock = nowMs
 	t.tickMeter(nowMs)
+	if t.cfg.Pacer != nil {
+		t.followPacer()
+		return
+	}
 	t.warnOfWaitingTimers()
 	t.warnOfPausedInput()
 	for i, in := range t.inputs {

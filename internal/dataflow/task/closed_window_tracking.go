@@ -21,11 +21,6 @@ type frontier struct {
 // closesByTime reports whether the rows of a store close without tombstones.
 func closesByTime(n *graph.Node) bool { return n.Store != nil && n.Store.Window != "" }
 
-// hasFrontier includes processors: the output of their timers must not fall behind windows that are closed downstream.
-func hasFrontier(n *graph.Node) bool {
-	return closesByTime(n) || n.Store != nil && n.Store.Kind == state.Processing
-}
-
 // interruptedAt returns a store's position in a closing that the commit interrupted.
 func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
 	for _, s := range m.Stores {
@@ -100,7 +95,7 @@ func (t *Task) trackFrontiers() {
 	var missing, untracked []string
 	for _, o := range t.ops {
 		switch {
-		case o.log == nil || !hasFrontier(o.node):
+		case o.log == nil || !o.node.HasFrontier():
 		case len(t.tracked) == checkpoint.MaxFrontiers:
 			untracked = append(untracked, o.node.Name)
 		default:

@@ -46,7 +46,7 @@ func (t *Task) linkClockDriven(byNode map[int]*op) {
 	plan := t.cfg.Plan
 	clockDriven := func(nodes []*graph.Node) (ops []*op) {
 		for _, n := range nodes {
-			if o := byNode[n.ID]; o != nil && (hasFrontier(n) || n.Store != nil && n.Store.TTL > 0) && plan.MovedByClock(n) {
+			if o := byNode[n.ID]; o != nil && (n.HasFrontier() || n.Store != nil && n.Store.TTL > 0) && plan.MovedByClock(n) {
 				ops = append(ops, o)
 			}
 		}

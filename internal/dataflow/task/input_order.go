@@ -16,13 +16,16 @@ func (t *Task) nextInput() int {
 		return -1
 	}
 	if len(t.inputs) == 1 {
-		if t.inputs[0].Queued() > 0 {
+		if in := t.inputs[0]; in.Queued() > 0 && !in.held() {
 			return 0
 		}
 		return -1
 	}
 	best, ts := -1, int64(0)
 	for i, in := range t.inputs {
+		if in.held() {
+			continue
+		}
 		if in.Queued() == 0 {
 			if in.awaitsFetch() {
 				return -1

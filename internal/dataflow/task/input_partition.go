@@ -50,6 +50,7 @@ type Input struct {
 	received   bool  // a record with an event time was processed since the last idleness check
 	done       bool  // a bounded run has read it to its end
 
+	limit   Limit
 	backlog backlog
 	future  futureCheck
 	movedBy Mover // source topics only
@@ -200,6 +201,6 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
 func newInput(n *graph.Node, topic string, partition int32) *Input {
 	return &Input{
 		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy, stopOffset: -1,
-		movedBy: Mover{Time: watermark.None},
+		movedBy: Mover{Time: watermark.None}, limit: NoLimit,
 	}
 }

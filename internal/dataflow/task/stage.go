@@ -72,7 +72,9 @@ func (o *op) watermark() int64 {
 
 // setWatermark reports the watermark of input i to the stages that wait for it.
 func (t *Task) setWatermark(i int, w int64) {
-	for _, s := range t.stages[t.inputs[i].stage:] {
+	in := t.inputs[i]
+	w = min(max(w, in.limit.Floor), in.limit.Ceiling)
+	for _, s := range t.stages[in.stage:] {
 		s.merge.Set(i, w)
 	}
 }

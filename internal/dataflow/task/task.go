@@ -61,6 +61,8 @@ type Config struct {
 	ExactBackoff bool
 	// Globals holds the instance's global tables, by node.
 	Globals map[int]flow.Global
+	// Pacer is set if Plan is that of a side run.
+	Pacer Pacer
 }
 
 // An Output is a flow.Output that also reports the offsets of produced records.
@@ -189,6 +191,9 @@ func New(cfg Config) (*Task, error) {
 	}
 	t.flow.Globals, t.flow.AtLeastOnce, t.flow.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	t.ctx.Env = t.flow
+	if cfg.Plan.Slice != nil {
+		t.joinSideRun(cfg.Plan.Slice)
+	}
 	if err := t.resume(); err != nil {
 		return t, err
 	}
@@ -239,6 +244,9 @@ func (t *Task) openSources() error {
 		if err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
 		}
+		if t.flow.Backfill != nil && n.Kind == graph.Source {
+			source = flow.OnceEach{Source: source}
+		}
 		t.inputs[i].source = source
 		i++
 	}
@@ -260,6 +268,7 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 	}
 	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out, clock: t.flow.Now}
 	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Delays[node]))
+	t.skipPartialWindows(n, &resumed)
 	t.ops = append(t.ops, &op{node: n, delay: t.sub.Delays[node], log: log, resumed: resumed})
 	return part, log, resumed.Progress, nil
 }

@@ -161,6 +161,9 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 		t.Subs = append(t.Subs, Sub{ID: s.ID})
 	}
 	for _, n := range p.Nodes {
+		if n.Kind == graph.Omitted {
+			continue
+		}
 		if n.Kind == graph.Global {
 			t.Globals = append(t.Globals, operator(t, p, n))
 			continue

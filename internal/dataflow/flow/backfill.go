@@ -1,0 +1,141 @@
+package flow
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A Backfill tells the operators of a side run how they relate to the application that it fills. All sets hold node IDs. It is shared
+// by tasks.
+type Backfill struct {
+	App      string // failure marks, dead letters and routes name this application, because they outlive the side run
+	Runs     map[int]bool
+	Copied   map[int]bool // tables that receive their rows from the application's changelog, not from their parents
+	Deployed map[int]bool // operators whose dead letters the application has already written
+	Failures *Failures
+}
+
+// Omits reports whether a node receives no records from its parents.
+func (t *Env) Omits(node int) bool {
+	return t.Backfill != nil && (!t.Backfill.Runs[node] || t.Backfill.Copied[node])
+}
+
+// owner returns the ID of the application that the task's results belong to.
+func (t *Env) owner() string {
+	if t.Backfill != nil {
+		return t.Backfill.App
+	}
+	return t.App
+}
+
+// ownersTopic returns the name that an input topic has in the owner.
+func (t *Env) ownersTopic(topic string) string {
+	if rest, ok := strings.CutPrefix(topic, t.App+"-"); ok && t.Backfill != nil {
+		return t.owner() + "-" + rest
+	}
+	return topic
+}
+
+// Failures is the set of records that have failed under a dead-letter policy in a side run, with the operators at which they did.
+//
+// The source topic of a dead letter that was redriven holds the record twice. If the operator has been fixed since, the original
+// succeeds in the side run, and the second copy must be ignored. If the record was repaired instead, the original fails again, and the
+// second copy is the one that counts. Each failure is written to Topic in its transaction, from which a restarted side run loads the
+// set. An entry of an aborted transaction does no harm, because its record fails again.
+type Failures struct {
+	Topic string
+
+	mu   sync.Mutex
+	keys map[string]bool
+}
+
+// MaxFailures limits the size of Failures.
+const MaxFailures = 1_000_000
+
+// Add adds the key of a record of Topic, and returns the size of the set.
+func (f *Failures) Add(key string) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.keys == nil {
+		f.keys = map[string]bool{}
+	}
+	f.keys[key] = true
+	return len(f.keys)
+}
+
+func (f *Failures) has(key string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.keys[key]
+}
+
+// failureKey is the same for a record and its redriven copies.
+func (c *Context) failureKey(node int) string {
+	if c.Source == nil {
+		return fmt.Sprintf("%s %x %v", c.Env.Names[node], c.RawKey, c.Window)
+	}
+	return c.Env.Names[node] + " " + idOf(c.Source, "")
+}
+
+// recordFailure adds the current record to the failures of a side run.
+func (c *Context) recordFailure(node int32, cause error) {
+	failures, key := c.Env.Backfill.Failures, c.failureKey(int(node))
+	failure := &RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: cause}
+	topic, err := c.Env.Out.Topic(failures.Topic)
+	switch {
+	case err != nil:
+		c.Fail(err)
+	case failures.Add(key) > MaxFailures:
+		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision: %w", MaxFailures, failure))
+	default:
+		c.Env.Out.Send(topic, 0, []byte(key), []byte(truncate(failure.Error(), maxError)), c.Env.Now(), nil)
+	}
+}
+
+// OnceEach wraps a source of a side run, so that a redriven record is processed only if its original has failed; see Failures.
+type OnceEach struct{ Source }
+
+// TimeOf implements Source. A redriven record is old, so it goes first.
+func (s OnceEach) TimeOf(rec *kgo.Record) int64 {
+	if slices.ContainsFunc(rec.Headers, isRoute) {
+		return math.MinInt64
+	}
+	return s.Source.TimeOf(rec)
+}
+
+// Read implements Source.
+func (s OnceEach) Read(c *Context, rec *kgo.Record) (int64, bool) {
+	c.Source = rec
+	route := c.Route()
+	if route == nil {
+		return s.Source.Read(c, rec)
+	}
+	for node := range route.Path {
+		if route.Open[node] && c.Env.Backfill.Failures.has(c.failureKey(node)) {
+			return s.Source.Read(c, rec)
+		}
+	}
+	return math.MinInt64, false
+}
+
+// CheckCopiedMarks fails the task if a row of a copied table has a failure mark of an operator that runs. The application will not
+// retract such a row when it changes, so the side run must not add it.
+func (c *Context) CheckCopiedMarks(table int, headers []kgo.RecordHeader) {
+	for _, m := range c.decodeMarks(headers) {
+		if node := c.markedNode(m); c.Env.Backfill.Runs[node] {
+			c.Fail(fmt.Errorf("operator %s once failed for key %s of table %s, so the backfill cannot start from that table's changelog; "+
+				"declare Backfill for the table too", c.Env.Names[node], Text(c.RawKey), c.Env.Names[table]))
+		}
+	}
+}
+
+// failUnmarked fails the task because a row of a copied table would need a failure mark, which the application's row would lack.
+func (c *Context) failUnmarked(table, node int, key []byte) {
+	c.Fail(fmt.Errorf("operator %s failed for key %s of table %s, which the backfill only reads; make the function accept that row, or "+
+		"declare Backfill for the table too", c.Env.Names[node], Text(key), c.Env.Names[table]))
+}

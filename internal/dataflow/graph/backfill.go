@@ -1,0 +1,70 @@
+package graph
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A Backfill declares that a store or sink must have the contents that it would have had from the start.
+type Backfill struct {
+	Name     string
+	Revision int
+	Since    time.Time // earlier input is left out; zero if all is needed
+	Where    string    // file:line of the DSL call
+}
+
+// Backfill adds a declaration, which Build attaches to the nodes that it names.
+func (g *Graph) Backfill(b Backfill) {
+	switch b.Where = caller(); {
+	case b.Revision < 1:
+		g.Errorf("Backfill(%q, %d): the revision must be at least 1", b.Name, b.Revision)
+	case slices.ContainsFunc(g.backfills, func(other Backfill) bool { return other.Name == b.Name }):
+		g.Errorf("Backfill(%q, %d): an earlier call has this name; keep only the call with the highest revision", b.Name, b.Revision)
+	default:
+		g.backfills = append(g.backfills, b)
+	}
+}
+
+// resolveBackfills sets Node.Backfill. A store is often named like the topic that it feeds, and takes precedence.
+func (g *Graph) resolveBackfills() (errs []error) {
+	for _, b := range g.backfills {
+		named := filter(g.Nodes, func(n *Node) bool { return (n.Kind == Stateful || n.Kind == Database) && n.HasName(b.Name) })
+		if len(named) == 0 {
+			named = filter(g.Nodes, func(n *Node) bool { return n.IsSink() && n.Named && n.Topic == b.Name && n.Kind == Sink })
+		}
+		if len(named) == 0 {
+			errs = append(errs, fmt.Errorf("%s: Backfill(%q, %d): the topology has no state store, sink topic or database sink with this name",
+				b.Where, b.Name, b.Revision))
+		}
+		for _, n := range named {
+			n.Backfill = b
+		}
+	}
+	return errs
+}
+
+// HasBackfills reports whether the topology declares a backfill.
+func (p *Plan) HasBackfills() bool {
+	return slices.ContainsFunc(p.Nodes, func(n *Node) bool { return n.Backfill.Revision > 0 })
+}
+
+// IsSink reports whether n writes results to a topic or a database.
+func (n *Node) IsSink() bool { return n.Kind == Sink && !n.ServesEdits() || n.Kind == Database }
+
+// LastPartialClose returns the watermark that closes the last window of a store that begins before ms. It reports false for a store
+// whose windows have no fixed bounds.
+func (n *Node) LastPartialClose(ms int64) (int64, bool) {
+	switch rows := &n.Rows; rows.Keys {
+	case WindowKeys:
+		start := rows.Fixed.Last(ms - 1)
+		for rows.Growing != nil && rows.Growing.Start(rows.Fixed.Next(start)) < ms {
+			start = rows.Fixed.Next(start)
+		}
+		return rows.Fixed.ClosesAt(start), true
+	case SlidingKeys:
+		_, after := rows.Slide.Ends(ms - 1)
+		return rows.Slide.ClosesAt(after - 1), true
+	}
+	return 0, false
+}

@@ -1,0 +1,157 @@
+package graph
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A Selection says what each node of a plan does in the side run of a backfill. All sets hold node IDs.
+//
+// A store that runs is one of three things. It is filled, and its rows go to the application. It is copied from the changelog that the
+// application keeps, so that nothing upstream of it has to run. Or it is recomputed from its inputs and then discarded.
+type Selection struct {
+	Runs     map[int]bool
+	Filled   map[int]bool // stores, and sinks that receive their past
+	Copied   map[int]bool
+	Existing map[int]bool // stores, sinks and repartition sinks of the deployed release, whether or not they run
+	Retimed  map[int]bool // stores and repartition sinks whose watermark is derived otherwise than in the deployed release
+	Since    time.Time    // see Backfill
+
+	plan      *Plan
+	receivers map[*Node][]*Node // see Plan.receivers
+	needsPast map[int]bool      // the nodes that feed a table which is looked up; its changelog would not say what a record saw
+}
+
+// Select determines the side run that fills the declared nodes. existing becomes Selection.Existing. sameTiming reports whether an
+// existing node has the Timing that it was deployed with.
+func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*Node) bool) *Selection {
+	s := &Selection{Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, plan: p, receivers: p.receivers()}
+	s.fill(declared, func(*Node) bool { return true })
+	for size := -1; size != len(s.Filled)+len(s.needsPast); {
+		size = len(s.Filled) + len(s.needsPast)
+		runs := closure(s.Nodes(s.Filled), s.needs)
+		s.Runs, s.Copied = idSet(runs), idSet(filter(runs, s.isCopied))
+		// A new store on the way must be kept too: what the side run derives from its rows would otherwise be retracted wrongly, or never.
+		s.fill(filter(runs, func(n *Node) bool { return n.Kind == Stateful && !existing[n.ID] }),
+			func(n *Node) bool { return !existing[n.ID] || n.IsView() })
+		var tables []*Node
+		for _, n := range filter(runs, func(n *Node) bool { return n.LookupTable != nil }) {
+			tables = append(tables, n.LookupTable)
+		}
+		s.needsPast = idSet(closure(tables, p.suppliers))
+	}
+	s.findRetimed(sameTiming)
+	return s
+}
+
+// Nodes returns the nodes of a set, in the order of their IDs.
+func (s *Selection) Nodes(set map[int]bool) []*Node {
+	return filter(s.plan.Nodes, func(n *Node) bool { return set[n.ID] })
+}
+
+// fill adds the stores and the new sinks downstream of from to Filled, as far as the stores on the way follow.
+func (s *Selection) fill(from []*Node, follows func(store *Node) bool) {
+	reached := closure(from, func(n *Node) []*Node {
+		return filter(s.receivers[n], func(to *Node) bool { return to.Kind != Stateful || follows(to) })
+	})
+	maps.Copy(s.Filled, idSet(filter(reached, func(n *Node) bool { return n.Kind == Stateful || n.IsSink() && !s.Existing[n.ID] })))
+}
+
+func (s *Selection) isCopied(n *Node) bool {
+	return n.OpenTable != nil && s.Existing[n.ID] && !s.Filled[n.ID] && !s.needsPast[n.ID]
+}
+
+// needs returns the nodes that must run for n to run.
+func (s *Selection) needs(n *Node) []*Node {
+	if s.isCopied(n) {
+		return nil
+	}
+	return s.plan.suppliers(n)
+}
+
+// suppliers returns the nodes that the output or the rows of n depend on directly, except for the edits of a table.
+func (p *Plan) suppliers(n *Node) []*Node {
+	list := slices.Concat(filter(n.Parents, func(up *Node) bool { return !up.ServesEdits() }), n.SharedStores)
+	switch {
+	case n.Kind == RepartitionSource:
+		return []*Node{n.Twin}
+	case n.Op == SharedStore:
+		return filter(p.Nodes, func(user *Node) bool { return slices.Contains(user.SharedStores, n) })
+	case n.LateOf != nil:
+		return append(list, p.Nodes[n.LateOf.ID])
+	}
+	return list
+}
+
+// receivers returns, for each node, the nodes whose contents change with its own. A lookup is not among them: records that were joined
+// with an earlier row stay as they are. The stores of a foreign-key join share sequence numbers, so they change only together.
+func (p *Plan) receivers() map[*Node][]*Node {
+	all := map[*Node][]*Node{}
+	for _, n := range p.Nodes {
+		for _, up := range p.suppliers(n) {
+			if up != n.LookupTable && !up.isVersioned() {
+				all[up] = append(all[up], n)
+			}
+		}
+		if n.Kind == Stateful && n.Rows.ForeignJoin != nil {
+			all[n] = append(all[n], p.Nodes[n.Rows.ForeignJoin.Sent])
+		}
+	}
+	return all
+}
+
+// findRetimed fills Retimed. A node inherits it from the writers of the topics that drive its watermark.
+func (s *Selection) findRetimed(sameTiming func(*Node) bool) {
+	s.Retimed = idSet(filter(s.plan.Nodes, func(n *Node) bool {
+		if n.Kind != Stateful && n.Kind != RepartitionSink {
+			return false
+		}
+		return slices.ContainsFunc(closure([]*Node{n}, s.plan.drivingWriters), func(up *Node) bool { return !sameTiming(up) })
+	}))
+}
+
+// Downstream returns n and the nodes that receive its records, directly or not.
+func (s *Selection) Downstream(n *Node) []*Node {
+	return closure([]*Node{n}, func(from *Node) []*Node { return s.receivers[from] })
+}
+
+// Replaces reports whether the stored contents of a node's internal topic are not needed: it is a filled store, or a repartition topic
+// that feeds no other store.
+func (s *Selection) Replaces(n *Node) bool {
+	if n.Kind != RepartitionSink {
+		return s.Filled[n.ID]
+	}
+	return s.Runs[n.ID] && !slices.ContainsFunc(s.Downstream(n), func(to *Node) bool { return to.Kind == Stateful && !s.Filled[to.ID] })
+}
+
+// NeedsOnlyLatest reports whether the side run needs no more of a source than the last record of each key.
+func (s *Selection) NeedsOnlyLatest(source *Node) bool {
+	return !s.needsPast[source.ID] && !slices.ContainsFunc(s.firstConsumers(source), func(n *Node) bool {
+		return n.Op != TopicTable && n.Op != StreamTable
+	})
+}
+
+// StartOf returns the time from which the side run reads a source, or zero for its first record. Since does not apply to the topic of a
+// table, which would lack its older rows.
+func (s *Selection) StartOf(source *Node) time.Time {
+	feedsTable := slices.ContainsFunc(s.firstConsumers(source), func(n *Node) bool {
+		return n.Op == TopicTable || n.Op == StreamTable || n.isVersioned()
+	})
+	if !feedsTable && s.Since.After(source.Reader.From) {
+		return s.Since
+	}
+	return source.Reader.From
+}
+
+// firstConsumers returns the nearest nodes that a source feeds in the side run, other than those that pass on every record with its key.
+func (s *Selection) firstConsumers(source *Node) []*Node {
+	passes := func(n *Node) bool { return slices.Contains([]string{"source", "pattern", "on-error", "map"}, n.Op) }
+	reached := closure([]*Node{source}, func(n *Node) []*Node {
+		if !passes(n) {
+			return nil
+		}
+		return filter(s.receivers[n], func(to *Node) bool { return s.Runs[to.ID] && !s.Copied[to.ID] })
+	})
+	return filter(reached, func(n *Node) bool { return !passes(n) })
+}

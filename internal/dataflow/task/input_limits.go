@@ -1,0 +1,85 @@
+package task
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
+)
+
+// A Limit confines one input of a task. Unlike the end of a bounded run, it closes no window, and it can move.
+type Limit struct {
+	Offset         int64 // records from here on stay queued, and other inputs do not wait for them
+	Floor, Ceiling int64 // of the watermark that the task takes from the input; records still carry their own
+}
+
+// NoLimit is the limit of an ordinary input.
+var NoLimit = Limit{Offset: math.MaxInt64, Floor: math.MinInt64, Ceiling: math.MaxInt64}
+
+// A Pacer moves the limits of a side run, whose inputs never become idle. It must be safe for concurrent use.
+type Pacer interface {
+	// Limits returns the limits of a task's inputs, and a number that changes with them.
+	Limits(id ID) (limits []Limit, version int)
+	// Report tells the next offset of each input. A task is settled if it has committed all that it can do under that version with the
+	// records that it has fetched.
+	Report(id ID, version int, positions []int64, settled bool)
+}
+
+// held reports whether the input has reached its limit.
+func (in *Input) held() bool {
+	return in.next >= in.limit.Offset || in.Queued() > 0 && in.peek().Offset >= in.limit.Offset
+}
+
+// HoldSources stops or resumes the reading of source topics. The task still reads its repartition topics. The sources of a side run are
+// left to its Pacer.
+func (t *Task) HoldSources(hold bool) {
+	for _, in := range t.inputs {
+		if in.Internal || t.cfg.Pacer != nil {
+			continue
+		}
+		if in.limit = NoLimit; hold {
+			in.limit.Offset = in.next
+		}
+	}
+}
+
+// joinSideRun prepares a task of a side run, before it resumes.
+func (t *Task) joinSideRun(s *graph.Slice) {
+	t.flow.Backfill, t.flow.Router = &s.Backfill, s.Whole
+	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return s.Whole.IdempotencyScheme(s.Whole.Nodes[node]) }
+	t.loadLimits()
+}
+
+func (t *Task) loadLimits() (version int) {
+	limits, version := t.cfg.Pacer.Limits(t.ID)
+	for i, in := range t.inputs {
+		in.limit = limits[i]
+	}
+	return version
+}
+
+// followPacer applies the present limits, and reports the task's progress.
+func (t *Task) followPacer() {
+	if t.firing { // a closing must end at the watermark at which it began
+		return
+	}
+	version := t.loadLimits()
+	for i, in := range t.inputs {
+		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
+			in.next, in.epoch = in.limit.Offset, -1
+		}
+		t.setWatermark(i, in.Watermark())
+	}
+	t.updateFired()
+	t.cfg.Pacer.Report(t.ID, version, t.positions(), !t.Changed() && !t.hasWork())
+}
+
+// skipPartialWindows makes the windows that begin before the input of a side run count as closed, so that they are never emitted.
+func (t *Task) skipPartialWindows(n *graph.Node, resumed *frontier) {
+	if s := t.cfg.Plan.Slice; s != nil && !s.Since.IsZero() {
+		if closed, ok := n.LastPartialClose(s.Since.UnixMilli()); ok && closed > resumed.Closed {
+			resumed.Progress = state.Progress{Closed: closed}
+		}
+	}
+}
