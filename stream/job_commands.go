@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/locate"
 	"github.com/weirstream/weir/internal/job/savepoint/export"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -25,6 +26,7 @@ type jobCommand func(ctx context.Context, job *command.Job, args json.RawMessage
 func jobCommands() map[string]jobCommand {
 	return map[string]jobCommand{
 		changeplan.Command:         withArgs(changeplan.Run),
+		deploy.Command:             withArgs(deploy.RunCommand),
 		take.Command:               withArgs(take.Run),
 		restore.Command:            withArgs(restore.Run),
 		stateedit.EditCommand:      withArgs(stateedit.Edit),

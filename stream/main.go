@@ -33,6 +33,7 @@ import (
 //	-state-dir directory    WEIR_STATE_DIR
 //	-http host:port         WEIR_HTTP: serve /healthz, /readyz and /metrics (see App.Handler)
 //	-queries host:port      WEIR_QUERIES: serve interactive queries (see Config.Queries)
+//	-deploy location        WEIR_DEPLOY: first deploy this release, with savepoints there
 //	-config file            WEIR_CONFIG: YAML file whose keys are the flag names
 //	-log-level level        WEIR_LOG_LEVEL
 //	-once                   process the input up to its current end, close all windows and exit
@@ -104,7 +105,7 @@ func runMain(
 		cfg.Logger = log
 		return runJobCommand(ctx, os.Getenv(command.Variable), topology(), cfg, stdout, stderr)
 	default:
-		err = m.run(ctx, topology, cfg, v, log)
+		err = m.run(ctx, topology, cfg, v, log, stderr)
 	}
 	if err != nil {
 		log.Error("stopped", "error", err)
@@ -112,7 +113,9 @@ func runMain(
 	return err
 }
 
-func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Config, v settings.Values, log *slog.Logger) error {
+func (m *mainFlags) run(
+	ctx context.Context, topology func() *Topology, cfg Config, v settings.Values, log *slog.Logger, stderr io.Writer,
+) error {
 	if len(cfg.Brokers) == 0 {
 		return &usageError{errNoBrokersFlag}
 	}
@@ -139,7 +142,7 @@ func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Conf
 		defer stop()
 	}
 	if m.once {
-		return app.RunUntilEnd(ctx)
+		return app.deployAndRun(ctx, v, stderr, app.RunUntilEnd)
 	}
 	if v.On("leave") {
 		app.Leave()
@@ -147,5 +150,5 @@ func (m *mainFlags) run(ctx context.Context, topology func() *Topology, cfg Conf
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer onLeave(func() { app.Leave(); stop() })()
-	return app.Run(ctx)
+	return app.deployAndRun(ctx, v, stderr, app.Run)
 }

@@ -5,7 +5,9 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/engine"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
@@ -23,5 +25,6 @@ func init() {
 		a.started.Store(true)
 		return a
 	}
+	hooks.JobOf = func(app any) *command.Job { return app.(*App).engine.(*engine.Engine).CommandJob() }
 	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }
 }

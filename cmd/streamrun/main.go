@@ -46,7 +46,7 @@ func rootCommand() *cobra.Command {
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
 		sagas.Command(),
 		monitor.WhyCommand(), monitor.TopCommand(), console.Command(),
-		planCommand(), savepointCommand(), restoreCommand(), stateCommand(),
+		planCommand(), deployCommand(), savepointCommand(), restoreCommand(), stateCommand(),
 		txnCommand(), resetCommand(), versionCommand(),
 	)
 	addCompletion(root)

@@ -17,7 +17,7 @@ func planCommand() *cobra.Command {
 the same comparison when it starts. plan takes the same settings as run; with --from, brokers are optional.
 
 The exit status is the verdict: 0 if the job can run next to the deployed version, 3 if that must be stopped first,
-4 if the state needs a restore, and 1 if the job is refused or the comparison failed.
+4 if the state needs a restore, 5 if it needs a backfill, and 1 if the job is refused or the comparison failed.
 
 ` + cli.JobHelp,
 		Example: `  streamrun plan ledger.job --brokers localhost:9092

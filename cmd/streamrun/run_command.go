@@ -14,11 +14,25 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/supervise"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/sys/cgroup"
 )
+
+const runHelp = `run verifies a job package and runs it as one or more processes. A crashed instance is restarted with
+exponential backoff. If an instance keeps crashing or has invalid settings, all instances are stopped. On SIGTERM
+or Ctrl-C, the instances commit and shut down.
+
+Flags take precedence over environment variables, which take precedence over the --config file. Keys in the file
+are named like the flags; keys under "job:" set the job's own flags. With --instances, instance n uses the state
+directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
+
+With --deploy, start it beside the running supervisor, with the same --state-dir. It deploys the release, and then
+takes over that supervisor's directories and ports.
+
+` + cli.JobHelp
 
 func runCommand() *cobra.Command {
 	s := supervise.Supervisor{}
@@ -28,15 +42,7 @@ func runCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run JOB [flags] [-- the job's own flags]",
 		Short: "Run a job and restart it if it crashes",
-		Long: `run verifies a job package and runs it as one or more processes. A crashed instance is restarted with
-exponential backoff. If an instance keeps crashing or has invalid settings, all instances are stopped. On SIGTERM
-or Ctrl-C, the instances commit and shut down.
-
-Flags take precedence over environment variables, which take precedence over the --config file. Keys in the file
-are named like the flags; keys under "job:" set the job's own flags. With --instances, instance n uses the state
-directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
-
-` + cli.JobHelp,
+		Long:  runHelp,
 		Example: `  streamrun run clickstream.job --brokers localhost:9092 --state-dir ./state --http :8080
   streamrun run clickstream.job --config production.yaml --instances 2
   WEIR_BROKERS=localhost:9092 streamrun run ./jobs/clickstream --state-dir ./state`,
@@ -68,10 +74,11 @@ directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 			if s.Instances, err = instances(p, v, count, jobArgs); err != nil {
 				return err
 			}
-			return cli.Failed(s.Run(cmd.Context()))
+			return deployAndSupervise(cmd, &s, &cli.Job{Program: p, Values: v, Flags: jobArgs})
 		},
 	}
 	flags = cli.AddSettings(cmd)
+	flags.AddOwn("deploy", "rollback", "replay-outputs", "replay-into")
 	f := cmd.Flags()
 	f.IntVarP(&count, "instances", "n", 1, "`number` of processes on this machine")
 	f.IntVar(&s.MaxCrashes, "max-crashes", 5, "give up when an instance crashes more than this `number` of times within --crash-window")
@@ -81,6 +88,24 @@ directory STATE-DIR/n and adds n-1 to the ports of --http and --queries.
 	f.DurationVar(&s.StopTimeout, "stop-timeout", 30*time.Second, "time to wait for a graceful shutdown before killing instances")
 	f.BoolVar(&once, "once", false, "process the source topics up to their current end, close all windows and exit")
 	return cmd
+}
+
+// deployAndSupervise deploys in a process of its own, because the instances of the deployed release still have their directories.
+func deployAndSupervise(cmd *cobra.Command, s *supervise.Supervisor, job *cli.Job) error {
+	o := deploy.OptionsOf(job.Values)
+	switch err := o.Check(); {
+	case err != nil:
+		return err
+	case o.Dir == "" && o.Dest != "":
+		return errors.New("--deploy needs --state-dir, through which it takes over from the running supervisor")
+	case o.Dir == "":
+		return cli.Failed(s.Run(cmd.Context()))
+	case o.Dest != "":
+		if err := job.Command(cmd, deploy.Command, o, cmd.OutOrStdout()); err != nil {
+			return err
+		}
+	}
+	return cli.Failed(s.RunIn(cmd.Context(), o.Dir, o.Dest != ""))
 }
 
 func validateRunFlags(s *supervise.Supervisor, count int) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -71,9 +72,7 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		defer k.Client.Close()
 	}
 	if from == "" {
-		if r.Comparison, err = k.Compare(ctx); err == nil && r.Verdict != inventory.Refused {
-			err = checkOffsets(ctx, k, r.Comparison)
-		}
+		r.Comparison, err = Compare(ctx, k)
 		return r, err
 	}
 	sp, err := savepoint.Open(ctx, from)
@@ -96,6 +95,18 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
 	}
 	return r, err
+}
+
+// Compare compares the topology of k with the application's state in Kafka.
+func Compare(ctx context.Context, k *topics.Manager) (*inventory.Comparison, error) {
+	c, err := k.Compare(ctx)
+	if err != nil || c.Verdict == inventory.Refused {
+		return c, err
+	}
+	if err := checkOffsets(ctx, k, c); err != nil {
+		return nil, err
+	}
+	return c, backfill.Check(ctx, k, c)
 }
 
 // savedLayout returns the plan and its layout for sources that are as the savepoint describes them.

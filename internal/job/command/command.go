@@ -3,6 +3,7 @@
 package command
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 )
 
 // Variable is the environment variable that holds a Request as JSON. It makes a job binary run that command instead of the job.
@@ -32,9 +34,21 @@ type Job struct {
 	Replication         int16 // -1 selects the brokers' default
 	InternalTopicConfig map[string]string
 
+	Release string // see inventory.ReleaseOf
+	// NewSideRun returns an instance with the job's settings that runs a slice of the topology, with its state in dir.
+	NewSideRun func(slice *graph.Plan, dir string, pacer task.Pacer) SideRun
+
 	Out      io.Writer // results
 	Progress io.Writer // progress and warnings
 	Log      *slog.Logger
+}
+
+// A SideRun is the only instance of the application that computes a backfill.
+type SideRun interface {
+	// Run processes records until ctx is done.
+	Run(ctx context.Context) error
+	// AwaitDatabases waits until the database sinks have written all committed records.
+	AwaitDatabases(ctx context.Context) error
 }
 
 // Exit ends a command with a non-zero exit code. The command has already printed its reason.

@@ -41,7 +41,15 @@ type Setting struct {
 }
 
 // All lists the settings that every job accepts.
-var All = slices.Concat(general, Connection)
+var All = slices.Concat(general, Deployment, Connection)
+
+// Deployment lists the settings with which a job deploys its release before it starts.
+var Deployment = []Setting{
+	{Name: "deploy", Kind: Text, Help: "first deploy this release unless it is deployed, with savepoints in this `location`"},
+	{Name: "rollback", Kind: Text, Help: "undo the last deployment, which has this `id`, and keep the present state"},
+	{Name: "replay-outputs", Kind: Switch, Help: "roll back to the savepoint of that deployment, and repeat all results since"},
+	{Name: "replay-into", Kind: List, Help: "`names` of the database sinks that may receive those results a second time"},
+}
 
 var general = []Setting{
 	{Name: "brokers", Kind: List, Help: "Kafka bootstrap servers, as `host:port,...`"},

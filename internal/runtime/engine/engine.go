@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
@@ -29,8 +31,10 @@ import (
 	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/globaltable"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/sys/version"
 )
 
 // Config is a validated configuration with all defaults applied.
@@ -58,6 +62,7 @@ type Config struct {
 	Metrics            prometheus.Registerer
 	Tracer             trace.TracerProvider
 	Replaced           hooks.Replacements
+	Pacer              task.Pacer // set if Plan is that of a side run
 
 	InternalTopicConfig map[string]string // the user's overrides
 
@@ -80,9 +85,11 @@ type Engine struct {
 	local     *localState
 	patterns  *patternWatcher
 	queries   *queryservice.Service
+	release   func() string // see inventory.ReleaseOf
 	openSlots chan struct{} // semaphore that limits concurrent task opens
 
 	// Set once by prepare, before any worker starts.
+	bounded bool
 	client  *kgo.Client  // for metadata and admin requests
 	admin   *kadm.Client // wraps client
 	catalog *client.Catalog
@@ -116,6 +123,8 @@ func New(cfg Config) *Engine {
 		local:     &localState{cfg: &cfg},
 		openSlots: make(chan struct{}, concurrentOpens),
 	}
+	declared := cfg.Plan
+	e.release = sync.OnceValue(func() string { return inventory.ReleaseOf(version.Build(), declared) })
 	e.health = &health{cfg: &cfg, workers: e.workers}
 	e.health.setPhase("to be started")
 	e.patterns = &patternWatcher{cfg: &cfg, health: e.health, declared: cfg.Plan}
@@ -162,6 +171,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 		e.queries.MarkStopped()
 		e.health.recordExit(ctx, err)
 	}()
+	e.bounded = bounded
 	if err := e.prepare(ctx); err != nil {
 		return errors.Join(outcome(ctx, bounded, err), e.close(false))
 	}
@@ -226,6 +236,13 @@ func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int
 			e.resetRound()
 		})
 		if errors.Is(err, errRepaired) {
+			continue
+		}
+		if errors.Is(err, inventory.ErrMustWait) {
+			e.resetRound()
+			if err := e.awaitDeployment(ctx); err != nil {
+				return err
+			}
 			continue
 		}
 		if more, err := e.patterns.shouldRestart(ctx, round, err); !more {

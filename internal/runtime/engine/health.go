@@ -32,6 +32,7 @@ const (
 const (
 	phaseRunning = ""
 	phaseStopped = "stopped"
+	phaseIdle    = "idle" // a deployment has stopped the instance, which has no tasks to wait for
 )
 
 var errStopped = errors.New("the app has stopped")
@@ -123,6 +124,13 @@ func (h *health) sample(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
+// recordRoundEnd notes that the workers have stopped, and that no others start for now.
+func (h *health) recordRoundEnd() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.samples, h.stoppingSince = nil, time.Time{}
+}
+
 // recordExit records the result of Run.
 func (h *health) recordExit(runCtx context.Context, err error) {
 	h.setPhase(phaseStopped)
@@ -163,7 +171,7 @@ func (h *health) ready() error {
 		return fmt.Errorf("the app is waiting for %w", *cause)
 	}
 	switch phase, _ := h.phase.Load().(string); phase {
-	case phaseRunning:
+	case phaseRunning, phaseIdle:
 	case phaseStopped:
 		return errStopped
 	default:

@@ -11,7 +11,7 @@ import (
 
 func (e *Engine) newTopicManager() *topics.Manager {
 	k := &topics.Manager{
-		Client: e.client, Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log,
+		Client: e.client, Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Release: e.release(),
 		Replication: e.cfg.Replication, Overrides: e.cfg.InternalTopicConfig,
 		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}

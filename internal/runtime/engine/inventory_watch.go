@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// inventoryWatch follows the inventory for the pauses of savepoints and the marks of restores. It implements worker.Control.
+// inventoryWatch follows the inventory for the requests of savepoints, restores and deployments. It implements worker.Control.
 type inventoryWatch struct {
 	app        string
 	inventory  *inventory.Log
@@ -110,6 +110,8 @@ var errRestored = errors.New("this instance must not continue")
 
 func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 	switch inv, next := tail.Current(); {
+	case inv.MustWait(w.topics.Release):
+		return inventory.ErrMustWait
 	case inv != nil && inv.Restoring != nil:
 		return fmt.Errorf("%w: application %s is being restored from savepoint %s; start the instance again after streamrun restore has "+
 			"completed", errRestored, w.app, inv.Restoring.Location)
@@ -122,11 +124,12 @@ func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 	}
 }
 
-// run follows the inventory until ctx is done. It fails only because of a restore: processing does not depend on it otherwise.
+// run follows the inventory until ctx is done. It fails only because of a restore or a deployment: processing does not depend on it
+// otherwise.
 func (w *inventoryWatch) run(ctx context.Context) error {
 	for wait := inventoryMinBackoff; w.exists; wait = min(2*wait, inventoryMaxBackoff) {
 		err := w.follow(ctx)
-		if errors.Is(err, errRestored) {
+		if errors.Is(err, errRestored) || errors.Is(err, inventory.ErrMustWait) {
 			return err
 		}
 		if ctx.Err() != nil {

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // prepare runs the one-time startup steps that precede the workers.
@@ -80,6 +82,12 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 		})
 		if err == nil {
 			break
+		}
+		if errors.Is(err, inventory.ErrMustWait) {
+			if err := e.awaitDeployment(ctx); err != nil {
+				return err
+			}
+			continue
 		}
 		if !e.patterns.changed(ctx) {
 			return err

@@ -80,12 +80,13 @@ func (l *localState) warmTasks(layout *topics.Layout, catalog *client.Catalog) [
 	var list []assignor.WarmTask
 	for i, s := range l.cfg.Plan.Subs {
 		for p := range layout.Tasks[i] {
-			sum, all := int64(0), len(s.Stores) > 0
+			sum, some := int64(0), false
 			for _, n := range s.Stores {
-				pos, ok := at[storePartition{n.Name, p}]
-				sum, all = sum+pos.Offset, all && ok && pos.Log == catalog.ID(l.cfg.Plan.ChangelogTopic(n))
+				if pos, ok := at[storePartition{n.Name, p}]; ok && pos.Log == catalog.ID(l.cfg.Plan.ChangelogTopic(n)) {
+					sum, some = sum+pos.Offset, true
+				}
 			}
-			if all {
+			if some { // a deployment may have added or rewritten the other stores
 				list = append(list, assignor.WarmTask{Task: assignor.Task{Sub: s.ID, Partition: p}, Position: sum})
 			}
 		}

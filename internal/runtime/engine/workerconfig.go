@@ -40,7 +40,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.local.db, Catalog: e.catalog,
 		Admin: e.admin, AdminClient: e.client, OpenSlots: e.openSlots, Balance: balance,
-		Restorer: e.restorer(&e.health.restoring), Watch: e.watch,
+		Restorer: e.restorer(&e.health.restoring), Watch: e.watch, Pacer: c.Pacer,
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,

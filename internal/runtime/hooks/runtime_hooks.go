@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/query"
 )
 
@@ -43,6 +44,9 @@ type Runtime interface {
 // Override applies test overrides to cfg, which must be a *stream.Config.
 var Override func(cfg any, r Replacements)
 
+// JobOf returns the environment in which commands run for a *stream.App.
+var JobOf func(app any) *command.Job
+
 // Main holds the test overrides for the app that stream.Main runs. Set it before calling stream.Main.
 var Main Replacements
 
@@ -51,6 +55,8 @@ type Replacements struct {
 	FS     vfs.FS          // file system of the state directory
 	Hook   checkpoint.Hook // called at each crash point
 	Client []kgo.Opt       // added last to each Kafka client
+	// Deploy is called at each of deploy.Points by a job that deploys at startup.
+	Deploy func(point string) error
 
 	CacheBytes       int64         // store cache size per worker
 	BulkFrom         int64         // minimum changelog size, in records, for a bulk restore

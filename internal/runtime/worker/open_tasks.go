@@ -150,8 +150,8 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 		m.session.client.ForgetPosition(m.cfg.Plan.ChangelogTopic(n), id.Partition)
 	}
 	t, err := task.New(task.Config{
-		Pause: m.pause,
-		ID:    id, Plan: m.cfg.Plan, Out: m.session.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
+		Pause: m.pause, Pacer: m.cfg.Pacer,
+		ID: id, Plan: m.cfg.Plan, Out: m.session.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
 		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: m.cfg.upstreamTasks,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
 		Partitions: m.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: entry.ctx, Log: m.cfg.Log,

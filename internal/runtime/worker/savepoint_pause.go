@@ -27,7 +27,7 @@ func (w *Worker) commitIfDue(ctx context.Context) error {
 	pause := w.cfg.Control.Pause()
 	suspend := w.applyPause(pause)
 	if len(suspend) > 0 && pause.Drain { // a new writer sends a watermark record at once
-		w.txn.controls = task.NewWatermarkWriter(w.cfg.Plan, w.cfg.upstreamTasks, task.MinWatermarkInterval)
+		w.txn.controls = w.cfg.newWatermarkWriter()
 	}
 	if w.commitDue() || len(suspend) > 0 && !w.txn.isClean(w.tasks.running) {
 		if err := w.commitOrAbort(ctx); err != nil {
@@ -47,7 +47,7 @@ func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
 	}
 	w.paused = pause != nil
 	for _, t := range w.tasks.running {
-		switch {
+		switch t.HoldSources(pause.Holds(t.ID.Sub)); {
 		case !pause.Covers(t.ID.Sub):
 			t.Suspend(false)
 		case !t.Suspended() && !(pause.Drain && t.Due()):

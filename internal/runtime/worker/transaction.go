@@ -43,7 +43,7 @@ func (tx *transaction) reset() {
 	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
 	tx.outdated = outdatedInputs{pending: map[input]time.Time{}}
 	tx.session.client.Batch(false)
-	tx.controls = task.NewWatermarkWriter(tx.cfg.Plan, tx.cfg.upstreamTasks, task.MinWatermarkInterval)
+	tx.controls = tx.cfg.newWatermarkWriter()
 }
 
 // allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and

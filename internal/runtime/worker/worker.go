@@ -42,6 +42,7 @@ type Config struct {
 	Globals     map[int]flow.Global
 	Standbys    Standbys // nil if the instance hosts no standby replicas
 	Control     Control
+	Pacer       task.Pacer // nil unless Plan is that of a side run
 	// Databases is nil if the topology has no database sinks.
 	Databases Databases
 	Client    client.Config // the worker adds the context, balancer and callbacks
@@ -73,6 +74,15 @@ func (c *Config) upstreamTasks(topic string) int32 {
 		}
 	}
 	return 0
+}
+
+// newWatermarkWriter returns a writer that has sent nothing yet. A side run sends each change in the commit that makes it, because a
+// task that has committed everything counts as settled.
+func (c *Config) newWatermarkWriter() *task.WatermarkWriter {
+	if c.Pacer != nil {
+		return task.NewWatermarkWriter(c.Plan, c.upstreamTasks, 0)
+	}
+	return task.NewWatermarkWriter(c.Plan, c.upstreamTasks, task.MinWatermarkInterval)
 }
 
 // Databases is the worker's interface to the database sinks, which copy each task's sink changelogs to external

@@ -99,7 +99,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoint.Offset) {
 	stored := c.stored.Topics[topic]
 	i := slices.IndexFunc(c.Changes, func(change Change) bool { return change.Stored == topic })
-	if i < 0 || !stored.isTracked() || stored.Grace == n.Grace || n.Store.Window == "" {
+	if i < 0 || c.Changes[i].Action == Backfilled || !stored.isTracked() || stored.Grace == n.Grace || n.Store.Window == "" {
 		return
 	}
 	change, was, is := &c.Changes[i], time.Duration(stored.Grace)*time.Millisecond, time.Duration(n.Grace)*time.Millisecond

@@ -18,6 +18,7 @@ import (
 func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
 	c := newComparer(p.App, stored, f)
 	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
+	c.selectBackfill()
 	want := Of(p, tasks)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		partitions := want[name].Partitions
@@ -28,6 +29,8 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	}
 	c.compareViews()
 	c.compareOrphans()
+	c.checkBackfill()
+	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
 		c.Next.Aliases = AliasesOf(p)
@@ -74,6 +77,8 @@ func (c *comparer) finish() *Comparison {
 	switch c.Problems = append(problems, c.Problems...); {
 	case len(c.Problems) > 0:
 		c.Verdict = Refused
+	case c.Backfill != nil:
+		c.Verdict = NeedsBackfill
 	case len(c.Restores) > 0 || c.facts.Savepoint:
 		c.Verdict = NeedsRestore
 	case len(c.Reasons) > 0:
@@ -100,6 +105,11 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 		t.ID, exists = c.facts.IDs[from], c.facts.IDs[from] != ""
 	}
 	switch {
+	case c.Backfill != nil && c.Backfill.Replaces(change.Node):
+		if change.Action = Backfilled; recorded {
+			c.describeData(&change, from)
+		}
+		t.Revision = max(t.Revision, stored.Revision)
 	case stored.ID != "" && !exists:
 		change.note("its topic no longer exists")
 		if !c.facts.Savepoint { // it may be too new to be in the metadata, so keep the entry until its ID is known
@@ -118,6 +128,9 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 	}
 	if t.Role != DatabaseLog && (len(c.stored.Inputs) > 0 || c.facts.Stateless) && (!recorded || stored.Unused != nil) {
 		c.stopFirst("%s is not part of the deployed version", change.subject())
+	}
+	if len(change.Migrate) == 0 { // the fields of a new type hold the old values, so a rollback must not drop them
+		c.noteAdditions(change.Name, t, stored)
 	}
 	c.comparePartitions(&change)
 	if len(change.Problems) > 0 {
@@ -188,7 +201,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 
 func (c *comparer) comparePartitions(change *Change) {
 	from, to := change.FromPartitions, change.ToPartitions
-	if from == 0 || to == 0 || from == to {
+	if from == 0 || to == 0 || from == to || change.Action == Backfilled {
 		return
 	}
 	change.Action = Rekeyed

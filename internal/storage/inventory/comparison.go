@@ -35,14 +35,17 @@ type Verdict string
 
 // The verdicts.
 const (
-	Rolling      Verdict = "rolling"       // it can run next to the deployed version
-	StopFirst    Verdict = "stop-first"    // all instances of the deployed version must stop first
-	NeedsRestore Verdict = "needs-restore" // the state must be rewritten from a savepoint
-	Refused      Verdict = "refused"       // it would lose or misread state
+	Rolling       Verdict = "rolling"        // it can run next to the deployed version
+	StopFirst     Verdict = "stop-first"     // all instances of the deployed version must stop first
+	NeedsRestore  Verdict = "needs-restore"  // the state must be rewritten from a savepoint
+	NeedsBackfill Verdict = "needs-backfill" // a deployment must fill stores or sinks first
+	Refused       Verdict = "refused"        // it would lose or misread state
 )
 
 // ExitCode returns the exit status of "streamrun plan".
-func (v Verdict) ExitCode() int { return map[Verdict]int{Refused: 1, StopFirst: 3, NeedsRestore: 4}[v] }
+func (v Verdict) ExitCode() int {
+	return map[Verdict]int{Refused: 1, StopFirst: 3, NeedsRestore: 4, NeedsBackfill: 5}[v]
+}
 
 // An Action is what happens to the data of one internal topic.
 type Action string
@@ -56,6 +59,7 @@ const (
 	Dropped      Action = "dropped"
 	Migrated     Action = "migrated"
 	Rekeyed      Action = "re-keyed"
+	Backfilled   Action = "backfilled"
 	Incompatible Action = "incompatible"
 	Incomplete   Action = "incomplete" // the rows are readable, but would not match the table or topic that they are derived from
 )
@@ -102,12 +106,13 @@ func (c *Change) subject() string {
 
 // A Comparison is the result of Compare.
 type Comparison struct {
-	Verdict  Verdict  `json:"verdict"`
-	Changes  []Change `json:"changes"`            // by topic name
-	Problems []string `json:"problems,omitempty"` // all reasons for Refused, with their remedies
-	Restores []string `json:"restores,omitempty"` // all reasons for NeedsRestore
-	Reasons  []string `json:"reasons,omitempty"`  // all reasons for StopFirst
-	Warnings []string `json:"warnings,omitempty"`
+	Verdict   Verdict  `json:"verdict"`
+	Changes   []Change `json:"changes"`             // by topic name
+	Problems  []string `json:"problems,omitempty"`  // all reasons for Refused, with their remedies
+	Restores  []string `json:"restores,omitempty"`  // all reasons for NeedsRestore
+	Reasons   []string `json:"reasons,omitempty"`   // all reasons for StopFirst
+	Backfills []string `json:"backfills,omitempty"` // all reasons for NeedsBackfill
+	Warnings  []string `json:"warnings,omitempty"`
 
 	// Next is the inventory to write if the topology starts. Topics that do not exist yet have no ID in it.
 	Next *Inventory `json:"-"`
@@ -115,18 +120,29 @@ type Comparison struct {
 	Resume []checkpoint.Offset `json:"-"`
 	// AppliedDrops lists the entries of Facts.Drop and graph.Plan.Dropped without which state would have been refused or orphaned.
 	AppliedDrops []string `json:"-"`
+	// Added lists the stores, fields, state variables and timers that the stored state lacks, in the form of graph.Plan.Dropped.
+	Added []string `json:"-"`
+	// Backfill describes the side run, if a declared backfill has yet to run.
+	Backfill *graph.Selection `json:"-"`
 }
 
-// RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal takes precedence.
+// RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal or a backfill takes precedence.
 func (c *Comparison) RequireRestore(reason string) {
-	if c.Restores = append(c.Restores, reason); c.Verdict != Refused {
+	if c.Restores = append(c.Restores, reason); c.Verdict != Refused && c.Verdict != NeedsBackfill {
 		c.Verdict = NeedsRestore
 	}
 }
 
+// Refuse adds a reason for Refused that Compare cannot see.
+func (c *Comparison) Refuse(problem string) {
+	c.Verdict, c.Problems = Refused, append(c.Problems, problem)
+}
+
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
 func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
-	return fromTopics(p, maps.Clone(c.Next.Topics), ids)
+	inv := fromTopics(p, maps.Clone(c.Next.Topics), ids)
+	inv.Outline = c.Next.Outline
+	return inv
 }
 
 // A RefusedError says that a topology cannot run on the existing state. Starting it again does not help.
@@ -146,6 +162,9 @@ func (c *Comparison) Obstacles() []string {
 	list := append([]string(nil), c.Problems...)
 	for _, reason := range c.Restores {
 		list = append(list, reason+"; to keep the state, "+RestoreRemedy)
+	}
+	for _, reason := range c.Backfills {
+		list = append(list, reason+`; run "streamrun deploy", or start the job with the setting deploy`)
 	}
 	return list
 }

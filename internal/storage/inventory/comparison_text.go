@@ -3,6 +3,7 @@ package inventory
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
@@ -37,6 +38,8 @@ func (c *Comparison) WriteText(w io.Writer) {
 		list("Verdict: refused. This version cannot use the state.", c.Problems)
 	case NeedsRestore:
 		list(`Verdict: needs restore. "streamrun restore" must write the state from a savepoint before this version starts.`, c.Restores)
+	case NeedsBackfill:
+		list(`Verdict: needs backfill. "streamrun deploy" performs it while the deployed version runs.`, slices.Concat(c.Backfills, c.Restores))
 	case StopFirst:
 		list("Verdict: stop first. Stop all instances of the deployed version before this one starts.", c.Reasons)
 	default:

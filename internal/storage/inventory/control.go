@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Control holds the fields through which savepoints and restores coordinate with running instances.
+// Control holds the fields through which savepoints, restores and deployments coordinate with running instances.
 type Control struct {
 	// Generation counts the restores of the application. An instance exits when it changes.
 	Generation int64 `json:"generation,omitempty"`
@@ -15,6 +15,8 @@ type Control struct {
 	Restored *Restore `json:"restored,omitempty"`
 	// Pause is set while a savepoint is being taken. It remains if that process is killed, and then has no further effect.
 	Pause *Pause `json:"pause,omitempty"`
+
+	Releases
 }
 
 // Pause asks the running instances to commit and then suspend their tasks. It only helps a savepoint to succeed: the savepoint is
@@ -26,15 +28,22 @@ type Pause struct {
 	// Drain limits the pause to the sub-topologies in Subs. Their tasks first fire what is due and send a watermark record.
 	Drain bool    `json:"drain,omitempty"`
 	Subs  []int32 `json:"sub_topologies,omitempty"`
+	// Held lists the sub-topologies of a drain that keep running, but read only their repartition topics.
+	Held []int32 `json:"held,omitempty"`
 }
 
 // MaxLease is the longest pause that an instance accepts.
 const MaxLease = 10 * time.Minute
 
 // Lease returns the duration of the lease.
-func (p *Pause) Lease() time.Duration {
-	return time.Duration(max(min(p.LeaseMs, MaxLease.Milliseconds()), 0)) * time.Millisecond
+func (p *Pause) Lease() time.Duration { return leaseDuration(p.LeaseMs) }
+
+func leaseDuration(ms int64) time.Duration {
+	return time.Duration(max(min(ms, MaxLease.Milliseconds()), 0)) * time.Millisecond
 }
+
+// Holds reports whether the tasks of a sub-topology must not read their source topics. p may be nil.
+func (p *Pause) Holds(sub int32) bool { return p != nil && slices.Contains(p.Held, sub) }
 
 // Covers reports whether the tasks of a sub-topology must be suspended. p may be nil.
 func (p *Pause) Covers(sub int32) bool { return p != nil && (!p.Drain || slices.Contains(p.Subs, sub)) }

@@ -62,6 +62,16 @@ func (t *Tail) Poll(ctx context.Context) error {
 	return nil
 }
 
+// PollFor is like Poll, but waits no longer than limit.
+func (t *Tail) PollFor(ctx context.Context, limit time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if err := t.Poll(limited); limited.Err() == nil {
+		return err
+	}
+	return ctx.Err()
+}
+
 // Sync reads up to the current end of the topic.
 func (t *Tail) Sync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -77,17 +87,30 @@ func (t *Tail) Sync(ctx context.Context) error {
 // errNoInventory is returned by SetPause if the topic is empty.
 var errNoInventory = errors.New("the application has no inventory")
 
-// SetPause writes the pause that change returns for the current one. Its duration does not grow with the length of the topic, because it
-// is part of the time for which a job is paused.
+// SetPause writes the pause that change returns for the current one.
 func (t *Tail) SetPause(ctx context.Context, change func(*Pause) *Pause) error {
-	apply := func(current *Inventory) (*Inventory, error) {
+	return t.update(ctx, func(current *Inventory) (*Inventory, error) {
 		if current == nil {
 			return nil, errNoInventory
 		}
 		next := current.clone()
 		next.Pause = change(current.Pause)
 		return next, nil
-	}
+	})
+}
+
+// SetControl applies change to a shallow copy of the current Control, and writes the result unless change fails. change may run again on
+// its own result, and must then leave it alone.
+func (t *Tail) SetControl(ctx context.Context, change func(*Control) error) error {
+	return t.update(ctx, func(current *Inventory) (*Inventory, error) {
+		next := current.clone()
+		return next, change(&next.Control)
+	})
+}
+
+// update is like Log.Update. Its duration does not grow with the length of the topic, because it is part of the time for which a job is
+// paused.
+func (t *Tail) update(ctx context.Context, apply func(*Inventory) (*Inventory, error)) error {
 	if err := t.Sync(ctx); err != nil {
 		return err
 	}
@@ -96,7 +119,7 @@ func (t *Tail) SetPause(ctx context.Context, change func(*Pause) *Pause) error {
 		return err
 	}
 	// Rewriting a record with a newer layout would drop fields.
-	if text, err := json.Marshal(t.inv); err == nil {
+	if text, err := json.Marshal(t.inv.clone()); err == nil {
 		if _, err := decode(t.log.Topic, text); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,7 +72,8 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 	case d.Change == shape.Added:
 		change.note("adds field %s", d.Path)
 		if effect := effectOfNewField(change.Node); effect != "" {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: field %s is new, and %s", change.subject(), d.Path, effect))
+			c.Warnings = append(c.Warnings,
+				fmt.Sprintf("%s: field %s is new, and %s, %s", change.subject(), d.Path, effect, c.backfillRemedy(change.Node)))
 		}
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
@@ -98,15 +100,33 @@ func effectOfNewField(n *graph.Node) string {
 	switch {
 	case n == nil:
 	case n.Op == graph.TopicTable:
-		return `stays zero in each existing row until its key gets another record; if the topic already has the field, run "streamrun reset" ` +
-			"to read it again"
+		return "stays zero in each existing row until its key gets another record; if the topic already has the field"
 	case n.IsView() && n.Rows.ForeignJoin == nil:
-		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to " +
-			`it, run "streamrun reset", or it stays wrong`
+		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to it"
 	case n.IsView() && n.Rows.ForeignJoin.Result == n.ID:
-		return `stays zero in each existing row until one of its inputs changes; to compute it for all rows, run "streamrun reset"`
+		return "stays zero in each existing row until one of its inputs changes; to compute it for all rows"
 	}
 	return ""
+}
+
+// noteAdditions adds to Comparison.Added what an entry has beyond the stored one.
+func (c *comparer) noteAdditions(name string, t, stored Topic) {
+	if name = cmp.Or(t.Store, name); stored.Role == "" || stored.Unused != nil {
+		c.Added = append(c.Added, name)
+		return
+	}
+	for _, piece := range slices.Sorted(maps.Keys(t.Pieces)) {
+		if _, had := stored.Pieces[piece]; !had {
+			c.Added = append(c.Added, dropEntry(name, piece))
+		}
+	}
+	for _, part := range slices.Sorted(maps.Keys(stored.Shapes)) {
+		for _, d := range shape.Compare(stored.Shapes[part], t.Shapes[part]) {
+			if d.Change == shape.Added {
+				c.Added = append(c.Added, dropEntry(name, shape.Join(part, d.Path)))
+			}
+		}
+	}
 }
 
 // dropped reports whether the topology or the operator has given up a field of a topic, or if field is empty, the topic.

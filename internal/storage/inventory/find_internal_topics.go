@@ -40,6 +40,9 @@ func Find(ctx context.Context, admin *kadm.Client, options []kgo.Opt, app string
 		if inv != nil {
 			known = slices.Concat(known, inv.Names(), inv.Edits, inv.Reserved)
 		}
+		if inv != nil && inv.SideRun != nil {
+			known = append(known, inv.SideRun.Topics...)
+		}
 	}
 	slices.Sort(known)
 	if known = slices.Compact(known); len(known) > 0 {

@@ -60,6 +60,8 @@ type Inventory struct {
 	Reserved []string `json:"reserved,omitempty"`
 	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.
 	Adopted []string `json:"adopted,omitempty"`
+	// Outline describes the last topology, or is nil if its version of Weir did not record it.
+	Outline *Outline `json:"outline,omitempty"`
 
 	Control
 }
@@ -79,6 +81,7 @@ type Topic struct {
 	Partitions int32  `json:"partitions,omitempty"`
 	Grace      int64  `json:"grace,omitempty"` // in ms
 	Stamp      *Stamp `json:"stamp,omitempty"`
+	Revision   int    `json:"revision,omitempty"` // of the last backfill
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
@@ -137,9 +140,10 @@ func (inv *Inventory) equal(other *Inventory) bool {
 	return inv != nil && bytes.Equal(content(*inv), content(*other))
 }
 
-// SameTopics reports whether two inventories, which may be nil, have the same entries.
+// SameTopics reports whether two inventories, which may be nil, have the same entries and sinks.
 func (inv *Inventory) SameTopics(other *Inventory) bool {
-	return reflect.DeepEqual(inv.clone().Topics, other.clone().Topics)
+	a, b := inv.clone(), other.clone()
+	return reflect.DeepEqual(a.Topics, b.Topics) && reflect.DeepEqual(a.Outline, b.Outline)
 }
 
 // Match returns a copy of the inventory with Matched set to topics.

@@ -95,7 +95,7 @@ func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
 
 // carryOver copies the fields of the stored entry that outlive a topology change. empty says that the topic has no data.
 func (t *Topic) carryOver(stored Topic, empty bool) {
-	t.Unused = stored.Unused
+	t.Unused, t.Revision = stored.Unused, max(t.Revision, stored.Revision)
 	t.Migrations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.Migrations, stored.Migrations))))
 	if !empty && t.Shapes != nil {
 		shapes := map[string]shape.Shape{}

@@ -20,7 +20,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 		for _, n := range s.Stores {
 			t := Topic{
 				Format: state.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
-				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n),
+				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n), Revision: n.Backfill.Revision,
 			}
 			for name, piece := range n.Store.Pieces {
 				put(&t.Pieces, name, Piece{piece.Kind, piece.Encoding})
@@ -55,7 +55,9 @@ func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *
 		t.ID, t.Unused = ids[name], nil
 		topics[name] = t
 	}
-	return &Inventory{Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p), Aliases: AliasesOf(p)}
+	return &Inventory{
+		Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p), Aliases: AliasesOf(p), Outline: OutlineOf(p),
+	}
 }
 
 // withTypes adds the shapes and migrations of a node. Shapes without fields say no more than the encodings do.

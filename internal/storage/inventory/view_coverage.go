@@ -11,21 +11,24 @@ import (
 )
 
 // A view (see graph.Node.IsView) must always equal its definition applied to the present rows of its inputs. It never repairs itself:
-// a sum that has missed a row subtracts that row when it changes. A release preserves the equality in one of two ways:
+// a sum that has missed a row subtracts that row when it changes. A release preserves the equality in one of three ways:
 //
 //   - The view continues. It has the same operation and lineage, its inputs continue too, and it was in use whenever they were.
 //   - The view is empty, and so is its input.
+//   - The view is backfilled from the present rows of its inputs.
 //
 // Everything else is refused, so that no list of harmful changes is needed. What cannot be checked is that the user's functions are
 // the same.
 
-const reprocessRemedy = `to compute it from all input that the source topics retain, run "streamrun reset"`
+func (c *comparer) fillRemedy(store *Change) string {
+	return "to compute it from its input, " + c.backfillRemedy(store.Node)
+}
 
 // compareViews refuses views and tables of topics that would not match their input. It needs the changes of all topics in use.
 func (c *comparer) compareViews() {
 	for i := range c.Changes {
 		switch change := &c.Changes[i]; {
-		case change.Action == Incompatible:
+		case change.Action == Incompatible, change.Action == Backfilled:
 		case change.Node.IsView():
 			c.compareView(change)
 		case change.Node.Op == graph.TopicTable:
@@ -48,11 +51,11 @@ func (c *comparer) compareView(view *Change) {
 	switch {
 	case len(missed) > 0 && c.isNew(view):
 		view.refuseIncomplete("%s %s, so it would lack what is already in %s"+remedy.List(
-			reprocessRemedy,
+			c.fillRemedy(view),
 			`to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`,
 		), view.subject(), interruption, strings.Join(missed, " and "))
 	case len(missed) > 0:
-		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), reprocessRemedy), view.subject(), interruption)
+		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), c.fillRemedy(view)), view.subject(), interruption)
 	case holdsData(view.Node):
 		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), emptyRemedy), view.subject(), interruption)
 	}
@@ -98,7 +101,7 @@ func (c *comparer) compareTopicTable(table *Change) {
 	if (c.isNew(table) || c.storedEntry(table).Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
 			"if the table had another name, declare top.Renamed to keep its rows",
-			reprocessRemedy,
+			c.fillRemedy(table),
 			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table",
 		), table.subject(), source.Topic)
 	}

@@ -24,6 +24,7 @@ type Entry struct {
 
 	AnyRelease bool   `json:"any_release,omitempty"` // taken with --any-release, or by a restore
 	ReplacedBy string `json:"replaced_by,omitempty"` // see Manifest
+	Deployment string `json:"deployment,omitempty"`
 }
 
 // The values of Entry.Status. They reflect only the manifest.
@@ -55,7 +56,7 @@ func List(ctx context.Context, dest string) ([]Entry, error) {
 		switch {
 		case err == nil:
 			e.Created, e.App, e.Drained = s.Manifest.Created, s.Manifest.App, s.Manifest.Drained
-			e.AnyRelease, e.ReplacedBy = s.Manifest.Topology == nil, s.Manifest.ReplacedBy
+			e.AnyRelease, e.ReplacedBy, e.Deployment = s.Manifest.Topology == nil, s.Manifest.ReplacedBy, s.Manifest.Deployment
 			e.Records, e.Bytes = s.Manifest.Size()
 		case errors.Is(err, ErrIncomplete):
 			e.Status, e.Problem = Incomplete, err.Error()
@@ -82,10 +83,11 @@ const AbandonedAfter = 24 * time.Hour
 type Series struct {
 	App        string
 	AnyRelease bool
+	Deployment bool // taken for the rollback of a deployment
 }
 
 // Series returns the series of a complete savepoint.
-func (e Entry) Series() Series { return Series{e.App, e.AnyRelease} }
+func (e Entry) Series() Series { return Series{e.App, e.AnyRelease, e.Deployment != ""} }
 
 // Expired selects from the result of List the savepoints to delete: all but the newest keep complete ones of each Series, and
 // abandoned incomplete ones. It selects no savepoint whose manifest cannot be read, because its application is unknown.

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// Format is the version of the savepoint format. It increases when an older version of Weir would misread a savepoint.
+// Format is the version of the format of a complete savepoint. It increases when an older version of Weir would misread a savepoint.
 const Format = 1
 
 // Manifest describes a savepoint. It is written last, so a savepoint without one is incomplete.
@@ -33,6 +33,9 @@ type Manifest struct {
 	Unfiltered bool `json:"unfiltered,omitempty"`
 	// ReplacedBy is set in a safety savepoint: the ID of the savepoint that a restore was about to put in place of this state.
 	ReplacedBy string `json:"replaced_by,omitempty"`
+	// Deployment is the ID of the deployment that took the savepoint, if one did.
+	Deployment string    `json:"deployment,omitempty"`
+	Handover   *Handover `json:"handover,omitempty"`
 	// PausedMs is how long the job was asked to pause; 0 if it was stopped.
 	PausedMs int64 `json:"paused_ms"`
 

@@ -42,7 +42,7 @@ func encodeManifest(m *Manifest) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := json.MarshalIndent(envelope{Format, checksum(body), body}, "", "  ")
+	text, err := json.MarshalIndent(envelope{m.format(), checksum(body), body}, "", "  ")
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +67,8 @@ func decodeManifest(text []byte) (*Manifest, error) {
 	var e envelope
 	err := json.Unmarshal(text, &e)
 	switch {
-	case e.Format > Format: // before err: a newer format may give the other fields other types
-		return nil, fmt.Errorf("%w (format %d; this version reads format %d); upgrade Weir", ErrNewer, e.Format, Format)
+	case e.Format > handoverFormat: // before err: a newer format may give the other fields other types
+		return nil, fmt.Errorf("%w (format %d; this version reads up to %d); upgrade Weir", ErrNewer, e.Format, handoverFormat)
 	case err != nil:
 		return nil, corrupt(err)
 	case e.Format < 1 || len(e.Savepoint) == 0:
@@ -84,6 +84,9 @@ func decodeManifest(text []byte) (*Manifest, error) {
 	var m Manifest
 	if err := json.Unmarshal(body.Bytes(), &m); err != nil {
 		return nil, corrupt(err)
+	}
+	if e.Format != m.format() {
+		return nil, corrupt(fmt.Errorf("the content is not that of format %d", e.Format))
 	}
 	if err := m.validate(); err != nil {
 		return nil, corrupt(err)
@@ -156,7 +159,7 @@ func (m *Manifest) validateFiles(topics map[string]Topic) error {
 		count[f.Topic]++
 	}
 	for _, t := range m.Topics {
-		if t.Role != "" && count[t.Name] != t.Partitions() {
+		if t.Role != "" && !m.IsInPlace(t.Name) && count[t.Name] != t.Partitions() {
 			return fmt.Errorf("topic %s has %d partitions but %d data files", t.Name, t.Partitions(), count[t.Name])
 		}
 	}

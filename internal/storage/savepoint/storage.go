@@ -64,3 +64,11 @@ func join(location, name string) string {
 	}
 	return filepath.Join(location, name)
 }
+
+// Absolute returns a location that does not depend on the working directory.
+func Absolute(location string) string {
+	if path, err := filepath.Abs(location); err == nil && !IsURL(location) {
+		return path
+	}
+	return location
+}

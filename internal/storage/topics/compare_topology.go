@@ -22,7 +22,7 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	has, err := k.readInventory(ctx)
+	has, err := k.ReadInventory(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +56,8 @@ func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
 	return NewLayout(k.Plan, func(topic string) int32 { return k.Catalog.Known(topic).Partitions })
 }
 
-// readInventory returns the current inventory, or nil if there is none.
-func (k *Manager) readInventory(ctx context.Context) (has *inventory.Inventory, _ error) {
+// ReadInventory returns the current inventory, or nil if there is none.
+func (k *Manager) ReadInventory(ctx context.Context) (has *inventory.Inventory, _ error) {
 	if t, err := k.find(ctx, k.Inventory.Topic); err != nil || t == nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 // wasStateless determines inventory.Facts.Stateless. An error counts as no, because a new cluster has no group coordinator yet, and
 // the group rejects the topology in any case.
 func (k *Manager) wasStateless(ctx context.Context, l *Layout, has *inventory.Inventory) bool {
-	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 {
+	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 && !k.Plan.HasBackfills() {
 		return false
 	}
 	for name := range k.topicIDs(l) {

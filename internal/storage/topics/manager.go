@@ -27,6 +27,7 @@ type Manager struct {
 	Admin       *kadm.Client // wraps Client
 	Catalog     *client.Catalog
 	Plan        *graph.Plan
+	Release     string            // see inventory.ReleaseOf; Prepare records it
 	Replication int16             // -1 for the brokers' default
 	Overrides   map[string]string // the user's topic configs, which CheckOverrides has accepted
 

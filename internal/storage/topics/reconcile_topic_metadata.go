@@ -43,6 +43,9 @@ func (k *Manager) compareAtStartup(
 ) (has *inventory.Inventory, facts inventory.Facts, c *inventory.Comparison, _ error) {
 	for {
 		latest, err := k.readableInventory(ctx)
+		if latest.MustWait(k.Release) {
+			err = inventory.ErrMustWait
+		}
 		if err != nil || c != nil && latest.SameTopics(has) {
 			return has, facts, c, err
 		}
@@ -57,12 +60,12 @@ func (k *Manager) compareAtStartup(
 	}
 }
 
-// readableInventory is like readInventory, but returns nil if the application may not use the topic. reconcileInventory warns of that.
+// readableInventory is like ReadInventory, but returns nil if the application may not use the topic. reconcileInventory warns of that.
 func (k *Manager) readableInventory(ctx context.Context) (*inventory.Inventory, error) {
 	if k.inventoryDenied || len(k.reservedNameProblems()) > 0 {
 		return nil, nil
 	}
-	has, err := k.readInventory(ctx)
+	has, err := k.ReadInventory(ctx)
 	if denied(err) {
 		return nil, nil
 	}
@@ -82,7 +85,11 @@ type inventoryChange = func(*inventory.Inventory) (*inventory.Inventory, error)
 func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChange {
 	facts.IDs = k.topicIDs(l)
 	return func(has *inventory.Inventory) (*inventory.Inventory, error) {
+		if has.MustWait(k.Release) {
+			return nil, inventory.ErrMustWait
+		}
 		c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+		c.Next.RecordStart(k.Release)
 		return c.Next, c.StartErr()
 	}
 }
@@ -92,7 +99,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
-	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0)
+	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0 || k.Plan.HasBackfills())
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
 			k.current, _, err = k.Inventory.Update(ctx, change)

@@ -86,6 +86,11 @@ func (k *Manager) CreateInventory(ctx context.Context) error {
 	})
 }
 
+// CreateKeyed creates a compacted topic with one partition, unless it exists.
+func (k *Manager) CreateKeyed(ctx context.Context, name string) error {
+	return k.create(ctx, k.spec(name, 1, compactedLog))
+}
+
 // DeleteByID deletes topics and waits until no broker lists them. A topic that was created again under the same name is spared,
 // unless the brokers have no topic IDs.
 func (k *Manager) DeleteByID(ctx context.Context, ids map[string]kadm.TopicID) error {

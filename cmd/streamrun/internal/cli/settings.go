@@ -24,7 +24,7 @@ func connectionSettings() []string {
 type Settings struct {
 	flags  *pflag.FlagSet
 	config string
-	names  []string
+	own    []string // see AddOwn
 }
 
 // AddSettings adds a flag to cmd for each named setting, or for every setting if names is empty.
@@ -39,24 +39,40 @@ func AddSettings(cmd *cobra.Command, names ...string) *Settings {
 func AddClientSettings(cmd *cobra.Command) *Settings { return addFlags(cmd, connectionSettings()[1:]) }
 
 func addFlags(cmd *cobra.Command, names []string) *Settings {
-	s := &Settings{flags: cmd.Flags(), names: names}
+	s := &Settings{flags: cmd.Flags()}
 	for _, setting := range settings.All {
-		if len(names) > 0 && !slices.Contains(names, setting.Name) {
-			continue
+		if len(names) == 0 && !isDeployment(setting.Name) || slices.Contains(names, setting.Name) {
+			markShared(s.addFlag(setting))
 		}
-		help := setting.Help + "; env " + setting.Env()
-		if setting.Default != "" {
-			help += " (default " + setting.Default + ")"
-		}
-		if setting.Kind == settings.Switch {
-			s.flags.Var(new(switchFlag), setting.Name, help)
-			s.flags.Lookup(setting.Name).NoOptDefVal = "true"
-		} else {
-			s.flags.String(setting.Name, "", help)
-		}
-		markShared(s.flags.Lookup(setting.Name))
 	}
 	return s
+}
+
+// AddOwn adds flags for settings.Deployment. The commands do not share them, and others have flags of their own with these names.
+func (s *Settings) AddOwn(names ...string) {
+	for _, name := range names {
+		setting, _ := settings.Find(name)
+		s.addFlag(setting)
+	}
+	s.own = names
+}
+
+func isDeployment(name string) bool {
+	return slices.ContainsFunc(settings.Deployment, func(s settings.Setting) bool { return s.Name == name })
+}
+
+func (s *Settings) addFlag(setting settings.Setting) *pflag.Flag {
+	help := setting.Help + "; env " + setting.Env()
+	if setting.Default != "" {
+		help += " (default " + setting.Default + ")"
+	}
+	if setting.Kind == settings.Switch {
+		s.flags.Var(new(switchFlag), setting.Name, help)
+		s.flags.Lookup(setting.Name).NoOptDefVal = "true"
+	} else {
+		s.flags.String(setting.Name, "", help)
+	}
+	return s.flags.Lookup(setting.Name)
 }
 
 // SettingsOf returns the Settings of a command whose flags were added by AddSettings.
@@ -84,7 +100,7 @@ func (s *Settings) Values() (v, own settings.Values, err error) {
 	v = settings.Values{}
 	var errs []error
 	s.flags.Visit(func(f *pflag.Flag) {
-		if _, ok := settings.Find(f.Name); ok {
+		if _, ok := settings.Find(f.Name); ok && (!isDeployment(f.Name) || slices.Contains(s.own, f.Name)) {
 			errs = append(errs, v.Set(f.Name, f.Value.String(), "flag --"+f.Name))
 		}
 	})

@@ -15,6 +15,8 @@ import (
 // savepoint that already holds that state, if any.
 func (r *restore) backupPlan() (dest, existing, text string) {
 	switch mark := r.target.control.Restoring; {
+	case r.manifest.Handover != nil:
+		return "", r.manifest.Handover.Backup, "taken by the deployment: " + r.manifest.Handover.Backup
 	case mark != nil && mark.Backup != "":
 		return "", mark.Backup, "taken by the unfinished restore: " + mark.Backup
 	case mark != nil:
@@ -22,7 +24,7 @@ func (r *restore) backupPlan() (dest, existing, text string) {
 	case len(r.target.internal) == 0 && len(r.target.committed) == 0:
 		return "", "", "not needed; the application has no state"
 	case r.hasNothingNew(&r.target):
-		return "", absolute(r.saved.Location), "not needed; the application has not changed since this savepoint"
+		return "", savepoint.Absolute(r.saved.Location), "not needed; the application has not changed since this savepoint"
 	case r.opts.NoBackup:
 		return "", "", "none (--no-backup); the present state will be lost"
 	}
@@ -52,7 +54,7 @@ func (r *restore) backUp(ctx context.Context) error {
 				"go without one with --no-backup",
 			), err)
 		}
-		r.mark.Backup = absolute(taken.Location)
+		r.mark.Backup = savepoint.Absolute(taken.Location)
 		fmt.Fprintf(r.job.Progress, "safety savepoint: %s\n", r.mark.Backup)
 	}
 	return r.reach(AfterBackup)
@@ -62,12 +64,5 @@ func parentOf(location string) string {
 	if u, err := url.Parse(location); err == nil && savepoint.IsURL(location) {
 		return u.JoinPath("..").String()
 	}
-	return filepath.Dir(absolute(location))
-}
-
-func absolute(location string) string {
-	if path, err := filepath.Abs(location); err == nil && !savepoint.IsURL(location) {
-		return path
-	}
-	return location
+	return filepath.Dir(savepoint.Absolute(location))
 }

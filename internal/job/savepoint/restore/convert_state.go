@@ -44,6 +44,9 @@ func (r *restore) compareTopology(ctx context.Context) error {
 	}
 	for _, t := range r.manifest.Topics {
 		facts.Partitions[t.Name], facts.Empty[t.Name] = t.Partitions(), t.Role != ""
+		if r.manifest.IsInPlace(t.Name) {
+			facts.Empty[t.Name] = sum(t.Ends) == 0
+		}
 		for _, f := range r.manifest.FilesOf(t.Name) {
 			found := f.Records > 0
 			if found && t.Role == inventory.Repartition {
@@ -101,7 +104,10 @@ func (r *restore) planCopies(ctx context.Context) error {
 		if !isSaved || c.Topic == "" || c.Role == inventory.DatabaseLog || r.isDropped(c) {
 			continue
 		}
-		copied := &topicCopy{name: c.Name, topic: c.Topic, files: r.manifest.FilesOf(t.Name)}
+		copied := &topicCopy{name: c.Name, topic: c.Topic, files: r.manifest.FilesOf(t.Name), inPlace: r.manifest.IsInPlace(t.Name)}
+		if copied.inPlace && c.Action != inventory.Kept && c.Action != inventory.Renamed {
+			r.report.refuse("store %s would be %s, but the savepoint lacks its rows; use the release that was being deployed", c.Name, c.Action)
+		}
 		if c.Role == inventory.Repartition {
 			offsets := r.savedOffsets(t)
 			for _, f := range copied.files {

@@ -42,7 +42,7 @@ func (r *restore) planDatabases(ctx context.Context) error {
 			r.report.require(replay, flag, "database sink %s must write to tables of its own, because application %s writes the same "+
 				"results; they will receive only what follows the savepoint", n.Name, r.manifest.App)
 			continue
-		case r.mayHaveWritten(c.Topic, saved):
+		case r.manifest.Handover == nil && r.mayHaveWritten(c.Topic, saved):
 			r.report.require(replay, flag, "database sink %s may have received results since the savepoint; %s", n.Name, replayText)
 		}
 		if !isSaved || r.isDropped(c) {
@@ -78,7 +78,7 @@ func (r *restore) mayHaveWritten(log string, saved savepoint.Topic) bool {
 	case saved.Name == "":
 		return false
 	case mark != nil: // an unfinished restore has already been through this check, and its safety savepoint is the latest state
-		return mark.Savepoint != r.manifest.ID && mark.Backup != absolute(r.saved.Location)
+		return mark.Savepoint != r.manifest.ID && mark.Backup != savepoint.Absolute(r.saved.Location)
 	case control.Restored != nil: // logs between the saved one and the present one are gone
 		return control.Restored.Savepoint != r.manifest.ID
 	}

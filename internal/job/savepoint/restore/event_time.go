@@ -77,16 +77,19 @@ func (r *restore) formerReader(in *input, stores []savepoint.Topic) savepoint.To
 	return stores[max(i, 0)]
 }
 
-// readFormerInputs fills r.formerInputs from the savepoint's description of its topology, if it has one.
+// readFormerInputs fills r.formerInputs from the savepoint's description of its topology, or else from its inventory.
 func (r *restore) readFormerInputs() error {
+	r.formerInputs = map[string][]string{}
 	if len(r.manifest.Topology) == 0 {
+		for _, t := range r.manifest.Topics {
+			r.formerInputs[t.Name] = r.manifest.Inventory.Outline.InputsOf(t.Name)
+		}
 		return nil
 	}
 	var topology describe.Topology
 	if err := json.Unmarshal(r.manifest.Topology, &topology); err != nil {
 		return fmt.Errorf("savepoint %s: cannot read the description of its topology: %w", r.saved.Location, err)
 	}
-	r.formerInputs = map[string][]string{}
 	for _, sub := range topology.Subs {
 		var names []string
 		for _, o := range sub.Operators {

@@ -9,6 +9,9 @@ import (
 
 // checkTombstones refuses to bring back rows whose tombstones compaction may have removed from a source.
 func (r *restore) checkTombstones(ctx context.Context) error {
+	if r.manifest.Handover != nil { // no row is brought back
+		return nil
+	}
 	checker := tombstones.Checker{
 		Saved: r.saved, Topics: r.topics, Options: r.job.Client, Changes: slices.DeleteFunc(slices.Clone(r.comparison.Changes), r.isDropped),
 	}

@@ -27,7 +27,8 @@ import (
 // A restore that neither converts nor drops anything rewrites every topic, because it would otherwise have no effect. So does one that
 // follows an unfinished restore, whose process may yet delete any topic that exists now.
 func (r *restore) planInPlace(ctx context.Context) error {
-	if len(r.report.problems) > 0 || r.target.control.Restoring != nil || !r.changesState() || !r.isAtSavepoint(&r.target) {
+	if len(r.report.problems) > 0 || r.manifest.Handover != nil || r.target.control.Restoring != nil || !r.changesState() ||
+		!r.isAtSavepoint(&r.target) {
 		return nil
 	}
 	// Step 4 aborts open transactions, which moves end offsets even if they have no records. If the listing fails, step 4 reports that.
@@ -106,12 +107,15 @@ func (r *restore) withoutInPlace(existing map[string]kadm.TopicID) map[string]ka
 
 // confirmInPlace repeats the survey when all writers are fenced, because an instance may have run between step 1 and the mark.
 func (r *restore) confirmInPlace(ctx context.Context) error {
-	if !slices.ContainsFunc(r.copies, func(c *topicCopy) bool { return c.inPlace }) {
+	if r.manifest.Handover == nil && !slices.ContainsFunc(r.copies, func(c *topicCopy) bool { return c.inPlace }) {
 		return nil
 	}
 	now, err := r.survey(ctx)
 	if err != nil {
 		return err
+	}
+	if r.manifest.Handover != nil {
+		return r.verifyHandover(&now)
 	}
 	if !r.isAtSavepoint(&now) || slices.ContainsFunc(r.copies, func(c *topicCopy) bool { return c.inPlace && !now.startsAsSaved(c) }) {
 		return fmt.Errorf("the topics or offsets of application %s have changed since the restore was planned"+remedy.List(

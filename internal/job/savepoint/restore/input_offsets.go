@@ -187,7 +187,7 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, ends at offset %d, before the saved offset %d: it has lost records that "+
 			"the state includes", s.TopicPartition, s.highWatermark, offset)
 		return s.end, nil
-	case slices.Contains(sinks, s.Topic):
+	case slices.Contains(sinks, s.Topic) && r.manifest.Handover == nil:
 		return s.end, r.checkFeedback(ctx, in, s)
 	case offset < s.start:
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, starts at offset %d, but the savepoint resumes at %d: the records in "+

@@ -15,10 +15,13 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
 // ErrSuperseded reports that another restore of the application began while this one ran.
 var ErrSuperseded = errors.New("another restore of this application has begun, so this one stopped")
+
+var errLeaseLost = errors.New("the deployment has lost its lease")
 
 // updateInventory applies change to a copy of the inventory. change runs again on its own result, and must then leave it alone.
 func (r *restore) updateInventory(ctx context.Context, change func(*inventory.Inventory) error) error {
@@ -42,7 +45,7 @@ func (r *restore) isOwn(mark *inventory.Restore) bool {
 // setMark is step 3. An instance reads the mark after it has joined the group, and the restore looks at the group after it has
 // written the mark, so at least one of them sees the other.
 func (r *restore) setMark(ctx context.Context) error {
-	r.mark.Savepoint, r.mark.Location, r.mark.Attempt = r.manifest.ID, absolute(r.saved.Location), uuid.NewString()
+	r.mark.Savepoint, r.mark.Location, r.mark.Attempt = r.manifest.ID, savepoint.Absolute(r.saved.Location), uuid.NewString()
 	if err := r.retry(ctx, func() error { return r.topics.CreateInventory(ctx) }); err != nil {
 		return err
 	}
@@ -50,6 +53,8 @@ func (r *restore) setMark(ctx context.Context) error {
 		switch {
 		case r.isOwn(inv.Restoring):
 			return nil
+		case r.opts.Holder != "" && !inv.IsHeldBy(r.opts.Holder):
+			return errLeaseLost
 		case inv.Generation != r.target.control.Generation: // the plan and the safety savepoint are outdated
 			return ErrSuperseded
 		case inv.Restoring == nil && r.target.control.Restoring != nil:
@@ -176,6 +181,14 @@ func (r *restore) commit(ctx context.Context) error {
 		done := *inv.Restoring
 		done.Created = slices.Sorted(maps.Values(ids))
 		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done}
+		if r.opts.Holder != "" {
+			if !inv.IsHeldBy(r.opts.Holder) {
+				return errLeaseLost
+			}
+			restored.Releases = inv.Releases
+			restored.Complete()
+			restored.SideRun = nil // step 5 has deleted its topics
+		}
 		*inv = *restored
 		return nil
 	})

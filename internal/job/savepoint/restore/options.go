@@ -27,6 +27,9 @@ type Options struct {
 	ReplayOutputs bool     `json:"replay_outputs,omitempty"`
 	ReplayInto    []string `json:"replay_into,omitempty"` // database sinks that may receive records again
 
+	// Holder is set by a deployment, whose lease the restore needs for its mark, and which it completes with its commit.
+	Holder string `json:"-"`
+
 	// Hook is called at each Point. An error ends the restore at once, as a crash would. Only tests set it.
 	Hook func(Point) error `json:"-"`
 }

@@ -24,6 +24,9 @@ func (r *restore) sinkTopics() (names []string, routes bool) {
 // checkOutputs requires the operator's consent if sink topics would receive results a second time.
 func (r *restore) checkOutputs(ctx context.Context) error {
 	const flag = "--replay-outputs"
+	if r.manifest.Handover != nil {
+		return nil
+	}
 	names, routes := r.sinkTopics()
 	if !r.sameCluster() {
 		r.report.note("Results that the application wrote on the original cluster after the savepoint will be produced again here.")
@@ -51,7 +54,7 @@ func (r *restore) checkOutputs(ctx context.Context) error {
 		t, _ := r.manifest.Topic(name)
 		return sum(ends[name]) <= sum(t.Ends)
 	})
-	if routes && r.offsetsMoved(&r.target) {
+	if routes && r.target.movedFrom(r.manifest.Offsets) {
 		grown = append(grown, "that Route chooses")
 	}
 	if len(grown) > 0 {
@@ -68,25 +71,13 @@ func sum(offsets []int64) (total int64) {
 	return total
 }
 
-func hasWallClockTimers(n *graph.Node) bool {
-	if n.Store == nil {
-		return false
-	}
-	for _, piece := range n.Store.Pieces {
-		if strings.HasPrefix(piece.Kind, "wall-") {
-			return true
-		}
-	}
-	return false
-}
-
 // noteLimits lists the remaining effects that a restore cannot undo.
 func (r *restore) noteLimits() {
 	has := func(f func(*graph.Node) bool) bool { return slices.ContainsFunc(r.plan.Nodes, f) }
 	if !r.hasNothingNew(&r.target) && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
 		r.report.note("Records that became dead letters after the savepoint are read again. If they were redriven, they are processed twice.")
 	}
-	if has(hasWallClockTimers) {
+	if has((*graph.Node).HasWallClockTimers) {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",
 			r.manifest.Created.UTC().Format(time.RFC3339))
 	}

@@ -1,6 +1,6 @@
 // Package restore replaces the internal topics and committed offsets of a stopped application with the contents of a savepoint.
 // It writes only to Kafka and to sink databases: instances notice the new topic IDs and discard their local state.
-// Changelogs that need no change can stay in place; see planInPlace.
+// Changelogs that need no change can stay in place; see planInPlace and checkHandover.
 //
 // A restore first builds a plan without changing anything. It then marks the application's inventory, which keeps instances from
 // running, rewrites the topics, and removes the mark. An interrupted restore leaves the mark, and is repeated from the start.
@@ -55,7 +55,7 @@ type restore struct {
 	logs       []savedLog
 	report     report
 
-	// formerInputs holds, by saved changelog, the topics that its task read. It is nil if the savepoint does not say.
+	// formerInputs holds, by saved changelog, the topics that its task read. They are nil if the savepoint does not say.
 	formerInputs map[string][]string
 
 	// The state of steps 2 to 7.
@@ -117,7 +117,7 @@ func (r *restore) buildPlan(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
 		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
 		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkTombstones, r.checkRows, r.checkUnreadRecords,
-		r.planInPlace,
+		r.planInPlace, r.checkHandover,
 	} {
 		if err := check(ctx); err != nil {
 			return err

@@ -18,7 +18,7 @@ func (r *restore) hasNothingNew(target *target) bool {
 	}
 	// Without topic IDs, equal end offsets prove nothing once a restore has recreated the topics.
 	identified := !slices.ContainsFunc(r.manifest.Topics, func(t savepoint.Topic) bool { return t.ID == noTopicID })
-	return r.sameCluster() && !r.isFork() && identified && !r.offsetsMoved(target)
+	return r.sameCluster() && !r.isFork() && identified && !target.movedFrom(r.manifest.Offsets)
 }
 
 // isAtSavepoint reports whether the target is known to have stood still since the savepoint. An offset that has expired may have moved
@@ -30,18 +30,18 @@ func (r *restore) isAtSavepoint(target *target) bool {
 	})
 }
 
-// offsetsMoved reports whether the group has committed an offset or a watermark that the savepoint does not have.
-func (r *restore) offsetsMoved(target *target) bool {
+// movedFrom reports whether the group has committed an offset or a watermark that is not among the saved ones.
+func (t *target) movedFrom(saved []savepoint.Offset) bool {
 	same := 0
-	for _, o := range r.manifest.Offsets {
-		if now, ok := target.committed[client.Partition(o.Topic, o.Partition)]; ok && now.At == o.Offset {
+	for _, o := range saved {
+		if now, ok := t.committed[client.Partition(o.Topic, o.Partition)]; ok && now.At == o.Offset {
 			was, _ := o.Meta()
 			if is, err := checkpoint.DecodeMeta(now.Metadata); err == nil && sameEventTime(was, is) {
 				same++
 			}
 		}
 	}
-	return same != len(target.committed)
+	return same != len(t.committed)
 }
 
 // sameEventTime reports whether two offsets have the same watermarks, and the same windows closed.

@@ -186,9 +186,9 @@ func (t *taker) checkSameTopics(ctx context.Context, s *subject, pause *pause) e
 	return nil
 }
 
-// withoutPause returns a copy of an inventory for the manifest.
-func withoutPause(inv *inventory.Inventory) *inventory.Inventory {
+// withoutRequests returns a copy of an inventory for the manifest.
+func withoutRequests(inv *inventory.Inventory) *inventory.Inventory {
 	c := *inv
-	c.Pause = nil
+	c.Pause, c.Releases = nil, inventory.Releases{}
 	return &c
 }

@@ -21,6 +21,9 @@ const (
 // lastRecords identifies the last consumed record of each source partition that still has it. These records only serve to check offsets
 // on another cluster, so a failure is a warning.
 func (t *taker) lastRecords(ctx context.Context, s *subject, c *cut) map[client.TopicPartition]*savepoint.LastRecord {
+	if t.opts.Handover != nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, lastRecordTimeout)
 	defer cancel()
 	found := map[client.TopicPartition]*savepoint.LastRecord{}

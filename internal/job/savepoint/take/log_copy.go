@@ -159,11 +159,8 @@ func (c *logCopy) checkDrained(at *positions) error {
 		if spool := c.spools[p]; spool != nil && spool.dataEnd > at.neededFrom(p) {
 			return rejectf("%v has unprocessed records", p)
 		}
-		if len(at.offsets[p].Meta.Stores) > 0 {
-			return rejectf("the task that reads %v is closing windows", p)
-		}
 	}
-	return nil
+	return at.checkNotClosing(s)
 }
 
 // each calls add for the records of a partition from the given offset on.

@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -32,7 +29,8 @@ func (t *taker) newPause(ctx context.Context, s *subject) (p *pause, err error) 
 	p = &pause{taker: t, subject: s}
 	p.request = inventory.Pause{ID: uuid.NewString(), LeaseMs: t.opts.Lease.Milliseconds(), Drain: t.opts.Drain}
 	if t.opts.Drain {
-		p.request.Subs = drainedSubs(s, nil)
+		first := s.drainState(nil)
+		p.request.Subs, p.request.Held = first.paused, first.held
 	}
 	if len(s.internal) == 0 {
 		return p, nil
@@ -69,7 +67,7 @@ func (p *pause) requestIfRunning(ctx context.Context) error {
 			return fmt.Errorf("cannot describe consumer group %s: %w", t.app, err)
 		case len(groups[t.app].Members) == 0:
 			return nil
-		case !t.job.ExactlyOnce:
+		case !t.job.ExactlyOnce && !t.stopping:
 			return fmt.Errorf("application %s is running with the at-least-once guarantee, so its state can be ahead of its offsets; "+
 				"stop it cleanly, wait until its consumer group is empty, and try again", t.app)
 		}
@@ -108,53 +106,14 @@ func (p *pause) resume(ctx context.Context) time.Duration {
 	return paused
 }
 
-// advanceDrain pauses the sub-topologies that have drained. It also resumes one whose upstream tasks wrote more before they paused.
-func (p *pause) advanceDrain(ctx context.Context, at *positions) error {
-	if !p.request.Drain {
-		return nil
-	}
-	subs := drainedSubs(p.subject, at)
-	if slices.Equal(subs, p.request.Subs) {
-		return nil
-	}
-	p.request.Subs, p.written = subs, false
-	return p.requestIfRunning(ctx)
-}
-
-// drainedSubs lists the sub-topologies that have consumed their repartition topics, and whose upstream sub-topologies have too. If at is
-// nil, it lists those that read no repartition topic.
-func drainedSubs(s *subject, at *positions) (subs []int32) {
-	known := map[*graph.Sub]bool{}
-	var drained func(sub *graph.Sub) bool
-	drained = func(sub *graph.Sub) bool { // repartition topics form no cycles
-		if result, ok := known[sub]; ok {
-			return result
-		}
-		known[sub] = !slices.ContainsFunc(sub.Sources, func(n *graph.Node) bool {
-			if n.Kind != graph.RepartitionSource {
-				return false
-			}
-			unread := func(p client.TopicPartition) bool { return at.offsets[p].Offset < at.ends[p] }
-			return at == nil || slices.ContainsFunc(s.partitions(s.plan.TopicOf(n)), unread) || !drained(s.plan.Writer(n))
-		})
-		return known[sub]
-	}
-	for _, sub := range s.plan.Subs {
-		if drained(sub) {
-			subs = append(subs, sub.ID)
-		}
-	}
-	return subs
-}
-
 // explainNotDrained makes the rejection final if the job is stopped, because waiting would not help.
 func (p *pause) explainNotDrained(reason error) error {
 	if !p.since.IsZero() {
 		return reason
 	}
-	return fmt.Errorf("application %s is stopped and not drained: %s"+remedy.List(
+	return fmt.Errorf("application %s is stopped and %w: %s"+remedy.List(
 		"start it and take the savepoint while it runs",
 		"omit --drain",
 	),
-		p.taker.app, reason.Error())
+		p.taker.app, ErrNotDrained, reason.Error())
 }

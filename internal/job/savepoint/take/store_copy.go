@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -33,7 +34,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	}
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
-		Options: t.consumerOptions(client.Pools(poolBytes)), Client: t.client, Admin: t.admin, Log: warningsOnly(t.job.Log),
+		Options: t.consumerOptions(client.Pools(poolBytes)), Client: t.client, Admin: t.admin, Log: command.WarningsOnly(t.job.Log),
 		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes,
 	}
 	if err = c.lease(s); err == nil {
@@ -47,7 +48,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 
 // lease opens a store for each changelog partition, and deletes the others that a kept directory holds.
 func (c *storeCopy) lease(s *subject) error {
-	for _, p := range s.partitions(s.withRole(inventory.Changelog)...) {
+	for _, p := range s.partitions(s.copied(s.withRole(inventory.Changelog))...) {
 		// A plain key-value store takes any rows without decoding or indexing them.
 		part, err := c.db.Lease(state.Descriptor{Name: p.Topic, Kind: "key-value"}, p.Partition)
 		if err != nil {

@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 type subject struct {
 	plan      *graph.Plan // with its patterns expanded
 	inventory *inventory.Inventory
+	outline   *inventory.Outline // of the release that runs; empty if that is unknown
 	catalog   *client.Catalog
 	cluster   string
 
@@ -31,6 +33,7 @@ type subject struct {
 	former   []string // the sources that the release no longer reads
 	sinks    []string
 
+	inPlace  []string        // the changelogs that are not copied
 	required map[string]bool // inputs that must have committed offsets
 }
 
@@ -39,6 +42,11 @@ func (s *subject) role(topic string) string { return s.inventory.Topics[topic].R
 // withRole lists the internal topics that have one of the roles.
 func (s *subject) withRole(roles ...string) []string {
 	return slices.DeleteFunc(slices.Clone(s.internal), func(topic string) bool { return !slices.Contains(roles, s.role(topic)) })
+}
+
+// copied returns the internal topics whose records are saved.
+func (s *subject) copied(topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return slices.Contains(s.inPlace, topic) })
 }
 
 // inputs lists the topics whose offsets are saved.
@@ -67,10 +75,18 @@ func (t *taker) inspect(ctx context.Context) (*subject, error) {
 	s.plan = expandPatterns(t.job.Plan, s.inventory.Matched)
 	description := describe.Of(s.plan, "")
 	inputs := description.With(describe.Source, describe.Repartition)
-	if t.opts.AnyRelease {
-		inputs = s.inventory.Inputs
+	sources, sinks := description.With(describe.Source), description.With(describe.Sink, describe.DeadLetter)
+	if s.outline = inventory.OutlineOf(s.plan); t.opts.AnyRelease {
+		inputs, s.outline = s.inventory.Inputs, cmp.Or(s.inventory.Outline, &inventory.Outline{})
+		sinks = union(sinks, s.outline.SinkTopics())
 	} else if err := s.checkRelease(); err != nil {
 		return nil, err
+	}
+	if t.opts.Deployment != "" { // the job is the next release, whose new sources have no offsets yet
+		sources = nil
+	}
+	if t.opts.Handover != nil {
+		s.inPlace = t.opts.Handover.InPlace
 	}
 	committed, err := t.admin.FetchOffsets(ctx, t.app)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -80,9 +96,8 @@ func (t *taker) inspect(ctx context.Context) (*subject, error) {
 		s.required[topic] = true
 	}
 	// The state includes the records of sources that earlier releases read, so their offsets belong to it too.
-	read := union(description.With(describe.Source), inputs)
-	sources := slices.DeleteFunc(union(read, topicsWithOffsets(committed)), func(topic string) bool { return s.role(topic) != "" })
-	sinks := description.With(describe.Sink, describe.DeadLetter)
+	read := union(sources, inputs)
+	sources = slices.DeleteFunc(union(read, topicsWithOffsets(committed)), func(topic string) bool { return s.role(topic) != "" })
 	if err := t.loadTopics(ctx, s, union(s.inventory.Names(), sources, sinks)); err != nil {
 		return nil, err
 	}

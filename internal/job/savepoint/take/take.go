@@ -45,6 +45,10 @@ type Options struct {
 	NoOffsets bool `json:"no_offsets,omitempty"`
 	// ReplacedBy marks a safety savepoint; see savepoint.Manifest.
 	ReplacedBy string `json:"-"`
+	// Deployment marks the savepoint of a deployment; see savepoint.Manifest.
+	Deployment string `json:"-"`
+	// Handover, if set, makes the savepoint a handover. Take completes it.
+	Handover *savepoint.Handover `json:"-"`
 
 	// Step, if set, is called before each numbered step, and with StepManifest. An error ends Take.
 	Step func(step int) error `json:"-"`
@@ -84,6 +88,11 @@ type taker struct {
 	client   *kgo.Client
 	admin    *kadm.Client
 	progress *progress
+	stopping bool // the pause ends with a stop, not with a cut
+}
+
+func newTaker(job *command.Job, opts Options) *taker {
+	return &taker{job: job, opts: opts, app: job.Plan.App, progress: newProgress(job.Progress)}
 }
 
 // Take creates a savepoint of the application under opts.Dest. If it fails or is killed, the job continues unharmed.
@@ -103,7 +112,7 @@ func Take(ctx context.Context, job *command.Job, opts Options) (*savepoint.Savep
 	if err != nil {
 		return nil, err
 	}
-	t := &taker{job: job, opts: opts, app: job.Plan.App, progress: newProgress(job.Progress)}
+	t := newTaker(job, opts)
 	err = sp.CheckWritable(ctx)
 	for attempt := 1; err == nil; attempt++ {
 		if err = t.attempt(ctx, sp, id); err == nil {
@@ -127,23 +136,30 @@ func (o Options) Check() error {
 	switch {
 	case o.Lease < 0 || o.Lease > inventory.MaxLease || o.Lease > 0 && o.Lease < time.Millisecond:
 		return fmt.Errorf("invalid --lease %v: expected a duration between 1ms and %v", o.Lease, inventory.MaxLease)
-	case o.Drain && o.AnyRelease:
+	case o.Drain && o.AnyRelease && o.Deployment == "":
 		return errors.New("--drain needs the topology of the deployed release, so it cannot be combined with --any-release")
 	}
 	return nil
 }
 
-func (t *taker) attempt(ctx context.Context, sp *savepoint.Savepoint, id string) (err error) {
-	// The client of an earlier attempt would still have the metadata of the replaced topics.
+// connect creates the client and inspects the application. Unless it fails, the caller must close t.client.
+func (t *taker) connect(ctx context.Context) (s *subject, err error) {
 	if t.client, err = kgo.NewClient(t.job.Client...); err != nil {
-		return fmt.Errorf("cannot create a Kafka client: %w", err)
+		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
-	defer t.client.Close()
 	t.admin = kadm.NewClient(t.client)
-	var s *subject
-	if err := t.retry(ctx, func() (err error) { s, err = t.inspect(ctx); return err }); err != nil {
+	if err = t.retry(ctx, func() (err error) { s, err = t.inspect(ctx); return err }); err != nil {
+		t.client.Close()
+	}
+	return s, err
+}
+
+func (t *taker) attempt(ctx context.Context, sp *savepoint.Savepoint, id string) error {
+	s, err := t.connect(ctx) // the client of an earlier attempt would still have the metadata of the replaced topics
+	if err != nil {
 		return err
 	}
+	defer t.client.Close()
 	if err := t.step(StepCopy); err != nil {
 		return err
 	}

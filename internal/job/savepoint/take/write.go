@@ -35,7 +35,7 @@ func (t *taker) write(ctx context.Context, sp *savepoint.Savepoint, id string, s
 	m := &savepoint.Manifest{
 		ID: id, App: t.app, Created: c.at.UTC().Truncate(time.Millisecond), Weir: version.Weir(), Cluster: s.cluster,
 		Drained: c.drained, Unfiltered: t.opts.AnyRelease || t.opts.NoOffsets, PausedMs: c.paused.Milliseconds(),
-		Inventory: withoutPause(s.inventory), Topics: c.topics(s), ReplacedBy: t.opts.ReplacedBy,
+		Inventory: withoutRequests(s.inventory), Topics: c.topics(s), ReplacedBy: t.opts.ReplacedBy, Deployment: t.opts.Deployment,
 	}
 	if !t.opts.AnyRelease {
 		if m.Topology, err = json.Marshal(describe.Of(s.plan, t.guarantee())); err != nil {
@@ -44,6 +44,9 @@ func (t *taker) write(ctx context.Context, sp *savepoint.Savepoint, id string, s
 	}
 	if m.Offsets, err = c.savedOffsets(t.lastRecords(ctx, s, c)); err != nil {
 		return err
+	}
+	if h := t.opts.Handover; h != nil {
+		m.Handover = &savepoint.Handover{InPlace: h.InPlace, Backup: h.Backup, Committed: slices.Clone(m.Offsets)}
 	}
 	if m.Files, err = t.writeFiles(ctx, sp, s, scratch, c); err != nil {
 		return err
@@ -91,7 +94,7 @@ func (c *cut) savedOffsets(last map[client.TopicPartition]*savepoint.LastRecord)
 }
 
 func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subject, scratch *scratch, c *cut) ([]savepoint.File, error) {
-	partitions := s.partitions(s.internal...)
+	partitions := s.partitions(s.copied(s.internal)...)
 	files := make([]savepoint.File, len(partitions))
 	var done, records atomic.Int64
 	defer t.progress.repeat(func() string {

@@ -1,0 +1,150 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// checker finds the obstacles to a backfill that only the brokers know of.
+type checker struct {
+	*topics.Manager
+	comparison *inventory.Comparison
+	selection  *graph.Selection
+	committed  kadm.OffsetResponses
+}
+
+// Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. A side run that has
+// begun is not checked again: it has written to the sinks, and stops by itself if records are deleted before it has read them.
+func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err error) {
+	if c.Verdict != inventory.NeedsBackfill {
+		return nil
+	}
+	ch := &checker{Manager: k, comparison: c, selection: c.Backfill}
+	if HasBegun(k.Plan, c) {
+		return nil
+	}
+	if ch.committed, err = k.Admin.FetchOffsets(ctx, k.Plan.App); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
+	}
+	s := c.Backfill
+	for _, n := range s.Nodes(s.Runs) {
+		switch err = nil; {
+		case n.Kind == graph.Source:
+			err = ch.checkSource(ctx, n)
+		case n.Kind == graph.Sink && n.Topic != "":
+			err = ch.checkSink(ctx, n)
+		case n.Editor != nil && s.Existing[n.ID] && !s.Copied[n.ID]:
+			err = ch.checkEdits(ctx, n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (ch *checker) refuse(format string, args ...any) {
+	ch.comparison.Refuse("cannot backfill: " + fmt.Sprintf(format, args...))
+}
+
+const startEmpty = "remove the Backfill call, and start with empty state"
+
+func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
+	s := ch.selection
+	if o, ok := ch.committed.Lookup(n.Topic, 0); !ok || o.At < 0 { // the new release will resume where the side run has stopped
+		downstream := s.Downstream(n)
+		if i := slices.IndexFunc(downstream, func(to *graph.Node) bool {
+			return (to.Kind == graph.Stateful || to.IsSink()) && !s.Filled[to.ID]
+		}); i >= 0 {
+			ch.refuse("topic %s is a new input, and %s would miss the records that the backfill reads from it; declare Backfill for that "+
+				"too, or add the input in a release of its own first", n.Topic, downstream[i].Declared())
+		}
+	}
+	configs, err := ch.Catalog.Configs(n.Topic)
+	if err != nil {
+		return fmt.Errorf("a backfill must know whether topic %s is compacted; grant DescribeConfigs on it: %w", n.Topic, err)
+	}
+	switch policy := configs["cleanup.policy"]; {
+	case strings.Contains(policy, "compact") && !s.NeedsOnlyLatest(n):
+		ch.refuse("topic %s is compacted, but a stream or a lookup needs all its records"+remedy.List(
+			"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", startEmpty), n.Topic)
+	case policy != "compact":
+		return ch.checkRetained(ctx, n)
+	}
+	return nil
+}
+
+// checkRetained refuses a source that has lost records which the side run would read.
+func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
+	starts, err := ch.Admin.ListStartOffsets(ctx, n.Topic)
+	from, firsts := ch.selection.StartOf(n), starts
+	if err == nil && !from.IsZero() {
+		firsts, err = ch.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), n.Topic)
+	}
+	if err := cmp.Or(err, starts.Error(), firsts.Error()); err != nil {
+		return fmt.Errorf("cannot list the offsets of topic %s: %w", n.Topic, err)
+	}
+	var lost []string
+	for p := range int32(len(starts[n.Topic])) {
+		start, first := starts[n.Topic][p].Offset, firsts[n.Topic][p].Offset
+		if o, ok := ch.committed.Lookup(n.Topic, p); ok && o.At >= 0 && first > max(o.At, start) {
+			ch.refuse("the application has not reached %s in %v; choose an earlier time for Since",
+				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
+		}
+		// Only an older record shows that none after the start was deleted. An empty partition has none to show.
+		if start > 0 && first <= start && (from.IsZero() || firsts[n.Topic][p].Timestamp >= 0) {
+			lost = append(lost, fmt.Sprintf("partition %d at offset %d", p, start))
+		}
+	}
+	if len(lost) > 0 {
+		ch.refuse("topic %s has deleted old records, and now starts in %s"+remedy.List(
+			"for a stream, pass stream.Since to Backfill, with a time after the first record of each partition", startEmpty,
+		), n.Topic, strings.Join(lost[:min(len(lost), maxListed)], ", "))
+	}
+	return nil
+}
+
+// maxListed limits the partitions and failed records that a message names.
+const maxListed = 10
+
+// checkSink refuses a sink topic with records. They may be results of an earlier release or of an abandoned backfill.
+func (ch *checker) checkSink(ctx context.Context, n *graph.Node) error {
+	bounds, err := topicio.Bounds(ctx, ch.Client, topicio.HighWatermark, n.Topic)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		ch.refuse("sink topic %s does not exist; create it", n.Topic)
+		return nil
+	case err == nil && !bounds.IsEmpty():
+		ch.refuse("the new sink %s would receive all past results, but its topic already has records"+remedy.List(
+			"write to another topic", "delete its records", "to write only future results there, add the sink in a later release"), n.Topic)
+	}
+	return err
+}
+
+// checkEdits refuses to compute a table again that operators may have edited. A restore deletes the record of earlier edits.
+func (ch *checker) checkEdits(ctx context.Context, table *graph.Node) error {
+	bounds, err := topicio.Bounds(ctx, ch.Client, topicio.HighWatermark, ch.Plan.EditsTopic(table))
+	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return err
+	}
+	if !bounds.IsEmpty() || ch.comparison.Next.Generation > 0 {
+		ch.refuse("table %s would be computed again from its input, without the edits that it may have; to accept that, remove its "+
+			"Editable call in this release", table.Declared())
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+// Package backfill computes the past of new or corrected stores and sinks beside a running application.
+//
+// The part of the new topology that they need (graph.Selection) runs as an application of its own, the side run, with its own group,
+// internal topics and transactions. The deployed release, here called the application, does not know of it.
+//
+// # Invariant
+//
+// The side run never passes the application: not in the offsets of a source, and not in the watermark of a task. Whenever the application
+// stops, the side run can therefore reach exactly its position. Whatever closes before that position is emitted by the side run, and
+// whatever closes after it by the new release. An attempt that is abandoned leaves the side run behind the application, where the next
+// attempt continues.
+//
+// # Rounds
+//
+// The side run advances in rounds, each to one position of the application:
+//
+//  1. Move the limits of the sources to the position's offsets, and the ceilings of all watermarks to its watermarks.
+//  2. Wait until the side run has settled: every task has committed all that it can do, and no record is in flight.
+//  3. Raise the watermarks to the ceilings, one rank of inputs at a time from the sources on, and settle after each.
+//
+// Step 3 takes the place of idle timeouts, which would depend on how fast the side run reads. It makes no record late that was on time in
+// the application: a task had fired that far, and had not yet received anything beyond the position. That holds only for a watermark that
+// both derive in the same way, so a new or retimed input is not raised. Its task then stays behind, and the new release resumes there.
+//
+// The last round leads to the cut of the stopped and drained application. Run.Merge then adds the filled stores to its savepoint.
+package backfill

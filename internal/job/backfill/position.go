@@ -1,0 +1,139 @@
+package backfill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+)
+
+// A position says how far the application has come.
+type position struct {
+	at      time.Time
+	offsets map[client.TopicPartition]checkpoint.Offset // of the new release's inputs, as far as the application has committed any
+	ends    map[client.TopicPartition]int64             // of the side run's sources
+}
+
+// maxOffsetRequests limits the concurrent requests of readPosition.
+const maxOffsetRequests = 16
+
+// readPosition reads the position of an application that may be running. Its tasks commit independently, so the order matters:
+// downstream first. Every record that a task had received is then derived from offsets and changelog records within the position.
+func (r *Run) readPosition(ctx context.Context) (*position, error) {
+	pos := &position{at: time.Now(), offsets: map[client.TopicPartition]checkpoint.Offset{}}
+	whole, byRank := r.topics.Plan, map[int][]string{}
+	for _, sub := range whole.Subs {
+		for _, n := range sub.Sources {
+			if n.Kind == graph.Source && !n.ServesEdits() || n.Twin != nil && r.selection.Existing[n.Twin.ID] {
+				byRank[whole.WatermarkRank(n)] = append(byRank[whole.WatermarkRank(n)], whole.TopicOf(n))
+			}
+		}
+	}
+	for _, rank := range slices.Backward(slices.Sorted(maps.Keys(byRank))) {
+		if err := r.readOffsets(ctx, byRank[rank], pos); err != nil {
+			return nil, fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", whole.App, err)
+		}
+	}
+	// The markers of a commit may reach a changelog after its offsets have become stable, so its limit is the high watermark.
+	ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return r.isCopy(n) })
+	if err == nil {
+		pos.ends, err = r.listOffsets(ctx, topicio.LastStable, func(n *graph.Node) bool { return n.Kind == graph.Source && !r.isCopy(n) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(pos.ends, ends)
+	return pos, nil
+}
+
+func (r *Run) isCopy(source *graph.Node) bool { return r.slice.Slice.Tables[source.ID] != nil }
+
+// readOffsets asks for each partition separately, because in a busy group some offset is always part of an open transaction.
+func (r *Run) readOffsets(ctx context.Context, names []string, into *position) error {
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(maxOffsetRequests)
+	k := r.topics
+	for _, topic := range names {
+		t, err := k.Catalog.Topic(topic)
+		if err != nil {
+			return errors.Join(err, g.Wait())
+		}
+		for p := range t.Partitions {
+			g.Go(func() error {
+				return r.retry(ctx, func() error {
+					got, err := client.Committed(ctx, k.Client, k.Catalog, k.Plan.App, map[string][]int32{topic: {p}})
+					mu.Lock()
+					defer mu.Unlock()
+					if o := got[topic][p]; err == nil && o.Offset >= 0 {
+						into.offsets[client.Partition(topic, p)] = o
+					} else if errors.Is(err, kerr.GroupIDNotFound) {
+						return nil
+					}
+					return err
+				})
+			})
+		}
+	}
+	return g.Wait()
+}
+
+// listOffsets lists an offset of each partition of the selected inputs of the side run.
+func (r *Run) listOffsets(
+	ctx context.Context, which topicio.Offset, selected func(*graph.Node) bool,
+) (map[client.TopicPartition]int64, error) {
+	var names []string
+	for _, in := range r.pacer.inputs {
+		if in.Partition == 0 && selected(in.node) {
+			names = append(names, in.Topic)
+		}
+	}
+	all := map[client.TopicPartition]int64{}
+	return all, r.retry(ctx, func() error {
+		listed, err := topicio.List(ctx, r.topics.Client, which, names...)
+		maps.Copy(all, listed)
+		return err
+	})
+}
+
+// limitOf returns the offset up to which the side run may read a source. That is the end of a topic that the application does not read.
+func (pos *position) limitOf(p client.TopicPartition) int64 {
+	if _, isRead := pos.offsets[client.Partition(p.Topic, 0)]; isRead {
+		return pos.offsets[p].Offset // 0 for a partition that was added since
+	}
+	return pos.ends[p]
+}
+
+// ceilingOf returns how far the application has fired in the task and stage of an input, or math.MaxInt64 if the task is new. If the new
+// release combines tasks, that is the least of theirs.
+func (r *Run) ceilingOf(pos *position, in input) int64 {
+	whole, sub := r.topics.Plan, r.slice.Slice.WholeSub(in.node)
+	stage, ceiling := r.slice.SubOf(in.node).Stages[in.node.ID], int64(math.MaxInt64)
+	for _, n := range sub.Sources {
+		if o, ok := pos.offsets[client.Partition(whole.TopicOf(n), in.Partition)]; ok && !n.LookupOnly && sub.Stages[n.ID] == stage {
+			ceiling = min(ceiling, o.Meta.Fired)
+		}
+	}
+	return ceiling
+}
+
+// mayRaise reports whether the application's watermark applies to an input.
+func (r *Run) mayRaise(pos *position, in input) bool {
+	if in.node.Kind == graph.RepartitionSource {
+		return !r.selection.Retimed[in.node.Twin.ID]
+	}
+	_, isRead := pos.offsets[in.TopicPartition]
+	return isRead || r.isCopy(in.node)
+}

@@ -1,0 +1,172 @@
+package backfill
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/savepoint/rows"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// A Run is a side run. Its methods belong to one goroutine.
+type Run struct {
+	job        *command.Job
+	topics     *topics.Manager // of the application, with the plan of the new release
+	comparison *inventory.Comparison
+	selection  *graph.Selection
+	slice      *graph.Plan
+	pacer      *pacer
+	record     inventory.SideRun
+
+	// Set by Start.
+	dir      string
+	instance command.SideRun
+	progress progress
+	cancel   context.CancelFunc
+	ended    chan struct{}
+	failure  error // of the instance; valid once ended is closed
+}
+
+// keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue
+// after one was fixed.
+func keyOf(p *graph.Plan, s *graph.Selection) string {
+	identity, entries := []any{s.Since.UnixMilli()}, inventory.Of(p, make([]int32, len(p.Subs)))
+	for _, n := range s.Nodes(s.Runs) {
+		if n.Named {
+			identity = append(identity, n.Op, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
+				entries[p.ChangelogTopic(n)], n.Types)
+		}
+	}
+	text, _ := json.Marshal(identity) // plain data cannot fail
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
+}
+
+// HasBegun reports whether the inventory records a side run for the backfill of a comparison.
+func HasBegun(p *graph.Plan, c *inventory.Comparison) bool {
+	return c.Backfill != nil && c.Next.SideRun != nil && c.Next.SideRun.Key == keyOf(p, c.Backfill)
+}
+
+// New plans the side run for a comparison that k has made.
+func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) (*Run, error) {
+	whole, err := k.SourceLayout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &Run{job: job, topics: k, comparison: c, selection: c.Backfill}
+	// The ID is new each time, because the offsets of a side run may outlive its topics.
+	r.record = inventory.SideRun{App: k.Plan.App + "-fill-" + uuid.NewString()[:8], Key: keyOf(k.Plan, c.Backfill), Read: time.Now().UTC()}
+	if HasBegun(k.Plan, c) {
+		r.record = *c.Next.SideRun
+	}
+	app := r.record.App
+	r.slice = c.Backfill.Slice(app, k.Plan.Layout(whole.Partitions), rows.CopyReader)
+	r.slice.Slice.Failures = &flow.Failures{Topic: app + "-failures-changelog"} // no topic pattern matches that suffix
+	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).SourceLayout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.pacer = newPacer(r.slice, layout)
+	r.record.Topics = slices.Sorted(maps.Keys(inventory.Of(r.slice, layout.Tasks)))
+	r.record.Topics = append(r.record.Topics, inventory.TopicOf(app), r.slice.Slice.Failures.Topic)
+	return r, r.checkTombstones()
+}
+
+// Record returns the entry for the application's inventory, which must be there before Start creates any topic.
+func (r *Run) Record() *inventory.SideRun { return new(r.record) }
+
+// Start starts or resumes the side run, with its files under dir. report receives its progress. Unless Start fails, the caller must call
+// Stop.
+func (r *Run) Start(ctx context.Context, dir string, report func(text string)) error {
+	failures := r.slice.Slice.Failures
+	if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, failures.Topic) }); err != nil {
+		return err
+	}
+	r.dir, r.progress.report, r.ended = dir, report, make(chan struct{})
+	r.instance = r.job.NewSideRun(r.slice, filepath.Join(dir, r.slice.App), r.pacer)
+	var running context.Context
+	running, r.cancel = context.WithCancel(ctx)
+	go func() {
+		defer close(r.ended)
+		r.failure = r.instance.Run(running)
+	}()
+	// Once the tasks run, the last transactions of a predecessor have ended. No source is read before the first round.
+	err := r.settle(ctx)
+	if err == nil {
+		err = r.eachFailure(ctx, func(rec *kgo.Record) { failures.Add(string(rec.Key)) })
+	}
+	if err != nil {
+		r.Stop()
+	}
+	return err
+}
+
+// Stop ends the instance of the side run, and keeps its state. It may be called again.
+func (r *Run) Stop() {
+	r.cancel()
+	<-r.ended
+}
+
+func (r *Run) eachFailure(ctx context.Context, visit func(*kgo.Record)) error {
+	var bounds topicio.Ranges
+	err := r.retry(ctx, func() (err error) {
+		bounds, err = topicio.Bounds(ctx, r.topics.Client, topicio.HighWatermark, r.slice.Slice.Failures.Topic)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for rec, err := range topicio.Scan(ctx, r.job.Client, bounds) {
+		if err != nil {
+			return err
+		}
+		visit(rec)
+	}
+	return nil
+}
+
+// warnOfFailures logs the records that the filled stores lack.
+func (r *Run) warnOfFailures(ctx context.Context) error {
+	var first []string
+	count := 0
+	err := r.eachFailure(ctx, func(rec *kgo.Record) {
+		if count++; count <= maxListed {
+			first = append(first, string(rec.Value))
+		}
+	})
+	if count > 0 {
+		r.job.Log.Warn("records have failed in the backfill; only operators that feed nothing of the deployed release have written dead "+
+			"letters for them", "records", count, "first", first)
+	}
+	return err
+}
+
+// Discard deletes the topics and the group of a side run that is not running.
+func Discard(ctx context.Context, k *topics.Manager, side *inventory.SideRun) error {
+	details, err := k.Admin.ListTopics(ctx, side.Topics...)
+	if err != nil {
+		return fmt.Errorf("cannot list the topics of the side run %s: %w", side.App, err)
+	}
+	ids := map[string]kadm.TopicID{}
+	for name, d := range details {
+		if d.Err == nil {
+			ids[name] = d.ID
+		}
+	}
+	_, _ = k.Admin.DeleteGroup(ctx, side.App) // otherwise its offsets expire
+	return k.DeleteByID(ctx, ids)
+}

@@ -1,0 +1,210 @@
+// Package deploy takes an application from its deployed release to that of the running binary, by whatever procedure the verdict of
+// the plan requires.
+//
+//  1. Plan. A refusal changes nothing.
+//  2. Prepare, while the deployed release runs: let a backfill catch up, take the savepoint for a rollback, and check the conversions.
+//  3. Stop. Drain if necessary, and make the instances leave the group. They wait for the outcome.
+//  4. Rewrite. Save the stores that change, merge the backfill, and restore that handover.
+//
+// A rolling release ends after step 2, and one that only must stop first after step 3. One conditional write to the inventory completes
+// a deployment. Until the restore has set its mark, a failure lets the deployed release resume, and the next attempt starts again.
+// Afterwards no instance can run, and the next attempt repeats the restore.
+//
+// A lease in the inventory elects one process. It saves duplicate work, and limits how long a crash stops the application. Safety does
+// not depend on its timing: the mark and the completion are written only if the lease is still held, and restores fence each other.
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/job/backfill"
+	"github.com/weirstream/weir/internal/job/changeplan"
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// A deployment is one attempt. Its methods run on one goroutine.
+type deployment struct {
+	job    command.Job // with the drops of a rollback
+	opts   Options
+	topics *topics.Manager
+
+	// Set by plan.
+	control    inventory.Control
+	undone     *inventory.Deployment // what a rollback undoes
+	comparison *inventory.Comparison // nil if a savepoint is restored
+
+	// Set while the lease is held.
+	lease *lease
+	dir   string // scratch space
+	side  *backfill.Run
+}
+
+// Run deploys the job's release, unless it is deployed. It returns the deployment, or nil if it had nothing to do. If the release cannot
+// use the state, the error is an *inventory.RefusedError.
+func Run(ctx context.Context, job *command.Job, opts Options) (*inventory.Deployment, error) {
+	if err := opts.Check(); err != nil {
+		return nil, err
+	}
+	for {
+		d := &deployment{job: *job, opts: opts}
+		if done, err := d.run(ctx); !errors.Is(err, errOutdated) {
+			return done, err
+		}
+	}
+}
+
+// RunCommand is Run for "streamrun deploy".
+func RunCommand(ctx context.Context, job *command.Job, opts Options) error {
+	_, err := Run(ctx, job, opts)
+	if _, refused := errors.AsType[*inventory.RefusedError](err); refused {
+		fmt.Fprintf(job.Progress, "error: %v\n", err)
+		return command.Exit(describe.ExitConfig)
+	}
+	return err
+}
+
+func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err error) {
+	if d.topics, err = changeplan.Connect(ctx, &d.job); err != nil {
+		return nil, err
+	}
+	defer d.topics.Client.Close()
+	var needed bool
+	if err := d.retry(ctx, func() (err error) { needed, err = d.plan(ctx); return err }); err != nil || !needed {
+		return nil, err
+	}
+	if err := d.retry(ctx, func() error { return d.topics.CreateInventory(ctx) }); err != nil {
+		return nil, err
+	}
+	held, err := d.acquire(ctx, d.newRecord())
+	if err != nil {
+		return nil, err
+	}
+	if err := d.lease.end(held, d.execute(held)); err != nil {
+		return nil, fmt.Errorf("deployment %s has failed: %w", d.lease.current().ID, err)
+	}
+	done := d.lease.current()
+	fmt.Fprintf(d.job.Out, "Deployment %s is complete.\n", done.ID)
+	if done.Undoes == "" && done.Backup != "" {
+		fmt.Fprintf(d.job.Out, "To undo it, deploy the previous release with --rollback %s\n", done.ID)
+	}
+	return &done, nil
+}
+
+// newRecord continues an interrupted deployment of the same release, so that its ID stays valid.
+func (d *deployment) newRecord() inventory.Deployment {
+	r := inventory.Deployment{ID: savepoint.NewID(time.Now()), Release: d.job.Release, Undoes: d.opts.Rollback}
+	if last := d.control.Deploying; last != nil && last.Release == r.Release && last.Undoes == r.Undoes {
+		r = *last
+	}
+	if d.comparison != nil {
+		r.Added = d.comparison.Added
+	}
+	if d.undone != nil && d.opts.ReplayOutputs {
+		r.Backup = d.undone.Backup
+	}
+	r.Stop = d.control.Restoring != nil
+	return r
+}
+
+func (d *deployment) execute(ctx context.Context) (err error) {
+	if d.opts.Dir == "" {
+		if d.dir, err = os.MkdirTemp("", "weir-deploy-"); err != nil {
+			return fmt.Errorf("cannot create a scratch directory; set state-dir or TMPDIR: %w", err)
+		}
+	} else {
+		d.dir = filepath.Join(d.opts.Dir, "deploy-"+d.job.Plan.App)
+	}
+	defer func() {
+		if err == nil || d.opts.Dir == "" { // otherwise the next attempt uses the copies
+			_ = os.RemoveAll(d.dir) // only space is lost
+		}
+	}()
+	switch {
+	case d.opts.ReplayOutputs:
+		return d.restoreBackup(ctx)
+	case d.control.Restoring != nil:
+		return d.restoreHandover(ctx, d.control.Restoring.Location)
+	}
+	return d.replace(ctx)
+}
+
+// maxStops limits how often one attempt stops the application to find a cut.
+const maxStops = 3
+
+// replace performs steps 2 to 4.
+func (d *deployment) replace(ctx context.Context) error {
+	d.comparison.WriteText(d.job.Out)
+	if d.mustStop() {
+		if err := d.leaveGroup(ctx); err != nil {
+			return err
+		}
+	}
+	if err := d.startSideRun(ctx); err != nil {
+		return err
+	} else if d.side != nil {
+		defer d.side.Stop()
+	}
+	if err := d.prepare(ctx); err != nil {
+		return err
+	}
+	if !d.mustStop() {
+		return d.lease.complete(ctx)
+	}
+	for stops := 1; ; stops++ {
+		err := d.stopAndRewrite(ctx)
+		if !errors.Is(err, errNoCut) || stops == maxStops {
+			return err
+		}
+		d.report(ctx, "prepare", fmt.Sprintf("%v; resuming the deployed release to try again", err))
+		if err := d.resume(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// mustStop includes every rollback, so that no instance of the release that it undoes can deploy itself again.
+func (d *deployment) mustStop() bool {
+	return d.comparison.Verdict != inventory.Rolling || d.undone != nil
+}
+
+// mustRewrite includes a rollback that drops state, because the older release cannot declare that when it starts.
+func (d *deployment) mustRewrite() bool {
+	c := d.comparison
+	return c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill || d.undone != nil && len(c.AppliedDrops) > 0
+}
+
+// mustDrain reports whether records in flight would be counted twice, misplaced or abandoned.
+func (d *deployment) mustDrain() bool {
+	return d.side != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
+		return c.Action == inventory.Rekeyed || c.Role == inventory.Repartition && c.Topic == ""
+	})
+}
+
+// report shows a step to the operator, and to others through the inventory.
+func (d *deployment) report(ctx context.Context, step, progress string) {
+	fmt.Fprintf(d.job.Progress, "%s: %s\n", step, progress)
+	d.lease.show(ctx, step, progress)
+}
+
+// quietJob returns the job for the commands that a deployment runs. Their plans and steps are meant for an operator who runs them.
+func (d *deployment) quietJob() *command.Job {
+	job := d.job
+	job.Out, job.Progress = io.Discard, io.Discard
+	return &job
+}
+
+func (d *deployment) retry(ctx context.Context, request func() error) error {
+	return client.Retry(ctx, d.job.Log, request)
+}

@@ -1,0 +1,111 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/job/changeplan"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+func refusef(format string, args ...any) error {
+	return &inventory.RefusedError{Err: fmt.Errorf(format, args...)}
+}
+
+// plan is step 1. It reports whether there is anything to deploy.
+//
+// With the setting deploy, every instance calls it at every start, also one of an older release that restarts during a rollout. Such an
+// instance has nothing to do here: it runs or waits, as the inventory tells it.
+func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
+	inv, err := d.topics.ReadInventory(ctx)
+	if err != nil {
+		return false, err
+	} else if inv != nil {
+		d.control = inv.Control
+	}
+	c, release := d.control, d.job.Release
+	if err := d.findUndone(); err != nil {
+		return false, err
+	}
+	isOwn := c.Deploying != nil && c.Deploying.Release == release
+	switch {
+	case d.opts.ReplayOutputs:
+		return true, nil
+	case d.undone == nil && d.opts.AtStartup && inv.MustWait(release) && !isOwn && d.isKnown():
+		return false, nil
+	case d.undone == nil && slices.Contains(c.Replaced, release):
+		return false, refusef("a deployment has replaced this release; to return to it, add --rollback %s", c.Deployed.ID)
+	case c.Restoring != nil && isOwn && c.Deploying.Stop:
+		return true, nil
+	case c.Restoring != nil && c.Deploying != nil && c.Deploying.Stop:
+		return false, refusef("deployment %s of another release is rewriting the state, or was interrupted while it did"+remedy.List(
+			"let it finish, or run it again",
+			"deploy the previous release with --rollback %[1]s --replay-outputs",
+		), c.Deploying.ID)
+	}
+	return d.compare(ctx)
+}
+
+// isKnown reports whether the release has been deployed or started before.
+func (d *deployment) isKnown() bool {
+	return slices.Contains(slices.Concat(d.control.Started, d.control.Replaced), d.job.Release)
+}
+
+// findUndone finds the deployment that a rollback undoes. The setting stays in a manifest after the rollback, and then has no effect.
+func (d *deployment) findUndone() error {
+	c, id := d.control, d.opts.Rollback
+	switch pending := c.Deploying; {
+	case id == "":
+		return nil
+	case pending != nil && c.Restoring != nil && (pending.ID == id || pending.Undoes == id):
+		d.undone = pending
+	case c.Deployed != nil && c.Deployed.ID == id:
+		d.undone = c.Deployed
+	case c.Deployed != nil && c.Deployed.Undoes == id, d.opts.AtStartup && d.isKnown():
+		d.opts.Rollback, d.opts.ReplayOutputs, d.opts.ReplayInto = "", false, nil
+		return nil
+	case c.Deployed == nil:
+		return refusef("cannot roll back %q: no deployment has completed since the last restore; remove the setting rollback", id)
+	default:
+		return refusef("cannot roll back %q: the last deployment is %s; undo that one, or restore an earlier savepoint", id, c.Deployed.ID)
+	}
+	if d.opts.ReplayOutputs && d.undone.Backup == "" {
+		return refusef("deployment %s took no savepoint; roll back without replay-outputs, or restore another savepoint", id)
+	}
+	return nil
+}
+
+func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
+	if d.undone != nil {
+		declared, expanded := *d.job.Plan, *d.topics.Plan
+		declared.Dropped = slices.Concat(declared.Dropped, d.undone.Added)
+		d.job.Plan, d.topics.Plan, expanded.Dropped = &declared, &expanded, declared.Dropped
+	}
+	if d.comparison, err = changeplan.Compare(ctx, d.topics); err != nil {
+		return false, err
+	}
+	if !sameOutcome(d.control, d.comparison.Next.Control) {
+		return false, errOutdated
+	}
+	c, verdict := d.control, d.comparison.Verdict
+	isLast := c.Deployed != nil && c.Deployed.Release == d.job.Release // the verdict changes only when its first instance starts
+	switch {
+	case verdict == inventory.Refused && d.undone != nil:
+		return false, fmt.Errorf("%w\nTo return to the state from before the deployment instead, add --replay-outputs", d.comparison.Err())
+	case verdict == inventory.Refused:
+		return false, d.comparison.Err()
+	case d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast):
+		fmt.Fprintf(d.job.Out, "Release %s is already deployed.\n", d.job.Release)
+		return false, nil
+	}
+	return true, nil
+}
+
+// sameOutcome reports whether no deployment, restore or side run has begun or ended between two readings of the inventory.
+func sameOutcome(a, b inventory.Control) bool {
+	return a.Generation == b.Generation && reflect.DeepEqual(a.Restoring, b.Restoring) && reflect.DeepEqual(a.Deployed, b.Deployed) &&
+		(a.SideRun == nil) == (b.SideRun == nil) && (a.SideRun == nil || a.SideRun.App == b.SideRun.App)
+}

@@ -1,0 +1,190 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/job/backfill"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+)
+
+// errNoCut reports that the application has stopped at a point from which it cannot be handed over.
+var errNoCut = errors.New("no usable cut")
+
+// stopAndRewrite performs steps 3 and 4.
+func (d *deployment) stopAndRewrite(ctx context.Context) error {
+	if err := d.awaitLowLag(ctx); err != nil {
+		return err
+	}
+	if err := d.follow(ctx); err != nil {
+		return err
+	}
+	wasRunning, err := d.drainAndStop(ctx)
+	if err == nil {
+		err = d.confirmPlan(ctx)
+	}
+	if err == nil && !d.job.ExactlyOnce {
+		err = d.backUp(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if !d.mustRewrite() {
+		return d.lease.complete(ctx)
+	}
+	d.report(ctx, "rewrite", "saving the stores that change")
+	handover, err := d.writeHandover(ctx, d.opts.Dest)
+	if wasRunning && (errors.Is(err, take.ErrNotDrained) || errors.Is(err, backfill.ErrMismatch)) {
+		return fmt.Errorf("%w: %w", errNoCut, err)
+	} else if err != nil {
+		return err
+	}
+	if err := d.reach(AfterHandover); err != nil {
+		return err
+	}
+	if d.side != nil {
+		d.side.Stop()
+	}
+	return d.restoreHandover(ctx, handover.Location)
+}
+
+// confirmPlan compares again, now that the state is at rest. A store that was empty may have rows, or another release may have started.
+func (d *deployment) confirmPlan(ctx context.Context) error {
+	var now *inventory.Comparison
+	if err := d.retry(ctx, func() (err error) { now, err = d.topics.Compare(ctx); return err }); err != nil {
+		return err
+	}
+	if err := now.Err(); err != nil {
+		return err
+	}
+	if (now.Backfill != nil || d.side != nil) && !backfill.HasBegun(d.topics.Plan, now) {
+		return errors.New("another release has started since the deployment was planned; deploy again")
+	}
+	d.comparison = now
+	return nil
+}
+
+// writeHandover saves what the release changes under dest, together with the results of the backfill.
+func (d *deployment) writeHandover(ctx context.Context, dest string) (*savepoint.Savepoint, error) {
+	cut, err := d.cut(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cut.Delete(ctx) }() // the scratch space is removed in the end
+	m := cut.Manifest
+	handover, err := savepoint.CreateHandover(dest, m.ID)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range m.Files {
+		if err == nil {
+			_, err = handover.CopyFile(ctx, cut, f, f.Topic)
+		}
+	}
+	if err == nil && d.side != nil {
+		err = d.side.Merge(ctx, handover, m)
+	}
+	if err == nil {
+		err = handover.Commit(ctx, m)
+	}
+	if err != nil {
+		_ = handover.Delete(context.WithoutCancel(ctx)) // nothing refers to it
+	}
+	return handover, err
+}
+
+// cut saves the topics that the release converts. The manifest lacks those that it gives up or fills.
+func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
+	inv, err := d.topics.ReadInventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var replaced []string
+	opts := d.takeOptions()
+	opts.Drain, opts.Handover = d.mustDrain(), &savepoint.Handover{Backup: d.lease.current().Backup}
+	for _, c := range d.comparison.Changes {
+		isReplaced := c.Topic == "" || c.Action == inventory.Backfilled
+		if isReplaced {
+			replaced = append(replaced, c.Stored)
+		}
+		if c.Role == inventory.Changelog && (isReplaced || d.staysInPlace(c, inv.Outline)) {
+			opts.Handover.InPlace = append(opts.Handover.InPlace, c.Stored)
+		}
+	}
+	cut, err := take.Take(ctx, d.quietJob(), opts)
+	if errors.Is(err, take.ErrNotDrained) {
+		return nil, fmt.Errorf("application %s is stopped and %w, and this release cannot take over records in flight; deploy while the "+
+			"previous release runs", d.job.Plan.App, take.ErrNotDrained)
+	} else if err != nil {
+		return nil, err
+	}
+	for _, topic := range replaced {
+		cut.Manifest.Remove(topic)
+	}
+	return cut, nil
+}
+
+// staysInPlace reports whether the deployment amounts to a restart for a store: its rows stay as they are, and its task still reads the
+// topic that has placed them, whose offsets say which windows it has closed.
+func (d *deployment) staysInPlace(store inventory.Change, deployed *inventory.Outline) bool {
+	if store.Action != inventory.Kept && store.Action != inventory.Renamed {
+		return false
+	}
+	plan, join := d.topics.Plan, store.Node.Rows.ForeignJoin
+	renumbered := join != nil && slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
+		return c.Action == inventory.Rekeyed && c.Node.Rows.ForeignJoin == join
+	})
+	source, _, _ := plan.KeySource(store.Node)
+	return !renumbered && slices.Contains(deployed.InputsOf(store.Stored), plan.TopicOf(source))
+}
+
+// restoreHandover completes the deployment, and deletes what it no longer needs.
+func (d *deployment) restoreHandover(ctx context.Context, location string) error {
+	d.report(ctx, "rewrite", "writing the stores that change")
+	if err := d.restore(ctx, restore.Options{Savepoint: location, Execute: true}); err != nil {
+		return err
+	}
+	handover, err := savepoint.Open(ctx, location)
+	if err == nil && handover.Manifest.Handover != nil {
+		err = handover.Delete(ctx)
+	}
+	if err != nil {
+		d.job.Log.Warn("cannot delete the temporary savepoint of the deployment", "error", err)
+	}
+	side := d.control.SideRun
+	if d.side != nil {
+		side = d.side.Record()
+	}
+	if side != nil {
+		_, _ = d.topics.Admin.DeleteGroup(ctx, side.App) // otherwise its offsets expire
+	}
+	return nil
+}
+
+// restoreBackup is the rollback that returns to the state from before a deployment.
+func (d *deployment) restoreBackup(ctx context.Context) error {
+	opts := restore.Options{Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto}
+	d.report(ctx, "prepare", "checking savepoint "+opts.Savepoint)
+	if err := d.restore(ctx, opts); err != nil {
+		return err
+	}
+	if err := d.leaveGroup(ctx); err != nil {
+		return err
+	}
+	if err := d.stop(ctx); err != nil {
+		return err
+	}
+	d.report(ctx, "rewrite", "restoring savepoint "+opts.Savepoint)
+	opts.Execute = true
+	return d.restore(ctx, opts)
+}
+
+func (d *deployment) restore(ctx context.Context, opts restore.Options) error {
+	opts.Holder, opts.Hook = d.lease.current().Holder, d.reach
+	return restore.Run(ctx, d.quietJob(), opts)
+}

@@ -1,0 +1,161 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/kafka/txn"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+const (
+	pollInterval = 50 * time.Millisecond
+	// lowLag is the delay in the repartition topics at which a drain may begin.
+	lowLag = 3 * time.Second
+	// maxLagWait limits the wait for lowLag. It allows for a task that has to restore its state first.
+	maxLagWait = 10 * time.Minute
+)
+
+// leaveGroup removes the static members that this instance has left behind when it stopped. Their tasks would otherwise not run, and
+// could not be drained, until their sessions time out.
+func (d *deployment) leaveGroup(ctx context.Context) error {
+	if !d.opts.AtStartup || d.opts.Instance == "" {
+		return nil
+	}
+	app := d.job.Plan.App
+	return d.retry(ctx, func() error {
+		group, err := inspect.Group(ctx, d.topics.Admin, app)
+		var own []string
+		for _, m := range group.Members {
+			if id := m.InstanceID; id != nil && strings.TrimRight(*id, "0123456789") == d.opts.Instance+"." {
+				own = append(own, *id)
+			}
+		}
+		if len(own) > 0 {
+			_, err = d.topics.Admin.LeaveGroup(ctx, kadm.LeaveGroup(app).InstanceIDs(own...))
+		}
+		return err
+	})
+}
+
+// awaitLowLag waits until a drain would be short: the sources are paused for all of it.
+func (d *deployment) awaitLowLag(ctx context.Context) error {
+	inv, err := d.topics.ReadInventory(ctx)
+	if err != nil || !d.mustDrain() {
+		return err
+	}
+	names := slices.DeleteFunc(inv.Names(), func(name string) bool {
+		return inv.Topics[name].Role != inventory.Repartition || inv.Topics[name].Unused != nil
+	})
+	for began := time.Now(); ; {
+		var behind *client.TopicPartition
+		if err := d.retry(ctx, func() (err error) { behind, err = d.findLag(ctx, names); return err }); err != nil || behind == nil {
+			return err
+		}
+		if time.Since(began) > maxLagWait {
+			return fmt.Errorf("%v has been more than %v behind for %v, so the application cannot be drained; streamrun why shows the reason",
+				*behind, lowLag, maxLagWait)
+		}
+		d.report(ctx, "prepare", fmt.Sprintf("waiting for the deployed release to catch up with %v", *behind))
+	}
+}
+
+// findLag returns a partition whose present records the application does not process within lowLag, unless it is stopped.
+func (d *deployment) findLag(ctx context.Context, names []string) (*client.TopicPartition, error) {
+	if running, err := d.topics.HasMembers(ctx); err != nil || !running {
+		return nil, err
+	}
+	ends, err := topicio.List(ctx, d.topics.Client, topicio.HighWatermark, names...)
+	for began := time.Now(); err == nil && len(ends) > 0; err = cmp.Or(err, sleep.For(ctx, pollInterval)) {
+		if time.Since(began) > lowLag {
+			return &slices.Collect(maps.Keys(ends))[0], nil
+		}
+		var offsets kadm.OffsetResponses
+		offsets, err = d.topics.Admin.FetchOffsets(ctx, d.job.Plan.App)
+		maps.DeleteFunc(ends, func(p client.TopicPartition, end int64) bool { return offsets[p.Topic][p.Partition].At >= end })
+	}
+	return nil, err
+}
+
+// drainAndStop is step 3. It reports whether the application was running.
+func (d *deployment) drainAndStop(ctx context.Context) (running bool, err error) {
+	if err := d.retry(ctx, func() (err error) { running, err = d.topics.HasMembers(ctx); return err }); err != nil {
+		return false, err
+	}
+	if !running || !d.mustDrain() {
+		return running, d.stop(ctx)
+	}
+	d.report(ctx, "stop", "draining the deployed release")
+	return true, take.WhileDrained(ctx, d.quietJob(), func() error {
+		if err := d.reach(AfterDrain); err != nil {
+			return err
+		}
+		return d.stop(ctx)
+	})
+}
+
+// stop makes all instances leave the group, and keeps them from joining it.
+func (d *deployment) stop(ctx context.Context) error {
+	d.report(ctx, "stop", "waiting for the instances to leave the group")
+	if len(d.control.Started) == 0 {
+		fmt.Fprintln(d.job.Progress, "if instances are running, stop them now: the deployed release does not follow deployments")
+	}
+	if err := d.lease.update(ctx, func(r *inventory.Deployment) { r.Stop = true }); err != nil {
+		return err
+	}
+	err := d.retry(ctx, func() error {
+		_, err := inspect.AwaitEmptyGroup(ctx, d.topics.Admin, d.job.Plan.App, inspect.DefaultGroupWait, io.Discard)
+		return err
+	})
+	if errors.Is(err, inspect.ErrRunning) {
+		return fmt.Errorf("instances are still in consumer group %s after %v; those without an inventory, or with a version of Weir that "+
+			"has no deploy command, do not stop by themselves: stop them, and deploy again", d.job.Plan.App, inspect.DefaultGroupWait)
+	} else if err != nil {
+		return err
+	}
+	if err := d.abortOrphans(ctx); err != nil {
+		return err
+	}
+	return d.reach(AfterStop)
+}
+
+// abortOrphans aborts the transactions that killed instances have left open, if no instance is there to do that. A cut would wait for them.
+func (d *deployment) abortOrphans(ctx context.Context) error {
+	return d.retry(ctx, func() error {
+		if running, err := d.topics.HasMembers(ctx); err != nil || running {
+			return err
+		}
+		inv, err := d.topics.ReadInventory(ctx)
+		if err == nil {
+			err = txn.AbortAll(ctx, d.topics.Client, d.job.Plan.App, inv.Names())
+		}
+		if client.IsUnsupported(err) { // the transactions time out
+			return nil
+		}
+		return err
+	})
+}
+
+// resume withdraws the stop, and gives the instances time to join the group again.
+func (d *deployment) resume(ctx context.Context) error {
+	err := d.lease.update(ctx, func(r *inventory.Deployment) { r.Stop = false })
+	for began, running := time.Now(), false; err == nil && !running && time.Since(began) < minLease; {
+		running, _ = d.topics.HasMembers(ctx) // the next step reports an error that lasts
+		err = sleep.For(ctx, time.Second)
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+// deploymentCheckInterval is how often a stopped instance looks at the lease and the group. It sees a change of the inventory at once.
+const deploymentCheckInterval = time.Second
+
+// deploymentWait is the state of an instance that a deployment has stopped.
+type deploymentWait struct {
+	engine   *Engine
+	tail     *inventory.Tail
+	lease    inventory.LeaseTimer
+	replaced bool // logged already
+}
+
+// awaitDeployment waits, outside the group, until the instance may run again. For a release that has been replaced, that takes a
+// rollback. The process stays up, because a supervisor would only restart it.
+func (e *Engine) awaitDeployment(ctx context.Context) error {
+	e.cfg.Log.Info("stopped by a deployment; waiting for its outcome", "release", e.release())
+	e.health.recordRoundEnd()
+	tail, err := e.topicManager.Inventory.Tail()
+	if err != nil {
+		return err
+	}
+	defer tail.Close()
+	w := &deploymentWait{engine: e, tail: tail}
+	for {
+		err := w.follow(ctx)
+		if _, refused := errors.AsType[*inventory.RefusedError](err); err == nil || refused {
+			e.health.setPhase("for its workers to start")
+			return err
+		}
+		e.cfg.Log.Debug("cannot follow the deployment in the inventory", "error", err)
+		if err := sleep.For(ctx, deploymentCheckInterval); err != nil {
+			return err
+		}
+	}
+}
+
+func (w *deploymentWait) follow(ctx context.Context) (err error) {
+	e := w.engine
+	for err = w.tail.Sync(ctx); err == nil; err = w.tail.PollFor(ctx, deploymentCheckInterval) {
+		switch inv, _ := w.tail.Current(); {
+		case !inv.MustWait(e.release()):
+			e.cfg.Log.Info("the deployment no longer stops this release; resuming")
+			return nil
+		case slices.Contains(inv.Replaced, e.release()):
+			err = w.stayIdle(ctx, inv.Deployed)
+		case w.lease.Remaining(inv.Deploying.Lease) > 0:
+			e.health.setPhase(phaseIdle)
+		case inv.Restoring != nil:
+			e.health.setPhase(fmt.Sprintf("for the interrupted deployment %s to be run again", inv.Deploying.ID))
+		default:
+			err = w.revoke(ctx, inv.Deploying.Lease)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// revoke ends a lease that has expired, unless it has been renewed meanwhile.
+func (w *deploymentWait) revoke(ctx context.Context, expired inventory.Lease) error {
+	return w.tail.SetControl(ctx, func(c *inventory.Control) error {
+		if c.Deploying != nil && c.Deploying.Lease == expired {
+			c.Revoke()
+		}
+		return nil
+	})
+}
+
+// stayIdle keeps a replaced instance ready, because an unready pod can block the rollout that removes it. One that has started after
+// its release was replaced is ready only while others do the work: the operator may have gone back to it without a rollback.
+func (w *deploymentWait) stayIdle(ctx context.Context, last *inventory.Deployment) error {
+	e := w.engine
+	advice := fmt.Sprintf("a deployment has replaced this release; to return to it, deploy it with the setting rollback=%s", last.ID)
+	if e.bounded {
+		return &inventory.RefusedError{Err: errors.New(advice)}
+	}
+	if !w.replaced {
+		w.replaced = true
+		e.cfg.Log.Warn("this instance stays idle: " + advice)
+	}
+	if hasRun := e.watch != nil; hasRun || hasOtherInstances(ctx, e.cfg, e.admin) {
+		e.health.setPhase(phaseIdle)
+	} else {
+		e.health.setPhase("for a rollback: " + advice)
+	}
+	return nil
+}

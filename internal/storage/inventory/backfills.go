@@ -1,0 +1,207 @@
+package inventory
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// backfillRemedy says how to give a store the rows that it lacks.
+func (c *comparer) backfillRemedy(n *graph.Node) string {
+	if join := n.Rows.ForeignJoin; join != nil {
+		n = c.plan.Nodes[join.Result]
+	}
+	return fmt.Sprintf(`declare top.Backfill(%q, %d) and run "streamrun deploy"`, n.Declared(), c.entryOf(n).Revision+1)
+}
+
+// entryOf returns the stored entry of a store, database sink or repartition sink.
+func (c *comparer) entryOf(n *graph.Node) Topic {
+	if n.Kind == graph.RepartitionSink {
+		return c.stored.Topics[c.storedName(c.plan.RepartitionTopic(n))]
+	}
+	return c.stored.Topics[c.storedName(c.plan.ChangelogTopic(n))]
+}
+
+// deployed reports whether the deployed release has a store, sink or repartition sink, and the revision of its last backfill.
+func (c *comparer) deployed(n *graph.Node) (revision int, ok bool) {
+	switch {
+	case n.IsSink():
+		return c.stored.Outline.sink(sinkKey(n))
+	case n.Kind == graph.Stateful || n.Kind == graph.RepartitionSink:
+		if t := c.entryOf(n); t.Role != "" && t.Unused == nil {
+			return t.Revision, true
+		}
+	}
+	return 0, false
+}
+
+// selectBackfill sets c.Backfill if a declared backfill has yet to run. None has to for an application that has never run.
+func (c *comparer) selectBackfill() {
+	if len(c.stored.Topics) == 0 && c.stored.Outline == nil && !c.facts.Stateless && !c.facts.Savepoint {
+		return
+	}
+	var pending []*graph.Node
+	existing := map[int]bool{}
+	for _, n := range c.plan.Nodes {
+		revision, ok := c.deployed(n)
+		if existing[n.ID] = ok; n.Backfill.Revision > revision {
+			pending = append(pending, n)
+		}
+	}
+	if len(pending) == 0 {
+		return
+	}
+	outline := c.stored.Outline
+	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
+		return outline != nil && outline.Timing[n.Name] == c.plan.Timing(n)
+	})
+	for _, n := range pending {
+		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
+		if n.IsSink() && existing[n.ID] {
+			c.refuseBackfill("the deployed release already writes %s, which would receive its results twice; write the past to a new sink, "+
+				"or remove the call at %s", subjectOf(n), n.Backfill.Where)
+		}
+		if first := pending[0].Backfill; !n.Backfill.Since.Equal(first.Since) {
+			c.refuseBackfill("the calls at %s and %s have different Since times; deploy them one after the other", first.Where, n.Backfill.Where)
+		}
+	}
+	c.Backfills = slices.Compact(c.Backfills)
+}
+
+func (c *comparer) refuseBackfill(format string, args ...any) {
+	if problem := "cannot backfill: " + fmt.Sprintf(format, args...); !slices.Contains(c.Problems, problem) {
+		c.Problems = append(c.Problems, problem)
+	}
+}
+
+func subjectOf(n *graph.Node) string {
+	switch n.Kind {
+	case graph.Stateful:
+		return "store " + n.Declared()
+	case graph.Database:
+		return "database sink " + n.Declared()
+	case graph.Sink:
+		return "sink " + n.Name
+	}
+	return fmt.Sprintf("the %s at %s", n.Op, n.Where)
+}
+
+// checkBackfill refuses a side run whose results would not fit the state that is kept. It needs the changes of all topics in use.
+func (c *comparer) checkBackfill() {
+	s := c.Backfill
+	switch {
+	case s == nil:
+		return
+	case c.facts.Savepoint:
+		c.refuseBackfill(`%s, which a restore does not do; restore the savepoint with the release that wrote it, then run "streamrun deploy"`,
+			c.Backfills[0])
+		return
+	case c.stored.Outline == nil && len(c.stored.Topics) > 0:
+		c.refuseBackfill("the deployed release was built with a version of Weir that does not record its sinks; rebuild and start that " +
+			"release first")
+		return
+	}
+	for _, n := range s.Nodes(s.Runs) {
+		c.checkReplayable(n)
+		if n.Kind == graph.Stateful || n.Kind == graph.RepartitionSink {
+			c.checkContinuity(c.changeOf(n))
+		}
+		if n.IsView() && s.Filled[n.ID] {
+			c.checkViewInputs(n, n)
+		}
+	}
+	c.describeBackfill()
+}
+
+// checkReplayable refuses an operator that would not give its earlier results again.
+func (c *comparer) checkReplayable(n *graph.Node) {
+	var reason string
+	switch {
+	case n.Buffers || n.Op == graph.MapDurable:
+		reason = "makes external calls"
+	case n.HasWallClockTimers():
+		reason = "has wall-clock timers"
+	case len(n.Globals) > 0:
+		reason = "reads a global table, whose past is not kept"
+	default:
+		return
+	}
+	c.refuseBackfill("%s %s, so it cannot process old records again"+remedy.List(
+		"derive the new results from a deployed table downstream of it",
+		"remove the Backfill call, and start with empty state",
+	), subjectOf(n), reason)
+}
+
+// checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.
+func (c *comparer) checkContinuity(change *Change) {
+	const separately = "deploy that change in a release of its own first"
+	switch s, n := c.Backfill, change.Node; {
+	case !s.Existing[n.ID]:
+	case change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0:
+		c.refuseBackfill("%s also changes its partition count; "+separately, change.subject())
+	case s.Copied[n.ID] && len(change.Migrate) > 0:
+		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
+	case s.Retimed[n.ID] && n.HasFrontier() && !n.IsView():
+		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs or delays, so its sinks would lose or "+
+			"repeat results; "+separately, change.subject())
+	}
+}
+
+// checkViewInputs refuses to derive a view from recomputed rows. It would later retract the application's rows, which may differ.
+func (c *comparer) checkViewInputs(view, of *graph.Node) {
+	for _, in := range of.InputStores() {
+		switch s := c.Backfill; {
+		case !s.Filled[in.ID] && !s.Copied[in.ID]:
+			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed or looked up; "+
+				"to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))
+		case in.Op == graph.KeepRows: // it forwards the retractions of its input
+			c.checkViewInputs(view, in)
+		}
+	}
+}
+
+// describeBackfill says what else the side run does, and what it leaves out.
+func (c *comparer) describeBackfill() {
+	s := c.Backfill
+	var functions, sinks, stale []string
+	for _, n := range s.Nodes(s.Runs) {
+		switch {
+		case n.IsSink():
+			sinks = append(sinks, n.Declared())
+		case s.Copied[n.ID]:
+			c.changeOf(n).note("read by the backfill")
+		case n.Kind == graph.Stateful && !s.Filled[n.ID]:
+			c.changeOf(n).note("computed again for the backfill")
+			fallthrough
+		case n.Kind == graph.Stateless || n.Kind == graph.Stateful:
+			functions = append(functions, n.Where)
+		}
+		if n.LookupTable != nil && slices.ContainsFunc(c.plan.Upstream(n), isOutOfOrder) {
+			c.Warnings = append(c.Warnings, subjectOf(n)+" has an input behind a repartition topic or Updates, so old records may not see "+
+				"the rows of their time; JoinAsOf is exact")
+		}
+		if s.Filled[n.ID] && n.Kind == graph.Stateful {
+			for _, to := range s.Downstream(n) {
+				if to.IsSink() && !s.Filled[to.ID] {
+					stale = append(stale, to.Declared())
+				}
+			}
+		}
+	}
+	for heading, names := range map[string][]string{
+		"these new sinks receive all past results: ":                                      sinks,
+		"these existing sinks receive no corrections for the past: ":                      stale,
+		"the functions at these lines run again for old records, with any side effects: ": functions,
+	} {
+		if len(names) > 0 {
+			c.Warnings = append(c.Warnings, heading+strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", "))
+		}
+	}
+	slices.Sort(c.Warnings)
+}
+
+// isOutOfOrder reports whether the records of a node can reach a task later than their event time says.
+func isOutOfOrder(n *graph.Node) bool { return n.Kind == graph.RepartitionSource || n.FromUpdates }

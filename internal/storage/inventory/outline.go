@@ -1,0 +1,91 @@
+package inventory
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/topicname"
+)
+
+// An Outline holds what the next release must know of a topology to drain it, to save its state and to tell what is new.
+type Outline struct {
+	Subs []SubOutline `json:"sub_topologies"` // by ID
+	// Sinks holds the revision of each sink's last backfill, or 0, by sinkKey.
+	Sinks map[string]int `json:"sinks,omitempty"`
+	// Timing holds graph.Plan.Timing by the name of a store or repartition.
+	Timing map[string]string `json:"timing,omitempty"`
+}
+
+// A SubOutline lists the topics of one sub-topology.
+type SubOutline struct {
+	Inputs       []string `json:"inputs"`
+	Changelogs   []string `json:"changelogs,omitempty"`
+	Repartitions []string `json:"repartitions,omitempty"` // those that it writes
+}
+
+// OutlineOf returns the outline of a plan whose patterns are expanded.
+func OutlineOf(p *graph.Plan) *Outline {
+	o := &Outline{}
+	for _, s := range p.Subs {
+		sub := SubOutline{Inputs: sourceTopics(p, s)}
+		for _, n := range s.Stores {
+			sub.Changelogs = append(sub.Changelogs, p.ChangelogTopic(n))
+			put(&o.Timing, n.Name, p.Timing(n))
+		}
+		for _, n := range s.Repartitions {
+			sub.Repartitions = append(sub.Repartitions, p.RepartitionTopic(n))
+			put(&o.Timing, n.Name, p.Timing(n))
+		}
+		o.Subs = append(o.Subs, sub)
+	}
+	for _, n := range p.Nodes {
+		if n.IsSink() {
+			put(&o.Sinks, sinkKey(n), n.Backfill.Revision)
+		}
+	}
+	return o
+}
+
+// sinkKey identifies a sink across releases: by its topic, or by a key that no topic can have. All uses of Route count as one sink.
+func sinkKey(n *graph.Node) string {
+	if n.Kind == graph.Database {
+		return "into " + n.Name
+	}
+	return cmp.Or(n.Topic, "(route)")
+}
+
+// sink returns the revision of a sink, and whether the topology has it. o may be nil.
+func (o *Outline) sink(key string) (revision int, ok bool) {
+	if o != nil {
+		revision, ok = o.Sinks[key]
+	}
+	return revision, ok
+}
+
+// Continuing raises the revisions of the sinks to those of an earlier outline, which may be nil, and returns o.
+func (o *Outline) Continuing(earlier *Outline) *Outline {
+	for key, declared := range o.Sinks {
+		stored, _ := earlier.sink(key)
+		o.Sinks[key] = max(declared, stored)
+	}
+	return o
+}
+
+// InputsOf returns the topics that the task of a changelog reads, or nil if they are unknown. o may be nil.
+func (o *Outline) InputsOf(changelog string) []string {
+	if o != nil {
+		for _, sub := range o.Subs {
+			if slices.Contains(sub.Changelogs, changelog) {
+				return sub.Inputs
+			}
+		}
+	}
+	return nil
+}
+
+// SinkTopics lists the topics of the sinks.
+func (o *Outline) SinkTopics() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Sinks)), func(key string) bool { return !topicname.IsValid(key) })
+}

@@ -1,0 +1,62 @@
+package savepoint
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+)
+
+// A Handover marks the savepoint from which a deployment rewrites a stopped application. It has no files for the changelogs that stay as
+// they are, so it can be restored only to that application, and only as long as that has not moved.
+type Handover struct {
+	InPlace []string `json:"in_place,omitempty"` // the changelogs without files
+	// Committed holds the group's offsets at the cut. Those of the manifest differ after a backfill.
+	Committed []Offset `json:"committed"`
+	Backup    string   `json:"backup,omitempty"` // location of a complete savepoint from before the deployment
+}
+
+// handoverFormat is the format of a savepoint with a Handover.
+const handoverFormat = 2
+
+// IsInPlace reports whether the savepoint leaves the rows of a changelog in Kafka.
+func (m *Manifest) IsInPlace(topic string) bool {
+	return m.Handover != nil && slices.Contains(m.Handover.InPlace, topic)
+}
+
+func (m *Manifest) format() int {
+	if m.Handover != nil {
+		return handoverFormat
+	}
+	return Format
+}
+
+// CreateHandover is like Create, but chooses a location that List ignores.
+func CreateHandover(dest, id string) (*Savepoint, error) { return Create(dest, "handover-"+id) }
+
+// CopyFile copies a data file of another savepoint, as that of the same partition of topic. The caller adds the returned entry to
+// Manifest.Files.
+func (s *Savepoint) CopyFile(ctx context.Context, from *Savepoint, f File, topic string) (File, error) {
+	source, err := from.storage.Open(ctx, f.Name())
+	if err == nil {
+		defer source.Close()
+		f.Topic = topic
+		err = s.storage.Put(ctx, f.Name(), func(w io.Writer) error {
+			_, err := io.Copy(w, source)
+			return err
+		})
+	}
+	if err != nil {
+		return f, fmt.Errorf("savepoint %s: cannot copy %s from %s: %w", s.Location, f.Name(), from.Location, err)
+	}
+	return f, nil
+}
+
+// Remove removes a topic from a handover, with its offsets and the entries of its files.
+func (m *Manifest) Remove(topic string) {
+	delete(m.Inventory.Topics, topic)
+	m.Topics = slices.DeleteFunc(m.Topics, func(t Topic) bool { return t.Name == topic })
+	m.Offsets = slices.DeleteFunc(m.Offsets, func(o Offset) bool { return o.Topic == topic })
+	m.Files = slices.DeleteFunc(m.Files, func(f File) bool { return f.Topic == topic })
+	m.Handover.InPlace = slices.DeleteFunc(slices.Clone(m.Handover.InPlace), func(name string) bool { return name == topic })
+}

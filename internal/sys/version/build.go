@@ -1,0 +1,27 @@
+package version
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+)
+
+// buildIDBytes covers the start of an executable, where the linker puts the build ID: a hash of all that the program was built from.
+const buildIDBytes = 64 << 10
+
+// Build returns an ID that differs between builds of the program. If the executable cannot be read, it is only the version of Weir.
+var Build = sync.OnceValue(func() string {
+	path, _ := os.Executable()
+	file, err := os.Open(path)
+	if err != nil {
+		return Weir()
+	}
+	defer file.Close()
+	head, err := io.ReadAll(io.LimitReader(file, buildIDBytes))
+	if err != nil {
+		return Weir()
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(head))
+})
