@@ -261,6 +261,9 @@ func (e *Engine) resetRound() {
 	e.workers.clear()
 	if e.globals != nil {
 		e.globals.Close()
+		for _, t := range e.globals.Tables {
+			t.Close()
+		}
 		e.globals = nil
 	}
 }

@@ -23,6 +23,7 @@ type Table struct {
 	flow.Global
 
 	ctx       flow.Context
+	stored    *state.Global
 	extent    state.Extent
 	ends      map[int32]int64 // last known end offset by partition
 	changes   []state.Change  // not written yet
@@ -48,10 +49,13 @@ func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, err
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{Node: n, Global: n.NewGlobal(rows, bytes), extent: extent, ends: map[int32]int64{}}
+	t := &Table{Node: n, Global: n.NewGlobal(rows, bytes), stored: rows, extent: extent, ends: map[int32]int64{}}
 	t.ctx.Env = flow.NewEnv(-1, -1, nil, names, nil)
 	return t, nil
 }
+
+// Close releases the local rows, so that the table can be opened again.
+func (t *Table) Close() { t.stored.Close() }
 
 // Begin prepares the table to catch up with topic. If the local rows are unusable, it clears them and returns the
 // reason. It must be called before any lookups.
