@@ -75,6 +75,15 @@ func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 	return failed
 }
 
+// SendAgain makes a watermark record due for each topic that the tasks write.
+func (c *WatermarkWriter) SendAgain(tasks []*Task) {
+	for _, t := range tasks {
+		for _, n := range t.sub.Repartitions {
+			delete(c.lastSent, c.plan.RepartitionTopic(n))
+		}
+	}
+}
+
 // each calls f for every repartition topic that tasks write, with the writing tasks and their progress.
 func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
 	for _, sub := range c.plan.Subs {

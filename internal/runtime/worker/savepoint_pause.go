@@ -26,8 +26,8 @@ type Control interface {
 func (w *Worker) commitIfDue(ctx context.Context) error {
 	pause := w.cfg.Control.Pause()
 	suspend := w.applyPause(pause)
-	if len(suspend) > 0 && pause.Drain { // a new writer sends a watermark record at once
-		w.txn.controls = w.cfg.newWatermarkWriter()
+	if len(suspend) > 0 && pause.Drain {
+		w.txn.controls.SendAgain(suspend)
 	}
 	if w.commitDue() || len(suspend) > 0 && !w.txn.isClean(w.tasks.running) {
 		if err := w.commitOrAbort(ctx); err != nil {
