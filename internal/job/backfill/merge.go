@@ -239,8 +239,6 @@ func (g *merger) mergeOutline() {
 		}
 		outline.Subs = append(outline.Subs, filled)
 	}
-	if deployed := g.manifest.Inventory.Outline; deployed != nil {
-		outline.Subs = append(outline.Subs, deployed.Subs...) // the first entry of a changelog counts
-	}
+	outline.Subs = append(outline.Subs, g.manifest.Inventory.Outline.Subs...) // the first entry of a changelog counts
 	g.manifest.Inventory.Outline = outline
 }

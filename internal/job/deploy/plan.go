@@ -101,7 +101,19 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 		fmt.Fprintf(d.job.Out, "Release %s is already deployed.\n", d.job.Release)
 		return false, nil
 	}
-	return true, nil
+	return true, d.checkStoppable(ctx)
+}
+
+// checkStoppable refuses to begin if the running instances would ignore the request to stop.
+func (d *deployment) checkStoppable(ctx context.Context) error {
+	if !d.mustStop() || len(d.control.Started) > 0 {
+		return nil
+	}
+	if running, err := d.topics.HasMembers(ctx); err != nil || !running {
+		return err
+	}
+	return refusef("the running instances cannot be stopped by a deployment, because they have no inventory or an older version of "+
+		"Weir%s", remedy.List(inventory.AdoptRemedy, "stop them, and wait until their sessions have timed out"))
 }
 
 // sameOutcome reports whether no deployment, restore or side run has begun or ended between two readings of the inventory.

@@ -111,9 +111,6 @@ func (d *deployment) drainAndStop(ctx context.Context) (running bool, err error)
 // stop makes all instances leave the group, and keeps them from joining it.
 func (d *deployment) stop(ctx context.Context) error {
 	d.report(ctx, "stop", "waiting for the instances to leave the group")
-	if len(d.control.Started) == 0 {
-		fmt.Fprintln(d.job.Progress, "if instances are running, stop them now: the deployed release does not follow deployments")
-	}
 	if err := d.lease.update(ctx, func(r *inventory.Deployment) { r.Stop = true }); err != nil {
 		return err
 	}

@@ -99,9 +99,8 @@ func (c *comparer) checkBackfill() {
 		c.refuseBackfill(`%s, which a restore does not do; restore the savepoint with the release that wrote it, then run "streamrun deploy"`,
 			c.Backfills[0])
 		return
-	case c.stored.Outline == nil && len(c.stored.Topics) > 0:
-		c.refuseBackfill("the deployed release was built with a version of Weir that does not record its sinks; rebuild and start that " +
-			"release first")
+	case c.stored.Outline == nil:
+		c.refuseBackfill("the deployed release has not recorded its sinks; %s", AdoptRemedy)
 		return
 	}
 	for _, n := range s.Nodes(s.Runs) {

@@ -123,3 +123,6 @@ func (r *Releases) Complete() {
 	d.Lease, d.Stop, d.Step, d.Progress = Lease{}, false, "", ""
 	r.Deploying, r.Deployed = nil, &d
 }
+
+// AdoptRemedy says how to make a deployed release known to the next deployment.
+const AdoptRemedy = "first roll out the deployed topology with this version of Weir and the setting deploy"
