@@ -29,6 +29,8 @@ type App struct {
 	Sinks   map[int]string // the topic of each node that it writes
 	c       Case
 	nodes   []int
+	// Backfills holds the revision of each declared backfill. It is nil unless the application is one of Case.Releases.
+	Backfills map[string]int
 }
 
 // Writers returns the applications that write the topic of a Cut, in the order in which they must run to their end.
@@ -109,9 +111,12 @@ func (a App) Topology() *stream.Topology {
 			}
 		default:
 			if b.streams[i] = b.stream(n); a.Sinks[i] != "" {
-				b.sink(n, topic(a.Sinks[i]))
+				b.sink(n, topic(a.Sinks[i]), a.Backfills == nil)
 			}
 		}
+	}
+	for name, revision := range a.Backfills {
+		b.top.Backfill(name, revision)
 	}
 	return b.top
 }
@@ -160,8 +165,8 @@ func (b *builder) source(n node) (stream.Topic[string, int64], []stream.SourceOp
 	return t, opts
 }
 
-func (b *builder) sink(n node, t stream.Topic[string, int64]) {
-	if n.is(4, 5) {
+func (b *builder) sink(n node, t stream.Topic[string, int64], mayRoute bool) {
+	if mayRoute && n.is(4, 5) {
 		b.streams[n.index].Route(func(record) stream.Topic[string, int64] { return t })
 		return
 	}

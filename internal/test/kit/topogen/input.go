@@ -23,7 +23,7 @@ const discardTopic = "discard"
 
 // Topics returns all topics that must exist.
 func (c Case) Topics() []string {
-	topics := []string{discardTopic}
+	topics := []string{discardTopic, scratchTopic}
 	for i, n := range c.Nodes {
 		if n.In == nil || n.Op == batch.Cut {
 			topics = append(topics, Topic(i))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,9 @@ import (
 
 // TestGenerated runs generated topologies, and compares their output with the reference interpreter's.
 func TestGenerated(t *testing.T) {
-	first, end := forSeeds(t, tier.Size(60, 300), func(t *testing.T, seed uint64) { runCase(t, topogen.Generate(seed)) })
+	first, end := forSeeds(t, tier.Size(60, 300), func(t *testing.T, seed uint64) {
+		runCase(t, topogen.Generate(seed), (*caseRun).runOneRelease)
+	})
 	if !testing.Verbose() && end-first < topogen.Complete || first == end {
 		return
 	}
@@ -48,18 +51,18 @@ func TestRegressions(t *testing.T) {
 	names := slices.Sorted(maps.Keys(topogen.Regressions))
 	forSeeds(t, len(names), func(t *testing.T, n uint64) {
 		t.Log(names[n-1])
-		runCase(t, topogen.Regressions[names[n-1]])
+		runCase(t, topogen.Regressions[names[n-1]], (*caseRun).runOneRelease)
 	})
 }
 
-func runCase(t *testing.T, c topogen.Case) {
+func runCase(t *testing.T, c topogen.Case, scenario func(*caseRun) error) {
 	want, err := c.Expect()
 	require.NoError(t, err)
 	var logs string
 	run := func(c topogen.Case, want batch.Result) (err error) {
 		synctest.Test(t, func(*testing.T) {
-			r := &caseRun{Case: c, want: want, rng: rand.New(rand.NewPCG(c.Seed, *delay))}
-			if err = r.run(); err != nil || *log {
+			r := &caseRun{Case: c, want: want, release: c.Final(), rng: rand.New(rand.NewPCG(c.Seed, *delay))}
+			if err = r.run(scenario); err != nil || *log {
 				logs = r.log.String()
 			}
 			wait(time.Minute) // let closed clients finish; remaining goroutines are leaks
@@ -68,9 +71,12 @@ func runCase(t *testing.T, c topogen.Case) {
 	}
 	if err = run(c, want); err != nil {
 		t.Errorf("wrong: %v", err) // in case shrinking stalls
-		report := topogen.Report(c, err, run)
-		t.Errorf("%s%s\nagain: go test ./internal/test/suite/sim -run TestGenerated -sim.seed %d -sim.delays %d -count 10",
-			logs, report, c.Seed, *delay)
+		report := c.GoString()
+		if *shrink {
+			report = topogen.Report(c, err, run)
+		}
+		t.Errorf("%s%s\nagain: go test ./internal/test/suite/sim -run '^%s$' -sim.seed %d -sim.delays %d -count 10",
+			logs, report, path.Dir(t.Name()), c.Seed, *delay)
 	} else if *log {
 		t.Logf("%#v\n%s", c, logs)
 	}
@@ -79,8 +85,9 @@ func runCase(t *testing.T, c topogen.Case) {
 // A caseRun is the simulation of one generated case. Its methods must run in a synctest bubble.
 type caseRun struct {
 	topogen.Case
-	want batch.Result
-	rng  *rand.Rand
+	want    batch.Result
+	rng     *rand.Rand
+	release topogen.App // the one that is deployed
 
 	world    // for its network, broker and log
 	producer *inputProducer
@@ -88,7 +95,7 @@ type caseRun struct {
 	disk     *vfs.MemFS
 }
 
-func (r *caseRun) run() (err error) {
+func (r *caseRun) run(scenario func(*caseRun) error) (err error) {
 	if err := r.startBrokers(); err != nil {
 		return err
 	}
@@ -98,6 +105,10 @@ func (r *caseRun) run() (err error) {
 	}
 	defer r.producer.close()
 	defer func() { err = errors.Join(err, r.stop()) }()
+	return scenario(r)
+}
+
+func (r *caseRun) runOneRelease() error {
 	global, early, rest := r.Input(r.want)
 	if err := r.producer.load(global, nil); err != nil {
 		return err
@@ -202,7 +213,7 @@ func (r *caseRun) finish() error {
 	}
 	defer out.close()
 	if r.Ending == batch.Bounded {
-		if err := errors.Join(r.stop(), r.runToEnd(r.Final())); err != nil {
+		if err := errors.Join(r.stop(), r.runToEnd(r.release)); err != nil {
 			return err
 		}
 		return out.check(time.Second)
@@ -223,6 +234,14 @@ func (r *caseRun) start(a topogen.App, run func(*stream.App, context.Context) er
 	if r.disk == nil {
 		r.disk = vfs.NewCrashableMem()
 	}
+	i, err := r.launch(a, r.disk, run)
+	if err == nil {
+		r.app = i
+	}
+	return err
+}
+
+func (r *caseRun) launch(a topogen.App, disk *vfs.MemFS, run func(*stream.App, context.Context) error) (*instance, error) {
 	link := newLink(&r.net, nil)
 	link.distances = map[string]time.Duration{}
 	for i, address := range r.broker.ListenAddrs() {
@@ -232,18 +251,14 @@ func (r *caseRun) start(a topogen.App, run func(*stream.App, context.Context) er
 		Brokers: r.broker.ListenAddrs(), Instance: "p0", StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
 		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name),
 	}
-	i := &instance{disk: r.disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed}
-	err := i.start(a.Topology(), cfg, hooks.Replacements{}, run)
-	if err == nil {
-		r.app = i
-	}
-	return err
+	i := &instance{disk: disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed}
+	return i, i.start(a.Topology(), cfg, hooks.Replacements{}, run)
 }
 
 // resume starts the job unless it is running, and waits until it is ready.
 func (r *caseRun) resume() error {
 	if r.app == nil {
-		if err := r.start(r.Final(), (*stream.App).Run); err != nil {
+		if err := r.start(r.release, (*stream.App).Run); err != nil {
 			return err
 		}
 	}
@@ -272,7 +287,7 @@ func (r *caseRun) stop() (err error) {
 
 func (r *caseRun) crash() error {
 	r.app.kill()
-	return errors.Join(r.stop(), r.start(r.Final(), (*stream.App).Run))
+	return errors.Join(r.stop(), r.start(r.release, (*stream.App).Run))
 }
 
 func (r *caseRun) runToEnd(a topogen.App) error {
@@ -295,7 +310,7 @@ type outputReader struct {
 }
 
 func newOutputReader(r *caseRun) (*outputReader, error) {
-	topics := slices.Collect(maps.Values(r.Final().Sinks))
+	topics := slices.Collect(maps.Values(r.release.Sinks))
 	client, err := r.client(kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(250*time.Millisecond))
 	return &outputReader{r, client, map[string][]batch.Record{}}, err
 }
@@ -313,7 +328,10 @@ func (o *outputReader) check(patience time.Duration) error {
 			o.got[record.Topic], errs = append(o.got[record.Topic], decoded), append(errs, err)
 		}
 	}
-	for node, topic := range o.r.Final().Sinks {
+	for node, topic := range o.r.release.Sinks {
+		if topic != topogen.SinkTopic(node) { // an intermediate result of an early release
+			continue
+		}
 		if err := o.r.want.Sinks[node].Check(o.got[topic]); err != nil {
 			errs = append(errs, fmt.Errorf("node %d, after %v: %w", node, patience, err))
 		}

@@ -20,10 +20,11 @@ import (
 )
 
 var (
-	seed  = flag.Uint64("sim.seed", 0, "seed to run")
-	seeds = flag.Int("sim.seeds", 0, "number of seeds to run, starting at sim.seed")
-	delay = flag.Uint64("sim.delays", 0, "seed for network delays; does not affect the plan")
-	log   = flag.Bool("sim.log", false, "also print the plans and logs of passing seeds")
+	seed   = flag.Uint64("sim.seed", 0, "seed to run")
+	seeds  = flag.Int("sim.seeds", 0, "number of seeds to run, starting at sim.seed")
+	delay  = flag.Uint64("sim.delays", 0, "seed for network delays; does not affect the plan")
+	shrink = flag.Bool("sim.shrink", true, "simplify a generated case that fails")
+	log    = flag.Bool("sim.log", false, "also print the plans and logs of passing seeds")
 )
 
 // childEnv is set in the child processes that run the simulations.
@@ -85,7 +86,7 @@ func runInChild(t *testing.T, from, end, delays uint64) (out string, reached uin
 	// Disabling the timeout lets the runtime detect deadlocks. GOMAXPROCS=1 minimizes nondeterminism.
 	c := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0", "-test.failfast",
 		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.seeds=", end-from), fmt.Sprint("-sim.log=", *log),
-		fmt.Sprint("-sim.delays=", delays))
+		fmt.Sprint("-sim.delays=", delays), fmt.Sprint("-sim.shrink=", *shrink))
 	c.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1")
 	text, err := c.CombinedOutput()
 	reached = from

@@ -1,0 +1,137 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/model/batch"
+	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/internal/test/kit/topogen"
+	"github.com/weirstream/weir/stream"
+)
+
+// TestDeployments deploys a generated topology in several releases while its input arrives, and compares the output with that of the
+// reference interpreter, which knows only the last release. In a case that crashes, the deploying process is killed too.
+func TestDeployments(t *testing.T) {
+	forSeeds(t, tier.Size(12, 80), func(t *testing.T, seed uint64) {
+		dir := t.TempDir()
+		runCase(t, topogen.Generate(seed), func(r *caseRun) error { return r.runReleases(dir) })
+	})
+}
+
+func (r *caseRun) runReleases(dir string) error {
+	releases := r.Releases()
+	global, early, rest := r.Input(r.want)
+	if r.Count(batch.Cut) > 0 {
+		return r.runOneRelease()
+	}
+	r.release = releases[0]
+	if err := errors.Join(r.producer.load(global, nil), r.deployOnce(r.release, dir, nil, false)); err != nil {
+		return err
+	}
+	if err := r.feedAndWait(early); err != nil {
+		return err
+	}
+	for _, next := range releases[1:] {
+		before, during := len(rest), 0
+		if r.Live {
+			before = r.rng.IntN(len(rest) + 1)
+			during = r.rng.IntN(len(rest) - before + 1)
+		}
+		if err := r.feedAndWait(rest[:before]); err != nil {
+			return err
+		}
+		accepted, err := r.deployRelease(next, dir, rest[before:before+during])
+		if rest = rest[before+during:]; err != nil {
+			return err
+		} else if !accepted {
+			break
+		}
+	}
+	if err := r.feed(append(rest, r.Heartbeats()...)); err != nil {
+		return err
+	}
+	return r.finish()
+}
+
+// feedAndWait lets the job process records. Unless they are live, it finds them all when it starts.
+func (r *caseRun) feedAndWait(records []*kgo.Record) (err error) {
+	if !r.Live && len(records) > 0 {
+		err = r.stop()
+	}
+	if err = errors.Join(err, r.feed(records)); err == nil {
+		wait(r.patience())
+	}
+	return err
+}
+
+// limitsOfBackfill are the reasons for which a generated release may be refused.
+var limitsOfBackfill = []string{
+	"cannot process old records again", "in a release of its own first",
+}
+
+var printedBackfill = regexp.MustCompile(`top\.Backfill\("(.*?)", (\d+)\)`)
+
+// deployRelease deploys a release while records arrive, and starts it. It follows the advice to backfill more stores. After any other
+// refusal, the deployed release keeps running, and its own sinks must be right.
+func (r *caseRun) deployRelease(next topogen.App, dir string, records []*kgo.Record) (accepted bool, _ error) {
+	for crash := r.Crash; ; crash, records = false, nil {
+		err := r.deployOnce(next, dir, records, crash)
+		_, refused := errors.AsType[*inventory.RefusedError](err)
+		switch {
+		case crash:
+		case err == nil:
+			r.release = next
+			fmt.Fprintln(&r.log, "outcome: deployed")
+			return true, errors.Join(r.stop(), r.resume())
+		case refused && slices.ContainsFunc(limitsOfBackfill, func(text string) bool { return strings.Contains(err.Error(), text) }):
+			fmt.Fprintln(&r.log, "outcome: refused:", err)
+			return false, nil
+		case !refused || !followAdvice(next, err):
+			return false, err
+		}
+	}
+}
+
+func followAdvice(release topogen.App, refusal error) (changed bool) {
+	for _, call := range printedBackfill.FindAllStringSubmatch(refusal.Error(), -1) {
+		revision, _ := strconv.Atoi(call[2])
+		changed, release.Backfills[call[1]] = changed || revision > release.Backfills[call[1]], revision
+	}
+	return changed
+}
+
+func (r *caseRun) deployOnce(next topogen.App, dir string, records []*kgo.Record, crash bool) error {
+	var outcome error
+	process, err := r.launch(next, vfs.NewCrashableMem(), func(app *stream.App, ctx context.Context) error {
+		job := hooks.JobOf(app)
+		job.Out, job.Progress = &r.log, &r.log
+		_, outcome = deploy.Run(ctx, job, deploy.Options{Dest: dir})
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	limit := finalRunTimeout
+	if crash {
+		limit = time.Duration(r.rng.Int64N(int64(4 * time.Second)))
+	}
+	killer := time.AfterFunc(limit, process.kill)
+	defer killer.Stop()
+	err = r.producer.load(records, func(int) error { wait(4 * liveGap); return nil })
+	<-process.ended
+	return errors.Join(err, outcome)
+}
