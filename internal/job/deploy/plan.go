@@ -70,7 +70,12 @@ func (d *deployment) findUndone() error {
 	case c.Deployed == nil:
 		return refusef("cannot roll back %q: no deployment has completed since the last restore; remove the setting rollback", id)
 	default:
-		return refusef("cannot roll back %q: the last deployment is %s; undo that one, or restore an earlier savepoint", id, c.Deployed.ID)
+		return refusef("cannot roll back %q: the last deployment is %s"+remedy.List(
+			"to deploy this release, remove the setting rollback", "undo the last deployment", "restore an earlier savepoint",
+		), id, c.Deployed.ID)
+	}
+	if !d.opts.ReplayOutputs && d.undone.ID == id && d.undone.Release == d.job.Release {
+		return refusef("deployment %s is that of this very release; roll back with the previous one", id)
 	}
 	if d.opts.ReplayOutputs && d.undone.Backup == "" {
 		return refusef("deployment %s took no savepoint; roll back without replay-outputs, or restore another savepoint", id)

@@ -40,7 +40,7 @@ func (d *deployment) startSideRun(ctx context.Context) error {
 		return err
 	}
 	d.report(ctx, "backfill", "starting the side run "+side.Record().App)
-	if err := side.Start(ctx, d.dir, func(progress string) { d.report(ctx, "backfill", progress) }); err != nil {
+	if err := side.Start(ctx, d.dir, func(progress string) { d.report(ctx, d.lease.current().Step, progress) }); err != nil {
 		return err
 	}
 	d.side = side
@@ -85,10 +85,10 @@ func (d *deployment) follow(ctx context.Context) error {
 	if d.side == nil {
 		return nil
 	}
+	d.report(ctx, "backfill", "catching up with the deployed release")
 	if err := d.side.Follow(ctx); err != nil {
 		return err
 	}
-	d.report(ctx, "backfill", "close behind the deployed release")
 	return d.lease.setSideRun(ctx, d.side.Record())
 }
 

@@ -19,7 +19,7 @@ type deploymentWait struct {
 	engine   *Engine
 	tail     *inventory.Tail
 	lease    inventory.LeaseTimer
-	replaced bool // logged already
+	replaced bool // it has been seen among the replaced releases
 }
 
 // awaitDeployment waits, outside the group, until the instance may run again. For a release that has been replaced, that takes a
@@ -35,7 +35,7 @@ func (e *Engine) awaitDeployment(ctx context.Context) error {
 	w := &deploymentWait{engine: e, tail: tail}
 	for {
 		err := w.follow(ctx)
-		if _, refused := errors.AsType[*inventory.RefusedError](err); err == nil || refused {
+		if _, refused := errors.AsType[*inventory.RefusedError](err); err == nil || refused || errors.Is(err, errRestored) {
 			e.health.setPhase("for its workers to start")
 			return err
 		}
@@ -50,6 +50,8 @@ func (w *deploymentWait) follow(ctx context.Context) (err error) {
 	e := w.engine
 	for err = w.tail.Sync(ctx); err == nil; err = w.tail.PollFor(ctx, deploymentCheckInterval) {
 		switch inv, _ := w.tail.Current(); {
+		case !inv.MustWait(e.release()) && w.replaced && w.hasRun(): // its checks of the topics and the inventory are outdated
+			return fmt.Errorf("%w: its release is back after another one has run; start the instance again", errRestored)
 		case !inv.MustWait(e.release()):
 			e.cfg.Log.Info("the deployment no longer stops this release; resuming")
 			return nil
@@ -68,6 +70,9 @@ func (w *deploymentWait) follow(ctx context.Context) (err error) {
 	}
 	return err
 }
+
+// hasRun reports whether the instance had completed its startup when it was stopped.
+func (w *deploymentWait) hasRun() bool { return w.engine.watch != nil }
 
 // revoke ends a lease that has expired, unless it has been renewed meanwhile.
 func (w *deploymentWait) revoke(ctx context.Context, expired inventory.Lease) error {
@@ -91,7 +96,7 @@ func (w *deploymentWait) stayIdle(ctx context.Context, last *inventory.Deploymen
 		w.replaced = true
 		e.cfg.Log.Warn("this instance stays idle: " + advice)
 	}
-	if hasRun := e.watch != nil; hasRun || hasOtherInstances(ctx, e.cfg, e.admin) {
+	if w.hasRun() || hasOtherInstances(ctx, e.cfg, e.admin) {
 		e.health.setPhase(phaseIdle)
 	} else {
 		e.health.setPhase("for a rollback: " + advice)
