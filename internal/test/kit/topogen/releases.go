@@ -13,6 +13,18 @@ import (
 // scratchTopic takes the output of an operator whose consumers a later release adds.
 const scratchTopic = "scratch"
 
+// GenerateForReleases is like Generate, but returns a case with one application, whose lookups follow event time alone. A backfill
+// cannot know that a table's records arrived early.
+func GenerateForReleases(seed uint64) Case {
+	for ; ; seed += 1 << 32 {
+		c := Generate(seed)
+		arrivesEarly := slices.ContainsFunc(c.Nodes, func(n batch.Node) bool { return n.Early })
+		if c.Count(batch.Cut) == 0 && (!arrivesEarly || c.Count(batch.JoinTable) == 0) {
+			return c
+		}
+	}
+}
+
 // Releases returns two or three releases that grow into the final application. Each declares a backfill for the sinks that it adds, and
 // some for a store too, as if its function had been corrected. Every sink must end up as if the last release had always run.
 func (c Case) Releases() (releases []App) {

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/test/kit/model/batch"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/topogen"
 	"github.com/weirstream/weir/stream"
@@ -28,16 +27,13 @@ import (
 func TestDeployments(t *testing.T) {
 	forSeeds(t, tier.Size(12, 80), func(t *testing.T, seed uint64) {
 		dir := t.TempDir()
-		runCase(t, topogen.Generate(seed), func(r *caseRun) error { return r.runReleases(dir) })
+		runCase(t, topogen.GenerateForReleases(seed), func(r *caseRun) error { return r.runReleases(dir) })
 	})
 }
 
 func (r *caseRun) runReleases(dir string) error {
 	releases := r.Releases()
 	global, early, rest := r.Input(r.want)
-	if r.Count(batch.Cut) > 0 {
-		return r.runOneRelease()
-	}
 	r.release = releases[0]
 	if err := errors.Join(r.producer.load(global, nil), r.deployOnce(r.release, dir, nil, false)); err != nil {
 		return err

@@ -75,8 +75,8 @@ func runCase(t *testing.T, c topogen.Case, scenario func(*caseRun) error) {
 		if *shrink {
 			report = topogen.Report(c, err, run)
 		}
-		t.Errorf("%s%s\nagain: go test ./internal/test/suite/sim -run '^%s$' -sim.seed %d -sim.delays %d -count 10",
-			logs, report, path.Dir(t.Name()), c.Seed, *delay)
+		t.Errorf("%s%s\nagain: go test ./internal/test/suite/sim -run '^%s$' -sim.seed %s -sim.delays %d -count 10",
+			logs, report, path.Dir(t.Name()), path.Base(t.Name()), *delay)
 	} else if *log {
 		t.Logf("%#v\n%s", c, logs)
 	}
