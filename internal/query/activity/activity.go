@@ -22,6 +22,8 @@ type Instance struct {
 	Instance string `json:"instance"`
 	Error    string `json:"error,omitempty"` // why Tasks is empty
 	Tasks    []Task `json:"tasks"`
+	// Status is nil with an Error, and if this instance or the one that relays its report runs an older version.
+	Status *Status `json:"status,omitempty"`
 }
 
 // States of an assigned task.
@@ -43,6 +45,19 @@ type Task struct {
 	Inputs    []Input    `json:"inputs,omitempty"`
 	Operators []Operator `json:"operators,omitempty"` // only those with misses or late records
 	Late      []Late     `json:"late,omitempty"`      // oldest first
+	Stores    []Store    `json:"stores,omitempty"`    // only those whose size is known
+}
+
+// Store is a task's partition of a state store.
+type Store struct {
+	Name string `json:"name"`
+	Size
+}
+
+// Size is the estimated size of state. A row can be on disk, cached or both, so the two do not add up.
+type Size struct {
+	Disk  int64 `json:"disk_bytes"` // compressed, in sstables
+	Cache int64 `json:"cache_bytes"`
 }
 
 // Input is the activity of one input partition.

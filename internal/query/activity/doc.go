@@ -13,6 +13,16 @@
 //   - Join misses are lookups in a table or global table that found no row. Unmatched records of stream-stream joins do not count.
 //   - The last 16 late records are listed with the watermark that made each late. The total counts a record once per missed window.
 //
+// # The figures of the console and of top --json
+//
+//   - The output rate is the increase of Status.Output over up to 20 seconds. It moves in steps if commits are seconds apart. For a
+//     database sink, it counts the records committed to the sink's log, which the database may not have yet.
+//   - The size on disk includes overwritten and deleted rows until a compaction, and lacks rows that have not been flushed.
+//   - Every instance counts the failed records of a global table, because each reads the whole topic.
+//   - Errors are an instance's last 16 distinct log messages that have the level ERROR, or WARN and an error. Retries are not all
+//     logged, so they can outnumber the count.
+//   - The watermark delay is measured against the clock of the machine that runs streamrun.
+//
 // # Sampling
 //
 // A task measures from the first request until a minute after the last, and reports its last 10 to 20 seconds. An unwatched task pays
