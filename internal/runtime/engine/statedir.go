@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
+	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/state"
 )
 
@@ -27,6 +28,7 @@ type directory struct {
 
 	recordErr error // set if instance.json exists but cannot be parsed
 
+	restarts *activity.Restarts // as of the start of this run; nil without a path
 }
 
 // instanceRecord is the content of instance.json.
@@ -36,6 +38,8 @@ type instanceRecord struct {
 	Workers  int    `json:"workers"`  // number of transactional IDs used since unused IDs were last fenced
 	// Former maps previous instance IDs to their highest worker counts.
 	Former map[string]int `json:"former,omitempty"`
+	// Restarts is nil if an older version wrote the record. Its last exit is that of the run that wrote it.
+	Restarts *activity.Restarts `json:"restarts,omitempty"`
 }
 
 // rename switches to another instance ID, which may have been used before.
@@ -124,6 +128,7 @@ func (d *directory) identify(app, instance string, workers int) error {
 	stored.App = app
 	stored.Workers = max(stored.Workers, workers)
 	d.record = stored
+	d.recordStart()
 	return d.save()
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -9,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/query/activity"
 )
 
 // A power failure can truncate instance.json. The instance then gets a new ID and no longer assumes that it owns the
@@ -56,4 +59,29 @@ func TestUnwritableDirectoryReportsCause(t *testing.T) {
 			require.ErrorContains(t, err, want)
 		}
 	}
+}
+
+func TestDirectoryCountsRestartsAndKeepsLastExit(t *testing.T) {
+	fs := vfs.NewMem()
+	d, err := openDirectory(fs, "state", "app", "", 1)
+	require.NoError(t, err)
+	since := d.restarts.Since
+	require.Equal(t, activity.Restarts{Since: since}, *d.restarts)
+	restart := func() activity.Restarts {
+		require.NoError(t, d.close())
+		d, err = openDirectory(fs, "state", "app", "", 1)
+		require.NoError(t, err)
+		return *d.restarts
+	}
+
+	d.recordExit(errors.New("poison pill"))
+	require.Equal(t, activity.Restarts{Count: 1, Since: since, LastExit: activity.ExitFailed, LastError: "poison pill"}, restart())
+	require.Equal(t, activity.Restarts{Count: 2, Since: since, LastExit: activity.ExitCrashed}, restart())
+	d.recordExit(nil)
+	require.Equal(t, activity.Restarts{Count: 3, Since: since, LastExit: activity.ExitStopped}, restart())
+
+	d, err = openDirectory(fs, "", "app", "", 1)
+	require.NoError(t, err)
+	d.recordExit(nil)
+	require.Nil(t, d.restarts, "unknown without a directory")
 }
