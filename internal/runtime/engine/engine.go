@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/runtime/errorlog"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/runtime/queryservice"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
@@ -115,6 +116,10 @@ const concurrentOpens = 4
 
 // New creates an engine. Call Run to start it.
 func New(cfg Config) *Engine {
+	logged := &errorlog.Log{}
+	if cfg.Queries != nil {
+		cfg.Log = logged.Tee(cfg.Log)
+	}
 	gogc, limit := gcSettings()
 	e := &Engine{
 		cfg:       &cfg,
@@ -129,7 +134,7 @@ func New(cfg Config) *Engine {
 	e.health.setPhase("to be started")
 	e.patterns = &patternWatcher{cfg: &cfg, health: e.health, declared: cfg.Plan}
 	e.queries = queryservice.New(queryservice.Config{
-		App: cfg.Plan.App, Address: cfg.Queries, Log: cfg.Log, Workers: e.workers, Standbys: e.standbys.Load,
+		App: cfg.Plan.App, Address: cfg.Queries, Log: cfg.Log, Errors: logged, Workers: e.workers, Standbys: e.standbys.Load,
 		Security: cfg.QueriesSecurity, Stores: cfg.QueriesStores, ClientLimit: cfg.QueriesClientLimit,
 	})
 	return e
@@ -173,13 +178,14 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	}()
 	e.bounded = bounded
 	if err := e.prepare(ctx); err != nil {
-		return errors.Join(outcome(ctx, bounded, err), e.close(false))
+		return e.close(outcome(ctx, bounded, err), false)
 	}
 	e.catalog.LimitTo(e.client)
 	crashed := false
-	defer func() { err = errors.Join(err, e.close(crashed)) }()
+	defer func() { err = e.close(err, crashed) }()
 	stopServing, err := e.queries.Start(queryservice.Resources{
 		Instance: e.cfg.Instance, DB: e.local.db, Client: e.client, Admin: e.admin, Catalog: e.catalog, Metrics: e.metrics,
+		Restarts: e.local.dir.restarts,
 	})
 	if err != nil {
 		return err

@@ -112,9 +112,9 @@ func (e *Engine) logStopped() {
 	e.cfg.Log.Info(text, attrs...)
 }
 
-// close releases all resources. After a simulated crash it leaves the database untouched.
-func (e *Engine) close(crashed bool) error {
-	var errs []error
+// close releases all resources, and adds its errors to the result of the run. After a simulated crash it writes nothing to disk.
+func (e *Engine) close(result error, crashed bool) error {
+	errs := []error{result}
 	if e.globals != nil {
 		e.globals.Close()
 	}
@@ -128,6 +128,9 @@ func (e *Engine) close(crashed bool) error {
 		e.admin.Close()
 	}
 	if e.local.dir != nil {
+		if !crashed && (e.local.db == nil || e.local.db.Failure() == nil) { // a write to a failed disk may hang
+			e.local.dir.recordExit(errors.Join(errs...))
+		}
 		errs = append(errs, e.local.dir.close())
 	}
 	return errors.Join(errs...)

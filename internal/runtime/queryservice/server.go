@@ -59,7 +59,7 @@ func (s *Service) LoadCredentials() (warning string, err error) {
 // Start attaches the instance's resources and, if Config.Address is set, serves HTTP clients and other instances until
 // stop is called. It must be called once, before Publish.
 func (s *Service) Start(res Resources) (stop func(), err error) {
-	s.res = res
+	s.res, s.started = res, time.Now()
 	s.metrics.Store(res.Metrics)
 	if s.cfg.Address == nil {
 		return s.router.Close, nil

@@ -19,6 +19,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/query/activity"
+	"github.com/weirstream/weir/internal/runtime/errorlog"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/runtime/worker"
@@ -32,6 +34,7 @@ type Config struct {
 	App      string
 	Address  *route.Address // nil disables the query server
 	Log      *slog.Logger
+	Errors   *errorlog.Log // what the instance has logged; required with an Address
 	Workers  Workers
 	Standbys func() *standby.Manager // returns the current standby manager, or nil
 
@@ -60,6 +63,7 @@ type Resources struct {
 	Admin    *kadm.Client
 	Catalog  *client.Catalog
 	Metrics  *metrics.App
+	Restarts *activity.Restarts // immutable; nil without a state directory
 }
 
 // Service executes and routes interactive queries. Any goroutine may query it at any time; one goroutine calls Start,
@@ -72,6 +76,7 @@ type Service struct {
 	// Start sets these fields. They need no lock, because queries read them only after loading a non-nil topology.
 	res     Resources
 	address string
+	started time.Time
 
 	topology atomic.Pointer[topology]    // nil until Publish
 	metrics  atomic.Pointer[metrics.App] // res.Metrics, for queries that fail before Publish
