@@ -28,9 +28,11 @@ func (s *Service) localActivity(ctx context.Context) activity.Instance {
 		return cmp.Or(cmp.Compare(a.ID.Sub, b.ID.Sub), cmp.Compare(a.ID.Partition, b.ID.Partition))
 	})
 	view := newActivityView(s.plan(), s.cfg.Stores)
-	local := activity.Instance{Instance: s.res.Instance, Tasks: []activity.Task{}}
+	local := activity.Instance{Instance: s.res.Instance, Tasks: []activity.Task{}, Status: s.status(view)}
 	for _, r := range reports {
-		local.Tasks = append(local.Tasks, view.task(r))
+		t := view.task(r)
+		t.Stores = view.stores(s.res.DB, r)
+		local.Tasks = append(local.Tasks, t)
 	}
 	return local
 }

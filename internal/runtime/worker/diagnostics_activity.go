@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/query/activity"
 )
@@ -13,6 +14,8 @@ type TaskReport struct {
 	State    string // see package activity
 	Reason   string // why it is not running
 	Activity task.Activity
+
+	CacheBytes map[string]int64 // by declared store name; nil unless the task is open
 }
 
 // A reportRequest is shared by all callers that wait for the same iteration of the worker's loop.
@@ -62,7 +65,8 @@ func (m *taskManager) serveReports() {
 				r.State = activity.Failing
 			}
 		} else {
-			r.Activity = entry.task.Activity()
+			r.Activity, r.CacheBytes = entry.task.Activity(), map[string]int64{}
+			entry.task.EachStore(func(store string, cache flow.Cache) { r.CacheBytes[store] = cache.Bytes() })
 			if err := m.transientError(entry.task); err != nil {
 				r.State, r.Reason = activity.Failing, "waiting for "+serdeWaitReason(id, err)
 			}
