@@ -28,6 +28,8 @@ type Snapshot struct {
 	// Activity is nil if no query port could be reached. NoActivity then says why.
 	Activity   *activity.Group
 	NoActivity string
+	// Baseline is an earlier Activity of the same runs of the instances, or nil. See Baselines.
+	Baseline *activity.Group
 }
 
 // Partition is an input partition.

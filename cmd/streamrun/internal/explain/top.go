@@ -31,6 +31,7 @@ type Summary struct {
 	Rate       *float64            `json:"records_per_second"` // from source topics
 	Lag        int64               `json:"lag"`
 	Watermark  string              `json:"watermark,omitempty"` // lowest of the tasks that count for event time
+	Delay      *float64            `json:"watermark_delay_seconds"`
 	LateTotal  *int64              `json:"late_total"`
 	Topics     []TopicSummary      `json:"topics"`
 	Tasks      []TaskSummary       `json:"tasks"`
@@ -38,6 +39,18 @@ type Summary struct {
 	Operators  []activity.Operator `json:"operators"`
 	Late       []Late              `json:"late"`     // newest first
 	Warnings   []string            `json:"warnings"` // what is missing, and why
+
+	// Unlike Rate and LateTotal, these totals are null if any of their parts is unknown.
+	OutputRate  *float64       `json:"output_records_per_second"`
+	StateSize   *activity.Size `json:"state_size"`
+	FailedTotal *int64         `json:"failed_total"`
+	Restarts    *int64         `json:"restarts_total"`
+
+	Outputs  []OutputSummary          `json:"outputs"`
+	Stores   []StoreSummary           `json:"stores"`
+	Statuses []InstanceSummary        `json:"instance_statuses"`
+	Failed   []activity.FailedRecords `json:"failed_records"` // largest count first
+	Errors   []LoggedError            `json:"errors"`         // newest first
 }
 
 // TopicSummary is the sum over the partitions of an input topic.
@@ -48,6 +61,7 @@ type TopicSummary struct {
 	Rate       *float64 `json:"records_per_second"`
 	Lag        int64    `json:"lag"`
 	Watermark  string   `json:"watermark,omitempty"` // lowest of the partitions that are not idle, or the highest if all are
+	Delay      *float64 `json:"watermark_delay_seconds"`
 	Idle       bool     `json:"idle"`
 	LookupOnly bool     `json:"lookup_only"`
 }
@@ -64,8 +78,10 @@ type TaskSummary struct {
 	Busy      *float64       `json:"busy"`
 	Lag       int64          `json:"lag"`
 	Watermark string         `json:"watermark,omitempty"`
+	Delay     *float64       `json:"watermark_delay_seconds"`
 	HeldBy    string         `json:"held_by,omitempty"` // topic
 	Inputs    []InputSummary `json:"inputs"`
+	StateSize *activity.Size `json:"state_size"`
 }
 
 // InputSummary is the state of one input partition of a task.
@@ -115,8 +131,12 @@ func Top(s *Snapshot) *Summary {
 	sum := &Summary{
 		App: s.Topology.App, At: activity.Time(s.Now.UnixMilli()), GroupState: s.Group.State,
 		Instances: append([]string{}, s.Group.Instances()...), Topics: []TopicSummary{}, Tasks: []TaskSummary{}, Keys: []KeyShare{},
-		Operators: []activity.Operator{}, Late: []Late{}, Warnings: s.warnings(),
+		Operators: []activity.Operator{}, Late: []Late{}, Warnings: s.warnings(), StateSize: &activity.Size{},
+		Outputs: []OutputSummary{}, Stores: []StoreSummary{}, Statuses: []InstanceSummary{}, Failed: []activity.FailedRecords{},
+		Errors: []LoggedError{},
 	}
+	sum.addInstances(s)
+	sum.addOutputs(s)
 	lowest := watermark.Infinite
 	for _, sub := range s.Topology.Subs {
 		tasks, first := s.tasks(sub), len(sum.Tasks)
@@ -146,9 +166,10 @@ func Top(s *Snapshot) *Summary {
 			}
 		}
 		sum.addTopics(s, tasks)
+		sum.addStores(s, sub, tasks, sum.Tasks[first:])
 	}
 	if lowest != watermark.Infinite {
-		sum.Watermark = activity.Time(lowest)
+		sum.Watermark, sum.Delay = activity.Time(lowest), s.delay(lowest)
 	}
 	slices.SortFunc(sum.Keys, func(a, b KeyShare) int {
 		return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(b.Rate, a.Rate),
@@ -157,6 +178,14 @@ func Top(s *Snapshot) *Summary {
 	slices.SortStableFunc(sum.Late, func(a, b Late) int { return strings.Compare(b.DroppedAt, a.DroppedAt) })
 	sum.Keys, sum.Late = sum.Keys[:min(len(sum.Keys), maxHotKeys)], sum.Late[:min(len(sum.Late), maxLate)]
 	return sum
+}
+
+// delay returns the seconds by which a watermark is behind the clock, or nil if it is not a time. It is negative for one that is ahead.
+func (s *Snapshot) delay(ms int64) *float64 {
+	if ms == watermark.None || ms == watermark.Infinite {
+		return nil
+	}
+	return new((float64(s.Now.UnixMilli()) - float64(ms)) / 1000)
 }
 
 // rank keeps the hot key of a slow topic from being displaced by the ordinary keys of a fast one.
@@ -212,7 +241,10 @@ func liveInput(live activity.Task, topic string) (found activity.Input, rate *fl
 
 func (s *Snapshot) summarizeTask(t task, live activity.Task) TaskSummary {
 	at, _ := t.watermarks(t.lastStage())
-	one := TaskSummary{Task: t.id.String(), State: cmp.Or(live.State, "unassigned"), Reason: live.Reason, Watermark: activity.Time(at)}
+	one := TaskSummary{
+		Task: t.id.String(), State: cmp.Or(live.State, "unassigned"), Reason: live.Reason,
+		Watermark: activity.Time(at), Delay: s.delay(at), StateSize: &activity.Size{},
+	}
 	if owner, ok := s.Group.Owner(t.id); ok {
 		one.Instance, one.State = owner.Instance, cmp.Or(live.State, "assigned")
 	}
@@ -278,7 +310,8 @@ func (sum *Summary) addTopics(s *Snapshot, tasks []task) {
 			}
 			keys = addKeys(keys, live, measured)
 		}
-		topic.Watermark = activity.Time(min(lowest, highest))
+		at := min(lowest, highest)
+		topic.Watermark, topic.Delay = activity.Time(at), s.delay(at)
 		for _, k := range keys {
 			k.Share = min(k.Rate / *topic.Rate, 1)
 			// Records without a key are spread over the partitions.

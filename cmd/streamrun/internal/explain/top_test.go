@@ -51,3 +51,44 @@ func TestTopWithoutQueryPortReportsUnknownRates(t *testing.T) {
 	require.Equal(t, "assigned", s.Tasks[0].State)
 	require.Equal(t, []string{"Rates and keys are unknown: no query port."}, s.Warnings)
 }
+
+func TestWatermarkDelayIsMeasuredAgainstTheClock(t *testing.T) {
+	w := newWorld(t, hourly(watermark.Bounded(0)))
+	require.Nil(t, explain.Top(&w.Snapshot).Delay)
+
+	now := w.Now.UnixMilli()
+	w.flow(now+minute, now-1500)
+	s := explain.Top(&w.Snapshot)
+	require.Equal(t, []float64{1.5, -60, 1.5}, []float64{*s.Delay, *s.Tasks[0].Delay, *s.Tasks[1].Delay})
+	for _, topic := range s.Topics {
+		require.Equal(t, map[string]*float64{"tx": new(1.5), byRegion: new(1.5)}[topic.Topic], topic.Delay, topic.Topic)
+	}
+
+	w.flow(watermark.Infinite, watermark.Infinite)
+	require.Nil(t, explain.Top(&w.Snapshot).Tasks[0].Delay)
+}
+
+func TestStateSizeCountsEachTaskOnce(t *testing.T) {
+	size := func(n int64) *activity.Size { return &activity.Size{Disk: 10 * n, Cache: n} }
+	holding := func(task string, n int64, stores ...string) activity.Task {
+		live := activity.Task{Task: task, State: activity.Running}
+		for _, name := range stores {
+			live.Stores = append(live.Stores, activity.Store{Name: name, Size: *size(n)})
+		}
+		return live
+	}
+	w := newWorld(t, hourly(watermark.Bounded(0)))
+	moving := holding("1_0", 10, "hourly", "visits", "latest")
+	w.report(holding("0_0", 1, "shops"), holding("0_1", 2, "shops"), moving)
+	s := explain.Top(&w.Snapshot)
+	require.Equal(t, []explain.StoreSummary{{Name: "shops", Size: size(3)}, {Name: "hourly"}, {Name: "visits"}, {Name: "latest"}}, s.Stores)
+	require.Equal(t, size(30), s.Tasks[2].StateSize)
+	require.Nil(t, s.Tasks[3].StateSize)
+	require.Nil(t, s.StateSize)
+
+	w.Activity.Instances = append(w.Activity.Instances,
+		activity.Instance{Instance: "i2", Tasks: []activity.Task{moving, holding("1_1", 100, "hourly", "visits", "latest")}})
+	s = explain.Top(&w.Snapshot)
+	require.Equal(t, size(110), s.Stores[1].Size)
+	require.Equal(t, size(333), s.StateSize)
+}

@@ -63,9 +63,10 @@ type Monitor struct {
 	// Interval is the time between the two readings of a first snapshot.
 	Interval time.Duration
 
-	turn   chan struct{} // holds a token while a snapshot is taken, and guards the fields below
-	reader explain.Reader
-	last   *explain.Snapshot
+	turn      chan struct{} // holds a token while a snapshot is taken, and guards the fields below
+	reader    explain.Reader
+	baselines explain.Baselines
+	last      *explain.Snapshot
 }
 
 // New returns a Monitor with an Interval of one second.
@@ -122,6 +123,7 @@ func (m *Monitor) read(ctx context.Context) (*explain.Snapshot, error) {
 	if s.Activity, err = m.Queries.Activity(ctx); err != nil {
 		s.NoActivity = oneLine(err)
 	}
+	s.Baseline = m.baselines.Next(s)
 	return s, nil
 }
 
