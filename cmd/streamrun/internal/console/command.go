@@ -14,11 +14,12 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "console JOB [flags] [-- the job's own flags]",
 		Short: "Serve a read-only web page about a job",
-		Long: `console serves a web page with the live topology of a job: rates, lag, watermarks, the path that holds event time
-back, task skew, hot keys, row lookup, late records, dead letters, stuck sagas and savepoints. Press Ctrl-C to stop.
+		Long: `console serves a web page with the live topology of a job: input and output rates, lag, watermark delay, the path
+that holds event time back, state sizes, errors, restarts, task skew, hot keys, row lookup, late records, dead letters,
+stuck sagas and savepoints. Press Ctrl-C to stop.
 
 The page has no login and shows whatever this command's credentials can read, so it listens only on loopback. To use it
-from another machine, forward the port with ssh. Rates, keys and rows need instances with --queries.
+from another machine, forward the port with ssh. Most figures need instances with --queries.
 ` + monitor.QueryPortHelp + "\n\n" + cli.JobHelp,
 		Example: `  streamrun console clickstream.job --brokers localhost:9092
   streamrun console clickstream.job --brokers localhost:9092 --addr localhost:8070 --savepoints /var/backups/clickstream`,

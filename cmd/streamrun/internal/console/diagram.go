@@ -25,6 +25,7 @@ type node struct {
 	Kind     string  `json:"kind"` // source, repartition, store, join, global, sink or database
 	Name     string  `json:"name"`
 	Detail   string  `json:"detail,omitempty"`
+	Topic    string  `json:"topic,omitempty"`
 	Where    string  `json:"where"`
 	Operator int     `json:"operator"`
 	X        float64 `json:"x"` // top left corner
@@ -93,7 +94,7 @@ func (d *diagram) connect(o describe.Operator, to *node, byID map[int]describe.O
 
 // nodeOf returns nil for an operator that is not drawn.
 func nodeOf(t *describe.Topology, o describe.Operator) *node {
-	n := &node{Name: o.Declared(), Where: o.Where, Operator: o.ID}
+	n := &node{Name: o.Declared(), Topic: o.Topic, Where: o.Where, Operator: o.ID}
 	switch {
 	case o.Kind == "source":
 		n.Kind, n.Name = "source", o.Topic

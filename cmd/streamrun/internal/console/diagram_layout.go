@@ -11,7 +11,7 @@ import (
 // Sizes in CSS pixels.
 const (
 	nodeWidth  = 224
-	nodeHeight = 78
+	nodeHeight = 92
 	columnGap  = 64
 	rowGap     = 14
 	margin     = 12

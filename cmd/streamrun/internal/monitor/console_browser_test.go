@@ -29,6 +29,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
@@ -151,11 +152,18 @@ func shownFields(t *testing.T, dom string, fields map[string]any) map[string]any
 		require.NoError(t, err)
 		require.Equal(t, fields[m[2]], value, m[2])
 		shown[m[2]] = value
+		if strings.HasSuffix(m[2], "_seconds") {
+			printed, precision := parseDuration(t, m[3])
+			require.Equal(t, math.Floor(math.Abs(value)/precision)*precision, printed, m[2])
+			continue
+		}
 		digits, unit, _ := strings.Cut(strings.ReplaceAll(m[3], ",", ""), " ")
 		if percent, ok := strings.CutSuffix(digits, "%"); ok {
 			digits, value = percent, 100*value
 		} else if unit == "KiB" {
 			value /= 1024
+		} else if unit == "MiB" {
+			value /= 1024 * 1024
 		}
 		printed, err := strconv.ParseFloat(digits, 64)
 		require.NoError(t, err)
@@ -169,6 +177,17 @@ func shownFields(t *testing.T, dom string, fields map[string]any) map[string]any
 	}
 	require.Len(t, regexp.MustCompile(`<data `).FindAllString(dom, -1), len(numberPattern.FindAllString(dom, -1)))
 	return shown
+}
+
+// parseDuration returns the seconds in a text such as "2h 5m", and those in its last unit.
+func parseDuration(t *testing.T, text string) (seconds, unit float64) {
+	for part := range strings.FieldsSeq(text) {
+		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
+		require.NoError(t, err)
+		unit = map[byte]float64{'d': 86400, 'h': 3600, 'm': 60, 's': 1}[part[len(part)-1]]
+		seconds += n * unit
+	}
+	return seconds, unit
 }
 
 // section returns the markup between the element with an ID and the end of its section.
@@ -202,7 +221,7 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 		live = fetch(t, address, "/api/live")
 		require.NoError(t, json.Unmarshal(live, &got))
 		if top := got.Top; len(top.Keys) == 0 || !top.Keys[0].Hot || len(top.Late) == 0 || top.Watermark == "" || top.Lag > 0 ||
-			got.Why.Answers[0].Store != "hourly" || len(got.Why.Answers[0].Path) != 2 {
+			top.OutputRate == nil || got.Why.Answers[0].Store != "hourly" || len(got.Why.Answers[0].Path) != 2 {
 			return fmt.Errorf("%s", live)
 		}
 		return nil
@@ -220,6 +239,9 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	for _, field := range []string{
 		"top.records_per_second", "top.lag", "top.topics.0.lag", "top.tasks.5.busy", "top.tasks.5.lag", "top.top_keys.0.share",
 		"top.late.0.time", "top.operators.0.misses_per_second", "rows.0.start", "open", "savepoints.0.created", "savepoints.0.bytes",
+		"top.output_records_per_second", "top.outputs.0.records_per_second", "top.watermark_delay_seconds", "top.tasks.5.watermark_delay_seconds",
+		"top.state_size.disk_bytes", "top.stores.1.size.cache_bytes", "top.tasks.5.state_size.disk_bytes", "top.restarts_total",
+		"top.failed_total", "top.failed_records.0.count", "top.instance_statuses.0.uptime_seconds", "top.instance_statuses.0.aborts",
 	} {
 		require.Contains(t, shown, field)
 	}
@@ -256,4 +278,37 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	require.NoError(t, err)
 	dom, _ = render(t, chromium, freeze(t, address, http.StatusBadGateway, map[string][]byte{"/api/live": failure}))
 	require.Contains(t, section(dom, "notices"), "Cannot update.</strong>"+asText)
+}
+
+func TestConsoleShowsErrorsAsTextAndUnknownFiguresAsDashes(t *testing.T) {
+	chromium := requireChromium(t)
+	t.Parallel()
+	address := newWorld(t, kafkatest.Fake(t).ListenAddrs(), "hourly").serveConsole()
+	var stopped struct{ Top explain.Summary }
+	require.NoError(t, json.Unmarshal(fetch(t, address, "/api/live"), &stopped))
+	top := stopped.Top
+	top.Tasks[0].State, top.Tasks[0].Reason, top.Tasks[0].Delay = activity.Failing, markup, new(-90.0)
+	top.Statuses = []explain.InstanceSummary{{Instance: "old"}, {
+		Instance: markup, StartedAt: top.At, Uptime: new(5.0),
+		Restarts: &activity.Restarts{Count: 1, LastExit: activity.ExitFailed, LastError: markup},
+	}}
+	top.Failed = []activity.FailedRecords{{Operator: markup, Reason: "failed", Count: 2}}
+	top.Errors = []explain.LoggedError{{Instance: markup, LoggedError: activity.LoggedError{At: top.At, Message: markup, Error: markup}}}
+	live, err := json.Marshal(map[string]any{"top": top, "routes": []any{}})
+	require.NoError(t, err)
+
+	dom, log := render(t, chromium, freeze(t, address, http.StatusOK, map[string][]byte{"/api/live": live}))
+	require.NotContains(t, log, "CONSOLE")
+	require.NotContains(t, dom, `<b id="injected">`)
+	textOf := func(id string) string {
+		text := regexp.MustCompile(`<("[^"]*"|[^">])*>`).ReplaceAllString(section(dom, id), " ")
+		return strings.Join(strings.Fields(html.UnescapeString(text)), " ")
+	}
+	require.Equal(t, 7, strings.Count(textOf("errors"), markup))
+	require.Contains(t, textOf("instances"), "old – – – – – – "+markup+" 5s 1 failed")
+	require.Contains(t, textOf("tasks"), "1m 30s ahead")
+	require.Contains(t, textOf("topology"), "Output topic – records/s")
+	for _, want := range []string{"Output –", "Watermark delay –", "on disk –", "Failed records –", "Restarts – an instance failed recently"} {
+		require.Contains(t, textOf("stats"), want)
+	}
 }

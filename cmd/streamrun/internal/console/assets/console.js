@@ -60,12 +60,12 @@ async function refreshLive() {
     return;
   }
   const {top} = state.live;
-  state.history = [...state.history.slice(1 - historyLength), {records_per_second: top.records_per_second, lag: top.lag}];
+  state.history = [...state.history.slice(1 - historyLength), panels.trends(top)];
   document.querySelector('main').classList.remove('stale');
   if (!state.paused) showConnection('ok', 'Updated ', time(top.at, 'top.at', 'clock'));
   show(byId('notices'), top.warnings.map(warning => notice('waiting', null, warning)));
   show(byId('stats'), panels.stats(top, state.history));
-  for (const id of ['tasks', 'keys', 'late']) show(byId(id), panels[id](top));
+  for (const id of ['instances', 'errors', 'tasks', 'keys', 'late']) show(byId(id), panels[id](top));
   showAnswer();
 }
 

@@ -29,7 +29,7 @@ export function show(element, ...children) {
 }
 
 const whole = new Intl.NumberFormat('en-US', {maximumFractionDigits: 0});
-const missing = () => el('span.muted', '–');
+const missing = () => el('span.muted', {title: 'unknown'}, '–');
 
 // Each number keeps its exact value, and the JSON field that it came from, in attributes.
 const number = format => (value, field) => value == null ? missing() : el('data', {value, 'data-field': field}, format(value));
@@ -41,6 +41,15 @@ export const bytes = number(value => {
   const unit = Math.min(Math.floor(Math.log2(value || 1) / 10), 4);
   return (value / 1024 ** unit).toFixed(unit ? 1 : 0) + ' ' + ['B', 'KiB', 'MiB', 'GiB', 'TiB'][unit];
 });
+
+// duration formats seconds in their two largest units, without a sign.
+export const duration = number(value => {
+  const s = Math.floor(Math.abs(value)), m = Math.floor(s / 60), h = Math.floor(m / 60), d = Math.floor(h / 24);
+  return d ? `${whole.format(d)}d ${h % 24}h` : h ? `${h}h ${m % 60}m` : m ? `${m}m ${s % 60}s` : `${s}s`;
+});
+
+// delay formats how far a watermark is behind the clock.
+export const delay = (seconds, field) => [duration(seconds, field), seconds <= -1 && ' ahead'];
 
 // time formats an RFC 3339 time in UTC. part is 'date', 'clock' or undefined for both.
 export function time(text, field, part) {

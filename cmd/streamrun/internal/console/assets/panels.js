@@ -1,29 +1,53 @@
 // Each function renders the JSON of one command.
 
-import {bytes, count, el, empty, percent, plural, rate, share, svg, table, text, time} from './dom.js';
+import {bytes, count, delay, duration, el, empty, percent, plural, rate, share, svg, table, text, time} from './dom.js';
 
+// sparkline leaves a gap where a value is unknown.
 function sparkline(values) {
   if (values.length < 3 || !values.some(value => value > 0)) return null;
-  const highest = Math.max(...values);
-  const points = values.map((value, i) => `${i / (values.length - 1) * 100},${30 - (value ?? 0) / highest * 30}`).join(' ');
+  const highest = Math.max(...values.map(value => value ?? 0)), runs = [[]];
+  values.forEach((value, i) => {
+    if (value == null) runs.push([]);
+    else runs.at(-1).push([i / (values.length - 1) * 100, 30 - Math.max(value, 0) / highest * 30]);
+  });
   return svg('svg', {viewBox: '0 0 100 30', preserveAspectRatio: 'none', 'aria-hidden': true},
-    svg('polygon', {points: `0,30 ${points} 100,30`}), svg('polyline', {points}));
+    runs.filter(run => run.length > 1).map(run => [
+      svg('polygon', {points: `${run[0][0]},30 ${run.join(' ')} ${run.at(-1)[0]},30`}), svg('polyline', {points: run.join(' ')}),
+    ]));
 }
 
-// stats takes the latest result of top, which may be undefined, and the earlier ones.
+// trends selects the figures of top that have a sparkline.
+export const trends = top => ({
+  input: top.records_per_second, output: top.output_records_per_second, lag: top.lag, delay: top.watermark_delay_seconds,
+  state: top.state_size?.disk_bytes,
+});
+
+const recently = 600; // seconds for which a crash colors the summary
+const exitedBadly = ({restarts}) => ['failed', 'crashed'].includes(restarts?.last_exit);
+
+// stats takes the latest result of top, which may be undefined, and the trends of the earlier ones.
 export function stats(top, history) {
-  const stat = (title, figure, caption, {tone = 'ok', field} = {}) => el(`div.stat.${tone}`,
+  const stat = (title, figure, caption, {tone = 'ok', trend} = {}) => el(`div.stat.${tone}`,
     el('h2', title), el('div.figure', top ? figure : count(null)), el('p', top ? caption : 'measuring'),
-    field && sparkline(history.map(earlier => earlier[field])));
+    trend && sparkline(history.map(earlier => earlier[trend])));
   const instances = top?.instances.length, allRun = top?.running_tasks === top?.tasks.length;
+  const crashed = top?.instance_statuses.some(status => exitedBadly(status) && status.uptime_seconds < recently);
   return [
-    stat('Input', rate(top?.records_per_second, 'top.records_per_second'), 'records per second', {field: 'records_per_second'}),
-    stat('Lag', count(top?.lag, 'top.lag'), 'offsets not yet committed', {field: 'lag'}),
-    stat('Watermark', time(top?.watermark, 'top.watermark', 'clock'),
-      top?.watermark ? [time(top.watermark, 'top.watermark', 'date'), ', slowest task'] : 'a task has no event time yet'),
+    stat('Input', rate(top?.records_per_second, 'top.records_per_second'), 'records per second', {trend: 'input'}),
+    stat('Output', rate(top?.output_records_per_second, 'top.output_records_per_second'), 'records per second', {trend: 'output'}),
+    stat('Lag', count(top?.lag, 'top.lag'), 'offsets not yet committed', {trend: 'lag'}),
+    stat('Watermark delay', delay(top?.watermark_delay_seconds, 'top.watermark_delay_seconds'),
+      top?.watermark ? ['slowest task at ', time(top.watermark, 'top.watermark')] : 'a task has no event time yet', {trend: 'delay'}),
     stat('Tasks', [count(top?.running_tasks, 'top.running_tasks'), el('span.muted', ` / ${top?.tasks.length}`)],
       instances ? `running on ${instances} ${plural(instances, 'instance')}` : 'no instance is running',
       {tone: allRun ? 'ok' : instances ? 'waiting' : 'problem'}),
+    stat('State on disk', bytes(top?.state_size?.disk_bytes, 'top.state_size.disk_bytes'),
+      top?.state_size ? [bytes(top.state_size.cache_bytes, 'top.state_size.cache_bytes'), ' in memory'] : 'not reported for every store',
+      {trend: 'state'}),
+    stat('Restarts', count(top?.restarts_total, 'top.restarts_total'),
+      crashed ? 'an instance failed recently' : 'of the current instances', {tone: crashed ? 'problem' : 'ok'}),
+    stat('Failed records', count(top?.failed_total, 'top.failed_total'), 'skipped or dead-lettered',
+      {tone: top?.failed_total ? 'waiting' : 'ok'}),
     stat('Late records', count(top?.late_total, 'top.late_total'), 'since the tasks started'),
   ];
 }
@@ -44,8 +68,11 @@ const stateTones = {running: 'ok', assigned: 'ok', restoring: 'waiting'};
 
 export function tasks(top) {
   if (!top.tasks.length) return empty('No tasks yet', 'They appear when the input topics exist.');
-  const several = top.instances.length > 1;
-  const columns = ['Task', several && 'Instance', 'Reads', '>Records/s', 'Share', '>Busy', '>Lag', '>Watermark'].filter(Boolean);
+  const several = top.instances.length > 1, stateful = top.stores.length > 0;
+  const columns = [
+    'Task', several && 'Instance', 'Reads', '>Records/s', 'Share', '>Busy', '>Lag', stateful && '>On disk', stateful && '>In memory',
+    '>Watermark', '>Delay',
+  ].filter(Boolean);
   return table(columns, top.tasks.map((task, i) => {
     const field = `top.tasks.${i}`, tone = stateTones[task.state] ?? 'problem';
     const inputs = task.inputs.map(input => input.topic + (input.idle ? ' (idle)' : '') +
@@ -58,7 +85,10 @@ export function tasks(top) {
       share(task.share, `${field}.share`, task.skewed ? 'waiting' : 'ok'),
       percent(task.busy, `${field}.busy`),
       count(task.lag, `${field}.lag`),
+      stateful && bytes(task.state_size?.disk_bytes, `${field}.state_size.disk_bytes`),
+      stateful && bytes(task.state_size?.cache_bytes, `${field}.state_size.cache_bytes`),
       time(task.watermark, `${field}.watermark`),
+      delay(task.watermark_delay_seconds, `${field}.watermark_delay_seconds`),
     ].filter(Boolean);
   }));
 }
@@ -69,6 +99,53 @@ function shortTopic(top, topic) {
 }
 
 const unmeasured = () => empty('Not measured', 'This needs a running instance with ', el('code', '--queries'), '.');
+
+const unreported = top => top.instance_statuses.some(status => !status.started_at) &&
+  el('p.more', 'Not every instance reports its status. That needs a reachable query port, and a current version of Weir on all instances.');
+
+export function instances(top) {
+  if (!top.instance_statuses.length) return empty('No instance is running', 'If one keeps exiting, its log has the cause.');
+  const columns = ['Instance', '>Uptime', '>Restarts', 'Last exit', '>Worker restarts', '>Aborts', '>Failed', '>Output/s'];
+  return [
+    table(columns, top.instance_statuses.map((status, i) => {
+      const field = `top.instance_statuses.${i}`, {restarts} = status;
+      return [
+        el('span.clip', {title: status.instance}, status.instance),
+        el('span', {title: status.started_at}, duration(status.uptime_seconds, `${field}.uptime_seconds`)),
+        el('span', {title: restarts && `since ${restarts.since}`}, count(restarts?.count, `${field}.restarts.count`)),
+        restarts?.last_exit && el(exitedBadly(status) ? 'span.pill.problem' : 'span.pill', restarts.last_exit),
+        count(status.worker_restarts, `${field}.worker_restarts`),
+        count(status.aborts, `${field}.aborts`),
+        count(status.failed_total, `${field}.failed_total`),
+        rate(status.output_records_per_second, `${field}.output_records_per_second`),
+      ];
+    })),
+    unreported(top),
+  ];
+}
+
+// errors lists the tasks that are failing now, then the causes of restarts, failed records and logged errors.
+export function errors(top) {
+  const item = (tone, label, title, end, detail) => el('li',
+    el('div.row', el(`span.pill.${tone}`, label), el('span.wrap', title), el('span.end.muted', end)),
+    detail && el('p.text.muted', detail));
+  const items = [
+    top.tasks.filter(task => ['failing', 'blocked'].includes(task.state)).map(task =>
+      item('problem', task.state, `Task ${task.task}`, 'now', task.reason)),
+    top.instance_statuses.filter(exitedBadly).map(({instance, started_at, restarts}) =>
+      item('problem', restarts.last_exit, instance, ['restarted ', time(started_at)],
+        restarts.last_exit === 'crashed' ? 'The process was killed or panicked, or its disk failed.' : restarts.last_error)),
+    top.failed_records.map((failed, i) =>
+      item('waiting', failed.reason.replaceAll('_', ' '), `in ${failed.operator || 'a hidden store'}`,
+        [count(failed.count, `top.failed_records.${i}.count`), ' ', plural(failed.count, 'record')])),
+    top.errors.map((error, i) =>
+      item('waiting', [count(error.count, `top.errors.${i}.count`), '×'], [error.message, el('span.muted', ` on ${error.instance}`)],
+        time(error.at, `top.errors.${i}.at`), error.error)),
+  ].flat();
+  if (items.length) return [el('ul.list', items), unreported(top)];
+  if (top.failed_total == null) return empty('Unknown', 'This needs the status of every instance.');
+  return empty('No errors', 'Failing tasks, crashes, failed records and logged errors appear here.');
+}
 
 export function keys(top) {
   if (top.records_per_second == null) return unmeasured();

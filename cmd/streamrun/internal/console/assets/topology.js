@@ -1,6 +1,6 @@
 // Draws the diagram that the server has laid out.
 
-import {count, el, rate, show, svg, time} from './dom.js';
+import {bytes, count, delay, el, rate, show, svg, time} from './dom.js';
 
 const icons = {
   source: 'M1.5 8h9M7.5 5l3 3-3 3M10 2.5h4v11h-4',
@@ -69,6 +69,7 @@ export class Topology {
 
 function lines(node, live, answer) {
   if (node.kind === 'source' || node.kind === 'repartition') return topicLines(node, live?.top.topics ?? []);
+  if (node.kind === 'sink' || node.kind === 'database') return outputLines(node, live?.top.outputs ?? []);
   const at = live?.top.operators.findIndex(operator => operator.name === node.name) ?? -1;
   const operator = live?.top.operators[at];
   const misses = operator?.misses_per_second > 0 &&
@@ -77,7 +78,21 @@ function lines(node, live, answer) {
   const late = operator?.late > 0 && [count(operator.late, `top.operators.${at}.late`), ' late'];
   const watermark = answer?.watermark &&
     ['watermark ', time(answer.watermark, `why.answers.${live.why.answers.indexOf(answer)}.watermark`)];
-  return [[late && [late, ' · '], misses && [misses, ' · '], node.detail], watermark];
+  return [[late && [late, ' · '], misses && [misses, ' · '], node.detail], watermark, sizeLine(node, live?.top.stores ?? [])];
+}
+
+function sizeLine(node, stores) {
+  const at = stores.findIndex(store => store.name === node.name), size = stores[at]?.size, field = `top.stores.${at}.size`;
+  if (!size) return 'size unknown';
+  return [bytes(size.disk_bytes, `${field}.disk_bytes`), ' disk · ', bytes(size.cache_bytes, `${field}.cache_bytes`), ' memory'];
+}
+
+// A sink without a topic chooses one per record. It shows the busiest of the topics that no other sink names.
+function outputLines(node, outputs) {
+  const line = output => [rate(output?.records_per_second, `top.outputs.${outputs.indexOf(output)}.records_per_second`), ' records/s'];
+  if (node.topic) return [roles[node.kind], line(outputs.find(output => output.topic === node.topic))];
+  const busiest = outputs.filter(output => output.routed).sort((a, b) => b.records_per_second - a.records_per_second).slice(0, 2);
+  return ['Busiest routed topics', ...busiest.map(output => [line(output), ` to ${output.topic}`])];
 }
 
 function topicLines(node, topics) {
@@ -90,5 +105,7 @@ function topicLines(node, topics) {
     topic.lookup_only ? 'lookups only' :
       topic.watermark ? [topic.idle ? 'idle at ' : 'watermark ', time(topic.watermark, `${field}.watermark`)] :
         topic.idle ? 'idle, no watermark' : 'no watermark yet',
+    !topic.lookup_only && topic.watermark_delay_seconds != null &&
+      ['delay ', delay(topic.watermark_delay_seconds, `${field}.watermark_delay_seconds`)],
   ];
 }
