@@ -217,7 +217,7 @@ func statusCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "status APP|JOB",
 		Short: "Check an application's health; exit with 0 if it is healthy",
-		Long: `status summarizes an application: instances, tasks, lag and the lowest watermark. The exit code is 0 if the
+		Long: `status summarizes an application: instances, tasks, lag, lowest watermark and deployment. The exit code is 0 if the
 application is running and every task is assigned, and 1 otherwise. It also warns about source partitions whose
 watermark is more than a day ahead of the wall clock; this does not affect the exit code.
 
@@ -244,6 +244,7 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
+		printDeployment(w, a)
 		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {
 		case len(app.Members) == 0:
@@ -255,6 +256,15 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		}
 		return nil
 	})
+}
+
+func printDeployment(w io.Writer, a *cli.Connection) {
+	switch d, err := inspect.LastDeployment(context.Background(), a.Client, a.App); {
+	case err != nil:
+		fmt.Fprintf(w, "deployment unknown: %v\n", err)
+	case d != nil:
+		fmt.Fprintf(w, "deployment %s (%s)\n", d.ID, d.Status)
+	}
 }
 
 func printFutureInputs(w io.Writer, inputs []inspect.Input) {

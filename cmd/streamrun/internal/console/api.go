@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/sink/dlq"
@@ -83,6 +84,12 @@ func (a *api) live(ctx context.Context, _ url.Values) (any, error) {
 		r.Routes = append(r.Routes, a.diagram.highlight(answer))
 	}
 	return r, nil
+}
+
+// deployment has a route of its own, because it matters most when no instance can respond.
+func (a *api) deployment(ctx context.Context, _ url.Values) (any, error) {
+	d, err := inspect.LastDeployment(ctx, a.Client, a.Topology.App)
+	return map[string]any{"deployment": d}, err
 }
 
 var errNoStore = badRequest{errors.New("missing parameter store")}

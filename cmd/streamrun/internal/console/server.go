@@ -86,7 +86,7 @@ func Handler(m *monitor.Monitor, savepoints string) http.Handler {
 	slots := make(chan struct{}, maxRequests)
 	for name, serve := range map[string]func(context.Context, url.Values) (any, error){
 		"job": a.job, "live": a.live, "why": a.why, "rows": a.rows, "dead-letters": a.deadLetters, "savepoints": a.savepoints,
-		"stuck-sagas": a.stuckSagas,
+		"stuck-sagas": a.stuckSagas, "deployment": a.deployment,
 	} {
 		mux.Handle("GET /api/"+name, endpoint(slots, serve))
 	}

@@ -2,15 +2,19 @@ package deployments
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/sink/dlq"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -220,5 +224,30 @@ func TestDeadLetterOfANewOperatorIsRedrivenToTheApplication(t *testing.T) {
 		w.redrive(nil)
 		w.hasRecords("new", "ann=1", "ann=20")
 		w.hasRows("out", "ann=21")
+	})
+}
+
+func TestProgressOfABackfillIsPublished(t *testing.T) {
+	slow := balances(1).and(func(top *stream.Topology) {
+		top.Stream(topic("in")).Map(func(n int64) int64 { <-time.After(100 * time.Millisecond); return n }).To(topic("new"))
+	}).backfill("new", 1)
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(balances(1))
+		w.send("in", 0, slices.Repeat([]string{"ann=1"}, 200)...)
+		w.settle()
+		last := func() *inspect.Deployment {
+			d, err := inspect.LastDeployment(t.Context(), kafkatest.NewClient(t, w.addrs), app)
+			require.NoError(t, err)
+			return d
+		}
+		require.Nil(t, last())
+		process := apptest.Start(t, func(context.Context) error { _, err := w.try(slow, deploy.Options{}); return err })
+		<-time.After(12 * time.Second)
+		var read, percent, left int
+		_, err := fmt.Sscanf(last().Status, "backfill: read %d of 200 offsets (%d%%) at 10/s; about %ds left", &read, &percent, &left)
+		require.NoError(t, err, last().Status)
+		require.InDelta(t, (200-read)/10, left, 1)
+		require.NoError(t, process.Wait())
+		require.Equal(t, &inspect.Deployment{ID: w.inventory().Deployed.ID, Complete: true, Status: "complete"}, last())
 	})
 }

@@ -4,7 +4,8 @@ import {byId, count, el, empty, notice, show, time} from './dom.js';
 import * as panels from './panels.js';
 import {Topology} from './topology.js';
 
-const liveEvery = 2000, sagasEvery = 5000, listsEvery = 30000; // ms; listing dead letters reads their whole topic
+const liveEvery = 2000, sagasEvery = 5000, deploymentEvery = 5000; // ms
+const listsEvery = 30000; // listing dead letters reads their whole topic
 const historyLength = 60;
 
 const state = {live: undefined, history: [], store: undefined, paused: false, lookups: 0};
@@ -88,6 +89,9 @@ const refreshSagas = () => load('sagas', api('stuck-sagas'), ({sagas, more}) => 
   return panels.sagas(sagas, more);
 });
 
+const refreshDeployment = () => load('deployment', api('deployment'), ({deployment: d}) => Boolean(d) && !d.complete &&
+  notice('waiting', `Deployment ${d.id}`, d.stopped ? `${d.status}. The instances are stopped.` : d.status));
+
 function adaptForm() {
   const {elements} = byId('lookup'), store = job.stores.find(s => s.name === elements.store.value);
   elements.kept.hidden = store?.kind !== 'processor';
@@ -170,6 +174,7 @@ async function start() {
   topology = new Topology(byId('topology'), job.diagram, selectStore);
   setUpLookup();
   poll(refreshLive, liveEvery);
+  poll(refreshDeployment, deploymentEvery);
   poll(refreshLists, listsEvery);
   byId('sagas-card').hidden = !job.has_sagas;
   if (job.has_sagas) poll(refreshSagas, sagasEvery);
