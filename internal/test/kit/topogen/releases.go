@@ -3,7 +3,9 @@ package topogen
 import (
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -13,20 +15,25 @@ import (
 // scratchTopic takes the output of an operator whose consumers a later release adds.
 const scratchTopic = "scratch"
 
-// GenerateForReleases is like Generate, but returns a case with one application, whose lookups follow event time alone. A backfill
-// cannot know that a table's records arrived early.
+// GenerateForReleases is like Generate, but returns a case with one application, and without early topics. A backfill orders its inputs
+// by event time, and cannot know that some records once arrived before the others.
 func GenerateForReleases(seed uint64) Case {
 	for ; ; seed += 1 << 32 {
 		c := Generate(seed)
-		arrivesEarly := slices.ContainsFunc(c.Nodes, func(n batch.Node) bool { return n.Early })
-		if c.Count(batch.Cut) == 0 && (!arrivesEarly || c.Count(batch.JoinTable) == 0) {
+		for i := range c.Nodes {
+			c.Nodes[i].Early = false
+		}
+		if _, err := c.Expect(); err == nil && c.Count(batch.Cut) == 0 {
 			return c
 		}
 	}
 }
 
-// Releases returns two or three releases that grow into the final application. Each declares a backfill for the sinks that it adds, and
-// some for a store too, as if its function had been corrected. Every sink must end up as if the last release had always run.
+// Releases returns two or three releases that grow into the final application. All but the last may have a defect upstream of the sinks
+// that the last one adds. Every sink must end up as if the last release had always run.
+//
+// A release declares a backfill for each new sink, and for each history that is new or had the defect. It declares none for a view or
+// the table of a topic, except at random, so it must be refused if one of those would be wrong.
 func (c Case) Releases() (releases []App) {
 	rng, final := rand.New(rand.NewPCG(c.Seed, 2)), c.Final()
 	count, added, backfills := 2+rng.IntN(2), map[int]int{}, map[string]int{}
@@ -35,25 +42,27 @@ func (c Case) Releases() (releases []App) {
 			added[i] = rng.IntN(count+1) * min(len(added), 1) // the first release is not empty
 		}
 	}
+	defective, affected := c.withDefect(rng)
+	deployed := map[string]bool{}
 	for number := range count {
-		sinks := map[int]string{}
+		isLast, sinks := number == count-1, map[int]string{}
 		for i, since := range added {
-			switch topic := final.Sinks[i]; {
-			case topic != "" && min(since, count-1) <= number:
-				if sinks[i] = topic; since > 0 {
-					backfills[topic] = 1
-				}
-			case since <= number && number < count-1:
+			if topic := final.Sinks[i]; topic != "" && (isLast || since <= number && !affected[i]) {
+				sinks[i], backfills[topic] = topic, 1
+			} else if !isLast && (since <= number || affected[i]) {
 				sinks[i] = scratchTopic
 			}
 		}
-		release := c.app(final.Name, sinks)
-		if number > 0 {
-			for _, store := range release.stores() {
-				if !slices.Contains(releases[number-1].stores(), store) || rng.IntN(6) == 0 {
-					backfills[store]++
-				}
+		release := defective.app(final.Name, sinks)
+		if isLast {
+			release = final
+		}
+		for _, store := range release.stores() {
+			isChecked := store.IsView() || store.Op == graph.TopicTable
+			if !isChecked && (!deployed[store.Name] || isLast && affected[nodeOf(store.Name)]) || rng.IntN(8) == 0 {
+				backfills[store.Name] += revisionStep
 			}
+			deployed[store.Name] = true
 		}
 		release.Backfills = maps.Clone(backfills)
 		releases = append(releases, release)
@@ -61,13 +70,47 @@ func (c Case) Releases() (releases []App) {
 	return releases
 }
 
-// stores returns the names of the application's stores. If its topology is invalid, starting it reports that.
-func (a App) stores() (names []string) {
-	plan, _ := hooks.PlanOf(a.Topology(), "")
-	for _, n := range plan.Nodes {
-		if n.Kind == graph.Stateful {
-			names = append(names, n.Name)
+// revisionStep leaves room for the revisions that a test declares on Weir's advice.
+const revisionStep = 10
+
+// withDefect returns a copy of the case in which one operator is left out or is another variant, and the nodes whose output that
+// changes. Sometimes there is no defect.
+func (c Case) withDefect(rng *rand.Rand) (defective Case, affected map[int]bool) {
+	for _, i := range rng.Perm(len(c.Nodes))[:(len(c.Nodes)+1)/2] {
+		defective, affected = c.clone(), map[int]bool{i: true}
+		n, isLeftOut := &defective.Nodes[i], false
+		switch n.Op {
+		case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
+			isLeftOut = true
+		case batch.Aggregate, batch.Tumbling, batch.Session, batch.GroupTable, batch.JoinForeign, batch.JoinTable, batch.Split:
+			n.Variant ^= 1
+		default:
+			continue
+		}
+		for j, to := range defective.Nodes {
+			for k, in := range to.In {
+				if affected[j] = affected[j] || affected[in]; in == i && isLeftOut {
+					to.In[k] = n.In[0]
+				}
+			}
+		}
+		if defective.validate() == nil {
+			return defective, affected
 		}
 	}
-	return names
+	return c, nil
+}
+
+var nodeNumber = regexp.MustCompile(`\d+`)
+
+// nodeOf returns the index of the node that a store belongs to.
+func nodeOf(store string) int {
+	i, _ := strconv.Atoi(nodeNumber.FindString(store))
+	return i
+}
+
+// stores returns the application's stores. If its topology is invalid, starting it reports that.
+func (a App) stores() []*graph.Node {
+	plan, _ := hooks.PlanOf(a.Topology(), "")
+	return slices.DeleteFunc(plan.Nodes, func(n *graph.Node) bool { return n.Kind != graph.Stateful })
 }

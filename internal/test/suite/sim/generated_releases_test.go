@@ -33,12 +33,9 @@ func TestDeployments(t *testing.T) {
 
 func (r *caseRun) runReleases(dir string) error {
 	releases := r.Releases()
-	global, early, rest := r.Input(r.want)
+	global, _, rest := r.Input(r.want)
 	r.release = releases[0]
 	if err := errors.Join(r.producer.load(global, nil), r.deployOnce(r.release, dir, nil, false)); err != nil {
-		return err
-	}
-	if err := r.feedAndWait(early); err != nil {
 		return err
 	}
 	for _, next := range releases[1:] {
@@ -47,9 +44,10 @@ func (r *caseRun) runReleases(dir string) error {
 			before = r.rng.IntN(len(rest) + 1)
 			during = r.rng.IntN(len(rest) - before + 1)
 		}
-		if err := r.feedAndWait(rest[:before]); err != nil {
+		if err := r.feed(rest[:before]); err != nil {
 			return err
 		}
+		wait(r.patience())
 		accepted, err := r.deployRelease(next, dir, rest[before:before+during])
 		if rest = rest[before+during:]; err != nil {
 			return err
@@ -63,16 +61,6 @@ func (r *caseRun) runReleases(dir string) error {
 	return r.finish()
 }
 
-// feedAndWait lets the job process records. Unless they are live, it finds them all when it starts.
-func (r *caseRun) feedAndWait(records []*kgo.Record) (err error) {
-	if !r.Live && len(records) > 0 {
-		err = r.stop()
-	}
-	if err = errors.Join(err, r.feed(records)); err == nil {
-		wait(r.patience())
-	}
-	return err
-}
 
 // limitsOfBackfill are the reasons for which a generated release may be refused.
 var limitsOfBackfill = []string{
