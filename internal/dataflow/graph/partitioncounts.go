@@ -11,10 +11,20 @@ import (
 type Layout struct {
 	plan  *Plan
 	count func(topic string) int32
+	kept  KeptCount
 }
 
+// A KeptCount returns the partition count of the existing topic of a repartition source, or 0 if the topic is new. writers is the
+// number of tasks that write it in the layout.
+type KeptCount func(source *Node, writers int32) int32
+
 // Layout returns the plan's layout. count returns the partition count of an external topic, or 0 if it is unknown.
-func (p *Plan) Layout(count func(topic string) int32) *Layout { return &Layout{p, count} }
+func (p *Plan) Layout(count func(topic string) int32) *Layout {
+	return &Layout{p, count, func(*Node, int32) int32 { return 0 }}
+}
+
+// Keeping returns a layout in which existing repartition topics do not follow the number of their writers.
+func (l *Layout) Keeping(kept KeptCount) *Layout { return &Layout{l.plan, l.count, kept} }
 
 // Tasks returns the task count of a sub-topology: the largest partition count of its sources, or 0 if any is unknown.
 func (l *Layout) Tasks(s *Sub) (n int32) {
@@ -29,7 +39,7 @@ func (l *Layout) Tasks(s *Sub) (n int32) {
 }
 
 // Partitions returns the partition count of a source's topic. A repartition topic uses the configured count, or else
-// that of the topics it must be co-partitioned with, or else the number of tasks that write it.
+// that of the topics it must be co-partitioned with, or else its kept count, or else the number of tasks that write it.
 func (l *Layout) Partitions(source *Node) int32 {
 	if source.ServesEdits() {
 		return l.Tasks(l.plan.SubOf(source))
@@ -42,21 +52,22 @@ func (l *Layout) Partitions(source *Node) int32 {
 	}
 	written := l.Tasks(l.plan.Writer(source))
 	s := l.plan.reader(source.Twin)
-	if !s.NeedsCopartitioning() || written == 0 {
-		return written
+	if written == 0 {
+		return 0
 	}
-	others := int32(0)
+	if !s.NeedsCopartitioning() {
+		return cmp.Or(l.kept(source, written), written)
+	}
+	var fixed, kept int32
 	for _, other := range s.dataSources() {
 		if n := l.fixed(other); n > 0 || other.Kind == Source {
-			others = max(others, n)
+			fixed = max(fixed, n)
 		} else if !other.Feedback {
-			written = max(written, l.Tasks(l.plan.Writer(other)))
+			writers := l.Tasks(l.plan.Writer(other))
+			kept, written = max(kept, l.kept(other, writers)), max(written, writers)
 		}
 	}
-	if others > 0 {
-		return others
-	}
-	return written
+	return cmp.Or(fixed, kept, written)
 }
 
 // fixed returns the actual or configured partition count of a source, or 0 if it is derived or unknown.
