@@ -159,7 +159,7 @@ func (t *taker) confirm(ctx context.Context, s *subject, scratch *scratch, c *cu
 	return cmp.Or(scratch.stores.check(c.positions), scratch.logs.check(c.positions))
 }
 
-// checkSameTopics returns errChanged if a topic was recreated or the inventory has changed since inspect.
+// checkSameTopics returns errChanged if a topic was recreated or expanded, or the inventory has changed since inspect.
 func (t *taker) checkSameTopics(ctx context.Context, s *subject, pause *pause) error {
 	if pause.tail == nil {
 		return nil
@@ -181,6 +181,9 @@ func (t *taker) checkSameTopics(ctx context.Context, s *subject, pause *pause) e
 			return errChanged
 		} else if d.Err != nil {
 			return fmt.Errorf("cannot describe topic %s: %w", topic, d.Err)
+		}
+		if int32(len(d.Partitions)) != s.catalog.Known(topic).Partitions { // the state may include records of partitions without a saved offset
+			return errChanged
 		}
 	}
 	return nil
