@@ -74,7 +74,8 @@ type topicSettings struct {
 	skipsUnchanged bool
 }
 
-// Partitions sets the partition count of a repartition topic. By default it matches the upstream input topics.
+// Partitions sets the partition count of a repartition topic. By default, a new topic matches the upstream input topics, and an
+// existing one keeps its count when they grow.
 func Partitions(n int) TopicOption { return func(s *topicSettings) { s.partitions = n } }
 
 // SkipUnchanged is an option for [Table.GroupBy] that reduces repartition traffic: a row update whose new value equals

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -34,6 +36,17 @@ type Report struct {
 	App       string `json:"app"`
 	Savepoint string `json:"savepoint,omitempty"`
 	*inventory.Comparison
+
+	FixedSources []string `json:"fixed_sources,omitempty"` // the job stops if one of these topics gains partitions
+}
+
+// WriteText prints the comparison, and a note on the fixed sources.
+func (r Report) WriteText(w io.Writer) {
+	r.Comparison.WriteText(w)
+	if len(r.FixedSources) > 0 {
+		fmt.Fprintf(w, "\nNote: adding partitions to %s stops the job. A Repartition upstream of the state avoids that.\n",
+			strings.Join(r.FixedSources, " or "))
+	}
 }
 
 // Run prints the plan. It returns the verdict's exit code as a command.Exit, unless that is 0.
@@ -72,8 +85,7 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		defer k.Client.Close()
 	}
 	if from == "" {
-		r.Comparison, err = Compare(ctx, k)
-		return r, err
+		return CompareWithKafka(ctx, k)
 	}
 	sp, err := savepoint.Open(ctx, from)
 	if err != nil {
@@ -83,7 +95,7 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	var layout *topics.Layout
 	if k != nil {
 		plan = k.Plan
-		layout, err = k.SourceLayout(ctx)
+		layout, err = k.RestoredLayout(ctx, sp.Manifest)
 	} else {
 		plan, layout, err = savedLayout(job.Plan, sp.Manifest)
 	}
@@ -91,22 +103,28 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		return r, err
 	}
 	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
+	r.FixedSources = layout.FixedSources(plan)
 	if k != nil && r.Verdict != inventory.Refused {
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
 	}
 	return r, err
 }
 
-// Compare compares the topology of k with the application's state in Kafka.
-func Compare(ctx context.Context, k *topics.Manager) (*inventory.Comparison, error) {
-	c, err := k.Compare(ctx)
-	if err != nil || c.Verdict == inventory.Refused {
-		return c, err
+// CompareWithKafka compares the topology of k with the application's state in Kafka.
+func CompareWithKafka(ctx context.Context, k *topics.Manager) (r Report, err error) {
+	r.App = k.Plan.App
+	if r.Comparison, err = k.Compare(ctx); err != nil || r.Verdict == inventory.Refused {
+		return r, err
 	}
-	if err := checkOffsets(ctx, k, c); err != nil {
-		return nil, err
+	layout, err := k.SourceLayout(ctx)
+	if err != nil {
+		return r, err
 	}
-	return c, backfill.Check(ctx, k, c)
+	r.FixedSources = layout.FixedSources(k.Plan)
+	if err := checkOffsets(ctx, k, layout, r.Comparison); err != nil {
+		return r, err
+	}
+	return r, backfill.Check(ctx, k, r.Comparison)
 }
 
 // savedLayout returns the plan and its layout for sources that are as the savepoint describes them.
@@ -128,7 +146,7 @@ func savedLayout(p *graph.Plan, m *savepoint.Manifest) (*graph.Plan, *topics.Lay
 		p = p.Expand(matched)
 		p.KeepPartitionCounts(count)
 	}
-	l, err := topics.NewLayout(p, count)
+	l, err := topics.SavedLayout(p, m)
 	if err != nil {
 		err = fmt.Errorf("cannot derive the task counts from the savepoint; pass --brokers to read them from the source topics: %w", err)
 	}

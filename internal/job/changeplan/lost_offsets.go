@@ -18,7 +18,7 @@ import (
 
 // checkOffsets requires a restore if an input that was processed before has no committed offset. Each task makes the same check
 // when it opens, and stops the job.
-func checkOffsets(ctx context.Context, k *topics.Manager, c *inventory.Comparison) error {
+func checkOffsets(ctx context.Context, k *topics.Manager, layout *topics.Layout, c *inventory.Comparison) (err error) {
 	var stored []string
 	for _, change := range c.Changes {
 		if change.Topic != "" && change.Stored != "" {
@@ -27,10 +27,6 @@ func checkOffsets(ctx context.Context, k *topics.Manager, c *inventory.Compariso
 	}
 	if len(stored) == 0 {
 		return nil
-	}
-	layout, err := k.SourceLayout(ctx)
-	if err != nil {
-		return err
 	}
 	h := history{plan: k.Plan}
 	if h.bounds, err = topicio.Bounds(ctx, k.Client, topicio.HighWatermark, stored...); err != nil {

@@ -89,10 +89,11 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 		declared.Dropped = slices.Concat(declared.Dropped, d.undone.Added)
 		d.job.Plan, d.topics.Plan, expanded.Dropped = &declared, &expanded, declared.Dropped
 	}
-	if d.comparison, err = changeplan.Compare(ctx, d.topics); err != nil {
+	report, err := changeplan.CompareWithKafka(ctx, d.topics)
+	if err != nil {
 		return false, err
 	}
-	if !sameOutcome(d.control, d.comparison.Next.Control) {
+	if d.comparison = report.Comparison; !sameOutcome(d.control, d.comparison.Next.Control) {
 		return false, errOutdated
 	}
 	c, verdict := d.control, d.comparison.Verdict

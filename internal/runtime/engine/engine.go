@@ -104,6 +104,10 @@ type Engine struct {
 	watch        *topics.Watch
 	globals      *globaltable.Reader // nil without global tables
 
+	// These fields belong to the goroutine of Run; see shouldRestart.
+	grownAt       time.Time // when added partitions last ended a round
+	mismatchSince time.Time // when the group first rejected the instance since the sources changed
+
 	// Safe for concurrent use.
 	standbys  atomic.Pointer[standby.Manager]  // nil for stateless topologies and bounded runs
 	databases atomic.Pointer[database.Manager] // nil without database sinks
@@ -228,7 +232,7 @@ func outcome(ctx context.Context, bounded bool, err error) error {
 }
 
 // process runs rounds: each loads the global tables and runs the workers. A new round starts from the last commit after
-// corrupt state was discarded or the topics matched by a pattern changed. Open transactions have been aborted by then.
+// corrupt state was discarded or the sources changed. Open transactions have been aborted by then.
 func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int32) int64) error {
 	for {
 		err := e.loadGlobals(ctx)
@@ -251,12 +255,10 @@ func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int
 			}
 			continue
 		}
-		if more, err := e.patterns.shouldRestart(ctx, round, err); !more {
+		if more, err := e.shouldRestart(ctx, round, err); !more {
 			return err
 		}
-		e.health.setPhase("for the topics that match its patterns")
-		e.resetRound()
-		if err := e.prepareTopics(ctx); err != nil {
+		if err := e.prepareNextRound(ctx); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -20,12 +19,7 @@ import (
 var errMatchChanged = errors.New("the topics that match the source patterns have changed")
 
 // A changed match must be seen matchConfirmations times in a row, because broker metadata can be briefly inconsistent.
-// If the group subscribes to different topics for longer than groupMismatchTimeout, the topologies are considered
-// incompatible.
-const (
-	matchConfirmations   = 3
-	groupMismatchTimeout = time.Minute
-)
+const matchConfirmations = 3
 
 // patternWatcher resolves pattern subscriptions to topics and detects when the matching topics change.
 type patternWatcher struct {
@@ -34,9 +28,8 @@ type patternWatcher struct {
 	declared *graph.Plan // the plan as built, with its patterns unexpanded
 
 	// The goroutine of Engine.Run writes these fields between rounds, when no watch is running.
-	matched       *topics.Match
-	matcher       *topics.Manager
-	mismatchSince time.Time // when the group was first seen to subscribe to different topics
+	matched *topics.Match
+	matcher *topics.Manager
 
 	rejected         atomic.Int64 // number of matching topics that cannot be consumed
 	loggedRejections sync.Map     // keyed by topic and cause
@@ -147,36 +140,4 @@ func (p *patternWatcher) changed(ctx context.Context) bool {
 	}
 	m, err := p.matcher.Match(ctx)
 	return err == nil && !m.Same(p.matched)
-}
-
-// shouldRestart reports whether to start another round after one ended with err, and otherwise returns the error to
-// exit with. It restarts if the matching topics changed, or while other group members have yet to notice a change.
-func (p *patternWatcher) shouldRestart(ctx, round context.Context, err error) (more bool, _ error) {
-	var other *assignor.TopologyError
-	var grown *topics.GrowthError
-	switch {
-	case !p.hasPatterns(), ctx.Err() != nil, isCrash(err), errors.Is(err, errRunComplete):
-		return false, err
-	case errors.Is(context.Cause(round), errMatchChanged), errors.As(err, &grown) && grown.Matched:
-		p.mismatchSince = time.Time{}
-	case errors.As(err, &other):
-		if p.mismatchSince.IsZero() {
-			p.mismatchSince = time.Now()
-		}
-		if time.Since(p.mismatchSince) > groupMismatchTimeout {
-			return false, err
-		}
-		p.cfg.Log.Info("consumer group members disagree on which topics match the source patterns; retrying",
-			"error", err)
-		if sleep.For(ctx, min(p.interval(), time.Second)) != nil {
-			return false, ctx.Err()
-		}
-	default: // a deleted topic can fail the workers before the watcher notices the change
-		if err == nil || !p.changed(ctx) {
-			return false, err
-		}
-		p.cfg.Log.Warn("the workers failed and the topics that match the source patterns have changed; restarting with the new topics",
-			"error", err)
-	}
-	return true, nil
 }

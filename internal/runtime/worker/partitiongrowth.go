@@ -54,7 +54,8 @@ func (tx *transaction) changedSources(running []*task.Task) []string {
 	return slices.Compact(sources)
 }
 
-// fatalIfGrown unwraps a commit failure that source growth caused, so that the worker stops instead of retrying.
+// fatalIfGrown unwraps a commit failure that source growth caused, so that the worker stops instead of retrying. The engine decides
+// whether new workers take over.
 func fatalIfGrown(err error) error {
 	if grown, ok := errors.AsType[*topics.GrowthError](err); ok {
 		return grown

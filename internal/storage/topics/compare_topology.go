@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -26,6 +25,19 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	if err != nil {
 		return nil, err
 	}
+	c, err := k.compareLayout(ctx, l, has)
+	if err != nil || c.Verdict != inventory.NeedsRestore {
+		return c, err
+	}
+	// Show what that restore does, which may resize repartition topics that a start would keep.
+	restored, err := restoredLayout(k.Plan, k.deployment(has), k.deployment(has))
+	if err != nil || maps.Equal(restored.Counts, l.Counts) {
+		return c, err
+	}
+	return k.compareLayout(ctx, restored, has)
+}
+
+func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.Inventory) (*inventory.Comparison, error) {
 	facts, err := k.gatherFacts(ctx, l, has, true)
 	if err != nil {
 		return nil, err
@@ -39,21 +51,6 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 		err = nil
 	}
 	return c, err
-}
-
-// SourceLayout returns the layout that the current source topics require. It does not wait for missing topics.
-func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
-	for _, n := range k.Plan.Nodes {
-		if n.Kind != graph.Source || n.ServesEdits() {
-			continue
-		}
-		if t, err := k.find(ctx, n.Topic); err != nil {
-			return nil, err
-		} else if t == nil {
-			return nil, fmt.Errorf("source topic %s does not exist, or the application may not describe it; create it first", n.Topic)
-		}
-	}
-	return NewLayout(k.Plan, func(topic string) int32 { return k.Catalog.Known(topic).Partitions })
 }
 
 // ReadInventory returns the current inventory, or nil if there is none.
@@ -192,7 +189,7 @@ func (k *Manager) endOffsets(ctx context.Context, topic string) ([]int64, error)
 	listed, err := k.Admin.ListEndOffsets(ctx, topic)
 	// A topic that another instance has only just created may be unknown to a broker.
 	if err = errors.Join(err, listed.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil, fmt.Errorf("cannot read the end offsets of changelog %s: %w", topic, err)
+		return nil, fmt.Errorf("cannot read the end offsets of internal topic %s: %w", topic, err)
 	}
 	ends := make([]int64, len(listed[topic]))
 	for p := range ends {

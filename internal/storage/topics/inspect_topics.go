@@ -32,12 +32,11 @@ func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
 				Fix:  "create it; Weir creates only its own internal topics"})
 		}
 	}
-	layout, err := NewLayout(k.Plan, func(topic string) int32 {
-		if t := k.Catalog.Known(topic); t != nil {
-			return t.Partitions
-		}
-		return 0
-	})
+	count, err := k.establishedCounts(ctx)
+	if err != nil {
+		return problems, err
+	}
+	layout, err := runningLayout(k.Plan, count)
 	sourceIsMissing := slices.ContainsFunc(k.Plan.Nodes, func(n *graph.Node) bool {
 		return n.Kind == graph.Source && !n.ServesEdits() && k.Catalog.Known(n.Topic) == nil
 	})

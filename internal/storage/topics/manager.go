@@ -58,10 +58,11 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 			k.warnOfUnknownConfigs(name, err)
 		}
 	}
-	layout, err := NewLayout(k.Plan, func(topic string) int32 {
-		t, _ := k.Catalog.Topic(topic)
-		return t.Partitions
-	})
+	count, err := k.establishedCounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	layout, err := runningLayout(k.Plan, count)
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,11 @@
 package topics
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -28,9 +31,109 @@ func (l *Layout) Total() (n int) {
 	return n
 }
 
-// NewLayout derives the task counts and repartition topic sizes from the partition counts of the source topics, and
+// Of returns the counts by the nodes and sub-topologies of the layout's plan.
+func (l *Layout) Of(p *graph.Plan) *graph.Layout {
+	return p.Layout(l.Partitions).Keeping(keepAll(p, l.Partitions))
+}
+
+// SourceLayout returns the layout with which the application would start now. It does not wait for missing topics.
+func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
+	if err := k.loadSources(ctx); err != nil {
+		return nil, err
+	}
+	count, err := k.establishedCounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return runningLayout(k.Plan, count)
+}
+
+// loadSources loads the source topics, which must exist, into the catalog.
+func (k *Manager) loadSources(ctx context.Context) error {
+	for _, n := range k.Plan.Nodes {
+		if n.Kind != graph.Source || n.ServesEdits() {
+			continue
+		}
+		if t, err := k.find(ctx, n.Topic); err != nil {
+			return err
+		} else if t == nil {
+			return fmt.Errorf("source topic %s does not exist, or the application may not describe it; create it first", n.Topic)
+		}
+	}
+	return nil
+}
+
+// establishedCounts is like partitions, but leaves out the repartition topics that the application has never used. One that an
+// administrator has created with the wrong count must be reported, not adopted. The sources must be in the catalog.
+func (k *Manager) establishedCounts(ctx context.Context) (func(topic string) int32, error) {
+	names := k.repartitionTopics()
+	if err := k.Catalog.Load(ctx, names...); err != nil {
+		return nil, err
+	}
+	// The caller reports an invalid layout.
+	derived, _ := newLayout(k.Plan, k.partitions, func(*graph.Node, int32) int32 { return 0 })
+	if kept, _ := runningLayout(k.Plan, k.partitions); maps.Equal(kept.Counts, derived.Counts) {
+		return k.partitions, nil
+	}
+	unused, err := k.neverUsed(ctx, names)
+	return func(topic string) int32 {
+		if unused[topic] {
+			return 0
+		}
+		return k.partitions(topic)
+	}, err
+}
+
+// neverUsed reports which of the internal topics are missing from the inventory, and have never been written.
+func (k *Manager) neverUsed(ctx context.Context, names []string) (map[string]bool, error) {
+	has, err := k.readableInventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	unused := map[string]bool{}
+	for _, name := range names {
+		if slices.Contains(has.Names(), name) {
+			continue
+		}
+		ends, err := k.endOffsets(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		unused[name] = len(ends) == 0 || slices.Max(ends) == 0
+	}
+	return unused, nil
+}
+
+func (k *Manager) repartitionTopics() (names []string) {
+	for _, s := range k.Plan.Subs {
+		for _, n := range s.Repartitions {
+			names = append(names, k.Plan.RepartitionTopic(n))
+		}
+	}
+	return names
+}
+
+// partitions returns the partition count of a topic in the catalog, or 0.
+func (k *Manager) partitions(topic string) int32 {
+	if t := k.Catalog.Known(topic); t != nil {
+		return t.Partitions
+	}
+	return 0
+}
+
+// runningLayout returns the layout in which existing repartition topics keep their partition counts, so that the state downstream
+// stays in place when a source grows. count returns 0 for a missing topic.
+func runningLayout(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
+	return newLayout(p, count, keepAll(p, count))
+}
+
+func keepAll(p *graph.Plan, count func(topic string) int32) graph.KeptCount {
+	return func(source *graph.Node, _ int32) int32 { return count(p.TopicOf(source)) }
+}
+
+// newLayout derives the task counts and repartition topic sizes from the partition counts of the source topics, and
 // checks co-partitioning.
-func NewLayout(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
+func newLayout(p *graph.Plan, count func(topic string) int32, kept graph.KeptCount) (*Layout, error) {
 	l := &Layout{Tasks: make([]int32, len(p.Subs)), Counts: map[string]int32{}}
 	for _, s := range p.Subs {
 		for _, n := range s.Sources {
@@ -39,7 +142,7 @@ func NewLayout(p *graph.Plan, count func(topic string) int32) (*Layout, error) {
 			}
 		}
 	}
-	lay := p.Layout(l.Partitions)
+	lay := p.Layout(l.Partitions).Keeping(kept)
 	var errs []error
 	for i, s := range p.Subs {
 		if l.Tasks[i] = lay.Tasks(s); l.Tasks[i] == 0 {

@@ -62,7 +62,7 @@ func (k *Manager) compareAtStartup(
 
 // readableInventory is like ReadInventory, but returns nil if the application may not use the topic. reconcileInventory warns of that.
 func (k *Manager) readableInventory(ctx context.Context) (*inventory.Inventory, error) {
-	if k.inventoryDenied || len(k.reservedNameProblems()) > 0 {
+	if k.Inventory == nil || k.inventoryDenied || len(k.reservedNameProblems()) > 0 {
 		return nil, nil
 	}
 	has, err := k.ReadInventory(ctx)

@@ -59,7 +59,7 @@ func (w *Watch) Run(ctx context.Context) error {
 			return nil
 		case <-next.C:
 		}
-		found, err := w.manager.Admin.ListTopics(ctx, slices.Sorted(maps.Keys(w.ids))...)
+		found, err := w.list(ctx)
 		if err != nil { // the workers report broker outages
 			next.Reset(every)
 			continue
@@ -77,9 +77,22 @@ func (w *Watch) Run(ctx context.Context) error {
 	}
 }
 
-// changed returns an error for each topic that has changed since startup.
+// Check is like Run, but looks only once.
+func (w *Watch) Check(ctx context.Context) error {
+	found, err := w.list(ctx)
+	if err != nil {
+		return err
+	}
+	return w.changed(found)
+}
+
+func (w *Watch) list(ctx context.Context) (kadm.TopicDetails, error) {
+	return w.manager.Admin.ListTopics(ctx, slices.Sorted(maps.Keys(w.ids))...)
+}
+
+// changed returns an error for each topic that has changed since startup. It reports resumable growth only if no change is fatal.
 func (w *Watch) changed(found kadm.TopicDetails) error {
-	var errs []error
+	var errs, resumable []error
 	for _, t := range found.Sorted() {
 		switch was, ours := w.layout.Counts[t.Topic]; {
 		case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
@@ -90,11 +103,14 @@ func (w *Watch) changed(found kadm.TopicDetails) error {
 				"changed from %v to %v): %s",
 				t.Topic, w.ids[t.Topic], t.ID, w.deletionRemedy(t.Topic)))
 		case ours && int32(len(t.Partitions)) != was:
-			count := func(topic string) int32 { return int32(len(found[topic].Partitions)) }
-			errs = append(errs, &GrowthError{topic: t.Topic, from: was, to: count(t.Topic), remedy: w.growthRemedy(count)})
+			if grown := w.growth(t.Topic, int32(len(t.Partitions))); grown.Resumable {
+				resumable = append(resumable, grown)
+			} else {
+				errs = append(errs, grown)
+			}
 		}
 	}
-	return errors.Join(errs...)
+	return cmp.Or(errors.Join(errs...), errors.Join(resumable...))
 }
 
 // deletionRemedy returns the advice for a deleted topic.
@@ -106,25 +122,4 @@ func (w *Watch) deletionRemedy(topic string) string {
 		)
 	}
 	return "its records are lost; make sure that the topic exists, then restart the application to continue from the committed offsets"
-}
-
-// rescaleRemedy says how to move the state to another partition count.
-const rescaleRemedy = `run "streamrun savepoint take", then "streamrun restore", which moves the rows to their new partitions`
-
-// growthRemedy returns the advice for a changed partition count.
-func (w *Watch) growthRemedy(count func(topic string) int32) string {
-	l, err := NewLayout(w.manager.Plan, count)
-	unfit := func(t topicSpec) bool {
-		has := count(t.name)
-		return t.partitions != has && !(t.grows() && t.partitions > has)
-	}
-	if err == nil && !slices.ContainsFunc(w.manager.internal(l), unfit) {
-		return "restart the application to read the new partitions from the beginning"
-	}
-	return "keys no longer map to the partitions that hold their state" + remedy.List(
-		"to keep the state, "+rescaleRemedy,
-		"if every state store is downstream of a GroupBy or Repartition, you can instead keep the state: give those operators their "+
-			"current partition count with stream.Partitions, and restart",
-		"to discard it, reset the application, then start it",
-	)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Deleting, recreating or expanding a topic stops a running app with an error that gives the cause and the remedy.
+// Deleting or recreating a topic, or expanding an internal one, stops a running app with an error that gives the cause and the remedy.
 func TestTopicsChangeWhileRunning(t *testing.T) {
 	t.Parallel()
 	recreate := func(topic string, partitions int32) func(*testing.T, *kfake.Cluster) {
@@ -36,11 +36,11 @@ func TestTopicsChangeWhileRunning(t *testing.T) {
 		"source deleted": {func(t *testing.T, c *kfake.Cluster) {
 			require.NoError(t, c.DeleteTopic(in.Name))
 		}, "^topic in was deleted while the application was running"},
-		"source has grown": {func(t *testing.T, c *kfake.Cluster) {
+		"repartition topic has grown": {func(t *testing.T, c *kfake.Cluster) {
 			r, ctx := reader(t, c.ListenAddrs())
-			resp, err := r.Admin().CreatePartitions(ctx, 2, in.Name)
+			resp, err := r.Admin().CreatePartitions(ctx, 2, "job-by-user-repartition")
 			require.NoError(t, errors.Join(err, resp.Error()))
-		}, "^topic in had 3 partitions when the app started, and has 5 now"},
+		}, "^topic job-by-user-repartition had 3 partitions when the app started, and has 5 now"},
 		"changelog recreated": {recreate(changelogs[0], partsOut), "^topic job-chains-changelog was deleted and recreated"},
 		"output recreated":    {recreate("echo", partsOut), "^topic echo was deleted and recreated"},
 	} {
@@ -77,7 +77,17 @@ func fromTo(t *testing.T) (addrs []string, write func(partition int32, value str
 	}
 }
 
-// After a restart, added partitions are read from the beginning, regardless of the From option.
+// awaitFirstRecord waits until a group has committed the first record of a partition of topic "from".
+func awaitFirstRecord(t *testing.T, addrs []string, group string, partition int32) {
+	kafkatest.Eventually(t, waitTimeout, func() error {
+		if o, _ := kafkatest.CommittedOffsets(t, addrs, group).Lookup("from", partition); o.At < 1 {
+			return errors.New("not committed yet")
+		}
+		return nil
+	})
+}
+
+// Added partitions are read from the beginning, regardless of the From option.
 func TestAddedPartitionsAreReadFromStart(t *testing.T) {
 	t.Parallel()
 	addrs, write := fromTo(t)
@@ -89,7 +99,8 @@ func TestAddedPartitionsAreReadFromStart(t *testing.T) {
 	resp, err := r.Admin().CreatePartitions(ctx, 1, "from")
 	require.NoError(t, errors.Join(err, resp.Error()))
 	write(1, "b")
-	require.ErrorContains(t, i.wait(), "restart the application to read the new partitions from the beginning")
+	awaitFirstRecord(t, addrs, "copying", 1)
+	require.NoError(t, i.stop())
 	write(1, "c")
 	for range 2 {
 		next := start(t, &instance{cfg: i.cfg, top: copying(time.Now()), fs: i.fs}, (*stream.App).RunUntilEnd)
@@ -120,7 +131,8 @@ func TestFixedRepartitionSurvivesSourceGrowth(t *testing.T) {
 	resp, err := r.Admin().CreatePartitions(ctx, 2, "from")
 	require.NoError(t, errors.Join(err, resp.Error()))
 	write(2, "a")
-	require.ErrorContains(t, i.wait(), "restart the application to read the new partitions from the beginning")
+	awaitFirstRecord(t, addrs, "counting", 2)
+	require.NoError(t, i.stop())
 	write(1, "b")
 	next := start(t, &instance{cfg: i.cfg, top: counting, fs: i.fs}, (*stream.App).RunUntilEnd)
 	require.NoError(t, next.wait())

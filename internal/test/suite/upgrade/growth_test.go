@@ -19,8 +19,8 @@ func totals(opts ...stream.TopicOption) *stream.Topology {
 	return top
 }
 
-// A stateful app survives source expansion if the repartition topic has a fixed partition count. Otherwise it fails to
-// start and leaves its state intact.
+// An existing repartition topic keeps its partition count when the source grows. Asking for another count is refused, and leaves the
+// state intact.
 func TestSourceGrowsStepByStep(t *testing.T) {
 	addrs, dir := kafkatest.Fake(t).ListenAddrs(), t.TempDir()
 	kafkatest.CreateTopic(t, addrs, orders.Name, 2, nil)
@@ -45,9 +45,30 @@ func TestSourceGrowsStepByStep(t *testing.T) {
 	_, err := kadm.NewClient(kafkatest.NewClient(t, addrs)).CreatePartitions(t.Context(), 2, orders.Name)
 	require.NoError(t, err)
 	order(3)
-	_, err = run(t, addrs, totals(), dir)
+	_, err = run(t, addrs, totals(stream.Partitions(4)), dir)
 	require.ErrorContains(t, err, "a source's partition count has changed")
-	counted("3", stream.Partitions(2))
+	counted("3")
 	order(2)
 	counted("4", stream.Partitions(2))
+}
+
+// A new repartition topic takes the kept count of the one that it must be co-partitioned with, not the count of its own writers.
+func TestNewInputFollowsKeptPartitionCount(t *testing.T) {
+	addrs, dir := kafkatest.Fake(t).ListenAddrs(), t.TempDir()
+	more := stream.NewTopic("more-orders", orders.Key, orders.Value)
+	kafkatest.CreateTopic(t, addrs, orders.Name, 2, nil)
+	kafkatest.CreateTopic(t, addrs, more.Name, 3, nil)
+	kafkatest.CreateTopic(t, addrs, sums.Name, 1, nil)
+	kafkatest.Produce(t, addrs, amount(orders.Name, 1, 1), amount(more.Name, 1, 1))
+	_, err := run(t, addrs, totals(), dir)
+	require.NoError(t, err)
+	_, err = kadm.NewClient(kafkatest.NewClient(t, addrs)).CreatePartitions(t.Context(), 2, orders.Name)
+	require.NoError(t, err)
+
+	top := stream.New("totals")
+	top.Stream(orders).Repartition("by-customer").Merge(top.Stream(more).Repartition("more-by-customer")).
+		GroupByKey().Count("orders").Updates().Map(func(n int64) string { return fmt.Sprint(n) }).To(sums)
+	_, err = run(t, addrs, top, dir)
+	require.NoError(t, err)
+	require.Equal(t, "2", last(t, addrs)["ann"])
 }
