@@ -22,7 +22,7 @@ func (r *restore) planEventTime(context.Context) error {
 		return err
 	}
 	r.rows = &rows.Restore{
-		Plan: r.plan, Layout: r.plan.Layout(r.layout.Partitions), Saved: map[string]rows.Saved{}, Drop: r.droppedState(),
+		Plan: r.plan, Layout: r.layout.Of(r.plan), Saved: map[string]rows.Saved{}, Drop: r.droppedState(),
 	}
 	for _, sub := range r.plan.Subs {
 		stores := r.savedStoresOf(sub)
@@ -167,6 +167,18 @@ func (r *restore) inheritedMetas(sub *graph.Sub, in *input, former []string, own
 	return metas
 }
 
+// onlyAddsPartitions reports whether an input is a source whose added partitions, if any, move no state. They then start without a
+// watermark, as in a running job. One inherited from another partition could make records late that the job has counted.
+func (r *restore) onlyAddsPartitions(in *input) bool {
+	sub := r.plan.SubOf(in.node)
+	resized := func(n *graph.Node) bool {
+		topic := r.plan.RepartitionTopic(n)
+		saved, _ := r.manifest.Topic(r.storedName(topic))
+		return saved.Partitions() != r.layout.Partitions(topic)
+	}
+	return !in.internal() && r.isSavedTopic(in.topic) && len(sub.Stores) == 0 && !slices.ContainsFunc(sub.Repartitions, resized)
+}
+
 // setMetas adapts metadata by saved partition to the input's present partitions.
 func (r *restore) setMetas(in *input, saved []checkpoint.Meta) {
 	count := int32(len(in.offsets))
@@ -174,7 +186,9 @@ func (r *restore) setMetas(in *input, saved []checkpoint.Meta) {
 		r.rows.Offsets = append(r.rows.Offsets, checkpoint.Offset{Topic: in.topic, Partition: int32(p), Meta: meta})
 	}
 	metas := slices.Repeat([]checkpoint.Meta{checkpoint.NoMeta}, int(count))
-	if len(saved) > 0 {
+	if r.onlyAddsPartitions(in) {
+		copy(metas, saved)
+	} else if len(saved) > 0 {
 		rescaled, skew, err := rows.Rescale(r.plan, in.node, saved, count)
 		if err != nil {
 			r.report.refuse("%v", err)

@@ -18,7 +18,6 @@ import (
 	"github.com/weirstream/weir/internal/kafka/acl"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 // target is the application that the savepoint replaces, as step 1 found it.
@@ -71,9 +70,10 @@ func (r *restore) resolveLayout(ctx context.Context) error {
 	if err := errors.Join(append(errs, r.expandPatterns())...); err != nil {
 		return err
 	}
-	var err error
-	r.layout, err = topics.NewLayout(r.plan, func(topic string) int32 { return r.topics.Catalog.Known(topic).Partitions })
-	return err
+	return r.retry(ctx, func() (err error) {
+		r.layout, err = r.topics.RestoredLayout(ctx, r.manifest)
+		return err
+	})
 }
 
 // externalTopics lists the topics that a topology names and that must exist before it starts.

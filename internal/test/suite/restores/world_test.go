@@ -226,7 +226,7 @@ func (w *world) awaitNoLag(release ledger.Release, ended <-chan struct{}) {
 	if release.Feedback {
 		inputs = append(inputs, release.Output+"-booked")
 	}
-	if release.KeepTasks > 0 {
+	if release.KeepTasks > 0 || release.Repartitioned {
 		inputs = append(inputs, w.app+"-by-account-repartition")
 	}
 	if !release.NoWindows && !release.NoRegions {

@@ -25,6 +25,8 @@ type Release struct {
 	Second    bool // also reads SecondSource
 	Editable  bool // balances can be edited
 
+	Repartitioned bool // like KeepTasks, with the default partition count
+
 	Database stream.Database[string, int64] // if set, receives every amount
 	Seen     func()                         // if set, is called for every source record
 }
@@ -58,6 +60,8 @@ func (r Release) Topology() *stream.Topology {
 	}
 	if r.KeepTasks > 0 {
 		amounts = amounts.Repartition("by-account", stream.Partitions(r.KeepTasks))
+	} else if r.Repartitioned {
+		amounts = amounts.Repartition("by-account")
 	}
 	if r.Database != nil {
 		amounts.Into("bookings", r.Database)
