@@ -27,11 +27,12 @@ type instance struct {
 	disk   *vfs.MemFS
 	cancel context.CancelFunc
 
-	mayExit   atomic.Bool
-	exited    atomic.Bool
-	err       error // from Run, once exited
-	killInTxn atomic.Bool
-	crashDisk atomic.Pointer[vfs.MemFS] // set once killed
+	mayExit     atomic.Bool
+	exited      atomic.Bool
+	err         error // from Run, once exited
+	killInTxn   atomic.Bool
+	killAtLeave atomic.Bool
+	crashDisk   atomic.Pointer[vfs.MemFS] // set once killed
 
 	mu   sync.Mutex
 	seen progress
@@ -123,14 +124,19 @@ func (r *run) atPoint(i *instance, p checkpoint.Point) (err error) {
 		err = r.fault.Deliver(1)
 	case p == checkpoint.BeforeOffsets && i.killInTxn.Swap(false):
 		err = r.fault.Deliver(r.fault.Held())
-		i.proxy.Cut()
-		i.crashDisk.Store(disk.Crashed(i.disk, 100, 0))
-		i.cancel()
+		i.crash()
 	}
 	if err != nil {
 		r.fail(err)
 	}
 	return nil
+}
+
+// crash cuts the instance off from the brokers and its disk.
+func (i *instance) crash() {
+	i.proxy.Cut()
+	i.crashDisk.Store(disk.Crashed(i.disk, 100, 0))
+	i.cancel()
 }
 
 // stop shuts an instance down and has it leave the group.

@@ -38,6 +38,7 @@ type run struct {
 	partitions int32
 	guarantee  stream.Guarantee
 	byPattern  bool                    // the source is a topic pattern
+	restarts   bool                    // the workers are expected to restart
 	job        func() *stream.Topology // nil for the job of the matrix
 
 	fault            *faultnet.Fault

@@ -104,7 +104,7 @@ func (r *run) expects(key kmsg.Key) bool {
 	// After that error, a worker asks whether the group's metadata is too large. A cell has one fault and cannot fail this request
 	// too; TestWorkerRejoinsAfterAnUnexplainedError does.
 	diagnosis := key == kmsg.DescribeConfigs && r.code == kerr.UnknownServerError
-	return isListed(key) || diagnosis || r.byPattern // a pattern source repeats the startup requests when its topics change
+	return isListed(key) || diagnosis || r.byPattern || r.restarts // the startup requests are repeated when the sources change
 }
 
 // selectFault returns the fault if it applies to a request of an instance.
@@ -114,6 +114,9 @@ func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 		return nil
 	}
 	r.observeProtocol(req)
+	if key == kmsg.LeaveGroup && i.killAtLeave.Swap(false) {
+		i.crash()
+	}
 	if !r.expects(key) {
 		r.fail(fmt.Errorf("instance %s sent %s, which the matrix does not list: add a row for it", i.name, key.Name()))
 	}
