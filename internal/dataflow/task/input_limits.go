@@ -20,7 +20,7 @@ var NoLimit = Limit{Offset: math.MaxInt64, Floor: math.MinInt64, Ceiling: math.M
 // A Pacer moves the limits of a side run, whose inputs never become idle. It must be safe for concurrent use.
 type Pacer interface {
 	// Limits returns the limits of a task's inputs, and a number that changes with them.
-	Limits(id ID) (limits []Limit, version int)
+	Limits(id ID, inputs int) (limits []Limit, version int)
 	// Report tells the next offset of each input. A task is settled if it has committed all that it can do under that version with the
 	// records that it has fetched.
 	Report(id ID, version int, positions []int64, settled bool)
@@ -52,7 +52,7 @@ func (t *Task) joinSideRun(s *graph.Slice) {
 }
 
 func (t *Task) loadLimits() (version int) {
-	limits, version := t.cfg.Pacer.Limits(t.ID)
+	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
 	for i, in := range t.inputs {
 		in.limit = limits[i]
 	}

@@ -86,7 +86,11 @@ func offsetsByPartition(list []savepoint.Offset) map[client.TopicPartition]savep
 func (g *merger) checkSources() error {
 	for _, in := range g.pacer.inputs {
 		want, isRead := g.live[in.TopicPartition]
-		if t, _ := g.manifest.Topic(in.Topic); g.isCopy(in.node) {
+		t, _ := g.manifest.Topic(in.Topic)
+		if in.Partition == 0 && t.Source && t.Partitions() != g.layout.Partitions(in.Topic) {
+			return ErrOutgrown
+		}
+		if g.isCopy(in.node) {
 			want.Offset, isRead = t.Ends[in.Partition], true
 		}
 		if got := g.reached[in.TopicPartition].Offset; isRead && got != want.Offset {

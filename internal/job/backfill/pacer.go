@@ -3,7 +3,9 @@ package backfill
 import (
 	"maps"
 	"math"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -19,8 +21,9 @@ type input struct {
 
 // pacer implements task.Pacer.
 type pacer struct {
-	inputs []input
-	byTask map[task.ID][]input // in the task's order
+	inputs   []input
+	byTask   map[task.ID][]input // in the task's order
+	outgrown atomic.Bool         // a source has gained partitions
 
 	mu        sync.Mutex // guards the fields below
 	limits    map[input]task.Limit
@@ -29,12 +32,14 @@ type pacer struct {
 	settled   map[task.ID]bool // under the present version
 }
 
+var standstill = task.Limit{Offset: 0, Floor: math.MinInt64, Ceiling: math.MinInt64}
+
 // newPacer returns a pacer that lets no source be read and no watermark move.
 func newPacer(slice *graph.Plan, layout *topics.Layout) *pacer {
 	p := &pacer{byTask: map[task.ID][]input{}, limits: map[input]task.Limit{}, positions: map[input]int64{}, settled: map[task.ID]bool{}}
 	for _, sub := range slice.Subs {
 		for _, n := range sub.Sources {
-			limit := task.Limit{Floor: math.MinInt64, Ceiling: math.MinInt64}
+			limit := standstill
 			if n.Kind == graph.RepartitionSource {
 				limit.Offset = math.MaxInt64
 			}
@@ -47,8 +52,12 @@ func newPacer(slice *graph.Plan, layout *topics.Layout) *pacer {
 	return p
 }
 
-// Limits implements task.Pacer.
-func (p *pacer) Limits(id task.ID) (limits []task.Limit, version int) {
+// Limits implements task.Pacer. A task with a partition that was added after the planning reads nothing.
+func (p *pacer) Limits(id task.ID, inputs int) (limits []task.Limit, version int) {
+	if inputs != len(p.byTask[id]) {
+		p.outgrown.Store(true)
+		return slices.Repeat([]task.Limit{standstill}, inputs), -1
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, in := range p.byTask[id] {

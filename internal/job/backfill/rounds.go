@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -21,6 +22,9 @@ const (
 	closeRound = time.Second
 	slowRound  = 5 * time.Second
 )
+
+// ErrOutgrown reports that the side run must be planned again.
+var ErrOutgrown = errors.New("a source of the backfill has gained partitions")
 
 // Follow returns once the side run is close behind the application. It does not return while the application is faster.
 func (r *Run) Follow(ctx context.Context) error {
@@ -80,6 +84,9 @@ func (r *Run) round(ctx context.Context) error {
 func (r *Run) settle(ctx context.Context) error {
 	isInternal := func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource }
 	for {
+		if r.pacer.outgrown.Load() {
+			return ErrOutgrown
+		}
 		now := r.pacer.read()
 		if r.progress.observe(now); now.settled {
 			ends, err := r.listOffsets(ctx, topicio.HighWatermark, isInternal)

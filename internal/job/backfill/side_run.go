@@ -30,6 +30,7 @@ type Run struct {
 	comparison *inventory.Comparison
 	selection  *graph.Selection
 	slice      *graph.Plan
+	layout     *topics.Layout // of the slice
 	pacer      *pacer
 	record     inventory.SideRun
 
@@ -44,12 +45,16 @@ type Run struct {
 
 // keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue
 // after one was fixed.
-func keyOf(p *graph.Plan, s *graph.Selection) string {
+func keyOf(p *graph.Plan, c *inventory.Comparison) string {
+	s := c.Backfill
 	identity, entries := []any{s.Since.UnixMilli()}, inventory.Of(p, make([]int32, len(p.Subs)))
 	for _, n := range s.Nodes(s.Runs) {
 		if n.Named {
 			identity = append(identity, n.Op, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
-				entries[p.ChangelogTopic(n)], n.Types)
+				entries[p.ChangelogTopic(n)], n.Types, c.Next.Topics[p.ChangelogTopic(n)].Partitions)
+		}
+		if n.Kind == graph.RepartitionSink && !s.Existing[n.ID] { // its partition count may follow that of a source
+			identity = append(identity, n.Partitions, c.Next.Topics[p.RepartitionTopic(n)].Writers)
 		}
 	}
 	text, _ := json.Marshal(identity) // plain data cannot fail
@@ -58,7 +63,7 @@ func keyOf(p *graph.Plan, s *graph.Selection) string {
 
 // HasBegun reports whether the inventory records a side run for the backfill of a comparison.
 func HasBegun(p *graph.Plan, c *inventory.Comparison) bool {
-	return c.Backfill != nil && c.Next.SideRun != nil && c.Next.SideRun.Key == keyOf(p, c.Backfill)
+	return c.Backfill != nil && c.Next.SideRun != nil && c.Next.SideRun.Key == keyOf(p, c)
 }
 
 // New plans the side run for a comparison that k has made.
@@ -69,18 +74,18 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	}
 	r := &Run{job: job, topics: k, comparison: c, selection: c.Backfill}
 	// The ID is new each time, because the offsets of a side run may outlive its topics.
-	r.record = inventory.SideRun{App: k.Plan.App + "-fill-" + uuid.NewString()[:8], Key: keyOf(k.Plan, c.Backfill), Read: time.Now().UTC()}
+	r.record = inventory.SideRun{App: k.Plan.App + "-fill-" + uuid.NewString()[:8], Key: keyOf(k.Plan, c), Read: time.Now().UTC()}
 	if HasBegun(k.Plan, c) {
 		r.record = *c.Next.SideRun
 	}
 	app := r.record.App
-	r.slice = c.Backfill.Slice(app, k.Plan.Layout(whole.Partitions), rows.CopyReader)
+	r.slice = c.Backfill.Slice(app, whole.Of(k.Plan), rows.CopyReader)
 	r.slice.Slice.Failures = &flow.Failures{Topic: app + "-failures-changelog"} // no topic pattern matches that suffix
 	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).SourceLayout(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r.pacer = newPacer(r.slice, layout)
+	r.layout, r.pacer = layout, newPacer(r.slice, layout)
 	r.record.Topics = slices.Sorted(maps.Keys(inventory.Of(r.slice, layout.Tasks)))
 	r.record.Topics = append(r.record.Topics, inventory.TopicOf(app), r.slice.Slice.Failures.Topic)
 	return r, r.checkTombstones()

@@ -59,7 +59,7 @@ func Run(ctx context.Context, job *command.Job, opts Options) (*inventory.Deploy
 	}
 	for {
 		d := &deployment{job: *job, opts: opts}
-		if done, err := d.run(ctx); !errors.Is(err, errOutdated) {
+		if done, err := d.run(ctx); !errors.Is(err, errOutdated) && !errors.Is(err, backfill.ErrOutgrown) {
 			return done, err
 		}
 	}

@@ -63,7 +63,7 @@ func (d *deployment) confirmPlan(ctx context.Context) error {
 		return err
 	}
 	if (now.Backfill != nil || d.side != nil) && !backfill.HasBegun(d.topics.Plan, now) {
-		return errors.New("another release has started since the deployment was planned; deploy again")
+		return errors.New("another release has started, or a source has gained partitions, since the deployment was planned; deploy again")
 	}
 	d.comparison = now
 	return nil

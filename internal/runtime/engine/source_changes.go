@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -110,7 +111,10 @@ func (e *Engine) prepareNextRound(ctx context.Context) error {
 	e.resetRound()
 	// The new layout would adopt the generation of a restore that this instance has missed.
 	control := e.newInventoryWatch()
-	if err := client.Retry(ctx, e.cfg.Log, func() error { return control.CheckRestore(ctx) }); err != nil {
+	switch err := client.Retry(ctx, e.cfg.Log, func() error { return control.CheckRestore(ctx) }); {
+	case errors.Is(err, inventory.ErrMustWait): // the next round notices the changed sources again
+		return e.awaitDeployment(ctx)
+	case err != nil:
 		return err
 	}
 	for {
