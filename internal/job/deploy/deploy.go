@@ -42,6 +42,7 @@ type deployment struct {
 
 	// Set by plan.
 	control    inventory.Control
+	deployed   *inventory.Outline    // nil if the deployed release has not recorded one
 	undone     *inventory.Deployment // what a rollback undoes
 	comparison *inventory.Comparison // nil if a savepoint is restored
 
@@ -112,7 +113,9 @@ func (d *deployment) newRecord() inventory.Deployment {
 		r.Added = d.comparison.Added
 	}
 	if d.undone != nil && d.opts.ReplayOutputs {
-		r.Backup = d.undone.Backup
+		r.Backup, r.UndoneBackup = d.undone.Backup, ""
+	} else if d.undone != nil {
+		r.UndoneBackup = d.undone.Backup
 	}
 	r.Stop = d.control.Restoring != nil
 	return r
@@ -179,16 +182,18 @@ func (d *deployment) mustStop() bool {
 	return d.comparison.Verdict != inventory.Rolling || d.undone != nil
 }
 
-// mustRewrite includes a rollback that drops state, because the older release cannot declare that when it starts.
+// mustRewrite includes a rollback that drops state or revisions, because the older release cannot declare that when it starts.
 func (d *deployment) mustRewrite() bool {
 	c := d.comparison
-	return c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill || d.undone != nil && len(c.AppliedDrops) > 0
+	return c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill ||
+		d.undone != nil && len(c.AppliedDrops)+len(d.undoneRevisions()) > 0
 }
 
-// mustDrain reports whether records in flight would be counted twice, misplaced or abandoned.
+// mustDrain reports whether records in flight would be counted twice, misplaced, or missed by a store or sink that stays.
 func (d *deployment) mustDrain() bool {
 	return d.side != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
-		return c.Action == inventory.Rekeyed || c.Role == inventory.Repartition && c.Topic == ""
+		return c.Action == inventory.Rekeyed ||
+			c.Role == inventory.Repartition && c.Topic == "" && d.deployed.FeedsAnyOf(c.Stored, d.comparison.Next.Outline)
 	})
 }
 

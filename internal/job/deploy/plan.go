@@ -24,7 +24,7 @@ func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
 	if err != nil {
 		return false, err
 	} else if inv != nil {
-		d.control = inv.Control
+		d.control, d.deployed = inv.Control, inv.Outline
 	}
 	c, release := d.control, d.job.Release
 	if err := d.findUndone(); err != nil {
@@ -54,41 +54,7 @@ func (d *deployment) isKnown() bool {
 	return slices.Contains(slices.Concat(d.control.Started, d.control.Replaced), d.job.Release)
 }
 
-// findUndone finds the deployment that a rollback undoes. The setting stays in a manifest after the rollback, and then has no effect.
-func (d *deployment) findUndone() error {
-	c, id := d.control, d.opts.Rollback
-	switch pending := c.Deploying; {
-	case id == "":
-		return nil
-	case pending != nil && c.Restoring != nil && (pending.ID == id || pending.Undoes == id):
-		d.undone = pending
-	case c.Deployed != nil && c.Deployed.ID == id:
-		d.undone = c.Deployed
-	case c.Deployed != nil && c.Deployed.Undoes == id, d.opts.AtStartup && d.isKnown():
-		d.opts.Rollback, d.opts.ReplayOutputs, d.opts.ReplayInto = "", false, nil
-		return nil
-	case c.Deployed == nil:
-		return refusef("cannot roll back %q: no deployment has completed since the last restore; remove the setting rollback", id)
-	default:
-		return refusef("cannot roll back %q: the last deployment is %s"+remedy.List(
-			"to deploy this release, remove the setting rollback", "undo the last deployment", "restore an earlier savepoint",
-		), id, c.Deployed.ID)
-	}
-	if !d.opts.ReplayOutputs && d.undone.ID == id && d.undone.Release == d.job.Release {
-		return refusef("deployment %s is that of this very release; roll back with the previous one", id)
-	}
-	if d.opts.ReplayOutputs && d.undone.Backup == "" {
-		return refusef("deployment %s took no savepoint; roll back without replay-outputs, or restore another savepoint", id)
-	}
-	return nil
-}
-
 func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
-	if d.undone != nil {
-		declared, expanded := *d.job.Plan, *d.topics.Plan
-		declared.Dropped = slices.Concat(declared.Dropped, d.undone.Added)
-		d.job.Plan, d.topics.Plan, expanded.Dropped = &declared, &expanded, declared.Dropped
-	}
 	report, err := changeplan.CompareWithKafka(ctx, d.topics)
 	if err != nil {
 		return false, err
@@ -96,11 +62,14 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	if d.comparison = report.Comparison; !sameOutcome(d.control, d.comparison.Next.Control) {
 		return false, errOutdated
 	}
+	if d.undone != nil {
+		d.refuseLostState()
+	}
 	c, verdict := d.control, d.comparison.Verdict
 	isLast := c.Deployed != nil && c.Deployed.Release == d.job.Release // the verdict changes only when its first instance starts
 	switch {
 	case verdict == inventory.Refused && d.undone != nil:
-		return false, fmt.Errorf("%w\nTo return to the state from before the deployment instead, add --replay-outputs", d.comparison.Err())
+		return false, fmt.Errorf("%w\n%s", d.comparison.Err(), replayRemedy)
 	case verdict == inventory.Refused:
 		return false, d.comparison.Err()
 	case d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast):

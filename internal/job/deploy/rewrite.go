@@ -100,10 +100,6 @@ func (d *deployment) writeHandover(ctx context.Context, dest string) (*savepoint
 
 // cut saves the topics that the release converts. The manifest lacks those that it gives up or fills.
 func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
-	inv, err := d.topics.ReadInventory(ctx)
-	if err != nil {
-		return nil, err
-	}
 	var replaced []string
 	opts := d.takeOptions()
 	opts.Drain, opts.Handover = d.mustDrain(), &savepoint.Handover{Backup: d.lease.current().Backup}
@@ -112,16 +108,25 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 		if isReplaced {
 			replaced = append(replaced, c.Stored)
 		}
-		if c.Role == inventory.Changelog && (isReplaced || d.staysInPlace(c, inv.Outline)) {
+		if c.Role == inventory.Changelog && (isReplaced || d.staysInPlace(c)) {
 			opts.Handover.InPlace = append(opts.Handover.InPlace, c.Stored)
 		}
 	}
 	cut, err := take.Take(ctx, d.quietJob(), opts)
-	if errors.Is(err, take.ErrNotDrained) {
-		return nil, fmt.Errorf("application %s is stopped and %w, and this release cannot take over records in flight; deploy while the "+
-			"previous release runs", d.job.Plan.App, take.ErrNotDrained)
-	} else if err != nil {
+	if errors.Is(err, take.ErrNotDrained) || err == nil && hasQueuedEdits(cut.Manifest) {
+		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; deploy while the "+
+			"deployed release runs", d.job.Plan.App, take.ErrNotDrained)
+		if d.undone != nil {
+			err = fmt.Errorf("%w\n%s", err, replayRemedy)
+		}
+	}
+	if err != nil {
 		return nil, err
+	}
+	for topic, revision := range d.undoneRevisions() {
+		entry := cut.Manifest.Inventory.Topics[topic]
+		entry.Revision = revision
+		cut.Manifest.Inventory.Topics[topic] = entry
 	}
 	for _, topic := range replaced {
 		cut.Manifest.Remove(topic)
@@ -129,9 +134,17 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 	return cut, nil
 }
 
+// hasQueuedEdits reports whether an editable table has edits to apply. A restore deletes their topic.
+func hasQueuedEdits(m *savepoint.Manifest) bool {
+	return slices.ContainsFunc(m.Offsets, func(o savepoint.Offset) bool {
+		t, _ := m.Topic(o.Topic)
+		return slices.Contains(m.Inventory.Edits, o.Topic) && !t.Former && max(o.Offset, 0) < t.Ends[o.Partition]
+	})
+}
+
 // staysInPlace reports whether the deployment amounts to a restart for a store: its rows stay as they are, and its task still reads the
 // topic that has placed them, whose offsets say which windows it has closed.
-func (d *deployment) staysInPlace(store inventory.Change, deployed *inventory.Outline) bool {
+func (d *deployment) staysInPlace(store inventory.Change) bool {
 	if store.Action != inventory.Kept && store.Action != inventory.Renamed {
 		return false
 	}
@@ -140,7 +153,7 @@ func (d *deployment) staysInPlace(store inventory.Change, deployed *inventory.Ou
 		return c.Action == inventory.Rekeyed && c.Node.Rows.ForeignJoin == join
 	})
 	source, _, _ := plan.KeySource(store.Node)
-	return !renumbered && slices.Contains(deployed.InputsOf(store.Stored), plan.TopicOf(source))
+	return !renumbered && slices.Contains(d.deployed.InputsOf(store.Stored), plan.TopicOf(source))
 }
 
 // restoreHandover completes the deployment, and deletes what it no longer needs.
@@ -164,24 +177,6 @@ func (d *deployment) restoreHandover(ctx context.Context, location string) error
 		_, _ = d.topics.Admin.DeleteGroup(ctx, side.App) // otherwise its offsets expire
 	}
 	return nil
-}
-
-// restoreBackup is the rollback that returns to the state from before a deployment.
-func (d *deployment) restoreBackup(ctx context.Context) error {
-	opts := restore.Options{Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto}
-	d.report(ctx, "prepare", "checking savepoint "+opts.Savepoint)
-	if err := d.restore(ctx, opts); err != nil {
-		return err
-	}
-	if err := d.leaveGroup(ctx); err != nil {
-		return err
-	}
-	if err := d.stop(ctx); err != nil {
-		return err
-	}
-	d.report(ctx, "rewrite", "restoring savepoint "+opts.Savepoint)
-	opts.Execute = true
-	return d.restore(ctx, opts)
 }
 
 func (d *deployment) restore(ctx context.Context, opts restore.Options) error {

@@ -35,6 +35,8 @@ type Deployment struct {
 	Undoes  string   `json:"undoes,omitempty"` // the ID of the deployment that it rolls back
 	Backup  string   `json:"backup,omitempty"` // location of a savepoint of the state before it
 	Added   []string `json:"added,omitempty"`  // what a rollback may drop; see Comparison.Added
+	// UndoneBackup is the Backup of the deployment that it rolls back, unless it has restored that.
+	UndoneBackup string `json:"undone_backup,omitempty"`
 
 	// Stop asks all instances to leave the group and to wait. Whoever finds the lease expired may withdraw it; see Revoked.
 	Stop bool `json:"stop,omitempty"`

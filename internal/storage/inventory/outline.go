@@ -23,6 +23,7 @@ type SubOutline struct {
 	Inputs       []string `json:"inputs"`
 	Changelogs   []string `json:"changelogs,omitempty"`
 	Repartitions []string `json:"repartitions,omitempty"` // those that it writes
+	Sinks        []string `json:"sinks,omitempty"`        // see sinkKey
 }
 
 // OutlineOf returns the outline of a plan whose patterns are expanded.
@@ -43,6 +44,8 @@ func OutlineOf(p *graph.Plan) *Outline {
 	for _, n := range p.Nodes {
 		if n.IsSink() {
 			put(&o.Sinks, sinkKey(n), n.Backfill.Revision)
+			sub := &o.Subs[p.SubOf(n).ID]
+			sub.Sinks = append(sub.Sinks, sinkKey(n))
 		}
 	}
 	return o
@@ -88,4 +91,28 @@ func (o *Outline) InputsOf(changelog string) []string {
 // SinkTopics lists the topics of the sinks.
 func (o *Outline) SinkTopics() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(o.Sinks)), func(key string) bool { return !topicname.IsValid(key) })
+}
+
+// FeedsAnyOf reports whether the records of a topic can reach a store or sink that another outline has too. If o is nil, they may.
+func (o *Outline) FeedsAnyOf(topic string, other *Outline) bool {
+	if o == nil {
+		return true
+	}
+	isShared := func(name string) bool {
+		_, isSink := other.sink(name)
+		return isSink || other.InputsOf(name) != nil
+	}
+	seen := make([]bool, len(o.Subs))
+	for queue := []string{topic}; len(queue) > 0; queue = queue[1:] {
+		for i, sub := range o.Subs {
+			if seen[i] || !slices.Contains(sub.Inputs, queue[0]) {
+				continue
+			}
+			if slices.ContainsFunc(slices.Concat(sub.Changelogs, sub.Sinks), isShared) {
+				return true
+			}
+			seen[i], queue = true, append(queue, sub.Repartitions...)
+		}
+	}
+	return false
 }

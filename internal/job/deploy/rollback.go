@@ -1,0 +1,96 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+// findUndone finds the deployment that a rollback undoes. The setting stays in a manifest after the rollback, and then has no effect.
+func (d *deployment) findUndone() error {
+	c, id := d.control, d.opts.Rollback
+	switch last, pending := c.Deployed, c.Deploying; {
+	case id == "":
+		return nil
+	case last != nil && last.ID == id:
+		d.undone = last
+	case pending != nil && c.Restoring != nil && (pending.ID == id || pending.Undoes == id):
+		d.undone = &inventory.Deployment{ID: id, Backup: pending.Backup}
+	case last != nil && last.Undoes == id && d.opts.ReplayOutputs && last.UndoneBackup != "":
+		d.undone = &inventory.Deployment{ID: id, Backup: last.UndoneBackup}
+	case last != nil && last.Undoes == id, d.opts.AtStartup && d.isKnown():
+		d.opts.Rollback, d.opts.ReplayOutputs, d.opts.ReplayInto = "", false, nil
+		return nil
+	case last == nil:
+		return refusef("cannot roll back %q: no deployment has completed since the last restore; remove the setting rollback", id)
+	default:
+		return refusef("cannot roll back %q: the last deployment is %s"+remedy.List(
+			"to deploy this release, remove the setting rollback", "undo the last deployment", "restore an earlier savepoint",
+		), id, last.ID)
+	}
+	switch {
+	case d.opts.ReplayOutputs && d.undone.Backup == "":
+		return refusef("deployment %s took no savepoint; roll back without replay-outputs, or restore another savepoint", id)
+	case d.opts.ReplayOutputs:
+	case d.undone.Release == d.job.Release:
+		return refusef("deployment %s is that of this very release; roll back with the previous one", id)
+	default:
+		declared, expanded := *d.job.Plan, *d.topics.Plan
+		declared.Dropped = slices.Concat(declared.Dropped, d.undone.Added)
+		d.job.Plan, d.topics.Plan, expanded.Dropped = &declared, &expanded, declared.Dropped
+	}
+	return nil
+}
+
+const replayRemedy = "To return to the state from before the deployment instead, add --replay-outputs"
+
+// refuseLostState refuses a rollback that needs state which the deployment has dropped. An ordinary release may add an empty store, but
+// this one expects its rows.
+func (d *deployment) refuseLostState() {
+	c := d.comparison
+	for _, entry := range c.Added {
+		store, _, _ := strings.Cut(entry, ":")
+		isLost := slices.ContainsFunc(c.Changes, func(change inventory.Change) bool {
+			return change.Role == inventory.Changelog && change.Node != nil && change.Node.Name == store && change.Action != inventory.Backfilled
+		})
+		if isLost && !slices.Contains(d.job.Plan.Dropped, entry) {
+			c.Refuse(fmt.Sprintf("the deployment has dropped %s, which would be empty or out of date; to accept that, set drop-state to %[1]s",
+				entry))
+		}
+	}
+}
+
+// undoneRevisions returns, by changelog, the revisions to which a rollback lowers the stores. Once the older functions have written to a
+// corrected store, its backfill is due again.
+func (d *deployment) undoneRevisions() map[string]int {
+	lower := map[string]int{}
+	for _, c := range d.comparison.Changes {
+		if d.undone != nil && c.Node != nil && d.comparison.Next.Topics[c.Topic].Revision > c.Node.Backfill.Revision {
+			lower[c.Topic] = c.Node.Backfill.Revision
+		}
+	}
+	return lower
+}
+
+// restoreBackup is the rollback that returns to the state from before a deployment.
+func (d *deployment) restoreBackup(ctx context.Context) error {
+	opts := restore.Options{Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto}
+	d.report(ctx, "prepare", "checking savepoint "+opts.Savepoint)
+	if err := d.restore(ctx, opts); err != nil {
+		return err
+	}
+	if err := d.leaveGroup(ctx); err != nil {
+		return err
+	}
+	if err := d.stop(ctx); err != nil {
+		return err
+	}
+	d.report(ctx, "rewrite", "restoring savepoint "+opts.Savepoint)
+	opts.Execute = true
+	return d.restore(ctx, opts)
+}
