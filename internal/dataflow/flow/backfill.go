@@ -2,6 +2,7 @@ package flow
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -13,11 +14,12 @@ import (
 // A Backfill tells the operators of a side run how they relate to the application that it fills. All sets hold node IDs. It is shared
 // by tasks.
 type Backfill struct {
-	App      string // failure marks, dead letters and routes name this application, because they outlive the side run
-	Runs     map[int]bool
-	Copied   map[int]bool // tables that receive their rows from the application's changelog, not from their parents
-	Deployed map[int]bool // operators whose dead letters the application has already written
-	Failures *Failures
+	App       string // failure marks, dead letters and routes name this application, because they outlive the side run
+	Runs      map[int]bool
+	Copied    map[int]bool    // tables that receive their rows from the application's changelog, not from their parents
+	Deployed  map[int]bool    // operators whose dead letters the application has already written
+	Compacted map[string]bool // source topics
+	Failures  *Failures
 }
 
 // Omits reports whether a node receives no records from its parents.
@@ -45,8 +47,8 @@ func (t *Env) ownersTopic(topic string) string {
 //
 // The source topic of a dead letter that was redriven holds the record twice. If the operator has been fixed since, the original
 // succeeds in the side run, and the second copy must be ignored. If the record was repaired instead, the original fails again, and the
-// second copy is the one that counts. Each failure is written to Topic in its transaction, from which a restarted side run loads the
-// set. An entry of an aborted transaction does no harm, because its record fails again.
+// first copy that passes is the one that counts, so the set has entries for those too. Each entry is written to Topic in its transaction,
+// from which a restarted side run loads the set. One of an aborted transaction does no harm, because its record has the same outcome again.
 type Failures struct {
 	Topic string
 
@@ -84,16 +86,24 @@ func (c *Context) failureKey(node int) string {
 
 // recordFailure adds the current record to the failures of a side run.
 func (c *Context) recordFailure(node int32, cause error) {
-	failures, key := c.Env.Backfill.Failures, c.failureKey(int(node))
+	if !slices.Contains(c.Env.failedAt, int(node)) {
+		c.Env.failedAt = append(c.Env.failedAt, int(node))
+	}
 	failure := &RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: cause}
+	c.addFailureEntry(c.failureKey(int(node)), truncate(failure.Error(), maxError))
+}
+
+// addFailureEntry adds an entry to Failures. text describes a failure, and is empty for a copy that has passed.
+func (c *Context) addFailureEntry(key, text string) {
+	failures := c.Env.Backfill.Failures
 	topic, err := c.Env.Out.Topic(failures.Topic)
 	switch {
 	case err != nil:
 		c.Fail(err)
 	case failures.Add(key) > MaxFailures:
-		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision: %w", MaxFailures, failure))
+		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision: %s", MaxFailures, text))
 	default:
-		c.Env.Out.Send(topic, 0, []byte(key), []byte(truncate(failure.Error(), maxError)), c.Env.Now(), nil)
+		c.Env.Out.Send(topic, 0, []byte(key), []byte(text), c.Env.Now(), nil)
 	}
 }
 
@@ -111,16 +121,32 @@ func (s OnceEach) TimeOf(rec *kgo.Record) int64 {
 // Read implements Source.
 func (s OnceEach) Read(c *Context, rec *kgo.Record) (int64, bool) {
 	c.Source = rec
-	route := c.Route()
-	if route == nil {
+	route, failures := c.Route(), c.Env.Backfill.Failures
+	if route == nil || c.ReplacesItsOriginal() {
 		return s.Source.Read(c, rec)
 	}
-	for node := range route.Path {
-		if route.Open[node] && c.Env.Backfill.Failures.has(c.failureKey(node)) {
-			return s.Source.Read(c, rec)
+	for _, node := range slices.Sorted(maps.Keys(route.Path)) {
+		failed := c.failureKey(node)
+		passed := fmt.Sprintln(failed, route.Site.Part, route.Site.Via, route.Site.Pair)
+		passedHere := fmt.Sprint(passed, rec.Offset)
+		if !route.Open[node] || !failures.has(failed) || failures.has(passed) && !failures.has(passedHere) {
+			continue
 		}
+		c.Env.failedAt = nil
+		ms, accepted := s.Source.Read(c, rec)
+		if c.Err == nil && !slices.Contains(c.Env.failedAt, node) {
+			c.addFailureEntry(passedHere, "")
+			c.addFailureEntry(passed, "")
+		}
+		return ms, accepted
 	}
 	return math.MinInt64, false
+}
+
+// ReplacesItsOriginal reports whether a side run may not have read the original of the current, redriven record, because compaction
+// removes that. Such a topic feeds only tables, which can be written twice.
+func (c *Context) ReplacesItsOriginal() bool {
+	return c.Env.Backfill != nil && c.Env.Backfill.Compacted[c.Source.Topic]
 }
 
 // CheckCopiedMarks fails the task if a row of a copied table has a failure mark of an operator that runs. The application will not

@@ -47,6 +47,7 @@ type Env struct {
 	marks  markState
 
 	Backfill *Backfill // nil unless the task belongs to a side run
+	failedAt []int     // in a side run: the nodes that have rejected a record; see OnceEach
 
 	Globals map[int]Global // global tables, by node
 

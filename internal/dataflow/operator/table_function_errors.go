@@ -81,7 +81,7 @@ func (op *table[K, V]) rewrites(c *flow.Context, key []byte) bool {
 		return false
 	case r == nil && c.Deleted:
 		return false
-	case r != nil && (c.MarkedByRecord(op.Node(), key) || !c.Route().Site.Marked && r.Time <= c.Time):
+	case r == nil && c.ReplacesItsOriginal(), r != nil && (c.MarkedByRecord(op.Node(), key) || !c.Route().Site.Marked && r.Time <= c.Time):
 		return true
 	}
 	c.Drop(op.Spec.Node, flow.Older)

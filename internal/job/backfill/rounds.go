@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -107,16 +106,11 @@ func (r *Run) settle(ctx context.Context) error {
 
 // checkTombstones fails if compaction may have removed a tombstone since the side run read its row.
 func (r *Run) checkTombstones() error {
-	for _, in := range r.pacer.inputs {
-		if in.node.Kind != graph.Source {
-			continue
-		}
-		configs, _ := r.topics.Catalog.Configs(in.Topic)
-		retention := r.topics.Catalog.DeleteRetention(in.Topic)
-		if strings.Contains(configs["cleanup.policy"], "compact") && time.Since(r.record.Read) > retention {
+	for topic := range r.slice.Slice.Compacted {
+		if retention := r.topics.Catalog.DeleteRetention(topic); time.Since(r.record.Read) > retention {
 			return fmt.Errorf("the backfill has been behind topic %s since %s, longer than its delete.retention.ms of %d, so it may have "+
 				"missed deletions; raise that setting, and the revision of Backfill to start again",
-				in.Topic, r.record.Read.Format(time.RFC3339), retention.Milliseconds())
+				topic, r.record.Read.Format(time.RFC3339), retention.Milliseconds())
 		}
 	}
 	return nil

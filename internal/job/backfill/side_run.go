@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -86,6 +87,12 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 		return nil, err
 	}
 	r.layout, r.pacer = layout, newPacer(r.slice, layout)
+	r.slice.Slice.Compacted = map[string]bool{}
+	for _, n := range r.slice.Nodes {
+		if configs, _ := k.Catalog.Configs(n.Topic); n.Kind == graph.Source && strings.Contains(configs["cleanup.policy"], "compact") {
+			r.slice.Slice.Compacted[n.Topic] = true
+		}
+	}
 	r.record.Topics = slices.Sorted(maps.Keys(inventory.Of(r.slice, layout.Tasks)))
 	r.record.Topics = append(r.record.Topics, inventory.TopicOf(app), r.slice.Slice.Failures.Topic)
 	return r, r.checkTombstones()
@@ -149,6 +156,9 @@ func (r *Run) warnOfFailures(ctx context.Context) error {
 	var first []string
 	count := 0
 	err := r.eachFailure(ctx, func(rec *kgo.Record) {
+		if len(rec.Value) == 0 { // a redriven copy that has passed
+			return
+		}
 		if count++; count <= maxListed {
 			first = append(first, string(rec.Value))
 		}
