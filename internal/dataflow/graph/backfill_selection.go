@@ -15,7 +15,7 @@ type Selection struct {
 	Filled   map[int]bool // stores, and sinks that receive their past
 	Copied   map[int]bool
 	Existing map[int]bool // stores, sinks and repartition sinks of the deployed release, whether or not they run
-	Retimed  map[int]bool // stores and repartition sinks whose watermark is derived otherwise than in the deployed release
+	Retimed  map[int]bool // sources, stores and repartition sinks whose watermark is derived otherwise than in the deployed release
 	Since    time.Time    // see Backfill
 
 	plan      *Plan
@@ -27,7 +27,7 @@ type Selection struct {
 // existing node has the Timing that it was deployed with.
 func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*Node) bool) *Selection {
 	s := &Selection{Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, plan: p, receivers: p.receivers()}
-	s.fill(declared, func(*Node) bool { return true })
+	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || !p.foldsUpdates(n) })
 	for size := -1; size != len(s.Filled)+len(s.needsPast); {
 		size = len(s.Filled) + len(s.needsPast)
 		runs := closure(s.Nodes(s.Filled), s.needs)
@@ -56,6 +56,18 @@ func (s *Selection) fill(from []*Node, follows func(store *Node) bool) {
 		return filter(s.receivers[n], func(to *Node) bool { return to.Kind != Stateful || follows(to) })
 	})
 	maps.Copy(s.Filled, idSet(filter(reached, func(n *Node) bool { return n.Kind == Stateful || n.IsSink() && !s.Existing[n.ID] })))
+}
+
+// foldsUpdates reports whether the rows of a store depend on the intermediate updates of a table. Those depend on when commits happened,
+// so a backfill would not give the store the same ones again.
+func (p *Plan) foldsUpdates(store *Node) bool {
+	upstream := closure(store.recordParents(), func(n *Node) []*Node {
+		if n.Kind == Stateful {
+			return nil
+		}
+		return p.suppliers(n)
+	})
+	return store.Op != StreamTable && slices.ContainsFunc(upstream, func(n *Node) bool { return n.FromUpdates })
 }
 
 func (s *Selection) isCopied(n *Node) bool {
@@ -105,15 +117,16 @@ func (p *Plan) receivers() map[*Node][]*Node {
 func (s *Selection) findRetimed(sameTiming func(*Node) bool) {
 	s.Retimed = idSet(filter(s.plan.Nodes, func(n *Node) bool {
 		if n.Kind != Stateful && n.Kind != RepartitionSink {
-			return false
+			return n.Kind == Source && !sameTiming(n)
 		}
 		return slices.ContainsFunc(closure([]*Node{n}, s.plan.drivingWriters), func(up *Node) bool { return !sameTiming(up) })
 	}))
 }
 
-// Downstream returns n and the nodes that receive its records, directly or not.
-func (s *Selection) Downstream(n *Node) []*Node {
-	return closure([]*Node{n}, func(from *Node) []*Node { return s.receivers[from] })
+// Unfilled returns the stores and sinks downstream of n that are not filled.
+func (s *Selection) Unfilled(n *Node) []*Node {
+	downstream := closure([]*Node{n}, func(from *Node) []*Node { return s.receivers[from] })
+	return filter(downstream, func(to *Node) bool { return (to.Kind == Stateful || to.IsSink()) && !s.Filled[to.ID] })
 }
 
 // Replaces reports whether the stored contents of a node's internal topic are not needed: it is a filled store, or a repartition topic
@@ -122,31 +135,30 @@ func (s *Selection) Replaces(n *Node) bool {
 	if n.Kind != RepartitionSink {
 		return s.Filled[n.ID]
 	}
-	return s.Runs[n.ID] && !slices.ContainsFunc(s.Downstream(n), func(to *Node) bool { return to.Kind == Stateful && !s.Filled[to.ID] })
+	return s.Runs[n.ID] && !slices.ContainsFunc(s.Unfilled(n), func(to *Node) bool { return to.Kind == Stateful })
 }
 
 // NeedsOnlyLatest reports whether the side run needs no more of a source than the last record of each key.
 func (s *Selection) NeedsOnlyLatest(source *Node) bool {
-	return !s.needsPast[source.ID] && !slices.ContainsFunc(s.firstConsumers(source), func(n *Node) bool {
-		return n.Op != TopicTable && n.Op != StreamTable
-	})
+	keepsKeys := func(n *Node) bool { return slices.Contains([]string{"source", "pattern", "on-error", "map"}, n.Op) }
+	return !s.needsPast[source.ID] && !slices.ContainsFunc(s.consumers(source, keepsKeys), func(n *Node) bool { return !n.keepsLatest() })
 }
 
-// StartOf returns the time from which the side run reads a source, or zero for its first record. Since does not apply to the topic of a
-// table, which would lack its older rows.
+func (n *Node) keepsLatest() bool { return n.Op == TopicTable || n.Op == StreamTable }
+
+// StartOf returns the time from which the side run reads a source, or zero for its first record. Since does not apply to the input of a
+// table or a lookup, which would lack its older rows.
 func (s *Selection) StartOf(source *Node) time.Time {
-	feedsTable := slices.ContainsFunc(s.firstConsumers(source), func(n *Node) bool {
-		return n.Op == TopicTable || n.Op == StreamTable || n.isVersioned()
-	})
+	stores := s.consumers(source, func(n *Node) bool { return n.Kind != Stateful })
+	feedsTable := s.needsPast[source.ID] || slices.ContainsFunc(stores, func(n *Node) bool { return n.keepsLatest() || n.isVersioned() })
 	if !feedsTable && s.Since.After(source.Reader.From) {
 		return s.Since
 	}
 	return source.Reader.From
 }
 
-// firstConsumers returns the nearest nodes that a source feeds in the side run, other than those that pass on every record with its key.
-func (s *Selection) firstConsumers(source *Node) []*Node {
-	passes := func(n *Node) bool { return slices.Contains([]string{"source", "pattern", "on-error", "map"}, n.Op) }
+// consumers returns the nearest nodes that a source feeds in the side run, beyond those that pass its records on.
+func (s *Selection) consumers(source *Node, passes func(*Node) bool) []*Node {
 	reached := closure([]*Node{source}, func(n *Node) []*Node {
 		if !passes(n) {
 			return nil

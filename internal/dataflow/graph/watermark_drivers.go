@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -33,14 +34,21 @@ func (p *Plan) WatermarkRank(input *Node) int {
 	return len(closure([]*Node{input.Twin}, p.drivingWriters))
 }
 
-// Timing returns a hash of how the watermark of a store or repartition sink follows from those of the task's inputs.
+// Timing returns a hash of how the watermark of a source follows from its records, or that of a store or repartition sink from the
+// records of its task.
 func (p *Plan) Timing(n *Node) string {
-	var inputs []string
-	for _, in := range p.DrivingInputs(n) {
-		inputs = append(inputs, in.Topic)
+	inputs, facts := []*Node{n}, []string{}
+	if n.Kind != Source {
+		inputs, facts = p.DrivingInputs(n), []string{fmt.Sprint(p.SubOf(n).Delays[n.ID], n.Grace)}
 	}
-	slices.Sort(inputs)
-	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendln(nil, inputs, p.SubOf(n).Delays[n.ID], n.Grace)))
+	for _, declaration := range p.Nodes {
+		if r := cmp.Or(declaration.Redeclared, declaration.Reader); slices.Contains(inputs, declaration) ||
+			declaration.Redeclared != nil && slices.Contains(inputs, declaration.Parents[0]) {
+			facts = append(facts, fmt.Sprintln(declaration.Topic, r.Strategy.BoundMs(), r.ValueTime))
+		}
+	}
+	slices.Sort(facts)
+	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, slices.Compact(facts))))
 }
 
 // HasFrontier reports whether a task commits how far the node has fired. That includes processors: the output of their timers must

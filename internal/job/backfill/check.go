@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -28,28 +29,29 @@ type checker struct {
 	committed  kadm.OffsetResponses
 }
 
-// Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. A side run that has
-// begun is not checked again: it has written to the sinks, and stops by itself if records are deleted before it has read them.
+// Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
+// begun, only edits matter: it has written to the sinks, and stops by itself if records are deleted before it has read them.
 func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err error) {
 	if c.Verdict != inventory.NeedsBackfill {
 		return nil
 	}
 	ch := &checker{Manager: k, comparison: c, selection: c.Backfill}
-	if HasBegun(k.Plan, c) {
-		return nil
-	}
 	if ch.committed, err = k.Admin.FetchOffsets(ctx, k.Plan.App); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
 	}
-	s := c.Backfill
+	s, begun := c.Backfill, HasBegun(k.Plan, c)
 	for _, n := range s.Nodes(s.Runs) {
 		switch err = nil; {
+		case n.Editor != nil && s.Existing[n.ID] && !s.Copied[n.ID]:
+			err = ch.checkEdits(ctx, n)
+		case begun:
 		case n.Kind == graph.Source:
 			err = ch.checkSource(ctx, n)
 		case n.Kind == graph.Sink && n.Topic != "":
 			err = ch.checkSink(ctx, n)
-		case n.Editor != nil && s.Existing[n.ID] && !s.Copied[n.ID]:
-			err = ch.checkEdits(ctx, n)
+		case n.Kind == graph.Database && slices.Contains(c.Next.FilledDatabases, n.Name):
+			ch.refuse("database sink %s has received past results from an earlier backfill, which was undone or abandoned; empty its tables, "+
+				"and give it another name", n.Declared())
 		}
 		if err != nil {
 			return err
@@ -66,14 +68,10 @@ const startEmpty = "remove the Backfill call, and start with empty state"
 
 func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	s := ch.selection
-	if o, ok := ch.committed.Lookup(n.Topic, 0); !ok || o.At < 0 { // the new release will resume where the side run has stopped
-		downstream := s.Downstream(n)
-		if i := slices.IndexFunc(downstream, func(to *graph.Node) bool {
-			return (to.Kind == graph.Stateful || to.IsSink()) && !s.Filled[to.ID]
-		}); i >= 0 {
-			ch.refuse("topic %s is a new input, and %s would miss the records that the backfill reads from it; declare Backfill for that "+
-				"too, or add the input in a release of its own first", n.Topic, downstream[i].Declared())
-		}
+	o, ok := ch.committed.Lookup(n.Topic, 0)
+	if unfilled := s.Unfilled(n); len(unfilled) > 0 && (!ok || o.At < 0) { // the new release resumes where the side run has stopped
+		ch.refuse("topic %s is a new input, and %s would miss the records that the backfill reads from it; declare Backfill for that "+
+			"too, or add the input in a release of its own first", n.Topic, unfilled[0].Declared())
 	}
 	configs, err := ch.Catalog.Configs(n.Topic)
 	if err != nil {
@@ -106,14 +104,17 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 			ch.refuse("the application has not reached %s in %v; choose an earlier time for Since",
 				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
 		}
-		// Only an older record shows that none after the start was deleted. An empty partition has none to show.
-		if start > 0 && first <= start && (from.IsZero() || firsts[n.Topic][p].Timestamp >= 0) {
+		// An older record shows that none after the start was deleted. For an empty partition, only the retention can.
+		isEmpty, retention := firsts[n.Topic][p].Timestamp < 0, ch.Catalog.Known(n.Topic).RetentionMs
+		expiredEarlier := isEmpty && !from.IsZero() && retention != flow.Forever && time.Since(from).Milliseconds() < retention
+		if start > 0 && first <= start && !expiredEarlier {
 			lost = append(lost, fmt.Sprintf("partition %d at offset %d", p, start))
 		}
 	}
 	if len(lost) > 0 {
 		ch.refuse("topic %s has deleted old records, and now starts in %s"+remedy.List(
-			"for a stream, pass stream.Since to Backfill, with a time after the first record of each partition", startEmpty,
+			"for a stream, pass stream.Since to Backfill, with a time within the retention and after the first record of each partition",
+			startEmpty,
 		), n.Topic, strings.Join(lost[:min(len(lost), maxListed)], ", "))
 	}
 	return nil

@@ -220,6 +220,9 @@ func (g *merger) mergeEventTime(meta *checkpoint.Meta, n *graph.Node, inputs []i
 	}
 	for _, in := range inputs {
 		side, _ := g.reached[in.TopicPartition].Meta()
+		if in.node.ID == n.ID && g.selection.Retimed[n.ID] {
+			meta.Partition = side.Partition
+		}
 		if !in.node.LookupOnly && g.slice.SubOf(in.node).Stages[in.node.ID] == sub.Stages[n.ID] && side.Fired < meta.Fired {
 			meta.Task, meta.Fired = side.Fired, side.Fired
 		}

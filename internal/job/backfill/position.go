@@ -135,5 +135,5 @@ func (r *Run) mayRaise(pos *position, in input) bool {
 		return !r.selection.Retimed[in.node.Twin.ID]
 	}
 	_, isRead := pos.offsets[in.TopicPartition]
-	return isRead || r.isCopy(in.node)
+	return isRead && !r.selection.Retimed[in.node.ID] || r.isCopy(in.node)
 }

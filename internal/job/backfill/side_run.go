@@ -87,8 +87,11 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 		return nil, err
 	}
 	r.layout, r.pacer = layout, newPacer(r.slice, layout)
-	r.slice.Slice.Compacted = map[string]bool{}
+	r.slice.Slice.Compacted, r.record.Databases = map[string]bool{}, nil
 	for _, n := range r.slice.Nodes {
+		if n.Kind == graph.Database {
+			r.record.Databases = append(r.record.Databases, n.Name)
+		}
 		if configs, _ := k.Catalog.Configs(n.Topic); n.Kind == graph.Source && strings.Contains(configs["cleanup.policy"], "compact") {
 			r.slice.Slice.Compacted[n.Topic] = true
 		}

@@ -154,7 +154,7 @@ func (l *lease) show(ctx context.Context, step, progress string) {
 
 func (l *lease) setSideRun(ctx context.Context, side *inventory.SideRun) error {
 	defer l.lock()()
-	return l.write(ctx, func(c *inventory.Control) { c.SideRun = side })
+	return l.write(ctx, func(c *inventory.Control) { c.SetSideRun(side) })
 }
 
 // complete completes a deployment that needs no restore.

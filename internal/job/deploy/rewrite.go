@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,14 +54,15 @@ func (d *deployment) stopAndRewrite(ctx context.Context) error {
 	return d.restoreHandover(ctx, handover.Location)
 }
 
-// confirmPlan compares again, now that the state is at rest. A store that was empty may have rows, or another release may have started.
+// confirmPlan compares again, now that the state is at rest. A store may have got its first rows or an edit, or another
+// release may have started.
 func (d *deployment) confirmPlan(ctx context.Context) error {
 	var now *inventory.Comparison
 	if err := d.retry(ctx, func() (err error) { now, err = d.topics.Compare(ctx); return err }); err != nil {
 		return err
 	}
-	if err := now.Err(); err != nil {
-		return err
+	if err := d.retry(ctx, func() error { return backfill.Check(ctx, d.topics, now) }); err != nil || now.Err() != nil {
+		return cmp.Or(err, now.Err())
 	}
 	if (now.Backfill != nil || d.side != nil) && !backfill.HasBegun(d.topics.Plan, now) {
 		return errors.New("another release has started, or a source has gained partitions, since the deployment was planned; deploy again")

@@ -61,7 +61,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 		case recreated:
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d "+
 				"was committed, so offsets and state refer to records that no longer exist; %s",
-				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, restoreOrReset(in, "--sources start"))
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, s.restoreOrReset(in, "--sources start"))
 		case at.Offset < 0:
 			if at.Offset, err = s.initialOffset(ctx, id, in, start, stores); err != nil {
 				return err
@@ -70,11 +70,11 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 		case at.Offset > end && at.Offset > s.highWatermark(ctx, in):
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: "+
 				"the topic was recreated or lost records; %s",
-				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, restoreOrReset(in, "--accept-gap"))
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, s.restoreOrReset(in, "--accept-gap"))
 		case at.Offset < start:
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is below the log start offset "+
 				"%d: records were deleted before they were processed; %s",
-				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start, restoreOrReset(in, "--accept-gap"))
+				s.cfg.Client.Group, in.Topic, id.Partition, at.Offset, start, s.restoreOrReset(in, "--accept-gap"))
 		}
 		at.Meta.Topic, at.Meta.Partitions = topic, cmp.Or(at.Meta.Partitions, s.cfg.Layout.Partitions(in.Topic))
 		o.offsets = append(o.offsets, at)
@@ -84,7 +84,10 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 }
 
 // restoreOrReset returns the remedies for an offset that no longer fits its topic. flag is what the restore needs for a source.
-func restoreOrReset(in *task.Input, flag string) string {
+func (s *startOffsets) restoreOrReset(in *task.Input, flag string) string {
+	if s.cfg.Plan.Slice != nil {
+		return "raise the revision of Backfill to start it again, with stream.Since if older records are gone"
+	}
 	keep := `run "streamrun savepoint take", then "streamrun restore ` + flag + `"`
 	if in.Internal {
 		keep = `run "streamrun restore" with an earlier savepoint`

@@ -56,7 +56,7 @@ func (c *comparer) selectBackfill() {
 	}
 	outline := c.stored.Outline
 	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
-		return outline != nil && outline.Timing[n.Name] == c.plan.Timing(n)
+		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
 	for _, n := range pending {
 		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
@@ -108,6 +108,9 @@ func (c *comparer) checkBackfill() {
 		if n.Kind == graph.Stateful || n.Kind == graph.RepartitionSink {
 			c.checkContinuity(c.changeOf(n))
 		}
+		if n.Kind == graph.Stateful && s.Filled[n.ID] {
+			c.checkSuccession(n)
+		}
 		if n.IsView() && s.Filled[n.ID] {
 			c.checkViewInputs(n, n)
 		}
@@ -144,8 +147,24 @@ func (c *comparer) checkContinuity(change *Change) {
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
 		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
 	case s.Retimed[n.ID] && n.HasFrontier() && !n.IsView():
-		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs or delays, so its sinks would lose or "+
+		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
 			"repeat results; "+separately, change.subject())
+	}
+}
+
+// checkSuccession refuses to let other windows continue an existing sink. At the cut, they have not closed over the same records as the
+// deployed ones. Weir cannot tell which store a new one replaces, so any windowed store that is dropped counts.
+func (c *comparer) checkSuccession(store *graph.Node) {
+	differs := c.entryOf(store).Window != store.Store.Window
+	if !c.Backfill.Existing[store.ID] {
+		differs = store.Store.Window != "" && slices.ContainsFunc(c.Changes, func(change Change) bool {
+			stored := c.stored.Topics[change.Stored]
+			return change.Topic == "" && stored.Window != "" && stored.Unused == nil
+		})
+	}
+	if unfilled := c.Backfill.Unfilled(store); differs && len(unfilled) > 0 {
+		c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice; write its results to a new "+
+			"sink", subjectOf(store), subjectOf(unfilled[0]))
 	}
 }
 
@@ -178,21 +197,22 @@ func (c *comparer) describeBackfill() {
 		case n.Kind == graph.Stateless || n.Kind == graph.Stateful:
 			functions = append(functions, n.Where)
 		}
+		if n.Op == "pattern" && n.Kind == graph.Stateless {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("the backfill lacks the records of any deleted topic that has matched %q", n.Name))
+		}
 		if n.LookupTable != nil && slices.ContainsFunc(c.plan.Upstream(n), isOutOfOrder) {
 			c.Warnings = append(c.Warnings, subjectOf(n)+" has an input behind a repartition topic or Updates, so old records may not see "+
 				"the rows of their time; JoinAsOf is exact")
 		}
 		if s.Filled[n.ID] && n.Kind == graph.Stateful {
-			for _, to := range s.Downstream(n) {
-				if to.IsSink() && !s.Filled[to.ID] {
-					stale = append(stale, to.Declared())
-				}
+			for _, to := range s.Unfilled(n) {
+				stale = append(stale, to.Declared())
 			}
 		}
 	}
 	for heading, names := range map[string][]string{
 		"these new sinks receive all past results: ":                                      sinks,
-		"these existing sinks receive no corrections for the past: ":                      stale,
+		"these existing sinks and stores receive no corrections for the past: ":           stale,
 		"the functions at these lines run again for old records, with any side effects: ": functions,
 	} {
 		if len(names) > 0 {

@@ -23,6 +23,8 @@ type Releases struct {
 	Deployed *Deployment `json:"deployed,omitempty"`
 	// SideRun is the side run of an unfinished backfill.
 	SideRun *SideRun `json:"side_run,omitempty"`
+	// FilledDatabases lists the database sinks that a side run has written. Unlike a topic, a database cannot be checked for results.
+	FilledDatabases []string `json:"filled_databases,omitempty"`
 }
 
 // maxReleases limits the lists of Releases, which forget their oldest entries.
@@ -69,10 +71,11 @@ func (t *LeaseTimer) Remaining(l Lease) time.Duration {
 
 // A SideRun is the application that computes a backfill. A restore or an application reset deletes its topics.
 type SideRun struct {
-	App    string    `json:"app"`
-	Key    string    `json:"key"` // identifies what it computes
-	Topics []string  `json:"topics"`
-	Read   time.Time `json:"read"` // it has missed no tombstone that was written before this time
+	App       string    `json:"app"`
+	Key       string    `json:"key"` // identifies what it computes
+	Topics    []string  `json:"topics"`
+	Databases []string  `json:"databases,omitempty"`
+	Read      time.Time `json:"read"` // it has missed no tombstone that was written before this time
 }
 
 // ReleaseOf identifies a release by its build and its topology, which may depend on flags. p must not be expanded.
@@ -90,12 +93,19 @@ func (inv *Inventory) MustWait(release string) bool {
 }
 
 // RecordStart notes that an instance of a release has started.
-func (r *Releases) RecordStart(release string) { r.Started = withReleases(r.Started, release) }
+func (r *Releases) RecordStart(release string) { r.Started = withNames(r.Started, release) }
 
-func withReleases(list []string, more ...string) []string {
-	for _, release := range more {
-		if release != "" && !slices.Contains(list, release) {
-			list = append(slices.Clip(list), release)
+// SetSideRun records a side run, or nil.
+func (r *Releases) SetSideRun(side *SideRun) {
+	if r.SideRun = side; side != nil {
+		r.FilledDatabases = withNames(r.FilledDatabases, side.Databases...)
+	}
+}
+
+func withNames(list []string, more ...string) []string {
+	for _, name := range more {
+		if name != "" && !slices.Contains(list, name) {
+			list = append(slices.Clip(list), name)
 		}
 	}
 	return list[max(len(list)-maxReleases, 0):]
@@ -118,7 +128,7 @@ func (c *Control) Revoke() {
 func (r *Releases) Complete() {
 	d := *r.Deploying
 	if d.Stop {
-		r.Replaced, r.Started = withReleases(r.Replaced, r.Started...), nil
+		r.Replaced, r.Started = withNames(r.Replaced, r.Started...), nil
 	}
 	r.Replaced = slices.DeleteFunc(slices.Clone(r.Replaced), func(release string) bool { return release == d.Release })
 	r.RecordStart(d.Release)

@@ -14,7 +14,7 @@ type Outline struct {
 	Subs []SubOutline `json:"sub_topologies"` // by ID
 	// Sinks holds the revision of each sink's last backfill, or 0, by sinkKey.
 	Sinks map[string]int `json:"sinks,omitempty"`
-	// Timing holds graph.Plan.Timing by the name of a store or repartition.
+	// Timing holds graph.Plan.Timing by timingKey.
 	Timing map[string]string `json:"timing,omitempty"`
 }
 
@@ -33,15 +33,16 @@ func OutlineOf(p *graph.Plan) *Outline {
 		sub := SubOutline{Inputs: sourceTopics(p, s)}
 		for _, n := range s.Stores {
 			sub.Changelogs = append(sub.Changelogs, p.ChangelogTopic(n))
-			put(&o.Timing, n.Name, p.Timing(n))
 		}
 		for _, n := range s.Repartitions {
 			sub.Repartitions = append(sub.Repartitions, p.RepartitionTopic(n))
-			put(&o.Timing, n.Name, p.Timing(n))
 		}
 		o.Subs = append(o.Subs, sub)
 	}
 	for _, n := range p.Nodes {
+		if key := timingKey(n); key != "" {
+			put(&o.Timing, key, p.Timing(n))
+		}
 		if n.IsSink() {
 			put(&o.Sinks, sinkKey(n), n.Backfill.Revision)
 			sub := &o.Subs[p.SubOf(n).ID]
@@ -49,6 +50,17 @@ func OutlineOf(p *graph.Plan) *Outline {
 		}
 	}
 	return o
+}
+
+// timingKey identifies a source, store or repartition sink across releases. It is empty for other nodes.
+func timingKey(n *graph.Node) string {
+	switch n.Kind {
+	case graph.Source:
+		return "topic " + n.Topic
+	case graph.Stateful, graph.RepartitionSink:
+		return n.Name
+	}
+	return ""
 }
 
 // sinkKey identifies a sink across releases: by its topic, or by a key that no topic can have. All uses of Route count as one sink.

@@ -51,7 +51,7 @@ func TestEachRevisionCorrectsAStoreOnce(t *testing.T) {
 		w.send("in", 0, "ann=1", "bob=2")
 		w.settle()
 		w.deploy(balances(10).backfill("balances", 1))
-		require.Contains(t, w.log.String(), "these existing sinks receive no corrections for the past: out")
+		require.Contains(t, w.log.String(), "these existing sinks and stores receive no corrections for the past: out")
 		w.send("in", 1, "ann=3")
 		w.settle()
 		w.deploy(balances(1).backfill("balances", 2))
