@@ -18,10 +18,19 @@ import (
 
 // An admission is an inventory update that waits for the group's decision.
 type admission struct {
-	mu     sync.Mutex
+	once sync.Once
+	turn chan struct{} // guards the fields below; see lock
+
 	layout *Layout // nil if no update is waiting
 	facts  inventory.Facts
 	marked bool // MarkUsage has succeeded
+}
+
+// lock uses a channel because it is held during requests, and simulated time stops while a goroutine waits for a mutex.
+func (a *admission) lock() (unlock func()) {
+	a.once.Do(func() { a.turn = make(chan struct{}, 1) })
+	a.turn <- struct{}{}
+	return func() { <-a.turn }
 }
 
 // mayBeRejected reports whether the group may have members that the topology cannot join.
@@ -50,8 +59,7 @@ func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts inventory.
 // any task opens, and is safe for concurrent use. It keeps the facts of Prepare, because the instance now counts as a running member.
 func (k *Manager) Admit(ctx context.Context) error {
 	a := &k.admission
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.lock()()
 	if a.layout == nil || k.inventoryDenied {
 		return nil
 	}

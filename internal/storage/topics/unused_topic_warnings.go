@@ -37,8 +37,7 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 // because the marks decide whether a derived table has missed any, and is safe for concurrent use.
 func (k *Manager) MarkUsage(ctx context.Context, l *Layout) error {
 	a := &k.admission
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.lock()()
 	if a.marked || k.current == nil || k.inventoryDenied {
 		return nil
 	}
