@@ -14,9 +14,9 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 // options holds the command-line flags.
@@ -34,7 +34,7 @@ func main() {
 	}
 	o := options{state: 50e6}
 	flag.Func("state", "total size of the keys and values, as 50m or 1g (default 50m)", func(s string) (err error) {
-		o.state, err = parseSize(s)
+		o.state, err = measure.ParseSize(s)
 		return err
 	})
 	flag.IntVar(&o.row, "row", 200, "bytes per row; half of each value is random")
@@ -51,16 +51,4 @@ func main() {
 		fmt.Fprintln(os.Stderr, "savepoint:", err)
 		os.Exit(1)
 	}
-}
-
-// parseSize parses a byte count such as 50m.
-func parseSize(s string) (int64, error) {
-	unit := int64(1)
-	for suffix, bytes := range map[string]int64{"k": 1e3, "m": 1e6, "g": 1e9} {
-		if number, ok := strings.CutSuffix(strings.ToLower(s), suffix); ok {
-			s, unit = number, bytes
-		}
-	}
-	n, err := strconv.ParseInt(s, 10, 32)
-	return n * unit, err
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -44,4 +45,16 @@ func Quantile[T cmp.Ordered](sorted []T, share float64) (value T) {
 		return value
 	}
 	return sorted[min(int(share*float64(len(sorted))), len(sorted)-1)]
+}
+
+// ParseSize parses a byte count such as 50m.
+func ParseSize(s string) (int64, error) {
+	unit := int64(1)
+	for suffix, bytes := range map[string]int64{"k": 1e3, "m": 1e6, "g": 1e9} {
+		if number, ok := strings.CutSuffix(strings.ToLower(s), suffix); ok {
+			s, unit = number, bytes
+		}
+	}
+	n, err := strconv.ParseInt(s, 10, 32)
+	return n * unit, err
 }
