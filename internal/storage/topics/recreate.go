@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,20 +95,28 @@ func (k *Manager) CreateKeyed(ctx context.Context, name string) error {
 // DeleteByID deletes topics and waits until no broker lists them. A topic that was created again under the same name is spared,
 // unless the brokers have no topic IDs.
 func (k *Manager) DeleteByID(ctx context.Context, ids map[string]kadm.TopicID) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	req, names := kmsg.NewPtrDeleteTopicsRequest(), map[kadm.TopicID]*string{}
 	for name, id := range ids {
-		req, t := kmsg.NewPtrDeleteTopicsRequest(), kmsg.NewDeleteTopicsRequestTopic()
+		t := kmsg.NewDeleteTopicsRequestTopic()
 		if t.TopicID = id; id == (kadm.TopicID{}) {
-			t.Topic, req.TopicNames = &name, []string{name}
+			t.Topic, req.TopicNames = &name, append(req.TopicNames, name)
 		}
-		req.Topics = append(req.Topics, t)
-		resp, err := req.RequestWith(ctx, k.Client)
-		if err == nil && len(resp.Topics) != 1 {
-			err = errors.New("the DeleteTopics response omits the topic")
-		} else if err == nil {
-			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-		}
+		req.Topics, names[id] = append(req.Topics, t), &name
+	}
+	resp, err := req.RequestWith(ctx, k.Client)
+	if err == nil && len(resp.Topics) != len(ids) {
+		err = errors.New("the DeleteTopics response omits a topic")
+	}
+	if err != nil {
+		return fmt.Errorf("cannot delete internal topics: %w", err)
+	}
+	for _, t := range resp.Topics {
+		err := kerr.ErrorForCode(t.ErrorCode)
 		if err != nil && !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return fmt.Errorf("cannot delete internal topic %s: %w", name, err)
+			return fmt.Errorf("cannot delete internal topic %s: %w", *cmp.Or(t.Topic, names[t.TopicID], new("of unknown name")), err)
 		}
 	}
 	return k.awaitDeleted(ctx, ids)
@@ -116,9 +125,6 @@ func (k *Manager) DeleteByID(ctx context.Context, ids map[string]kadm.TopicID) e
 // awaitDeleted asks every broker, because a group coordinator discards the offsets of a topic when it learns of the deletion. That
 // must not happen after offsets were committed for the new topic.
 func (k *Manager) awaitDeleted(ctx context.Context, ids map[string]kadm.TopicID) error {
-	if len(ids) == 0 {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, deletionTimeout)
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()
