@@ -82,7 +82,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	app := r.record.App
 	r.slice = c.Backfill.Slice(app, whole.Of(k.Plan), rows.CopyReader)
 	r.slice.Slice.Failures = &flow.Failures{Topic: app + "-failures-changelog"} // no topic pattern matches that suffix
-	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).SourceLayout(ctx)
+	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).InitialLayout(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,20 @@ func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
 	return runningLayout(k.Plan, count)
 }
 
+// InitialLayout returns the layout of an application that has no internal topics yet. It does not ask for them, because the client
+// would remember for a while that they are missing.
+func (k *Manager) InitialLayout(ctx context.Context) (*Layout, error) {
+	if err := k.loadSources(ctx); err != nil {
+		return nil, err
+	}
+	return k.derivedLayout()
+}
+
+// derivedLayout returns the layout that follows from the sources alone.
+func (k *Manager) derivedLayout() (*Layout, error) {
+	return newLayout(k.Plan, k.partitions, func(*graph.Node, int32) int32 { return 0 })
+}
+
 // loadSources loads the source topics, which must exist, into the catalog.
 func (k *Manager) loadSources(ctx context.Context) error {
 	for _, n := range k.Plan.Nodes {
@@ -71,7 +85,7 @@ func (k *Manager) establishedCounts(ctx context.Context) (func(topic string) int
 		return nil, err
 	}
 	// The caller reports an invalid layout.
-	derived, _ := newLayout(k.Plan, k.partitions, func(*graph.Node, int32) int32 { return 0 })
+	derived, _ := k.derivedLayout()
 	if kept, _ := runningLayout(k.Plan, k.partitions); maps.Equal(kept.Counts, derived.Counts) {
 		return k.partitions, nil
 	}
