@@ -29,7 +29,9 @@ func (w *Worker) commitIfDue(ctx context.Context) error {
 	if len(suspend) > 0 && pause.Drain {
 		w.txn.controls.SendAgain(suspend)
 	}
-	if w.commitDue() || len(suspend) > 0 && !w.txn.isClean(w.tasks.running) {
+	// A drain would otherwise take a commit interval for each repartition topic that a record has to pass.
+	urgent := len(suspend) > 0 || pause != nil && pause.Drain
+	if w.commitDue() || urgent && !w.txn.isClean(w.tasks.running) {
 		if err := w.commitOrAbort(ctx); err != nil {
 			return err
 		}
