@@ -1,3 +1,5 @@
+//weir:integration
+
 package deployments
 
 import (
@@ -62,6 +64,7 @@ type world struct {
 	log       apptest.Log
 	dir, dest string
 	guarantee stream.Guarantee
+	dropState []string
 	app       *stream.App // the running instance
 	run       *apptest.Run
 }
@@ -85,7 +88,7 @@ func (w *world) build(r release) *stream.App {
 	r(top)
 	built, err := top.Build(stream.Config{
 		Brokers: w.addrs, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}, StateDir: w.dir, Workers: 1, MemoryLimit: 32 << 20,
-		Guarantee: w.guarantee, Logger: w.log.Logger(),
+		Guarantee: w.guarantee, DropState: w.dropState, Logger: w.log.Logger(),
 	})
 	require.NoError(w.t, err)
 	return built

@@ -1,4 +1,5 @@
 //weir:integration
+
 package rollout
 
 import (

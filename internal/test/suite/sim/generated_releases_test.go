@@ -61,7 +61,6 @@ func (r *caseRun) runReleases(dir string) error {
 	return r.finish()
 }
 
-
 // limitsOfBackfill are the reasons for which a generated release may be refused.
 var limitsOfBackfill = []string{
 	"cannot process old records again", "in a release of its own first",
