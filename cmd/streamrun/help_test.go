@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,10 +43,14 @@ func TestHelpListsOwnFlagsAndRefersToSharedSettings(t *testing.T) {
 	describes := func(text string, f *pflag.Flag) bool {
 		return regexp.MustCompile(`(?m)^ +(-\w, )?--` + f.Name + ` `).MatchString(text)
 	}
+	// Only run and deploy accept the settings of a deployment, so each describes them itself.
+	isOwnSetting := func(f *pflag.Flag) bool {
+		return slices.ContainsFunc(settings.Deployment, func(s settings.Setting) bool { return s.Name == f.Name })
+	}
 	for _, c := range descendants(rootCommand()) {
 		own := help(append(strings.Fields(c.CommandPath())[1:], "--help")...)
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if f.Name != "config" && !strings.Contains(f.Usage, "; env WEIR_") {
+			if isOwnSetting(f) || f.Name != "config" && !strings.Contains(f.Usage, "; env WEIR_") {
 				require.True(t, describes(own, f), "%s --%s", c.CommandPath(), f.Name)
 				return
 			}
@@ -56,7 +61,7 @@ func TestHelpListsOwnFlagsAndRefersToSharedSettings(t *testing.T) {
 	shared := help("help", "settings")
 	runCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		_, isSetting := settings.Find(f.Name)
-		require.Equal(t, isSetting || f.Name == "config", describes(shared, f), f.Name)
+		require.Equal(t, isSetting && !isOwnSetting(f) || f.Name == "config", describes(shared, f), f.Name)
 	})
 	require.Contains(t, help("__complete", "restore", "--sasl-u"), "--sasl-user", "shells still complete shared settings")
 }
