@@ -39,7 +39,7 @@ type version struct {
 func (v version) plan(t *testing.T) *graph.Plan {
 	g := graph.New("app")
 	source := g.Add(graph.Source, "source", "in")
-	source.Topic = "in"
+	source.Topic, source.Reader = "in", &graph.Reader{}
 	if v.stores == nil {
 		v.stores = []string{"balances"}
 	}
