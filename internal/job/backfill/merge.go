@@ -19,7 +19,7 @@ import (
 )
 
 // ErrMismatch reports that the side run is not where the application has stopped. Another cut may succeed.
-var ErrMismatch = errors.New("the backfill has not met the application")
+var ErrMismatch = errors.New("the backfill is not at the position of the deployed release")
 
 // A merger adds the results of a side run to the handover of the application.
 type merger struct {
@@ -33,7 +33,7 @@ type merger struct {
 // Merge brings the side run to the stopped application, and adds what it has filled to a handover that is being written. m is the
 // manifest of the application's drained cut, without the topics that the backfill replaces.
 func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.Manifest) error {
-	if err := r.round(ctx); err != nil {
+	if _, err := r.round(ctx); err != nil {
 		return err
 	}
 	side, err := r.save(ctx)

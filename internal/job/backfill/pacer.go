@@ -17,6 +17,7 @@ import (
 type input struct {
 	client.TopicPartition
 	node *graph.Node // of the slice
+	rank int         // see graph.Plan.WatermarkRank
 }
 
 // pacer implements task.Pacer.
@@ -39,12 +40,12 @@ func newPacer(slice *graph.Plan, layout *topics.Layout) *pacer {
 	p := &pacer{byTask: map[task.ID][]input{}, limits: map[input]task.Limit{}, positions: map[input]int64{}, settled: map[task.ID]bool{}}
 	for _, sub := range slice.Subs {
 		for _, n := range sub.Sources {
-			limit := standstill
+			limit, rank := standstill, slice.WatermarkRank(n)
 			if n.Kind == graph.RepartitionSource {
 				limit.Offset = math.MaxInt64
 			}
 			for number := range layout.Partitions(slice.TopicOf(n)) {
-				in, id := input{client.Partition(slice.TopicOf(n), number), n}, task.ID{Sub: sub.ID, Partition: number}
+				in, id := input{client.Partition(slice.TopicOf(n), number), n, rank}, task.ID{Sub: sub.ID, Partition: number}
 				p.inputs, p.byTask[id], p.limits[in] = append(p.inputs, in), append(p.byTask[id], in), limit
 			}
 		}

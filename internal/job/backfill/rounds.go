@@ -17,49 +17,67 @@ import (
 
 const (
 	pollInterval = 20 * time.Millisecond
-	// The side run is close behind after a round of closeRound, or after one of slowRound that was no shorter than the one before.
-	closeRound = time.Second
-	slowRound  = 5 * time.Second
+	closeRound   = time.Second
+	slowReading  = 5 * time.Second
 )
 
 // ErrOutgrown reports that the side run must be planned again.
 var ErrOutgrown = errors.New("a source of the backfill has gained partitions")
 
-// Follow returns once the side run is close behind the application. It does not return while the application is faster.
+// Follow returns once the side run is close behind the application: after a round of closeRound, or when rounds no longer get shorter.
+// In the second case the application may be the faster one, so reading must also take less than slowReading. The rest of a round does not
+// count for that, because it takes a few commits for each rank of inputs however small the backlog is.
 func (r *Run) Follow(ctx context.Context) error {
 	for previous := time.Duration(math.MaxInt64); ; {
 		began := time.Now()
-		if err := r.round(ctx); err != nil {
-			return err
-		}
+		reading, err := r.round(ctx)
 		took := time.Since(began)
-		if took < closeRound || took < slowRound && took >= previous {
-			return nil
+		if err != nil || took < closeRound || took >= previous && reading < slowReading {
+			return err
 		}
 		previous = took
 	}
 }
 
-// round brings the side run to the present position of the application; see the package comment.
-func (r *Run) round(ctx context.Context) error {
+// round brings the side run to the present position of the application; see the package comment. It returns the time of step 2.
+func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	pos, err := r.readPosition(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	var ranks []int
 	r.pacer.move(func(in input, l *task.Limit) {
 		if l.Ceiling = r.ceilingOf(pos, in); in.node.Kind == graph.Source {
 			l.Offset = pos.limitOf(in.TopicPartition)
 		}
-		ranks = append(ranks, r.slice.WatermarkRank(in.node))
 	})
+	began := time.Now()
 	if err := r.settle(ctx); err != nil {
-		return err
+		return 0, err
+	}
+	if err := r.awaitDatabases(ctx); err != nil {
+		return 0, err
+	}
+	reading = time.Since(began)
+	if err := r.raiseWatermarks(ctx, pos); err != nil {
+		return 0, err
+	}
+	if err := r.checkTombstones(); err != nil {
+		return 0, err
+	}
+	r.record.Read = pos.at.UTC()
+	return reading, nil
+}
+
+// raiseWatermarks is step 3 of a round.
+func (r *Run) raiseWatermarks(ctx context.Context, pos *position) error {
+	var ranks []int
+	for _, in := range r.pacer.inputs {
+		ranks = append(ranks, in.rank)
 	}
 	slices.Sort(ranks)
 	for _, rank := range slices.Compact(ranks) {
 		r.pacer.move(func(in input, l *task.Limit) {
-			if r.slice.WatermarkRank(in.node) == rank && l.Ceiling != math.MaxInt64 && r.mayRaise(pos, in) {
+			if in.rank == rank && l.Ceiling != math.MaxInt64 && r.mayRaise(pos, in) {
 				l.Floor = l.Ceiling
 			}
 		})
@@ -67,13 +85,13 @@ func (r *Run) round(ctx context.Context) error {
 			return err
 		}
 	}
+	return r.awaitDatabases(ctx)
+}
+
+func (r *Run) awaitDatabases(ctx context.Context) error {
 	if err := r.instance.AwaitDatabases(ctx); err != nil {
 		return fmt.Errorf("a database sink of the backfill has failed: %w", err)
 	}
-	if err := r.checkTombstones(); err != nil {
-		return err
-	}
-	r.record.Read = pos.at.UTC()
 	return nil
 }
 
