@@ -15,7 +15,7 @@ import (
 )
 
 // errNoCut reports that the application has stopped at a point from which it cannot be handed over.
-var errNoCut = errors.New("no usable cut")
+var errNoCut = errors.New("the deployed release has not stopped at a consistent point")
 
 // stopAndRewrite performs steps 3 and 4.
 func (d *deployment) stopAndRewrite(ctx context.Context) error {

@@ -1,13 +1,10 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,18 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
-)
-
-const (
-	pollInterval = 50 * time.Millisecond
-	// lowLag is the delay in the repartition topics at which a drain may begin.
-	lowLag = 3 * time.Second
-	// maxLagWait limits the wait for lowLag. It allows for a task that has to restore its state first.
-	maxLagWait = 10 * time.Minute
 )
 
 // leaveGroup removes the static members that this instance has left behind when it stopped. Their tasks would otherwise not run, and
@@ -50,45 +38,6 @@ func (d *deployment) leaveGroup(ctx context.Context) error {
 		}
 		return err
 	})
-}
-
-// awaitLowLag waits until a drain would be short: the sources are paused for all of it.
-func (d *deployment) awaitLowLag(ctx context.Context) error {
-	inv, err := d.topics.ReadInventory(ctx)
-	if err != nil || !d.mustDrain() {
-		return err
-	}
-	names := slices.DeleteFunc(inv.Names(), func(name string) bool {
-		return inv.Topics[name].Role != inventory.Repartition || inv.Topics[name].Unused != nil
-	})
-	for began := time.Now(); ; {
-		var behind *client.TopicPartition
-		if err := d.retry(ctx, func() (err error) { behind, err = d.findLag(ctx, names); return err }); err != nil || behind == nil {
-			return err
-		}
-		if time.Since(began) > maxLagWait {
-			return fmt.Errorf("%v has been more than %v behind for %v, so the application cannot be drained; streamrun why shows the reason",
-				*behind, lowLag, maxLagWait)
-		}
-		d.report(ctx, "prepare", fmt.Sprintf("waiting for the deployed release to catch up with %v", *behind))
-	}
-}
-
-// findLag returns a partition whose present records the application does not process within lowLag, unless it is stopped.
-func (d *deployment) findLag(ctx context.Context, names []string) (*client.TopicPartition, error) {
-	if running, err := d.topics.HasMembers(ctx); err != nil || !running {
-		return nil, err
-	}
-	ends, err := topicio.List(ctx, d.topics.Client, topicio.HighWatermark, names...)
-	for began := time.Now(); err == nil && len(ends) > 0; err = cmp.Or(err, sleep.For(ctx, pollInterval)) {
-		if time.Since(began) > lowLag {
-			return &slices.Collect(maps.Keys(ends))[0], nil
-		}
-		var offsets kadm.OffsetResponses
-		offsets, err = d.topics.Admin.FetchOffsets(ctx, d.job.Plan.App)
-		maps.DeleteFunc(ends, func(p client.TopicPartition, end int64) bool { return offsets[p.Topic][p.Partition].At >= end })
-	}
-	return nil, err
 }
 
 // drainAndStop is step 3. It reports whether the application was running.
