@@ -21,8 +21,10 @@ func (a *App) deployAndRun(ctx context.Context, v settings.Values, out io.Writer
 	if opts.Dest == "" {
 		return run(ctx)
 	}
-	job := a.engine.(*engine.Engine).CommandJob()
-	job.Out, job.Progress, opts.AtStartup = out, out, true
+	e := a.engine.(*engine.Engine)
+	e.ReportDeploying()
+	job := e.CommandJob()
+	job.Out, job.Progress, opts.AtStartup, opts.LeaveTrash = out, out, true, true
 	if hook := hooks.Main.Deploy; hook != nil {
 		opts.Hook = func(p restore.Point) error { return hook(string(p)) }
 	}
@@ -30,6 +32,7 @@ func (a *App) deployAndRun(ctx context.Context, v settings.Values, out io.Writer
 	if err != nil {
 		return err
 	}
+	defer opts.EmptyTrash()()
 	if err = run(ctx); err != nil && done != nil && done.Undoes == "" {
 		return fmt.Errorf("%w\nTo undo the deployment, start the previous release with the setting rollback=%s", err, done.ID)
 	}

@@ -54,6 +54,7 @@ func (b *bench) stopInstances() error {
 
 // replaceInstances starts a release in the directories of the running one, and waits until it has caught up.
 func (b *bench) replaceInstances(ctx context.Context, r shop.Release) error {
+	defer deploy.Options{Dir: b.stateDir()}.EmptyTrash()()
 	if err := b.stopInstances(); err != nil {
 		return err
 	}
@@ -66,9 +67,9 @@ func (b *bench) replaceInstances(ctx context.Context, r shop.Release) error {
 	return b.shop.AwaitProcessed(ctx, r)
 }
 
-// deploy runs the command of the job's binary that streamrun deploy runs.
+// deploy runs the command of the job's binary that streamrun run --deploy runs.
 func (b *bench) deploy(ctx context.Context, r shop.Release, opts deploy.Options) error {
-	opts.Dest, opts.Dir = b.savepoints(), b.stateDir()
+	opts.Dest, opts.Dir, opts.LeaveTrash = b.savepoints(), b.stateDir(), true
 	args, _ := json.Marshal(opts) // plain data cannot fail
 	request, _ := json.Marshal(command.Request{Name: deploy.Command, Args: args})
 	b.timeline.add(fmt.Sprintf("deploying release %q", r))

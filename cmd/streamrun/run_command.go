@@ -101,9 +101,11 @@ func deployAndSupervise(cmd *cobra.Command, s *supervise.Supervisor, job *cli.Jo
 	case o.Dir == "":
 		return cli.Failed(s.Run(cmd.Context()))
 	case o.Dest != "":
+		o.LeaveTrash = true
 		if err := job.Command(cmd, deploy.Command, o, cmd.OutOrStdout()); err != nil {
 			return err
 		}
+		defer o.EmptyTrash()()
 	}
 	return cli.Failed(s.RunIn(cmd.Context(), o.Dir, o.Dest != ""))
 }

@@ -19,8 +19,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -122,18 +120,10 @@ func (d *deployment) newRecord() inventory.Deployment {
 }
 
 func (d *deployment) execute(ctx context.Context) (err error) {
-	if d.opts.Dir == "" {
-		if d.dir, err = os.MkdirTemp("", "weir-deploy-"); err != nil {
-			return fmt.Errorf("cannot create a scratch directory; set state-dir or TMPDIR: %w", err)
-		}
-	} else {
-		d.dir = filepath.Join(d.opts.Dir, "deploy-"+d.job.Plan.App)
+	if err := d.openScratch(); err != nil {
+		return err
 	}
-	defer func() {
-		if err == nil || d.opts.Dir == "" { // otherwise the next attempt uses the copies
-			_ = os.RemoveAll(d.dir) // only space is lost
-		}
-	}()
+	defer func() { d.closeScratch(err == nil) }()
 	switch {
 	case d.opts.ReplayOutputs:
 		return d.restoreBackup(ctx)

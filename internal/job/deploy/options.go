@@ -14,6 +14,8 @@ const Command = "deploy"
 type Options struct {
 	Dest string `json:"dest"`          // directory or URL for its savepoints
 	Dir  string `json:"dir,omitempty"` // holds the scratch space, which a later attempt reuses; by default a temporary directory does
+	// LeaveTrash is set by a caller that starts the instances next, and calls EmptyTrash.
+	LeaveTrash bool `json:"leave_trash,omitempty"`
 
 	Rollback      string   `json:"rollback,omitempty"`       // the ID of the deployment to undo
 	ReplayOutputs bool     `json:"replay_outputs,omitempty"` // the rollback restores that deployment's savepoint

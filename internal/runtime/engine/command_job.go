@@ -19,6 +19,9 @@ func (e *Engine) CommandJob() *command.Job {
 	}
 }
 
+// ReportDeploying makes the readiness check say that the process deploys its release before it calls Run.
+func (e *Engine) ReportDeploying() { e.health.setPhase("for its deployment") }
+
 // sideRunCommitInterval limits the commit interval of a side run, whose last commits are part of a deployment's pause.
 const sideRunCommitInterval = 100 * time.Millisecond
 

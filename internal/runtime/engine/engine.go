@@ -201,7 +201,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 			return outcome(ctx, bounded, err)
 		}
 	}
-	err = e.process(ctx, bounded, func(topic string, p int32) int64 {
+	err = e.process(ctx, func(topic string, p int32) int64 {
 		o, _ := ends.Lookup(topic, p)
 		return o.Offset
 	})
@@ -233,12 +233,12 @@ func outcome(ctx context.Context, bounded bool, err error) error {
 
 // process runs rounds: each loads the global tables and runs the workers. A new round starts from the last commit after
 // corrupt state was discarded or the sources changed. Open transactions have been aborted by then.
-func (e *Engine) process(ctx context.Context, bounded bool, end func(string, int32) int64) error {
+func (e *Engine) process(ctx context.Context, end func(string, int32) int64) error {
 	for {
 		err := e.loadGlobals(ctx)
-		round, stop := e.patterns.watch(ctx, bounded)
+		round, stop := e.patterns.watch(ctx, e.bounded)
 		if err == nil {
-			err = e.runWorkers(round, bounded, end)
+			err = e.runWorkers(round, end)
 		}
 		stop()
 		err = e.local.repair(ctx, err, func() {
@@ -277,17 +277,17 @@ func (e *Engine) resetRound() {
 }
 
 // runWorkers runs the workers and background jobs of one round, until one of them fails or runCtx is done.
-func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(string, int32) int64) error {
-	stay := e.keepMembership(runCtx, bounded)
-	working, flushed := e.local.flushBeforeStop(runCtx, bounded)
+func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int64) error {
+	stay := e.keepMembership(runCtx)
+	working, flushed := e.local.flushBeforeStop(runCtx, e.bounded)
 	defer flushed()
 	g, ctx := errgroup.WithContext(working)
 	defer e.logSlowShutdown(ctx)()
-	standbys := e.newStandbys(bounded)
+	standbys := e.newStandbys()
 	databases := e.newDatabases()
 	control := e.newInventoryWatch()
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
-		cfg := e.workerConfig(i, bounded, end)
+		cfg := e.workerConfig(i, end)
 		cfg.KeepMembership, cfg.Control = stay, control
 		if standbys != nil {
 			cfg.Standbys, cfg.Balance.Copying = standbys, standbys.Report
@@ -316,13 +316,13 @@ func (e *Engine) runWorkers(runCtx context.Context, bounded bool, end func(strin
 		g.Go(func() error { return e.local.flushPeriodically(ctx) })
 		g.Go(func() error { return e.local.deleteExpired(ctx, e.workers) })
 	}
-	if e.globals != nil && !bounded { // a bounded run uses the global tables as loaded at startup
+	if e.globals != nil && !e.bounded { // a bounded run uses the global tables as loaded at startup
 		g.Go(func() error { return e.globals.Follow(ctx) })
 	}
 	if topics := deadLetterTopics(e.cfg.Plan); len(topics) > 0 && e.cfg.Metrics != nil {
 		g.Go(func() error { return e.reportDLQMetrics(ctx, topics) })
 	}
-	if bounded {
+	if e.bounded {
 		g.Go(func() error { return e.awaitEnd(ctx) })
 	}
 	e.health.setPhase(phaseRunning)

@@ -68,10 +68,10 @@ func (e *Engine) Leave() { e.leaving.Store(true) }
 // keepMembership returns the function that decides whether a stopping worker keeps its static membership. If it does, a
 // restart within the session timeout gets the same tasks back without a rebalance. An instance leaves the group if its
 // ID will not survive the restart, or if it is the last instance.
-func (e *Engine) keepMembership(runCtx context.Context, bounded bool) func(context.Context) bool {
+func (e *Engine) keepMembership(runCtx context.Context) func(context.Context) bool {
 	return func(ctx context.Context) bool {
 		restarting := errors.Is(context.Cause(runCtx), errMatchChanged) // new topics invalidate the assignment
-		return runCtx.Err() != nil && !restarting && !bounded && !e.leaving.Load() &&
+		return runCtx.Err() != nil && !restarting && !e.bounded && !e.leaving.Load() &&
 			e.local.dir.stableID && hasOtherInstances(ctx, e.cfg, e.admin)
 	}
 }

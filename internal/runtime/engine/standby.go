@@ -10,8 +10,8 @@ import (
 )
 
 // newStandbys creates the manager of standby replicas. It returns nil for a stateless topology or a bounded run.
-func (e *Engine) newStandbys(bounded bool) *standby.Manager {
-	if !e.cfg.Plan.HasStores() || bounded {
+func (e *Engine) newStandbys() *standby.Manager {
+	if !e.cfg.Plan.HasStores() || e.bounded {
 		return nil
 	}
 	restorer := e.restorer(&changelog.Progress{})

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64) worker.Config {
+func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Config {
 	c, workers := e.cfg, int64(e.cfg.Workers)
 	var read []string
 	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address(), Aliases: inventory.AliasesOf(c.Plan)}
@@ -54,7 +54,7 @@ func (e *Engine) workerConfig(i int, bounded bool, end func(string, int32) int64
 		Log: c.Log, LogOnce: &e.logOnce, Orphans: e.orphans,
 		Metrics: e.metrics.Worker(name, c.Plan.DeclaredNames()), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
 	}
-	if bounded {
+	if e.bounded {
 		w.Bounded = end
 	}
 	return w

@@ -37,6 +37,7 @@ type Restorer struct {
 	Now      func() time.Time
 	Progress *Progress
 	Restored []string // the IDs of changelogs that were written from a savepoint
+	Scratch  bool     // the stores are temporary copies, which are expected to fall behind the start of a changelog
 
 	BulkFrom  int64 // overrides the BulkFrom constant if not 0
 	BulkBytes int64 // sort buffer size per task
@@ -152,10 +153,12 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		err = s.Part.Clear()
 	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may not be written yet
 		pos.Offset < end && client.TombstonesAtRisk(age, s.DeleteRetention):
-		r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog",
-			"store", s.Part.Name(), "partition", s.Part.Number(),
-			"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),
-			"of_this_log", pos.Log == s.Log)
+		if !r.Scratch {
+			r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog",
+				"store", s.Part.Name(), "partition", s.Part.Number(),
+				"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),
+				"of_this_log", pos.Log == s.Log)
+		}
 		r.Progress.Rebuilt.Add(1)
 		err = s.Part.Clear()
 	default:

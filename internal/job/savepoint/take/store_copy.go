@@ -35,7 +35,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
 		Options: t.consumerOptions(client.Pools(poolBytes)), Client: t.client, Admin: t.admin, Log: command.WarningsOnly(t.job.Log),
-		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes,
+		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes, Scratch: true,
 	}
 	if err = c.lease(s); err == nil {
 		c.follower, err = c.restorer.NewFollower()
@@ -46,7 +46,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	return c, nil
 }
 
-// lease opens a store for each changelog partition, and deletes the others that a kept directory holds.
+// lease opens a store for each changelog partition that is copied. It deletes those of a kept directory that the job no longer has.
 func (c *storeCopy) lease(s *subject) error {
 	for _, p := range s.partitions(s.copied(s.withRole(inventory.Changelog))...) {
 		// A plain key-value store takes any rows without decoding or indexing them.
@@ -58,7 +58,7 @@ func (c *storeCopy) lease(s *subject) error {
 	}
 	ranges, err := c.db.Ranges()
 	for _, r := range ranges {
-		if !r.Leased {
+		if !r.Leased && !slices.Contains(s.inPlace, r.Store) {
 			err = errors.Join(err, c.db.Discard(r))
 		}
 	}
