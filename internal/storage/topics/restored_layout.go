@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -26,7 +27,22 @@ func (k *Manager) RestoredLayout(ctx context.Context, m *savepoint.Manifest) (*L
 	if err != nil {
 		return nil, err
 	}
+	if m.Handover != nil {
+		return handoverLayout(k.Plan, savedDeployment(k.Plan, m), k.deployment(has))
+	}
 	return restoredLayout(k.Plan, savedDeployment(k.Plan, m), k.deployment(has))
+}
+
+// handoverLayout sizes the repartition topics for the sources as they were at the cut. A handover lacks the rows that later growth would
+// move.
+func handoverLayout(p *graph.Plan, saved, target deployment) (*Layout, error) {
+	atCut := target
+	atCut.partitions = func(topic string) int32 { return cmp.Or(saved.partitions(topic), target.partitions(topic)) }
+	planned, err := restoredLayout(p, saved, atCut)
+	if err != nil {
+		return nil, err
+	}
+	return newLayout(p, target.partitions, func(source *graph.Node, _ int32) int32 { return planned.Partitions(p.TopicOf(source)) })
 }
 
 // SavedLayout is like Manager.RestoredLayout, for sources that are as the savepoint describes them.
