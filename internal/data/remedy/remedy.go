@@ -14,6 +14,14 @@ func Choice(likely string, others ...string) string {
 // List is Choice for appending to the cause of an error. The alternatives may contain verbs, for use in a format string.
 func List(likely string, others ...string) string { return "; " + Choice(likely, others...) }
 
+// Or adds an alternative to a text that ends with advice.
+func Or(text, other string) string {
+	if strings.Contains(text, item) {
+		return text + item + other
+	}
+	return text + "; or, " + other
+}
+
 // Lines splits a text into lines, but keeps the alternatives of a Choice with the line that introduces them.
 func Lines(text string) (lines []string) {
 	for line := range strings.SplitSeq(text, "\n") {

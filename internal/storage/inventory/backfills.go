@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
 )
 
 // backfillRemedy says how to give a store the rows that it lacks.
@@ -15,6 +16,16 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 		n = c.plan.Nodes[join.Result]
 	}
 	return fmt.Sprintf(`declare top.Backfill(%q, %d) and run "streamrun deploy"`, n.Declared(), c.entryOf(n).Revision+1)
+}
+
+// offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
+func (c *comparer) offerBackfill(change *Change, stored Topic) {
+	if change.Node == nil || change.Role != Changelog || stored.Role != Changelog || stored.Format > state.Format || c.facts.Savepoint ||
+		slices.ContainsFunc(c.plan.Upstream(change.Node), func(n *graph.Node) bool { return replayObstacle(n) != "" }) {
+		return
+	}
+	last := &change.Problems[len(change.Problems)-1]
+	*last = remedy.Or(*last, c.fillRemedy(change))
 }
 
 // entryOf returns the stored entry of a store, database sink or repartition sink.
@@ -118,23 +129,26 @@ func (c *comparer) checkBackfill() {
 	c.describeBackfill()
 }
 
-// checkReplayable refuses an operator that would not give its earlier results again.
-func (c *comparer) checkReplayable(n *graph.Node) {
-	var reason string
+// replayObstacle says why an operator would not give its earlier results again, or returns "".
+func replayObstacle(n *graph.Node) string {
 	switch {
 	case n.Buffers || n.Op == graph.MapDurable:
-		reason = "makes external calls"
+		return "makes external calls"
 	case n.HasWallClockTimers():
-		reason = "has wall-clock timers"
+		return "has wall-clock timers"
 	case len(n.Globals) > 0:
-		reason = "reads a global table, whose past is not kept"
-	default:
-		return
+		return "reads a global table, whose past is not kept"
 	}
-	c.refuseBackfill("%s %s, so it cannot process old records again"+remedy.List(
-		"derive the new results from a deployed table downstream of it",
-		"remove the Backfill call, and start with empty state",
-	), subjectOf(n), reason)
+	return ""
+}
+
+func (c *comparer) checkReplayable(n *graph.Node) {
+	if obstacle := replayObstacle(n); obstacle != "" {
+		c.refuseBackfill("%s %s, so it cannot process old records again"+remedy.List(
+			"derive the new results from a deployed table downstream of it",
+			"remove the Backfill call, and start with empty state",
+		), subjectOf(n), obstacle)
+	}
 }
 
 // checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.

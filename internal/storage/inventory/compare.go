@@ -135,6 +135,7 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 	c.comparePartitions(&change)
 	if len(change.Problems) > 0 {
 		change.Action = Incompatible
+		c.offerBackfill(&change, stored)
 	}
 	c.Next.Topics[name], c.Changes = t, append(c.Changes, change)
 }
