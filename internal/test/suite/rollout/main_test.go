@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	sessionTimeout = 60 * time.Second // as in the manual's StatefulSet
-	// patience is shorter, because no step of a rollout may wait for a session to time out.
-	patience = 50 * time.Second
+	patience = streamruntest.Timeout
+	// sessionTimeout is longer, because no step of a rollout may wait for a session to time out.
+	sessionTimeout = 5 * patience
 	// commitInterval spares the broker, which several applications share.
 	commitInterval = "250ms"
 )

@@ -2,6 +2,8 @@ package rollout
 
 import (
 	"fmt"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/shop"
+	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
 // A template is what kubectl apply changes.
@@ -79,7 +82,13 @@ func (s *statefulSet) restart(p *pod, from template, idle []*pod) {
 // template, as after an eviction.
 func (s *statefulSet) apply(next template) (deployment string) {
 	s.t.Helper()
-	s.restart(s.pods[2], next, nil)
+	first := s.pods[2]
+	require.NoError(s.t, first.Stop())
+	s.start(first, next)
+	first.Eventually(s.t, patience, wait.Condition("/readyz to name the deployment", func() bool {
+		return strings.Contains(fmt.Sprint(shop.Probe(first.http, "/readyz")), "waiting for its deployment")
+	}))
+	s.awaitReady(first, nil)
 	deployed := inventoryOf(s.t, s.shop).Deployed
 	s.restart(s.pods[0], s.template, s.pods[1:2])
 	require.NoError(s.t, s.shop.AwaitProcessed(s.t.Context(), next.release), "the first new pod runs all tasks")
@@ -98,5 +107,6 @@ func TestStatefulSetRollsOutABackfillAndItsRollback(t *testing.T) {
 	underTraffic(t, s.shop, shop.First, func() { s.apply(template{release: shop.First, rollback: id}) })
 	for _, p := range s.pods {
 		require.NoError(t, p.Stop())
+		require.NoDirExists(t, filepath.Join(p.volume, "deploy.trash"))
 	}
 }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -80,4 +81,5 @@ func TestRunWithDeployTakesOverFromTheRunningSupervisor(t *testing.T) {
 
 	h.deploy(shop.Rolling, "--rollback", id)
 	require.NoError(t, h.running.Stop(t, syscall.SIGTERM))
+	require.NoDirExists(t, filepath.Join(h.stateDir, "deploy.trash"))
 }
