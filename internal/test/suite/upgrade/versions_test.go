@@ -1,6 +1,8 @@
 package upgrade
 
 import (
+	"io"
+	"log/slog"
 	"maps"
 	"os/exec"
 	"path/filepath"
@@ -12,9 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/job"
+	"github.com/weirstream/weir/stream"
 )
 
 // This version must resume from the topics of earlier Weir versions, with or without their state directory, and match
@@ -22,6 +27,35 @@ import (
 func TestEarlierVersions(t *testing.T) {
 	t.Run("numbers", func(t *testing.T) { testUpgrade(t, "numbers", 20) })
 	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
+}
+
+func TestSavepointOfAnEarlierVersion(t *testing.T) {
+	j := job.Jobs["payments"]
+	dir, addrs := openFixture(t, "testdata/5542c78c-savepoint.tar.gz")
+	saved, err := filepath.Glob(filepath.Join(dir, "savepoints", "*"))
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	app, err := j.Topology().Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	restorer, before := hooks.JobOf(app), inventoryOf(t, addrs, job.App)
+	restorer.Out, restorer.Progress = io.Discard, io.Discard
+	require.NoError(t, restore.Run(t.Context(), restorer, restore.Options{Savepoint: saved[0], Execute: true}))
+	for name, topic := range inventoryOf(t, addrs, job.App).Topics {
+		require.NotEqual(t, before.Topics[name].ID, topic.ID, "%s was not written from the savepoint", name)
+	}
+
+	produce(t, addrs, j.Input(job.Half, job.All))
+	_, err = run(t, addrs, j.Topology(), t.TempDir())
+	require.NoError(t, err)
+	require.Equal(t, uninterruptedResults(t, j), results(t, addrs))
+}
+
+// openFixture unpacks an archive that the command fill has written, and starts its broker.
+func openFixture(t *testing.T, file string) (dir string, addrs []string) {
+	dir = t.TempDir()
+	output, err := exec.Command("tar", "-xzf", file, "-C", dir).CombinedOutput()
+	require.NoError(t, err, string(output))
+	return dir, kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker"))).ListenAddrs()
 }
 
 // newBroker starts an embedded broker with the job's topics.
@@ -51,10 +85,7 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 	for _, file := range files {
 		for _, has := range []string{"with", "without"} {
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.gz")+" "+has+" its state directory", func(t *testing.T) {
-				dir := t.TempDir()
-				output, err := exec.Command("tar", "-xzf", file, "-C", dir).CombinedOutput()
-				require.NoError(t, err, string(output))
-				addrs := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker"))).ListenAddrs()
+				dir, addrs := openFixture(t, file)
 				produce(t, addrs, j.Input(job.Half, job.All))
 				state := filepath.Join(dir, "state")
 				if has == "without" {

@@ -2,11 +2,15 @@
 // has been processed. Run it with the Weir version to be archived in ../testdata, for example 535911c:
 //
 //	git worktree add /tmp/old 535911c
-//	mkdir -p /tmp/old/internal/test && cp -r internal/test/suite/upgrade /tmp/old/internal/test/
+//	mkdir -p /tmp/old/internal/test/suite && cp -r internal/test/suite/upgrade /tmp/old/internal/test/suite/
 //	(cd /tmp/old && go run ./internal/test/suite/upgrade/fill payments /tmp/data)
 //	tar -C /tmp/data -czf internal/test/suite/upgrade/testdata/535911c-payments.tar.gz broker state
 //
 // For 877448d, delete job/payments.go from the copy and use the job "numbers".
+//
+// Further arguments are a command to run on the stopped job. For COMMIT-savepoint.tar.gz, append this, and archive broker and savepoints:
+//
+//	go run ./cmd/streamrun savepoint take ./internal/test/suite/upgrade/instance /tmp/data/savepoints
 package main
 
 import (
@@ -15,6 +19,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -27,15 +32,15 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 3 || job.Jobs[os.Args[1]].Topology == nil {
-		log.Fatal("usage: fill numbers|payments DIRECTORY")
+	if len(os.Args) < 3 || job.Jobs[os.Args[1]].Topology == nil {
+		log.Fatal("usage: fill numbers|payments DIRECTORY [COMMAND ...]")
 	}
-	if err := fill(job.Jobs[os.Args[1]], os.Args[2]); err != nil {
+	if err := fill(job.Jobs[os.Args[1]], os.Args[2], os.Args[3:]); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func fill(j job.Job, dir string) error {
+func fill(j job.Job, dir string, command []string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.DataDir(filepath.Join(dir, "broker")))
@@ -71,7 +76,12 @@ func fill(j job.Job, dir string) error {
 		return err
 	}
 	stop()
-	return <-ended
+	if err := <-ended; err != nil || len(command) == 0 {
+		return err
+	}
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "WEIR_BROKERS="+cluster.ListenAddrs()[0]), os.Stdout, os.Stderr
+	return cmd.Run()
 }
 
 // processed waits until all input is committed, plus one tick for rows to reach disk.
