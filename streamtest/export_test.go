@@ -85,12 +85,17 @@ func Writes[K, V any](d *Driver, t stream.Topic[K, V]) bool {
 // table.
 func VerifyQueries(o *options) {
 	committed := map[*worker]map[string][]string{}
+	var plan *graph.Plan
+	var stores []query.Store // of plan
 	o.audit = func(w *worker, after bool) {
 		if after {
 			committed[w] = map[string][]string{}
 		}
+		if plan != w.d.plan {
+			plan, stores = w.d.plan, w.d.plan.Stores(w.d.layout.tasks)
+		}
 		for _, t := range w.tasks {
-			for _, s := range w.d.plan.Stores(w.d.layout.tasks) {
+			for _, s := range stores {
 				if s.RejectReason != "" || s.Global || s.Variables != nil || w.d.plan.Subs[s.Sub].ID != t.ID.Sub {
 					continue
 				}

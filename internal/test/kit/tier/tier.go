@@ -17,6 +17,7 @@ package tier
 
 import (
 	"os"
+	"runtime/debug"
 	"testing"
 )
 
@@ -46,3 +47,7 @@ func Size(quick, full int) int {
 }
 
 func isQuick() bool { return os.Getenv(Env) == "quick" }
+
+// CollectRarely makes a test binary trade memory for time. Generated cases have tiny heaps, and would spend a fifth of their time in the
+// garbage collector.
+func CollectRarely() { debug.SetGCPercent(400) }

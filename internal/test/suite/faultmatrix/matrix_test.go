@@ -47,6 +47,7 @@ func TestMatrixEmbeddedUpgraded(t *testing.T) { runEmbedded(t, upgraded, tier.Si
 
 // runEmbedded runs the essential cells, and the given number of cells of each row.
 func runEmbedded(t *testing.T, s setup, columns int) {
+	t.Parallel()
 	for i, c := range allCells() {
 		onDiagonal := (i-i/perRow)%perRow < columns // each row begins at another column
 		if s.includes(c) && (runsAll() || onDiagonal || slices.Contains(essential, c.String())) {

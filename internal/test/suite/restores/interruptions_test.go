@@ -91,6 +91,7 @@ func crashAt(t *testing.T, c cluster, points ...restore.Point) {
 	}
 }
 
+//weir:race
 func TestSafetySavepointUndoesInterruptedRestore(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -119,6 +120,7 @@ func TestForeignRowsKeepRestoreFromCommitting(t *testing.T) {
 	w.finish()
 }
 
+//weir:race
 func TestLaterRestoreWins(t *testing.T) {
 	t.Parallel()
 	overtakeAt(t, embedded(t), restore.BeforeDelete, restore.DuringRows)
@@ -144,6 +146,7 @@ func overtakeAt(t *testing.T, c cluster, points ...restore.Point) {
 	}
 }
 
+//weir:race
 func TestInstanceCannotStartDuringRestore(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -180,6 +183,7 @@ func TestRestoreYieldsToInstanceThatJoinedBeforeTheMark(t *testing.T) {
 	w.finish()
 }
 
+//weir:race
 func TestRestoreAbortsTransactionOfKilledInstance(t *testing.T) {
 	t.Parallel()
 	abortZombie(t, embedded(t))

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
+//weir:race
 func TestPatternSourceIsRestoredAndSplit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, embedded(t))
