@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/examples/clickstream"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/acl"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -93,6 +95,32 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 		})
 	}
 	g.checkOrphanAbort(t)
+	g.checkBackfill(t)
+}
+
+// checkBackfill checks that a backfill names the ACLs that it lacks, and that those of the manual suffice.
+func (g *securedBroker) checkBackfill(t *testing.T) {
+	t.Helper()
+	top := clickstream.Topology()
+	top.Backfill("views", 1)
+	app, err := top.Build(stream.Config{Brokers: g.Addrs(), Client: g.app, StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	job, opts := hooks.JobOf(app), deploy.Options{Dest: t.TempDir()}
+	job.Out, job.Progress = io.Discard, io.Discard
+	_, err = deploy.Run(t.Context(), job, opts)
+	require.ErrorAs(t, err, new(*acl.MissingError))
+
+	const prefix = "clickstream-fill-"
+	for _, binding := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Groups(prefix).Operations(kadm.OpRead), kadm.NewACLs().TransactionalIDs(prefix).Operations(kadm.OpWrite),
+	} {
+		_, err = g.admin.CreateACLs(t.Context(), binding.ResourcePatternType(kadm.ACLPatternPrefixed).Allow(g.principal))
+		require.NoError(t, err)
+	}
+	g.awaitACLs(t, len(g.requiredACLs(t))+2)
+	done, err := deploy.Run(t.Context(), job, opts)
+	require.NoError(t, err)
+	require.NotNil(t, done)
 }
 
 // The printed ACLs also work for an application that authenticates with a TLS client certificate.

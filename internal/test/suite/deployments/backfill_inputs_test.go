@@ -10,24 +10,12 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/deploy"
-	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
-
-// deployUnlessRefused starts the release next, unless a deployment refuses it. The deployed release then keeps running.
-func (w *world) deployUnlessRefused(next release) bool {
-	w.t.Helper()
-	if _, err := w.try(next, deploy.Options{}); err != nil {
-		require.ErrorAs(w.t, err, new(*inventory.RefusedError))
-		return false
-	}
-	w.start(next)
-	return true
-}
 
 func TestTopicThatMatchesDuringABackfillCountsOnce(t *testing.T) {
 	pattern := stream.NewTopicPattern("pay-.*", serde.String, serde.JSON[int64]())
@@ -72,7 +60,7 @@ func TestSourceWithAStartTimeThatRetentionHasEmptied(t *testing.T) {
 		w.send("in", 1, "ann=100")
 		w.settle()
 		w.deleteRecords("in")
-		w.deployUnlessRefused(sums.backfill("balances", 1))
+		w.refused(sums.backfill("balances", 1), deploy.Options{}, "topic in has deleted old records")
 		w.send("in", 2, "ann=1")
 		w.hasRows("out", "ann=101")
 	})
@@ -90,7 +78,7 @@ func TestFillingACompactedTableKeepsTheSumOfItsUpdates(t *testing.T) {
 			w.settle()
 		}
 		w.cluster.Compact()
-		w.deployUnlessRefused(turnover.backfill("in", 1))
+		w.deploy(turnover.backfill("in", 1))
 		w.send("in", 5, "ann=4000")
 		w.hasRows("out", "ann=4123")
 	})
@@ -155,11 +143,10 @@ func TestNewWindowFollowsTheNewWatermarkBound(t *testing.T) {
 		w.send("in", 10, "ann=1")
 		w.send("in", 70, "ann=2")
 		w.settle()
-		if w.deployUnlessRefused(windows.and(balances(1)).backfill("hourly", 1)) {
-			w.send("in", 50, "ann=4")
-			w.send("in", 100, "ann=8")
-			w.hasRecords("new", "0-60=5")
-		}
+		w.deploy(windows.and(balances(1)).backfill("hourly", 1))
+		w.send("in", 50, "ann=4")
+		w.send("in", 100, "ann=8")
+		w.hasRecords("new", "0-60=5")
 	})
 }
 

@@ -85,7 +85,7 @@ func TestExistingSinkOfChangedWindowsGetsEachRecordOnce(t *testing.T) {
 				w.send("in", 10, "ann=100")
 				w.send("in", 70, "ann=1")
 				w.settle()
-				w.deployUnlessRefused(c.after.backfill("sums", 1))
+				w.refused(c.after.backfill("sums", 1), deploy.Options{}, "takes the place of other windows")
 				w.send("in", 500, "ann=0")
 				w.settle()
 				total := 0
@@ -107,7 +107,7 @@ func TestDatabaseSinkThatWasRolledBackGetsThePastOnce(t *testing.T) {
 		w.send("in", 0, "ann=1")
 		w.settle()
 		w.deployWith(balances(1), deploy.Options{Rollback: w.deploy(next)})
-		w.deployUnlessRefused(next.and(paymentCounts))
+		w.refused(next.and(paymentCounts), deploy.Options{}, "has received past results from an earlier backfill")
 		w.settle()
 		require.Len(t, db.Records(), 1)
 	})

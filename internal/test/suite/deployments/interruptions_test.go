@@ -78,6 +78,7 @@ func TestCrashAtEachPoint(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestOneOfTwoProcessesDeploys(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.startHourly()

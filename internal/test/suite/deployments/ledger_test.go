@@ -182,6 +182,7 @@ func (b *books) check(w *world) {
 	require.Len(w.t, slices.Compact(slices.Sorted(slices.Values(quieted))), len(quieted), "a timer has fired twice")
 }
 
+//weir:race
 func TestLedgerGrowsOnTwoInstancesWhileRecordsArrive(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		for _, name := range []string{"fees", "refunded", "paired", "visited", "quieted"} {

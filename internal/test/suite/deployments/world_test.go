@@ -57,16 +57,18 @@ func all(int64) string          { return "all" }
 
 // A world is a cluster with one application.
 type world struct {
-	t         *testing.T
-	cluster   *kfake.Cluster
-	addrs     []string
-	admin     *kadm.Client
-	log       apptest.Log
-	dir, dest string
-	guarantee stream.Guarantee
-	dropState []string
-	app       *stream.App // the running instance
-	run       *apptest.Run
+	t              *testing.T
+	cluster        *kfake.Cluster
+	addrs          []string
+	admin          *kadm.Client
+	log            apptest.Log
+	dir, dest      string
+	guarantee      stream.Guarantee
+	dropState      []string
+	commitInterval time.Duration
+	distance       kafkatest.Distance // of the job from the brokers
+	app            *stream.App        // the running instance
+	run            *apptest.Run
 }
 
 // simulate runs a test in a new world.
@@ -87,8 +89,8 @@ func (w *world) build(r release) *stream.App {
 	top := stream.New(app)
 	r(top)
 	built, err := top.Build(stream.Config{
-		Brokers: w.addrs, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}, StateDir: w.dir, Workers: 1, MemoryLimit: 32 << 20,
-		Guarantee: w.guarantee, DropState: w.dropState, Logger: w.log.Logger(),
+		Brokers: w.addrs, Client: []kgo.Opt{kgo.Dialer(w.distance.Dial)}, StateDir: w.dir, Workers: 1, MemoryLimit: 32 << 20,
+		Guarantee: w.guarantee, DropState: w.dropState, CommitInterval: w.commitInterval, Logger: w.log.Logger(),
 	})
 	require.NoError(w.t, err)
 	return built

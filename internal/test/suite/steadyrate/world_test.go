@@ -2,7 +2,6 @@ package steadyrate
 
 import (
 	"context"
-	"encoding/binary"
 	"log/slog"
 	"net"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -83,22 +81,5 @@ func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) {
 }
 
 func (w *world) dial(ctx context.Context, protocol, address string) (net.Conn, error) {
-	conn, err := kafkatest.Dial(ctx, protocol, address)
-	if err != nil {
-		return nil, err
-	}
-	return slowConn{conn, w.distances[slices.Index(w.cluster.ListenAddrs(), address)]}, nil
-}
-
-// slowConn delays Fetch and ListOffsets only. franz-go holds a mutex during some other requests, which would stop simulated time.
-type slowConn struct {
-	net.Conn
-	delay time.Duration
-}
-
-func (c slowConn) Write(b []byte) (int, error) {
-	if len(b) > 6 && slices.Contains([]kmsg.Key{kmsg.Fetch, kmsg.ListOffsets}, kmsg.Key(binary.BigEndian.Uint16(b[4:]))) {
-		_ = sleep.For(context.Background(), c.delay)
-	}
-	return c.Conn.Write(b)
+	return kafkatest.Distance(w.distances[slices.Index(w.cluster.ListenAddrs(), address)]).Dial(ctx, protocol, address)
 }
