@@ -102,6 +102,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go test -timeout 4h -count=1 -v -run '^TestGenerated$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	go test -timeout 8h -count=1 -run '^TestDeployments$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
+	go run ./internal/test/cmd/mistakes -stamps -seeds $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/suite/faults ./examples/...
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/suite/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox

@@ -102,7 +102,7 @@ func (d *driver) prepare(ctx context.Context, b *overlay.Builder, all, selected 
 func (d *driver) runTest(ctx context.Context, t test, mistake string, flags ...string) (output string, err error) {
 	c := exec.CommandContext(ctx, d.binaries[t.dir], append(flags, "-test.run="+t.run, "-test.failfast", "-test.timeout=1h")...)
 	if d.seeded {
-		c.Args = append(c.Args, fmt.Sprint("-sim.seed=", d.firstSeed), fmt.Sprint("-sim.seeds=", d.seeds))
+		c.Args = append(c.Args, fmt.Sprint("-sim.seed=", d.firstSeed), fmt.Sprint("-sim.seeds=", d.seeds), "-sim.shrink=false")
 	}
 	// A program that the test builds needs the overlay too.
 	c.Env = append(os.Environ(), mistakeEnv+"="+mistake, tier.Env+"="+d.tier,

@@ -39,6 +39,7 @@ var failedSeed = regexp.MustCompile(`: (seed \d+): exit status(?s:.*?\n *(?:wron
 var suites = map[string]suite{
 	"":          {patches: "mistakes.txt", test: always(sim, "^TestSeeds$"), detection: failedSeed, seeded: true},
 	"generated": {patches: "generated.txt", test: always(sim, "^TestGenerated$"), detection: failedSeed, seeded: true},
+	"stamps":    {patches: "stamps.txt", test: always(sim, "^TestDeployments$"), detection: failedSeed, seeded: true},
 	"matrix": {
 		patches: "matrix.txt", test: always("internal/test/suite/faultmatrix", "MatrixEmbedded|GrowthEmbedded"), tier: "quick",
 		detection: regexp.MustCompile(`(?ms)^ +--- FAIL: (\S+).*?\n *(?:wrong|panic): ([^\n]{0,200})`),

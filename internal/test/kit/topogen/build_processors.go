@@ -9,15 +9,37 @@ import (
 
 // summer emits the running sum of each key, to the main or a side output.
 type summer struct {
-	sum    *state.Value[int64]
+	add    func(int64) (sum int64)
 	toSide bool
+}
+
+// The state of a summer, as it is and with formerNames.
+type (
+	sumState    struct{ Sum int64 }
+	formerState struct{ Total int64 }
+)
+
+// declareSum declares a state variable, and returns a function that adds to one of its fields.
+func declareSum[S any](op *stream.Operator, n node, field func(*S) *int64) func(int64) int64 {
+	variable := op.Value[S]("sum", n.ttl()...)
+	return func(v int64) int64 {
+		s, _ := variable.Get()
+		*field(&s) += v
+		variable.Set(s)
+		return *field(&s)
+	}
 }
 
 var sums = stream.NewTag[int64]("sums")
 
 func runningSum(n node, s records) records {
 	toSide := n.is(1, 2)
-	out := s.Process(n.name, func(op *stream.Operator) summer { return summer{op.Value[int64]("sum", n.ttl()...), toSide} })
+	out := s.Process(n.name, func(op *stream.Operator) summer {
+		if n.Variant == formerNames {
+			return summer{declareSum(op, n, func(s *formerState) *int64 { return &s.Total }), toSide}
+		}
+		return summer{declareSum(op, n, func(s *sumState) *int64 { return &s.Sum }), toSide}
+	})
 	if !toSide {
 		return out
 	}
@@ -30,11 +52,10 @@ func (p summer) Process(ctx *stream.Context[int64], r record) error {
 	if r.Deleted {
 		return nil
 	}
-	sum, _ := p.sum.Get()
-	if p.sum.Set(sum + r.Value); p.toSide {
-		ctx.EmitTo(sums, sum+r.Value)
+	if sum := p.add(r.Value); p.toSide {
+		ctx.EmitTo(sums, sum)
 	} else {
-		ctx.Emit(sum + r.Value)
+		ctx.Emit(sum)
 	}
 	return nil
 }
@@ -47,9 +68,13 @@ type delayer struct {
 }
 
 func delayedSums(n node, s records) records {
+	timer := "due"
+	if n.Variant == formerNames {
+		timer = "deadline"
+	}
 	return s.Process(n.name, func(op *stream.Operator) *delayer {
 		p := &delayer{delay: n.A, sums: op.Map[int64, int64]("sums")}
-		p.timer = op.Timer("due", p.onTimer)
+		p.timer = op.Timer(timer, p.onTimer)
 		return p
 	})
 }

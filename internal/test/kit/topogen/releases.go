@@ -32,8 +32,8 @@ func GenerateForReleases(seed uint64) Case {
 // Releases returns two or three releases that grow into the final application. All but the last may have a defect upstream of the sinks
 // that the last one adds. Every sink must end up as if the last release had always run.
 //
-// A release declares a backfill for each new sink, and for each history that is new or had the defect. It declares none for a view or
-// the table of a topic, except at random, so it must be refused if one of those would be wrong.
+// A release declares a backfill for each new sink, and for each history that is new or had the defect. Except at random, it declares
+// none for a view, the table of a topic, or a store with a visible defect. It must be refused if one of those would be wrong.
 func (c Case) Releases() (releases []App) {
 	rng, final := rand.New(rand.NewPCG(c.Seed, 2)), c.Final()
 	count, added, backfills := 2+rng.IntN(2), map[int]int{}, map[string]int{}
@@ -42,8 +42,8 @@ func (c Case) Releases() (releases []App) {
 			added[i] = rng.IntN(count+1) * min(len(added), 1) // the first release is not empty
 		}
 	}
-	defective, affected := c.withDefect(rng)
-	deployed := map[string]bool{}
+	defective := c.withDefect(rng)
+	affected, deployed := defective.affected, map[string]bool{}
 	for number := range count {
 		isLast, sinks := number == count-1, map[int]string{}
 		for i, since := range added {
@@ -58,7 +58,7 @@ func (c Case) Releases() (releases []App) {
 			release = final
 		}
 		for _, store := range release.stores() {
-			isChecked := store.IsView() || store.Op == graph.TopicTable
+			isChecked := store.IsView() || store.Op == graph.TopicTable || deployed[store.Name] && nodeOf(store.Name) == defective.visibleIn
 			if !isChecked && (!deployed[store.Name] || isLast && affected[nodeOf(store.Name)]) || rng.IntN(8) == 0 {
 				backfills[store.Name] += revisionStep
 			}
@@ -72,34 +72,6 @@ func (c Case) Releases() (releases []App) {
 
 // revisionStep leaves room for the revisions that a test declares on Weir's advice.
 const revisionStep = 10
-
-// withDefect returns a copy of the case in which one operator is left out or is another variant, and the nodes whose output that
-// changes. Sometimes there is no defect.
-func (c Case) withDefect(rng *rand.Rand) (defective Case, affected map[int]bool) {
-	for _, i := range rng.Perm(len(c.Nodes))[:(len(c.Nodes)+1)/2] {
-		defective, affected = c.clone(), map[int]bool{i: true}
-		n, isLeftOut := &defective.Nodes[i], false
-		switch n.Op {
-		case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
-			isLeftOut = true
-		case batch.Aggregate, batch.Tumbling, batch.Session, batch.GroupTable, batch.JoinForeign, batch.JoinTable, batch.Split:
-			n.Variant ^= 1
-		default:
-			continue
-		}
-		for j, to := range defective.Nodes {
-			for k, in := range to.In {
-				if affected[j] = affected[j] || affected[in]; in == i && isLeftOut {
-					to.In[k] = n.In[0]
-				}
-			}
-		}
-		if defective.validate() == nil {
-			return defective, affected
-		}
-	}
-	return c, nil
-}
 
 var nodeNumber = regexp.MustCompile(`\d+`)
 

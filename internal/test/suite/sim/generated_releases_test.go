@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -17,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/model/batch"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/topogen"
 	"github.com/weirstream/weir/stream"
@@ -55,6 +58,9 @@ func (r *caseRun) runReleases(dir string) error {
 			break
 		}
 	}
+	if err := r.deployOnce(r.release, dir, nil, false); err != nil {
+		return fmt.Errorf("the running release is not accepted: %w", err)
+	}
 	if err := r.feed(append(rest, r.Heartbeats()...)); err != nil {
 		return err
 	}
@@ -63,30 +69,56 @@ func (r *caseRun) runReleases(dir string) error {
 
 // limitsOfBackfill are the reasons for which a generated release may be refused.
 var limitsOfBackfill = []string{
-	"cannot process old records again", "in a release of its own first",
+	"cannot process old records again", "in a release of its own first", "takes the place of other windows",
 }
 
 var printedBackfill = regexp.MustCompile(`top\.Backfill\("(.*?)", (\d+)\)`)
+
+// isLimitOfBackfill also accepts a refusal that offers no backfill, if the case has an operator that cannot process records again.
+func (r *caseRun) isLimitOfBackfill(refusal string) bool {
+	return slices.ContainsFunc(limitsOfBackfill, func(text string) bool { return strings.Contains(refusal, text) }) ||
+		!printedBackfill.MatchString(refusal) && r.Count(batch.MapAsync, batch.MapDurable, batch.JoinGlobal) > 0
+}
 
 // deployRelease deploys a release while records arrive, and starts it. It follows the advice to backfill more stores. After any other
 // refusal, the deployed release keeps running, and its own sinks must be right.
 func (r *caseRun) deployRelease(next topogen.App, dir string, records []*kgo.Record) (accepted bool, _ error) {
 	for crash := r.Crash; ; crash, records = false, nil {
-		err := r.deployOnce(next, dir, records, crash)
+		before, err := r.storedState()
+		if err != nil {
+			return false, err
+		}
+		err = r.deployOnce(next, dir, records, crash)
 		_, refused := errors.AsType[*inventory.RefusedError](err)
+		if refused {
+			if after, err := r.storedState(); err != nil || after != before {
+				return false, cmp.Or(err, fmt.Errorf("a refused release has changed the inventory from\n%s to\n%s", before, after))
+			}
+		}
 		switch {
 		case crash:
 		case err == nil:
 			r.release = next
 			fmt.Fprintln(&r.log, "outcome: deployed")
 			return true, errors.Join(r.stop(), r.resume())
-		case refused && slices.ContainsFunc(limitsOfBackfill, func(text string) bool { return strings.Contains(err.Error(), text) }):
+		case refused && r.isLimitOfBackfill(err.Error()):
 			fmt.Fprintln(&r.log, "outcome: refused:", err)
 			return false, nil
 		case !refused || !followAdvice(next, err):
 			return false, err
 		}
 	}
+}
+
+// storedState returns what the inventory says about the internal topics and the deployed release.
+func (r *caseRun) storedState() (string, error) {
+	stored := &inventory.Log{Topic: inventory.TopicOf(r.release.Name), Options: r.clientOptions()}
+	inv, _, _, err := stored.Read(context.Background())
+	if err != nil {
+		return "", err
+	}
+	text, err := json.Marshal([]any{inv.Topics, inv.Outline, inv.Reserved, inv.Generation, inv.Deployed, inv.Replaced})
+	return string(text), err
 }
 
 func followAdvice(release topogen.App, refusal error) (changed bool) {

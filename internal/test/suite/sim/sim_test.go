@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,12 +43,13 @@ func forSeeds(t *testing.T, n int, run func(t *testing.T, seed uint64)) (first, 
 	first = max(*seed, 1)
 	next, end := first, first+uint64(n)
 	if os.Getenv(childEnv) != "" {
-		debug.SetGCPercent(400)
+		tier.CollectRarely()
 		for ; next < end; next++ {
 			t.Run(fmt.Sprint(next), func(t *testing.T) { run(t, next) })
 		}
 		return first, first
 	}
+	t.Parallel() // a child has only one thread
 	for stalls := 0; next < end && !(t.Failed() && isSet("test.failfast")); {
 		out, reached, err := runInChild(t, next, end, *delay+uint64(stalls))
 		if reached > next {

@@ -193,7 +193,11 @@ func (w *world) config(instance string, l runSpec) stream.Config {
 
 // client returns a client that is exempt from network faults.
 func (w *world) client(opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(w.broker.ListenAddrs()...), kgo.Dialer(w.net.DialContext)}, opts...)...)
+	return kgo.NewClient(append(w.clientOptions(), opts...)...)
+}
+
+func (w *world) clientOptions() []kgo.Opt {
+	return []kgo.Opt{kgo.SeedBrokers(w.broker.ListenAddrs()...), kgo.Dialer(w.net.DialContext)}
 }
 
 // saveDisk copies a disk for the final audit.

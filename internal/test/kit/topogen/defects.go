@@ -1,0 +1,76 @@
+package topogen
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/weirstream/weir/internal/test/kit/model/batch"
+)
+
+// A defect is a difference between the early releases of a case and the last one.
+type defect struct {
+	Case                  // as the early releases have it
+	affected map[int]bool // the nodes whose output or state differs
+	// visibleIn is the node whose declaration shows the defect, so that Weir must notice it. It is -1 if only functions or inputs differ.
+	visibleIn int
+}
+
+// formerNames is the Variant of a processor that has other names for its timer and its fields.
+const formerNames = 1
+
+// withDefect leaves out or changes one operator. Sometimes there is no defect.
+func (c Case) withDefect(rng *rand.Rand) defect {
+	for _, i := range rng.Perm(len(c.Nodes))[:(len(c.Nodes)+1)/2] {
+		d := defect{Case: c.clone(), affected: map[int]bool{i: true}, visibleIn: -1}
+		for j, to := range c.Nodes {
+			d.affected[j] = d.affected[j] || slices.ContainsFunc(to.In, func(in int) bool { return d.affected[in] })
+		}
+		if d.change(i, rng) && d.validate() == nil {
+			return d
+		}
+	}
+	return defect{Case: c, visibleIn: -1}
+}
+
+// change puts the defect into node i, and reports whether its operator has one.
+func (d *defect) change(i int, rng *rand.Rand) bool {
+	n, isVisible := &d.Nodes[i], false
+	switch n.Op {
+	case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
+		d.bypass(i)
+	case batch.GroupTable, batch.JoinForeign, batch.JoinTable, batch.Split:
+		n.Variant ^= 1
+	case batch.Aggregate, batch.Tumbling, batch.Session:
+		if n.Op == batch.Tumbling && rng.IntN(2) == 0 {
+			n.A, isVisible = 2*n.A, true
+			break
+		}
+		before := node{Node: *n}.method()
+		n.Variant ^= 1
+		isVisible = len(n.In) == 1 && node{Node: *n}.method() != before
+	case batch.Join:
+		slices.Reverse(n.In)
+		isVisible = !slices.Equal(d.sourcesOf(n.In[0]), d.sourcesOf(n.In[1]))
+	case batch.ProcessState, batch.ProcessTimer:
+		n.Variant, isVisible = formerNames, true
+	default:
+		return false
+	}
+	if isVisible {
+		d.visibleIn = i
+	}
+	return true
+}
+
+// bypass connects the consumers of node i to its input.
+func (d *defect) bypass(i int) {
+	for _, to := range d.Nodes {
+		for slot, in := range to.In {
+			if in == i {
+				to.In[slot] = d.Nodes[i].In[0]
+			}
+		}
+	}
+}
+
+func (c Case) sourcesOf(i int) []int { return c.app("", map[int]string{i: scratchTopic}).Sources }
