@@ -29,7 +29,7 @@ func (t *Task) advanceWhileIdle(nowMs int64) {
 		t.idleSince = watermark.None
 	case t.idleSince == watermark.None:
 		t.idleSince, t.idleAt = nowMs, first.merge.Watermark()
-	case t.idleAt != watermark.None && t.idleAt != watermark.Infinite && t.idle(first):
+	case t.idleAt != watermark.None && t.idleAt != watermark.Infinite && t.idle(first) && !t.holding:
 		first.merge.Advance(t.idleAt + nowMs - t.idleSince)
 	}
 }

@@ -2,6 +2,7 @@ package task
 
 import (
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -31,9 +32,10 @@ func (in *Input) held() bool {
 	return in.next >= in.limit.Offset || in.Queued() > 0 && in.peek().Offset >= in.limit.Offset
 }
 
-// HoldSources stops or resumes the reading of source topics. The task still reads its repartition topics. The sources of a side run are
-// left to its Pacer.
+// HoldSources stops or resumes the reading of source topics, and the clock that advances their event time. The task still reads its
+// repartition topics. The sources of a side run are left to its Pacer.
 func (t *Task) HoldSources(hold bool) {
+	t.holding = hold
 	for _, in := range t.inputs {
 		if in.Internal || t.cfg.Pacer != nil {
 			continue
@@ -65,6 +67,7 @@ func (t *Task) followPacer() {
 		return
 	}
 	version := t.loadLimits()
+	t.updateStageFloors()
 	for i, in := range t.inputs {
 		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
 			in.next, in.epoch = in.limit.Offset, -1
@@ -73,6 +76,22 @@ func (t *Task) followPacer() {
 	}
 	t.updateFired()
 	t.cfg.Pacer.Report(t.ID, version, t.positions(), !t.Changed() && !t.hasWork())
+}
+
+// updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that
+// have a floor. Their ceiling is that of their own stage, which a later one passes in the application while they are idle.
+func (t *Task) updateStageFloors() {
+	for _, s := range t.stages[1:] {
+		var floors []int64
+		for _, in := range t.inputs {
+			if in.stage == s.number && !t.isLookupOnly(in) {
+				floors = append(floors, in.limit.Floor)
+			}
+		}
+		if len(floors) > 0 {
+			s.floor = slices.Min(floors)
+		}
+	}
 }
 
 // skipPartialWindows makes the windows that begin before the input of a side run count as closed, so that they are never emitted.

@@ -15,6 +15,7 @@ type stage struct {
 	merge    *watermark.Merge // of the inputs of this and earlier stages; the others are set aside
 	fired    int64            // everything due at this watermark has been closed
 	deadline int64            // the watermark at which something is due
+	floor    int64            // see updateStageFloors
 
 	firedAtCommit int64
 	clockDriven   []*op // the operators of earlier stages that the wall clock can make send records here
@@ -38,6 +39,7 @@ func (t *Task) openStages() {
 			}
 		}
 		s.number, s.merge, s.fired = number, watermark.NewMerge(len(t.inputs), at), committedFired(t.cfg.Committed, t.sub, number, fired)
+		s.floor = NoLimit.Floor
 		for i, in := range t.inputs {
 			if in.stage > number { // not even the end of a bounded run waits for it
 				s.merge.SetAside(i)
@@ -75,7 +77,11 @@ func (t *Task) setWatermark(i int, w int64) {
 	in := t.inputs[i]
 	w = min(max(w, in.limit.Floor), in.limit.Ceiling)
 	for _, s := range t.stages[in.stage:] {
-		s.merge.Set(i, w)
+		if in.limit.Floor == NoLimit.Floor {
+			s.merge.Set(i, w)
+		} else {
+			s.merge.Set(i, max(w, s.floor))
+		}
 	}
 }
 
