@@ -45,7 +45,7 @@ func (r *restore) compareTopology(ctx context.Context) error {
 	for _, t := range r.manifest.Topics {
 		facts.Partitions[t.Name], facts.Empty[t.Name] = t.Partitions(), t.Role != ""
 		if r.manifest.IsInPlace(t.Name) {
-			facts.Empty[t.Name] = sum(t.Ends) == 0
+			facts.Empty[t.Name] = slices.Equal(r.target.starts[t.Name], t.Ends)
 		}
 		for _, f := range r.manifest.FilesOf(t.Name) {
 			found := f.Records > 0
