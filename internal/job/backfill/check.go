@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -30,7 +31,7 @@ type checker struct {
 }
 
 // Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
-// begun, only edits matter: it has written to the sinks, and stops by itself if records are deleted before it has read them.
+// begun, those do not matter: it has written to the sinks, and stops by itself if records are deleted before it has read them.
 func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err error) {
 	if c.Verdict != inventory.NeedsBackfill {
 		return nil
@@ -41,6 +42,9 @@ func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err
 	}
 	s, begun := c.Backfill, HasBegun(k.Plan, c)
 	for _, n := range s.Nodes(s.Runs) {
+		if sharesFrontier(s, n) {
+			ch.checkFrontier(n)
+		}
 		switch err = nil; {
 		case n.Editor != nil && s.Existing[n.ID] && !s.Copied[n.ID]:
 			err = ch.checkEdits(ctx, n)
@@ -148,4 +152,22 @@ func (ch *checker) checkEdits(ctx context.Context, table *graph.Node) error {
 			"Editable call in this release", table.Declared())
 	}
 	return nil
+}
+
+// checkFrontier refuses a store that has closed more than the watermark of its task would close. The side run could not get that far, which
+// the merge would find only after the application has stopped.
+func (ch *checker) checkFrontier(store *graph.Node) {
+	sub := ch.Plan.SubOf(store)
+	for _, in := range ch.Plan.DrivingInputs(store) {
+		for p, o := range ch.committed[ch.Plan.TopicOf(in)] {
+			meta, _ := checkpoint.DecodeMeta(o.Metadata) // an offset without metadata has no frontiers
+			reachable := max(flow.Shift(flow.Behind(meta.Task, sub.Delays[store.ID]), -store.Grace), initialFrontier(ch.selection, store))
+			isAhead := func(f checkpoint.Frontier) bool { return f.Store == flow.StoreHash(store.Name) && f.Closed > reachable }
+			if sub.Stages[in.ID] == sub.Stages[store.ID] && slices.ContainsFunc(meta.Frontiers, isAhead) {
+				ch.refuse("partition %d of store %s is ahead of the watermark of its task, because an earlier release has added a slower input "+
+					"or extended a grace period; deploy again once the watermark has caught up, which streamrun why explains", p, store.Declared())
+				return
+			}
+		}
+	}
 }

@@ -106,22 +106,33 @@ func (g *merger) checkSources() error {
 func (g *merger) checkFrontiers() error {
 	s := g.selection
 	for _, n := range s.Nodes(s.Runs) {
-		if !s.Existing[n.ID] || !n.HasFrontier() || n.IsView() {
+		if !sharesFrontier(s, n) {
 			continue
 		}
 		t, _ := g.side.Manifest.Topic(g.slice.ChangelogTopic(n))
 		for p := range t.Partitions() {
 			want, isTracked := frontierOf(g.whole, g.live, n, p)
-			if partial, ok := n.LastPartialClose(s.Since.UnixMilli()); ok && !s.Since.IsZero() {
-				want.Closed = max(want.Closed, partial-n.Grace)
-			}
+			want.Closed = max(want.Closed, initialFrontier(s, n))
 			if got, ok := frontierOf(g.slice, g.reached, n, p); isTracked && got.Closed != want.Closed && (ok || want.Closed > watermark.None) {
-				return fmt.Errorf("%w: partition %d of store %s has closed up to %d ms instead of %d; if its grace period has just been "+
-					"extended, deploy again once that has passed", ErrMismatch, p, n.Declared(), got.Closed, want.Closed)
+				return fmt.Errorf("%w: partition %d of store %s has closed up to %d ms instead of %d; deploy again",
+					ErrMismatch, p, n.Declared(), got.Closed, want.Closed)
 			}
 		}
 	}
 	return nil
+}
+
+// sharesFrontier reports whether a node of the side run is a store that closes windows or fires timers in the application too.
+func sharesFrontier(s *graph.Selection, n *graph.Node) bool {
+	return s.Existing[n.ID] && n.HasFrontier() && !n.IsView()
+}
+
+// initialFrontier returns what counts as closed in a store when the side run starts.
+func initialFrontier(s *graph.Selection, store *graph.Node) int64 {
+	if partial, ok := store.LastPartialClose(s.Since.UnixMilli()); ok && !s.Since.IsZero() {
+		return partial - store.Grace
+	}
+	return watermark.None
 }
 
 // frontierOf returns the latest frontier of a store that the inputs of its task have.

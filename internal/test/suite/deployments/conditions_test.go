@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -153,5 +154,60 @@ func TestScratchSpaceIsDeletedNowOrLater(t *testing.T) {
 		require.DirExists(t, filepath.Join(o.Dir, "deploy.trash", id))
 		o.EmptyTrash()()
 		require.Empty(t, files())
+	})
+}
+
+// feedback looks up each payment in a table of the same topic, behind a repartition. Its tasks therefore read what they write.
+func feedback(strategy watermark.Strategy, sinks ...string) release {
+	return func(top *stream.Topology) {
+		in := top.Stream(topic("in"), stream.Watermarks(strategy))
+		doubled := in.Repartition("again").JoinAsOf("lookups", in.ToVersionedTable("versions", time.Hour), time.Millisecond, add)
+		for _, sink := range sinks {
+			doubled.To(topic(sink))
+		}
+	}
+}
+
+func TestBackfillOfAFeedbackTask(t *testing.T) {
+	idle := watermark.Bounded(0).Idle(time.Second)
+	for name, strategy := range map[string]watermark.Strategy{
+		"its second stage has passed its idle source":      idle,
+		"its watermark follows the clock during the drain": idle.AdvanceWhenIdle(),
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				w.distance = kafkatest.Distance(50 * time.Millisecond)
+				w.start(feedback(strategy, "out"))
+				w.send("in", 0, "ann=1", "bob=2", "cy=3", "dan=4")
+				w.send("in", 10, "ann=5")
+				w.settle()
+				w.deploy(feedback(strategy, "out", "new").backfill("new", 1))
+				w.send("in", 20, "ann")
+				w.settle()
+				for _, sink := range []string{"out", "new"} {
+					w.hasRecords(sink, "ann=2", "bob=4", "cy=6", "dan=8", "ann=10")
+				}
+			})
+		})
+	}
+}
+
+// The plan accepts any change of an empty store, so the restore must agree that it is empty.
+func TestStoreWithAPurgedChangelogChangesBesideABackfill(t *testing.T) {
+	pairs := func(left, right string) release {
+		return func(top *stream.Topology) {
+			clock := stream.Watermarks(watermark.Bounded(0).Idle(time.Second).AdvanceWhenIdle())
+			top.Stream(topic(left), clock).Join("pairs", top.Stream(topic(right), clock), join.Within(time.Second), subtract).To(topic("new"))
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(balances(1).and(pairs("other", "failed")))
+		w.send("other", 0, "ann=1")
+		<-time.After(2 * time.Minute)
+		w.deleteRecords("bank-pairs-changelog")
+		w.deploy(balances(2).and(pairs("failed", "other")).backfill("balances", 1))
+		w.send("other", 60, "ann=2")
+		w.send("failed", 60, "ann=7")
+		w.hasRecords("new", "ann=5")
 	})
 }

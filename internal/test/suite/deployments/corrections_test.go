@@ -140,6 +140,22 @@ func TestNewAggregateOfATableFollowsItsExpiry(t *testing.T) {
 	}
 }
 
+func TestStoreAheadOfItsWatermarkIsRefusedUntilThatCatchesUp(t *testing.T) {
+	next := hourly(time.Hour, "out", "new").backfill("new", 1)
+	simulate(t, func(t *testing.T, w *world) {
+		w.startHourly()
+		w.start(hourly(time.Hour, "out"))
+		w.settle()
+		w.refused(next, deploy.Options{}, "store hourly is ahead of the watermark of its task")
+		w.send("in", 120, "ann=4")
+		w.settle()
+		w.deploy(next)
+		w.send("in", 180, "ann=8")
+		w.hasRecords("out", "0-60=1", "60-120=2")
+		w.hasRecords("new", "0-60=1", "60-120=2")
+	})
+}
+
 func TestNewJoinWithALaggingSourceAndItsRollbackKeepWindowsClosed(t *testing.T) {
 	apart := windowSums("sums", window.Tumbling(time.Hour)).
 		and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("failed")) })
