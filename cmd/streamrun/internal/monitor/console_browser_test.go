@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/query/activity"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
@@ -274,10 +275,21 @@ func TestConsoleShowsJSONOfCommandsInChromium(t *testing.T) {
 	require.Regexp(t, `class="node repartition on"[^>]* data-name="by-merchant"`, dom)
 	require.Regexp(t, `class="node source"[^>]* data-name="`+w.app+`-refunds"`, dom)
 
+	require.JSONEq(t, `{"deployment": null}`, string(fetch(t, address, "/api/deployment")))
+	tail, err := (&inventory.Log{Topic: inventory.TopicOf(w.app), Options: []kgo.Opt{kgo.SeedBrokers(w.addrs...)}}).Tail()
+	require.NoError(t, err)
+	defer tail.Close()
+	require.NoError(t, tail.Sync(t.Context()))
+	require.NoError(t, tail.SetControl(t.Context(), func(c *inventory.Control) error {
+		c.Deploying = &inventory.Deployment{ID: "7", Step: "backfill", Progress: markup}
+		return nil
+	}))
+
 	failure, err := json.Marshal(map[string]string{"error": markup})
 	require.NoError(t, err)
 	dom, _ = render(t, chromium, freeze(t, address, http.StatusBadGateway, map[string][]byte{"/api/live": failure}))
 	require.Contains(t, section(dom, "notices"), "Cannot update.</strong>"+asText)
+	require.Contains(t, dom, "Deployment 7</strong>backfill: "+asText, "the progress is shown while no instance responds")
 }
 
 func TestConsoleShowsErrorsAsTextAndUnknownFiguresAsDashes(t *testing.T) {

@@ -98,7 +98,9 @@ func TestReleaseThatTheGroupRejectsLeavesTheInventory(t *testing.T) {
 			b.await("100", 1)
 			before := inventoryOf(t, b.addrs, "shop")
 
-			require.ErrorAs(t, b.start(test.next, "b").Wait(), new(*assignor.TopologyError))
+			rejected := b.start(test.next, "b")
+			defer time.AfterFunc(time.Minute, rejected.Cancel).Stop()
+			require.ErrorAs(t, rejected.Wait(), new(*assignor.TopologyError))
 			after := inventoryOf(t, b.addrs, "shop")
 			before.Read, before.By, before.Reserved = after.Read, after.By, test.created
 			require.Equal(t, before, after)

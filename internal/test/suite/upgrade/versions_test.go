@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -35,10 +36,7 @@ func TestSavepointOfAnEarlierVersion(t *testing.T) {
 	saved, err := filepath.Glob(filepath.Join(dir, "savepoints", "*"))
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
-	app, err := j.Topology().Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	restorer, before := hooks.JobOf(app), inventoryOf(t, addrs, job.App)
-	restorer.Out, restorer.Progress = io.Discard, io.Discard
+	restorer, before := commandJob(t, addrs, j.Topology(), io.Discard), inventoryOf(t, addrs, job.App)
 	require.NoError(t, restore.Run(t.Context(), restorer, restore.Options{Savepoint: saved[0], Execute: true}))
 	for name, topic := range inventoryOf(t, addrs, job.App).Topics {
 		require.NotEqual(t, before.Topics[name].ID, topic.ID, "%s was not written from the savepoint", name)
@@ -48,6 +46,14 @@ func TestSavepointOfAnEarlierVersion(t *testing.T) {
 	_, err = run(t, addrs, j.Topology(), t.TempDir())
 	require.NoError(t, err)
 	require.Equal(t, uninterruptedResults(t, j), results(t, addrs))
+}
+
+func commandJob(t *testing.T, addrs []string, top *stream.Topology, out io.Writer) *command.Job {
+	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	j := hooks.JobOf(app)
+	j.Out, j.Progress = out, io.Discard
+	return j
 }
 
 // openFixture unpacks an archive that the command fill has written, and starts its broker.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
@@ -157,9 +158,14 @@ func TestFieldAddedToATableWarns(t *testing.T) {
 	withNote := func(top *stream.Topology) {
 		top.Table(stream.NewTopic(orders.Name, serde.String, serde.JSON[noted]())).Updates().Map(func(n noted) string { return n.Note }).To(sums)
 	}
+	const warning = `store orders: field Note is new, and stays zero in each existing row.*top\.Backfill\(`
+	top, plan := stream.New("shop"), &strings.Builder{}
+	withNote(top)
+	require.NoError(t, changeplan.Run(t.Context(), commandJob(t, b.addrs, top, plan), changeplan.Options{}))
+	require.Regexp(t, warning, plan.String())
 	log, err := b.deploy(withNote)
 	require.NoError(t, err)
-	require.Contains(t, log, "store orders: field Note is new, and stays zero in each existing row")
+	require.Regexp(t, warning, log)
 	b.reset()
 	require.Equal(t, "rush", b.run(withNote))
 }
