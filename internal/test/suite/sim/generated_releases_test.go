@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/deploy"
@@ -73,7 +74,10 @@ var limitsOfBackfill = []string{
 	"is ahead of the watermark of its task",
 }
 
-var printedBackfill = regexp.MustCompile(`top\.Backfill\("(.*?)", (\d+)\)`)
+var (
+	usedSink        = regexp.MustCompile(`the new sink (\S+) .* already has records`)
+	printedBackfill = regexp.MustCompile(`top\.Backfill\("(.*?)", (\d+)\)`)
+)
 
 // isLimitOfBackfill also accepts a refusal that offers no backfill, if the case has an operator that cannot process records again.
 func (r *caseRun) isLimitOfBackfill(refusal string) bool {
@@ -84,7 +88,7 @@ func (r *caseRun) isLimitOfBackfill(refusal string) bool {
 // deployRelease deploys a release while records arrive, and starts it. It follows the advice to backfill more stores. After any other
 // refusal, the deployed release keeps running, and its own sinks must be right.
 func (r *caseRun) deployRelease(next topogen.App, dir string, records []*kgo.Record) (accepted bool, _ error) {
-	for crash := r.Crash; ; crash, records = false, nil {
+	for crash, advised := r.Crash, false; ; crash, records = false, nil {
 		before, err := r.storedState()
 		if err != nil {
 			return false, err
@@ -105,7 +109,13 @@ func (r *caseRun) deployRelease(next topogen.App, dir string, records []*kgo.Rec
 		case refused && r.isLimitOfBackfill(err.Error()):
 			fmt.Fprintln(&r.log, "outcome: refused:", err)
 			return false, nil
-		case !refused || !followAdvice(next, err):
+		case refused && usedSink.MatchString(err.Error()) && advised: // a refusal after the stop has abandoned a side run
+			if err := r.deleteRecords(usedSink.FindStringSubmatch(err.Error())[1]); err != nil {
+				return false, err
+			}
+		case refused && followAdvice(next, err):
+			advised = true
+		default:
 			return false, err
 		}
 	}
@@ -120,6 +130,15 @@ func (r *caseRun) storedState() (string, error) {
 	}
 	text, err := json.Marshal([]any{inv.Topics, inv.Outline, inv.Reserved, inv.Generation, inv.Deployed, inv.Replaced})
 	return string(text), err
+}
+
+func (r *caseRun) deleteRecords(topic string) error {
+	admin := kadm.NewClient(r.producer.plain)
+	ends, err := admin.ListEndOffsets(context.Background(), topic)
+	if err == nil {
+		_, err = admin.DeleteRecords(context.Background(), ends.Offsets())
+	}
+	return err
 }
 
 func followAdvice(release topogen.App, refusal error) (changed bool) {
