@@ -27,7 +27,7 @@ type Selection struct {
 // existing node has the Timing that it was deployed with.
 func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*Node) bool) *Selection {
 	s := &Selection{Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, plan: p, receivers: p.receivers()}
-	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || !p.foldsUpdates(n) })
+	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || !p.FoldsUpdates(n) })
 	for size := -1; size != len(s.Filled)+len(s.needsPast); {
 		size = len(s.Filled) + len(s.needsPast)
 		runs := closure(s.Nodes(s.Filled), s.needs)
@@ -58,9 +58,9 @@ func (s *Selection) fill(from []*Node, follows func(store *Node) bool) {
 	maps.Copy(s.Filled, idSet(filter(reached, func(n *Node) bool { return n.Kind == Stateful || n.IsSink() && !s.Existing[n.ID] })))
 }
 
-// foldsUpdates reports whether the rows of a store depend on the intermediate updates of a table. Those depend on when commits happened,
+// FoldsUpdates reports whether the rows of a store depend on the intermediate updates of a table. Those depend on when commits happened,
 // so a backfill would not give the store the same ones again.
-func (p *Plan) foldsUpdates(store *Node) bool {
+func (p *Plan) FoldsUpdates(store *Node) bool {
 	upstream := closure(store.recordParents(), func(n *Node) []*Node {
 		if n.Kind == Stateful {
 			return nil

@@ -122,6 +122,9 @@ func (c *comparer) checkBackfill() {
 		if n.Kind == graph.Stateful && s.Filled[n.ID] {
 			c.checkSuccession(n)
 		}
+		if n.Kind == graph.Stateful && s.Existing[n.ID] {
+			c.checkHeldUpdates(n)
+		}
 		if n.IsView() && s.Filled[n.ID] {
 			c.checkViewInputs(n, n)
 		}
@@ -179,6 +182,20 @@ func (c *comparer) checkSuccession(store *graph.Node) {
 	if unfilled := c.Backfill.Unfilled(store); differs && len(unfilled) > 0 {
 		c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice; write its results to a new "+
 			"sink", subjectOf(store), subjectOf(unfilled[0]))
+	}
+}
+
+// checkHeldUpdates refuses to let a receiver change between two copies of a store that delays the updates of a table, as Every does. The
+// copies have seen different updates, so one may still hold the last update of a row when the other has sent it.
+func (c *comparer) checkHeldUpdates(store *graph.Node) {
+	const problem = "%s delays the updates of a table, and a backfill would not hold back the same ones"
+	switch unfilled := c.Backfill.Unfilled(store); {
+	case len(stampOf(store).Timers) == 0 || !c.plan.FoldsUpdates(store) || len(unfilled) == 0:
+	case len(unfilled) == 1 && unfilled[0] == store:
+		c.refuseBackfill(problem+"; to fill it too, %s", subjectOf(store), c.backfillRemedy(store))
+	default:
+		c.refuseBackfill(problem+"; leave it to its present receivers without a backfill, and give new ones such an operator of their own",
+			subjectOf(store))
 	}
 }
 

@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -138,6 +140,35 @@ func TestNewAggregateOfATableFollowsItsExpiry(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRateLimitedSinksGetTheLastUpdate(t *testing.T) {
+	limited := func(sinksByLimit ...[]string) release {
+		return func(top *stream.Topology) {
+			sums := top.Stream(topic("in"), stream.Watermarks(watermark.Bounded(0))).GroupByKey().Reduce("balances", add)
+			for i, sinks := range sinksByLimit {
+				updates := sums.Updates(stream.Every(fmt.Sprint("limit-", i), time.Hour))
+				for _, sink := range sinks {
+					updates.To(topic(sink))
+				}
+			}
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		deployed := limited([]string{"out"})
+		w.start(deployed)
+		w.send("in", 0, "ann=1")
+		w.settle()
+		w.send("in", 1, "ann=2")
+		w.hasRecords("out", "ann=1")
+		w.refused(deployed.backfill("limit-0", 1), deploy.Options{}, "store limit-0 delays the updates of a table")
+		w.refused(limited([]string{"new"}).backfill("new", 1), deploy.Options{}, `top.Backfill("limit-0", 1)`)
+		w.refused(limited([]string{"out", "new"}).backfill("new", 1), deploy.Options{}, "such an operator of their own")
+		w.deploy(limited([]string{"out"}, []string{"new"}).backfill("new", 1))
+		w.send("in", 200, "ann")
+		w.hasRows("out", "ann=3")
+		w.hasRows("new", "ann=3")
+	})
 }
 
 func TestStoreAheadOfItsWatermarkIsRefusedUntilThatCatchesUp(t *testing.T) {

@@ -71,7 +71,7 @@ func (r *caseRun) runReleases(dir string) error {
 // limitsOfBackfill are the reasons for which a generated release may be refused.
 var limitsOfBackfill = []string{
 	"cannot process old records again", "in a release of its own first", "takes the place of other windows",
-	"is ahead of the watermark of its task",
+	"is ahead of the watermark of its task", "such an operator of their own",
 }
 
 var (
