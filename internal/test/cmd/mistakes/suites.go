@@ -33,7 +33,7 @@ const (
 )
 
 // failedSeed also matches a crash or a deadlock.
-var failedSeed = regexp.MustCompile(`: (seed \d+): exit status(?s:.*?\n *(?:wrong: |panic: |fatal error: )([^\n]{0,200}))?`)
+var failedSeed = regexp.MustCompile(`: (seed \d+): exit status(?s:.*?\s(?:wrong: |panic: |fatal error: )([^\n]{0,200}))?`)
 
 // suites holds the suites by the flag that selects them. The simulator's has none.
 var suites = map[string]suite{

@@ -29,9 +29,9 @@ func (b *builder) table(n node) table {
 		byKey := func(r stream.Record[window.Key[string], int64]) string { return r.Key.Key }
 		return stream.ByWindow(t, opts...).GroupByRecord(n.name+"-by-key", byKey).Reduce(n.name+"-sums", add, subtract)
 	case batch.TableJoin, batch.JoinForeign:
-		return joinTables(n, b.tables[n.In[0]], b.tables[n.In[1]])
+		return joinTables(n, b.firstTable(n), b.tables[n.In[1]])
 	case batch.GroupTable:
-		return groupTable(n, b.tables[n.In[0]])
+		return groupTable(n, b.firstTable(n))
 	}
 	switch t, byRecord := b.tables[n.In[0]], n.is(1, 2); {
 	case n.Op == batch.TableFilter && byRecord:
@@ -43,6 +43,13 @@ func (b *builder) table(n node) table {
 	default:
 		return t.Map(batch.Mapped)
 	}
+}
+
+func (b *builder) firstTable(n node) table {
+	if n.B == mappedInput {
+		return b.tables[n.In[0]].Map(batch.Mapped)
+	}
+	return b.tables[n.In[0]]
 }
 
 func subtract(a, b int64) int64 { return a - b }

@@ -15,12 +15,19 @@ type defect struct {
 	visibleIn int
 }
 
-// formerNames is the Variant of a processor that has other names for its timer and its fields.
-const formerNames = 1
+// Parameters that only a defect sets.
+const (
+	formerNames = 1 // the Variant of a processor that has other names for its timer and its fields
+	mappedInput = 1 // the B of a view that has a Map before its first input
+)
 
 // withDefect leaves out or changes one operator. Sometimes there is no defect.
 func (c Case) withDefect(rng *rand.Rand) defect {
-	for _, i := range rng.Perm(len(c.Nodes))[:(len(c.Nodes)+1)/2] {
+	candidates := rng.Perm(len(c.Nodes))
+	if i := slices.IndexFunc(candidates, c.hasRareDefect); i >= 0 && rng.IntN(4) > 0 {
+		candidates[0] = candidates[i]
+	}
+	for _, i := range candidates[:(len(c.Nodes)+1)/2] {
 		d := defect{Case: c.clone(), affected: map[int]bool{i: true}, visibleIn: -1}
 		for j, to := range c.Nodes {
 			d.affected[j] = d.affected[j] || slices.ContainsFunc(to.In, func(in int) bool { return d.affected[in] })
@@ -32,13 +39,24 @@ func (c Case) withDefect(rng *rand.Rand) defect {
 	return defect{Case: c, visibleIn: -1}
 }
 
+// hasRareDefect reports whether a defect in node i is of a kind that few cases can have.
+func (c Case) hasRareDefect(i int) bool {
+	return slices.Contains([]batch.Op{batch.Join, batch.ProcessState, batch.GroupTable, batch.JoinForeign}, c.Nodes[i].Op)
+}
+
 // change puts the defect into node i, and reports whether its operator has one.
 func (d *defect) change(i int, rng *rand.Rand) bool {
 	n, isVisible := &d.Nodes[i], false
 	switch n.Op {
 	case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
 		d.bypass(i)
-	case batch.GroupTable, batch.JoinForeign, batch.JoinTable, batch.Split:
+	case batch.GroupTable, batch.JoinForeign:
+		if rng.IntN(2) == 0 {
+			n.B = mappedInput
+		} else {
+			n.Variant ^= 1
+		}
+	case batch.JoinTable, batch.Split:
 		n.Variant ^= 1
 	case batch.Aggregate, batch.Tumbling, batch.Session:
 		if n.Op == batch.Tumbling && rng.IntN(2) == 0 {

@@ -17,9 +17,12 @@ const scratchTopic = "scratch"
 
 // GenerateForReleases is like Generate, but returns a case with one application, and without early topics. A backfill orders its inputs
 // by event time, and cannot know that some records once arrived before the others.
+//
+// Most cases get live input, because a wrong store shows only if records arrive both before and after the deployment.
 func GenerateForReleases(seed uint64) Case {
 	for ; ; seed += 1 << 32 {
 		c := Generate(seed)
+		c.Live = c.Live || !c.GoesIdle() && !c.Compacted && seed%8 != 0
 		for i := range c.Nodes {
 			c.Nodes[i].Early = false
 		}
