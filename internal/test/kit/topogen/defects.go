@@ -13,6 +13,8 @@ type defect struct {
 	affected map[int]bool // the nodes whose output or state differs
 	// visibleIn is the node whose declaration shows the defect, so that Weir must notice it. It is -1 if only functions or inputs differ.
 	visibleIn int
+	// addedTo is set if the first release lacks the affected nodes instead. It lists their inputs.
+	addedTo []int
 }
 
 // Parameters that only a defect sets.
@@ -51,10 +53,13 @@ func (d *defect) change(i int, rng *rand.Rand) bool {
 	case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
 		d.bypass(i)
 	case batch.GroupTable, batch.JoinForeign:
-		if rng.IntN(2) == 0 {
+		switch rng.IntN(3) {
+		case 0:
 			n.B = mappedInput
-		} else {
+		case 1:
 			n.Variant ^= 1
+		default:
+			d.addedTo = n.In
 		}
 	case batch.JoinTable, batch.Split:
 		n.Variant ^= 1

@@ -47,9 +47,15 @@ func (c Case) Releases() (releases []App) {
 	}
 	defective := c.withDefect(rng)
 	affected, deployed := defective.affected, map[string]bool{}
+	for _, i := range defective.addedTo { // the second release adds a view without a sink, whose backfill would fill it
+		count, added[i] = 3, 0
+	}
 	for number := range count {
 		isLast, sinks := number == count-1, map[int]string{}
 		for i, since := range added {
+			if number == 0 && affected[i] && defective.addedTo != nil {
+				continue
+			}
 			if topic := final.Sinks[i]; topic != "" && (isLast || since <= number && !affected[i]) {
 				sinks[i], backfills[topic] = topic, 1
 			} else if !isLast && (since <= number || affected[i]) {
@@ -62,7 +68,8 @@ func (c Case) Releases() (releases []App) {
 		}
 		for _, store := range release.stores() {
 			isChecked := store.IsView() || store.Op == graph.TopicTable || deployed[store.Name] && nodeOf(store.Name) == defective.visibleIn
-			if !isChecked && (!deployed[store.Name] || isLast && affected[nodeOf(store.Name)]) || rng.IntN(8) == 0 {
+			atRandom := defective.addedTo == nil && rng.IntN(8) == 0
+			if !isChecked && (!deployed[store.Name] || isLast && affected[nodeOf(store.Name)]) || atRandom {
 				backfills[store.Name] += revisionStep
 			}
 			deployed[store.Name] = true
