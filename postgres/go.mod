@@ -15,7 +15,7 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
-	github.com/weirstream/weir v0.0.0-20261228095158-9f30cc33c2c9
+	github.com/weirstream/weir v0.0.0-20261228123246-3890b3f079b1
 	golang.org/x/sync v0.25.0
 )
 
