@@ -28,11 +28,10 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	topic := flag.String("topic", out, "destination")
-	stream.IngestMain(func(ctx context.Context, _ *stream.Config) (stream.Source, error) {
+	stream.IngestMain(func(context.Context, *stream.Config) (stream.Source, error) {
 		return &script{batches: []batch{{[]*kgo.Record{{Topic: *topic, Key: []byte("0")}}, "1"}}, done: func() {
 			self, _ := os.FindProcess(os.Getpid())
 			_ = self.Signal(os.Interrupt)
-			<-ctx.Done()
 		}}, nil
 	})
 }

@@ -33,6 +33,7 @@ func (s *script) Close() error                                  { return nil }
 func (s *script) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
 	if s.acks == len(s.batches) {
 		s.done()
+		<-ctx.Done() // a context ends after its parent
 		return nil, nil, ctx.Err()
 	}
 	return s.batches[s.acks].records, []byte(s.batches[s.acks].position), nil
