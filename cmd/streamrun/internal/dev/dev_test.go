@@ -67,9 +67,14 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 	p = streamruntest.Start(t, args...)
 	p.AwaitOutput(t, &p.Out, `topic flights is already loaded`)
 	url := p.AwaitOutput(t, &p.Out, `metrics +(http://\S+)/metrics`)
-	p.AwaitOutput(t, &p.Err, `HEALTHY: all records are processed.*held by flights, partition 0`)
+	p.AwaitOutput(t, &p.Err, `HEALTHY: all records are processed.*3 of 3 tasks running.*held by flights, partition 0`)
 	require.Equal(t, "ok\n", httpGet(t, url+"/healthz"))
-	require.Equal(t, "ready\n", httpGet(t, url+"/readyz"))
+	p.Eventually(t, func() error { // a worker that joins late still takes over a task
+		if status, body := request(t, url+"/readyz"); status != http.StatusOK || body != "ready\n" {
+			return errors.New(body)
+		}
+		return nil
+	})
 	p.Eventually(t, func() error { // the counter appears after the first commit
 		if !strings.Contains(httpGet(t, url+"/metrics"), `weir_records_in_total{app="flights"`) {
 			return io.ErrNoProgress
@@ -95,13 +100,19 @@ func TestDevResumesAfterKillAndInterrupt(t *testing.T) {
 
 func httpGet(t *testing.T, url string) string {
 	t.Helper()
+	status, body := request(t, url)
+	require.Equal(t, http.StatusOK, status, body)
+	return body
+}
+
+func request(t *testing.T, url string) (status int, text string) {
+	t.Helper()
 	resp, err := http.Get(url)
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, resp.StatusCode, string(body))
-	return string(body)
+	return resp.StatusCode, string(body)
 }
 
 func TestDevErrorMessages(t *testing.T) {
