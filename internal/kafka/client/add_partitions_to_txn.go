@@ -30,7 +30,23 @@ const (
 	addTimeout = time.Second
 	// addBackoff is the retry delay while the previous transaction completes.
 	addBackoff = 5 * time.Millisecond
+	// urgentAddBackoff replaces it for the first few retries if a commit is waiting.
+	urgentAddBackoff = time.Millisecond
+	// brokerAddBackoff is the retry delay of a leader that adds a partition itself: the default of add.partitions.to.txn.retry.backoff.ms.
+	brokerAddBackoff = 20 * time.Millisecond
 )
+
+// start runs the requests in the background. There is at most one call per transaction.
+func (a *partitionAdder) start(ctx context.Context, requests func(context.Context)) {
+	ctx, cancel := context.WithTimeout(ctx, addTimeout)
+	ended := make(chan struct{})
+	*a = partitionAdder{ended: ended, stop: cancel}
+	go func() {
+		defer close(ended)
+		defer cancel()
+		requests(ctx)
+	}()
+}
 
 func (a *partitionAdder) begun() bool { return a.ended != nil }
 
@@ -66,43 +82,60 @@ func (a *partitionAdder) reset() {
 	*a = partitionAdder{}
 }
 
-// startAddPartitions adds the regularly written partitions in the background. It does nothing with a single broker,
-// where there is no gain, or under TxnV1, where franz-go adds the partitions and must know of each.
-func (o *output) startAddPartitions() {
-	if o.c.protocol == TxnV1 || o.hold.on || len(o.c.kgo.DiscoveredBrokers()) < 2 {
+// addsPartitions reports whether the client adds partitions itself. With a single broker there is no gain, and under TxnV1 franz-go adds
+// the partitions and must know of each.
+func (c *Client) addsPartitions() bool {
+	return c.cfg.Transactional && c.protocol == TxnV2 && len(c.kgo.DiscoveredBrokers()) > 1
+}
+
+// addSteadyPartitions starts to add the regularly written partitions, and the offsets, to a transaction that has just begun.
+func (o *output) addSteadyPartitions() {
+	if o.hold.on || o.hold.mode == SendForEarlyCommit || !o.c.addsPartitions() {
 		return
 	}
-	var topics []kmsg.AddPartitionsToTxnRequestTopic
+	if topics, n := o.partitionsWhere(func(tr *tracker) bool { return tr.streak >= steadyCommits }); n > 0 {
+		o.adder.start(o.c.cfg.Context, func(ctx context.Context) {
+			if o.c.addPartitions(ctx, topics, addBackoff) == nil {
+				_ = o.c.addOffsets(ctx)
+			}
+		})
+	}
+}
+
+// addBufferedPartitions starts to add the partitions of an early commit, if their leaders would probably have to wait brokerAddBackoff:
+// when the previous transaction may still be completing, or when several of them would add partitions at once.
+//
+// It adds only partitions with a buffered record, which Flush or Abort then produces, so franz-go always sends EndTxn.
+func (o *output) addBufferedPartitions() {
+	if o.hold.mode != SendForEarlyCommit || o.adder.begun() || int64(len(o.hold.records)) != o.sent {
+		return
+	}
+	topics, n := o.partitionsWhere(func(tr *tracker) bool { return tr.sent > 0 })
+	if n > 1 || n == 1 && time.Since(o.lastEnd) < brokerAddBackoff {
+		o.adder.start(o.c.cfg.Context, func(ctx context.Context) { _ = o.c.addPartitions(ctx, topics, urgentAddBackoff) })
+	}
+}
+
+// partitionsWhere returns the selected partitions, and their number.
+func (o *output) partitionsWhere(selected func(*tracker) bool) (topics []kmsg.AddPartitionsToTxnRequestTopic, n int) {
 	for name, trs := range o.tracked {
 		t := kmsg.NewAddPartitionsToTxnRequestTopic()
 		t.Topic = name
 		for p, tr := range trs {
-			if tr.streak >= steadyCommits {
+			if selected(tr) {
 				t.Partitions = append(t.Partitions, int32(p))
 			}
 		}
 		if len(t.Partitions) > 0 {
-			topics = append(topics, t)
+			topics, n = append(topics, t), n+len(t.Partitions)
 		}
 	}
-	if len(topics) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(o.c.cfg.Context, addTimeout)
-	ended := make(chan struct{})
-	o.adder = partitionAdder{ended: ended, stop: cancel}
-	go func() {
-		defer close(ended)
-		defer cancel()
-		if o.c.addPartitions(ctx, topics) == nil {
-			_ = o.c.addOffsets(ctx)
-		}
-	}()
+	return topics, n
 }
 
 // addPartitions adds partitions to the current transaction.
-func (c *Client) addPartitions(ctx context.Context, topics []kmsg.AddPartitionsToTxnRequestTopic) error {
-	return c.retryConcurrentTxn(ctx, func(id int64, epoch int16) error {
+func (c *Client) addPartitions(ctx context.Context, topics []kmsg.AddPartitionsToTxnRequestTopic, backoff time.Duration) error {
+	return c.retryConcurrentTxn(ctx, backoff, func(id int64, epoch int16) error {
 		req := kmsg.NewPtrAddPartitionsToTxnRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch = txn.ID(c.cfg.Group, c.cfg.Instance), id, epoch
 		req.Topics = topics
@@ -123,7 +156,7 @@ func (c *Client) addPartitions(ctx context.Context, topics []kmsg.AddPartitionsT
 
 // addOffsets adds the group's offsets partition to the current transaction.
 func (c *Client) addOffsets(ctx context.Context) error {
-	return c.retryConcurrentTxn(ctx, func(id int64, epoch int16) error {
+	return c.retryConcurrentTxn(ctx, addBackoff, func(id int64, epoch int16) error {
 		req := kmsg.NewPtrAddOffsetsToTxnRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch = txn.ID(c.cfg.Group, c.cfg.Instance), id, epoch
 		req.Group = c.cfg.Group
@@ -135,17 +168,17 @@ func (c *Client) addOffsets(ctx context.Context) error {
 	})
 }
 
-// retryConcurrentTxn calls f until it returns something other than CONCURRENT_TRANSACTIONS.
-func (c *Client) retryConcurrentTxn(ctx context.Context, f func(id int64, epoch int16) error) error {
+// retryConcurrentTxn calls f until it returns something other than CONCURRENT_TRANSACTIONS. The backoff grows to addBackoff.
+func (c *Client) retryConcurrentTxn(ctx context.Context, backoff time.Duration, f func(id int64, epoch int16) error) error {
 	id, epoch, err := c.kgo.ProducerID(ctx)
 	if err != nil {
 		return err
 	}
-	for {
+	for ; ; backoff = min(backoff+backoff/2, addBackoff) {
 		if err := f(id, epoch); !errors.Is(err, kerr.ConcurrentTransactions) {
 			return err
 		}
-		if err := sleep.For(ctx, addBackoff); err != nil {
+		if err := sleep.For(ctx, backoff); err != nil {
 			return err
 		}
 	}

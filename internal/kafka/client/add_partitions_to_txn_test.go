@@ -10,11 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -103,4 +105,61 @@ func connectWith(t *testing.T, addrs []string, admin *kadm.Client, adjust func(*
 	t.Cleanup(c.Close)
 	require.NoError(t, c.Init(context.Background()))
 	return c
+}
+
+// The addition is only an optimization, so the transaction commits as usual if it fails.
+func TestPartitionsOfAnEarlyCommitAreAddedInOneRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		brokers    int
+		idle       time.Duration
+		partitions []int32
+		rejected   bool
+		want       []int32
+	}{
+		"several partitions":     {brokers: 3, idle: time.Second, partitions: []int32{1, 4, 1}, want: []int32{1, 4}},
+		"soon after a commit":    {brokers: 3, partitions: []int32{2}, want: []int32{2}},
+		"rejected":               {brokers: 3, partitions: []int32{1, 4}, rejected: true, want: []int32{1, 4}},
+		"one partition, no wait": {brokers: 3, idle: time.Second, partitions: []int32{2}},
+		"one broker":             {brokers: 1, partitions: []int32{1, 4}},
+		"too many records":       {brokers: 3, partitions: slices.Repeat([]int32{1, 4}, maxEarlyRecords)},
+	} {
+		t.Run(name, kafkatest.Simulated(func(t *testing.T) {
+			cluster := kafkatest.Fake(t, kfake.NumBrokers(c.brokers), kfake.SeedTopics(6, "in", "out"))
+			addrs := cluster.ListenAddrs()
+			cl := connectWith(t, addrs, kadm.NewClient(kafkatest.NewClient(t, addrs)), func(cfg *Config) {
+				cfg.Common = append(cfg.Common, kgo.Dialer(kafkatest.Dial))
+			}, "in")
+			out, err := cl.cfg.Catalog.Topic("out")
+			require.NoError(t, err)
+			commit := func(partitions ...int32) {
+				for _, p := range partitions {
+					cl.Outputs().Send(out, p, nil, []byte("value"), 0, nil)
+				}
+				require.NoError(t, cl.Flush(t.Context()))
+				require.NoError(t, cl.End(t.Context()))
+			}
+			for range steadyCommits {
+				commit(0)
+			}
+			require.NoError(t, sleep.For(t.Context(), c.idle))
+
+			requests := make(chan []int32, 10)
+			cluster.ControlKey(kmsg.AddPartitionsToTxn.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				cluster.KeepControl()
+				requests <- req.(*kmsg.AddPartitionsToTxnRequest).Topics[0].Partitions
+				return nil, nil, false
+			})
+			if c.rejected {
+				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.AddPartitionsToTxn}, Err: kerr.OperationNotAttempted})
+			}
+			cl.SetSendMode(SendForEarlyCommit)
+			commit(c.partitions...)
+			if c.want != nil {
+				require.Len(t, requests, 1)
+				require.Equal(t, c.want, <-requests)
+			}
+			require.Empty(t, requests)
+			require.Len(t, slices.Concat(kafkatest.ReadAll(t, addrs, "out", kgo.ReadCommitted())...), steadyCommits+len(c.partitions))
+		}))
+	}
 }

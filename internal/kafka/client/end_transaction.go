@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,6 +85,7 @@ func (c *Client) endTxn(ctx context.Context, outcome kgo.TransactionEndTry) (sen
 	id, epoch, idErr := c.kgo.ProducerID(ctx)
 	before := c.requests.written(kmsg.EndTxn)
 	err = c.kgo.EndTransaction(ctx, outcome)
+	c.out.lastEnd = time.Now()
 	attempts := c.requests.written(kmsg.EndTxn) - before
 	switch {
 	case c.protocol == TxnV1 && (err != nil || attempts > 1):

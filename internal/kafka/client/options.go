@@ -17,7 +17,7 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 	cfg := &c.cfg
 	// Defaults come before the user's options. Only options that the user cannot set may follow them.
 	opts := append([]kgo.Opt{
-		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries),
+		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries), kgo.ConcurrentTransactionsBackoff(addBackoff),
 		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
 		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
 		kgo.FetchMaxWait(500 * time.Millisecond),

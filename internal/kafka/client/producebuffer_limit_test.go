@@ -22,7 +22,7 @@ func TestOutputBeyondTheBufferIsNotRetained(t *testing.T) {
 	require.NoError(t, err)
 	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, size) }
 
-	c.Batch(true)
+	c.SetSendMode(SendBatched)
 	for i := range records {
 		c.Outputs().Send(out, 0, nil, value(i), 0, nil)
 	}

@@ -46,6 +46,8 @@ type output struct {
 	hold  produceBuffer
 	adder partitionAdder
 
+	lastEnd time.Time // when the previous transaction ended
+
 	err          atomic.Pointer[error]             // first produce error
 	badTimestamp atomic.Pointer[rejectedTimestamp] // set if a record was rejected for its timestamp
 }
@@ -165,7 +167,7 @@ func (o *output) begin() {
 			o.fail(fmt.Errorf("cannot begin a transaction: %w", err))
 			return
 		}
-		o.startAddPartitions()
+		o.addSteadyPartitions()
 	}
 }
 
@@ -211,6 +213,14 @@ func (o *output) track(topic string, partitions int32) []*tracker {
 
 // Buffered returns the approximate number of bytes produced in this commit interval.
 func (c *Client) Buffered() int64 { return c.out.size }
+
+// Unacknowledged returns the approximate memory of the records that the brokers have not acknowledged yet.
+func (c *Client) Unacknowledged() int64 {
+	if len(c.out.hold.records) > 0 {
+		return c.out.size + c.out.sent*recordOverhead
+	}
+	return c.kgo.BufferedProduceBytes() + c.kgo.BufferedProduceRecords()*recordOverhead
+}
 
 // Sent returns the number of records produced in this commit interval.
 func (c *Client) Sent() int64 { return c.out.sent }
@@ -266,6 +276,7 @@ func (c *Client) Flush(ctx context.Context) error {
 	if !c.out.open {
 		return nil
 	}
+	c.out.addBufferedPartitions()
 	c.out.adder.wait(ctx)
 	c.out.release()
 	return errors.Join(c.kgo.Flush(ctx), c.Err())

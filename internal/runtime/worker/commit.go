@@ -31,9 +31,27 @@ func (w *Worker) commitDue() bool {
 		return true
 	}
 	now := time.Now()
-	return !now.Before(w.txn.due()) || now.Sub(w.txn.began) >= w.cfg.Client.TransactionTimeout/4 || w.rebalancePending.Load() ||
-		w.session.client.Buffered() > w.cfg.Client.BufferBytes/4 || w.tooManyDirtyRows() || w.tasks.isOutdated()
+	return !now.Before(w.commitTime()) || now.Sub(w.txn.began) >= w.cfg.Client.TransactionTimeout/4 || w.rebalancePending.Load() ||
+		w.tooManyDirtyRows() || w.tasks.isOutdated()
 }
+
+// commitTime returns when the current interval ends, unless something forces a commit before.
+func (w *Worker) commitTime() time.Time {
+	at := w.txn.due()
+	if w.session.client.Buffered() > w.maxOutputBytes() {
+		at = w.txn.began
+	}
+	if early := w.txn.earliestCommit(); early.Before(at) && w.mayCommitEarly() {
+		return early
+	}
+	if late := w.backlogDeadline(); late.After(at) {
+		return late
+	}
+	return at
+}
+
+// maxOutputBytes returns the size of the output that ends an interval.
+func (w *Worker) maxOutputBytes() int64 { return w.cfg.Client.BufferBytes / 4 }
 
 // tooManyDirtyRows reports whether the rows changed since the last commit use too much memory or would take too long to
 // flush.
@@ -81,7 +99,8 @@ func (w *Worker) commit(ctx context.Context) error {
 	changed := slices.DeleteFunc(slices.Clone(w.tasks.running), func(t *task.Task) bool { return !t.Changed() })
 	committed, err := i.Commit(ctx)
 	w.status.blockedOn.Store(forFunctions)
-	throttled := w.pace.adaptToQuota(w.session.client.TakeThrottle())
+	throttle := w.session.client.TakeThrottle()
+	throttled := w.pace.adaptToQuota(throttle)
 	if !log.flushed.IsZero() {
 		took := log.flushed.Sub(began)
 		w.pace.checkOverrun(took)
@@ -98,6 +117,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	if committed {
 		w.cfg.Metrics.Committed(time.Since(began))
 		w.txn.marks = append(w.txn.marks, commitMark{w.txn.interval, time.Now()})
+		w.txn.recordRoundTrips(time.Since(log.acknowledged), throttle)
 	}
 	for _, t := range w.tasks.running {
 		t.Begin(w.txn.interval + 1)
@@ -107,13 +127,11 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.tasks.clearFailure(t)
 	}
 	w.pace.endInterval(true)
-	w.txn.began = time.Time{}
 	if !throttled && !w.tasks.anyRetrying() {
 		w.pace.growInterval()
 	}
 	w.session.client.Hold(w.pace.bufferOutput)
-	w.txn.batcher.endInterval(began)
-	w.session.client.Batch(w.txn.batcher.enabled)
+	w.txn.endInterval(began)
 	return nil
 }
 
@@ -133,6 +151,7 @@ func (w *Worker) stepUntilCommittable() error {
 // transaction and reopens the tasks.
 func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
+	w.txn.endsEarly = began.Before(w.txn.due()) && w.mayCommitEarly()
 	err := w.commit(w.session.ctx) // not ctx: interrupting a commit would leave its outcome unknown
 	var failed *checkpoint.NotCommittedError
 	switch {

@@ -16,8 +16,9 @@ import (
 // flushing calls user functions and may be slow.
 type commitLog struct {
 	client.Fence
-	timeout time.Duration
-	flushed time.Time // when the tasks finished flushing
+	timeout      time.Duration
+	flushed      time.Time // when the tasks finished flushing
+	acknowledged time.Time // when the brokers had all records
 
 	sourcesUnchanged func() error // see checkGrowth
 }
@@ -35,7 +36,9 @@ func (l *commitLog) Flush(ctx context.Context) error {
 	if err := l.Fence.Flush(ctx); err != nil {
 		return err
 	}
-	return l.sourcesUnchanged()
+	err := l.sourcesUnchanged()
+	l.acknowledged = time.Now()
+	return err
 }
 
 // CommitOffsets implements checkpoint.Log. It retries during a rebalance, when the coordinator may briefly reject

@@ -10,13 +10,15 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// outdatedInputs keeps fetch batching from changing the order in which a task reads its inputs.
+// outdatedInputs keeps fetch batching and early commits from changing the order in which a task reads its inputs.
 //
 // A task with several inputs orders their records by event time. It waits for an input whose end offset shows unfetched records, and
 // otherwise continues without it. So it depends on recent end offsets, which normally come with each fetch response. But the client sends
 // no fetch to a broker while it buffers a response, and batching makes the worker stop polling: to sleep, to process a burst, and to
 // commit a whole interval's output. After such a pause, a near broker delivers the records of the pause while the end offsets from a
 // distant one are still those from before it. A record would be joined with a table that lacks the rows written meanwhile.
+//
+// An early commit is such a pause too. It follows the first record of a burst, so the rest of the burst arrives during it.
 //
 // Waiting for a new fetch response does not help. A broker without new records sends none, and franz-go omits partitions that are empty or
 // whose leader has moved. So the rule rests on no response and no deadline:
@@ -30,7 +32,7 @@ import (
 //
 // It belongs to the worker goroutine. Reopened tasks list their own end offsets, so an abort discards it.
 type outdatedInputs struct {
-	polled  time.Time           // end of the last poll, or zero if the worker was not batching then
+	polled  time.Time           // when a pause began, if one follows: the last poll while batching, or an early commit
 	pending map[input]time.Time // when the offset that an input waits for was requested
 }
 

@@ -79,11 +79,19 @@ func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
 	case ready:
 		return w.pollInTurn(queued)
 	}
-	fetches := w.awaitFetch(ctx, w.txn.pollTimeout(), w.queueCapacity())
+	fetches := w.awaitFetch(ctx, w.pollTimeout(), w.queueCapacity())
 	if mayBatch && fetches.NumRecords() > 0 {
 		b.smallFetches++
 	}
 	return fetches
+}
+
+// pollTimeout returns how long a poll may block without delaying the next commit.
+func (w *Worker) pollTimeout() time.Duration {
+	if w.txn.began.IsZero() {
+		return tick
+	}
+	return min(tick, max(time.Until(w.commitTime()), time.Microsecond))
 }
 
 // pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.
@@ -111,7 +119,7 @@ func (w *Worker) collect(ctx context.Context) (fetches kgo.Fetches) {
 		//lint:ignore SA1012 nil means: do not wait
 		fetches = w.pollClient(nil, noLimit)
 	} else {
-		fetches = w.awaitFetch(ctx, min(max(time.Until(b.deadline), time.Microsecond), w.txn.pollTimeout()), noLimit)
+		fetches = w.awaitFetch(ctx, min(max(time.Until(b.deadline), time.Microsecond), w.pollTimeout()), noLimit)
 	}
 	b.collected(time.Now(), w.session.client.RespondingBrokers(fetches))
 	return fetches
@@ -240,10 +248,12 @@ func (w *Worker) work(ctx context.Context) error {
 			if w.txn.markActive(); w.txn.outdated.blocks(t) {
 				continue
 			}
+			before := t.Read()
 			hasMore, err := w.pace.step(w.tasks.assigned[t.ID], w.tasks.dirtyRows())
 			if err != nil {
 				return w.handleTransient(ctx, err)
 			}
+			w.txn.early.records += int(t.Read() - before)
 			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.txn.began) > tick && w.commitDue() {
 				return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 			}

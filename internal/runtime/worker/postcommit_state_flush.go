@@ -40,7 +40,8 @@ func (tx *transaction) writeBehind(running []*task.Task) error {
 	for _, t := range running {
 		unwritten += int64(t.Unwritten())
 	}
-	limit := writeStep + int(unwritten*int64(tx.cfg.CommitInterval)/int64(tx.cfg.CheckpointAge/4+1))
+	interval := max(tx.cfg.CommitInterval, tx.backlog.length())
+	limit := writeStep + int(unwritten*int64(interval)/int64(tx.cfg.CheckpointAge/4+1))
 	left := limit
 	for _, t := range running {
 		before := t.Unwritten()

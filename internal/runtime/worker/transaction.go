@@ -22,10 +22,13 @@ type transaction struct {
 	controls *task.WatermarkWriter // writes watermark records to repartition topics
 	marks    []commitMark          // commits whose rows may not be in Pebble yet, oldest first
 	batcher  fetchBatcher
+	early    earlyCommits
+	backlog  backlogInterval
 	outdated outdatedInputs
 	queues   queueLimits
 	turn     fetchTurn
 
+	endsEarly      bool  // the commit in progress is an early one
 	cacheBytes     int64 // size of the store caches after the last commit
 	lastCommitEnd  time.Time
 	lastCommitTook time.Duration // includes the post-commit work
@@ -41,8 +44,9 @@ type commitMark struct {
 func (tx *transaction) reset() {
 	tx.began, tx.marks, tx.turn = time.Time{}, nil, fetchTurn{}
 	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
+	tx.early, tx.backlog = newEarlyCommits(tx.cfg, time.Now()), backlogInterval{}
 	tx.outdated = outdatedInputs{pending: map[input]time.Time{}}
-	tx.session.client.Batch(false)
+	tx.session.client.SetSendMode(client.SendAtOnce)
 	tx.controls = tx.cfg.newWatermarkWriter()
 }
 
@@ -55,15 +59,46 @@ func allowsBatching(cfg *Config) bool {
 
 // markActive starts the commit timer, unless it is already running.
 func (tx *transaction) markActive() {
-	if tx.began.IsZero() {
-		tx.began = time.Now()
+	if !tx.began.IsZero() {
+		return
 	}
+	tx.began = time.Now()
+	batching := tx.batcher.enabled && tx.began.Sub(tx.lastCommitEnd) < tx.cfg.CommitInterval
+	if tx.early.beginInterval(tx.began, batching); tx.early.granted {
+		tx.batcher.enabled = false
+		tx.session.client.SetSendMode(client.SendForEarlyCommit)
+	}
+}
+
+// endInterval prepares the next interval, after a successful commit that started at began.
+func (tx *transaction) endInterval(began time.Time) {
+	tx.began = time.Time{}
+	tx.batcher.endInterval(began)
+	if tx.endsEarly {
+		tx.batcher.enabled = false
+		tx.outdated.polled = began // see outdatedInputs
+	}
+	mode := client.SendAtOnce
+	if tx.batcher.enabled {
+		mode = client.SendBatched
+	}
+	tx.session.client.SetSendMode(mode)
+}
+
+// recordRoundTrips records how long a commit took to write its offsets and end. A delay for exceeding a quota is no reason for longer
+// intervals: they would only cause longer delays.
+func (tx *transaction) recordRoundTrips(took, throttle time.Duration) {
+	if throttle > 0 || !tx.cfg.Client.Transactional {
+		took = 0
+	}
+	tx.backlog.observe(took)
 }
 
 // recordCommitDuration records that the commit that started at began has just completed.
 func (tx *transaction) recordCommitDuration(began time.Time) {
 	tx.lastCommitEnd = time.Now()
 	tx.lastCommitTook = tx.lastCommitEnd.Sub(began)
+	tx.early.endInterval(began, tx.lastCommitTook+tx.continuousInterval())
 }
 
 // isClean reports whether there is no uncommitted work.
@@ -79,16 +114,20 @@ func (tx *transaction) isClean(running []*task.Task) bool {
 	return true
 }
 
-// due returns the time of the next commit. Under continuous load, commits start one commit interval apart: the duration
-// of the previous commit counts towards the interval, but for at most a quarter of it, so that slow commits leave time
-// for processing. Processing also gets at least half the duration of the previous commit, which balances throughput and
-// latency with distant brokers.
+// due returns the regular end of the current interval; see commitTime for the exceptions.
 func (tx *transaction) due() time.Time {
-	due, maxCredit := tx.cfg.CommitInterval, tx.cfg.CommitInterval/4
-	if tx.began.Sub(tx.lastCommitEnd) < maxCredit {
-		due = max(due-min(tx.lastCommitTook, maxCredit), tx.lastCommitTook/2)
+	due, quarter := tx.cfg.CommitInterval, tx.cfg.CommitInterval/4
+	if tx.began.Sub(tx.lastCommitEnd) < quarter {
+		due = tx.continuousInterval()
 	}
-	return tx.began.Add(due + min(tx.batcher.overrun(), maxCredit))
+	return tx.began.Add(due + min(tx.batcher.overrun(), quarter))
+}
+
+// continuousInterval returns the time for processing under continuous load, when commits start one commit interval apart. The duration
+// of the previous commit counts towards the interval, but for at most a quarter of it, so that slow commits leave time for processing.
+// Processing also gets at least half the duration of the previous commit, which balances throughput and latency with distant brokers.
+func (tx *transaction) continuousInterval() time.Duration {
+	return max(tx.cfg.CommitInterval-min(tx.lastCommitTook, tx.cfg.CommitInterval/4), tx.lastCommitTook/2)
 }
 
 func (tx *transaction) newLog(ctx context.Context, running []*task.Task, grants []assignor.Grant) *commitLog {
@@ -97,12 +136,4 @@ func (tx *transaction) newLog(ctx context.Context, running []*task.Task, grants 
 		timeout:          tx.cfg.Client.TransactionTimeout,
 		sourcesUnchanged: tx.checkGrowth(ctx, running),
 	}
-}
-
-// pollTimeout returns how long a poll may block without delaying the next commit.
-func (tx *transaction) pollTimeout() time.Duration {
-	if tx.began.IsZero() {
-		return tick
-	}
-	return min(tick, max(time.Until(tx.due()), time.Microsecond))
 }

@@ -1,3 +1,3 @@
-// Package steadyrate tests request counts and latency at a steady input rate. It runs in simulated time, so the results do not depend on
-// the machine.
+// Package steadyrate tests request counts and latency with sparse input, at a steady rate, and on a backlog. It runs in simulated time, so
+// the results do not depend on the machine.
 package steadyrate

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
@@ -34,6 +35,7 @@ type layout struct {
 	alone          bool             // the cluster has only broker 0
 	orders, prices int32            // leaders
 	work           time.Duration    // that a lookup takes
+	commit         time.Duration    // that writing the offsets and ending a transaction take
 }
 
 // A world is a cluster in simulated time. Its clients and jobs stop with the test.
@@ -41,6 +43,7 @@ type world struct {
 	layout
 	t       *testing.T
 	cluster *kfake.Cluster
+	config  func(*stream.Config) // if not nil, it adjusts the jobs that start afterwards
 }
 
 func simulate(t *testing.T, l layout, test func(*world)) {
@@ -65,12 +68,15 @@ func (w *world) client(opts ...kgo.Opt) *kgo.Client {
 }
 
 // start runs a job, and waits until it is ready.
-func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) {
+func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) *stream.App {
 	cfg := stream.Config{
 		Brokers: w.cluster.ListenAddrs(), Instance: "i", StateDir: "state", Workers: 1, Guarantee: g, CommitInterval: commitInterval,
 		Logger: slog.New(slog.DiscardHandler), Client: []kgo.Opt{kgo.WithHooks(r)},
 	}
-	hooks.Override(&cfg, hooks.Replacements{FS: disk.FS{MemFS: vfs.NewMem()}, Client: []kgo.Opt{kgo.Dialer(w.dial)}})
+	if w.config != nil {
+		w.config(&cfg)
+	}
+	hooks.Override(&cfg, hooks.Replacements{FS: disk.FS{MemFS: vfs.NewMem()}, Client: []kgo.Opt{kgo.Dialer(w.dial)}, Hook: w.atPoint})
 	app, err := top.Build(cfg)
 	require.NoError(w.t, err)
 	run := apptest.Start(w.t, app.Run)
@@ -78,6 +84,14 @@ func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) {
 		require.NoError(w.t, context.Cause(run.Running))
 		w.sleep(commitInterval)
 	}
+	return app
+}
+
+func (w *world) atPoint(p checkpoint.Point) error {
+	if p == checkpoint.BeforeEnd && w.commit > 0 {
+		_ = sleep.For(w.t.Context(), w.commit)
+	}
+	return nil
 }
 
 func (w *world) dial(ctx context.Context, protocol, address string) (net.Conn, error) {
