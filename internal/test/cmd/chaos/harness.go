@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (g *harness) launch(s *childapp.Instance, once bool) error {
 	commits := []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}
 	return s.Start(g.dir, childapp.Config{
 		Job: g.app.Name, Brokers: strings.Join(g.kafka.Addrs(), ","), Client: g.client(s), Workers: workers, Standbys: g.standbys, Once: once,
-		Commit: commits[g.rng.IntN(len(commits))], Age: g.age, Session: sessionTimeout, Transaction: g.transaction,
+		Commit: cmp.Or(g.interval, commits[g.rng.IntN(len(commits))]), Age: g.age, Session: sessionTimeout, Transaction: g.transaction,
 	}, g.ledger.note)
 }
 

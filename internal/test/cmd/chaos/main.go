@@ -42,6 +42,7 @@ type options struct {
 	seen     map[string]bool // kinds of faults that have happened in any of the jobs
 
 	transaction time.Duration // the children's transaction timeout
+	interval    time.Duration // the children's commit interval; 0 for a random one at each start
 }
 
 func main() {
@@ -58,6 +59,7 @@ func main() {
 	f.Int64Var(&o.records, "records", 0, "input records per job (default: job-specific, scaled down for short runs)")
 	f.DurationVar(&o.age, "age", 10*time.Second, "the application's checkpoint age")
 	f.DurationVar(&o.transaction, "transaction", 15*time.Second, "the application's transaction timeout")
+	f.DurationVar(&o.interval, "commit-interval", 0, "the application's commit interval (default: a random one at each start)")
 	f.IntVar(&o.nodes, "nodes", 1, "number of brokers; 3 adds controlled shutdowns, network partitions and leader changes")
 	f.StringVar(&o.version, "kafka", defaultKafka, "Kafka version of the brokers")
 	f.BoolVar(&o.upgrade, "upgrade", false, "start with transaction.version 0, and raise it to 2 halfway through each job")
