@@ -2,15 +2,12 @@ package main
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,10 +16,8 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
-
-// fixedCompilerThreads lets proc.SplitCPU account for all JIT compilation.
-const fixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
 
 // A cluster is what a run needs of its brokers.
 type cluster struct {
@@ -48,14 +43,8 @@ func (b *brokers) cluster() cluster {
 }
 
 func launchBrokers(nodes int, version string, program *java.Program) (b *brokers, err error) {
-	// This replaces any inherited options; test environments disable the optimizing compiler.
-	if err := os.Setenv("KAFKA_JVM_OPTS", fixedCompilerThreads); err != nil {
-		return nil, err
-	}
 	b = &brokers{}
-	b.Cluster, err = kafkatest.LaunchCluster(nodes,
-		kafkatest.Heap("1g"), kafkatest.Set("log.segment.delete.delay.ms=1000"), kafkatest.Version(version))
-	if err != nil {
+	if b.Cluster, b.pids, err = measure.Cluster(nodes, kafkatest.Version(version)); err != nil {
 		return nil, err
 	}
 	if err := b.startCounter(program); err != nil {
@@ -67,17 +56,8 @@ func launchBrokers(nodes int, version string, program *java.Program) (b *brokers
 
 func (b *brokers) startCounter(program *java.Program) (err error) {
 	var pids []string
-	for i, node := range b.Nodes {
-		_, home, _ := strings.Cut(node.Env(), " ")
-		text, err := os.ReadFile(filepath.Join(home, "broker", fmt.Sprint("node-", i+1), "pid"))
-		if err != nil {
-			return err
-		}
-		pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-		if err != nil {
-			return err
-		}
-		b.pids, pids = append(b.pids, pid), append(pids, strconv.Itoa(pid))
+	for _, pid := range b.pids {
+		pids = append(pids, strconv.Itoa(pid))
 	}
 	b.counter = program.Command([]string{"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, "weir.RequestCounts", pids...)
 	b.counter.Stderr = os.Stderr
@@ -132,31 +112,4 @@ func (o *ownRequests) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ 
 	if err == nil {
 		o[key].Add(1)
 	}
-}
-
-// warmUp runs small transactions back to back, so that the first system does not measure the broker's interpreter.
-func (b *brokers) warmUp(ctx context.Context, topic string, duration time.Duration) error {
-	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(b.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond),
-		kgo.TransactionalID(topic), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.DefaultProduceTopic(topic),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerLinger(0),
-		kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }))
-	if err != nil {
-		return err
-	}
-	defer session.Close()
-	for end := time.Now().Add(duration); time.Now().Before(end); {
-		if err := session.Begin(); err != nil {
-			return err
-		}
-		polling, cancel := context.WithTimeout(ctx, time.Millisecond)
-		session.PollFetches(polling)
-		cancel()
-		for range 4 * partitions {
-			session.Produce(ctx, kgo.SliceRecord(make([]byte, 330)), nil)
-		}
-		if _, err := session.End(ctx, kgo.TryCommit); err != nil {
-			return err
-		}
-	}
-	return nil
 }

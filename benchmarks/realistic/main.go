@@ -25,6 +25,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 func main() {
@@ -94,11 +95,11 @@ func (b *bench) open(ctx context.Context) (err error) {
 		}
 	}
 	fmt.Fprintln(os.Stderr, "building the jobs")
-	if b.job, err = buildJob(ctx, filepath.Join(b.dir, weir), ""); err != nil {
+	if b.job, err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, weir), ""); err != nil {
 		return err
 	}
 	if b.baseCommit != "" {
-		if b.baseBinary, err = buildJob(ctx, filepath.Join(b.dir, weirBase), b.baseCommit); err != nil {
+		if b.baseBinary, err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, weirBase), b.baseCommit); err != nil {
 			return err
 		}
 	}
@@ -114,10 +115,10 @@ func (b *bench) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := b.createTopic(ctx, warmUpLoad); err != nil {
+	if err := measure.CreateTopic(ctx, b.admin, warmUpLoad, partitions); err != nil {
 		return err
 	}
-	return b.brokers.warmUp(ctx, warmUpLoad, b.brokerWarmUp)
+	return measure.WarmUp(ctx, b.brokers.Addrs(), warmUpLoad, b.brokerWarmUp)
 }
 
 func (b *bench) close() {
@@ -137,7 +138,7 @@ func (b *bench) measureAll(ctx context.Context) (failed error) {
 			continue
 		}
 		in := newInput(w, b.settings)
-		for _, system := range runOrder(b.systems, b.reps) {
+		for _, system := range measure.RunOrder(b.systems, b.reps) {
 			start := time.Now()
 			results, err := b.measure(ctx, system, w, in)
 			if ctx.Err() != nil {
@@ -160,15 +161,4 @@ func (b *bench) measureAll(ctx context.Context) (failed error) {
 		}
 	}
 	return failed
-}
-
-// runOrder returns the systems in the order of their runs. Every second repetition is reversed, because an earlier run tends to use more
-// CPU than a later one.
-func runOrder(systems []string, reps int) (order []string) {
-	systems = slices.Clone(systems)
-	for range reps {
-		order = append(order, systems...)
-		slices.Reverse(systems)
-	}
-	return order
 }

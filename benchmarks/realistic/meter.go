@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
@@ -17,12 +18,8 @@ type sample struct {
 }
 
 func (r *run) sample() (s sample, err error) {
-	for _, pid := range r.cluster.pids {
-		broker, _, err := proc.SplitCPU(pid)
-		if err != nil {
-			return s, err
-		}
-		s.broker += broker
+	if s.broker, err = measure.BrokerCPU(r.cluster.pids); err != nil {
+		return s, err
 	}
 	s.job, s.compiler, err = proc.SplitCPU(r.child.Pid())
 	s.at, s.sent = time.Now(), r.sender.sent.Load()
@@ -38,7 +35,7 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	peak := watchMemory(r.child.Pid())
+	peak := measure.WatchMemory(r.child.Pid())
 	before, beforeErr := r.sample()
 	err = do()
 	after, afterErr := r.sample()
@@ -66,23 +63,4 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 	}
 	res.Commits, res.Nodes = res.Requests["EndTxn"], r.nodes
 	return res, errors.Join(beforeErr, afterErr, err, r.profile(""))
-}
-
-// watchMemory samples the RSS of a process until the returned function is called for the maximum, in MiB.
-func watchMemory(pid int) (stop func() int64) {
-	peak := make(chan int64)
-	go func() {
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-		for most := int64(0); ; {
-			now, _ := proc.ResidentMiB(pid) // an early exit fails the run
-			most = max(most, now)
-			select {
-			case peak <- most:
-				return
-			case <-tick.C:
-			}
-		}
-	}()
-	return func() int64 { return <-peak }
 }

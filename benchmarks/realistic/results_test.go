@@ -98,7 +98,3 @@ func TestSettingsRejectBadInput(t *testing.T) {
 		require.ErrorContains(t, err, want, args)
 	}
 }
-
-func TestRepetitionsAlternateTheOrderOfSystems(t *testing.T) {
-	require.Equal(t, []string{weir, weirBase, weirBase, weir, weir, weirBase}, runOrder([]string{weir, weirBase}, 3))
-}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -69,7 +68,7 @@ func (b *bench) measure(ctx context.Context, system string, w workload, in *inpu
 
 func (r *run) start(ctx context.Context, in *input) (err error) {
 	for _, topic := range append([]string{outputTopic}, r.workload.topics...) {
-		if err := r.createTopic(ctx, r.id+"."+topic); err != nil {
+		if err := measure.CreateTopic(ctx, r.admin, r.id+"."+topic, partitions); err != nil {
 			return err
 		}
 	}
@@ -90,29 +89,6 @@ func (r *run) start(ctx context.Context, in *input) (err error) {
 	return err
 }
 
-// createTopic creates a topic with the default replication factor, and waits until the brokers serve all its partitions.
-func (b *bench) createTopic(ctx context.Context, topic string) error {
-	if _, err := b.admin.CreateTopic(ctx, partitions, -1, nil, topic); err != nil {
-		return err
-	}
-	return retry(ctx, func() error {
-		ends, err := b.admin.ListEndOffsets(ctx, topic)
-		return errors.Join(err, ends.Error())
-	})
-}
-
-// retry repeats a request until it succeeds or stallTimeout has passed.
-func retry(ctx context.Context, request func() error) error {
-	for deadline := time.Now().Add(stallTimeout); ; {
-		if err := request(); err == nil || time.Now().After(deadline) {
-			return err
-		}
-		if err := sleepUntil(ctx, time.Now().Add(20*time.Millisecond)); err != nil {
-			return err
-		}
-	}
-}
-
 // clean deletes the run's topics and state, so that they do not affect the next run.
 func (r *run) clean() error {
 	if r.sender != nil {
@@ -121,14 +97,7 @@ func (r *run) clean() error {
 	if r.reader != nil {
 		r.reader.close()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	topics, err := r.admin.ListTopics(ctx)
-	if err != nil {
-		return err
-	}
-	_, err = r.admin.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool { return !strings.HasPrefix(t, r.id) })...)
-	return errors.Join(err, os.RemoveAll(r.stateDir()))
+	return errors.Join(measure.DeleteTopics(r.admin, r.id), os.RemoveAll(r.stateDir()))
 }
 
 // load sends a phase, and waits until its output has been verified.

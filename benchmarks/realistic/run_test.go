@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -22,7 +23,7 @@ func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
 	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	job, err := buildJob(t.Context(), filepath.Join(dir, weir), "")
+	job, err := measure.BuildJob(t.Context(), jobPackage, filepath.Join(dir, weir), "")
 	require.NoError(t, err)
 	for _, w := range workloads {
 		t.Run(w.name, func(t *testing.T) {

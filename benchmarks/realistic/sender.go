@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
 // A sender writes encoded batches to the input topics of one run.
@@ -82,7 +84,7 @@ func (s *sender) findLeaders(ctx context.Context) error {
 	for _, topic := range s.topics {
 		names = append(names, s.id+"."+topic)
 	}
-	return retry(ctx, func() (err error) { // the broker that responds may not know new topics yet
+	return wait.For(ctx, stallTimeout, func() (err error) { // the broker that responds may not know new topics yet
 		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err != nil {
 			return err
 		}

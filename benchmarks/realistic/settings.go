@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 // maxRecords limits the input of a workload, which is held in memory at about 200 bytes per record.
@@ -64,7 +66,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	if flags.NArg() > 0 {
 		return s, fmt.Errorf("unknown argument %q", flags.Arg(0))
 	}
-	s.workloads, s.systems, s.loads, s.merge = list(*only), list(*sys), list(*loads), list(*merge)
+	s.workloads, s.systems, s.loads, s.merge = measure.List(*only), measure.List(*sys), measure.List(*loads), measure.List(*merge)
 	if s.baseCommit+s.baseBinary != "" && !slices.Contains(s.systems, weirBase) {
 		s.systems = append(s.systems, weirBase)
 	}
@@ -72,8 +74,6 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	s.loads = slices.Compact(s.loads)
 	return s, errors.Join(s.checkChoices(), s.checkSizes())
 }
-
-func list(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
 func workloadNames() (names []string) {
 	for _, w := range workloads {
@@ -93,20 +93,8 @@ func (s settings) checkChoices() error {
 	case s.reportOnly && len(s.merge) == 0:
 		return errors.New("-report needs the files of -merge")
 	}
-	return errors.Join(among("workload", workloadNames(), s.workloads...), among("system", systems, s.systems...),
-		among("compression", []string{"none", "snappy", "lz4", "zstd"}, s.compression))
-}
-
-func among(what string, known []string, chosen ...string) error {
-	if len(chosen) == 0 {
-		chosen = []string{""}
-	}
-	for _, name := range chosen {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("unknown %s %q; choose from %s", what, name, strings.Join(known, ", "))
-		}
-	}
-	return nil
+	return errors.Join(measure.Among("workload", workloadNames(), s.workloads...), measure.Among("system", systems, s.systems...),
+		measure.Among("compression", []string{"none", "snappy", "lz4", "zstd"}, s.compression))
 }
 
 func (s settings) checkSizes() error {

@@ -5,13 +5,12 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/test/kit/java"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 const (
@@ -41,52 +40,6 @@ func buildJava(ctx context.Context) (*java.Program, error) {
 	return java.Build(ctx, source)
 }
 
-// buildJob builds the Go jobs as streamrun build would, in a new directory. With a commit, it builds today's jobs against that
-// commit's engine.
-func buildJob(ctx context.Context, dir, commit string) (binary string, err error) {
-	root, err := output(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/weirstream/weir")
-	if err != nil {
-		return "", fmt.Errorf("cannot find the repository; run the benchmarks inside it: %w", err)
-	}
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		return "", err
-	}
-	if commit != "" {
-		tree := filepath.Join(dir, "tree")
-		if err := export(ctx, root, commit, tree); err != nil {
-			return "", err
-		}
-		root = tree
-	}
-	binary = filepath.Join(dir, "benchjob")
-	_, err = output(ctx, filepath.Join(root, jobPackage), "go", "build", "-trimpath", "-o", binary, ".")
-	return binary, err
-}
-
-// export writes a commit's files to tree, and replaces its jobs with the current ones.
-func export(ctx context.Context, root, commit, tree string) error {
-	if _, err := output(ctx, root, "git", "archive", "--prefix=tree/", "-o", tree+".tar", "--end-of-options", commit); err != nil {
-		return err
-	}
-	if _, err := output(ctx, filepath.Dir(tree), "tar", "-xf", tree+".tar"); err != nil {
-		return err
-	}
-	if err := os.RemoveAll(filepath.Join(tree, jobPackage)); err != nil {
-		return err
-	}
-	return os.CopyFS(filepath.Join(tree, jobPackage), os.DirFS(filepath.Join(root, jobPackage)))
-}
-
-func output(ctx context.Context, dir, program string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "CGO_ENABLED=0")
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", program, strings.Join(args, " "), err)
-	}
-	return strings.TrimSpace(string(out)), nil
-}
-
 // command returns the command that runs a workload on a system.
 func (b *bench) command(system string, w workload, id string) (cmd *exec.Cmd, err error) {
 	if system == kstreams || system == kstreamsTuned {
@@ -94,11 +47,7 @@ func (b *bench) command(system string, w workload, id string) (cmd *exec.Cmd, er
 	} else if cmd, err = b.goCommand(system, w, id); err != nil {
 		return nil, err
 	}
-	// The caller's runtime tuning, such as GOGC for faster builds, must not change the defaults under measurement.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool {
-		name, _, _ := strings.Cut(entry, "=")
-		return slices.Contains([]string{"GOGC", "GOMEMLIMIT", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"}, name)
-	})
+	cmd.Env = measure.JobEnv()
 	return cmd, nil
 }
 
@@ -126,7 +75,7 @@ func (b *bench) goCommand(system string, w workload, id string) (*exec.Cmd, erro
 // kstreamsCommand gives the JVM the whole memory budget as its heap. RocksDB and the JVM itself use more on top.
 func (b *bench) kstreamsCommand(tuned bool, w workload, id string) *exec.Cmd {
 	jvm := []string{
-		fmt.Sprintf("-Xms%dm", b.memoryMiB), fmt.Sprintf("-Xmx%dm", b.memoryMiB), fixedCompilerThreads,
+		fmt.Sprintf("-Xms%dm", b.memoryMiB), fmt.Sprintf("-Xmx%dm", b.memoryMiB), measure.FixedCompilerThreads,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-Dorg.apache.avro.SERIALIZABLE_PACKAGES=weir.avro",
 	}
 	args := []string{

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 var systemTitles = map[string]string{
@@ -22,10 +24,11 @@ type column struct {
 
 // writeTables writes the results as Markdown.
 func writeTables(w io.Writer, s resultSet) {
-	cpu := s.perSystem(func(c cell) string { return formatted(s.median(c, jobCPU)) })
+	cpu := s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, jobCPU)) })
 	for _, system := range s.systems() {
 		if title, ok := ratioTitles[system]; ok {
-			cpu = append(cpu, column{title, func(workload, load string) string { return formatted(s.ratio(cell{workload, load, system})) }})
+			ratio := func(workload, load string) string { return measure.Formatted(s.ratio(cell{workload, load, system})) }
+			cpu = append(cpu, column{title, ratio})
 		}
 	}
 	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.", cpu)
@@ -37,9 +40,11 @@ func writeTables(w io.Writer, s resultSet) {
 		return ""
 	}))
 	s.writeTable(w, "CPU time of the brokers, in µs per record (idle: ms per second).",
-		s.perSystem(func(c cell) string { return formatted(s.median(c, brokerCPU)) }))
+		s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, brokerCPU)) }))
 	s.writeTable(w, "Peak resident memory, in MiB.",
-		s.perSystem(func(c cell) string { return formatted(s.median(c, func(r result) float64 { return r.PeakMiB })) }))
+		s.perSystem(func(c cell) string {
+			return measure.Formatted(s.median(c, func(r result) float64 { return r.PeakMiB }))
+		}))
 	s.writeTable(w, "Requests of the job per commit: all (Produce + Fetch + others).", s.perSystem(s.requestsText))
 	s.writeTable(w, "CPU time of the brokers per commit, in ms, and commits per second.", s.perSystem(func(c cell) string {
 		if !s.hasCommits(c) {
@@ -136,18 +141,5 @@ func loadTitle(load string) string {
 	if load == backlogLoad || load == idleLoad {
 		return load
 	}
-	for i := len(load) - 3; i > 0; i -= 3 {
-		load = load[:i] + "," + load[i:]
-	}
-	return load + "/s"
-}
-
-func formatted(v float64) string {
-	switch {
-	case math.IsNaN(v):
-		return ""
-	case v >= 100:
-		return fmt.Sprintf("%.0f", v)
-	}
-	return fmt.Sprintf("%.1f", v)
+	return measure.RateTitle(load)
 }

@@ -3,6 +3,7 @@ package kafkatest
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -24,6 +25,7 @@ type options struct {
 	start     []string
 	version   string // Kafka version; empty selects the one in pom.xml
 	severable bool   // see Severable
+	delayable bool   // see Delayable
 	from      []string
 }
 
@@ -128,6 +130,15 @@ func (b *Broker) Addr() string { return b.addr }
 
 // Addrs returns Addr as a list of seed brokers.
 func (b *Broker) Addrs() []string { return []string{b.addr} }
+
+// Pid returns the process ID of the running broker.
+func (b *Broker) Pid() (int, error) {
+	text, err := os.ReadFile(filepath.Join(b.node, "pid"))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.TrimSpace(string(text)))
+}
 
 // Stop shuts the broker down cleanly. Restart starts it again with its data.
 func (b *Broker) Stop() error { return b.verb("stop") }

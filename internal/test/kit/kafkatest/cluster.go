@@ -21,7 +21,8 @@ type Cluster struct {
 	*site
 	Nodes []*Broker // node K of Kafka is Nodes[K-1]; closing one closes the cluster
 
-	proxies *proxySet // nil unless it is Severable
+	proxies *proxySet     // nil unless it is Severable
+	delays  *delayProxies // nil unless it is Delayable
 }
 
 // StartCluster is [Start] for a multi-node cluster. Each node takes seconds to start and has a default heap of 384 MiB,
@@ -78,6 +79,12 @@ func (c *Cluster) start(nodes int, o options) error {
 			return fmt.Errorf("kafkatest: start the proxies between nodes: %w", err)
 		}
 	}
+	if o.delayable {
+		var err error
+		if c.delays, err = startDelayProxies(c.Nodes); err != nil {
+			return fmt.Errorf("kafkatest: start the delay proxies: %w", err)
+		}
+	}
 	addrs, err := c.locked("start", c.kafka(), args...)
 	if err != nil {
 		return err
@@ -101,6 +108,9 @@ func (c *Cluster) Close() {
 	c.site.Close()
 	if c.proxies != nil {
 		c.proxies.close()
+	}
+	if c.delays != nil {
+		c.delays.close()
 	}
 }
 

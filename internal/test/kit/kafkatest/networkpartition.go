@@ -32,6 +32,7 @@ type proxySet struct {
 	running   sync.WaitGroup
 	ended     context.Context // cancellation closes all connections
 	end       context.CancelFunc
+	forward   func(to, from net.Conn, on link) // one direction of a connection; set before the first listener starts
 }
 
 // A link identifies a pair of nodes or clients, lower ID first.
@@ -45,10 +46,16 @@ func proxyHost(party int) string { return fmt.Sprintf("127.0.%d.1", party) }
 // portsInListeners extracts a node's client, inter-broker and controller ports.
 var portsInListeners = regexp.MustCompile(`(?m)^listeners=PLAINTEXT://.*:(\d+),PEERS://.*:(\d+),CONTROLLER://.*:(\d+)$`)
 
-// startProxies starts the proxies for all links. The nodes must not be running yet.
-func startProxies(nodes []*Broker) (*proxySet, error) {
+func newProxySet() *proxySet {
 	w := &proxySet{cuts: map[link]chan struct{}{}}
 	w.ended, w.end = context.WithCancel(context.Background())
+	w.forward = w.copy
+	return w
+}
+
+// startProxies starts the proxies for all links. The nodes must not be running yet.
+func startProxies(nodes []*Broker) (*proxySet, error) {
+	w := newProxySet()
 	for i, b := range nodes {
 		to := i + 1
 		text, err := os.ReadFile(filepath.Join(b.node, "extra.properties"))
@@ -103,8 +110,8 @@ func (w *proxySet) connect(in net.Conn, on link, addr string) {
 	defer out.Close()
 	defer context.AfterFunc(w.ended, func() { in.Close(); out.Close() })()
 	var back sync.WaitGroup
-	back.Go(func() { w.copy(in, out, on) })
-	w.copy(out, in, on)
+	back.Go(func() { w.forward(in, out, on) })
+	w.forward(out, in, on)
 	back.Wait()
 }
 

@@ -20,3 +20,7 @@ func TestQuantile(t *testing.T) {
 	}
 	require.Zero(t, Quantile([]int{}, 0.5))
 }
+
+func TestRepetitionsAlternateTheOrderOfSystems(t *testing.T) {
+	require.Equal(t, []string{"a", "b", "b", "a", "a", "b"}, RunOrder([]string{"a", "b"}, 3))
+}

@@ -1,0 +1,102 @@
+package measure
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/proc"
+)
+
+// FixedCompilerThreads is the JVM flag that lets [proc.SplitCPU] account for all JIT compilation.
+const FixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
+
+// BuildJob builds a main package, given relative to the repository, as streamrun build would, in the new directory dir. With a commit, it
+// builds the current package against that commit's engine.
+func BuildJob(ctx context.Context, jobPackage, dir, commit string) (binary string, err error) {
+	root, err := output(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/weirstream/weir")
+	if err != nil {
+		return "", fmt.Errorf("cannot find the repository; run the benchmarks inside it: %w", err)
+	}
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return "", err
+	}
+	if commit != "" {
+		tree := filepath.Join(dir, "tree")
+		if err := export(ctx, root, jobPackage, commit, tree); err != nil {
+			return "", err
+		}
+		root = tree
+	}
+	binary = filepath.Join(dir, filepath.Base(jobPackage))
+	_, err = output(ctx, filepath.Join(root, jobPackage), "go", "build", "-trimpath", "-o", binary, ".")
+	return binary, err
+}
+
+// export writes a commit's files to tree, and replaces its jobs with the current ones.
+func export(ctx context.Context, root, jobPackage, commit, tree string) error {
+	if _, err := output(ctx, root, "git", "archive", "--prefix=tree/", "-o", tree+".tar", "--end-of-options", commit); err != nil {
+		return err
+	}
+	if _, err := output(ctx, filepath.Dir(tree), "tar", "-xf", tree+".tar"); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(tree, jobPackage)); err != nil {
+		return err
+	}
+	return os.CopyFS(filepath.Join(tree, jobPackage), os.DirFS(filepath.Join(root, jobPackage)))
+}
+
+func output(ctx context.Context, dir, program string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir, cmd.Stderr, cmd.Env = dir, os.Stderr, append(os.Environ(), "CGO_ENABLED=0")
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w", program, strings.Join(args, " "), err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// JobEnv returns the environment for a measured process. The caller's runtime tuning, such as GOGC for faster builds, must not change the
+// defaults under measurement.
+func JobEnv() []string {
+	return slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains([]string{"GOGC", "GOMEMLIMIT", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"}, name)
+	})
+}
+
+// WatchMemory samples the RSS of a process until the returned function is called for the maximum, in MiB.
+func WatchMemory(pid int) (stop func() int64) {
+	peak := make(chan int64)
+	go func() {
+		tick := time.NewTicker(50 * time.Millisecond)
+		defer tick.Stop()
+		for most := int64(0); ; {
+			now, _ := proc.ResidentMiB(pid) // an early exit fails the run
+			most = max(most, now)
+			select {
+			case peak <- most:
+				return
+			case <-tick.C:
+			}
+		}
+	}()
+	return func() int64 { return <-peak }
+}
+
+// RunOrder returns the systems in the order of their runs. Every second repetition is reversed, because an earlier run tends to use more
+// CPU than a later one.
+func RunOrder[System any](systems []System, reps int) (order []System) {
+	systems = slices.Clone(systems)
+	for range reps {
+		order = append(order, systems...)
+		slices.Reverse(systems)
+	}
+	return order
+}
