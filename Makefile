@@ -29,7 +29,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench nexmark peers-diff
+.PHONY: help demo test test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -120,8 +120,12 @@ bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf j
 bench-short: ## as bench-realistic, with the four JSON jobs and without the floor (about eight minutes)
 	@$(AS_PACKAGED) go run ./benchmarks/realistic -only map,aggregate,enrich,join -sys weir,kstreams,kstreams-tuned $(ARGS)
 
+bench-latency: ## measure exactly-once latency beside Kafka Streams and a bare loop (about 25 minutes; ARGS="-only saga"); prints JSON lines
+	@$(AS_PACKAGED) go run ./benchmarks/latency $(ARGS)
+
 bench: ## run all benchmarks, the realistic ones first (over an hour); prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks/realistic
+	@$(AS_PACKAGED) go run ./benchmarks/latency
 	@go run ./benchmarks
 	@$(AS_PACKAGED) go run ./benchmarks -limits
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark -n 1000000 -only q3,q4,q8
