@@ -19,7 +19,7 @@ type Config struct {
 	Instance       string                // stable, unique instance ID, such as a pod name; default: generated and saved in StateDir
 	StateDir       string                // local state directory, locked while the app runs; required for stateful topologies
 	Guarantee      Guarantee             // processing guarantee; default: ExactlyOnce
-	CommitInterval time.Duration         // average time between commits under load; default: 100 ms
+	CommitInterval time.Duration         // time between commits under load; default: 100 ms
 	Workers        int                   // number of worker goroutines (stream threads); default: GOMAXPROCS
 	MemoryLimit    int64                 // bytes for caches, stores and fetch buffers; default: 512 MiB, less in a small container
 	Replication    int                   // replication factor of internal topics; default: the broker setting

@@ -12,7 +12,10 @@ import "slices"
 //
 // A delay cannot make a partition idle, because the broker must confirm that nothing is left to read.
 func (t *Task) ToleratesDelay(untilMs int64) bool {
-	return t.wallDeadline > untilMs && !slices.ContainsFunc(t.inputs, func(in *Input) bool {
+	return !t.HasWallTimerBy(untilMs) && !slices.ContainsFunc(t.inputs, func(in *Input) bool {
 		return !in.Internal && (in.strategy.MaxAheadMs() > 0 || in.Idle() && !t.isLookupOnly(in))
 	})
 }
+
+// HasWallTimerBy reports whether a wall-clock timer is due at or before the given time.
+func (t *Task) HasWallTimerBy(ms int64) bool { return t.wallDeadline <= ms }

@@ -58,7 +58,7 @@ var general = []Setting{
 	{Name: "state-dir", Kind: Text, Help: "`directory` for local state; each instance needs its own"},
 	{Name: "guarantee", Kind: Choice, Choices: []string{"exactly_once", "at_least_once"}, Default: "exactly_once",
 		Help: "processing `guarantee`: exactly_once or at_least_once"},
-	{Name: "commit-interval", Kind: Duration, Default: "100ms", Help: "`duration` between commits"},
+	{Name: "commit-interval", Kind: Duration, Default: "100ms", Help: "`duration` between commits under load"},
 	{Name: "workers", Kind: Number, Help: "`number` of worker goroutines that run the instance's tasks (default: one per CPU core)"},
 	{Name: "memory-limit", Kind: Bytes, Default: "512MiB",
 		Help: "memory budget for caches, state stores and fetch buffers, in `bytes` or as 512MiB; a container limit overrides the default"},

@@ -46,7 +46,8 @@ type output struct {
 	hold  produceBuffer
 	adder partitionAdder
 
-	lastEnd time.Time // when the previous transaction ended
+	copyHeaders bool      // see CopyHeaders
+	lastEnd     time.Time // when the previous transaction ended
 
 	err          atomic.Pointer[error]             // first produce error
 	badTimestamp atomic.Pointer[rejectedTimestamp] // set if a record was rejected for its timestamp
@@ -80,7 +81,11 @@ func (o *Outputs) Topic(name string) (*flow.Topic, error) {
 
 // Send implements flow.Output.
 func (o *Outputs) Send(t *flow.Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader) {
-	o.c.out.send(t, partition, key, value, ms, headers)
+	out := &o.c.out
+	if out.copyHeaders && len(headers) > 0 {
+		headers = out.keepHeaders(out.headers.take(len(headers)), headers)
+	}
+	out.send(t, partition, key, value, ms, headers)
 }
 
 // SendCarried implements flow.Output.
@@ -89,7 +94,7 @@ func (o *Outputs) SendCarried(t *flow.Topic, partition int32, key, value []byte,
 	var buf [24]byte
 	h := out.headers.take(1 + len(headers))
 	h[0] = kgo.RecordHeader{Key: flow.CarriedHeader, Value: out.copy(watermark.AppendCarried(buf[:0], ms, carried))}
-	copy(h[1:], headers)
+	out.keepHeaders(h[1:], headers)
 	out.send(t, partition, key, value, watermark.KafkaTime(ms), h)
 }
 
@@ -153,6 +158,21 @@ func (o *output) copy(b []byte) []byte {
 	o.size += int64(len(b))
 	to := o.bytes.take(len(b))
 	copy(to, b)
+	return to
+}
+
+// CopyHeaders sets whether the header values of produced records are copied, like their keys and values. A header of an input record points
+// into its fetch response, which then stays in memory until the commit. That is too long if an interval can last for a second.
+func (c *Client) CopyHeaders(on bool) { c.out.copyHeaders = on }
+
+// keepHeaders fills and returns to, which has the length of headers.
+func (o *output) keepHeaders(to, headers []kgo.RecordHeader) []kgo.RecordHeader {
+	copy(to, headers)
+	if o.copyHeaders {
+		for i := range to {
+			to[i].Value = o.copy(to[i].Value)
+		}
+	}
 	return to
 }
 

@@ -48,8 +48,8 @@ func (b *backlogInterval) length() time.Duration {
 
 // backlogDeadline returns until when the current interval continues for a backlog, or the zero time.
 //
-// Such an interval may write more than the usual limit on output, because the client keeps only the records that are not yet acknowledged.
-// The limit applies to those instead.
+// Such an interval may write more than the usual limit on output. Once the client's arenas are full, it keeps only the records that are
+// not yet acknowledged, so the limit applies to those instead.
 func (w *Worker) backlogDeadline() time.Time {
 	length := w.txn.backlog.length()
 	if length == 0 || w.session.client.Unacknowledged() > w.maxOutputBytes() {
@@ -62,10 +62,8 @@ func (w *Worker) backlogDeadline() time.Time {
 }
 
 // awaitsBacklog reports whether a task has processed records in this interval, and is about to receive more. Lag alone does not show that:
-// an input that is paused or has no leader keeps its lag for any time, and must not delay the commits of other tasks.
+// an input that is paused, has no leader or ends in an open transaction keeps its lag for any time, and must not delay other tasks.
 func (m *taskManager) awaitsBacklog() bool {
 	awaited := func(in *task.Input) bool { return in.Unfetched() > 0 && in.Queued() == 0 && !in.Paused }
-	return slices.ContainsFunc(m.running, func(t *task.Task) bool {
-		return slices.ContainsFunc(t.InputList(), awaited) && t.Changed() && !t.Suspended()
-	})
+	return slices.ContainsFunc(m.running, func(t *task.Task) bool { return t.Read() > 0 && slices.ContainsFunc(t.InputList(), awaited) })
 }

@@ -66,7 +66,7 @@ func (p *pace) startStep() {
 }
 
 // observeFlush adapts maxDirtyRows to the time taken to emit the updates of a commit. The limit shrinks only for slow
-// user functions; otherwise early commits would cost more than they save.
+// user functions; otherwise the extra commits would cost more than they save.
 func (p *pace) observeFlush(rows int, took, interval time.Duration) {
 	if rows == 0 {
 		return

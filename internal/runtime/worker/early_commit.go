@@ -37,6 +37,8 @@ const (
 	maxCommitCredit = 2 * time.Second
 	// minCommitGap is the shortest time between a commit and an early one.
 	minCommitGap = time.Millisecond
+	// minTimerDistance allows for a commit that is slower than the previous one, and for a fetch after it.
+	minTimerDistance = 200 * time.Millisecond
 
 	// Input is dense once it has exceeded maxSparseRate, in records per second, by maxSparseBurst records.
 	maxSparseRate  = 500
@@ -77,10 +79,18 @@ func (e *earlyCommits) measure(now time.Time) {
 
 // mayCommitEarly reports whether the current interval may end early, has results, and has no further work in sight.
 //
-// A task that waits for outdatedInputs counts as work. Otherwise each commit of the other tasks would make it wait again.
+// The worker does not poll during a commit, and an early one starts right after a record, when related ones are most likely to follow.
+// That must not change results, so two more conditions hold:
+//
+//   - No wall-clock timer is due soon. It would fire before a record that arrived during the commit and cancels it.
+//   - No task waits for outdatedInputs. Each commit would make it wait again, and add requests for a partition that has no leader.
 func (w *Worker) mayCommitEarly() bool {
-	return w.txn.early.granted && (w.session.client.Sent() > 0 || w.tasks.dirtyRows() > 0) &&
-		!slices.ContainsFunc(w.tasks.running, (*task.Task).Ready) && !w.tasks.awaitsBacklog()
+	if !w.txn.early.granted || w.session.client.Sent() == 0 && w.tasks.dirtyRows() == 0 || len(w.txn.outdated.pending) > 0 {
+		return false
+	}
+	soon := time.Now().Add(max(minTimerDistance, 2*w.txn.lastCommitTook)).UnixMilli()
+	busy := func(t *task.Task) bool { return t.Ready() || t.HasWallTimerBy(soon) }
+	return !slices.ContainsFunc(w.tasks.running, busy) && !w.tasks.awaitsBacklog()
 }
 
 // earliestCommit returns the time before which no early commit starts. Until about then, the brokers are writing the markers of the previous

@@ -261,7 +261,7 @@ func (w *Worker) blockRebalance(ctx context.Context) error {
 	return w.tasks.reconcile(ctx)
 }
 
-// onRebalanceBlocked requests an early commit. The client calls it from another goroutine when a rebalance is waiting.
+// onRebalanceBlocked requests a commit. The client calls it from another goroutine when a rebalance is waiting.
 // If a slow user function delays the commit for too long, the rebalance proceeds anyway, so that the group neither
 // stalls nor evicts the worker. If a task moves, the commit then fails, and the uncommitted work of all tasks is redone.
 func (w *Worker) onRebalanceBlocked(cl *client.Client) {

@@ -117,7 +117,7 @@ func (o *options) register(f *pflag.FlagSet) {
 	f.StringVar(&o.data, "data", "", "example input: month (default), full or a CSV file for flights; a text file for wordcount")
 	f.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "number of worker goroutines that run tasks")
 	f.Int32Var(&o.partitions, "partitions", 1, "partition count of created topics")
-	f.DurationVar(&o.commitInterval, "commit-interval", 100*time.Millisecond, "time between commits")
+	f.DurationVar(&o.commitInterval, "commit-interval", 100*time.Millisecond, "time between commits under load")
 	f.StringVar(&o.guarantee, "guarantee", stream.ExactlyOnce.String(), "processing guarantee: exactly_once or at_least_once")
 	f.StringVar(&o.metricsAddr, "metrics-addr", "127.0.0.1:0", "serve /metrics, /healthz and /readyz on `host:port`; port 0 "+
 		"picks a free port")
