@@ -93,8 +93,8 @@ func (w *Worker) mayCommitEarly() bool {
 	return !slices.ContainsFunc(w.tasks.running, busy) && !w.tasks.awaitsBacklog()
 }
 
-// earliestCommit returns the time before which no early commit starts. Until about then, the brokers are writing the markers of the previous
-// commit, and would make new records wait. The fetch response that was buffered during that commit is replaced meanwhile.
+// earliestCommit returns the time before which no early commit starts. Until about then, the brokers are writing the markers of the
+// previous commit, and would make new records wait. The fetch response that was buffered during that commit is replaced meanwhile.
 func (tx *transaction) earliestCommit() time.Time {
 	return tx.lastCommitEnd.Add(max(tx.lastCommitTook/4, minCommitGap))
 }
