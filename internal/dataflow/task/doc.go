@@ -58,7 +58,8 @@
 // same rule. A wall-clock timer does not count, since a periodic one would hold back the reader for good.
 //
 // 9. End of input. A bounded run ends with an infinite watermark, once every input has one, idle or not. The task commits the
-// time at which its last window closed instead, so that a later run can open new windows.
+// time at which its last window closed instead, so that a later run can open new windows. For the same reason, a later run
+// ignores the infinite watermarks that are left in repartition topics.
 //
 // # Example
 //

@@ -47,6 +47,7 @@ type Input struct {
 	copied     int64 // queued records below this offset are copies; see CopyQueued
 	end        int64 // latest known end offset
 	stopOffset int64 // end offset of a bounded run; -1 if unbounded
+	runStart   int64 // repartition topics only: see IgnoreEarlierEnds
 	received   bool  // a record with an event time was processed since the last idleness check
 	done       bool  // a bounded run has read it to its end
 
@@ -187,6 +188,9 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
 	ps, err := watermark.ParseControl(r.Value)
 	if err == nil {
 		err = in.backlog.observe(r, ps)
+	}
+	if r.Offset < in.runStart {
+		ps = slices.DeleteFunc(ps, func(p watermark.Progress) bool { return p.Watermark == watermark.Infinite })
 	}
 	if err == nil {
 		err = in.up.apply(ps)

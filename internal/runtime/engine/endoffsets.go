@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,6 +44,27 @@ func internalTopics(plan *graph.Plan) (names []string) {
 	return names
 }
 
+// inputEnds returns the end offsets of a bounded run's inputs. The run stops at those of the source topics. In a repartition topic, they
+// separate its own records from those of earlier runs.
+func inputEnds(ctx context.Context, cfg *Config, lister client.OffsetLister) (kadm.ListedOffsets, error) {
+	ends, err := sourceEnds(ctx, cfg, lister)
+	var repartitions []string
+	for _, s := range cfg.Plan.Subs {
+		for _, n := range s.Repartitions {
+			repartitions = append(repartitions, cfg.Plan.RepartitionTopic(n))
+		}
+	}
+	if err != nil || len(repartitions) == 0 {
+		return ends, err
+	}
+	all, err := listOffsets(ctx, cfg, lister.ListEndOffsets, repartitions)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(all, ends)
+	return all, nil
+}
+
 // sourceEnds returns the last stable offsets of the source topics, after waiting up to openTxnWait for them to reach
 // the current high watermarks.
 func sourceEnds(ctx context.Context, cfg *Config, ends client.OffsetLister) (kadm.ListedOffsets, error) {
@@ -74,7 +96,7 @@ func listOffsets(
 		return offsets.Error()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the end offsets of the source topics: %w", err)
+		return nil, fmt.Errorf("cannot list the end offsets of the input topics: %w", err)
 	}
 	return offsets, nil
 }

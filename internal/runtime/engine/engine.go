@@ -197,7 +197,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	defer stopServing()
 	var ends kadm.ListedOffsets
 	if bounded {
-		if ends, err = sourceEnds(ctx, e.cfg, e.ends()); err != nil {
+		if ends, err = inputEnds(ctx, e.cfg, e.ends()); err != nil {
 			return outcome(ctx, bounded, err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -172,8 +173,12 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 		m.byInput[input{in.Topic, in.Partition}] = t
 		t.Add(in.Topic, nil, o.ends[i])
 	}
-	if m.cfg.Bounded != nil {
+	switch {
+	case m.cfg.Bounded != nil:
 		t.Bound(m.cfg.Bounded)
+		t.IgnoreEarlierEnds(m.cfg.Bounded)
+	case m.cfg.Pacer == nil: // the repartition topics of a side run are its own
+		t.IgnoreEarlierEnds(func(string, int32) int64 { return math.MaxInt64 })
 	}
 	t.Begin(interval)
 	entry.task = t

@@ -54,7 +54,7 @@ type Config struct {
 	PurgeEvery     time.Duration
 	StallWarnAfter time.Duration
 	DrainTimeout   time.Duration
-	Bounded        func(topic string, partition int32) int64 // end offsets of a bounded run; nil otherwise
+	Bounded        func(topic string, partition int32) int64 // end offsets of all inputs when a bounded run began; nil otherwise
 	KeepMembership func(context.Context) bool                // reports whether to stay in the group at shutdown
 	Hook           checkpoint.Hook
 	Log            *slog.Logger
