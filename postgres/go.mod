@@ -15,7 +15,7 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
-	github.com/weirstream/weir v0.0.0-20261228234416-305d230c26c0
+	github.com/weirstream/weir v0.0.0-20261229001259-f3a0d09eda0a
 	golang.org/x/sync v0.25.0
 )
 

@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20261228234416-305d230c26c0
+	github.com/weirstream/weir v0.0.0-20261229001259-f3a0d09eda0a
 )
 
 require (
