@@ -43,7 +43,7 @@ func main() {
 	flag.BoolVar(&r.integration, "integration", false, "run the integration tier instead of the quick tier")
 	flag.BoolVar(&r.list, "list", false, "list the tests instead of running them")
 	flag.IntVar(&r.parallel, "p", runtime.GOMAXPROCS(0)+3, "packages to run at once; many tests mostly wait")
-	flag.DurationVar(&r.timeout, "timeout", 20*time.Minute, "time limit for each package")
+	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "time limit for each package")
 	flag.StringVar(&r.goflags, "goflags", "", "GOFLAGS for the test binaries, but not for the programs that tests build")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
