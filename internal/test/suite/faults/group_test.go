@@ -139,22 +139,39 @@ func startZombie(
 // A process that restarts with the same instance ID aborts its predecessor's transaction and regains its tasks without
 // waiting for the session or transaction timeout.
 func TestRestartAfterCrashWaitsForNoTimeout(t *testing.T) {
-	t.Parallel()
-	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
-	addrs := kafkatest.Fake(t).ListenAddrs()
-	cluster(t, addrs, records[:300])
-	cfg := configOf(addrs)
-	cfg.SessionTimeout, cfg.TransactionTimeout = 45*time.Second, time.Minute
-	left := runUntilCrash(t, &instance{cfg: cfg}, crash{checkpoint.BeforeEnd, 3, 100}, 0)
-	require.NotNil(t, left, "the crash point was not reached")
-	died := time.Now()
-	next := start(t, &instance{cfg: cfg, fs: crashed(left, 100, 0)}, (*stream.App).Run)
-	kafkatest.Eventually(t, cfg.SessionTimeout/2, next.ready)
-	t.Logf("back after %v", time.Since(died))
-	fill(t, addrs, records[300:])
-	awaitCaughtUp(t, addrs)
-	require.NoError(t, next.stop())
-	check(t, addrs, records, finish(t, cfg, next.fs).fs)
+	simulate(t, func(t *testing.T) {
+		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		addrs := kafkatest.Fake(t).ListenAddrs()
+		cluster(t, addrs, records[:300])
+		cfg := configOf(addrs)
+		cfg.SessionTimeout, cfg.TransactionTimeout = 45*time.Second, time.Minute
+		// runUntilCrash leaves Pebble's goroutines behind, which simulated time does not allow.
+		commits, reached, killed := 0, make(chan struct{}), make(chan struct{})
+		first := start(t, &instance{cfg: cfg, hook: func(p checkpoint.Point) error {
+			if p == checkpoint.BeforeEnd {
+				if commits++; commits == 3 {
+					close(reached)
+					<-killed
+				}
+			}
+			return nil
+		}}, (*stream.App).RunUntilEnd)
+		select {
+		case <-reached:
+		case <-first.ended:
+			t.Fatalf("the crash point was not reached: %v", first.err)
+		}
+		left := first.kill(100, 0)
+		close(killed)
+		died := time.Now()
+		next := start(t, &instance{cfg: cfg, fs: crashed(left, 100, 0)}, (*stream.App).Run)
+		kafkatest.Eventually(t, cfg.SessionTimeout/2, next.ready)
+		t.Logf("back after %v", time.Since(died))
+		fill(t, addrs, records[300:])
+		awaitCaughtUp(t, addrs)
+		require.NoError(t, next.stop())
+		check(t, addrs, records, finish(t, cfg, next.fs).fs)
+	})
 }
 
 // The group scales up and down under load, with clean stops, crashes, slow fetches and failed commits. Every record

@@ -18,8 +18,7 @@ func TestInstanceIsUnreadyDuringOutage(t *testing.T) {
 	tier.Integration(t, "waits for the session and transaction timeouts")
 	t.Parallel()
 	for name, records := range map[string]int{"idle": 0, "busy": 200} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		t.Run(name, simulated(func(t *testing.T) {
 			addrs := kafkatest.Fake(t).ListenAddrs()
 			cluster(t, addrs, nil)
 			cfg := configOf(addrs)
@@ -41,6 +40,6 @@ func TestInstanceIsUnreadyDuringOutage(t *testing.T) {
 			i.net.Mend()
 			kafkatest.Eventually(t, waitTimeout, i.ready)
 			require.NoError(t, i.stop())
-		})
+		}))
 	}
 }

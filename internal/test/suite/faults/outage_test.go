@@ -23,8 +23,7 @@ func TestOutage(t *testing.T) {
 	t.Parallel()
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		for _, when := range []string{"idle", "busy", "opening"} {
-			t.Run(fmt.Sprintf("%v/%s", guarantee, when), func(t *testing.T) {
-				t.Parallel()
+			t.Run(fmt.Sprintf("%v/%s", guarantee, when), simulated(func(t *testing.T) {
 				records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
 				addrs := kafkatest.Fake(t).ListenAddrs()
 				cluster(t, addrs, records[:200])
@@ -65,7 +64,7 @@ func TestOutage(t *testing.T) {
 					return
 				}
 				check(t, addrs, records, last.fs)
-			})
+			}))
 		}
 	}
 }

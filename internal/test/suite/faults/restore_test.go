@@ -68,8 +68,7 @@ func TestRestoreTails(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(context.Background(), junk(topic)...).FirstErr())
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		t.Run(name, simulated(func(t *testing.T) {
 			addrs, records, i := halfProcessed(t, 300)
 			for _, topic := range changelogs {
 				tail(t, addrs, topic)
@@ -84,7 +83,7 @@ func TestRestoreTails(t *testing.T) {
 			last := start(t, &instance{cfg: i.cfg, fs: next.fs}, (*stream.App).RunUntilEnd)
 			require.NoError(t, last.wait())
 			check(t, addrs, records, last.fs)
-		})
+		}))
 	}
 }
 

@@ -103,15 +103,16 @@ func (s service) Process(ctx *stream.Context[string], r stream.Record[string, st
 
 // A task that fails to open closes its processors before the retry.
 func TestProcessorIsClosedAfterFailedOpen(t *testing.T) {
-	t.Parallel()
-	broker := backlog(t, 1, 10, uniqueKey)
-	var opened, closed atomic.Int64
-	top := func() *stream.Topology {
-		top := stream.New("away")
-		top.Stream(asText("lines")).Process("calls", func(*stream.Operator) service { return service{&opened, &closed} }).To(asText("done"))
-		return top
-	}
-	require.NoError(t, start(t, &instance{cfg: configFor(broker.ListenAddrs(), "one"), top: top}, (*stream.App).RunUntilEnd).wait())
-	require.EqualValues(t, 3, opened.Load())
-	require.EqualValues(t, 3, closed.Load())
+	simulate(t, func(t *testing.T) {
+		broker := backlog(t, 1, 10, uniqueKey)
+		var opened, closed atomic.Int64
+		top := func() *stream.Topology {
+			top := stream.New("away")
+			top.Stream(asText("lines")).Process("calls", func(*stream.Operator) service { return service{&opened, &closed} }).To(asText("done"))
+			return top
+		}
+		require.NoError(t, start(t, &instance{cfg: configFor(broker.ListenAddrs(), "one"), top: top}, (*stream.App).RunUntilEnd).wait())
+		require.EqualValues(t, 3, opened.Load())
+		require.EqualValues(t, 3, closed.Load())
+	})
 }
