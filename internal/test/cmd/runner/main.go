@@ -42,7 +42,7 @@ func main() {
 	var r runner
 	flag.BoolVar(&r.integration, "integration", false, "run the integration tier instead of the quick tier")
 	flag.BoolVar(&r.list, "list", false, "list the tests instead of running them")
-	flag.IntVar(&r.parallel, "p", runtime.GOMAXPROCS(0)+3, "packages to run at once; many tests mostly wait")
+	flag.IntVar(&r.parallel, "p", runtime.GOMAXPROCS(0)+3, "most packages to run at once; fewer start while the cores are busy")
 	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "time limit for each package")
 	flag.StringVar(&r.goflags, "goflags", "", "GOFLAGS for the test binaries, but not for the programs that tests build")
 	flag.Parse()
@@ -112,17 +112,8 @@ func (r *runner) runJobs(ctx context.Context, jobs []*job) error {
 		return err
 	}
 	queue := make(chan *job, len(jobs))
-	failures := make([]error, max(r.parallel, 1))
-	var workers sync.WaitGroup
-	for i := range failures {
-		workers.Go(func() {
-			for j := range queue {
-				if ctx.Err() == nil {
-					failures[i] = errors.Join(failures[i], r.runJob(ctx, j))
-				}
-			}
-		})
-	}
+	failed := make(chan error)
+	go func() { failed <- r.runQueue(ctx, queue) }()
 	for _, b := range batches(root, jobs) {
 		if failure := b.build(ctx, r.goflags); failure != nil {
 			err = errors.Join(err, failure)
@@ -133,8 +124,29 @@ func (r *runner) runJobs(ctx context.Context, jobs []*job) error {
 		}
 	}
 	close(queue)
-	workers.Wait()
-	return cmp.Or(ctx.Err(), errors.Join(append(failures, err)...))
+	err = errors.Join(<-failed, err)
+	return cmp.Or(ctx.Err(), err)
+}
+
+// runQueue runs jobs until the queue is closed, and returns their failures.
+func (r *runner) runQueue(ctx context.Context, queue <-chan *job) (failures error) {
+	slots := &admission{cores: runtime.GOMAXPROCS(0), limit: max(r.parallel, 1), runnable: runnableThreads}
+	var running sync.WaitGroup
+	var mu sync.Mutex
+	for j := range queue {
+		if slots.enter(ctx) != nil {
+			break
+		}
+		running.Go(func() {
+			defer slots.leave()
+			err := r.runJob(ctx, j)
+			mu.Lock()
+			defer mu.Unlock()
+			failures = errors.Join(failures, err)
+		})
+	}
+	running.Wait()
+	return failures
 }
 
 func (r *runner) runJob(ctx context.Context, j *job) error {
