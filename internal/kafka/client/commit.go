@@ -91,12 +91,8 @@ func (c *Client) txnCommit(ctx context.Context, offsets []checkpoint.Offset, mem
 			return fmt.Errorf("cannot add consumer group %s to the transaction: %w", c.cfg.Group, err)
 		}
 	}
-	id, epoch, err := c.kgo.ProducerID(ctx)
-	if err != nil {
-		return err
-	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
-	req.TransactionalID, req.Group, req.ProducerID, req.ProducerEpoch = txn.ID(c.cfg.Group, c.cfg.Instance), c.cfg.Group, id, epoch
+	req.TransactionalID, req.Group = txn.ID(c.cfg.Group, c.cfg.Instance), c.cfg.Group
 	req.MemberID, req.Generation, req.InstanceID = member, generation, &c.cfg.Instance
 	for _, o := range offsets {
 		meta, err := o.Meta.Encode()
@@ -113,6 +109,13 @@ func (c *Client) txnCommit(ctx context.Context, offsets []checkpoint.Offset, mem
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, p)
 	}
+	return c.retryConcurrentTxn(ctx, urgentAddBackoff, func(id int64, epoch int16) error {
+		req.ProducerID, req.ProducerEpoch = id, epoch
+		return c.sendTxnOffsets(ctx, req)
+	})
+}
+
+func (c *Client) sendTxnOffsets(ctx context.Context, req *kmsg.TxnOffsetCommitRequest) error {
 	resp, err := req.RequestWith(ctx, c.kgo)
 	if c.protocol == TxnV1 && (err != nil || c.requests.unanswered(kmsg.TxnOffsetCommit) > 0) {
 		c.unusable = errLateTxnOffsetCommit

@@ -22,7 +22,7 @@ func twoHops() *stream.Topology {
 
 // The coordinator rejects a request until the markers of the previous transaction are written.
 func TestEarlyCommitRetriesSoonWhileATransactionCompletes(t *testing.T) {
-	for _, key := range []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.EndTxn} {
+	for _, key := range []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn} {
 		t.Run(key.Name(), func(t *testing.T) {
 			simulate(t, layout{}, func(w *world) {
 				w.start(twoHops(), stream.ExactlyOnce, &requests{})
