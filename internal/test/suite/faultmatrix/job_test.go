@@ -69,6 +69,15 @@ func (r *run) process(partition int32, key string, count bool) {
 	r.awaitCommit(r.topic("in"), partition, r.produce(partition, key, count)+1)
 }
 
+// produceDensely writes records so fast that the job stops committing early. Under the new protocol, only its other commits send
+// AddOffsetsToTxn, and at a short interval no other input of the matrix causes them.
+func (r *run) produceDensely(partition int32, key string) {
+	for n := 0; n < 400 && r.fault.Fired() == 0; n++ {
+		r.produce(partition, key, counted)
+		r.must(sleep.For(r.ctx, 200*time.Microsecond))
+	}
+}
+
 func (r *run) awaitCommit(topic string, partition int32, offset int64) {
 	r.await(fmt.Sprintf("the commit of offset %d of %s, partition %d", offset, topic, partition), func() bool {
 		offsets, err := r.admin.FetchOffsets(r.ctx, r.name)

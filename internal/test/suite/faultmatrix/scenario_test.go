@@ -47,6 +47,9 @@ func (r *run) scenario() {
 			r.process(1, "b", filtered)
 			// Some requests are not part of every commit.
 			for n := 0; n < 3*epochsLeft && r.armed.Load() && r.fault.Fired() == 0; n++ {
+				if r.key == kmsg.AddOffsetsToTxn {
+					r.produceDensely(1, "b")
+				}
 				r.process(1, "b", counted)
 			}
 		}, commit, overflow)
