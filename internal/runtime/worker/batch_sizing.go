@@ -130,6 +130,7 @@ func (p *pace) step(entry *assignedTask, dirty int) (more bool, err error) {
 	t.Pace(entry.closeStep, p.profile.watch)
 	p.startStep()
 	more, err = t.Step(limit)
+	p.alarm.Stop() // it would wake an idle process
 	read := int(t.Read() - before)
 	if p.workDone += cmp.Or(read, entry.closeStep); err != nil {
 		return false, wrapTaskError(t, err)

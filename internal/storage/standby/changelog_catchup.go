@@ -98,6 +98,7 @@ func (k *Manager) catchUp(ctx context.Context, t assignor.Task) error {
 	}
 	delete(k.failures, t)
 	c.following = true
+	notify(k.followed)
 	return nil
 }
 

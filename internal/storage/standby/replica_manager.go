@@ -44,6 +44,7 @@ type Manager struct {
 	cfg      Config
 	follower *changelog.Follower
 	changed  chan struct{}
+	followed chan struct{} // signals that a replica has begun to follow its changelogs
 	ready    atomic.Pointer[[]assignor.Task]
 
 	mu         sync.Mutex
@@ -69,7 +70,8 @@ type replica struct {
 
 // New returns a manager. Run starts it.
 func New(cfg Config) *Manager {
-	k := &Manager{cfg: cfg, changed: make(chan struct{}, 1), assigned: map[string]assignment{}, replicas: map[assignor.Task]*replica{},
+	k := &Manager{cfg: cfg, changed: make(chan struct{}, 1), followed: make(chan struct{}, 1),
+		assigned: map[string]assignment{}, replicas: map[assignor.Task]*replica{},
 		failures: map[assignor.Task]int{}}
 	k.ready.Store(&[]assignor.Task{})
 	return k
@@ -172,9 +174,11 @@ func (k *Manager) report() {
 	k.ready.Store(&ready)
 }
 
-func (k *Manager) wake() {
+func (k *Manager) wake() { notify(k.changed) }
+
+func notify(c chan<- struct{}) {
 	select {
-	case k.changed <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

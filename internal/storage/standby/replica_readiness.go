@@ -22,17 +22,16 @@ const (
 
 // watch monitors replica lag and triggers a rebalance when tasks can move here.
 func (k *Manager) watch(ctx context.Context) error {
-	t := time.NewTicker(fastCheckInterval)
-	defer t.Stop()
-	var checked time.Time
 	for {
+		wait, followed := slowCheckInterval, k.followed
+		if k.hasLagging() {
+			wait, followed = fastCheckInterval, nil
+		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-t.C:
-		}
-		if time.Since(checked) > slowCheckInterval || k.hasLagging() {
-			checked = time.Now()
+		case <-followed:
+		case <-time.After(wait):
 			k.checkLag(ctx)
 		}
 	}

@@ -37,20 +37,25 @@ func NewScheduler() *Scheduler {
 // always signal a change of that limit.
 const PollInterval = 100 * time.Millisecond
 
+// idlePollInterval replaces PollInterval while no compaction waits; Pebble calls TrySchedule for the next one. At low rates, waking the
+// process is a large part of its CPU time.
+const idlePollInterval = 5 * time.Second
+
 // Start begins granting compactions. Call it once, after the database is open. p may be nil.
 func (s *Scheduler) Start(p *L0Policy) {
 	s.mu.Lock()
 	s.open, s.policy = true, p
 	s.mu.Unlock()
 	go func() {
-		t := time.NewTicker(PollInterval)
-		defer t.Stop()
 		for {
-			s.grant()
+			wait := idlePollInterval
+			if s.grant() {
+				wait = PollInterval
+			}
 			select {
 			case <-s.done:
 				return
-			case <-t.C:
+			case <-time.After(wait):
 			case <-s.wake:
 			}
 		}
@@ -88,16 +93,17 @@ func (s *Scheduler) acquire() bool {
 	return true
 }
 
-// grant starts waiting compactions while concurrency slots are free and the policy allows it.
-func (s *Scheduler) grant() {
+// grant starts waiting compactions while concurrency slots are free and the policy allows it. It reports whether one may still wait.
+func (s *Scheduler) grant() (waiting bool) {
 	s.granting.Lock()
 	defer s.granting.Unlock()
 	for s.acquire() {
 		if wanted, c := s.db.GetWaitingCompaction(); !wanted || s.policy.shouldDelay(c) || !s.db.Schedule(s) {
 			s.release()
-			return
+			return wanted
 		}
 	}
+	return true
 }
 
 func (s *Scheduler) release() {
