@@ -21,6 +21,7 @@ type keyValue struct {
 	freeTarget int        // decaying maximum of created: the number of free rows to keep
 	cold       bool       // Pebble may hold rows that are neither cached nor packed
 	evicted    evictedKeys
+	reuse      cacheReuse
 
 	peak       int   // maximum size of rows since the map was allocated
 	unpackable int64 // bytes that the last attempt could not pack
@@ -35,7 +36,7 @@ type keyValue struct {
 func (s *keyValue) open(w *writeback) (err error) {
 	p := w.part
 	s.writeback, s.rows = w, map[string]*rowBase{}
-	s.hooks.onDelete, s.hooks.afterFlush = s.onDelete, s.afterFlush
+	s.hooks.onDelete, s.hooks.afterFlush, s.hooks.beforeWrite = s.onDelete, s.afterFlush, s.limitCache
 	if _, s.cold, err = p.last(rowKind); err != nil {
 		return err
 	}
@@ -65,6 +66,7 @@ func (s *keyValue) enableDeadlines(deadlineOf func(*rowBase) (Deadline, bool)) e
 func (s *keyValue) Touch(r *rowBase) {
 	s.writeback.Touch(r)
 	if s.due != nil {
+		s.reuse.use(r, s.committed) // a row that came due was not looked up
 		s.due.schedule(r)
 	}
 }
@@ -138,6 +140,7 @@ func (s *keyValue) Remove(r *rowBase) {
 func (s *keyValue) find(key []byte) (*rowBase, error) {
 	if r, ok := s.rows[string(key)]; ok {
 		r.status |= recent | cacheHit
+		s.reuse.use(r, s.committed)
 		return r, nil
 	}
 	if r, err := s.unpack(key); r != nil || err != nil {
@@ -191,6 +194,7 @@ func (s *keyValue) insert(r *rowBase) {
 		r.size = s.sizes.estimate(r.key, nil)
 	}
 	r.status |= recent
+	s.reuse.insert(r, s.committed)
 	s.rows[r.key] = r
 	s.bytes += int64(r.size)
 	if s.onCache != nil {
@@ -265,6 +269,9 @@ func (s *keyValue) uncache(r *rowBase) {
 }
 
 func (s *keyValue) Evict(n int64) (int64, error) {
+	if s.part.desc.Kind == Processing {
+		s.reuse.judge(len(s.rows), s.bytes, s.committed)
+	}
 	if !s.packed.WorthPacking(s.bytes) {
 		return s.evictDecoded(n)
 	}

@@ -84,9 +84,9 @@ func (d *deadlines) unschedule(r *rowBase) {
 	}
 }
 
-// noteStale counts a stale heap entry, and purges stale entries once they are the majority.
+// noteStale counts a stale heap entry, and purges stale entries once they are a quarter of all. Each keeps its row in memory.
 func (d *deadlines) noteStale(c Clock) {
-	if d.dead[c]++; d.dead[c] <= 1024 || d.dead[c] <= len(d.heaps[c])/2 {
+	if d.dead[c]++; d.dead[c] <= 1024 || d.dead[c] <= len(d.heaps[c])/4 {
 		return
 	}
 	d.heaps[c] = slices.DeleteFunc(d.heaps[c], func(e dueRow) bool { return !e.isLive(c) })

@@ -60,6 +60,7 @@ type hooks struct {
 	onCheckpoint   func(b *batch, bound string) error // the commit with that closedBound is fully in Pebble
 	onEncode       func(int64, *rowBase, []byte) bool // Flush encoded a row; reports whether it left the cache
 	afterFlush     func()
+	beforeWrite    func() error // WriteBehind begins; the store has no uncommitted changes
 
 	split func(commit int64, r *rowBase) (changed bool, err error) // moves parts of a large row into other rows
 }
@@ -214,6 +215,11 @@ func (w *writeback) WriteBehind(due int64, limit int) (int, error) {
 	if !w.allCommitted() {
 		return 0, w.part.fail("write cached rows to disk",
 			fmt.Errorf("the store has uncommitted changes (its last commit was number %d)", w.committed))
+	}
+	if w.hooks.beforeWrite != nil {
+		if err := w.hooks.beforeWrite(); err != nil {
+			return 0, err
+		}
 	}
 	b := w.part.newBatch()
 	n, err := w.fill(b, due, limit)

@@ -22,12 +22,13 @@ type Row[V any] struct {
 	Last    int64              // session stores: timestamp of the last record; sliding stores: see Times
 	Shown   int64              // session stores: Last as last emitted, or Unshown; key-value stores: see TellChanges
 
-	key      string         // the row's key in the store
-	due      *deadlineState // key-value stores: nil if the row never had a deadline
-	queuePos int64          // position in the write queue; 0 if not queued
-	size     int32          // estimated memory, in bytes
-	loan     packed.Loan    // key-value stores: the packed slot reserved for the row, or 0
-	status   rowStatus
+	key       string         // the row's key in the store
+	due       *deadlineState // key-value stores: nil if the row never had a deadline
+	queuePos  int64          // position in the write queue; 0 if not queued
+	size      int32          // estimated memory, in bytes
+	loan      packed.Loan    // key-value stores: the packed slot reserved for the row, or 0
+	usedAfter uint16         // key-value stores: low bits of the last commit before the row was last used
+	status    rowStatus
 
 	Deleted bool // the row is a tombstone
 	Value   V    // must be last; see rowBase

@@ -98,7 +98,7 @@ func (s *sizeEstimator) observe(encoded []byte, decoded any) {
 // Memory of a processor's row that its cell does not refer to, in bytes. These rows are never packed, so it adds up.
 const (
 	cellOverhead     = 48 // rounding of the key and the cell to size classes, and unused slots of the map and the queues
-	deadlineOverhead = 80 // the deadlineState, and an entry in a deadlineHeap that may be half stale
+	deadlineOverhead = 80 // the deadlineState, and an entry in a deadlineHeap that is partly stale
 )
 
 // heapSize measures the memory that the value at a pointer refers to.
