@@ -25,6 +25,8 @@ type engine struct {
 	cache   *pebble.Cache
 	lock    *pebble.Lock
 	options *pebble.Options
+
+	scansOnly bool // see storehooks.OptimizeForScans
 }
 
 func engineOf(d *DB) *engine { return d.engine.(*engine) }

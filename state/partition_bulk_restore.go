@@ -7,12 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"strconv"
-
-	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
-	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/weirstream/weir/state/internal/keys"
 )
@@ -61,6 +56,7 @@ func (b *Bulk) Add(key, value []byte) {
 		b.first, b.common = append(b.first[:0], key...), len(key)
 	}
 	b.common = keys.SharedPrefixLen(b.first[:b.common], key)
+	b.reserve(2*binary.MaxVarintLen32 + len(key) + len(value))
 	b.entries = append(b.entries, bulkEntry{at: uint32(len(b.data))})
 	b.data = binary.AppendUvarint(b.data, uint64(len(key)))
 	length := uint64(0)
@@ -69,6 +65,22 @@ func (b *Bulk) Add(key, value []byte) {
 	}
 	b.data = binary.AppendUvarint(b.data, length)
 	b.data = append(append(b.data, key...), value...)
+}
+
+// reserve makes room for n more bytes in few steps. With append, the last of many steps would briefly need over twice the limit.
+func (b *Bulk) reserve(n int) {
+	needed := len(b.data) + n
+	if needed <= cap(b.data) {
+		return
+	}
+	size := int(b.limit)
+	for size/4 >= needed {
+		size /= 4
+	}
+	if size < needed { // the caller has not ingested a full buffer, or this record fills it
+		size = needed + needed/8
+	}
+	b.data = append(make([]byte, 0, size), b.data...)
 }
 
 // Full reports whether the buffer has reached its limit, so that Ingest should be called.
@@ -217,44 +229,4 @@ func (p *Partition) ingest(paths []string) error {
 	}
 	p.closeReader()
 	return p.db.health.wait(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })
-}
-
-// scratchDir is the subdirectory for temporary files: sstables to ingest, and spill files.
-const scratchDir = "restoring"
-
-// scratchFile returns a new temporary file path. The name follows Pebble's pattern, so that older Weir versions also
-// delete the file at startup.
-func (d *DB) scratchFile(ext string) (string, error) {
-	dir := d.fs.PathJoin(d.dir, scratchDir)
-	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ext), d.fs.MkdirAll(dir, 0o755)
-}
-
-// writeTable writes an sstable for ingestion.
-func (d *DB) writeTable(fill func(tableWriter) error) (path string, err error) {
-	path, err = d.scratchFile(".sst")
-	if err != nil {
-		return "", d.health.observe(err)
-	}
-	f, err := d.fs.Create(path, "restore")
-	if err != nil {
-		return "", d.health.observe(err)
-	}
-	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), engineOf(d).options.MakeWriterOptions(0, pebbleOf(d).TableFormat()))
-	err = fill(w)
-	return path, d.health.observe(errors.Join(err, w.Close()))
-}
-
-// removeScratchFiles deletes temporary files left by a crashed process.
-func (d *DB) removeScratchFiles() error {
-	dir := d.fs.PathJoin(d.dir, scratchDir)
-	names, err := d.fs.List(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for _, name := range names {
-		if err == nil && pebbleFileName.MatchString(name) {
-			err = d.fs.Remove(d.fs.PathJoin(dir, name))
-		}
-	}
-	return err
 }

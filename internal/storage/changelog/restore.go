@@ -39,8 +39,9 @@ type Restorer struct {
 	Restored []string // the IDs of changelogs that were written from a savepoint
 	Scratch  bool     // the stores are temporary copies, which are expected to fall behind the start of a changelog
 
-	BulkFrom  int64 // overrides the BulkFrom constant if not 0
-	BulkBytes int64 // sort buffer size per task
+	BulkFrom    int64 // overrides the BulkFrom constant if not 0
+	BulkBytes   int64 // sort buffer size per task
+	ReaderBytes int64 // memory for the fetched records of each consumer; 0 for maxReaderBytes
 
 	// Pace, if set, is called with the size of each fetch and may block to limit the rate.
 	Pace func(ctx context.Context, bytes int64) error
@@ -225,11 +226,16 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
 	return nil
 }
 
-// reader returns a read_committed consumer for changelogs.
+// The range of Restorer.ReaderBytes. Larger fetches gain nothing.
+const minReaderBytes, maxReaderBytes = 1 << 20, 32 << 20
+
+// reader returns a read_committed consumer for changelogs. It holds two responses at a time, and small records take several times their
+// size once they are decoded. Its pool is its own, so that the memory is free for the caches after a restore.
 func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
-	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(4 << 20)}, r.Options...)
+	bytes := min(max(cmp.Or(r.ReaderBytes, maxReaderBytes), minReaderBytes), maxReaderBytes)
+	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(int32(bytes / 8)), client.Pools(bytes / 2)}, r.Options...)
 	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
-	return client.NewConsumer(client.ReaderBytes, append(opts, more...)...)
+	return client.NewConsumer(min(bytes/4, client.ReaderBytes), append(opts, more...)...)
 }
 
 // progressInterval is how often a long restoration logs its progress.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
@@ -32,9 +33,10 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	if err != nil {
 		return nil, err
 	}
+	storehooks.OptimizeForScans(db)
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
-		Options: t.consumerOptions(client.Pools(poolBytes)), Client: t.client, Admin: t.admin, Log: command.WarningsOnly(t.job.Log),
+		Options: t.consumerOptions(), Client: t.client, Admin: t.admin, Log: command.WarningsOnly(t.job.Log),
 		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes, Scratch: true,
 	}
 	if err = c.lease(s); err == nil {
