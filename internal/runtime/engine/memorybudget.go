@@ -11,6 +11,10 @@ type budget struct {
 	caches  int64 // store caches of all tasks
 	buffers int64 // fetch buffers; produce buffers get the same amount
 	bulk    int64 // sort buffers for bulk restores, used before the tasks fill their caches
+
+	// maxLive is the live heap above which the caches shrink. It is 0 unless the Go memory limit shows that the whole heap must fit in
+	// MemoryLimit; otherwise the heap may mostly be the host program's.
+	maxLive int64
 }
 
 // heapOverhead estimates the live heap outside caches and buffers: Pebble batches and bookkeeping, and Kafka clients.
@@ -50,6 +54,7 @@ func divideMemory(limit int64, gogc float64, goLimit int64, pebbleInHeap bool) b
 	if goLimit <= limit {
 		heap = min(heap, goLimit)
 		alive = max(alive, heap-max(heap/4, minGCHeadroom))
+		b.maxLive = alive + (heap-alive)/4
 	}
 	b.caches = max(alive-others, limit/16)
 	return b

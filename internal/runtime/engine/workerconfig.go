@@ -47,9 +47,10 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), Brokers: e.brokers,
 		},
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
-		CacheBytes: cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
-		Globals:    e.globalsByNode(),
-		Hook:       c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,
+		CacheBytes:  cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
+		MaxLiveHeap: e.memory.maxLive,
+		Globals:     e.globalsByNode(),
+		Hook:        c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,
 		StallWarnAfter: c.Replaced.StallWarnAfter, DrainTimeout: c.Replaced.DrainTimeout,
 		Log: c.Log, LogOnce: &e.logOnce, Orphans: e.orphans,
 		Metrics: e.metrics.Worker(name, c.Plan.DeclaredNames()), Trace: flow.NewTracer(c.Tracer, c.Plan.App),
@@ -62,8 +63,8 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 
 func (e *Engine) restorer(progress *changelog.Progress) *changelog.Restorer {
 	return &changelog.Restorer{
-		Options: append(e.clientOptions(), client.Pools(e.memory.buffers/2)),
-		Client:  e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress, Restored: e.layout.Restored,
+		Options: e.clientOptions(), ReaderBytes: e.memory.buffers / concurrentOpens,
+		Client: e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress, Restored: e.layout.Restored,
 		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentOpens,
 	}
 }

@@ -58,7 +58,7 @@ func (w *Worker) backlogDeadline() time.Time {
 	if ready, _ := w.pendingWork(); !ready && !w.tasks.awaitsBacklog() {
 		return time.Time{}
 	}
-	return w.txn.began.Add(length)
+	return w.txn.began.Add(min(length, w.cfg.CheckpointAge/4)) // write-behind runs only between intervals
 }
 
 // awaitsBacklog reports whether a task has processed records in this interval, and is about to receive more. Lag alone does not show that:

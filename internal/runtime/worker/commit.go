@@ -116,7 +116,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	w.cfg.Metrics.Written(w.session.client.TakeCommitted())
 	if committed {
 		w.cfg.Metrics.Committed(time.Since(began))
-		w.txn.marks = append(w.txn.marks, commitMark{w.txn.interval, time.Now()})
+		w.txn.writes.pending = append(w.txn.writes.pending, commitMark{w.txn.interval, time.Now()})
 		w.txn.recordRoundTrips(time.Since(log.acknowledged), throttle)
 	}
 	for _, t := range w.tasks.running {

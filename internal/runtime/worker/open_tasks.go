@@ -181,7 +181,7 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 		t.IgnoreEarlierEnds(func(string, int32) int64 { return math.MaxInt64 })
 	}
 	t.Begin(interval)
-	entry.task = t
+	entry.task, entry.firstInterval = t, interval
 	m.running = append(m.running, t)
 	m.session.client.Resume(at)
 	// The chaos tests parse this message and "task stopped".

@@ -86,12 +86,15 @@ func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
 	return fetches
 }
 
-// pollTimeout returns how long a poll may block without delaying the next commit.
+// pollTimeout returns how long a poll may block without delaying the next commit, or rows that are due for Pebble.
 func (w *Worker) pollTimeout() time.Duration {
-	if w.txn.began.IsZero() {
-		return tick
+	switch {
+	case !w.txn.began.IsZero():
+		return min(tick, max(time.Until(w.commitTime()), time.Microsecond))
+	case w.txn.writes.behind:
+		return time.Millisecond
 	}
-	return min(tick, max(time.Until(w.commitTime()), time.Microsecond))
+	return tick
 }
 
 // pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.

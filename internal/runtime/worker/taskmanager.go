@@ -68,6 +68,8 @@ type assignedTask struct {
 	cancel context.CancelFunc
 	done   bool // the task has finished a bounded run and committed
 
+	firstInterval int64 // number of the commit interval in which the task started
+
 	step      int // records per step
 	closeStep int // window results per step
 

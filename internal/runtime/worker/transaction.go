@@ -20,7 +20,7 @@ type transaction struct {
 	interval int64                 // number of the last committed interval; the current one is interval+1
 	began    time.Time             // when the current interval did its first work; zero if it has done none
 	controls *task.WatermarkWriter // writes watermark records to repartition topics
-	marks    []commitMark          // commits whose rows may not be in Pebble yet, oldest first
+	writes   writeSchedule
 	batcher  fetchBatcher
 	early    earlyCommits
 	backlog  backlogInterval
@@ -34,15 +34,9 @@ type transaction struct {
 	lastCommitTook time.Duration // includes the post-commit work
 }
 
-// commitMark records the time of a commit, for scheduling write-behind.
-type commitMark struct {
-	number int64
-	at     time.Time
-}
-
 // reset discards the current interval after an abort or at the start of a session. Interval numbers keep increasing.
 func (tx *transaction) reset() {
-	tx.began, tx.marks, tx.turn = time.Time{}, nil, fetchTurn{}
+	tx.began, tx.writes, tx.turn = time.Time{}, writeSchedule{age: tx.cfg.CheckpointAge}, fetchTurn{}
 	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
 	tx.early, tx.backlog = newEarlyCommits(tx.cfg, time.Now()), backlogInterval{}
 	tx.outdated = outdatedInputs{pending: map[input]time.Time{}}

@@ -51,6 +51,7 @@ type Config struct {
 	CommitInterval time.Duration
 	CheckpointAge  time.Duration
 	CacheBytes     int64 // total store cache budget of the worker's tasks
+	MaxLiveHeap    int64 // live heap of the process above which the caches shrink; 0 for no limit
 	PurgeEvery     time.Duration
 	StallWarnAfter time.Duration
 	DrainTimeout   time.Duration
@@ -115,6 +116,7 @@ type Worker struct {
 	tasks        *taskManager
 	txn          *transaction
 	pace         *pace
+	caches       *cacheBudget
 	purger       *purger
 	diagnostics  *diagnostics
 	paused       bool // tasks may be suspended; see commitIfDue
@@ -139,6 +141,7 @@ func New(cfg Config) *Worker {
 		cfg:           &cfg,
 		txn:           &transaction{cfg: &cfg},
 		pace:          &pace{cfg: &cfg, maxDirtyRows: initialDirtyRows},
+		caches:        &cacheBudget{cfg: &cfg},
 		purger:        &purger{cfg: &cfg},
 		diagnostics:   &diagnostics{cfg: &cfg},
 		status:        &status{},
@@ -207,6 +210,9 @@ func (w *Worker) loop(ctx context.Context) error {
 		}
 		if w.txn.isClean(w.tasks.running) {
 			w.openViews()
+			if err := w.handleTransient(ctx, w.writeBehind()); err != nil {
+				return err
+			}
 			if err := w.tasks.reconcile(ctx); err != nil {
 				return err
 			}

@@ -107,6 +107,21 @@ func TestBacklogIntervalEndsWhenOutputIsNotAcknowledged(t *testing.T) {
 	})
 }
 
+// Longer intervals would only cause longer delays.
+func TestBacklogIntervalDoesNotApplyUnderAQuota(t *testing.T) {
+	const commit = 40 * ms
+	simulate(t, layout{commit: commit}, func(w *world) {
+		w.cluster.ControlKey(kmsg.AddOffsetsToTxn.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			w.cluster.KeepControl()
+			resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse) // TxnOffsetCommit adds the group again
+			resp.ThrottleMillis = 5
+			return resp, nil, true
+		})
+		commits := w.startBacklog(3000, 0).commits()
+		require.Less(w.t, commits[len(commits)-2].Sub(commits[len(commits)-3]), 2*commitInterval+commit)
+	})
+}
+
 func TestRebalanceEndsABacklogInterval(t *testing.T) {
 	simulate(t, layout{commit: 100 * ms}, func(w *world) {
 		b := w.startBacklog(10_000, 0)

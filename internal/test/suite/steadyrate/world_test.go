@@ -44,6 +44,7 @@ type world struct {
 	t       *testing.T
 	cluster *kfake.Cluster
 	config  func(*stream.Config) // if not nil, it adjusts the jobs that start afterwards
+	disk    *vfs.MemFS           // of the job that started last
 }
 
 func simulate(t *testing.T, l layout, test func(*world)) {
@@ -76,7 +77,8 @@ func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) *st
 	if w.config != nil {
 		w.config(&cfg)
 	}
-	hooks.Override(&cfg, hooks.Replacements{FS: disk.FS{MemFS: vfs.NewMem()}, Client: []kgo.Opt{kgo.Dialer(w.dial)}, Hook: w.atPoint})
+	w.disk = vfs.NewCrashableMem()
+	hooks.Override(&cfg, hooks.Replacements{FS: disk.FS{MemFS: w.disk}, Client: []kgo.Opt{kgo.Dialer(w.dial)}, Hook: w.atPoint})
 	app, err := top.Build(cfg)
 	require.NoError(w.t, err)
 	run := apptest.Start(w.t, app.Run)

@@ -1,0 +1,36 @@
+package worker
+
+import "runtime/metrics"
+
+// cacheBudget lowers the size of a worker's caches while the process has more live memory than planned.
+//
+// The sizes of rows and buffers are estimates, and user functions hold memory too. If the live heap approaches the Go memory limit, the
+// garbage collector runs continuously, and then lets the heap exceed that limit. The caches are the only part that can yield.
+//
+// It belongs to the worker goroutine.
+type cacheBudget struct {
+	cfg    *Config
+	cut    int64  // bytes by which the caches stay below Config.CacheBytes
+	cycles uint64 // garbage collections at the last adjustment
+}
+
+// bytes returns the current budget.
+func (b *cacheBudget) bytes() int64 {
+	if b.cfg.MaxLiveHeap > 0 {
+		s := [...]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/heap/live:bytes"}}
+		metrics.Read(s[:])
+		b.adjust(s[0].Value.Uint64(), int64(s[1].Value.Uint64()))
+	}
+	return b.cfg.CacheBytes - b.cut
+}
+
+// adjust changes the budget once per collection, by the fraction by which the live heap differs from its limit. The caches of all workers
+// together are smaller than that limit, so they never correct more than the difference. A quarter of the budget always remains, because
+// the excess may not be the caches' at all.
+func (b *cacheBudget) adjust(cycles uint64, live int64) {
+	if cycles == b.cycles {
+		return
+	}
+	excess := float64(live-b.cfg.MaxLiveHeap) / float64(b.cfg.MaxLiveHeap)
+	b.cycles, b.cut = cycles, min(max(b.cut+int64(excess*float64(b.cfg.CacheBytes)), 0), b.cfg.CacheBytes*3/4)
+}
