@@ -98,12 +98,31 @@ func (g *harness) run(ctx context.Context) error {
 	if g.steady > 0 {
 		return g.soak(ctx)
 	}
+	if err := g.warmUpBrokers(ctx); err != nil {
+		return err
+	}
 	for _, e := range events {
 		if err := g.measure(ctx, e); err != nil {
 			return fmt.Errorf("%s: %w", e.name, err)
 		}
 	}
 	return nil
+}
+
+// warmUpBrokers sends steady input, with rolling restarts during the first half of the time. A JVM interprets the requests that it has
+// rarely seen, and a restart sends many that commits do not. Compiling them also takes cores from the instances.
+func (g *harness) warmUpBrokers(ctx context.Context) error {
+	flow, stop := context.WithCancel(ctx)
+	defer stop()
+	defer time.AfterFunc(g.warmUp, stop).Stop()
+	sent := make(chan error, 1)
+	go func() { sent <- g.input.Pace(flow, g.rate, func() int64 { return 0 }) }()
+	for began := time.Now(); time.Since(began) < g.warmUp/2; {
+		if err := g.rollingRestart(ctx); err != nil {
+			return err
+		}
+	}
+	return errors.Join(<-sent, g.drain(ctx))
 }
 
 // settleLimit is how long a wait may go without progress. Large state takes long to restore.

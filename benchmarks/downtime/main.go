@@ -24,6 +24,7 @@ type options struct {
 	tasks    int
 	rate     float64       // input records per second
 	quiet    time.Duration // before and after each event
+	warmUp   time.Duration // before the first event
 	steady   time.Duration // duration of the soak test; 0 measures events instead
 	nodes    int           // brokers
 	json     bool
@@ -47,6 +48,7 @@ func main() {
 	f.IntVar(&o.tasks, "tasks", 6, "number of tasks")
 	f.Float64Var(&o.rate, "rate", 1000, "input records per second")
 	f.DurationVar(&o.quiet, "quiet", 10*time.Second, "measurement period before each event and after recovery")
+	f.DurationVar(&o.warmUp, "warmup", 3*time.Minute, "input and restarts before the first event, while the JVMs compile the brokers")
 	f.DurationVar(&o.steady, "steady", 0, "run a soak test of this duration that reports resource growth while an instance joins and leaves")
 	f.IntVar(&o.nodes, "nodes", 3, "number of brokers")
 	f.BoolVar(&o.json, "json", false, "write a line of JSON for each event to standard output, and the table to standard error")

@@ -101,7 +101,8 @@ func (s scenario) runJob(ctx context.Context, broker, label string) error {
 		return fmt.Errorf("the job reported %q as its peak memory", out)
 	}
 	cpu := job.ProcessState.UserTime() + job.ProcessState.SystemTime()
-	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds\n", label, peak, limitMiB, cpu.Seconds())
+	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds  %9.1f µs per input record\n",
+		label, peak, limitMiB, cpu.Seconds(), cpu.Seconds()*1e6/float64(s.records))
 	if peak > cmp.Or(s.limitMiB, int(tolerance*float64(limitMiB))) {
 		return fmt.Errorf("the peak of %d MiB exceeds the limit", peak)
 	}

@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-const openSagaCount = 1_000_000
-
-// openSagas starts a million sagas, each of which sends a command and waits. A second run restores them from the changelog, and
-// receives a reply for each. All are then still open, in their second step.
-var openSagas = scenario{
-	name: "open-sagas", records: openSagaCount, outputs: openSagaCount, record: orderRecord,
-	limitMiB: 512, topology: checkout, respond: replyTo,
+// openSagas starts sagas, each of which sends a command and waits. A second run restores them from the changelog, and receives a reply
+// for each. All are then still open, in their second step.
+func openSagas(name string, count, limitMiB int) scenario {
+	return scenario{
+		name: name, records: count, outputs: count, limitMiB: limitMiB, topology: checkout, respond: replyTo,
+		record: func(name string, i int) *kgo.Record { return orderRecord(name, i, count) },
+	}
 }
 
 type order struct {
@@ -27,15 +27,14 @@ type order struct {
 	Cents             int64
 }
 
-func orderRecord(name string, i int) *kgo.Record {
+func orderRecord(name string, i, count int) *kgo.Record {
 	const format = `{"Customer":"customer-%d","Address":"%d Long Street, 12345 Springfield","Items":["sku-%d","sku-%d"],"Cents":%d}`
-	id := i * 7919 % openSagaCount // a permutation, so that keys do not arrive in order
+	id := i * 7919 % count // a permutation, so that keys do not arrive in order
 	value := fmt.Appendf(nil, format, id, i%997, i%10_007, i%101, 500+i%9000)
 	return &kgo.Record{Topic: name + ".left", Key: fmt.Appendf(nil, "order-%012d", id), Value: value}
 }
 
-func checkout() *stream.Topology {
-	const name = "open-sagas"
+func checkout(name string) *stream.Topology {
 	send := saga.Send(stream.NewTopic(name+".out", serde.String, serde.Int64), func(o order) int64 { return o.Cents })
 	s := saga.Saga[order]{Name: "checkout", Replies: name + ".right"}
 	for _, step := range []string{"reserve", "charge", "ship", "notify"} {

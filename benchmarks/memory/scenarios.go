@@ -27,7 +27,7 @@ type scenario struct {
 
 	// Optional.
 	limitMiB int                                    // replaces defaultLimitMiB, and has no tolerance
-	topology func() *stream.Topology                // replaces build
+	topology func(name string) *stream.Topology     // replaces build
 	respond  func(*kgo.Record) (*kgo.Record, error) // see measureResponses
 }
 
@@ -40,12 +40,14 @@ var scenarios = []scenario{
 	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
 	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
 	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
-	openSagas,
+	openSagas("sagas-40k", 40_000, 512),
+	openSagas("sagas-250k", 250_000, 128),
+	openSagas("open-sagas", 1_000_000, 512),
 }
 
 func (s scenario) job() *stream.Topology {
 	if s.topology != nil {
-		return s.topology()
+		return s.topology(s.name)
 	}
 	top := stream.New(s.name)
 	source := func(suffix string) func() input {

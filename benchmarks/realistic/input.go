@@ -13,7 +13,10 @@ import (
 )
 
 const (
-	backlogRate  = 5_000                 // records per second of event time in a backlog
+	// eventRate is the number of records per second of event time. It is the same in all loads, so that state expires as fast as it is
+	// added. Otherwise a slow load would pay for deleting the rows of a fast one.
+	eventRate = 5_000
+
 	backlogBatch = 100                   // records per batch in a backlog, which compress to about the Java producer's batch.size
 	sendEvery    = 10 * time.Millisecond // the time between produce requests at a steady rate
 )
@@ -62,7 +65,7 @@ type input struct {
 
 // newInput generates the input of a workload. Event time is simulated, and ends before the current time.
 func newInput(w workload, s settings) *input {
-	span := time.Duration(s.warmUp+s.records)*time.Second/backlogRate + time.Duration(len(s.loads))*(s.settle+s.steady)
+	span := time.Duration(s.inputRecords(w)) * time.Second / eventRate
 	in := &input{source: w.source(), generator: newGenerator(), batcher: newBatcher()}
 	in.eventTime = time.Now().Add(-span - windowSize).Truncate(windowSize)
 	if slices.Contains(w.topics, customersTopic) {
@@ -74,11 +77,11 @@ func newInput(w workload, s settings) *input {
 		case backlogLoad:
 			in.addBacklog(load, s.records)
 		case idleLoad:
-			in.add(&phase{load: load}, 0, 1, nil)
+			in.add(&phase{load: load}, 0, nil)
 		default:
 			rate, _ := strconv.Atoi(load) // validated with the flags
 			p := &phase{load: load, rate: rate}
-			in.add(p, int((s.settle+s.steady).Seconds()*float64(rate)), rate, func(n int32) int { return int(p.sentAfter(n) / sendEvery) })
+			in.add(p, int(s.steadyRecords(w, rate)), func(n int32) int { return int(p.sentAfter(n) / sendEvery) })
 		}
 	}
 	return in
@@ -97,17 +100,17 @@ func (in *input) addTable() {
 
 func (in *input) addBacklog(load string, records int) {
 	p := &phase{load: load}
-	in.add(p, records, backlogRate, func(n int32) int { return int(n-p.first) / (partitions * backlogBatch) })
+	in.add(p, records, func(n int32) int { return int(n-p.first) / (partitions * backlogBatch) })
 }
 
-// add generates a phase with rate records per second of event time. requestOf assigns them to produce requests.
-func (in *input) add(p *phase, records, rate int, requestOf func(n int32) int) {
+// add generates the records of a phase. requestOf assigns them to produce requests.
+func (in *input) add(p *phase, records int, requestOf func(n int32) int) {
 	p.first, p.end = in.records, in.records+int32(records)
 	for n := p.first; n < p.end; n++ {
 		for len(p.requests) < requestOf(n) {
 			p.requests = append(p.requests, in.batcher.flush())
 		}
-		ms := in.eventTime.UnixMilli() + int64(n-p.first)*1000/int64(rate)
+		ms := in.eventTime.UnixMilli() + int64(n-p.first)*1000/eventRate
 		e, causesOutput := in.next(in.generator, n, ms)
 		in.batcher.add(e, ms)
 		if causesOutput {
@@ -116,7 +119,7 @@ func (in *input) add(p *phase, records, rate int, requestOf func(n int32) int) {
 	}
 	p.requests, p.outputs = append(p.requests, in.batcher.flush()), in.outputs
 	in.phases, in.records = append(in.phases, p), p.end
-	in.eventTime = in.eventTime.Add(time.Duration(records) * time.Second / time.Duration(rate))
+	in.eventTime = in.eventTime.Add(time.Duration(records) * time.Second / eventRate)
 }
 
 // A batcher collects records in one batch per partition, like a producer with Kafka's default partitioner and lz4.

@@ -26,6 +26,7 @@ type result struct {
 	BrokerSeconds   float64          `json:"broker_cpu_s"`
 	P50Ms           float64          `json:"p50_ms,omitempty"`
 	P99Ms           float64          `json:"p99_ms,omitempty"`
+	SendDelayMs     float64          `json:"send_delay_ms,omitempty"`
 	PeakMiB         float64          `json:"rss_mb"`
 	Commits         int64            `json:"commits"`
 	Requests        map[string]int64 `json:"requests,omitempty"`        // from the job, by type
@@ -103,19 +104,13 @@ func (s resultSet) behind(c cell) bool {
 	return slices.ContainsFunc(s[c], func(r result) bool { return r.Behind })
 }
 
-// ratio returns a system's CPU time divided by Weir's, or NaN unless both were measured, kept up with the load and did the same work.
+// ratio returns a system's CPU time divided by Weir's, or NaN unless both were measured and kept up with the load.
 func (s resultSet) ratio(c cell) float64 {
 	own := cell{c.workload, c.load, weir}
-	if s.behind(c) || s.behind(own) || c.favorsWeir() {
+	if s.behind(c) || s.behind(own) {
 		return math.NaN()
 	}
 	return s.median(c, jobCPU) / s.median(own, jobCPU)
-}
-
-// favorsWeir reports whether Weir does much of a load's work after its measurement, and the other system does not. Weir writes the
-// stream join's rows to Pebble some seconds after their commit, when a backlog is already over.
-func (c cell) favorsWeir() bool {
-	return c.workload == "join" && c.load == backlogLoad && c.system != weirBase
 }
 
 // ratios returns all of a system's ratios under load, in ascending order.

@@ -62,13 +62,13 @@ func TestReportMergesFilesAndOmitsRatiosOfFailedOrOverloadedRuns(t *testing.T) {
 	require.ErrorContains(t, writeChart(path, resultSet{}), "-merge")
 }
 
-func TestSummaryLeavesOutIdlenessAndTheBacklogOfTheJoin(t *testing.T) {
+func TestSummaryLeavesOutIdleness(t *testing.T) {
 	join := func(r result) result { r.Workload = "join"; return r }
 	set := resultSet{}
 	set.replace([]result{
 		measured(weir, backlogLoad, 3), measured(kstreams, backlogLoad, 24), measured(floor, backlogLoad, 2),
 		join(measured(weir, "500", 10)), join(measured(kstreams, "500", 20)),
-		join(measured(weir, backlogLoad, 1)), join(measured(kstreams, backlogLoad, 50)), join(measured(weirBase, backlogLoad, 3)),
+		join(measured(weir, backlogLoad, 1)), join(measured(kstreams, backlogLoad, 32)), join(measured(weirBase, backlogLoad, 3)),
 		measured(weir, idleLoad, 1), measured(kstreams, idleLoad, 70),
 	})
 	var summary strings.Builder
@@ -76,7 +76,7 @@ func TestSummaryLeavesOutIdlenessAndTheBacklogOfTheJoin(t *testing.T) {
 	require.Equal(t, `
 Records per CPU-second relative to Weir, base: geometric mean 3.00 over 1 loads, from 3.00 to 3.00.
 
-Records per CPU-second relative to Kafka Streams: geometric mean 4.00 over 2 loads, from 2.00 to 8.00.
+Records per CPU-second relative to Kafka Streams: geometric mean 8.00 over 3 loads, from 2.00 to 32.00.
 `, summary.String())
 }
 

@@ -106,25 +106,41 @@ func (r *run) load(ctx context.Context, p *phase) (result, error) {
 	case p.rate > 0:
 		return r.steadyLoad(ctx, p)
 	case p.load == idleLoad:
-		if err := sleepUntil(ctx, time.Now().Add(r.settle)); err != nil {
+		if err := sleepUntil(ctx, time.Now().Add(r.settleTime(r.workload))); err != nil {
 			return result{}, err
 		}
 		return r.metered(p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
 	}
+	return r.backlog(ctx, p)
+}
+
+// backlog measures a phase that becomes visible at once. Its CPU time includes the writes to disk that follow the last result, which
+// thus cannot fall into the next load.
+func (r *run) backlog(ctx context.Context, p *phase) (result, error) {
 	r.reader.begin(p, time.Time{}, 0)
 	if err := r.sender.hold(ctx, p); err != nil {
 		return result{}, err
 	}
-	return r.metered(p, func() error {
+	var writes time.Duration
+	if (r.workload.writesState || p.load == tableLoad) && r.system != floor {
+		writes = r.writeDelay
+	}
+	res, err := r.metered(p, func() (err error) {
 		if err := r.sender.release(ctx); err != nil {
 			return err
 		}
 		if p.load == tableLoad {
-			return r.awaitTable(ctx)
+			err = r.awaitTable(ctx)
+		} else {
+			_, err = r.reader.awaitPhase(ctx)
 		}
-		_, err := r.reader.awaitPhase(ctx)
-		return err
+		if err != nil {
+			return err
+		}
+		return sleepUntil(ctx, time.Now().Add(writes))
 	})
+	res.Seconds -= writes.Seconds()
+	return res, err
 }
 
 // awaitTable waits until the job has committed all customers, so that every order finds its row.
@@ -150,12 +166,12 @@ func (r *run) awaitTable(ctx context.Context) error {
 // steadyLoad measures a steady phase after it has settled.
 func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
 	start, sent := time.Now(), make(chan error, 1)
-	r.reader.begin(p, start, r.settle)
+	r.reader.begin(p, start, r.settleTime(r.workload))
 	go func() { sent <- r.sender.pace(ctx, p, start) }()
-	if err := sleepUntil(ctx, start.Add(r.settle)); err != nil {
+	if err := sleepUntil(ctx, start.Add(r.settleTime(r.workload))); err != nil {
 		return result{}, err
 	}
-	end := start.Add(r.settle + r.steady)
+	end := start.Add(r.settleTime(r.workload) + r.steady)
 	res, err := r.metered(p, func() error { return errors.Join(<-sent, sleepUntil(ctx, end)) })
 	if err != nil {
 		return res, err
@@ -165,6 +181,7 @@ func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
 		slices.Sort(latencies)
 		res.P50Ms, res.P99Ms = measure.Quantile(latencies, 0.5).Seconds()*1e3, measure.Quantile(latencies, 0.99).Seconds()*1e3
 	}
+	res.SendDelayMs = r.sender.longestDelay.Seconds() * 1e3
 	res.Behind = time.Since(end) > maxDrain+r.commitInterval
 	return res, err
 }

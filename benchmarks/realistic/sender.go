@@ -25,6 +25,8 @@ type sender struct {
 	client  *kgo.Client
 	gate    *kgo.Client  // transactional; see hold
 	sent    atomic.Int64 // records
+
+	longestDelay time.Duration // from the scheduled time of a request to its response, in the last call of pace
 }
 
 func newSender(addr, id string, topics []string, opts ...kgo.Opt) (s *sender, err error) {
@@ -97,13 +99,16 @@ func (s *sender) release(ctx context.Context) error { return s.gate.EndTransacti
 
 // pace sends a steady phase on schedule.
 func (s *sender) pace(ctx context.Context, p *phase, start time.Time) error {
+	s.longestDelay = 0
 	for i, batches := range p.requests {
-		if err := sleepUntil(ctx, start.Add(time.Duration(i)*sendEvery)); err != nil {
+		due := start.Add(time.Duration(i) * sendEvery)
+		if err := sleepUntil(ctx, due); err != nil {
 			return err
 		}
 		if err := s.send(ctx, batches); err != nil {
 			return err
 		}
+		s.longestDelay = max(s.longestDelay, time.Since(due))
 	}
 	return nil
 }

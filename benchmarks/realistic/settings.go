@@ -22,6 +22,7 @@ type settings struct {
 
 	warmUp, records                    int
 	settle, steady, idle, brokerWarmUp time.Duration
+	writeDelay                         time.Duration
 
 	memoryMiB                   int64
 	commitInterval              time.Duration
@@ -45,7 +46,8 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	flags.IntVar(&s.warmUp, "warmup", 400_000, "records in the backlog that warms up each process")
 	flags.IntVar(&s.records, "n", 400_000, "records in the measured backlog")
 	flags.DurationVar(&s.settle, "settle", time.Second, "unmeasured time at the start of each steady rate and of idling")
-	flags.DurationVar(&s.steady, "steady", 4*time.Second, "measured time at each steady rate")
+	flags.DurationVar(&s.steady, "steady", 5*time.Second, "measured time at each steady rate")
+	flags.DurationVar(&s.writeDelay, "write-delay", 10*time.Second, "time within which a job writes changed state to disk")
 	flags.DurationVar(&s.idle, "idle", 2*time.Second, "measured time without input")
 	flags.DurationVar(&s.brokerWarmUp, "broker-warmup", 15*time.Second, "time for which the broker is warmed up")
 	flags.Int64Var(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit and the JVM's heap, in `MiB`")
@@ -102,10 +104,9 @@ func (s settings) checkSizes() error {
 		return fmt.Errorf("-reps, -warmup, -n and -memory must be positive, -loads must not be empty, "+
 			"and -steady, -idle and -commit-interval must be at least %v", sendEvery)
 	}
-	if s.settle < 0 {
-		return errors.New("-settle must not be negative")
+	if min(s.settle, s.writeDelay) < 0 {
+		return errors.New("-settle and -write-delay must not be negative")
 	}
-	records := float64(s.warmUp) + float64(s.records)
 	for _, load := range s.loads {
 		rate, err := strconv.Atoi(load)
 		if load != backlogLoad && load != idleLoad && (err != nil || rate < 1) {
@@ -114,10 +115,32 @@ func (s settings) checkSizes() error {
 		if err == nil && float64(rate)*s.steady.Seconds() < 10 {
 			return fmt.Errorf("a load of %d records/s has fewer than 10 records in %v; raise -steady", rate, s.steady)
 		}
-		records += float64(rate) * (s.settle + s.steady).Seconds()
 	}
-	if records > maxRecords {
+	if records := s.inputRecords(workload{writesState: true}); records > maxRecords {
 		return fmt.Errorf("the loads add up to %.0f records, and the limit is %d; shorten them", records, maxRecords)
 	}
 	return nil
+}
+
+// settleTime returns the unmeasured time at the start of a steady load. If the job writes state, the measurement begins when it has
+// written the rows of the previous load, and writes those of this one as fast as they arrive.
+func (s settings) settleTime(w workload) time.Duration {
+	if w.writesState {
+		return max(s.settle, s.writeDelay)
+	}
+	return s.settle
+}
+
+func (s settings) steadyRecords(w workload, rate int) float64 {
+	return float64(rate) * (s.settleTime(w) + s.steady).Seconds()
+}
+
+// inputRecords returns an upper bound for the records of all loads.
+func (s settings) inputRecords(w workload) float64 {
+	records := float64(s.warmUp) + float64(s.records)
+	for _, load := range s.loads {
+		rate, _ := strconv.Atoi(load) // 0 unless the load is steady
+		records += s.steadyRecords(w, rate)
+	}
+	return records
 }

@@ -22,17 +22,18 @@ type workload struct {
 	name, title string
 	topics      []string
 	schema      string // file in kstreams/ with the schema of the orders; empty for JSON
+	writesState bool   // every order changes a store
 	source      func() source
 }
 
 var workloads = []workload{
-	{"map", "Map", []string{ordersTopic}, "", func() source { return &mapSource{} }},
-	{"aggregate", "Windowed aggregate", []string{ordersTopic}, "", func() source { return newAggregateSource(jsonFormat) }},
-	{"enrich", "Table enrichment", []string{ordersTopic, customersTopic}, "", func() source { return &enrichSource{} }},
-	{"join", "Stream join", []string{ordersTopic, paymentsTopic}, "", func() source { return &joinSource{} }},
-	{"aggregate-avro", "Windowed aggregate, Avro", []string{ordersTopic}, "src/main/avro/order.avsc",
+	{"map", "Map", []string{ordersTopic}, "", false, func() source { return &mapSource{} }},
+	{"aggregate", "Windowed aggregate", []string{ordersTopic}, "", true, func() source { return newAggregateSource(jsonFormat) }},
+	{"enrich", "Table enrichment", []string{ordersTopic, customersTopic}, "", false, func() source { return &enrichSource{} }},
+	{"join", "Stream join", []string{ordersTopic, paymentsTopic}, "", true, func() source { return &joinSource{} }},
+	{"aggregate-avro", "Windowed aggregate, Avro", []string{ordersTopic}, "src/main/avro/order.avsc", true,
 		func() source { return newAggregateSource(avroFormat) }},
-	{"aggregate-protobuf", "Windowed aggregate, Protobuf", []string{ordersTopic}, "src/main/proto/orders.proto",
+	{"aggregate-protobuf", "Windowed aggregate, Protobuf", []string{ordersTopic}, "src/main/proto/orders.proto", true,
 		func() source { return newAggregateSource(protobufFormat) }},
 }
 

@@ -39,8 +39,8 @@ type bench struct {
 	lastOutput atomic.Int64 // when output last arrived, in Unix nanoseconds
 	longestGap atomic.Int64 // between arrivals, since it was last reset
 
-	changelogRestore, take, restore, restoreInPlace usage
-	usualGap, takeGap                               time.Duration
+	changelogRestore, take, takeStopped, restore, restoreInPlace usage
+	usualGap, takeGap                                            time.Duration
 }
 
 func run(ctx context.Context, o options, out io.Writer) (err error) {
@@ -206,10 +206,11 @@ func (b *bench) measureRestore(ctx context.Context) (err error) {
 
 // measureRestoreInPlace drops the small store of the stopped job, which leaves the changelog of the large one in place.
 func (b *bench) measureRestoreInPlace(ctx context.Context) error {
-	saved, _, err := b.takeSavepoint(ctx, "stopped")
+	saved, used, err := b.takeSavepoint(ctx, "stopped")
 	if err != nil {
 		return err
 	}
+	b.takeStopped = used // like the changelog restore, it does not share the machine with a running job
 	b.restoreInPlace, err = b.command(ctx, restore.Command,
 		restore.Options{Savepoint: saved.Location, Execute: true, Drop: []string{smallStore}})
 	if err != nil {
@@ -234,6 +235,7 @@ func (b *bench) report(out io.Writer) error {
 	}
 	row("changelog restore", b.changelogRestore)
 	row("savepoint take", b.take)
+	row("take, job stopped", b.takeStopped)
 	row("restore", b.restore)
 	row("restore in place", b.restoreInPlace)
 	if err := table.Flush(); err != nil {
