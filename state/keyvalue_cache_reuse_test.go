@@ -2,6 +2,7 @@ package state
 
 import (
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"testing"
 
@@ -94,4 +95,12 @@ func TestProcessorCacheStaysFullWhileItIsHit(t *testing.T) {
 		return i
 	})
 	require.InEpsilon(t, reuseBudget, c.Bytes(), 0.05)
+}
+
+func TestProcessorCacheGrowsBackAfterAnInitialLoad(t *testing.T) {
+	c := newVisitCounter(t)
+	c.visit(10_000, func(i int) int { return i })
+	require.LessOrEqual(t, c.Bytes(), int64(minLimitedBytes))
+	c.visit(10_000, func(int) int { return rand.IntN(6000) })
+	require.Greater(t, c.Bytes(), int64(reuseBudget/2))
 }

@@ -28,6 +28,7 @@ type Bulk struct {
 	entries  []bulkEntry // offsets into data
 	common   int         // length of the prefix shared by all keys
 	first    []byte      // the first key
+	largest  int         // size of the largest buffered change
 	flushed  bool        // the memtable has been flushed
 	key      []byte      // scratch
 }
@@ -69,6 +70,7 @@ func (b *Bulk) Add(key, value []byte) {
 
 // reserve makes room for n more bytes in few steps. With append, the last of many steps would briefly need over twice the limit.
 func (b *Bulk) reserve(n int) {
+	b.largest = max(b.largest, n)
 	needed := len(b.data) + n
 	if needed <= cap(b.data) {
 		return
@@ -77,14 +79,16 @@ func (b *Bulk) reserve(n int) {
 	for size/4 >= needed {
 		size /= 4
 	}
-	if size < needed { // the caller has not ingested a full buffer, or this record fills it
+	if size < needed { // the caller has not ingested a full buffer, or this change is larger than all others
 		size = needed + needed/8
 	}
 	b.data = append(make([]byte, 0, size), b.data...)
 }
 
-// Full reports whether the buffer has reached its limit, so that Ingest should be called.
-func (b *Bulk) Full() bool { return int64(len(b.data)+bulkEntryBytes*len(b.entries)) >= b.limit }
+// Full reports whether the buffer is about to reach its limit, so that Ingest should be called.
+func (b *Bulk) Full() bool {
+	return int64(len(b.data)+bulkEntryBytes*len(b.entries)+b.largest) >= b.limit
+}
 
 // change returns the key and value of an entry.
 func (b *Bulk) change(e bulkEntry) (key, value []byte) {
@@ -106,7 +110,7 @@ func (b *Bulk) Ingest(pos Position) error {
 		if err := b.ingest(); err != nil {
 			return b.p.fail("ingest restored rows", err)
 		}
-		b.data, b.entries = b.data[:0], b.entries[:0]
+		b.data, b.entries, b.largest = b.data[:0], b.entries[:0], 0
 	}
 	return b.p.newBatch().commit(&pos)
 }

@@ -12,7 +12,7 @@ func TestBulkBufferStaysWithinItsLimit(t *testing.T) {
 	b := lease(t, tempDB(t), "key-value").Bulk(false, limit)
 	for i := 0; !b.Full(); i++ {
 		before := cap(b.data)
-		if b.Add([]byte(strconv.Itoa(i)), make([]byte, 100)); cap(b.data) != before {
+		if b.Add([]byte(strconv.Itoa(i)), make([]byte, 100+i%2*50_000)); cap(b.data) != before {
 			require.LessOrEqual(t, before+cap(b.data), limit+limit/4, "both buffers are live while it grows")
 		}
 	}

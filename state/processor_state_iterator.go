@@ -134,6 +134,7 @@ func (s *Pieces) walk(sc *scan, f func(r *Row[cell], encoded int) (bool, error))
 	emit := func() bool {
 		r := cached
 		cached = next()
+		s.kv.reuse.use(r, s.kv.committed)
 		more, err = f(typedRow[cell](r), 0)
 		more = more && err == nil
 		return more
