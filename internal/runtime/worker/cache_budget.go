@@ -14,14 +14,16 @@ type cacheBudget struct {
 	cycles uint64 // garbage collections at the last adjustment
 }
 
-// bytes returns the current budget.
-func (b *cacheBudget) bytes() int64 {
+func (b *cacheBudget) bytes() int64 { return b.cfg.CacheBytes - b.cut }
+
+// update takes the latest collection into account, and returns the new budget.
+func (b *cacheBudget) update() int64 {
 	if b.cfg.MaxLiveHeap > 0 {
 		s := [...]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/heap/live:bytes"}}
 		metrics.Read(s[:])
 		b.adjust(s[0].Value.Uint64(), int64(s[1].Value.Uint64()))
 	}
-	return b.cfg.CacheBytes - b.cut
+	return b.bytes()
 }
 
 // adjust changes the budget once per collection, by the fraction by which the live heap differs from its limit. The caches of all workers

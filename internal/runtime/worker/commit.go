@@ -59,8 +59,8 @@ func (w *Worker) tooManyDirtyRows() bool {
 	const bytesPerRow = 256 // estimate for rows that were already cached
 	const minCacheGrowth = 1 << 20
 	rows := w.tasks.dirtyRows()
-	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.cfg.CacheBytes/4 ||
-		rows > 0 && w.tasks.cacheBytes()-w.txn.cacheBytes > max(w.cfg.CacheBytes/4, minCacheGrowth)
+	return rows >= w.pace.maxDirtyRows || int64(rows)*bytesPerRow > w.caches.bytes()/4 ||
+		rows > 0 && w.tasks.cacheBytes()-w.txn.cacheBytes > max(w.caches.bytes()/4, minCacheGrowth)
 }
 
 // commit commits the work of all running tasks and starts the next interval. Exactly-once depends on the order of its

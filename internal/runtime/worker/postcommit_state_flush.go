@@ -10,7 +10,7 @@ func (w *Worker) postCommit() error {
 	if err := w.writeBehind(); err != nil {
 		return err
 	}
-	if err := w.tasks.evict(w.caches.bytes()); err != nil {
+	if err := w.tasks.evict(w.caches.update()); err != nil {
 		return err
 	}
 	w.txn.cacheBytes = w.tasks.cacheBytes()

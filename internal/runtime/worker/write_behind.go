@@ -39,11 +39,13 @@ const (
 	writeStep = 2000
 	// passesPerAge is the number of passes per CheckpointAge while there are few rows. A pass costs a batch per store, however few.
 	passesPerAge = 20
+	// maxPassGap limits the work that has no budget: stores also delete closed rows and shrink their caches in a pass.
+	maxPassGap = 500 * time.Millisecond
 )
 
 // next returns the pass that is due now, if any. unwritten is the number of committed rows that are not in Pebble.
 func (s *writeSchedule) next(now time.Time, unwritten int) (p writePass, ok bool) {
-	elapsed, gap := now.Sub(s.lastPass), s.age/passesPerAge
+	elapsed, gap := now.Sub(s.lastPass), min(s.age/passesPerAge, maxPassGap)
 	share := int(float64(unwritten) * min(float64(elapsed)/float64(s.age/4+1), 1))
 	if elapsed < gap && share < writeStep && !s.behind {
 		return p, false
