@@ -134,15 +134,23 @@ func (c *Client) AllowRebalance() { c.kgo.AllowRebalance() }
 
 // Resume seeks partitions to the given offsets and resumes fetching. Offsets with a leader epoch enable log truncation
 // detection.
+//
+// A fetch request that is in flight lacks these partitions, and would hide their records for up to FetchMaxWait, while those on other
+// brokers arrive. franz-go cancels it only for a seek that changes an offset or its epoch. So the partitions resume at the right offsets
+// with a placeholder epoch, and a second seek corrects it. Nothing is polled in between.
 func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
-	parts := map[string][]int32{}
+	const placeholderEpoch = -2 // unknown, like -1, but different from every stored epoch
+	parts, provisional := map[string][]int32{}, map[string]map[int32]kgo.EpochOffset{}
 	for topic, ps := range at {
-		for p := range ps {
+		provisional[topic] = map[int32]kgo.EpochOffset{}
+		for p, o := range ps {
 			parts[topic] = append(parts[topic], p)
+			provisional[topic][p] = kgo.EpochOffset{Epoch: placeholderEpoch, Offset: o.Offset}
 		}
 	}
-	c.kgo.SetOffsets(at)
+	c.kgo.SetOffsets(provisional)
 	c.kgo.ResumeFetchPartitions(parts)
+	c.kgo.SetOffsets(at)
 }
 
 // Pause stops fetching partitions.

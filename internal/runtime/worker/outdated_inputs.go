@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// outdatedInputs keeps fetch batching and early commits from changing the order in which a task reads its inputs.
+// outdatedInputs keeps fetch batching, early commits and restores from changing the order in which a task reads its inputs.
 //
 // A task with several inputs orders their records by event time. It waits for an input whose end offset shows unfetched records, and
 // otherwise continues without it. So it depends on recent end offsets, which normally come with each fetch response. But the client sends
@@ -18,7 +18,8 @@ import (
 // commit a whole interval's output. After such a pause, a near broker delivers the records of the pause while the end offsets from a
 // distant one are still those from before it. A record would be joined with a table that lacks the rows written meanwhile.
 //
-// An early commit is such a pause too. It follows the first record of a burst, so the rest of the burst arrives during it.
+// An early commit is such a pause too. It follows the first record of a burst, so the rest of the burst arrives during it. So is
+// opening a task: its end offsets are listed before its stores are restored, which can take minutes.
 //
 // Waiting for a new fetch response does not help. A broker without new records sends none, and franz-go omits partitions that are empty or
 // whose leader has moved. So the rule rests on no response and no deadline:
@@ -30,7 +31,7 @@ import (
 //
 // A cluster of one broker needs no such request: each response describes all inputs at the same moment, however old it is.
 //
-// It belongs to the worker goroutine. Reopened tasks list their own end offsets, so an abort discards it.
+// It belongs to the worker goroutine. An abort discards it together with the tasks.
 type outdatedInputs struct {
 	polled  time.Time           // when a pause began, if one follows: the last poll while batching, or an early commit
 	pending map[input]time.Time // when the offset that an input waits for was requested
@@ -57,15 +58,22 @@ func (o *outdatedInputs) blocks(t *task.Task) bool {
 	})
 }
 
-// refreshAfterPause must be called before each poll. If a pause has just ended, it requests the offsets, separately from each leader so
-// that an unavailable broker blocks only its own tasks.
+// refreshAfterPause must be called before each poll. If a pause has just ended, it requests the offsets of all tasks.
 func (w *Worker) refreshAfterPause() {
-	o, now := &w.txn.outdated, time.Now()
-	if o.polled.IsZero() || now.Sub(o.polled) <= maxPollGap || w.session.client.HasOneBroker() {
-		return
+	if polled := w.txn.outdated.polled; !polled.IsZero() && time.Since(polled) > maxPollGap && w.refreshInputs(w.tasks.running) {
+		w.txn.batcher.paused()
 	}
+}
+
+// refreshInputs requests the offsets that tasks must wait for, and reports whether there are any. It asks each leader separately, so that
+// an unavailable broker blocks only its own tasks.
+func (w *Worker) refreshInputs(tasks []*task.Task) bool {
+	if w.session.client.HasOneBroker() {
+		return false
+	}
+	o, now := &w.txn.outdated, time.Now()
 	byLeader := map[int32][]client.TopicPartition{}
-	for _, t := range w.tasks.running {
+	for _, t := range tasks {
 		if len(t.InputList()) == 1 {
 			continue
 		}
@@ -79,9 +87,7 @@ func (w *Worker) refreshAfterPause() {
 	for leader, partitions := range byLeader {
 		go w.listStableOffsets(w.session.ctx, now, leader, partitions)
 	}
-	if len(byLeader) > 0 {
-		w.txn.batcher.paused()
-	}
+	return len(byLeader) > 0
 }
 
 // listStableOffsets sends the partitions' offsets to the worker goroutine. It retries until it has all of them or the session ends.

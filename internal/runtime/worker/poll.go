@@ -302,9 +302,11 @@ func (w *Worker) receive(ctx context.Context) error {
 	for {
 		select {
 		case o := <-w.tasks.opened:
+			before := len(w.tasks.running)
 			if err := w.tasks.start(ctx, o, w.txn.interval+1); err != nil {
 				return err
 			}
+			w.refreshInputs(w.tasks.running[before:])
 		case a := <-w.endOffsets:
 			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
 				t.ReportEndOffset(a.topic, a.sentAt, a.end)

@@ -163,12 +163,10 @@ func TestShopHasExactResultsWheneverItCommits(t *testing.T) {
 				for _, fault := range injected {
 					require.Positive(w.t, fault.Hits())
 				}
-				seen := got.snapshot()
+				seen, expected := got.snapshot(), c.expected()
+				require.Empty(w.t, slices.DeleteFunc(slices.Sorted(maps.Keys(seen)), func(v string) bool { return slices.Contains(expected, v) }))
 				for _, value := range append(want, c.shipped...) {
 					require.Len(w.t, seen[value], 1, value)
-				}
-				for value := range seen {
-					require.Contains(w.t, c.expected(), value)
 				}
 			})
 		})
