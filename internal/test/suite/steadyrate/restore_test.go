@@ -19,7 +19,9 @@ import (
 // abortAndDelayRestore fails the next commit, and delays the replay of changelogs that follows until release is called.
 func (w *world) abortAndDelayRestore() (release func()) {
 	released := make(chan struct{})
-	isChangelog := func(t kmsg.FetchRequestTopic) bool { return strings.HasSuffix(w.cluster.TopicIDInfo(t.TopicID).Topic, "-changelog") }
+	isChangelog := func(t kmsg.FetchRequestTopic) bool {
+		return strings.HasSuffix(w.cluster.TopicIDInfo(t.TopicID).Topic, "-changelog")
+	}
 	w.cluster.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		if w.cluster.KeepControl(); slices.ContainsFunc(r.(*kmsg.FetchRequest).Topics, isChangelog) {
 			w.cluster.SleepControl(func() { <-released })
