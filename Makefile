@@ -95,6 +95,7 @@ chaos-jobs: ## inject faults into four jobs on CHAOS_NODES (3) real brokers for 
 chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
 	$(MAKE) chaos-jobs ARGS='-kafka 3.9.2'
 	$(MAKE) chaos-jobs ARGS=-upgrade
+	$(MAKE) chaos-jobs ARGS='-job smoke -commit-interval 2ms -epochs-left 200'
 	WEIR_TESTS=thorough go test -count=1 -v -run '^TestChaos$$' ./internal/test/cmd/chaos
 	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
 	go test -timeout 2h -count=1 -run '^TestAcceptedReleases' ./streamtest -release.sequences $(CHAOS_CASES)

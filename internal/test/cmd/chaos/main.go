@@ -43,6 +43,7 @@ type options struct {
 
 	transaction time.Duration // the children's transaction timeout
 	interval    time.Duration // the children's commit interval; 0 for a random one at each start
+	epochsLeft  int           // producer epochs that remain at the start; 0 for all
 }
 
 func main() {
@@ -60,6 +61,7 @@ func main() {
 	f.DurationVar(&o.age, "age", 10*time.Second, "the application's checkpoint age")
 	f.DurationVar(&o.transaction, "transaction", 15*time.Second, "the application's transaction timeout")
 	f.DurationVar(&o.interval, "commit-interval", 0, "the application's commit interval (default: a random one at each start)")
+	f.IntVar(&o.epochsLeft, "epochs-left", 0, "use up all but this many producer epochs first, and require that the run exhausts them")
 	f.IntVar(&o.nodes, "nodes", 1, "number of brokers; 3 adds controlled shutdowns, network partitions and leader changes")
 	f.StringVar(&o.version, "kafka", defaultKafka, "Kafka version of the brokers")
 	f.BoolVar(&o.upgrade, "upgrade", false, "start with transaction.version 0, and raise it to 2 halfway through each job")
@@ -189,6 +191,10 @@ func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*re
 	if err := g.monitor.createTopics(ctx); err != nil {
 		return nil, err
 	}
+	producers, err := g.raiseEpochs(ctx)
+	if err != nil {
+		return nil, err
+	}
 	input, err := load.New(g.kafka.Addrs(), g.app.Source(g.seed, g.records))
 	if err != nil {
 		return nil, err
@@ -215,7 +221,7 @@ func (g *harness) runWithFaults(ctx context.Context, reader *verify.Reader) (*re
 	}
 	last, began, err := g.killAllButOne(ctx)
 	cancel()
-	if err := errors.Join(err, group.Wait(), input.Finish(ctx)); err != nil {
+	if err := errors.Join(err, g.countExhausted(ctx, producers), group.Wait(), input.Finish(ctx)); err != nil {
 		return nil, err
 	}
 	g.report.logf("%d records were written in all", input.Written.Load())

@@ -53,13 +53,17 @@ func (v *monitor) createTopics(ctx context.Context) error {
 	return nil
 }
 
-// aftermath waits for a killed instance's pending transaction markers. It returns the number of its non-empty open
-// transactions and the last stable offsets of the changelogs (nil if unknown).
-func (v *monitor) aftermath(ctx context.Context, instance string) (open int, ends kadm.ListedOffsets) {
-	var ids []string
+func (v *monitor) transactionalIDs(instance string) (ids []string) {
 	for i := range workers {
 		ids = append(ids, fmt.Sprintf("%s.%s.%d", v.app.Name, instance, i))
 	}
+	return ids
+}
+
+// aftermath waits for a killed instance's pending transaction markers. It returns the number of its non-empty open
+// transactions and the last stable offsets of the changelogs (nil if unknown).
+func (v *monitor) aftermath(ctx context.Context, instance string) (open int, ends kadm.ListedOffsets) {
+	ids := v.transactionalIDs(instance)
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	decided := wait.Closely(ctx, 2*time.Second, func() bool {

@@ -68,6 +68,7 @@ type summary struct {
 	Void          []string `json:"void,omitempty"`
 	ViolationList []string `json:"violation_list,omitempty"`
 	witnessed     map[string]int64
+	exhausted     int64 // producers that used up their epochs while faults were injected
 }
 
 // A reporter writes the report and accumulates the summary. It is safe for concurrent use.

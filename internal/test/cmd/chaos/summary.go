@@ -47,6 +47,9 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 	if o.from == "" {
 		guard("rows_replayed", s.Replayed, 1)
 	}
+	if o.epochsLeft > 0 {
+		guard("exhausted_epochs", s.exhausted, 1)
+	}
 	guard("live_rows", s.LiveRows, int64(float64(a.LiveRows)*min(1, float64(o.records)/float64(a.Records))))
 	if s.OldRows > 0 && s.OldShare < minOldShare {
 		s.Violations++

@@ -2,39 +2,28 @@ package faultmatrix
 
 import (
 	"hash/crc32"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/kafka/txn"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
 // Every transaction bumps the producer epoch, so a busy worker gets a new producer ID about once an hour.
 const (
-	lastEpoch  = math.MaxInt16 - 1
 	epochsLeft = 20 // when the scenario begins
+	startEpoch = kafkatest.LastEpoch - epochsLeft
 )
 
 // raiseEpoch brings the producer epoch of an instance's worker close to its limit.
 func (r *run) raiseEpoch(instance string) {
 	id := txn.ID(r.name, instance+".0")
-	for producer := r.initProducer(id); producer.ProducerEpoch < lastEpoch-epochsLeft; producer = r.initProducer(id) {
+	r.must(kafkatest.RaiseEpoch(r.ctx, r.client, id, startEpoch, func(producerID int64) {
 		if r.embedded != nil {
-			r.produceAtEpoch(id, producer.ProducerID, lastEpoch-epochsLeft)
+			r.produceAtEpoch(id, producerID, startEpoch)
 		}
-	}
-}
-
-func (r *run) initProducer(id string) (resp *kmsg.InitProducerIDResponse) {
-	r.await("InitProducerID", func() bool {
-		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(transactionTimeout.Milliseconds())
-		var err error
-		resp, err = req.RequestWith(r.ctx, r.client)
-		return err == nil && resp.ErrorCode == 0
-	})
-	return resp
+	}))
 }
 
 // produceAtEpoch is a shortcut for embedded brokers, which adopt the epoch of a batch. The next InitProducerID aborts the batch.

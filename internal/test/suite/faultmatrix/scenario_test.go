@@ -129,7 +129,7 @@ func (r *run) selectFault(i *instance, req kmsg.Request) *faultnet.Fault {
 	applies := r.armed.Load() && key == r.key
 	switch r.phase {
 	case overflow:
-		applies = applies && seen.epoch == lastEpoch
+		applies = applies && seen.epoch == startEpoch+epochsLeft
 	case restore:
 		applies = applies && seen.restoring
 	case replay:
