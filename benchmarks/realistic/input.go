@@ -24,6 +24,7 @@ const (
 // The loads other than steady rates, whose names are their records per second.
 const (
 	tableLoad   = "table"
+	jitLoad     = "jit"
 	warmUpLoad  = "warm-up"
 	backlogLoad = "backlog"
 	idleLoad    = "idle"
@@ -71,6 +72,7 @@ func newInput(w workload, s settings) *input {
 	if slices.Contains(w.topics, customersTopic) {
 		in.addTable()
 	}
+	in.addSteady(jitLoad, eventRate, int(s.jitRecords()))
 	in.addBacklog(warmUpLoad, s.warmUp)
 	for _, load := range s.loads {
 		switch load {
@@ -80,8 +82,7 @@ func newInput(w workload, s settings) *input {
 			in.add(&phase{load: load}, 0, nil)
 		default:
 			rate, _ := strconv.Atoi(load) // validated with the flags
-			p := &phase{load: load, rate: rate}
-			in.add(p, int(s.steadyRecords(w, rate)), func(n int32) int { return int(p.sentAfter(n) / sendEvery) })
+			in.addSteady(load, rate, int(s.steadyRecords(w, rate)))
 		}
 	}
 	return in
@@ -101,6 +102,11 @@ func (in *input) addTable() {
 func (in *input) addBacklog(load string, records int) {
 	p := &phase{load: load}
 	in.add(p, records, func(n int32) int { return int(n-p.first) / (partitions * backlogBatch) })
+}
+
+func (in *input) addSteady(load string, rate, records int) {
+	p := &phase{load: load, rate: rate}
+	in.add(p, records, func(n int32) int { return int(p.sentAfter(n) / sendEvery) })
 }
 
 // add generates the records of a phase. requestOf assigns them to produce requests.

@@ -103,6 +103,8 @@ func (r *run) clean() error {
 // load sends a phase, and waits until its output has been verified.
 func (r *run) load(ctx context.Context, p *phase) (result, error) {
 	switch {
+	case p.load == jitLoad:
+		return result{}, r.warmUpCommits(ctx, p)
 	case p.rate > 0:
 		return r.steadyLoad(ctx, p)
 	case p.load == idleLoad:
@@ -112,6 +114,29 @@ func (r *run) load(ctx context.Context, p *phase) (result, error) {
 		return r.metered(p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
 	}
 	return r.backlog(ctx, p)
+}
+
+// warmUpCommits makes the JVM compile the code that runs once per commit, which takes thousands of calls. Kafka Streams starts with a
+// commit interval of 1 ms, and restarts within its JVM with the real settings after this phase. The Go jobs get the same input at once.
+func (r *run) warmUpCommits(ctx context.Context, p *phase) error {
+	if err := r.sender.findLeaders(ctx); err != nil {
+		return err
+	}
+	start := time.Now()
+	if !onJVM(r.system) {
+		start = start.Add(-r.jitWarmUp)
+	}
+	r.reader.begin(p, start, r.jitWarmUp)
+	res, err := r.metered(p, func() error { return r.sender.pace(ctx, p, start) })
+	if err != nil {
+		return err
+	}
+	if _, err := r.reader.awaitPhase(ctx); err != nil || !onJVM(r.system) {
+		return err
+	}
+	fmt.Fprintf(os.Stderr, "%s warmed up with %d commits and %.0f s of compilation\n", r.system, res.Commits, res.CompilerSeconds)
+	_, err = fmt.Fprintln(r.control)
+	return err
 }
 
 // backlog measures a phase that becomes visible at once. Its CPU time includes the writes to disk that follow the last result, which
@@ -188,7 +213,7 @@ func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
 
 // profile makes a Go job end its CPU profile and, unless load is empty, start one for that load.
 func (r *run) profile(load string) error {
-	if r.profileDir == "" || r.system == kstreams || r.system == kstreamsTuned {
+	if r.profileDir == "" || onJVM(r.system) {
 		return nil
 	}
 	path := ""

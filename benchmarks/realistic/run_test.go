@@ -19,7 +19,7 @@ import (
 
 func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
 	tier.Integration(t, "builds the jobs and runs twelve processes")
-	args := strings.Fields("-warmup 500 -n 500 -loads backlog,500 -settle 0s -write-delay 0s -steady 100ms")
+	args := strings.Fields("-jit-warmup 100ms -warmup 500 -n 500 -loads backlog,500 -settle 0s -write-delay 0s -steady 100ms")
 	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -19,7 +19,7 @@ import (
 
 // A sender writes encoded batches to the input topics of one run.
 type sender struct {
-	leaders kadm.TopicDetails // read by hold, which precedes every steady phase
+	leaders kadm.TopicDetails // set by findLeaders
 	id      string
 	topics  []string
 	client  *kgo.Client

@@ -22,7 +22,7 @@ type settings struct {
 
 	warmUp, records                    int
 	settle, steady, idle, brokerWarmUp time.Duration
-	writeDelay                         time.Duration
+	writeDelay, jitWarmUp              time.Duration
 
 	memoryMiB                   int64
 	commitInterval              time.Duration
@@ -50,6 +50,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	flags.DurationVar(&s.writeDelay, "write-delay", 10*time.Second, "time within which a job writes changed state to disk")
 	flags.DurationVar(&s.idle, "idle", 2*time.Second, "measured time without input")
 	flags.DurationVar(&s.brokerWarmUp, "broker-warmup", 15*time.Second, "time for which the broker is warmed up")
+	flags.DurationVar(&s.jitWarmUp, "jit-warmup", time.Minute, "time for which Kafka Streams first commits as often as it can")
 	flags.Int64Var(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit and the JVM's heap, in `MiB`")
 	flags.DurationVar(&s.commitInterval, "commit-interval", 100*time.Millisecond, "commit interval of all systems")
 	flags.StringVar(&s.compression, "compression", "none", "producer compression of all systems: none, snappy, lz4 or zstd")
@@ -104,8 +105,8 @@ func (s settings) checkSizes() error {
 		return fmt.Errorf("-reps, -warmup, -n and -memory must be positive, -loads must not be empty, "+
 			"and -steady, -idle and -commit-interval must be at least %v", sendEvery)
 	}
-	if min(s.settle, s.writeDelay) < 0 {
-		return errors.New("-settle and -write-delay must not be negative")
+	if min(s.settle, s.writeDelay, s.jitWarmUp) < 0 {
+		return errors.New("-settle, -write-delay and -jit-warmup must not be negative")
 	}
 	for _, load := range s.loads {
 		rate, err := strconv.Atoi(load)
@@ -135,9 +136,11 @@ func (s settings) steadyRecords(w workload, rate int) float64 {
 	return float64(rate) * (s.settleTime(w) + s.steady).Seconds()
 }
 
+func (s settings) jitRecords() float64 { return eventRate * s.jitWarmUp.Seconds() }
+
 // inputRecords returns an upper bound for the records of all loads.
 func (s settings) inputRecords(w workload) float64 {
-	records := float64(s.warmUp) + float64(s.records)
+	records := s.jitRecords() + float64(s.warmUp) + float64(s.records)
 	for _, load := range s.loads {
 		rate, _ := strconv.Atoi(load) // 0 unless the load is steady
 		records += s.steadyRecords(w, rate)

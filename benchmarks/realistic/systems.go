@@ -23,6 +23,8 @@ const (
 
 var systems = []string{weir, weirBase, kstreams, kstreamsTuned, floor}
 
+func onJVM(system string) bool { return system == kstreams || system == kstreamsTuned }
+
 // jobPackage is the directory of the Go jobs, relative to the repository.
 const jobPackage = "registry/internal/benchjob"
 
@@ -42,7 +44,7 @@ func buildJava(ctx context.Context) (*java.Program, error) {
 
 // command returns the command that runs a workload on a system.
 func (b *bench) command(system string, w workload, id string) (cmd *exec.Cmd, err error) {
-	if system == kstreams || system == kstreamsTuned {
+	if onJVM(system) {
 		cmd = b.kstreamsCommand(system == kstreamsTuned, w, id)
 	} else if cmd, err = b.goCommand(system, w, id); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.StreamsConfig;
@@ -47,16 +48,33 @@ public final class Orders {
     public static void main(String[] args) throws IOException {
         Properties settings = new Properties();
         settings.load(new StringReader(String.join("\n", List.of(args).subList(1, args.length))));
+        warmUp(args[0], settings);
+        KafkaStreams streams = start(args[0], settings);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(30))));
+    }
+
+    /** Runs the job with as many commits as possible, until a byte arrives on standard input. */
+    private static void warmUp(String workload, Properties settings) throws IOException {
+        Properties frequentCommits = new Properties();
+        frequentCommits.putAll(settings);
+        frequentCommits.put("commit.interval.ms", "1");
+        frequentCommits.put("consumer.fetch.min.bytes", "1");
+        KafkaStreams streams = start(workload, frequentCommits);
+        System.in.read();
+        streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+    }
+
+    private static KafkaStreams start(String workload, Properties settings) {
         Orders job = new Orders(settings.getProperty(StreamsConfig.APPLICATION_ID_CONFIG));
-        job.declare(args[0]);
+        job.declare(workload);
         KafkaStreams streams = new KafkaStreams(job.builder.build(settings), settings);
         streams.setUncaughtExceptionHandler(e -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1);
             return null;
         });
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(30))));
         streams.start();
+        return streams;
     }
 
     private void declare(String workload) {
