@@ -10,7 +10,7 @@ import (
 )
 
 // nextInput returns the index of the input whose next record has the earliest event time. It returns -1 if no record is
-// queued, an input awaits a fetch, the task is backing off, or too many calls are pending.
+// queued, an input awaits a fetch, RestrictOrder applies, the task is backing off, or too many calls are pending.
 func (t *Task) nextInput() int {
 	if t.inBackoff() || t.callsFull() {
 		return -1
@@ -21,6 +21,15 @@ func (t *Task) nextInput() int {
 		}
 		return -1
 	}
+	i := t.earliestInput()
+	if t.restrictedFrom != nil && t.isRestricted(i) {
+		return -1
+	}
+	return i
+}
+
+// earliestInput compares the next records of several inputs.
+func (t *Task) earliestInput() int {
 	best, ts := -1, int64(0)
 	for i, in := range t.inputs {
 		if in.held() {

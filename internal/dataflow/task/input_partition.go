@@ -80,6 +80,14 @@ func (t *Task) Read() (n int64) {
 // Position returns the offset of the next record to process.
 func (in *Input) Position() int64 { return in.next }
 
+// FetchPosition returns where fetching continues. Its leader epoch is known only if all fetched records have been processed.
+func (in *Input) FetchPosition() kgo.EpochOffset {
+	if in.next != in.fetched {
+		return kgo.EpochOffset{Epoch: -1, Offset: in.fetched}
+	}
+	return kgo.EpochOffset{Epoch: in.epoch, Offset: in.fetched}
+}
+
 // End returns the partition's latest known end offset.
 func (in *Input) End() int64 { return in.end }
 

@@ -99,6 +99,8 @@ type Task struct {
 	limitOf  map[int]*watermarkLimit // by node
 	warnAt   int64                   // see warnOfPausedInput
 
+	restrictedFrom []int64 // see RestrictOrder
+
 	// Event-time progress, saved with each commit.
 	stage           // the last stage, usually the only one
 	early  []*stage // all stages but the last

@@ -13,6 +13,12 @@ func (c *Client) Leader(p TopicPartition) int32 {
 	return leader
 }
 
+// LeaderEpoch returns a partition's leader epoch in the client's last metadata response, or -1. It is safe for concurrent use.
+func (c *Client) LeaderEpoch(topic string, partition int32) int32 {
+	_, epoch, _ := c.kgo.PartitionLeader(topic, partition)
+	return epoch
+}
+
 // HasOneBroker reports whether the cluster consisted of one broker in the client's last metadata response.
 func (c *Client) HasOneBroker() bool { return len(c.kgo.DiscoveredBrokers()) == 1 }
 

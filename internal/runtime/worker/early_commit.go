@@ -83,9 +83,9 @@ func (e *earlyCommits) measure(now time.Time) {
 // That must not change results, so two more conditions hold:
 //
 //   - No wall-clock timer is due soon. It would fire before a record that arrived during the commit and cancels it.
-//   - No task waits for outdatedInputs. Each commit would make it wait again, and add requests for a partition that has no leader.
+//   - No task waits for outdatedInputs. Each commit would make it wait again.
 func (w *Worker) mayCommitEarly() bool {
-	if !w.txn.early.granted || w.session.client.Sent() == 0 && w.tasks.dirtyRows() == 0 || len(w.txn.outdated.pending) > 0 {
+	if !w.txn.early.granted || w.session.client.Sent() == 0 && w.tasks.dirtyRows() == 0 || w.txn.outdated.isListing() {
 		return false
 	}
 	soon := time.Now().Add(max(minTimerDistance, 2*w.txn.lastCommitTook)).UnixMilli()

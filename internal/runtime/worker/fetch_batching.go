@@ -36,7 +36,6 @@ type fetchBatcher struct {
 	awaited  map[int32]bool // brokers whose new response is missing
 	answered bool           // a new response has arrived in this cycle
 
-	pauses       int // since the last sleep or commit; see outdatedInputs
 	smallFetches int // fetches in this interval for which the worker had to wait; a completed cycle counts as minSmallFetches
 }
 
@@ -53,7 +52,6 @@ const (
 const (
 	// A cycle itself takes three fetches, so fewer than this leave nothing to save.
 	minSmallFetches = 5
-	maxPauses       = 6
 	// maxBatchSleep bounds the delay of side effects and wall-clock timers under a long commit interval.
 	maxBatchSleep = 100 * time.Millisecond
 	minBatchSleep = 10 * time.Millisecond
@@ -85,15 +83,6 @@ func (b *fetchBatcher) wake(now time.Time) {
 		b.awaited = map[int32]bool{}
 	}
 	clear(b.awaited)
-	b.pauses = 0
-}
-
-// paused records a pause in polling for which tasks must wait; see outdatedInputs. A cycle causes only a few. More mean that the worker is
-// busy, so batching ends at once: otherwise other tasks could keep those tasks waiting, and requests would pile up for a slow broker.
-func (b *fetchBatcher) paused() {
-	if b.pauses++; b.pauses >= maxPauses {
-		b.enabled = false
-	}
 }
 
 // isAwake reports whether the worker is collecting or catching up.
@@ -149,7 +138,7 @@ func (b *fetchBatcher) endInterval(now time.Time) {
 		b.lead = max(b.lead, min(now.Sub(b.woke), maxBatchSleep/2))
 	}
 	b.enabled = b.allowed && b.smallFetches >= minSmallFetches
-	b.phase, b.smallFetches, b.pauses = notBatching, 0, 0
+	b.phase, b.smallFetches = notBatching, 0
 }
 
 // toleratesDelay reports whether the worker may stop polling without changing the results of any task.

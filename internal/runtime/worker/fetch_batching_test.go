@@ -63,19 +63,6 @@ func TestBatcherTurnsOffWhenTheInputPauses(t *testing.T) {
 	require.False(t, b.enabled)
 }
 
-func TestBatcherTurnsOffAfterManyPausesWithoutASleep(t *testing.T) {
-	b := enabledBatcher()
-	for range 3 {
-		b.wake(atMs(0))
-		for range maxPauses - 1 {
-			b.paused()
-		}
-	}
-	require.True(t, b.enabled)
-	b.paused()
-	require.False(t, b.enabled)
-}
-
 func TestBatcherWakesEarlierAsCatchingUpTakesLonger(t *testing.T) {
 	b := enabledBatcher()
 	for range 30 {

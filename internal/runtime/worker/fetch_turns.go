@@ -76,7 +76,7 @@ func (w *Worker) endTurn(head *task.Input) (resume func()) {
 	}
 	partition := map[string][]int32{head.Topic: {head.Partition}}
 	w.session.client.Pause(partition)
-	return func() { w.session.client.Unpause(partition) }
+	return func() { w.unpause(partition) }
 }
 
 // input returns the input that reads a partition, or nil if no running task does.

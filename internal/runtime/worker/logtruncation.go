@@ -2,11 +2,14 @@ package worker
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // findTruncated returns the divergence offsets of inputs whose logs were truncated below the committed offset.
@@ -34,6 +37,45 @@ func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offse
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "going_on_at", from.At, "log_end", end)
 	at.Offset, at.Epoch = from.At, from.LeaderEpoch
 	return true
+}
+
+// checkLeaders returns a retryable error if an input has got a new leader while its task was opened. findTruncated may have asked the
+// previous one, and the client checks for truncation only at leader changes after it has been given the position.
+func (m *taskManager) checkLeaders(o openResult) error {
+	for _, at := range o.offsets {
+		before := o.leaders[input{at.Topic, at.Partition}]
+		if at.Epoch >= 0 && m.session.client.LeaderEpoch(at.Topic, at.Partition) > max(before, at.Epoch) {
+			return fmt.Errorf("topic %s, partition %d: the leader changed during the restore: %w", at.Topic, at.Partition, kerr.FencedLeaderEpoch)
+		}
+	}
+	return nil
+}
+
+func leaderEpochs(cl *client.Client, partitions map[string][]int32) map[input]int32 {
+	epochs := map[input]int32{}
+	for topic, numbers := range partitions {
+		for _, number := range numbers {
+			epochs[input{topic, number}] = cl.LeaderEpoch(topic, number)
+		}
+	}
+	return epochs
+}
+
+// validatedLeaders tells when a running input may seek. After a leader change, the client delivers nothing until it has checked the new
+// log for truncation, and a seek cancels that check. So an epoch is validated if it was known before a poll that delivered records.
+//
+// It belongs to the worker goroutine.
+type validatedLeaders map[input]struct{ known, validated int32 }
+
+// delivered records that a poll has returned records of an input.
+func (v validatedLeaders) delivered(cl *client.Client, p input) {
+	epochs := v[p]
+	epochs.validated, epochs.known = epochs.known, cl.LeaderEpoch(p.topic, p.partition)
+	v[p] = epochs
+}
+
+func (v validatedLeaders) isValidated(cl *client.Client, p input) bool {
+	return v[p].validated == cl.LeaderEpoch(p.topic, p.partition)
 }
 
 // handleDataLoss handles log truncation detected by a fetch. It requests a new session, which reopens the tasks at

@@ -31,6 +31,7 @@ type openResult struct {
 	offsets     []checkpoint.Offset // by input
 	needsCommit bool                // the offsets are initial or rewound, and must be committed before processing
 	ends        []int64             // last stable offsets, by input
+	leaders     map[input]int32     // the leader epochs that the worker's client knew before the offsets were validated
 	leases      map[int]*state.Partition
 	err         error
 }
@@ -54,8 +55,9 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 		if sleep.For(ctx, delay) != nil {
 			return
 		}
+		leaders := leaderEpochs(cl, parts)
 		o := m.open(ctx, g)
-		o.assigned = entry
+		o.assigned, o.leaders = entry, leaders
 		// The balancer sees the assignment before the client has added and paused the partitions.
 		if err := cl.AwaitAssigned(ctx, parts); o.err == nil {
 			o.err = err
@@ -142,6 +144,9 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 	if o.err == nil && o.needsCommit {
 		f := client.Fence{Client: m.session.client, Grants: []assignor.Grant{o.grant}}
 		o.err = f.CommitNow(ctx, o.offsets)
+	}
+	if o.err == nil {
+		o.err = m.checkLeaders(o)
 	}
 	if o.err != nil {
 		o.release()

@@ -2,121 +2,182 @@ package worker
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// outdatedInputs keeps fetch batching, early commits and restores from changing the order in which a task reads its inputs.
+// outdatedInputs keeps the way in which the worker fetches from changing the order in which a task reads its inputs.
 //
 // A task with several inputs orders their records by event time. It waits for an input whose end offset shows unfetched records, and
-// otherwise continues without it. So it depends on recent end offsets, which normally come with each fetch response. But the client sends
-// no fetch to a broker while it buffers a response, and batching makes the worker stop polling: to sleep, to process a burst, and to
-// commit a whole interval's output. After such a pause, a near broker delivers the records of the pause while the end offsets from a
-// distant one are still those from before it. A record would be joined with a table that lacks the rows written meanwhile.
+// otherwise continues without it. So it depends on recent end offsets. It has them while a fetch request for each input waits at its
+// broker, and every response reaches the task at once. Anything else is a gap, after which one input can deliver new records while
+// another seems to have none. A record would be joined with a table that lacks the rows written meanwhile. There are four kinds of gap:
 //
-// An early commit is such a pause too. It follows the first record of a burst, so the rest of the burst arrives during it. So is
-// opening a task: its end offsets are listed before its stores are restored, which can take minutes.
+//   - The task was not running. Its end offsets are listed before its stores are restored, which can take minutes.
+//   - An input is paused, or not yet part of a fetch request again, or a seek has discarded the fetches.
+//   - A poll or a response has reached its limit, perhaps before the partition of an input.
+//   - The worker has not polled for a while, and the client sends no fetch to a broker while it buffers a response. With one broker this
+//     is harmless: each response describes all inputs at the same moment, however old it is.
 //
 // Waiting for a new fetch response does not help. A broker without new records sends none, and franz-go omits partitions that are empty or
 // whose leader has moved. So the rule rests on no response and no deadline:
 //
-//	After a pause, a task with several inputs does not run until each input's last stable offset has been listed anew.
+//	After a gap, a record passes an empty input only if it was known to exist before the gap, or before the last listing of end offsets.
 //
-// The task then waits for every record that was committed before the pause ended, and polling has been continuous since, as it is without
-// batching. While an input has no leader, its task waits; other tasks continue.
-//
-// A cluster of one broker needs no such request: each response describes all inputs at the same moment, however old it is.
+// A listing that began after the last gap lifts the restriction. One that overlaps a gap still admits more records, so a worker whose
+// gaps never end makes progress, and one listing admits a whole backlog. A task has one listing at a time. While an input has no leader,
+// its task waits; other tasks continue.
 //
 // It belongs to the worker goroutine. An abort discards it together with the tasks.
 type outdatedInputs struct {
-	polled  time.Time           // when a pause began, if one follows: the last poll while batching, or an early commit
-	pending map[input]time.Time // when the offset that an input waits for was requested
+	tasks   map[*task.Task]*listing // the restricted tasks; nil while no listing is in progress
+	polled  time.Time               // end of the last poll
+	chosen  bool                    // the time since then is due to batching or an early commit
+	partial bool                    // that poll left records in the client or on a broker
 }
 
-// stableOffsets is a response to the requests that were started at one time.
-type stableOffsets struct {
-	requested time.Time
-	offsets   map[client.TopicPartition]int64
+// A listing is a request for the last stable offsets of one task's inputs.
+type listing struct {
+	task    *task.Task
+	known   []int64 // the end offsets when it began, by input
+	missing int     // number of inputs without a response
+	final   bool    // no gap has overlapped it
+}
+
+// A stableOffset is the response to a listing for one input.
+type stableOffset struct {
+	listing *listing
+	topic   string
+	offset  int64
 }
 
 const (
-	// maxPollGap is the longest time between two polls that is not a pause. Processing one small fetch can take as long.
-	maxPollGap = time.Millisecond
+	// The longest times between two polls that are no gap. An optimization must not add more than processing one small fetch can take.
+	// Ordinary commits and steps get more, because a busy worker would otherwise list offsets without a break.
+	maxChosenPollGap = time.Millisecond
+	maxPollGap       = tick
 	// listOffsetsBackoff is the time between attempts to list an offset, after the second.
 	listOffsetsBackoff = 100 * time.Millisecond
 )
 
-// blocks reports whether a task must wait for an offset.
-func (o *outdatedInputs) blocks(t *task.Task) bool {
-	return len(o.pending) > 0 && slices.ContainsFunc(t.InputList(), func(in *task.Input) bool {
-		_, waits := o.pending[input{in.Topic, in.Partition}]
-		return waits
-	})
-}
-
-// refreshAfterPause must be called before each poll. If a pause has just ended, it requests the offsets of all tasks.
-func (w *Worker) refreshAfterPause() {
-	if polled := w.txn.outdated.polled; !polled.IsZero() && time.Since(polled) > maxPollGap && w.refreshInputs(w.tasks.running) {
-		w.txn.batcher.paused()
-	}
-}
-
-// refreshInputs requests the offsets that tasks must wait for, and reports whether there are any. It asks each leader separately, so that
-// an unavailable broker blocks only its own tasks.
-func (w *Worker) refreshInputs(tasks []*task.Task) bool {
-	if w.session.client.HasOneBroker() {
-		return false
-	}
-	o, now := &w.txn.outdated, time.Now()
-	byLeader := map[int32][]client.TopicPartition{}
+// gap restricts tasks to the records that they know of.
+func (o *outdatedInputs) gap(tasks ...*task.Task) {
 	for _, t := range tasks {
-		if len(t.InputList()) == 1 {
+		switch l, restricted := o.tasks[t]; {
+		case l != nil:
+			l.final = false
+		case !restricted && len(t.InputList()) > 1:
+			o.tasks[t] = nil
+			t.RestrictOrder(t.EndOffsets())
+		}
+	}
+}
+
+// isListing reports whether a listing is in progress.
+func (o *outdatedInputs) isListing() bool {
+	for _, l := range o.tasks {
+		if l != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// noticePollGap checks the time since the last poll. It must be called before a task learns of an end offset.
+func (w *Worker) noticePollGap() {
+	o := &w.txn.outdated
+	if since := time.Since(o.polled); (since > maxPollGap || o.chosen && since > maxChosenPollGap) && !w.session.client.HasOneBroker() {
+		o.gap(w.tasks.running...)
+	}
+}
+
+// beforePoll starts the listings that are needed. It asks each leader separately, so that an unavailable broker blocks only its own tasks.
+func (w *Worker) beforePoll() {
+	w.noticePollGap()
+	o, byLeader := &w.txn.outdated, map[int32]map[client.TopicPartition]*listing{}
+	for t, l := range o.tasks {
+		if !w.tasks.isRunning(t) {
+			delete(o.tasks, t)
 			continue
 		}
+		gapEnded := !o.partial && !slices.ContainsFunc(t.InputList(), w.txn.unpaused.isLeftOut)
+		if l != nil || !gapEnded && !t.HasRestrictedRecords() {
+			continue
+		}
+		l = &listing{task: t, known: t.EndOffsets(), missing: len(t.InputList()), final: gapEnded}
+		o.tasks[t] = l
 		for _, in := range t.InputList() {
 			p := client.TopicPartition{Topic: in.Topic, Partition: in.Partition}
 			leader := w.session.client.Leader(p)
-			byLeader[leader] = append(byLeader[leader], p)
-			o.pending[input{in.Topic, in.Partition}] = now
+			if byLeader[leader] == nil {
+				byLeader[leader] = map[client.TopicPartition]*listing{}
+			}
+			byLeader[leader][p] = l
 		}
 	}
-	for leader, partitions := range byLeader {
-		go w.listStableOffsets(w.session.ctx, now, leader, partitions)
+	for leader, listings := range byLeader {
+		go w.listStableOffsets(w.session.ctx, leader, listings)
 	}
-	return len(byLeader) > 0
+}
+
+// afterPoll notices a partial poll. It must be called before the tasks receive the records.
+func (w *Worker) afterPoll(fetches kgo.Fetches, limit int) {
+	o := &w.txn.outdated
+	o.polled, o.chosen, o.partial = time.Now(), w.txn.batcher.enabled, limit != noLimit && fetches.NumRecords() >= limit
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if n := len(p.Records); n > 0 && p.Records[n-1].Offset+1 < p.LastStableOffset {
+			o.partial = true
+		}
+	})
+	if o.partial {
+		o.gap(w.tasks.running...)
+	}
 }
 
 // listStableOffsets sends the partitions' offsets to the worker goroutine. It retries until it has all of them or the session ends.
-func (w *Worker) listStableOffsets(ctx context.Context, requested time.Time, leader int32, partitions []client.TopicPartition) {
+func (w *Worker) listStableOffsets(ctx context.Context, leader int32, listings map[client.TopicPartition]*listing) {
 	for backoff := time.Duration(0); ; leader, backoff = -1, listOffsetsBackoff { // the leader may have moved
-		offsets := client.LastStableOffsets(ctx, w.cfg.AdminClient, leader, partitions)
-		partitions = slices.DeleteFunc(partitions, func(p client.TopicPartition) bool {
-			_, listed := offsets[p]
-			return listed
-		})
+		var listed []stableOffset
+		for p, offset := range client.LastStableOffsets(ctx, w.cfg.AdminClient, leader, slices.Collect(maps.Keys(listings))) {
+			if l := listings[p]; l != nil {
+				listed = append(listed, stableOffset{l, p.Topic, offset})
+				delete(listings, p)
+			}
+		}
 		select {
-		case w.stableOffsets <- stableOffsets{requested, offsets}:
+		case w.stableOffsets <- listed:
 			w.waker.wake()
 		case <-ctx.Done():
 		}
-		if len(partitions) == 0 || sleep.For(ctx, backoff) != nil {
+		if len(listings) == 0 || sleep.For(ctx, backoff) != nil {
 			return
 		}
 	}
 }
 
-// applyStableOffsets passes offsets to the inputs that wait for them. Those that were requested before a later pause are ignored.
-func (w *Worker) applyStableOffsets(r stableOffsets) {
-	for p, offset := range r.offsets {
-		if in := (input{p.Topic, p.Partition}); w.txn.outdated.pending[in].Equal(r.requested) {
-			delete(w.txn.outdated.pending, in)
-			if t := w.tasks.byInput[in]; t != nil {
-				t.Add(p.Topic, nil, offset)
-			}
+// applyStableOffsets passes offsets to their tasks, unless those have been closed.
+func (w *Worker) applyStableOffsets(listed []stableOffset) {
+	for _, r := range listed {
+		l, t := r.listing, r.listing.task
+		if !w.tasks.isRunning(t) {
+			continue
+		}
+		t.Add(r.topic, nil, r.offset)
+		switch l.missing--; {
+		case l.missing > 0:
+		case l.final:
+			delete(w.txn.outdated.tasks, t)
+			t.RestrictOrder(nil)
+		default:
+			w.txn.outdated.tasks[t] = nil
+			t.RestrictOrder(l.known)
 		}
 	}
 }

@@ -29,10 +29,15 @@ func (w *Worker) poll(ctx context.Context) error {
 	}
 	got := false
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if t := w.tasks.byInput[input{p.Topic, p.Partition}]; t != nil {
+		in := input{p.Topic, p.Partition}
+		if t := w.tasks.byInput[in]; t != nil {
 			w.txn.queues.observe(p.Records)
 			t.Add(p.Topic, p.Records, p.LastStableOffset)
-			got = got || len(p.Records) > 0
+			if len(p.Records) > 0 {
+				got = true
+				delete(w.txn.unpaused, in)
+				w.txn.leaders.delivered(w.session.client, in)
+			}
 		}
 	})
 	if got {
@@ -40,7 +45,10 @@ func (w *Worker) poll(ctx context.Context) error {
 			return err
 		}
 	}
-	w.tasks.throttle(w.maxQueued())
+	w.throttle()
+	if err := w.restartFetches(); err != nil {
+		return err
+	}
 	now := time.Now().UnixMilli()
 	for _, t := range w.tasks.running {
 		t.Tick(now, false, w.requestEndOffset)
@@ -61,7 +69,7 @@ func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
 		return w.collect(ctx)
 	}
 	ready, queued := w.pendingWork()
-	mayBatch := !ready && b.allowed && !w.txn.began.IsZero() && !w.tasks.hasLag() && len(w.txn.outdated.pending) == 0
+	mayBatch := !ready && b.allowed && !w.txn.began.IsZero() && !w.tasks.hasLag() && !w.txn.outdated.isListing()
 	if mayBatch {
 		b.caughtUp(time.Now())
 		mayBatch = w.tasks.toleratesDelay(time.Now())
@@ -99,12 +107,10 @@ func (w *Worker) pollTimeout() time.Duration {
 
 // pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.
 func (w *Worker) pollClient(ctx context.Context, limit int) kgo.Fetches {
-	w.refreshAfterPause()
+	w.beforePoll()
 	fetches := w.session.client.Poll(ctx, limit)
 	w.txn.turn.observe(fetches, limit, w.queueCapacity())
-	if w.txn.outdated.polled = (time.Time{}); w.txn.batcher.enabled {
-		w.txn.outdated.polled = time.Now()
-	}
+	w.afterPoll(fetches, limit)
 	return fetches
 }
 
@@ -143,7 +149,7 @@ func (m *taskManager) hasLag() bool {
 // pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
 func (w *Worker) pendingWork() (ready bool, queued int) {
 	for _, t := range w.tasks.running {
-		if !t.Ready() || w.txn.outdated.blocks(t) {
+		if !t.Ready() || t.AwaitsEndOffsets() {
 			continue
 		}
 		ready = true
@@ -152,45 +158,6 @@ func (w *Worker) pendingWork() (ready bool, queued int) {
 		}
 	}
 	return ready, queued
-}
-
-// throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
-// buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-// total is the number of records that fit in memory. Once the queues together hold twice as many, each is limited to its share.
-func (m *taskManager) throttle(total int) {
-	var stop, resume map[string][]int32
-	each, queued := min(total, pollRecords), 0
-	for _, t := range m.running {
-		queued += t.Queued()
-	}
-	if queued > 2*total {
-		each = min(each, max(total/len(m.byInput), minQueued))
-	}
-	for _, t := range m.running {
-		maxQueued := each
-		if m.cfg.Databases != nil && m.cfg.Databases.Backlogged(t.ID) {
-			maxQueued = -1
-		}
-		for _, in := range t.InputList() {
-			if !in.UpdateBackpressure(maxQueued) {
-				continue
-			}
-			list := &resume
-			if in.Paused {
-				list = &stop
-			}
-			if *list == nil {
-				*list = map[string][]int32{}
-			}
-			(*list)[in.Topic] = append((*list)[in.Topic], in.Partition)
-		}
-	}
-	if stop != nil {
-		m.session.client.Pause(stop)
-	}
-	if resume != nil {
-		m.session.client.Unpause(resume)
-	}
 }
 
 // fetchErrors logs transient fetch errors and returns the first error that ends the session.
@@ -245,10 +212,11 @@ func (w *Worker) work(ctx context.Context) error {
 		more = false
 		for range w.tasks.running {
 			t := w.pace.next(w.tasks.running)
-			if !t.Ready() {
+			waits := t.AwaitsEndOffsets() // its timers wait too, because the record may cancel them
+			if !waits && !t.Ready() {
 				continue
 			}
-			if w.txn.markActive(); w.txn.outdated.blocks(t) {
+			if w.txn.markActive(); waits {
 				continue
 			}
 			before := t.Read()
@@ -306,12 +274,16 @@ func (w *Worker) receive(ctx context.Context) error {
 			if err := w.tasks.start(ctx, o, w.txn.interval+1); err != nil {
 				return err
 			}
-			w.refreshInputs(w.tasks.running[before:])
+			if len(w.tasks.running) > before { // which has also replaced the fetch requests of the others
+				w.txn.outdated.gap(w.tasks.running...)
+			}
 		case a := <-w.endOffsets:
+			w.noticePollGap()
 			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
 				t.ReportEndOffset(a.topic, a.sentAt, a.end)
 			}
 		case r := <-w.stableOffsets:
+			w.noticePollGap()
 			w.applyStableOffsets(r)
 		default:
 			return nil

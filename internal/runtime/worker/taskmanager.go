@@ -161,6 +161,12 @@ func (m *taskManager) drop(id task.ID) {
 	}
 }
 
+// isRunning reports whether a task has not been closed.
+func (m *taskManager) isRunning(t *task.Task) bool {
+	entry := m.assigned[t.ID]
+	return entry != nil && entry.task == t
+}
+
 func (m *taskManager) dropAll() {
 	for id := range m.assigned {
 		m.drop(id)

@@ -25,6 +25,8 @@ type transaction struct {
 	early    earlyCommits
 	backlog  backlogInterval
 	outdated outdatedInputs
+	unpaused unpausedInputs
+	leaders  validatedLeaders
 	queues   queueLimits
 	turn     fetchTurn
 
@@ -39,7 +41,7 @@ func (tx *transaction) reset() {
 	tx.began, tx.writes, tx.turn = time.Time{}, writeSchedule{age: tx.cfg.CheckpointAge}, fetchTurn{}
 	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
 	tx.early, tx.backlog = newEarlyCommits(tx.cfg, time.Now()), backlogInterval{}
-	tx.outdated = outdatedInputs{pending: map[input]time.Time{}}
+	tx.outdated, tx.unpaused, tx.leaders = outdatedInputs{tasks: map[*task.Task]*listing{}}, unpausedInputs{}, validatedLeaders{}
 	tx.session.client.SetSendMode(client.SendAtOnce)
 	tx.controls = tx.cfg.newWatermarkWriter()
 }
@@ -70,7 +72,7 @@ func (tx *transaction) endInterval(began time.Time) {
 	tx.batcher.endInterval(began)
 	if tx.endsEarly {
 		tx.batcher.enabled = false
-		tx.outdated.polled = began // see outdatedInputs
+		tx.outdated.chosen = true
 	}
 	mode := client.SendAtOnce
 	if tx.batcher.enabled {

@@ -128,7 +128,7 @@ type Worker struct {
 	waker             *waker
 	joins             client.Joins // client hook that tracks JoinGroup requests
 	endOffsets        chan endOffsetReply
-	stableOffsets     chan stableOffsets
+	stableOffsets     chan []stableOffset
 	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
 	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
 	rejoinRequested   atomic.Bool
@@ -147,7 +147,7 @@ func New(cfg Config) *Worker {
 		status:        &status{},
 		waker:         &waker{},
 		endOffsets:    make(chan endOffsetReply, 256),
-		stableOffsets: make(chan stableOffsets, 16),
+		stableOffsets: make(chan []stableOffset, 16),
 	}
 	w.tasks = newTaskManager(&cfg, w.status, w.waker, &w.pace.pause)
 	w.status.state.Store(&State{WaitReason: "the group"})
