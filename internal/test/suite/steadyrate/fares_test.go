@@ -3,17 +3,12 @@ package steadyrate
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/runtime/hooks"
-	"github.com/weirstream/weir/internal/test/kit/apptest"
-	"github.com/weirstream/weir/internal/test/kit/disk"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -39,19 +34,6 @@ func fares() *stream.Topology {
 			return fmt.Sprint("revenue ", r.Key, " ", r.Time.Unix(), " ", r.Value)
 		}).To(out)
 	return top
-}
-
-// launch runs a job on an empty disk. Unlike start, it returns at once, and the job can be stopped.
-func (w *world) launch(top *stream.Topology, interval time.Duration) *apptest.Run {
-	cfg := stream.Config{
-		Brokers: w.cluster.ListenAddrs(), Instance: "i", StateDir: "state", Workers: 1, Guarantee: stream.ExactlyOnce,
-		CommitInterval: interval, Logger: slog.New(slog.DiscardHandler),
-	}
-	files := disk.FS{MemFS: vfs.NewCrashableMem()}
-	hooks.Override(&cfg, hooks.Replacements{FS: files, Client: []kgo.Opt{kgo.Dialer(w.dial)}, Hook: w.atPoint})
-	app, err := top.Build(cfg)
-	require.NoError(w.t, err)
-	return apptest.Start(w.t, app.Run)
 }
 
 // A dispatcher writes tariffs and rides in transactions, and predicts the results of fares.
@@ -117,13 +99,14 @@ func TestFaresAreExactAcrossARestartAtShortIntervals(t *testing.T) {
 					}
 				}
 				place(0)
-				first, got, d := w.launch(fares(), interval), w.results(), w.dispatcher()
+				w.config = withInterval(interval)
+				first, got, d := w.launch(fares()), w.results(), w.dispatcher()
 				d.drive(25)
 				first.Stop()
 				require.NotEmpty(w.t, got.snapshot())
 				d.drive(3)
 				release := w.abortAndDelayRestore()
-				w.launch(fares(), interval)
+				w.launch(fares())
 				d.drive(10)
 				release()
 				d.drive(10)

@@ -108,7 +108,8 @@ func TestNewLeaderIsCheckedForTruncation(t *testing.T) {
 	for name, restore := range map[string]time.Duration{"after the restore": time.Second, "during the restore": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, layout{}, func(w *world) {
-				got, write, first := w.results(), w.writer(5*time.Second), w.launch(job(), 10*ms)
+				w.config = withInterval(10 * ms)
+				got, write, first := w.results(), w.writer(5*time.Second), w.launch(job())
 				write("prices", "old", 1)
 				first.Stop()
 

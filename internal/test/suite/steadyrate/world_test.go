@@ -68,8 +68,7 @@ func (w *world) client(opts ...kgo.Opt) *kgo.Client {
 	return kafkatest.NewClient(w.t, w.cluster.ListenAddrs(), append(opts, kgo.ProducerLinger(0), kgo.MetadataMinAge(10*time.Millisecond))...)
 }
 
-// start runs a job, and waits until it is ready.
-func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) *stream.App {
+func (w *world) build(top *stream.Topology, g stream.Guarantee, r *requests) *stream.App {
 	cfg := stream.Config{
 		Brokers: w.cluster.ListenAddrs(), Instance: "i", StateDir: "state", Workers: 1, Guarantee: g, CommitInterval: commitInterval,
 		Logger: slog.New(slog.DiscardHandler), Client: []kgo.Opt{kgo.WithHooks(r)},
@@ -81,6 +80,17 @@ func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) *st
 	hooks.Override(&cfg, hooks.Replacements{FS: disk.FS{MemFS: w.disk}, Client: []kgo.Opt{kgo.Dialer(w.dial)}, Hook: w.atPoint})
 	app, err := top.Build(cfg)
 	require.NoError(w.t, err)
+	return app
+}
+
+// launch runs a job without waiting for it.
+func (w *world) launch(top *stream.Topology) *apptest.Run {
+	return apptest.Start(w.t, w.build(top, stream.ExactlyOnce, &requests{}).Run)
+}
+
+// start runs a job, and waits until it is ready.
+func (w *world) start(top *stream.Topology, g stream.Guarantee, r *requests) *stream.App {
+	app := w.build(top, g, r)
 	run := apptest.Start(w.t, app.Run)
 	for app.Ready() != nil {
 		require.NoError(w.t, context.Cause(run.Running))
