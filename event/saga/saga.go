@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Saga defines a sequence of steps that share data of type S, of at most 512 KiB when encoded. [Saga.Run] runs it once for each key.
@@ -118,44 +116,4 @@ type Status[S any] struct {
 	Reason  string // why the saga is stuck or retries, or else why it compensates or was compensated
 	Attempt int    // the number of commands sent for Step in this phase
 	Stuck   bool   // the saga waits for a late reply or an operator
-}
-
-// repliesIdle keeps a quiet reply topic from holding back the watermark of other operators.
-const repliesIdle = 5 * time.Second
-
-// Run adds the saga to top. Each record of starts begins a saga for its key, with its value as the data, unless the key
-// already has a saga that is open or retained. Run returns a stream with a Status for every transition, which need not be
-// used. An invalid definition is reported by Build.
-//
-// Duplicate and late replies are counted as dropped records. So are malformed replies, replies to unknown sagas, and starts
-// with a new event ID for a key that is in use; these also become dead letters if that is the error policy of starts. None
-// of them stops the app.
-func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stream.Stream[string, Status[S]] {
-	d, err := newDefinition(s)
-	if err != nil {
-		return starts.Map(startInput).Process(s.Name, func(*stream.Operator) *coordinator[S] { panic(err) })
-	}
-	topic := stream.NewTopic(s.Replies, serde.String, serde.Bytes)
-	d.dataSerde = onceSerde[S](top)
-	// The source can only reject a record's timestamp, which must not stop the app either.
-	replies := top.Stream(topic, stream.Watermarks(watermark.Bounded(0).Idle(repliesIdle)), stream.OnError(stream.Skip()))
-	out := starts.Map(startInput).Merge(replies.Map(replyInput[S])).Process(s.Name, d.newCoordinator)
-	out.Side(timeoutsTag).To(topic)
-	hasCalls := false
-	for i := range d.actions {
-		for direction := range d.actions[i] {
-			a := &d.actions[i][direction]
-			hasCalls = hasCalls || a.kind == callAction
-			if a.kind == sendAction {
-				a.emit = a.route(out, a.eventType)
-			}
-		}
-	}
-	if hasCalls {
-		out.Side(d.callsTag).MapDurable(s.Name+"-calls", d.calls, d.runCall).
-			SetHeaders(func(r stream.Record[string, []byte]) stream.Headers { return traceHeaders(r.Headers) }).
-			OnError(stream.Skip()).
-			To(topic)
-	}
-	return out
 }
