@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -37,8 +38,11 @@ type processorCall struct {
 func (c *Context[V]) Value(key any) any { return c.call.value(c.Context, key) }
 
 func (c *processorCall) value(parent context.Context, key any) any {
-	if key == (callKey{}) {
+	switch key.(type) {
+	case callKey:
 		return c.idempotencyKey
+	case callhooks.Key:
+		return c
 	}
 	return parent.Value(key)
 }

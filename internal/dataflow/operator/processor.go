@@ -59,6 +59,20 @@ func (c *Call) SendSideOutput(send func(*flow.Context)) {
 	c.sent = append(c.sent, stagedOutput{time: c.Time, headers: c.Headers, side: send})
 }
 
+// OmitInputValue implements callhooks.Call.
+func (c *Call) OmitInputValue() {
+	last := &c.sent[len(c.sent)-1]
+	send := last.side
+	last.side = func(fc *flow.Context) {
+		if input := fc.Source; input != nil {
+			withoutValue := *input
+			withoutValue.Value, fc.Source = nil, &withoutValue
+			defer func() { fc.Source = input }()
+		}
+		send(fc)
+	}
+}
+
 // reset drops the staged output.
 func (c *Call) reset() {
 	clear(c.sent)

@@ -33,6 +33,7 @@ var layers = map[string][]string{
 
 // sharedInternals lists packages of internal/ with the top-level packages that may import them, although the rest is closed to those.
 var sharedInternals = map[string][]string{
+	"internal/data/callhooks": {"event"},
 	"internal/data/fields":    {"serde", "registry", "event"},
 	"internal/data/lenprefix": {"serde"},
 	"internal/data/remedy":    {"serde", "registry", "event", "bridge"},

@@ -1,0 +1,20 @@
+// Package callhooks gives Weir's own processors access to parts of a processor call that stream.Context does not export.
+package callhooks
+
+import "context"
+
+// A Call is the handling of one record or timer by a processor.
+type Call interface {
+	// Placement returns the partition of topic to which Murmur2 assigns key, and the partition that the task reads.
+	Placement(topic, key string) (ofKey, ofTask int32, err error)
+
+	// OmitInputValue hides the value of the input record from the operators that receive the latest side output. MapDurable would
+	// store that value for dead letters, in one row with the output.
+	OmitInputValue()
+}
+
+// Key is the context key under which a stream.Context returns its Call.
+type Key struct{}
+
+// Of returns the Call of a stream.Context.
+func Of(ctx context.Context) Call { return ctx.Value(Key{}).(Call) }
