@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -22,8 +23,8 @@ const (
 // Command identifies a request from a saga to a participant. It travels in record headers.
 //
 // A participant must store the result of each ID with the command's effect, and return that result when the ID arrives
-// again. If an Undo arrives for a command that has not run, the participant must do nothing, report success, and refuse
-// that command from then on.
+// again. If an Undo arrives for a command that has not run, the participant must do nothing and report success. After any
+// Undo, it must refuse the command that was undone.
 type Command struct {
 	Key     string    // the saga's key, which must also be the record key of the reply
 	ID      string    // unique among all sagas, and the same in every attempt; at most 102 ASCII characters
@@ -31,6 +32,9 @@ type Command struct {
 	ReplyTo string    // the topic for the reply
 	Attempt int       // 1 for the first attempt
 	Started time.Time // when the saga started; a participant needs the results that it has stored since then
+
+	// Tenant and Correlation come from the envelope of the saga's start, and are empty if that has none.
+	Tenant, Correlation string
 
 	// Retriable is true for an Undo and for steps after the pivot. The saga retries them even after a refusal, so the
 	// participant should not store a refusal.
@@ -43,6 +47,8 @@ func CommandOf(h stream.Headers) (Command, error) {
 		Key: string(h.Get(keyHeader)), ID: string(h.Get(idHeader)), Undoes: string(h.Get(undoesHeader)),
 		ReplyTo: string(h.Get(replyToHeader)), Retriable: string(h.Get(retriableHeader)) == "true",
 	}
+	meta, _ := event.Read(h) // the envelope is optional
+	c.Tenant, c.Correlation = meta.Tenant, meta.Correlation
 	attempt, err := strconv.Atoi(string(h.Get(attemptHeader)))
 	switch {
 	case c.ID == "":
@@ -68,8 +74,11 @@ func headerError(h stream.Headers, name, want string) error {
 }
 
 // Headers returns the headers from which [CommandOf] reads c. Use it to test a participant without a saga.
-func (c Command) Headers() stream.Headers { return c.appendHeaders(nil) }
+func (c Command) Headers() stream.Headers {
+	return c.appendHeaders(event.Meta{Tenant: c.Tenant, Correlation: c.Correlation}.Headers())
+}
 
+// appendHeaders appends the headers that are not part of the envelope.
 func (c Command) appendHeaders(h stream.Headers) stream.Headers {
 	// One buffer holds all values, which saves an allocation per header.
 	buf := make([]byte, 0, len(c.ID)+len(c.Key)+len(c.ReplyTo)+len(c.Undoes)+32)

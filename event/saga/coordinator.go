@@ -7,23 +7,14 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/data/callhooks"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
-// The names of the coordinator's state variables are stored, and streamrun queries them.
-const (
-	progressVariable = "saga"
-	dataVariable     = "data"
-	stuckVariable    = "stuck-sagas"
-	timerVariable    = "due"
-)
-
-// Limits of what is copied into every row and command.
-const (
-	maxEnvelopeBytes = 16 << 10
-	maxTraceBytes    = 512 // per header; the length that W3C Trace Context requires to be propagated
-)
+// maxEnvelopeBytes limits what is copied from a start into every row and command.
+const maxEnvelopeBytes = 16 << 10
 
 var timeoutsTag = stream.NewTag[[]byte]("timeouts")
 
@@ -41,28 +32,27 @@ func replyInput[S any](value []byte) input[S] { return input[S]{Message: value} 
 type coordinator[S any] struct {
 	*definition[S]
 
-	progress *state.Value[progress]
-	data     *state.Value[S]        // of open sagas; separate, so that Topology.Use and Topology.Migrate apply to S
-	stuck    *state.Value[progress] // a copy for stuck sagas, which can thus be counted and listed without reading the others
-	timer    *stream.Timer          // set for every saga that is not stuck
+	store store
+	early earlyBuffer
+
+	// The data of open sagas is separate from their progress, so that Topology.Use and Topology.Migrate apply to S.
+	data          *state.Value[S]
+	secondaryData *state.Map[string, S] // by saga ID
 
 	warnings logLimiter
 	scratch  []byte
 
-	// Valid during one call.
+	// Valid during one transition.
+	loaded  row
 	current transition
 	command any // built by prepare
 }
 
 func (d *definition[S]) newCoordinator(op *stream.Operator) *coordinator[S] {
-	c := &coordinator[S]{
-		definition: d,
-		progress:   op.Value[progress](progressVariable),
-		data:       op.Value[S](dataVariable),
-		stuck:      op.Value[progress](stuckVariable),
-	}
-	op.Gauge(c.stuck)
-	c.timer = op.WallTimer(timerVariable, c.onTimer)
+	c := &coordinator[S]{definition: d, data: op.Value[S](dataVariable), secondaryData: op.Map[string, S](tenantDataVariable)}
+	c.store.declare(op)
+	c.store.timer, c.store.sharedTimer = op.WallTimer(timerVariable, c.onTimer), op.WallTimer(tenantTimerVariable, c.onSharedTimer)
+	c.early = earlyBuffer{op.Value[earlyMessages](earlyVariable), op.WallTimer(earlyTimerVariable, c.onEarlyTimer)}
 	return c
 }
 
@@ -81,33 +71,66 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 	return nil
 }
 
-// onStart returns an error for a start that is too large, which thus follows the error policy like any invalid input.
+// onStart returns an error for a start that is misplaced or too large, which thus follows the error policy like any invalid input.
 func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
 	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
-	if p, exists := c.progress.Get(); exists {
-		if meta.ID == "" || id == p.ID {
-			ctx.Drop(stream.DropDuplicate, nil)
-			return nil
-		}
+	saga, exists := c.store.byTenant(meta.Tenant)
+	switch {
+	case exists && (meta.ID == "" || id == saga.ID):
+		ctx.Drop(stream.DropDuplicate, nil)
+		return nil
+	case exists:
 		c.discard(ctx, stream.DropDuplicate, fmt.Errorf("event %.120q cannot start a saga, because its key is in use by saga %s, "+
-			"which is %s; use a new key, or lower Retain", meta.ID, p.ID, p.Phase))
+			"which is %s; use a new key, or lower Retain", meta.ID, saga.ID, saga.Phase))
 		return nil
 	}
-	if n := len(r.Key) + len(meta.ID) + len(meta.Tenant) + len(meta.Correlation); n > maxEnvelopeBytes {
-		return stream.Permanent(fmt.Errorf("cannot start a saga: its key, event ID, tenant and correlation ID have %d bytes, "+
-			"but the limit is %d", n, maxEnvelopeBytes))
+	if err := checkStart(callhooks.Of(ctx), c.replies, r.Key, meta); err != nil {
+		return err
 	}
+	now, tr := ctx.Now(), traceOf(r.Headers)
+	if meta.ID == "" {
+		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
+		if saga.secondary && c.store.has(id) { // one input has started the sagas of several tenants
+			id = deriveID(id, meta.Tenant)
+		}
+	}
+	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID}
+	t := c.begin(saga, now)
 	if err := c.setData(r.Value.Data); err != nil {
 		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
 	}
-	now := ctx.Now()
-	if meta.ID == "" {
-		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
+	early := c.early.take(id, meta.Tenant)
+	if cancel := onlyCanceled(early); cancel != nil {
+		t.startCanceled(cancel.Reason)
+		early = nil
+	} else {
+		t.start()
 	}
-	c.begin(progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID}, now).start()
-	c.finish(ctx, r.Key, now, false)
+	c.finish(ctx, r.Key, tr)
+	for _, m := range early {
+		saga, _ = c.store.byID(id)
+		c.begin(saga, now).receive(m)
+		c.finish(ctx, r.Key, tr)
+	}
 	return nil
+}
+
+// checkStart returns an error if a start is too large, or in a task that its replies and timeouts would not reach.
+func checkStart(call callhooks.Call, replies, key string, meta event.Meta) error {
+	if n := len(key) + len(meta.ID) + len(meta.Tenant) + len(meta.Correlation); n > maxEnvelopeBytes {
+		return stream.Permanent(fmt.Errorf("cannot start a saga: its key, event ID, tenant and correlation ID have %d bytes, "+
+			"but the limit is %d", n, maxEnvelopeBytes))
+	}
+	ofKey, ofTask, err := call.Placement(replies, key)
+	if err == nil && ofKey != ofTask {
+		return stream.Permanent(fmt.Errorf("cannot start a saga: the start is in partition %d, but Murmur2 places the replies "+
+			"for key %.120q in partition %d of topic %s"+remedy.List(
+			"put a Repartition before Saga.Run",
+			"produce the starts with the Murmur2 partitioner",
+		), ofTask, key, ofKey, replies))
+	}
+	return err
 }
 
 // position identifies a start that has no event ID. The timestamp tells apart equal offsets of a recreated topic.
@@ -124,91 +147,129 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		c.discard(ctx, stream.DropUndecodable, err)
 		return
 	}
-	p, exists := c.progress.Get()
-	if !exists {
-		c.discard(ctx, stream.DropUnmatched, errors.New("no saga has this key in this partition: it never started, it has expired, "+
-			"or the starts and the replies are not both partitioned by Murmur2"))
+	if m.ID == "" && m.Tenant == "" {
+		meta, _ := event.Read(ctx.Headers())
+		m.Tenant = meta.Tenant
+	}
+	saga, matches := c.store.addressee(m)
+	switch matches {
+	case 0:
+		c.keep(ctx, m, value)
+		return
+	case 2:
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf(`cannot %s: several tenants have a saga with this key; `+
+			`name one in the request's field "tenant"`, m.Action))
 		return
 	}
-	now := ctx.Now()
-	t := c.begin(p, now)
+	t := c.begin(saga, ctx.Now())
 	t.receive(m)
 	switch t.ignored {
 	case stale:
 		ctx.Drop(stream.DropDuplicate, nil)
 	case unknown:
 		c.discard(ctx, stream.DropUnmatched, t.why)
-	case rejected: // no dead letter: redriving it later could act on another state
-		ctx.Drop(stream.DropUnmatched, nil)
-		c.warn(ctx, "saga rejected an operator's request", "error", t.why)
+	case rejected:
+		c.reject(ctx, t.why)
 	default:
 		if m.Action != "" {
-			ctx.Logger().Info("saga accepted an operator's request", "action", m.Action, "reason", m.Reason, "saga_id", p.ID, "step", p.Step)
+			ctx.Logger().Info("saga accepted an operator's request", "action", m.Action, "reason", m.Reason, "saga_id", t.ID, "step", saga.Step)
 		}
 	}
-	c.finish(ctx, key, now, p.Stuck)
+	c.finish(ctx, key, traceOf(ctx.Headers()))
 }
 
-func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
-	p, exists := c.progress.Get()
-	if !exists {
-		return nil
+var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
+	"or the record is not partitioned by Murmur2")
+
+// keep stores a message whose saga may still start. Only a cancel request is expected to arrive first, so others are also reported.
+func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
+	err := c.early.keep(value, m.Tenant, ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond)))
+	switch {
+	case m.Action == actionCancel && err != nil:
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot cancel: %w", err))
+	case m.Action == actionCancel:
+	case m.Action != "":
+		c.reject(ctx, fmt.Errorf("cannot %s: %w", m.Action, errNoSaga))
+	default:
+		c.discard(ctx, stream.DropUnmatched, errNoSaga)
 	}
-	now := ctx.Now()
-	if now.Before(at) { // the clock was set back
-		now = at
+}
+
+func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
+	for range c.early.expire() {
+		c.reject(ctx, fmt.Errorf("cannot cancel key %.120q: %w", key, errNoSaga))
 	}
-	c.begin(p, now).fire()
-	c.finish(ctx, key, now, p.Stuck)
 	return nil
 }
 
-func (c *coordinator[S]) begin(p progress, now time.Time) *transition {
-	c.current, c.command = transition{progress: p, plan: &c.plan, user: c, now: now.UnixMilli()}, nil
+func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
+	if p, exists := c.store.primary.Get(); exists {
+		c.begin(row{progress: p}, notBefore(at, ctx.Now())).fire()
+		c.finish(ctx, key, traceOf(ctx.Headers()))
+	}
+	return nil
+}
+
+// onSharedTimer fires the deadlines up to at. Each transition deletes its deadline or moves it beyond at.
+func (c *coordinator[S]) onSharedTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
+	for due, exists := c.store.firstDeadline(); exists && due.at <= at.UnixMilli(); due, exists = c.store.firstDeadline() {
+		saga, exists := c.store.byID(due.id)
+		if !exists { // the state store has failed, which fails the call
+			break
+		}
+		c.begin(saga, notBefore(at, ctx.Now())).fire()
+		c.finish(ctx, key, due.trace)
+	}
+	return nil
+}
+
+// notBefore keeps a timer's transition from running before its time if the clock was set back.
+func notBefore(at, now time.Time) time.Time {
+	if now.Before(at) {
+		return at
+	}
+	return now
+}
+
+func (c *coordinator[S]) begin(saga row, now time.Time) *transition {
+	c.loaded, c.command = saga, nil
+	c.current = transition{progress: saga.progress, plan: &c.plan, user: c, now: now.UnixMilli()}
 	return &c.current
 }
 
 // finish applies the effects of the current transition.
-func (c *coordinator[S]) finish(ctx *stream.Context[Status[S]], key string, now time.Time, wasStuck bool) {
+func (c *coordinator[S]) finish(ctx *stream.Context[Status[S]], key string, tr trace) {
 	t := &c.current
-	if t.expired {
-		c.progress.Clear()
-		return
-	}
-	if !t.changed && !t.timeout {
+	if !t.changed && !t.timeout && !t.expired {
 		return
 	}
 	// With the time of an old start, a topic's retention might delete a command at once.
-	ctx.SetTime(now)
-	trace := traceHeaders(ctx.Headers())
-	ctx.SetHeaders(trace)
-	if t.Stuck {
-		c.timer.Cancel()
-		c.stuck.Set(t.progress)
-		c.warn(ctx, "saga is stuck; see streamrun saga show", "saga_id", t.ID, "reason", t.Error)
-	} else {
-		c.timer.Set(time.UnixMilli(t.wake))
-		if wasStuck {
-			c.stuck.Clear()
-		}
-	}
+	ctx.SetTime(time.UnixMilli(t.now))
+	ctx.SetHeaders(tr.appendHeaders(nil))
+	c.store.save(&c.loaded, t, tr)
 	if t.timeout {
 		ctx.EmitTo(timeoutsTag, (&message{ID: t.commandID(), Attempt: t.Attempt, Outcome: outcomeTimeout}).encode())
+	}
+	if !t.changed {
 		return
 	}
-	data, _ := c.data.Get()
+	if t.Stuck {
+		c.warn(ctx, "saga is stuck; see streamrun saga show", "saga_id", t.ID, "reason", t.Error)
+	}
+	data := c.getData()
 	if t.send {
-		c.sendCommand(ctx, key, data, trace)
+		c.sendCommand(ctx, key, data, tr)
 	}
-	c.progress.Set(t.progress)
 	if t.ended() {
-		c.data.Clear()
+		c.deleteData()
 	}
-	ctx.SetHeaders(append(t.envelope(t.statusID(), c.name).Headers(), trace...))
-	ctx.Emit(Status[S]{Data: data, Phase: t.Phase, Step: t.Step, Reason: t.reason(), Attempt: t.Attempt, Stuck: t.Stuck})
+	envelope := t.envelope(t.statusID(), c.name)
+	envelope.Version = t.Version
+	ctx.SetHeaders(tr.appendHeaders(envelope.Headers()))
+	ctx.Emit(Status[S]{Data: data, Phase: t.Phase, Step: c.label(t.Step), Reason: t.reason(), Attempt: t.Attempt, Stuck: t.Stuck})
 }
 
-func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string, data S, trace stream.Headers) {
+func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string, data S, tr trace) {
 	t := &c.current
 	a := c.action(c.index(t.Step), t.undoing())
 	command := Command{
@@ -217,26 +278,43 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 	if t.undoing() {
 		command.Undoes = command.ID[:len(command.ID)-len(undoSuffix)]
 	}
-	ctx.SetHeaders(append(command.appendHeaders(t.envelope(command.ID, a.eventType).Headers()), trace...))
-	if a.kind == callAction {
-		ctx.EmitTo(c.callsTag, data)
-	} else {
+	ctx.SetHeaders(tr.appendHeaders(command.appendHeaders(t.envelope(command.ID, a.eventType).Headers())))
+	if a.kind == sendAction {
 		a.emit(ctx, c.command)
+		return
 	}
+	// The input is often the result of the previous Call. Together, the two copies of the data could exceed the size of a record.
+	ctx.EmitTo(c.callsTag, data)
+	callhooks.Of(ctx).OmitInputValue()
 }
 
 func (p *progress) envelope(id, eventType string) event.Meta {
 	return event.Meta{ID: id, Type: eventType, Tenant: p.Tenant, Correlation: p.Correlation, Causation: p.Causation}
 }
 
-// traceHeaders returns the W3C trace context in h.
-func traceHeaders(h stream.Headers) (trace stream.Headers) {
-	for _, name := range [...]string{"traceparent", "tracestate"} {
-		if value := h.Get(name); value != nil && len(value) <= maxTraceBytes {
-			trace = append(trace, stream.Header{Key: name, Value: value})
-		}
+func (c *coordinator[S]) getData() (data S) {
+	if c.loaded.secondary {
+		data, _ = c.secondaryData.Get(c.loaded.ID)
+	} else {
+		data, _ = c.data.Get()
 	}
-	return trace
+	return data
+}
+
+func (c *coordinator[S]) putData(data S) {
+	if c.loaded.secondary {
+		c.secondaryData.Put(c.loaded.ID, data)
+	} else {
+		c.data.Set(data)
+	}
+}
+
+func (c *coordinator[S]) deleteData() {
+	if c.loaded.secondary {
+		c.secondaryData.Delete(c.loaded.ID)
+	} else {
+		c.data.Clear()
+	}
 }
 
 // discard counts the current record as dropped, and makes it a dead letter if that is the error policy.
@@ -245,29 +323,14 @@ func (c *coordinator[S]) discard(ctx *stream.Context[Status[S]], reason stream.D
 	c.warn(ctx, "saga ignored a record", "error", cause)
 }
 
+// reject counts a request as dropped. It becomes no dead letter, because a redrive could act on another state.
+func (c *coordinator[S]) reject(ctx *stream.Context[Status[S]], cause error) {
+	ctx.Drop(stream.DropUnmatched, nil)
+	c.warn(ctx, "saga rejected an operator's request", "error", cause)
+}
+
 func (c *coordinator[S]) warn(ctx *stream.Context[Status[S]], text string, args ...any) {
 	if ok, suppressed := c.warnings.allow(ctx.Now()); ok {
 		ctx.Logger().Warn(text, append(args, "suppressed_warnings", suppressed)...)
 	}
-}
-
-// A logLimiter allows maxWarnings per minute, since an outage can affect every open saga.
-type logLimiter struct {
-	minute, logged, suppressed int64
-}
-
-const maxWarnings = 10
-
-// allow reports whether to log, and how many warnings were suppressed since the last one that was logged.
-func (l *logLimiter) allow(now time.Time) (ok bool, suppressed int64) {
-	if minute := now.Unix() / 60; minute != l.minute {
-		l.minute, l.logged = minute, 0
-	}
-	if l.logged == maxWarnings {
-		l.suppressed++
-		return false, 0
-	}
-	l.logged++
-	suppressed, l.suppressed = l.suppressed, 0
-	return true, suppressed
 }

@@ -30,7 +30,8 @@ type plan struct {
 }
 
 type stepPlan struct {
-	name             string
+	name             string // Step.ID, under which the step is stored
+	label            string // Step.Name
 	hasUndo          bool
 	doCalls          bool // Do is a Call
 	undoCalls        bool
@@ -41,6 +42,14 @@ type stepPlan struct {
 // index returns the position of the named step, or -1.
 func (p *plan) index(name string) int {
 	return slices.IndexFunc(p.steps, func(s stepPlan) bool { return s.name == name })
+}
+
+// label returns the name that users see for a stored step.
+func (p *plan) label(name string) string {
+	if i := p.index(name); i >= 0 {
+		return cmp.Or(p.steps[i].label, name)
+	}
+	return name
 }
 
 // A definition is a validated Saga with its defaults. It does not change after Run, and all tasks share it.
@@ -57,6 +66,7 @@ type definition[S any] struct {
 type boundAction[S any] struct {
 	Action[S]
 	eventType string
+	wanted    func(S) bool
 	apply     func(S, []byte) (S, error)
 	emit      emitFunc[S]
 }
@@ -85,13 +95,13 @@ func newDefinition[S any](s Saga[S]) (*definition[S], error) {
 			d.pivot = min(d.pivot, i)
 		}
 		d.steps = append(d.steps, stepPlan{
-			name: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
+			name: step.id(), label: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
 			doCalls: step.Do.kind == callAction, undoCalls: step.Undo.kind == callAction,
 			timeout: cmp.Or(step.Timeout, defaultTimeout).Milliseconds(), backoff: cmp.Or(step.Backoff, defaultBackoff).Milliseconds(),
 		})
 		d.actions = append(d.actions, [2]boundAction[S]{
-			{Action: step.Do, eventType: s.Name + ":" + step.Name, apply: step.Apply},
-			{Action: step.Undo, eventType: s.Name + ":" + step.Name + undoSuffix},
+			{Action: step.Do, eventType: s.Name + ":" + step.id(), wanted: step.If, apply: step.Apply},
+			{Action: step.Undo, eventType: s.Name + ":" + step.id() + undoSuffix},
 		})
 	}
 	return d, errors.Join(errs...)
@@ -118,11 +128,16 @@ func (s Saga[S]) problems() (l problemList) {
 
 var validStepName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
+func (s Step[S]) id() string { return cmp.Or(s.ID, s.Name) }
+
 // problems checks a step against the steps before it.
 func (s Step[S]) problems(before *plan, replies string) (l problemList) {
 	afterPivot := before.pivot < len(before.steps)
 	l.addIf(!validStepName.MatchString(s.Name), "the name must have 1 to 64 letters, digits, dots, hyphens or underscores")
-	l.addIf(before.index(s.Name) >= 0, "an earlier step has the same name")
+	l.addIf(s.ID != "" && !validStepName.MatchString(s.ID), "the ID must have 1 to 64 letters, digits, dots, hyphens or underscores")
+	sameName := slices.ContainsFunc(before.steps, func(earlier stepPlan) bool { return earlier.label == s.Name })
+	l.addIf(sameName, "an earlier step has the same name")
+	l.addIf(!sameName && before.index(s.id()) >= 0, "an earlier step has the same ID; give the new step another one")
 	l.addIf(s.Do.kind == noAction, "Do is not set; use saga.Send or saga.Call")
 	l.addIf(s.Pivot && afterPivot, "an earlier step is already the pivot")
 	l.addIf(s.Undo.kind != noAction && (s.Pivot || afterPivot),

@@ -31,6 +31,11 @@ func TestStoredRowFormat(t *testing.T) {
 			Pivot: pivotPassed, Error: "E", Cause: "C", Version: 9, Started: 1.8e12, Updated: 1.8e12 + 1,
 			Tenant: "t", Correlation: "r", Causation: "c",
 		},
+		"\x8b" + id + "\xa1p\xa7running\xa1o\x91\xa1a\xa1U\x91\xa1b\xa1S\x91\xa1c\xa1A\xc3\xa1X\x91\xa1d\xa1q\x01" +
+			started + updated + "\xa1w\x05": {
+			ID: simulatedID, Phase: Running, Omitted: []string{"a"}, Undoable: []string{"b"}, Settled: []string{"c"}, AllSettled: true,
+			Conflicts: []string{"d"}, Version: 1, Started: 1.8e12, Updated: 1.8e12 + 1, Due: 5,
+		},
 	} {
 		got, err := s.Append(nil, row)
 		require.NoError(t, err)
@@ -40,6 +45,11 @@ func TestStoredRowFormat(t *testing.T) {
 		require.Equal(t, row, decoded)
 	}
 	require.Equal(t, "saga data stuck-sagas due", fmt.Sprint(progressVariable, " ", dataVariable, " ", stuckVariable, " ", timerVariable))
+	require.Equal(t, strings.Fields("tenant-sagas tenant-data tenant-stuck tenant-ids tenant-deadlines tenant-due early early-due"), []string{
+		tenantProgressVariable, tenantDataVariable, tenantStuckVariable, tenantIDVariable, tenantDeadlineVariable, tenantTimerVariable,
+		earlyVariable, earlyTimerVariable,
+	})
+	require.Equal(t, "000001a3185c5000id", deadlineKey(1.8e12, "id"))
 }
 
 func TestSagaIDFormat(t *testing.T) {

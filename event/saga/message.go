@@ -46,6 +46,7 @@ type message struct {
 
 	Action string `json:"action"`
 	Reason string `json:"reason"`
+	Tenant string `json:"tenant"` // selects one of the key's sagas if there is no ID
 }
 
 func (m *message) setError(err error) {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,6 +21,19 @@ type progress struct {
 	Done []string `msgpack:"d,omitempty" json:"done,omitempty"`
 	// Skipped lists the steps that an operator has done by hand. Their participants have no record of them, and would undo nothing.
 	Skipped []string `msgpack:"h,omitempty" json:"skipped,omitempty"`
+	// Omitted lists the steps whose condition was false. It is not evaluated again, since the data may have changed.
+	Omitted []string `msgpack:"o,omitempty" json:"omitted,omitempty"`
+	// Undoable lists the steps that were sent while they had an Undo, and the adopted ones. A later definition does not tell
+	// whether a step behind its pivot had one.
+	Undoable []string `msgpack:"U,omitempty" json:"undoable,omitempty"`
+
+	// Settled lists the steps whose late replies are no news: those that a compensation covers, and those that an operator has had
+	// the saga forget. It is complete if AllSettled is set, which earlier releases do not do when they begin to compensate.
+	Settled    []string `msgpack:"S,omitempty" json:"-"`
+	AllSettled bool     `msgpack:"A,omitempty" json:"-"`
+	// Conflicts lists the steps that an abandoned history has undone although this saga needs them, or has done although this saga
+	// cannot undo them. See adoption.go.
+	Conflicts []string `msgpack:"X,omitempty" json:"conflicts,omitempty"`
 
 	Attempt int  `msgpack:"a,omitempty" json:"attempt,omitempty"` // commands sent for Step in this phase
 	Spent   int  `msgpack:"n,omitempty" json:"-"`                 // Attempt at the last retry by an operator
@@ -36,6 +50,7 @@ type progress struct {
 	Version int64 `msgpack:"q" json:"version"` // the number of transitions
 	Started int64 `msgpack:"t" json:"started"`
 	Updated int64 `msgpack:"u" json:"updated"`
+	Due     int64 `msgpack:"w,omitempty" json:"-"` // the saga's deadline, unless it has a timer of its own
 
 	// From the envelope of the start.
 	Tenant      string `msgpack:"T,omitempty" json:"tenant,omitempty"`
@@ -69,9 +84,12 @@ func (p *progress) commandID() string {
 }
 
 // owns reports whether id is the ID of this saga or has the form of its command IDs.
-func (p *progress) owns(id string) bool {
+func (p *progress) owns(id string) bool { return sagaOf(id) == p.ID }
+
+// sagaOf returns the saga ID in a saga ID or command ID.
+func sagaOf(id string) string {
 	saga, _, _ := strings.Cut(id, ":")
-	return saga == p.ID
+	return saga
 }
 
 // stepOf returns the name of the step in a command ID.
@@ -79,6 +97,26 @@ func stepOf(commandID string) string {
 	_, rest, _ := strings.Cut(commandID, ":")
 	step, _, _ := strings.Cut(rest, ":")
 	return step
+}
+
+// with returns list with the names that it lacks.
+func with(list []string, names ...string) []string {
+	for _, name := range names {
+		if !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	return list
+}
+
+// without returns a copy of list without names. An empty result is nil, as it is after decoding.
+func without(list []string, names ...string) (rest []string) {
+	for _, name := range list {
+		if !slices.Contains(names, name) {
+			rest = append(rest, name)
+		}
+	}
+	return rest
 }
 
 // reason returns Status.Reason.

@@ -19,6 +19,7 @@ type Saga[S any] struct {
 	Steps []Step[S]
 
 	// Retain is how long the key of an ended saga is remembered, so that a repeated start is ignored. The default is 30 days.
+	// A record of the reply topic that arrives before its start is kept for a day, or for Retain if that is shorter.
 	Retain time.Duration
 
 	// Calls limits the [Call] functions that each task runs concurrently. The default is 64.
@@ -27,9 +28,16 @@ type Saga[S any] struct {
 
 // Step is one step of a [Saga].
 type Step[S any] struct {
-	// Name is stored with open sagas and is part of command IDs: up to 64 letters, digits, dots, hyphens and underscores. A saga
-	// that has reached a step becomes stuck if that step is renamed or removed.
+	// Name identifies the step in statuses and messages: up to 64 letters, digits, dots, hyphens and underscores.
 	Name string
+
+	// ID is stored with open sagas and is part of commands. The default is Name, so to rename a step, set ID to its old name. A saga
+	// that has reached a step becomes stuck if the definition no longer has that ID.
+	ID string
+
+	// If makes the step conditional. It is called when a saga reaches the step, and must have no side effects. If it returns false,
+	// the step is neither done nor undone, and an omitted pivot counts as passed. If it panics, the saga becomes stuck.
+	If func(S) bool
 
 	Do   Action[S]
 	Undo Action[S] // compensates for Do; optional, and not allowed from the pivot on
@@ -100,7 +108,8 @@ func Call[S any](f func(context.Context, Command, S) (S, error)) Action[S] {
 // Phase is the stage of a saga's life.
 type Phase string
 
-// The phases of a saga. Completed and Compensated are final.
+// The phases of a saga. Completed and Compensated are final. A saga in a final phase is stuck only if a reply contradicts its
+// outcome after a restore.
 const (
 	Running      Phase = "running"
 	Compensating Phase = "compensating"
@@ -108,7 +117,8 @@ const (
 	Compensated  Phase = "compensated"
 )
 
-// Status is the state of one saga after a transition.
+// Status is the state of one saga after a transition. Its record has the saga's key, and an envelope with the start's tenant and a
+// Version that counts the saga's transitions.
 type Status[S any] struct {
 	Data    S
 	Phase   Phase

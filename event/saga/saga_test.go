@@ -195,7 +195,9 @@ func TestOutputHasClockTimeAndOwnEnvelope(t *testing.T) {
 	for i, r := range s.Received(statuses) {
 		meta, err := event.Read(r.Headers)
 		require.NoError(t, err)
-		require.Equal(t, event.Meta{ID: fmt.Sprint(id, "#", i+1), Type: "checkout", Tenant: "acme", Correlation: "c1", Causation: "e1"}, meta)
+		require.Equal(t, event.Meta{
+			ID: fmt.Sprint(id, "#", i+1), Type: "checkout", Tenant: "acme", Correlation: "c1", Causation: "e1", Version: int64(i + 1),
+		}, meta)
 	}
 }
 
@@ -488,6 +490,8 @@ func TestBuildRejectsInvalidDefinition(t *testing.T) {
 		"Calls must not be negative":       func(s *definition) { s.Calls = -1 },
 		`step 1 ("a:b"): the name must`:    func(s *definition) { s.Steps[0].Name = "a:b" },
 		"has the same name":                func(s *definition) { s.Steps[2].Name = "reserve" },
+		"has the same ID":                  func(s *definition) { s.Steps[2].ID = "reserve" },
+		"the ID must have":                 func(s *definition) { s.Steps[2].ID = "a:b" },
 		"Do is not set":                    func(s *definition) { s.Steps[0].Do = saga.Action[Order]{} },
 		"already the pivot":                func(s *definition) { s.Steps[2].Pivot = true },
 		`step 2 ("charge"): Undo would`:    func(s *definition) { s.Steps[1].Undo = s.Steps[0].Undo },

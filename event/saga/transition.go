@@ -1,15 +1,13 @@
 package saga
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
 	"strconv"
 )
 
-// This file holds the rules of a saga. It reads no clock, state store or topic.
+// The rules of a saga are the methods of transition. They read no clock, state store or topic.
 
 const (
 	maxBackoff = 5 * 60_000 // ms
@@ -25,6 +23,8 @@ const (
 
 // userFunctions runs the user's code for a transition, and converts panics to errors.
 type userFunctions interface {
+	// wants evaluates the condition of a step.
+	wants(step int) (bool, error)
 	// prepare builds the command that the transition will send.
 	prepare(step int, undo bool) error
 	// apply updates the saga's data from a successful reply.
@@ -91,7 +91,7 @@ func (t *transition) receive(m *message) {
 	case !t.owns(m.ID):
 		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
 	case t.ended() || m.ID != t.commandID():
-		t.ignored = stale
+		t.adopt(m)
 	case t.Attempt == 0 || m.Outcome != outcomeDone && m.Attempt > t.Attempt && !t.isReplayed(m):
 		t.ignored, t.why = unknown, fmt.Errorf("attempt %d of command %s has not been sent", m.Attempt, m.ID)
 	case !t.matchPlan():
@@ -113,43 +113,6 @@ func (t *transition) receive(m *message) {
 func (t *transition) isReplayed(m *message) bool { return t.Backoff && m.Attempt == t.Attempt+1 }
 
 func (t *transition) step() *stepPlan { return &t.plan.steps[t.plan.index(t.Step)] }
-
-// matchPlan reports whether the definition has every step that the saga refers to. If not, the saga becomes stuck: a
-// renamed step might otherwise run twice, and a removed one would not be undone.
-func (t *transition) matchPlan() bool {
-	if name := t.unknownStep(); name != "" {
-		t.stick(fmt.Sprintf("step %s is not in the saga's definition; restore it and retry, or skip it", name))
-		return false
-	}
-	t.updatePivot()
-	return true
-}
-
-func (t *transition) unknownStep() string {
-	if i := slices.IndexFunc(t.Done, t.isUnknown); i >= 0 {
-		return t.Done[i]
-	}
-	if t.isUnknown(t.Step) {
-		return t.Step
-	}
-	return ""
-}
-
-func (t *transition) isUnknown(step string) bool { return t.plan.index(step) < 0 }
-
-// updatePivot derives the position relative to the pivot from the current definition.
-func (t *transition) updatePivot() {
-	if t.Phase != Running {
-		return
-	}
-	current, pivot := t.plan.index(t.Step), t.plan.pivot
-	switch {
-	case current > pivot || slices.ContainsFunc(t.Done, func(name string) bool { return t.plan.index(name) >= pivot }):
-		t.Pivot = pivotPassed
-	case current == pivot && t.Attempt > 0:
-		t.Pivot = max(t.Pivot, pivotSent)
-	}
-}
 
 func (t *transition) succeed(m *message) {
 	if err := t.user.apply(t.plan.index(t.Step), t.undoing(), m); err != nil {
@@ -199,9 +162,9 @@ func (t *transition) describeFailure(m *message) string {
 
 func (t *transition) subject() string {
 	if t.undoing() {
-		return "the undo of step " + t.Step
+		return "the undo of step " + t.plan.label(t.Step)
 	}
-	return "step " + t.Step
+	return "step " + t.plan.label(t.Step)
 }
 
 // backoff returns the wait before the next attempt. The jitter is derived from the command, so a transition is repeatable.
@@ -212,70 +175,6 @@ func (t *transition) backoff() int64 {
 	}
 	jitter := int64(crc32.ChecksumIEEE([]byte(strconv.Itoa(t.Attempt)+t.commandID())) % 1000)
 	return wait - wait*jitter/2000
-}
-
-// request handles an operator's request. Its optional ID and attempt keep a repeated request from acting on a later state.
-func (t *transition) request(m *message) {
-	var err error
-	switch {
-	case t.ended():
-		err = fmt.Errorf("the saga is %s", t.Phase)
-	case m.ID != "" && m.ID != t.ID && m.ID != t.commandID(), m.Attempt != 0 && m.Attempt != t.Attempt:
-		err = errors.New("the saga has changed since the request was made")
-	case m.Action == actionCancel:
-		err = t.cancel(m.Reason)
-	case !t.Stuck:
-		err = errors.New("the saga is not stuck")
-	case m.Action == actionSkip && (t.matchPlan() || !t.changed): // otherwise the operator has not seen the new reason
-		t.skip()
-	case t.matchPlan():
-		t.retry()
-	default:
-		err = errors.New(t.Error)
-	}
-	if err != nil {
-		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: %w", m.Action, err)
-	}
-}
-
-func (t *transition) cancel(reason string) error {
-	switch {
-	case t.undoing():
-		return errors.New("the saga is already compensating")
-	case !t.matchPlan():
-		return errors.New(t.Error)
-	case t.Pivot != beforePivot:
-		return errors.New("the pivot's command has been sent")
-	}
-	t.compensate("canceled: "+cmp.Or(reason, "no reason given"), t.Attempt > 0)
-	return nil
-}
-
-// retry gives the current command a new set of attempts.
-func (t *transition) retry() {
-	t.Spent = t.Attempt
-	if t.undoing() && !t.step().hasUndo {
-		t.undoNext()
-		return
-	}
-	t.change() // even if the command still cannot be built, so that the operator sees that the retry ran
-	t.sendCommand()
-}
-
-// skip treats the current command as successful. If the saga is stuck on unknown steps, it forgets those instead.
-func (t *transition) skip() {
-	if t.unknownStep() != "" {
-		if t.Done = slices.DeleteFunc(t.Done, t.isUnknown); len(t.Done) == 0 {
-			t.Done = nil
-		}
-		if !t.isUnknown(t.Step) {
-			t.retry()
-			return
-		}
-	} else if !t.undoing() && !t.Acted {
-		t.Skipped = append(t.Skipped, t.Step)
-	}
-	t.finishStep()
 }
 
 func (t *transition) finishStep() {
@@ -292,10 +191,14 @@ func (t *transition) finishStep() {
 	t.doNext()
 }
 
-// doNext begins the first step that is not done, so that no change of the definition makes a saga omit a step.
+func (t *transition) isFinished(step string) bool {
+	return slices.Contains(t.Done, step) || slices.Contains(t.Omitted, step)
+}
+
+// doNext begins the first step that is not finished, so that no change of the definition makes a saga miss a step.
 func (t *transition) doNext() {
 	for _, s := range t.plan.steps {
-		if !slices.Contains(t.Done, s.name) {
+		if !t.isFinished(s.name) {
 			t.enter(s.name)
 			t.sendCommand()
 			return
@@ -306,9 +209,15 @@ func (t *transition) doNext() {
 
 // compensate turns the saga around. If undoCurrent is set, the current step may have taken effect.
 func (t *transition) compensate(cause string, undoCurrent bool) {
-	if undoCurrent {
+	adopted := t.Undoable
+	if t.Attempt > 0 {
+		// A refused step is not settled either: after a restore, the refusal may be that of a retriable command, which can still succeed.
+		adopted = without(adopted, t.Step)
+	}
+	if t.Done = with(t.Done, adopted...); undoCurrent {
 		t.Done = append(t.Done, t.Step)
 	}
+	t.Settled, t.AllSettled, t.Conflicts = with(with(t.Settled, t.Done...), t.Conflicts...), true, nil
 	t.Phase, t.Cause = Compensating, shorten(cause)
 	t.undoNext()
 }
@@ -322,9 +231,12 @@ func (t *transition) undoNext() {
 			t.Done = nil
 		}
 		switch {
+		case !t.canUndo():
+			return
 		case !t.step().hasUndo:
 		case slices.Contains(t.Skipped, t.Step):
-			t.stick(fmt.Sprintf("step %s was skipped, so its participant cannot undo it; undo what was done by hand, then retry", t.Step))
+			t.stick(fmt.Sprintf("step %s was skipped, so its participant cannot undo it; undo what was done by hand, then retry",
+				t.plan.label(t.Step)))
 			return
 		default:
 			t.sendCommand()
@@ -340,11 +252,28 @@ func (t *transition) enter(step string) {
 	t.change()
 }
 
+// sendCommand sends the next attempt of the current command, or omits a step that has just been reached and is not wanted.
 func (t *transition) sendCommand() {
-	if err := t.user.prepare(t.plan.index(t.Step), t.undoing()); err != nil {
+	step, wanted := t.plan.index(t.Step), true
+	var err error
+	if t.Phase == Running && t.Attempt == 0 {
+		wanted, err = t.user.wants(step)
+	}
+	if err == nil && !wanted {
+		t.Omitted = append(t.Omitted, t.Step)
+		t.doNext()
+		return
+	}
+	if err == nil {
+		err = t.user.prepare(step, t.undoing())
+	}
+	if err != nil {
 		t.updatePivot()
 		t.stick(fmt.Sprintf("the command for %s cannot be built: %v", t.subject(), err))
 		return
+	}
+	if t.Phase == Running && t.step().hasUndo {
+		t.Undoable = with(t.Undoable, t.Step)
 	}
 	t.Attempt++
 	t.Backoff, t.Stuck, t.send, t.wake = false, false, true, t.now+t.replyTimeout()
@@ -369,7 +298,10 @@ func (t *transition) stick(reason string) {
 
 func (t *transition) end(phase Phase) {
 	t.enter("")
-	t.Phase, t.wake = phase, t.now+t.plan.retain
+	t.Phase, t.Omitted, t.Undoable, t.wake = phase, nil, nil, t.now+t.plan.retain
+	if len(t.Conflicts) > 0 {
+		t.stick(t.describeConflict())
+	}
 }
 
 // change records that the transition has changed the saga.

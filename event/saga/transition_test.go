@@ -38,6 +38,9 @@ func play(steps, events string) string {
 		switch steps, deploys := strings.CutPrefix(event, "deploy "); {
 		case deploys:
 			p = planOf(steps)
+		case strings.HasSuffix(event, " was done"): // by an abandoned history
+			m := &message{ID: simulatedID + ":" + strings.TrimSuffix(event, " was done"), Attempt: 1, Outcome: outcomeDone}
+			run(func(t *transition) { t.receive(m) })
 		case event == actionRetry || event == actionSkip || event == actionCancel:
 			run(func(t *transition) { t.receive(&message{Action: event}) })
 		default:
@@ -87,10 +90,53 @@ func TestChangedDefinition(t *testing.T) {
 		{"a sent pivot stays one", "done, done, deploy a b c d!, timeout, cancel", "a b c => stuck"},
 		{"a passed pivot stays passed", "done, done, done, deploy a b c d, refused", "a b c d => stuck"},
 		{"a new earlier pivot applies", "done, deploy a! b c d, refused", "a b => stuck"},
+		{"a current step that moves behind the pivot does not pass it", "done, deploy a c! b d, refused, done", "a b a:undo => compensated"},
+		{"a step that loses its Undo to the pivot is undone by hand", "done, done, deploy a c! b d, refused, retry", "a b c => stuck"},
+		{"skip passes a step that was undone by hand", "done, done, deploy a c! b d, refused, skip, done", "a b c a:undo => compensated"},
 		{"a removed Undo is passed over", "done, cancel, failed, deploy a b- c! d, retry", "a b b:undo a:undo => compensating"},
 	} {
 		require.Equal(t, c.want, play("a b c! d", c.events), c.name)
 	}
+}
+
+func TestRepliesOfAbandonedHistoryAreAdopted(t *testing.T) {
+	for _, c := range []struct{ name, events, want string }{
+		{"a duplicate changes nothing", "done, a was done, cancel, done, b was done, done, a was done", "a b b:undo a:undo => compensated"},
+		{"an adopted step is still sent", "b was done, done, done", "a b c => running"},
+		{"an adopted step is undone", "b was done, refused, done", "a b:undo => compensated"},
+		{"a step is adopted during compensation", "cancel, b was done, done, done", "a a:undo b:undo => compensated"},
+		{"an adopted pivot prevents compensation", "c was done, cancel, refused", "a => stuck"},
+		{"an unknown step is not ignored", "x was done", "a => stuck"},
+		{"an unknown step is forgotten for good", "x was done, skip, x was done, done", "a a b => running"},
+		{"an Undo starts the compensation", "done, a:undo was done, done, done", "a b b:undo a:undo => compensated"},
+		{"an Undo conflicts with a sent pivot", "done, done, a:undo was done, done, retry", "a b c => stuck"},
+		{"skip settles a conflict", "done, done, a:undo was done, skip, a:undo was done, done, done", "a b c c d => completed"},
+		{"an Undo conflicts with completion", "done, done, done, done, b:undo was done", "a b c d => stuck"},
+		{"a pivot conflicts with compensation", "cancel, done, c was done, retry", "a a:undo => stuck"},
+		{"skip settles an ended saga", "cancel, done, c was done, skip, c was done", "a a:undo => compensated"},
+		{"its Undo settles a conflicting step", "cancel, done, b was done, b:undo was done", "a a:undo => compensated"},
+		{"a refused step has succeeded after all", "done, refused, b was done, done, done", "a b a:undo b:undo => compensated"},
+	} {
+		require.Equal(t, c.want, play("a b c! d", c.events), c.name)
+	}
+}
+
+func TestAdoptedStepsAreLimited(t *testing.T) {
+	tr := &transition{progress: progress{ID: simulatedID}, plan: planOf("a"), user: &faultyFunctions{}}
+	tr.start()
+	for i := range 2 * maxAdopted {
+		tr = &transition{progress: tr.progress, plan: tr.plan, user: tr.user}
+		tr.receive(&message{ID: fmt.Sprint(simulatedID, ":x", i), Outcome: outcomeDone})
+	}
+	require.Len(t, tr.Undoable, 1+maxAdopted)
+	require.ErrorContains(t, tr.why, "the saga has replies to 64 such steps")
+}
+
+// Release 5542c78c does not record which steps a compensation has covered.
+func TestDuplicateReplyToCompensationOfEarlierReleaseIsIgnored(t *testing.T) {
+	tr := &transition{progress: progress{ID: simulatedID, Phase: Compensated}, plan: planOf("a b!"), user: &faultyFunctions{}}
+	tr.receive(&message{ID: simulatedID + ":a", Outcome: outcomeDone})
+	require.Equal(t, stale, tr.ignored)
 }
 
 func TestRepeatedRequestDoesNotActOnLaterState(t *testing.T) {

@@ -15,13 +15,24 @@ import (
 // Errors and panics of user functions affect one saga only. They never reach the error policy, which would stop the app or
 // consume the saga's timer.
 
+// wants implements userFunctions.
+func (c *coordinator[S]) wants(step int) (wanted bool, err error) {
+	condition := c.action(step, false).wanted
+	if condition == nil {
+		return true, nil
+	}
+	data := c.getData()
+	err = catchPanic(func() error { wanted = condition(data); return nil })
+	return wanted, err
+}
+
 // prepare implements userFunctions.
 func (c *coordinator[S]) prepare(step int, undo bool) error {
 	switch a := c.action(step, undo); a.kind {
 	case noAction:
 		return errors.New("the step no longer has an Undo; retry to continue without it")
 	case sendAction:
-		data, _ := c.data.Get()
+		data := c.getData()
 		return catchPanic(func() error { c.command = a.build(data); return nil })
 	}
 	return nil
@@ -41,7 +52,7 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 			return err
 		})
 	case apply != nil:
-		data, _ = c.data.Get()
+		data = c.getData()
 		err = catchPanic(func() (err error) { data, err = apply(data, reply.data()); return err })
 	default:
 		return nil
@@ -56,7 +67,7 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 func (c *coordinator[S]) setData(data S) error {
 	err := catchPanic(func() (err error) { c.scratch, err = c.encode(c.scratch[:0], data); return err })
 	if err == nil {
-		c.data.Set(data)
+		c.putData(data)
 	}
 	return err
 }

@@ -1,0 +1,69 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A release can change the definition between any two transitions. A saga therefore stores what it has done, by step ID, and takes
+// from the definition only what to do next. The rules in this file decide whether it can go on.
+
+// matchPlan reports whether the saga can continue with its current command. If the definition lacks a step that the saga refers to,
+// the saga becomes stuck: a renamed step might otherwise run twice, and a removed one would not be undone.
+func (t *transition) matchPlan() bool {
+	if unknown := t.unknownSteps(); len(unknown) > 0 {
+		t.stick(fmt.Sprintf("step %s is not in the saga's definition; restore it and retry, or skip it", unknown[0]))
+		return false
+	}
+	t.updatePivot()
+	if len(t.Conflicts) > 0 {
+		t.handleConflicts()
+		return false
+	}
+	return true
+}
+
+func (t *transition) unknownSteps() (unknown []string) {
+	if t.ended() {
+		return nil
+	}
+	// While the saga compensates, Done has every step that it still needs.
+	undoable := t.Undoable
+	if t.undoing() {
+		undoable = nil
+	}
+	for _, steps := range [...][]string{t.Done, undoable, {t.Step}} {
+		for _, step := range steps {
+			if t.isUnknown(step) {
+				unknown = with(unknown, step)
+			}
+		}
+	}
+	return unknown
+}
+
+func (t *transition) isUnknown(step string) bool { return t.plan.index(step) < 0 }
+
+// updatePivot derives the saga's position from the pivot of the current definition. Only the pivot itself counts. A step that is
+// now behind it may have run before it.
+func (t *transition) updatePivot() {
+	if t.Phase != Running || t.plan.pivot == len(t.plan.steps) {
+		return
+	}
+	switch pivot := t.plan.steps[t.plan.pivot].name; {
+	case t.isFinished(pivot):
+		t.Pivot = pivotPassed
+	case t.Step == pivot && t.Attempt > 0:
+		t.Pivot = max(t.Pivot, pivotSent)
+	}
+}
+
+// canUndo makes the saga stuck if the current step had an Undo, and has lost it by moving to or behind the pivot. An Undo that was
+// removed from an earlier step is passed over instead, because only a deliberate change can do that.
+func (t *transition) canUndo() bool {
+	if t.plan.index(t.Step) < t.plan.pivot || !slices.Contains(t.Undoable, t.Step) {
+		return true
+	}
+	t.stick(fmt.Sprintf("step %s has no Undo, because it is no longer before the pivot; undo it by hand, then skip", t.plan.label(t.Step)))
+	return false
+}

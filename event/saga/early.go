@@ -1,0 +1,105 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// Starts and replies are in different topics, so a cancel request can overtake its start. After a restore, so can a saga's whole
+// history, for example while the start passes through a repartition topic. Replies must then be kept with the requests, and in order:
+// a cancel request that was rejected because it followed the pivot would be accepted without them.
+//
+// For the same reason, the kept messages of a key expire together, and once one has not fit, no later one is kept.
+const (
+	keepEarly        = 24 * time.Hour
+	maxEarlyMessages = 256
+	maxEarlyBytes    = 768 << 10 // the largest result of a Call fits, and the row stays below Kafka's default limit of 1 MB
+)
+
+// earlyMessages is the stored row of a key's messages that match no saga.
+type earlyMessages struct {
+	Messages []earlyMessage `msgpack:"m" json:"messages"`
+	Full     bool           `msgpack:"f,omitempty" json:"full,omitempty"`
+}
+
+type earlyMessage struct {
+	Value  []byte `msgpack:"v" json:"value"`
+	Tenant string `msgpack:"t,omitempty" json:"tenant,omitempty"` // of a request, which may have it in a header
+}
+
+// An earlyBuffer keeps messages until their saga starts.
+type earlyBuffer struct {
+	row   *state.Value[earlyMessages]
+	timer *stream.Timer // set while row exists
+}
+
+// keep stores a message until a time, or returns why it cannot.
+func (b *earlyBuffer) keep(value []byte, tenant string, until time.Time) error {
+	e, exists := b.row.Get()
+	size := len(value) + len(tenant)
+	for _, m := range e.Messages {
+		size += len(m.Value) + len(m.Tenant)
+	}
+	if e.Full = e.Full || len(e.Messages) == maxEarlyMessages || size > maxEarlyBytes; !e.Full {
+		e.Messages = append(e.Messages, earlyMessage{slices.Clone(value), tenant})
+	}
+	if b.row.Set(e); !e.Full || !exists {
+		b.timer.Set(until)
+	}
+	if e.Full {
+		return fmt.Errorf("its saga has not started, and a key keeps at most %d such records, of %d bytes in all; "+
+			"send it again after the start", maxEarlyMessages, maxEarlyBytes)
+	}
+	return nil
+}
+
+// take removes and returns the messages for a saga that starts.
+func (b *earlyBuffer) take(id, tenant string) (taken []*message) {
+	e, _ := b.row.Get()
+	e.Messages = slices.DeleteFunc(e.Messages, func(kept earlyMessage) bool {
+		m, err := decodeMessage(kept.Value)
+		matches := err == nil && (sagaOf(m.ID) == id || m.ID == "" && (kept.Tenant == tenant || kept.Tenant == "" || tenant == ""))
+		if matches {
+			taken = append(taken, m)
+		}
+		return matches
+	})
+	switch {
+	case len(taken) == 0:
+	case len(e.Messages) == 0:
+		b.row.Clear()
+		b.timer.Cancel()
+	default:
+		b.row.Set(e)
+	}
+	return taken
+}
+
+// expire deletes all messages, and returns the number of cancel requests among them.
+func (b *earlyBuffer) expire() (cancels int) {
+	e, _ := b.row.Get()
+	for _, kept := range e.Messages {
+		if m, err := decodeMessage(kept.Value); err == nil && m.Action == actionCancel {
+			cancels++
+		}
+	}
+	b.row.Clear()
+	return cancels
+}
+
+// onlyCanceled returns the first cancel request in messages, unless there is also a reply, which shows that the saga has run before.
+func onlyCanceled(messages []*message) (cancel *message) {
+	for _, m := range slices.Backward(messages) {
+		if m.Outcome != "" {
+			return nil
+		}
+		if m.Action == actionCancel {
+			cancel = m
+		}
+	}
+	return cancel
+}

@@ -1,0 +1,351 @@
+package saga_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+var (
+	historyCases = flag.Int("histories", 0, "number of cases of TestGeneratedHistories")
+	historySeed  = flag.Int("histories.seed", 1, "the first seed of TestGeneratedHistories")
+)
+
+var tenants = []string{"acme", "globex"} // they use the same key
+
+// An action is something that happened to the job. Repeating the actions up to a savepoint rebuilds its state.
+type action struct {
+	start   string // a tenant
+	message []byte // for the reply topic
+	sleep   time.Duration
+	deploy  *release
+	written bool // the job wrote the message itself, and has already read it
+}
+
+// A savepoint is a position in the actions and calls of a history.
+type savepoint struct{ actions, calls int }
+
+// A history runs the trips of two tenants through releases, restores, repeats and faults.
+//
+// It stays within the two limits that the manual states. A trip that has been completed and forgotten is not started again among faults.
+// If there are both releases and restores, the reply to a successful command is not lost, because no saga could know of that success.
+type history struct {
+	t    *testing.T
+	rng  *rand.Rand
+	text []string
+	seen map[string]int
+
+	releases, restores, faulty bool
+
+	// Outside the job.
+	world     participants
+	commands  []saga.Command // in flight
+	executed  []saga.Command // may be repeated at any age
+	replies   [][]byte       // in flight
+	retired   map[string]bool
+	forgotten bool // Retain has passed at least once
+
+	// The job.
+	driver    *streamtest.Driver
+	release   release
+	actions   []action
+	calls     []error // the results of Calls
+	recorded  []error // while the state is rebuilt: the results that Calls repeat
+	saved     *savepoint
+	statuses  map[string]saga.Status[Order] // by tenant
+	completed map[string]release            // by tenant: the release that completed the trip
+}
+
+func (h *history) note(format string, args ...any) {
+	h.text = append(h.text, fmt.Sprintf(format, args...))
+}
+
+func (h *history) check(ok bool, format string, args ...any) {
+	if !ok {
+		require.FailNow(h.t, fmt.Sprintf(format, args...), "%s\nparticipants: %v", strings.Join(h.text, "\n"), h.world)
+	}
+}
+
+func (h *history) mayLoseSuccess() bool { return h.faulty && !(h.releases && h.restores) }
+
+func (h *history) execute(c saga.Command) (err error) {
+	switch roll := h.rng.IntN(24); {
+	case h.faulty && roll == 0:
+		err = errDown
+	case h.mayLoseSuccess() && roll == 1:
+		_, err = h.world.execute(c, false), errDown
+	default:
+		err = h.world.execute(c, h.faulty && roll < 4)
+	}
+	h.executed = append(h.executed, c)
+	h.note("  %s executes %s, attempt %d: %v", c.Tenant, c.ID[33:], c.Attempt, err)
+	return err
+}
+
+func (h *history) call(c saga.Command) (err error) {
+	if len(h.recorded) > 0 {
+		err, h.recorded = h.recorded[0], h.recorded[1:]
+	} else {
+		err = h.execute(c)
+	}
+	h.calls = append(h.calls, err)
+	return err
+}
+
+// do applies an action, and returns the commands that the job sends.
+func (h *history) do(a action) (sent []saga.Command) {
+	switch {
+	case a.deploy != nil:
+		h.release = *a.deploy
+		for _, s := range h.release.steps {
+			h.retired[s.id] = h.retired[s.id] || s.retired
+		}
+		if top := h.release.topology(h.call); h.driver == nil {
+			h.driver = streamtest.New(h.t, top, streamtest.Clock(noon), streamtest.Partitions(1))
+		} else {
+			h.driver.Restore(top)
+		}
+	case a.start != "":
+		h.driver.SendRecord(orders, stream.Record[string, Order]{
+			Key: "trip", Value: pen, Time: noon, Headers: event.Meta{ID: "e1", Tenant: a.start}.Headers(),
+		})
+	case a.message != nil:
+		h.driver.Send(replies, "trip", a.message, noon)
+	default:
+		h.driver.Sleep(a.sleep)
+	}
+	h.actions = append(h.actions, a)
+	for _, r := range h.driver.ReceivedBytes(replies.Name) {
+		h.actions = append(h.actions, action{message: r.Value, written: true})
+	}
+	for _, r := range h.driver.Received(statuses) {
+		meta, _ := event.Read(r.Headers)
+		if r.Value.Phase == saga.Completed && h.statuses[meta.Tenant].Phase != saga.Completed {
+			h.completed[meta.Tenant] = h.release
+		}
+		h.statuses[meta.Tenant] = r.Value
+		h.note("    %s: %+v", meta.Tenant, r.Value)
+	}
+	for _, r := range h.driver.ReceivedBytes(reserves.Name) {
+		c, err := saga.CommandOf(r.Headers)
+		require.NoError(h.t, err)
+		sent = append(sent, c)
+	}
+	return sent
+}
+
+func (h *history) run(a action) {
+	switch {
+	case a.deploy != nil:
+		h.note("deploy %v", *a.deploy)
+	case a.sleep > 0:
+		h.note("sleep %v", a.sleep)
+	default:
+		h.note("send %s%s", a.start, a.message)
+	}
+	h.commands = append(h.commands, h.do(a)...)
+}
+
+// restore goes back to the savepoint, with its release or the current one, and reads both topics again in some order.
+func (h *history) restore() {
+	actions, current, lines := h.actions, h.release, len(h.text)
+	h.recorded = h.calls[:h.saved.calls]
+	h.driver, h.actions, h.calls, h.statuses = nil, nil, nil, map[string]saga.Status[Order]{}
+	for _, a := range actions[:h.saved.actions] {
+		if !a.written {
+			h.do(a)
+		}
+	}
+	h.check(len(h.actions) == h.saved.actions && len(h.recorded) == 0, "the same actions give the same state")
+	h.text = append(h.text[:lines], fmt.Sprintf("restore %v", h.release))
+	if h.rng.IntN(2) == 0 {
+		h.run(action{deploy: &current})
+	}
+	unread := slices.DeleteFunc(slices.Clone(actions[h.saved.actions:]), func(a action) bool { return a.start == "" && a.message == nil })
+	startsFirst := h.rng.IntN(3) - 1 // or last, or as before
+	slices.SortStableFunc(unread, func(a, b action) int { return startsFirst * (min(len(b.start), 1) - min(len(a.start), 1)) })
+	for _, a := range unread {
+		a.written = false
+		h.run(a)
+	}
+}
+
+// pick takes a record, usually a recent one. Among faults, it may stay for another delivery.
+func pick[T any](h *history, queue *[]T) T {
+	i := max(len(*queue)-1-int(h.rng.ExpFloat64()), 0)
+	record := (*queue)[i]
+	if !h.faulty || h.rng.IntN(6) > 0 {
+		*queue = slices.Delete(*queue, i, i+1)
+	}
+	return record
+}
+
+func (h *history) answer(c saga.Command) { h.replies = append(h.replies, c.Reply(nil, h.execute(c))) }
+
+// drain delivers everything that is in flight.
+func (h *history) drain() {
+	for len(h.commands)+len(h.replies) > 0 {
+		if len(h.replies) > 0 {
+			h.run(action{message: pick(h, &h.replies)})
+		} else {
+			h.answer(pick(h, &h.commands))
+		}
+	}
+}
+
+func (h *history) request(what, tenant string) {
+	h.run(action{message: fmt.Appendf(nil, `{"action":%q,"tenant":%q}`, what, tenant)})
+}
+
+func (h *history) randomEvent() {
+	tenant := tenants[h.rng.IntN(len(tenants))]
+	switch roll := h.rng.IntN(100); {
+	case roll < 10:
+		if !h.forgotten || len(h.world.effects(tenant)) == 0 {
+			h.run(action{start: tenant})
+		}
+	case roll < 38 && len(h.commands) > 0:
+		h.answer(pick(h, &h.commands))
+	case roll < 68 && len(h.replies) > 0:
+		h.run(action{message: pick(h, &h.replies)})
+	case roll < 68:
+	case roll < 71:
+		h.run(action{sleep: time.Duration(1+h.rng.IntN(40)) * time.Second})
+	case roll < 72 && len(h.commands) > 0:
+		pick(h, &h.commands)
+	case roll < 73 && len(h.replies) > 0 && h.mayLoseSuccess():
+		pick(h, &h.replies)
+	case roll < 75 && len(h.executed) > 0:
+		if c := h.executed[h.rng.IntN(len(h.executed))]; h.world.isRepeat(c) {
+			h.answer(c)
+		}
+	case roll < 77:
+		h.drain()
+		h.run(action{sleep: 2 * tripRetain})
+		h.forgotten = true
+	case roll < 80:
+		h.request("cancel", tenant)
+	case roll < 82:
+		h.request("retry", tenant)
+	case roll < 90 && h.releases:
+		h.run(action{deploy: new(h.release.next(h.rng))})
+	case roll < 90 || !h.restores:
+	case h.saved == nil || roll < 91:
+		h.note("savepoint")
+		h.saved = &savepoint{len(h.actions), len(h.calls)}
+	case roll < 93:
+		h.restore()
+	}
+}
+
+var namedStep = regexp.MustCompile(`step ([a-z]+)`)
+
+// recover applies the remedy that a stuck saga's reason names.
+func (h *history) recover(tenant string, s saga.Status[Order]) {
+	byHand := func(state stepState) {
+		for _, match := range namedStep.FindAllStringSubmatch(s.Reason, -1) {
+			h.world[bookedStep{tenant, match[1]}] = state
+		}
+	}
+	says := func(text string) bool {
+		found := strings.Contains(s.Reason, text)
+		if found {
+			h.seen[text]++
+		}
+		return found
+	}
+	request := "skip"
+	switch {
+	case says("restore it and retry"):
+		h.run(action{deploy: new(h.release.withStep(namedStep.FindStringSubmatch(s.Reason)[1], 0))})
+		request = "retry"
+	case says("undo it by hand, then skip"), says("undo that by hand, then skip"):
+		byHand(stepUndone)
+	case says("undo what was done by hand, then retry"):
+		byHand(stepUndone)
+		request = "retry"
+	case says("do that again by hand, then skip"), s.Phase == saga.Running && says("was refused"):
+		byHand(stepDone)
+	default:
+		request = "retry"
+	}
+	h.request(request, tenant)
+}
+
+// settle ends all faults, and lets an operator recover the stuck sagas.
+func (h *history) settle() {
+	h.faulty = false
+	for n := 0; ; n++ {
+		h.drain()
+		i := slices.IndexFunc(tenants, func(tenant string) bool {
+			s := h.statuses[tenant]
+			return s.Stuck || s.Phase == saga.Running || s.Phase == saga.Compensating
+		})
+		if i < 0 {
+			return
+		}
+		h.check(n < 200, "the saga of %s ends once the faults stop", tenants[i])
+		if s := h.statuses[tenants[i]]; s.Stuck {
+			h.recover(tenants[i], s)
+		} else {
+			h.run(action{sleep: 3 * time.Second})
+		}
+	}
+}
+
+func (h *history) checkOutcome() {
+	for _, tenant := range tenants {
+		phase := h.statuses[tenant].Phase
+		if h.seen[string(phase)]++; phase != saga.Completed {
+			h.check(len(h.world.effects(tenant)) == 0, "the trip of %s is %s, but keeps %v", tenant, phase, h.world.effects(tenant))
+			continue
+		}
+		for _, s := range h.completed[tenant].steps {
+			h.check(h.retired[s.id] || h.world[bookedStep{tenant, s.id}] == stepDone, "the trip of %s is completed without %s", tenant, s.id)
+		}
+	}
+}
+
+// Every saga ends with all steps done or all undone, if necessary after an operator has done what its reason says.
+func TestGeneratedHistories(t *testing.T) {
+	cases, seen := *historyCases, map[string]int{}
+	if cases == 0 {
+		cases = tier.Size(100, 1000)
+	}
+	for seed := *historySeed; seed < *historySeed+cases && !t.Failed(); seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			h := &history{
+				t: t, rng: rand.New(rand.NewPCG(uint64(seed), 2)), seen: seen, releases: seed%4 != 0, restores: seed%3 != 0, faulty: true,
+				world: participants{}, retired: map[string]bool{}, statuses: map[string]saga.Status[Order]{}, completed: map[string]release{},
+			}
+			h.run(action{deploy: new(firstRelease(h.rng))})
+			for range 20 + h.rng.IntN(120) {
+				h.randomEvent()
+			}
+			h.settle()
+			h.checkOutcome()
+		})
+	}
+	t.Log(seen)
+	if cases >= 1000 {
+		for _, situation := range []string{
+			string(saga.Completed), string(saga.Compensated), "restore it and retry", "undo it by hand, then skip",
+			"undo that by hand, then skip", "do that again by hand, then skip",
+		} {
+			require.Contains(t, seen, situation)
+		}
+	}
+}

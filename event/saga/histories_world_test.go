@@ -1,0 +1,164 @@
+package saga_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/stream"
+)
+
+// This file has the definitions and the participants of TestGeneratedHistories.
+
+var tripSteps = []string{"mail", "flight", "hotel", "pay", "ticket", "car", "notify"}
+
+// needsUndo reports whether a step has an effect that a compensated trip must not keep.
+func needsUndo(step string) bool { return step != "mail" && step != "notify" }
+
+// A release is one definition of a trip. Each step that needs an Undo has one if it is before the pivot.
+type release struct {
+	steps []releasedStep
+	pivot string // may name no step
+}
+
+type releasedStep struct {
+	id, name        string
+	isCall, retired bool
+	attempts        int
+}
+
+const tripRetain = 3 * time.Hour
+
+func firstRelease(rng *rand.Rand) release {
+	r := release{pivot: "pay"}
+	for _, id := range tripSteps[:5] {
+		r.steps = append(r.steps, releasedStep{id: id, name: id, isCall: rng.IntN(4) == 0, attempts: 1 + rng.IntN(2)})
+	}
+	for range rng.IntN(3) {
+		r = r.next(rng)
+	}
+	return r
+}
+
+func (r release) has(id string) bool {
+	return slices.ContainsFunc(r.steps, func(s releasedStep) bool { return s.id == id })
+}
+
+func (r release) withStep(id string, at int) release {
+	if !r.has(id) {
+		r.steps = slices.Insert(slices.Clone(r.steps), at, releasedStep{id: id, name: id, attempts: 1})
+	}
+	return r
+}
+
+// next adds, removes, moves, renames, retires or changes a step, or moves the pivot.
+func (r release) next(rng *rand.Rand) release {
+	r.steps = slices.Clone(r.steps)
+	i := rng.IntN(len(r.steps))
+	switch s := &r.steps[i]; rng.IntN(9) {
+	case 0:
+		return r.withStep(tripSteps[rng.IntN(len(tripSteps))], rng.IntN(len(r.steps)+1))
+	case 1:
+		if len(r.steps) > 1 {
+			r.steps = slices.Delete(r.steps, i, i+1)
+		}
+	case 2, 3, 4:
+		moved := *s
+		r.steps = slices.Insert(slices.Delete(r.steps, i, i+1), rng.IntN(len(r.steps)), moved)
+	case 5:
+		s.name = s.id + "-renamed"
+	case 6:
+		s.retired = !s.retired
+	case 7:
+		s.isCall, s.attempts = !s.isCall, 1+rng.IntN(3)
+	default:
+		r.pivot = s.id
+	}
+	return r
+}
+
+func (r release) String() string {
+	var text []string
+	for _, s := range r.steps {
+		text = append(text, fmt.Sprintf("%s(call %t, retired %t, %d attempts)", s.name, s.isCall, s.retired, s.attempts))
+	}
+	return strings.Join(text, " ") + ", pivot " + r.pivot
+}
+
+func (r release) topology(participant func(saga.Command) error) *stream.Topology {
+	never := func(Order) bool { return false }
+	send := saga.Send(reserves, Order.item)
+	call := saga.Call(func(_ context.Context, c saga.Command, o Order) (Order, error) { return o, participant(c) })
+	trip := saga.Saga[Order]{Name: "trip", Replies: replies.Name, Retain: tripRetain}
+	// With these two steps, all releases have the same topics and stores.
+	trip.Steps = []saga.Step[Order]{{Name: "send", Do: send, If: never}, {Name: "call", Do: call, If: never}}
+	passed := false
+	for _, s := range r.steps {
+		step := saga.Step[Order]{Name: s.name, ID: s.id, Do: send, Pivot: s.id == r.pivot, Attempts: s.attempts}
+		if s.isCall {
+			step.Do = call
+		}
+		if passed = passed || step.Pivot; !passed && needsUndo(s.id) {
+			step.Undo = step.Do
+		}
+		if s.retired {
+			step.If = never
+		}
+		trip.Steps = append(trip.Steps, step)
+	}
+	return topologyOf(trip)
+}
+
+type stepState string
+
+const (
+	stepNew     stepState = ""
+	stepDone    stepState = "done"
+	stepRefused stepState = "refused"
+	stepUndone  stepState = "undone" // also if the Undo arrived first
+)
+
+type bookedStep struct{ tenant, step string }
+
+func bookedBy(c saga.Command) bookedStep { return bookedStep{c.Tenant, strings.Split(c.ID, ":")[1]} }
+
+// participants follow the contract of saga.Command. A restore does not take them back.
+type participants map[bookedStep]stepState
+
+// isRepeat reports whether a command can no longer change anything.
+func (p participants) isRepeat(c saga.Command) bool {
+	state := p[bookedBy(c)]
+	return state != stepNew && (c.Undoes == "" || state != stepDone)
+}
+
+func (p participants) execute(c saga.Command, refuses bool) error {
+	b := bookedBy(c)
+	switch state := p[b]; {
+	case refuses && !p.isRepeat(c):
+		if !c.Retriable {
+			p[b] = stepRefused
+		}
+		return errDeclined
+	case c.Undoes != "":
+		p[b] = stepUndone
+	case state == stepRefused, state == stepUndone:
+		return errDeclined
+	default:
+		p[b] = stepDone
+	}
+	return nil
+}
+
+// effects returns the steps of a tenant that are done and need an Undo.
+func (p participants) effects(tenant string) (steps []string) {
+	for _, step := range tripSteps {
+		if needsUndo(step) && p[bookedStep{tenant, step}] == stepDone {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
