@@ -210,16 +210,11 @@ func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at 
 	return nil
 }
 
-// onSharedTimer fires the deadlines up to at. Each transition deletes its deadline or moves it beyond at.
 func (c *coordinator[S]) onSharedTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
-	for due, exists := c.store.firstDeadline(); exists && due.at <= at.UnixMilli(); due, exists = c.store.firstDeadline() {
-		saga, exists := c.store.byID(due.id)
-		if !exists { // the state store has failed, which fails the call
-			break
-		}
+	c.store.fireShared(at, func(saga row, tr trace) {
 		c.begin(saga, notBefore(at, ctx.Now())).fire()
-		c.finish(ctx, key, due.trace)
-	}
+		c.finish(ctx, key, tr)
+	})
 	return nil
 }
 

@@ -81,8 +81,11 @@ func (s *shop) drops() map[string]int64 {
 	return counts
 }
 
-func (s *shop) rows(variable string) int {
-	return len(maps.Collect(s.Store[string, any]("checkout" + variable)))
+func (s *shop) rows(variable string) (n int) {
+	for range s.Store[string, any]("checkout" + variable) {
+		n++
+	}
+	return n
 }
 
 func withAttempts(n int) saga.Saga[Order] {

@@ -45,6 +45,7 @@ type store struct {
 	secondaryIDs   *state.Map[string, string]   // by tenant
 	deadlines      *state.Map[string, trace]    // by deadlineKey, for each secondary saga that is not stuck
 	sharedTimer    *stream.Timer                // set to the first of deadlines
+	firing         bool                         // in the callback of sharedTimer, which may set it only to a later time
 }
 
 // A row is a saga as it was loaded.
@@ -199,7 +200,26 @@ func (s *store) firstDeadline() (_ deadline, exists bool) {
 	return deadline{}, false
 }
 
+// fireShared calls fire for each deadline up to at. Its transition must delete that deadline, or move it beyond at.
+func (s *store) fireShared(at time.Time, fire func(row, trace)) {
+	s.firing = true
+	defer func() {
+		s.firing = false
+		s.setSharedTimer()
+	}()
+	for due, exists := s.firstDeadline(); exists && due.at <= at.UnixMilli(); due, exists = s.firstDeadline() {
+		saga, exists := s.byID(due.id)
+		if !exists { // the state store has failed, which fails the call
+			return
+		}
+		fire(saga, due.trace)
+	}
+}
+
 func (s *store) setSharedTimer() {
+	if s.firing {
+		return
+	}
 	if first, exists := s.firstDeadline(); exists {
 		s.sharedTimer.Set(time.UnixMilli(first.at))
 	} else {
