@@ -107,6 +107,7 @@ func (t *transition) settleConflicts() {
 	if t.Phase == Running {
 		// The participants of these steps would refuse them now.
 		t.Done, t.Undoable = with(t.Done, without(conflicts, t.Step)...), with(t.Undoable, conflicts...)
+		t.dropBranches(conflicts)
 		if slices.Contains(conflicts, t.Step) {
 			t.finishStep()
 			return

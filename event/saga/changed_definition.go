@@ -32,7 +32,7 @@ func (t *transition) unknownSteps() (unknown []string) {
 	if t.undoing() {
 		undoable = nil
 	}
-	for _, steps := range [...][]string{t.Done, undoable, {t.Step}} {
+	for _, steps := range [...][]string{t.Done, undoable, {t.Step}, t.branchSteps()} {
 		for _, step := range steps {
 			if t.isUnknown(step) {
 				unknown = with(unknown, step)
@@ -53,6 +53,8 @@ func (t *transition) updatePivot() {
 	switch pivot := t.plan.steps[t.plan.pivot].name; {
 	case t.isFinished(pivot):
 		t.Pivot = pivotPassed
+	case len(t.Branches) > 0 && (t.Step == pivot || slices.Contains(t.branchSteps(), pivot)):
+		t.Pivot = pivotPassed // a release has made a branch the pivot, so the refusal of another one must not compensate
 	case t.Step == pivot && t.Attempt > 0:
 		t.Pivot = max(t.Pivot, pivotSent)
 	}

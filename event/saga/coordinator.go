@@ -39,6 +39,8 @@ type coordinator[S any] struct {
 	data          *state.Value[S]
 	secondaryData *state.Map[string, S] // by saga ID
 
+	signals *state.Map[string, []byte] // the events for the Await steps of open sagas, by command ID
+
 	warnings logLimiter
 	scratch  []byte
 
@@ -50,6 +52,7 @@ type coordinator[S any] struct {
 
 func (d *definition[S]) newCoordinator(op *stream.Operator) *coordinator[S] {
 	c := &coordinator[S]{definition: d, data: op.Value[S](dataVariable), secondaryData: op.Map[string, S](tenantDataVariable)}
+	c.signals = op.Map[string, []byte](signalsVariable)
 	c.store.declare(op)
 	c.store.timer, c.store.sharedTimer = op.WallTimer(timerVariable, c.onTimer), op.WallTimer(tenantTimerVariable, c.onSharedTimer)
 	c.early = earlyBuffer{op.Value[earlyMessages](earlyVariable), op.WallTimer(earlyTimerVariable, c.onEarlyTimer)}
@@ -158,7 +161,7 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		return
 	case 2:
 		c.discard(ctx, stream.DropUnmatched, fmt.Errorf(`cannot %s: several tenants have a saga with this key; `+
-			`name one in the request's field "tenant"`, m.Action))
+			`name one in the header "tenant"`, m.verb()))
 		return
 	}
 	t := c.begin(saga, ctx.Now())
@@ -181,13 +184,13 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
 	"or the record is not partitioned by Murmur2")
 
-// keep stores a message whose saga may still start. Only a cancel request is expected to arrive first, so others are also reported.
+// keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
 func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
 	err := c.early.keep(value, m.Tenant, ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond)))
 	switch {
-	case m.Action == actionCancel && err != nil:
-		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot cancel: %w", err))
-	case m.Action == actionCancel:
+	case m.mayBeEarly() && err != nil:
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))
+	case m.mayBeEarly():
 	case m.Action != "":
 		c.reject(ctx, fmt.Errorf("cannot %s: %w", m.Action, errNoSaga))
 	default:
@@ -196,8 +199,8 @@ func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value 
 }
 
 func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
-	for range c.early.expire() {
-		c.reject(ctx, fmt.Errorf("cannot cancel key %.120q: %w", key, errNoSaga))
+	for _, m := range c.early.expire() {
+		c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.verb(), errNoSaga))
 	}
 	return nil
 }
@@ -232,28 +235,32 @@ func (c *coordinator[S]) begin(saga row, now time.Time) *transition {
 	return &c.current
 }
 
-// finish applies the effects of the current transition.
+// finish applies the effects of the current transition, and starts the parallel steps that it has reached.
 func (c *coordinator[S]) finish(ctx *stream.Context[Status[S]], key string, tr trace) {
-	t := &c.current
-	if !t.changed && !t.timeout && !t.expired {
-		return
+	for t := &c.current; t.changed || t.timeout || t.expired; t.launch() {
+		c.applyEffects(ctx, key, tr)
+		c.begin(row{t.progress, c.loaded.secondary}, time.UnixMilli(t.now))
 	}
+}
+
+func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string, tr trace) {
+	t, data := &c.current, c.getData()
 	// With the time of an old start, a topic's retention might delete a command at once.
 	ctx.SetTime(time.UnixMilli(t.now))
+	if t.send {
+		c.sendCommand(ctx, key, data, tr)
+	}
 	ctx.SetHeaders(tr.appendHeaders(nil))
-	c.store.save(&c.loaded, t, tr)
 	if t.timeout {
 		ctx.EmitTo(timeoutsTag, (&message{ID: t.commandID(), Attempt: t.Attempt, Outcome: outcomeTimeout}).encode())
 	}
+	t.mergeBranches()
+	c.store.save(&c.loaded, t, tr)
 	if !t.changed {
 		return
 	}
 	if t.Stuck {
 		c.warn(ctx, "saga is stuck; see streamrun saga show", "saga_id", t.ID, "reason", t.Error)
-	}
-	data := c.getData()
-	if t.send {
-		c.sendCommand(ctx, key, data, tr)
 	}
 	if t.ended() {
 		c.deleteData()
@@ -305,6 +312,9 @@ func (c *coordinator[S]) putData(data S) {
 }
 
 func (c *coordinator[S]) deleteData() {
+	for _, step := range c.current.Signals {
+		c.signals.Delete(c.loaded.ID + ":" + step)
+	}
 	if c.loaded.secondary {
 		c.secondaryData.Delete(c.loaded.ID)
 	} else {
@@ -321,7 +331,7 @@ func (c *coordinator[S]) discard(ctx *stream.Context[Status[S]], reason stream.D
 // reject counts a request as dropped. It becomes no dead letter, because a redrive could act on another state.
 func (c *coordinator[S]) reject(ctx *stream.Context[Status[S]], cause error) {
 	ctx.Drop(stream.DropUnmatched, nil)
-	c.warn(ctx, "saga rejected an operator's request", "error", cause)
+	c.warn(ctx, "saga rejected a request", "error", cause)
 }
 
 func (c *coordinator[S]) warn(ctx *stream.Context[Status[S]], text string, args ...any) {

@@ -35,6 +35,8 @@ type stepPlan struct {
 	hasUndo          bool
 	doCalls          bool // Do is a Call
 	undoCalls        bool
+	awaits           bool // Do is an Await
+	parallel         bool
 	timeout, backoff int64
 	attempts         int
 }
@@ -67,7 +69,7 @@ type boundAction[S any] struct {
 	Action[S]
 	eventType string
 	wanted    func(S) bool
-	apply     func(S, []byte) (S, error)
+	apply     applyFunc[S]
 	emit      emitFunc[S]
 }
 
@@ -94,9 +96,13 @@ func newDefinition[S any](s Saga[S]) (*definition[S], error) {
 		if step.Pivot {
 			d.pivot = min(d.pivot, i)
 		}
+		if step.Do.kind == awaitAction {
+			step.Attempts = 1
+		}
 		d.steps = append(d.steps, stepPlan{
 			name: step.id(), label: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
 			doCalls: step.Do.kind == callAction, undoCalls: step.Undo.kind == callAction,
+			awaits: step.Do.kind == awaitAction, parallel: step.Parallel,
 			timeout: cmp.Or(step.Timeout, defaultTimeout).Milliseconds(), backoff: cmp.Or(step.Backoff, defaultBackoff).Milliseconds(),
 		})
 		d.actions = append(d.actions, [2]boundAction[S]{
@@ -138,7 +144,7 @@ func (s Step[S]) problems(before *plan, replies string) (l problemList) {
 	sameName := slices.ContainsFunc(before.steps, func(earlier stepPlan) bool { return earlier.label == s.Name })
 	l.addIf(sameName, "an earlier step has the same name")
 	l.addIf(!sameName && before.index(s.id()) >= 0, "an earlier step has the same ID; give the new step another one")
-	l.addIf(s.Do.kind == noAction, "Do is not set; use saga.Send or saga.Call")
+	l.addIf(s.Do.kind == noAction, "Do is not set; use saga.Send, saga.Call or saga.Await")
 	l.addIf(s.Pivot && afterPivot, "an earlier step is already the pivot")
 	l.addIf(s.Undo.kind != noAction && (s.Pivot || afterPivot),
 		"Undo would never run, because the pivot and later steps are not compensated"+remedy.List(
@@ -150,8 +156,24 @@ func (s Step[S]) problems(before *plan, replies string) (l problemList) {
 	l.addIf(invalidDuration(s.Backoff), "Backoff must be at least 1ms, or zero for the default")
 	l.addIf(s.Attempts < 0, "Attempts must not be negative")
 	for _, a := range []Action[S]{s.Do, s.Undo} {
-		l.addIf(a.kind != noAction && a.build == nil && a.call == nil, "the function of an action is nil")
+		l.addIf(a.kind != noAction && a.build == nil && a.call == nil && a.connect == nil, "the function of an action is nil")
 		l.addIf(a.kind == sendAction && a.topic == replies, "a command is sent to the reply topic; use another topic")
+	}
+	l.addIf(s.Undo.kind == awaitAction, "Undo cannot be an Await")
+	if s.Do.kind == awaitAction {
+		l.addIf(s.Timeout == 0, "Timeout is not set; say how long the saga waits")
+		l.addIf(s.Undo.kind != noAction || s.Apply != nil || s.Attempts != 0 || s.Backoff != 0,
+			"an Await sends no command, so it cannot have Undo, Apply, Attempts or Backoff")
+	}
+	if previous := len(before.steps) - 1; s.Parallel && previous < 0 {
+		l.addIf(true, "the first step has no step to be Parallel with")
+	} else if s.Parallel {
+		l.addIf(s.Pivot || before.pivot == previous, "the pivot cannot run in parallel, because another branch could fail after it was sent")
+		l.addIf(s.Do.kind == callAction || before.steps[previous].doCalls,
+			"a Call cannot run in parallel, because its result would replace those of the other branches"+remedy.List(
+				"use saga.Send",
+				"do the parallel work within one Call",
+			))
 	}
 	return l
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Starts and replies are in different topics, so a cancel request can overtake its start. After a restore, so can a saga's whole
+// Starts and replies are in different topics, so a cancel request or signal can overtake its start. After a restore, so can a saga's whole
 // history, for example while the start passes through a repartition topic. Replies must then be kept with the requests, and in order:
 // a cancel request that was rejected because it followed the pivot would be accepted without them.
 //
@@ -79,16 +79,16 @@ func (b *earlyBuffer) take(id, tenant string) (taken []*message) {
 	return taken
 }
 
-// expire deletes all messages, and returns the number of cancel requests among them.
-func (b *earlyBuffer) expire() (cancels int) {
+// expire deletes all messages, and returns those that have not been reported yet.
+func (b *earlyBuffer) expire() (unreported []*message) {
 	e, _ := b.row.Get()
 	for _, kept := range e.Messages {
-		if m, err := decodeMessage(kept.Value); err == nil && m.Action == actionCancel {
-			cancels++
+		if m, err := decodeMessage(kept.Value); err == nil && m.mayBeEarly() {
+			unreported = append(unreported, m)
 		}
 	}
 	b.row.Clear()
-	return cancels
+	return unreported
 }
 
 // onlyCanceled returns the first cancel request in messages, unless there is also a reply, which shows that the saga has run before.

@@ -36,6 +36,11 @@ func TestStoredRowFormat(t *testing.T) {
 			ID: simulatedID, Phase: Running, Omitted: []string{"a"}, Undoable: []string{"b"}, Settled: []string{"c"}, AllSettled: true,
 			Conflicts: []string{"d"}, Version: 1, Started: 1.8e12, Updated: 1.8e12 + 1, Due: 5,
 		},
+		"\x88" + id + "\xa1p\xa7running\xa1B\x91\x88\xa1s\xa1b\xa1a\x02\xa1n\x01\xa1b\xc3\xa1k\xc3\xa1x\xc3\xa1e\xa1E\xa1W\x07" +
+			"\xa1W\x06\xa1G\x91\xa1c\xa1q\x01" + started + updated: {
+			ID: simulatedID, Phase: Running, Branches: []branch{{"b", 2, 1, true, true, true, "E", 7}}, Wake: 6, Signals: []string{"c"},
+			Version: 1, Started: 1.8e12, Updated: 1.8e12 + 1,
+		},
 	} {
 		got, err := s.Append(nil, row)
 		require.NoError(t, err)
@@ -45,9 +50,9 @@ func TestStoredRowFormat(t *testing.T) {
 		require.Equal(t, row, decoded)
 	}
 	require.Equal(t, "saga data stuck-sagas due", fmt.Sprint(progressVariable, " ", dataVariable, " ", stuckVariable, " ", timerVariable))
-	require.Equal(t, strings.Fields("tenant-sagas tenant-data tenant-stuck tenant-ids tenant-deadlines tenant-due early early-due"), []string{
+	require.Equal(t, strings.Fields("tenant-sagas tenant-data tenant-stuck tenant-ids tenant-deadlines tenant-due early early-due signals"), []string{
 		tenantProgressVariable, tenantDataVariable, tenantStuckVariable, tenantIDVariable, tenantDeadlineVariable, tenantTimerVariable,
-		earlyVariable, earlyTimerVariable,
+		earlyVariable, earlyTimerVariable, signalsVariable,
 	})
 	require.Equal(t, "000001a3185c5000id", deadlineKey(1.8e12, "id"))
 }
@@ -95,6 +100,9 @@ func TestReplyFormat(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(got), string(m.encode()))
 	}
+	signal, err := encodeSignal("a", state, nil)
+	require.NoError(t, err)
+	require.Equal(t, `{"signal":"a","data_base64":"gA=="}`, string(signal))
 	long, err := decodeMessage(c.Reply(nil, errors.New("x"+strings.Repeat("é", 1000))))
 	require.NoError(t, err)
 	require.Equal(t, "x"+strings.Repeat("é", 255), long.Error)

@@ -30,6 +30,8 @@ var tenants = []string{"acme", "globex"} // they use the same key
 type action struct {
 	start   string // a tenant
 	message []byte // for the reply topic
+	signal  *bool  // for the topic of approvals
+	tenant  string // of a message or signal
 	sleep   time.Duration
 	deploy  *release
 	written bool // the job wrote the message itself, and has already read it
@@ -107,7 +109,7 @@ func (h *history) call(c saga.Command) (err error) {
 
 // do applies an action, and returns the commands that the job sends.
 func (h *history) do(a action) (sent []saga.Command) {
-	switch {
+	switch headers := (event.Meta{Tenant: a.tenant}).Headers(); {
 	case a.deploy != nil:
 		h.release = *a.deploy
 		for _, s := range h.release.steps {
@@ -123,13 +125,15 @@ func (h *history) do(a action) (sent []saga.Command) {
 			Key: "trip", Value: pen, Time: noon, Headers: event.Meta{ID: "e1", Tenant: a.start}.Headers(),
 		})
 	case a.message != nil:
-		h.driver.Send(replies, "trip", a.message, noon)
+		h.driver.SendRecord(replies, stream.Record[string, []byte]{Key: "trip", Value: a.message, Time: noon, Headers: headers})
+	case a.signal != nil:
+		h.driver.SendRecord(approvals, stream.Record[string, bool]{Key: "trip", Value: *a.signal, Time: noon, Headers: headers})
 	default:
 		h.driver.Sleep(a.sleep)
 	}
 	h.actions = append(h.actions, a)
 	for _, r := range h.driver.ReceivedBytes(replies.Name) {
-		h.actions = append(h.actions, action{message: r.Value, written: true})
+		h.actions = append(h.actions, action{message: r.Value, tenant: string(r.Headers.Get("tenant")), written: true})
 	}
 	for _, r := range h.driver.Received(statuses) {
 		meta, _ := event.Read(r.Headers)
@@ -153,6 +157,8 @@ func (h *history) run(a action) {
 		h.note("deploy %v", *a.deploy)
 	case a.sleep > 0:
 		h.note("sleep %v", a.sleep)
+	case a.signal != nil:
+		h.note("approval of %s: %t", a.tenant, *a.signal)
 	default:
 		h.note("send %s%s", a.start, a.message)
 	}
@@ -174,7 +180,7 @@ func (h *history) restore() {
 	if h.rng.IntN(2) == 0 {
 		h.run(action{deploy: &current})
 	}
-	unread := slices.DeleteFunc(slices.Clone(actions[h.saved.actions:]), func(a action) bool { return a.start == "" && a.message == nil })
+	unread := slices.DeleteFunc(slices.Clone(actions[h.saved.actions:]), func(a action) bool { return a.deploy != nil || a.sleep > 0 })
 	startsFirst := h.rng.IntN(3) - 1 // or last, or as before
 	slices.SortStableFunc(unread, func(a, b action) int { return startsFirst * (min(len(b.start), 1) - min(len(a.start), 1)) })
 	for _, a := range unread {
@@ -221,6 +227,12 @@ func (h *history) randomEvent() {
 		h.answer(pick(h, &h.commands))
 	case roll < 68 && len(h.replies) > 0:
 		h.run(action{message: pick(h, &h.replies)})
+	case roll < 40 && h.release.has(approval):
+		granted := h.rng.IntN(4) > 0
+		if granted {
+			h.world[bookedStep{tenant, approval}] = stepDone
+		}
+		h.run(action{signal: &granted, tenant: tenant})
 	case roll < 68:
 	case roll < 71:
 		h.run(action{sleep: time.Duration(1+h.rng.IntN(40)) * time.Second})
@@ -277,7 +289,7 @@ func (h *history) recover(tenant string, s saga.Status[Order]) {
 	case says("undo what was done by hand, then retry"):
 		byHand(stepUndone)
 		request = "retry"
-	case says("do that again by hand, then skip"), s.Phase == saga.Running && says("was refused"):
+	case says("do that again by hand, then skip"), s.Phase == saga.Running && says("was refused"), strings.HasPrefix(s.Step, approval):
 		byHand(stepDone)
 	default:
 		request = "retry"

@@ -9,15 +9,28 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
 // This file has the definitions and the participants of TestGeneratedHistories.
 
-var tripSteps = []string{"mail", "flight", "hotel", "pay", "ticket", "car", "notify"}
+var tripSteps = []string{"mail", "flight", "hotel", "pay", "ticket", "car", "notify", approval}
+
+// approval is the step that waits for an event.
+const approval = "approval"
+
+var approvals = stream.NewTopic("approvals", serde.String, serde.JSON[bool]())
+
+func approve(o Order, granted bool) (Order, error) {
+	if !granted {
+		return o, errDeclined
+	}
+	return o, nil
+}
 
 // needsUndo reports whether a step has an effect that a compensated trip must not keep.
-func needsUndo(step string) bool { return step != "mail" && step != "notify" }
+func needsUndo(step string) bool { return step != "mail" && step != "notify" && step != approval }
 
 // A release is one definition of a trip. Each step that needs an Undo has one if it is before the pivot.
 type release struct {
@@ -28,6 +41,7 @@ type release struct {
 type releasedStep struct {
 	id, name        string
 	isCall, retired bool
+	parallel        bool // where a definition allows it
 	attempts        int
 }
 
@@ -36,7 +50,12 @@ const tripRetain = 3 * time.Hour
 func firstRelease(rng *rand.Rand) release {
 	r := release{pivot: "pay"}
 	for _, id := range tripSteps[:5] {
-		r.steps = append(r.steps, releasedStep{id: id, name: id, isCall: rng.IntN(4) == 0, attempts: 1 + rng.IntN(2)})
+		r.steps = append(r.steps, releasedStep{
+			id: id, name: id, isCall: rng.IntN(4) == 0, parallel: rng.IntN(2) == 0, attempts: 1 + rng.IntN(2),
+		})
+	}
+	if rng.IntN(3) == 0 {
+		r = r.withStep(approval, rng.IntN(6))
 	}
 	for range rng.IntN(3) {
 		r = r.next(rng)
@@ -50,7 +69,7 @@ func (r release) has(id string) bool {
 
 func (r release) withStep(id string, at int) release {
 	if !r.has(id) {
-		r.steps = slices.Insert(slices.Clone(r.steps), at, releasedStep{id: id, name: id, attempts: 1})
+		r.steps = slices.Insert(slices.Clone(r.steps), at, releasedStep{id: id, name: id, parallel: at%2 == 0, attempts: 1})
 	}
 	return r
 }
@@ -59,7 +78,7 @@ func (r release) withStep(id string, at int) release {
 func (r release) next(rng *rand.Rand) release {
 	r.steps = slices.Clone(r.steps)
 	i := rng.IntN(len(r.steps))
-	switch s := &r.steps[i]; rng.IntN(9) {
+	switch s := &r.steps[i]; rng.IntN(10) {
 	case 0:
 		return r.withStep(tripSteps[rng.IntN(len(tripSteps))], rng.IntN(len(r.steps)+1))
 	case 1:
@@ -75,6 +94,8 @@ func (r release) next(rng *rand.Rand) release {
 		s.retired = !s.retired
 	case 7:
 		s.isCall, s.attempts = !s.isCall, 1+rng.IntN(3)
+	case 8:
+		s.parallel = !s.parallel
 	default:
 		r.pivot = s.id
 	}
@@ -84,7 +105,13 @@ func (r release) next(rng *rand.Rand) release {
 func (r release) String() string {
 	var text []string
 	for _, s := range r.steps {
-		text = append(text, fmt.Sprintf("%s(call %t, retired %t, %d attempts)", s.name, s.isCall, s.retired, s.attempts))
+		notes := fmt.Sprint(s.attempts)
+		for i, has := range []bool{s.isCall, s.retired, s.parallel} {
+			if has {
+				notes += []string{" call", " retired", " parallel"}[i]
+			}
+		}
+		text = append(text, s.name+"("+notes+")")
 	}
 	return strings.Join(text, " ") + ", pivot " + r.pivot
 }
@@ -93,15 +120,24 @@ func (r release) topology(participant func(saga.Command) error) *stream.Topology
 	never := func(Order) bool { return false }
 	send := saga.Send(reserves, Order.item)
 	call := saga.Call(func(_ context.Context, c saga.Command, o Order) (Order, error) { return o, participant(c) })
+	top := stream.New("shop")
 	trip := saga.Saga[Order]{Name: "trip", Replies: replies.Name, Retain: tripRetain}
-	// With these two steps, all releases have the same topics and stores.
+	// With these steps, all releases have the same topics and stores.
 	trip.Steps = []saga.Step[Order]{{Name: "send", Do: send, If: never}, {Name: "call", Do: call, If: never}}
-	passed := false
+	await := saga.Await(top.Stream(approvals), approve)
+	if !r.has(approval) {
+		trip.Steps = slices.Insert(trip.Steps, 0, saga.Step[Order]{Name: "await", Do: await, Timeout: time.Minute, If: never})
+	}
+	passed, mayJoin := false, false
 	for _, s := range r.steps {
 		step := saga.Step[Order]{Name: s.name, ID: s.id, Do: send, Pivot: s.id == r.pivot, Attempts: s.attempts}
-		if s.isCall {
+		if s.id == approval {
+			step.Do, step.Attempts, step.Timeout = await, 0, time.Minute
+		} else if s.isCall {
 			step.Do = call
 		}
+		mayBranch := !step.Pivot && (!s.isCall || s.id == approval)
+		step.Parallel, mayJoin = s.parallel && mayJoin && mayBranch, mayBranch
 		if passed = passed || step.Pivot; !passed && needsUndo(s.id) {
 			step.Undo = step.Do
 		}
@@ -110,7 +146,8 @@ func (r release) topology(participant func(saga.Command) error) *stream.Topology
 		}
 		trip.Steps = append(trip.Steps, step)
 	}
-	return topologyOf(trip)
+	trip.Run(top, top.Stream(orders)).To(statuses)
+	return top
 }
 
 type stepState string

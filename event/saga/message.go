@@ -32,8 +32,8 @@ const (
 // maxErrorBytes limits the error texts in messages and stored rows.
 const maxErrorBytes = 512
 
-// A message is a record of the reply topic: a reply if it has an Outcome, or an operator's request if it has an Action. The
-// JSON names are a contract with participants, with streamrun and with other releases.
+// A message is a record of the reply topic: a reply if it has an Outcome, an operator's request if it has an Action, or the
+// event of an Await if it has a Signal. The JSON names are a contract with participants, with streamrun and with other releases.
 type message struct {
 	ID      string `json:"id"` // of the command; optional in an operator's request
 	Attempt int    `json:"attempt"`
@@ -44,10 +44,23 @@ type message struct {
 	Binary []byte         `json:"data_base64"` // the reply's data otherwise
 	State  *[]byte        `json:"state"`       // the encoded saga data that a Call returned
 
+	Signal string `json:"signal"` // the ID of a step; the encoded event is in Binary
+
 	Action string `json:"action"`
 	Reason string `json:"reason"`
 	Tenant string `json:"tenant"` // selects one of the key's sagas if there is no ID
 }
+
+// verb says what a request or signal would do.
+func (m *message) verb() string {
+	if m.Signal != "" {
+		return fmt.Sprintf("deliver the event for step %.64s", m.Signal)
+	}
+	return m.Action
+}
+
+// mayBeEarly reports whether m can be sent before its saga has started.
+func (m *message) mayBeEarly() bool { return m.Action == actionCancel || m.Signal != "" }
 
 func (m *message) setError(err error) {
 	m.Outcome, m.Error = outcomeFailed, shorten(err.Error())
@@ -112,7 +125,9 @@ func (m *message) validate() error {
 	switch {
 	case m.Action != "" && m.Outcome != "":
 		return errors.New(`it has both "action" and "outcome"`)
-	case m.Action == actionRetry, m.Action == actionSkip, m.Action == actionCancel:
+	case m.Signal != "" && m.Action+m.Outcome+m.ID != "":
+		return errors.New(`it has "signal", and also "action", "outcome" or "id"`)
+	case m.Signal != "", m.Action == actionRetry, m.Action == actionSkip, m.Action == actionCancel:
 		return nil
 	case m.Action != "":
 		return fmt.Errorf(`"action" is %.40q, but must be retry, skip or cancel`, m.Action)

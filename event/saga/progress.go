@@ -41,6 +41,13 @@ type progress struct {
 	Stuck   bool `msgpack:"k,omitempty" json:"stuck,omitempty"`   // no timer is set
 	Acted   bool `msgpack:"x,omitempty" json:"-"`                 // Step succeeded, but its reply could not be applied
 
+	// Branches holds the other open steps of a parallel group. See parallel.go.
+	Branches []branch `msgpack:"B,omitempty" json:"branches,omitempty"`
+	Wake     int64    `msgpack:"W,omitempty" json:"-"` // the deadline of Step, while there are Branches
+
+	// Signals lists the Await steps whose event has arrived and is stored.
+	Signals []string `msgpack:"G,omitempty" json:"signals,omitempty"`
+
 	// Pivot only grows, so that a changed definition cannot make the saga compensate after its point of no return.
 	Pivot pivotState `msgpack:"v,omitempty" json:"pivot,omitempty"`
 

@@ -90,6 +90,7 @@ func (t *transition) skip() {
 	switch unknown := t.unknownSteps(); {
 	case len(unknown) > 0:
 		t.Done, t.Undoable, t.Settled = without(t.Done, unknown...), without(t.Undoable, unknown...), with(t.Settled, unknown...)
+		t.dropBranches(unknown)
 		if !slices.Contains(unknown, t.Step) {
 			t.change()
 			t.resume()

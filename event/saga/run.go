@@ -34,8 +34,11 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 		for direction := range d.actions[i] {
 			a := &d.actions[i][direction]
 			hasCalls = hasCalls || a.kind == callAction
-			if a.kind == sendAction {
+			switch a.kind {
+			case sendAction:
 				a.emit = a.route(out, a.eventType)
+			case awaitAction:
+				a.apply = a.connect(top, d.steps[i].name, topic)
 			}
 		}
 	}

@@ -42,6 +42,10 @@ type Step[S any] struct {
 	Do   Action[S]
 	Undo Action[S] // compensates for Do; optional, and not allowed from the pivot on
 
+	// Parallel starts the step together with the one before it. The step after such a group starts when all of its branches are done.
+	// If one fails, all that have been sent are undone. The pivot cannot be a branch, nor can a [Call], whose result replaces the data.
+	Parallel bool
+
 	// Pivot marks the point of no return. Once its command is sent, the saga compensates only if that command is refused.
 	Pivot bool
 
@@ -49,12 +53,12 @@ type Step[S any] struct {
 	// no side effects. If it fails or panics, the saga becomes stuck.
 	Apply func(S, []byte) (S, error)
 
-	Timeout  time.Duration // of each attempt, from when a Send is written or a Call starts to run; the default is 30 seconds
+	Timeout  time.Duration // of each attempt, from when a Send is written or a Call starts to run; 30 seconds by default, required for Await
 	Backoff  time.Duration // before the second attempt; it doubles up to 5 minutes, less up to 50% jitter; the default is 1 second
 	Attempts int           // for Do, and again for Undo; the default is 5
 }
 
-// Action is what a step does or how it is undone. Create one with [Send] or [Call].
+// Action is what a step does or how it is undone. Create one with [Send], [Call] or [Await].
 type Action[S any] struct {
 	kind  actionKind
 	topic string
@@ -64,6 +68,9 @@ type Action[S any] struct {
 	route func(out stream.Stream[string, Status[S]], name string) emitFunc[S]
 
 	call func(context.Context, Command, S) (S, error)
+
+	// connect writes the events of an Await to the reply topic, and returns the function that applies an encoded event.
+	connect func(top *stream.Topology, step string, replies stream.Topic[string, []byte]) applyFunc[S]
 }
 
 type actionKind uint8
@@ -72,7 +79,11 @@ const (
 	noAction actionKind = iota
 	sendAction
 	callAction
+	awaitAction
 )
+
+// An applyFunc merges the data of a reply or signal into the saga's data.
+type applyFunc[S any] func(S, []byte) (S, error)
 
 // An emitFunc emits the result of Action.build.
 type emitFunc[S any] func(ctx *stream.Context[Status[S]], command any)
@@ -122,7 +133,7 @@ const (
 type Status[S any] struct {
 	Data    S
 	Phase   Phase
-	Step    string // the step that is being done or undone; empty in a final phase
+	Step    string // the step that is being done or undone, or one of the parallel ones; empty in a final phase
 	Reason  string // why the saga is stuck or retries, or else why it compensates or was compensated
 	Attempt int    // the number of commands sent for Step in this phase
 	Stuck   bool   // the saga waits for a late reply or an operator

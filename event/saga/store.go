@@ -23,6 +23,8 @@ const (
 	tenantDeadlineVariable = "tenant-deadlines"
 	tenantTimerVariable    = "tenant-due"
 
+	signalsVariable = "signals"
+
 	earlyVariable      = "early"
 	earlyTimerVariable = "early-due"
 )
@@ -132,7 +134,7 @@ func (s *store) save(old *row, t *transition, tr trace) {
 		} else if t.wake != 0 {
 			s.timer.Set(time.UnixMilli(t.wake))
 		}
-		if t.changed {
+		if t.changed || len(t.Branches) > 0 {
 			s.primary.Set(t.progress)
 		}
 	}

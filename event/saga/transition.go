@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -29,6 +30,9 @@ type userFunctions interface {
 	prepare(step int, undo bool) error
 	// apply updates the saga's data from a successful reply.
 	apply(step int, undo bool, reply *message) error
+	// keepSignal stores the event for an Await, and applySignal updates the saga's data from it. Only a refusal is a Permanent error.
+	keepSignal(step int, event []byte)
+	applySignal(step int) error
 }
 
 // A transition computes the next state of one saga, and the effects, from a start, a message or the timer. Use it once.
@@ -72,6 +76,7 @@ func (t *transition) start() {
 // fire handles the saga's timer. A timeout only takes effect when it comes back from the reply topic, so that it cannot
 // overtake a reply that is already there.
 func (t *transition) fire() {
+	t.focusOnEarliest()
 	switch {
 	case t.ended():
 		t.expired = true
@@ -85,9 +90,14 @@ func (t *transition) fire() {
 
 // receive handles a record of the reply topic.
 func (t *transition) receive(m *message) {
+	if step := cmp.Or(m.Signal, stepOf(m.ID)); m.Signal != "" || m.ID == t.ID+":"+step {
+		t.focusOn(step)
+	}
 	switch {
 	case m.Action != "":
 		t.request(m)
+	case m.Signal != "":
+		t.signal(m)
 	case !t.owns(m.ID):
 		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
 	case t.ended() || m.ID != t.commandID():
@@ -115,7 +125,12 @@ func (t *transition) isReplayed(m *message) bool { return t.Backoff && m.Attempt
 func (t *transition) step() *stepPlan { return &t.plan.steps[t.plan.index(t.Step)] }
 
 func (t *transition) succeed(m *message) {
-	if err := t.user.apply(t.plan.index(t.Step), t.undoing(), m); err != nil {
+	t.finishUnless(t.user.apply(t.plan.index(t.Step), t.undoing(), m))
+}
+
+// finishUnless finishes a step that has succeeded, unless its result could not be applied.
+func (t *transition) finishUnless(err error) {
+	if err != nil {
 		t.stick(fmt.Sprintf("%s succeeded, but its reply cannot be applied: %v", t.subject(), err))
 		if !t.Acted {
 			t.Acted = true
@@ -197,9 +212,13 @@ func (t *transition) isFinished(step string) bool {
 
 // doNext begins the first step that is not finished, so that no change of the definition makes a saga miss a step.
 func (t *transition) doNext() {
-	for _, s := range t.plan.steps {
+	if t.resumeBranch() {
+		return
+	}
+	for i, s := range t.plan.steps {
 		if !t.isFinished(s.name) {
 			t.enter(s.name)
+			t.fork(i)
 			t.sendCommand()
 			return
 		}
@@ -218,7 +237,7 @@ func (t *transition) compensate(cause string, undoCurrent bool) {
 		t.Done = append(t.Done, t.Step)
 	}
 	t.Settled, t.AllSettled, t.Conflicts = with(with(t.Settled, t.Done...), t.Conflicts...), true, nil
-	t.Phase, t.Cause = Compensating, shorten(cause)
+	t.Phase, t.Cause, t.Branches = Compensating, shorten(cause), nil // the branches that were sent are in Undoable
 	t.undoNext()
 }
 
@@ -248,7 +267,7 @@ func (t *transition) undoNext() {
 
 // enter resets the state of the current command.
 func (t *transition) enter(step string) {
-	t.Step, t.Attempt, t.Spent, t.Backoff, t.Stuck, t.Acted, t.Error = step, 0, 0, false, false, false, ""
+	t.setBranch(branch{Step: step})
 	t.change()
 }
 
@@ -276,9 +295,13 @@ func (t *transition) sendCommand() {
 		t.Undoable = with(t.Undoable, t.Step)
 	}
 	t.Attempt++
-	t.Backoff, t.Stuck, t.send, t.wake = false, false, true, t.now+t.replyTimeout()
+	awaits := t.Phase == Running && t.step().awaits
+	t.Backoff, t.Stuck, t.send, t.wake = false, false, !awaits, t.now+t.replyTimeout()
 	t.updatePivot()
 	t.change()
+	if awaits && slices.Contains(t.Signals, t.Step) {
+		t.consumeSignal()
+	}
 }
 
 func (t *transition) replyTimeout() int64 {

@@ -51,7 +51,7 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 			}
 			return err
 		})
-	case apply != nil:
+	case apply != nil && c.action(step, undo).kind != awaitAction:
 		data = c.getData()
 		err = catchPanic(func() (err error) { data, err = apply(data, reply.data()); return err })
 	default:
@@ -61,6 +61,32 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 		return err
 	}
 	return c.setData(data)
+}
+
+func (c *coordinator[S]) signalKey(step int) string { return c.loaded.ID + ":" + c.steps[step].name }
+
+// keepSignal implements userFunctions.
+func (c *coordinator[S]) keepSignal(step int, event []byte) { c.signals.Put(c.signalKey(step), event) }
+
+// applySignal implements userFunctions.
+func (c *coordinator[S]) applySignal(step int) error {
+	data := c.getData()
+	event, _ := c.signals.Get(c.signalKey(step))
+	err := catchPanic(func() (err error) { data, err = c.action(step, false).apply(data, event); return err })
+	if stream.IsPermanent(err) {
+		c.signals.Delete(c.signalKey(step))
+	} else if err == nil {
+		err = notRefusal(c.setData(data))
+	}
+	return err
+}
+
+// notRefusal keeps only the text of an error, which a serde may have marked as permanent.
+func notRefusal(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(err.Error())
 }
 
 // setData stores data if it can be encoded and is small enough. Otherwise the commit would fail and stop the app.

@@ -1,0 +1,97 @@
+package saga
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/stream"
+)
+
+// Await returns an action that waits for the first record of events with the saga's key, and merges it into the saga's data with
+// apply. If several tenants have a saga with that key, the record's envelope selects one. The step needs a Timeout.
+//
+// apply must have no side effects. A [stream.Permanent] error refuses the step, as when an approval is denied. After any other error
+// or a panic, the saga becomes stuck.
+//
+// An event that arrives before its step is kept until the saga ends. One that arrives before the saga's start is kept for a day, or
+// for [Saga.Retain] if that is shorter. Events pass through the reply topic, so that a restore finds them in the same order relative
+// to timeouts. They are encoded with the topology's serde for E, in at most 512 KiB; others follow the error policy of events.
+func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error)) Action[S] {
+	a := Action[S]{kind: awaitAction}
+	if apply == nil {
+		return a
+	}
+	a.connect = func(top *stream.Topology, step string, replies stream.Topic[string, []byte]) applyFunc[S] {
+		eventSerde := onceSerde[E](top)
+		encode := func(e E) (encoded []byte, err error) {
+			s, err := eventSerde()
+			if err == nil {
+				encoded, err = s.Append(nil, e)
+			}
+			return encodeSignal(step, encoded, err)
+		}
+		events.TryMap(encode).FilterRecord(hasValue).SetHeaders(signalHeaders).To(replies)
+		return func(data S, encoded []byte) (S, error) {
+			s, err := eventSerde()
+			var e E
+			if err == nil {
+				e, err = s.Decode(encoded)
+			}
+			if err != nil {
+				return data, notRefusal(err)
+			}
+			return apply(data, e)
+		}
+	}
+	return a
+}
+
+// encodeSignal returns the message for an event, given the results of its serde.
+func encodeSignal(step string, encoded []byte, err error) ([]byte, error) {
+	if err == nil && len(encoded) > maxDataBytes {
+		err = fmt.Errorf("it has %d bytes, but the limit is %d; store large values elsewhere", len(encoded), maxDataBytes)
+	}
+	if err != nil {
+		return nil, stream.Permanent(fmt.Errorf("cannot encode the event for saga step %s: %w", step, err))
+	}
+	return append(base64.StdEncoding.AppendEncode([]byte(`{"signal":"`+step+`","data_base64":"`), encoded), `"}`...), nil
+}
+
+func hasValue(r stream.Record[string, []byte]) bool { return !r.Deleted }
+
+func signalHeaders(r stream.Record[string, []byte]) stream.Headers {
+	meta, _ := event.Read(r.Headers) // the envelope is optional
+	return traceOf(r.Headers).appendHeaders(event.Meta{Tenant: meta.Tenant}.Headers())
+}
+
+// signal handles the event for an Await. Only the first counts, unless the step has refused it.
+func (t *transition) signal(m *message) {
+	step := t.plan.index(m.Signal)
+	switch {
+	case t.Phase != Running, t.isFinished(m.Signal), slices.Contains(t.Signals, m.Signal):
+	case step < 0 || !t.plan.steps[step].awaits:
+		t.ignored, t.why = unknown, fmt.Errorf("cannot %s: the saga's definition has no such Await", m.verb())
+	case len(m.Binary) > maxDataBytes:
+		t.ignored, t.why = unknown, fmt.Errorf("cannot %s: it has %d bytes, but the limit is %d", m.verb(), len(m.Binary), maxDataBytes)
+	default:
+		t.user.keepSignal(step, m.Binary)
+		t.Signals = append(t.Signals, m.Signal)
+		t.change()
+		if t.Step == m.Signal && t.Attempt > 0 && t.matchPlan() {
+			t.consumeSignal()
+		}
+	}
+}
+
+// consumeSignal completes the current step with its stored event.
+func (t *transition) consumeSignal() {
+	err := t.user.applySignal(t.plan.index(t.Step))
+	if !stream.IsPermanent(err) {
+		t.finishUnless(err)
+		return
+	}
+	t.Signals, t.Stuck, t.Acted = without(t.Signals, t.Step), false, false // a retry waits for another event
+	t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
+}

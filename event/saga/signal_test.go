@@ -1,0 +1,130 @@
+package saga_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+type Review struct {
+	By       string
+	Accepted bool
+}
+
+var reviews = stream.NewTopic("reviews", serde.String, serde.JSON[Review]())
+
+func withReview(o Order, r Review) (Order, error) {
+	if !r.Accepted {
+		return o, stream.Permanent(errors.New("rejected by " + r.By))
+	}
+	o.Item += ", accepted by " + r.By
+	return o, nil
+}
+
+// reviewed waits for a review before the step with the given index.
+func reviewed(before int, apply func(Order, Review) (Order, error)) *stream.Topology {
+	top, checkout := stream.New("shop"), newCheckout()
+	review := saga.Step[Order]{Name: "review", Do: saga.Await(top.Stream(reviews), apply), Timeout: 48 * time.Hour}
+	checkout.Steps = append(checkout.Steps[:before:before], append([]saga.Step[Order]{review}, checkout.Steps[before:]...)...)
+	checkout.Run(top, top.Stream(orders)).To(statuses)
+	return top
+}
+
+func TestSignalCountsWheneverItArrives(t *testing.T) {
+	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
+		for arrival := range 3 {
+			s := newShop(t, reviewed(1, withReview), vary)
+			for i, next := range []func(){func() { s.start("a", "e1") }, func() { s.reply(s.command("reserves"), nil) }, func() {}} {
+				if i == arrival {
+					require.Empty(t, s.commands("charges"))
+					s.Send(reviews, "a", Review{"risk", true}, noon)
+					s.Send(reviews, "a", Review{"audit", false}, noon)
+				}
+				next()
+			}
+			s.reply(s.command("charges"), nil)
+			s.reply(s.command("shipments"), nil)
+			require.Equal(t, saga.Status[Order]{Data: Order{"pen, accepted by risk", 250, "r-7"}, Phase: saga.Completed}, s.status("a"))
+			require.Zero(t, s.rows(".signals")+s.rows(".early"))
+		}
+	})
+}
+
+func TestRefusedOrMissingSignalCompensates(t *testing.T) {
+	s := newShop(t, reviewed(1, withReview))
+	for _, key := range []string{"rejected", "ignored"} {
+		s.start(key, "e1")
+		s.reply(s.command("reserves"), nil)
+	}
+	s.SendRecord(reviews, stream.Record[string, Review]{Key: "ignored", Deleted: true, Time: noon})
+	s.Send(reviews, "rejected", Review{By: "risk"}, noon)
+	s.reply(s.command("releases"), nil)
+	s.Sleep(48*time.Hour - time.Second)
+	require.Empty(t, s.commands("releases"))
+	s.Sleep(2 * time.Second)
+	s.Send(reviews, "ignored", Review{"risk", true}, noon)
+	s.reply(s.command("releases"), nil)
+	require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Compensated, Reason: "step review was refused: rejected by risk"},
+		s.status("rejected"))
+	require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Compensated, Reason: "step review timed out"}, s.status("ignored"))
+	require.Equal(t, map[string]int64{"checkout duplicate": 1}, s.drops())
+}
+
+func TestSagaThatIsStuckBehindPivotAcceptsAnotherSignal(t *testing.T) {
+	s := newShop(t, reviewed(2, withReview))
+	s.start("a", "e1")
+	s.reply(s.command("reserves"), nil)
+	s.reply(s.command("charges"), nil)
+	s.Sleep(49 * time.Hour)
+	require.True(t, s.status("a").Stuck)
+	s.Send(reviews, "a", Review{By: "risk"}, noon)
+	require.Equal(t, "step review was refused: rejected by risk", s.status("a").Reason)
+	require.True(t, s.status("a").Stuck)
+	s.Send(reviews, "a", Review{"audit", true}, noon)
+	require.Equal(t, "ship", s.status("a").Step)
+}
+
+func TestSignalThatCannotBeAppliedIsKeptForRetry(t *testing.T) {
+	broken := true
+	s := newShop(t, reviewed(0, func(o Order, r Review) (Order, error) {
+		if broken {
+			panic("boom")
+		}
+		return withReview(o, r)
+	}))
+	s.start("a", "e1")
+	s.Send(reviews, "a", Review{"risk", true}, noon)
+	require.Regexp(t, `cannot be applied: panic at signal_test.go:\d+: boom`, s.status("a").Reason)
+	s.CrashAndWipe()
+	broken = false
+	s.request("a", "retry")
+	require.Equal(t, "pen, accepted by risk", s.status("a").Data.Item)
+}
+
+func TestSignalSelectsItsTenant(t *testing.T) {
+	s := newShop(t, reviewed(0, withReview))
+	s.startFor("acme", "e1")
+	s.startFor("globex", "e1")
+	s.SendRecord(reviews, stream.Record[string, Review]{
+		Key: "a", Value: Review{"risk", true}, Time: noon, Headers: event.Meta{ID: "r1", Tenant: "globex"}.CloudEvents(),
+	})
+	require.Equal(t, "globex", s.command("reserves").Tenant)
+}
+
+func TestUnusedAndOversizedSignalsAreReported(t *testing.T) {
+	s := newShop(t, reviewed(0, withReview))
+	s.Send(reviews, "nobody", Review{}, noon)
+	s.Sleep(24*time.Hour + time.Second)
+	require.Equal(t, map[string]int64{"checkout unmatched": 1}, s.drops())
+	require.ErrorContains(t, s.Fails(func() { s.Send(reviews, "a", Review{By: strings.Repeat("x", 512<<10)}, noon) }),
+		"cannot encode the event for saga step review: it has")
+}
