@@ -71,7 +71,7 @@ func (p *Participant) Check(ctx context.Context) error {
 //   - If f returns a [stream.Permanent] error, its changes are rolled back and the refusal is stored, so that no later attempt
 //     can succeed. The refusal of a [saga.Command.Retriable] command is not stored.
 //   - After any other error, a panic, or more than 512 KiB of data, nothing is stored, and the next attempt calls f again.
-//   - An Undo calls f only if its Do has succeeded. If that Do has not run yet, it is refused from then on.
+//   - An Undo calls f only if its Do has succeeded. After the Undo, that Do is refused, whether or not it had run.
 //
 // Once returns a Permanent error only for a refusal. f must not commit or roll back tx, or leave it idle for longer than
 // [IdleTimeout]. Its statements wait at most 3 s for a lock, and ctx ends after two minutes. After a deadlock or a serialization
@@ -155,8 +155,10 @@ func (p *Participant) transact(ctx context.Context, conn *pgx.Conn, cmd saga.Com
 // do answers the step's Do, and updates the row.
 func (s *stepRow) do(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandResult, err error) {
 	switch s.state {
-	case stepDone, stepUndone:
+	case stepDone:
 		return commandResult{data: s.result}, nil
+	case stepUndone: // with the stored data, a saga that runs again would continue as if the effect still existed
+		return commandResult{refusal: stream.Permanent(errors.New("the command has been undone"))}, nil
 	case stepRefused:
 		return commandResult{refusal: stream.Permanent(errors.New(string(s.result)))}, nil
 	case stepBlocked:

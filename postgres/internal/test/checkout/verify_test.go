@@ -18,12 +18,13 @@ import (
 // redeliver sends every command again after its saga has ended, as a slow network or a redrive might. It returns when all have been
 // answered. A participant handles the commands of one saga in order, so no earlier command is still in progress then.
 func (r *run) redeliver() {
-	unanswered := map[string]*kgo.Record{}
+	unanswered, undone := map[string]*kgo.Record{}, map[string]bool{}
 	// Backward, because an Undo that followed its Do again would repair the effect of a Do that was wrongly accepted.
 	for _, record := range slices.Backward(slices.Concat(r.read(Warehouse), r.read(Carrier))) {
 		cmd, err := saga.CommandOf(record.Headers)
 		require.NoError(r.t, err)
 		if !r.redelivered[cmd.ID] {
+			undone[cmd.Undoes] = true
 			r.redelivered[cmd.ID], cmd.Attempt = true, redeliveredAttempt
 			unanswered[cmd.ID] = &kgo.Record{Topic: record.Topic, Key: record.Key, Value: record.Value, Headers: cmd.Headers()}
 			r.produce(unanswered[cmd.ID])
@@ -36,11 +37,14 @@ func (r *run) redeliver() {
 		}
 		for _, record := range r.read(Replies) {
 			var reply struct {
-				ID      string
-				Attempt int
+				ID, Outcome string
+				Attempt     int
 			}
 			require.NoError(r.t, json.Unmarshal(record.Value, &reply))
 			if reply.Attempt == redeliveredAttempt {
+				if undone[reply.ID] {
+					require.Equal(r.t, "refused", reply.Outcome, "command %s arrived after its Undo", reply.ID)
+				}
 				delete(unanswered, reply.ID)
 			}
 		}

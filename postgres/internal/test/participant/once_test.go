@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -94,6 +95,7 @@ func TestOnceAnswersSequencesOfCommands(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, ledger)
 	refusal, failure := stream.Permanent(errors.New("no\x00\xff")), errors.New("unavailable")
 	const refused, blocked = "refused: no\x00\xff", "refused: the command was undone before it ran"
+	const undone = "refused: the command has been undone"
 	retriable := func(id string) saga.Command { return saga.Command{ID: id, Retriable: true} }
 	type call struct {
 		command func(string) saga.Command
@@ -107,7 +109,9 @@ func TestOnceAnswersSequencesOfCommands(t *testing.T) {
 		"repeated Do":        {[]call{{do, nil, "done: 0"}, {do, nil, "done: 0"}, {do, refusal, "done: 0"}}, "0"},
 		"refusal is final":   {[]call{{do, refusal, refused}, {do, nil, refused}, {undo, nil, "done: "}, {do, nil, refused}}, ""},
 		"failure is not":     {[]call{{do, failure, "failed"}, {do, nil, "done: 1"}}, "1"},
-		"repeated Undo":      {[]call{{do, nil, "done: 0"}, {undo, nil, "done: 1"}, {undo, nil, "done: 1"}, {do, nil, "done: 0"}}, "0 1"},
+		"repeated Undo":      {[]call{{do, nil, "done: 0"}, {undo, nil, "done: 1"}, {undo, nil, "done: 1"}}, "0 1"},
+		"Do after its Undo":  {[]call{{do, nil, "done: 0"}, {undo, nil, "done: 1"}, {do, nil, undone}, {undo, nil, "done: 1"}}, "0 1"},
+		"retried after Undo": {[]call{{do, nil, "done: 0"}, {undo, nil, "done: 1"}, {retriable, nil, undone}, {do, nil, undone}}, "0 1"},
 		"Undo first":         {[]call{{undo, nil, "done: "}, {do, nil, blocked}, {undo, nil, "done: "}, {do, nil, blocked}}, ""},
 		"Undo after failure": {[]call{{do, failure, "failed"}, {undo, nil, "done: "}, {do, nil, blocked}}, ""},
 		"refused Undo":       {[]call{{do, nil, "done: 0"}, {undo, refusal, refused}, {undo, failure, "failed"}, {undo, nil, "done: 3"}}, "0 3"},
@@ -283,9 +287,12 @@ func TestConcurrentDoAndUndoLeaveNoEffect(t *testing.T) {
 					calls.Go(func() { results[i] = untilAnswered(t.Context(), instances[i%2], cmd, write(step, entry, nil)) })
 				}
 				calls.Wait()
+				slices.Sort(results[:3])
+				late := strings.Count(strings.Join(results[1:3], ";"), "refused") // attempts of a successful Do that followed the Undo
 				want := map[string]string{
-					"do undo": strings.Repeat("done: do;", 3) + strings.Repeat("done: undo;", 3),
-					"":        strings.Repeat("refused: the command was undone before it ran;", 3) + strings.Repeat("done: ;", 3),
+					"do undo": strings.Repeat("done: do;", 3-late) + strings.Repeat("refused: the command has been undone;", late) +
+						strings.Repeat("done: undo;", 3),
+					"": strings.Repeat("refused: the command was undone before it ran;", 3) + strings.Repeat("done: ;", 3),
 				}
 				require.Equal(t, want[entries(t, pool, step)], strings.Join(results[:], ";")+";", "ledger: %s", entries(t, pool, step))
 			}

@@ -38,6 +38,7 @@ func TestServeAnswersEveryCommand(t *testing.T) {
 		{do("b"), "fail", `{"id":"b","attempt":4,"outcome":"failed","error":"unavailable (command b)"}`},
 		{do("b"), "refuse", `{"id":"b","attempt":5,"outcome":"refused","error":"no"}`},
 		{do("b"), "4", `{"id":"b","attempt":6,"outcome":"refused","error":"no"}`},
+		{do("a"), "5", `{"id":"a","attempt":7,"outcome":"refused","error":"the command has been undone"}`},
 	} {
 		c.cmd.Attempt, c.cmd.ReplyTo = n+1, []string{"replies", "other-replies"}[n%2]
 		d.SendRecord(commands, stream.Record[string, string]{Key: "another key", Value: c.value, Headers: c.cmd.Headers(), Time: time.Now()})
