@@ -27,16 +27,13 @@ func ExampleUnion() {
 }
 
 func ExampleUnion_upcast() {
-	events := event.Union(cases, func(old []byte) ([]byte, error) { // version 1 to 2: Euros became Cents
-		if typ, _, err := event.Peek(old); err != nil || typ != "placed" {
-			return old, err
-		}
+	events := event.Union(cases, event.ForType("placed", func(old []byte) ([]byte, error) { // version 1 to 2: Euros became Cents
 		var v1 struct{ Euros int64 }
 		if err := json.Unmarshal(old, &v1); err != nil {
 			return nil, err
 		}
 		return json.Marshal(map[string]any{"type": "placed", "Cents": v1.Euros * 100})
-	})
+	}))
 	fmt.Println(events.Decode([]byte(`{"type":"placed","Euros":12}`)))
 	// Output: {1200} <nil>
 }

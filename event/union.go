@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strconv"
 
 	"github.com/weirstream/weir/serde"
 )
@@ -31,13 +30,14 @@ const (
 // stored, so they must not change; Go types may be renamed. Decoding an unknown name fails with [ErrUnknownType], and
 // the error policy applies. To keep events in state stores, pass the serde to [stream.Topology.Use].
 //
-// Each element of up converts events to the next schema version, as in [serde.Upcast]. It receives events of all types, and
-// may change their type. Union maintains the version in the field "schema_version", which is absent in version 1.
+// Each element of up converts events to the next schema version, as in [serde.Upcast]. It receives events of all types,
+// unless [ForType] limits it to one, and may change their type. An event is written with the version that follows the last upcaster
+// that receives its type, in the field "schema_version", which is absent in version 1. Decoding a version above len(up)+1 fails.
 //
 // If the cases are invalid, for example because a struct has its own field named "type" or an unexported field, all calls of the
 // serde fail, and so does the startup of an app that uses it.
 func Union[E any](cases map[string]E, up ...serde.Upcaster) serde.Serde[E] {
-	u, err := newUnion(cases, len(up)+1)
+	u, err := newUnion(cases, up)
 	if err != nil {
 		return invalidUnion[E]{fmt.Errorf("event: invalid Union of %v: %w", reflect.TypeFor[E](), err)}
 	}
@@ -48,10 +48,7 @@ func Union[E any](cases map[string]E, up ...serde.Upcaster) serde.Serde[E] {
 	for i, f := range up {
 		steps[i] = stamped(f, i+2)
 	}
-	return serde.Upcast(u, func(payload []byte) (int, error) {
-		_, schema, err := Peek(payload)
-		return schema, err
-	}, steps...)
+	return serde.Upcast(u, u.version, steps...)
 }
 
 // Peek returns the type name and the schema version of an event that a [Union] serde encoded, without decoding it. The name
@@ -67,25 +64,10 @@ func Peek(payload []byte) (typ string, schema int, err error) {
 	return head.Type, head.Schema, nil
 }
 
-// stamped returns an upcaster that calls f and then sets the schema version.
-func stamped(f serde.Upcaster, version int) serde.Upcaster {
-	return func(old []byte) ([]byte, error) {
-		converted, err := f(old)
-		if err != nil {
-			return nil, err
-		}
-		var fields map[string]json.RawMessage // raw, so that large integers stay exact
-		if err := json.Unmarshal(converted, &fields); err != nil || fields == nil {
-			return nil, errors.New("the upcaster did not return a JSON object")
-		}
-		fields[schemaField] = strconv.AppendInt(nil, int64(version), 10)
-		return json.Marshal(fields)
-	}
-}
-
 // union is immutable after construction.
 type union[E any] struct {
-	schema   int
+	latest   int            // the version after all upcasters
+	schemas  map[string]int // the version with which each type is written
 	types    map[string]reflect.Type
 	prefixes map[reflect.Type][]byte // the start of each type's encoding, such as {"type":"placed"
 }
@@ -144,8 +126,8 @@ func (u *union[E]) Decode(src []byte) (v E, err error) {
 		return v, fmt.Errorf("event: the %d-byte value has no %q field", len(src), typeField)
 	case !known:
 		return v, fmt.Errorf("event: %w %.80q for %v; add it to the cases of Union", ErrUnknownType, name, reflect.TypeFor[E]())
-	case schema != u.schema:
-		return v, fmt.Errorf("event: an event of type %q has schema version %d; this program reads version %d", name, schema, u.schema)
+	case !u.isCurrent(name, schema):
+		return v, fmt.Errorf("event: an event of type %q has schema version %d; this program reads version %d", name, schema, u.latest)
 	}
 	defer func() {
 		if p := recover(); p != nil {

@@ -19,11 +19,11 @@ import (
 )
 
 // newUnion validates the cases and indexes them by name and by type.
-func newUnion[E any](cases map[string]E, schema int) (*union[E], error) {
+func newUnion[E any](cases map[string]E, up []serde.Upcaster) (*union[E], error) {
 	if len(cases) == 0 {
 		return nil, errors.New("there are no cases")
 	}
-	u := &union[E]{schema: schema, types: map[string]reflect.Type{}, prefixes: map[reflect.Type][]byte{}}
+	u := &union[E]{latest: len(up) + 1, schemas: map[string]int{}, types: map[string]reflect.Type{}, prefixes: map[reflect.Type][]byte{}}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		t := reflect.TypeOf(cases[name])
 		switch {
@@ -46,10 +46,11 @@ func newUnion[E any](cases map[string]E, schema int) (*union[E], error) {
 		}
 		quoted, _ := json.Marshal(name) // cannot fail for a string
 		prefix := fmt.Appendf(nil, "{%q:%s", typeField, quoted)
+		schema := schemaOf(name, up)
 		if schema > 1 {
 			prefix = fmt.Appendf(prefix, ",%q:%d", schemaField, schema)
 		}
-		u.types[name], u.prefixes[t] = t, prefix
+		u.types[name], u.schemas[name], u.prefixes[t] = t, schema, prefix
 	}
 	return u, nil
 }
