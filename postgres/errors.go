@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/weirstream/weir/postgres/internal/dbaccess"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -127,6 +128,8 @@ func isPolicyViolation(e *pgconn.PgError) bool {
 func classifyWriteError(err error) error {
 	e := serverError(err)
 	switch {
+	case dbaccess.IsDataError(err):
+		return stream.Permanent(err)
 	case e == nil:
 		return err
 	case isRowError(e):

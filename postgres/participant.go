@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/postgres/internal/dbaccess"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -69,7 +70,8 @@ func (p *Participant) Check(ctx context.Context) error {
 //
 //   - If f succeeds, its changes and its data are committed together. A repeated command returns that data.
 //   - If f returns a [stream.Permanent] error, its changes are rolled back and the refusal is stored, so that no later attempt
-//     can succeed. The refusal of a [saga.Command.Retriable] command is not stored.
+//     can succeed. The refusal of a [saga.Command.Retriable] command is not stored. An event store's failure to encode,
+//     decode, find or apply an event is never a refusal, even if f marks it as permanent.
 //   - After any other error, a panic, or more than 512 KiB of data, nothing is stored, and the next attempt calls f again.
 //   - An Undo calls f only if its Do has succeeded. After the Undo, that Do is refused, whether or not it had run.
 //
@@ -198,13 +200,12 @@ func callInSavepoint(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandRe
 		return r, err
 	}
 	data, err := f(ctx, savepoint)
-	var permanent *flow.PermanentError
 	switch {
 	case err == nil && len(data) > maxResultBytes: // once committed, every repetition would return it
 		err = fmt.Errorf("the participant's function returned %d bytes, but a reply holds at most %d; return less", len(data), maxResultBytes)
 	case err == nil:
 		r.data, err = data, savepoint.Commit(ctx)
-	case errors.As(err, &permanent):
+	case stream.IsPermanent(err) && !dbaccess.IsDataError(err): // f may mark all errors of an event store as permanent
 		r.refusal, err = err, savepoint.Rollback(ctx)
 	}
 	if errors.Is(err, pgx.ErrTxClosed) {

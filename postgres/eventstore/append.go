@@ -162,7 +162,7 @@ func (s *Store[S, E]) encode(id ID, command event.Meta, h head, events []E) ([]n
 			if err = fmt.Errorf("cannot encode and decode an event of type %T: %w", value, err); isTemporary(err) {
 				return nil, err
 			}
-			return nil, invalid("%w", err)
+			return nil, dataError(invalid("%w", err))
 		}
 		if len(e.payload) > s.aggregate.MaxEventBytes {
 			return nil, invalid("an event of type %T has %d bytes; Aggregate.MaxEventBytes is %d", value, len(e.payload), s.aggregate.MaxEventBytes)

@@ -19,6 +19,12 @@
 // Each aggregate has one snapshot, so a read as of an earlier time replays from the first event. Snapshots can be deleted at any time,
 // and one that cannot be decoded is ignored.
 //
+// # Errors
+//
+// [ErrConflict] and [ErrInvalid] describe the command, and are marked with stream.Permanent. A failure to encode, decode, find or apply
+// an event describes the program or the database, so it is not marked, and a saga does not take it for a refusal. A postgres.Batch
+// function that returns it still rejects its record, so that other aggregates continue.
+//
 // # Projections
 //
 // A progress row per projection and aggregate holds the last version applied, and changes in the transaction that applies it. Because

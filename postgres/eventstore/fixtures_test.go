@@ -36,7 +36,8 @@ type (
 )
 
 var (
-	changes      = event.Union(map[string]change{"deposited": deposited{}, "withdrawn": withdrawn{}, "noted": noted{}})
+	cases        = map[string]change{"deposited": deposited{}, "withdrawn": withdrawn{}, "noted": noted{}}
+	changes      = event.Union(cases)
 	errOverdrawn = errors.New("overdrawn")
 	alice, bob   = eventstore.ID{Key: "alice"}, eventstore.ID{Key: "bob"}
 	latest       time.Time

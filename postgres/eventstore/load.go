@@ -9,8 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/weirstream/weir/stream"
 )
 
 // Load returns the state and the version of an aggregate after the events that were appended up to asOf, by the database's
@@ -117,6 +115,6 @@ func (s *Store[S, E]) replay(ctx context.Context, q querier, sql string, args []
 }
 
 func missingEvent(version int64) error {
-	return stream.Permanent(fmt.Errorf("event %d is not in table weir_events: it belongs to another database, row-level security "+
+	return dataError(fmt.Errorf("event %d is not in table weir_events: it belongs to another database, row-level security "+
 		"hides it, or it was lost in a restore or deleted", version))
 }

@@ -135,7 +135,7 @@ func TestOldEventsAreUpcastForLoadsAndProjections(t *testing.T) {
 
 	_, _, err = before.Execute(b.ctx, nil, alice, event.Meta{}, deposit(1))
 	require.ErrorContains(t, err, "cannot decode event 2")
-	require.True(t, flow.IsPermanent(err))
+	require.False(t, flow.IsPermanent(err), "a saga would take it for a refusal")
 	_, err = before.Append(b.ctx, nil, alice, 2, event.Meta{}, inEuros{1})
 	require.NoError(t, err, "a snapshot that cannot be taken must not fail the command")
 }

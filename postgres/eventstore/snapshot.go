@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/weirstream/weir/postgres/internal/dbaccess"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/stream"
 )
 
 // snapshotCodec encodes states. A stored snapshot is used only if its format equals the codec's.
@@ -66,7 +66,7 @@ func (s *Store[S, E]) saveSnapshot(ctx context.Context, tx pgx.Tx, id ID, h head
 	var state []byte
 	if err == nil {
 		state, err = s.snapshots.Append([]byte{}, loaded.state)
-	} else if !stream.IsPermanent(err) && !isTemporary(err) {
+	} else if !dbaccess.IsDataError(err) && !isTemporary(err) {
 		return err // from the database, so the transaction has failed
 	}
 	if err != nil { // the command is valid, and loads work without a snapshot

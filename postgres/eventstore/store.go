@@ -142,7 +142,7 @@ func (s *Store[S, E]) wrap(id ID, err error) error {
 func (s *Store[S, E]) decode(version int64, payload []byte) (E, error) {
 	e, err := s.aggregate.Events.Decode(payload)
 	if err != nil {
-		return e, permanentUnlessTemporary(fmt.Errorf("cannot decode event %d: %w", version, err))
+		return e, dataError(fmt.Errorf("cannot decode event %d: %w", version, err))
 	}
 	return e, nil
 }
@@ -151,11 +151,19 @@ func (s *Store[S, E]) decode(version int64, payload []byte) (E, error) {
 func (s *Store[S, E]) apply(l *loaded[S], version int64, e E) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = stream.Permanent(fmt.Errorf("Aggregate.Apply panicked on event %d: %v\n%s", version, p, debug.Stack()))
+			err = dataError(fmt.Errorf("Aggregate.Apply panicked on event %d: %v\n%s", version, p, debug.Stack()))
 		}
 	}()
 	l.state, l.version = s.aggregate.Apply(l.state, e), version
 	return nil
+}
+
+// dataError marks err as a fault of one aggregate's events, unless a retry can resolve it.
+func dataError(err error) error {
+	if isTemporary(err) {
+		return err
+	}
+	return &dbaccess.DataError{Err: err}
 }
 
 func permanentUnlessTemporary(err error) error {

@@ -24,7 +24,7 @@ type DB interface {
 	// held is the caller's transaction, or nil. With one, Prepare takes no connection from the pool.
 	Prepare(ctx context.Context, held pgx.Tx, tables ...Table) error
 
-	// Classify marks the error of a write as permanent if the written values caused it.
+	// Classify marks the error of a write as permanent if the written values caused it, or if it is a DataError.
 	Classify(err error) error
 
 	// IsTransient reports whether err is an outage or a conflict between transactions, which a retry can resolve.
