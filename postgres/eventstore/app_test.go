@@ -86,6 +86,24 @@ func TestBadRecordsFollowTheErrorPolicyAndStopNoOtherAggregate(t *testing.T) {
 	require.GreaterOrEqual(t, len(kafkatest.ReadAll(t, addrs, "dead", kgo.ReadCommitted())[0]), 7) // a sink may repeat dead letters
 }
 
+func TestMissingRowHoldsBackOneAggregateAfterItsRetries(t *testing.T) {
+	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "accounts", "dead")).ListenAddrs()
+	b, top := newBank(t, balancesTable("balances"), outbox.Schema), stream.New("bank")
+	p := failing(func(ctx context.Context, tx pgx.Tx) error { return tx.QueryRow(ctx, "SELECT WHERE false").Scan() })
+	top.Use(changes)
+	top.Stream(b.Topic()).OnError(stream.DeadLetter("dead").Retry(2, time.Millisecond)).Into("balances", b.Project(p))
+	carol := eventstore.ID{Tenant: "acme", Key: "carol"}
+	b.deposits(alice, 1, 13)
+	b.deposits(carol, 5)
+	background(t, func(ctx context.Context) error {
+		return outbox.Relay(ctx, stream.Config{Brokers: addrs}, outbox.Table(b.pool))
+	})
+	runApp(t, top, addrs, nil)
+	require.NoError(t, b.Await(b.ctx, p.Name, carol, 1))
+	require.Equal(t, "alice=1/1 carol=5/1", b.summary("balances"))
+	require.Equal(t, "alice", string(kafkatest.ReadAll(t, addrs, "dead", kgo.ReadCommitted())[0][0].Key))
+}
+
 func total(t *testing.T, registry *prometheus.Registry, counter string) (sum float64) {
 	families, err := registry.Gather()
 	require.NoError(t, err)

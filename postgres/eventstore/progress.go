@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"runtime/debug"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/stream"
@@ -174,6 +176,9 @@ func (p *projectionTx[S, E]) apply(ctx context.Context, e storedEvent) (err erro
 		return err
 	}
 	if err := p.projection.Apply(ctx, borrowedTx{p.tx}, e.meta, value); err != nil {
+		if p.isRejection(ctx, err) {
+			return stream.Permanent(err)
+		}
 		return err
 	}
 	switch conn := p.tx.Conn().PgConn(); {
@@ -184,6 +189,24 @@ func (p *projectionTx[S, E]) apply(ctx context.Context, e storedEvent) (err erro
 			"return the errors of all statements")
 	}
 	return nil
+}
+
+// isRejection reports whether the event is to blame for an error of the projection's Apply function, such as pgx.ErrNoRows. Unlike
+// in a postgres.Batch function, it is in doubt: a retry would block all other aggregates, whereas a rejected event stays in the store
+// and is applied later. The server's errors are classified by their code, when the transaction ends.
+func (p *projectionTx[S, E]) isRejection(ctx context.Context, err error) bool {
+	if conn := p.tx.Conn().PgConn(); ctx.Err() != nil || conn.IsClosed() || conn.IsBusy() {
+		return false
+	}
+	_, server := errors.AsType[*pgconn.PgError](err)
+	return !server && !errors.Is(err, errBorrowed) && !isOutage(err)
+}
+
+// isOutage reports whether err is marked as temporary, or comes from a timeout or a network operation.
+func isOutage(err error) bool {
+	_, network := errors.AsType[*net.OpError](err) // not net.Error, which the error for a malformed URL implements too
+	_, connect := errors.AsType[*pgconn.ConnectError](err)
+	return network || connect || isTemporary(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // borrowedTx keeps a projection from committing its rows without their progress.

@@ -21,7 +21,10 @@ type Projection[E any] struct {
 
 	// Apply writes one event to the read model. Each event takes effect exactly once, in the order of its aggregate; different
 	// aggregates are in no particular order, and may be applied concurrently. Apply must have no effect outside tx, because it
-	// is called again after a rollback. It rejects an event as a [postgres.Batch] function does.
+	// is called again after a rollback.
+	//
+	// An error or a panic rejects the event, which holds back its aggregate only. The exceptions are retried: a timeout, a network
+	// error, a [stream.Temporary] error, and a server error that [postgres.Batch] does not blame on a record, such as a missing table.
 	//
 	// The envelope is the stored one: Type and Schema are those before any upcasting.
 	Apply func(ctx context.Context, tx pgx.Tx, m event.Meta, e E) error

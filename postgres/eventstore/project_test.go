@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
+	"net/url"
 	"slices"
 	"sync"
 	"testing"
@@ -86,6 +89,12 @@ func TestRejectedEventStopsOnlyItsAggregate(t *testing.T) {
 		"permanent": func(context.Context, pgx.Tx) error { return stream.Permanent(errors.New("unlucky")) },
 		"panic":     func(context.Context, pgx.Tx) error { panic("unlucky") },
 		"server":    statement("SELECT 1 / 0"),
+		"no rows":   func(ctx context.Context, tx pgx.Tx) error { return tx.QueryRow(ctx, "SELECT WHERE false").Scan() },
+		"null":      func(ctx context.Context, tx pgx.Tx) error { return tx.QueryRow(ctx, "SELECT null::int").Scan(new(int)) },
+		"argument":  func(ctx context.Context, tx pgx.Tx) error { _, err := tx.Exec(ctx, "SELECT $1::int2", 1<<20); return err },
+		"plain":     func(context.Context, pgx.Tx) error { return errors.New("unlucky") },
+		"truncated": func(context.Context, pgx.Tx) error { return io.ErrUnexpectedEOF },
+		"URL":       func(context.Context, pgx.Tx) error { _, err := url.Parse(":"); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBank(t, balancesTable("balances"))
@@ -123,6 +132,25 @@ func TestFaultyProjectionRejectsNoEvent(t *testing.T) {
 		}
 	}
 	require.Empty(t, b.summary("balances"))
+}
+
+func TestOutageRejectsNoEvent(t *testing.T) {
+	b := newBank(t, balancesTable("balances"))
+	b.deposits(alice, 13)
+	r := b.outboxRecords()
+	for name, fail := range map[string]func(context.Context, pgx.Tx) error{
+		"temporary": func(context.Context, pgx.Tx) error { return stream.Temporary(pgx.ErrNoRows) },
+		"timeout":   func(context.Context, pgx.Tx) error { return context.DeadlineExceeded },
+		"network":   func(context.Context, pgx.Tx) error { return &net.OpError{Op: "read", Err: io.EOF} },
+		"deadlock":  statement("DO $$ BEGIN RAISE deadlock_detected; END $$"),
+		"lost connection": func(ctx context.Context, tx pgx.Tx) error {
+			return errors.New(statement("SELECT pg_terminate_backend(pg_backend_pid())")(ctx, tx).Error())
+		},
+	} {
+		err := b.consumer(failing(fail)).apply(r...)
+		require.Error(t, err, name)
+		require.False(t, flow.IsPermanent(err), name)
+	}
 }
 
 func TestRebuildRetriesTransientErrors(t *testing.T) {
