@@ -5,13 +5,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
 // Serve answers the commands that a [saga.Send] step writes to a topic. It runs f through [Participant.Once], and writes the
-// result to the topic that the command names. f can tell a Do from an Undo by [saga.Command.Undoes].
+// result to the topic that the command names. f can tell a Do from an Undo by [saga.Command.Undoes]. Its context carries the
+// command's trace; see [event.WithTrace].
 //
 // Serve is a [stream.Stream.MapDurable] with the given name and concurrency n, so a slow command delays only its own saga. A command
 // stays in the app's state until its reply is committed; after a crash, the stored result supplies that reply. A repeated command
@@ -26,7 +28,9 @@ func (p *Participant) Serve[C any](name string, n int, commands stream.Stream[st
 		if err != nil {
 			return nil, err
 		}
-		data, err := p.Once(ctx, cmd, func(ctx context.Context, tx pgx.Tx) ([]byte, error) { return f(ctx, tx, cmd, r.Value) })
+		data, err := p.Once(event.WithTrace(ctx, r.Headers), cmd, func(ctx context.Context, tx pgx.Tx) ([]byte, error) {
+			return f(ctx, tx, cmd, r.Value)
+		})
 		if err != nil && ctx.Err() != nil {
 			return nil, stream.Temporary(err) // the task is closing; its next owner repeats the call
 		}

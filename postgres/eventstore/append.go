@@ -26,7 +26,7 @@ var ErrConflict = errors.New("version conflict")
 //
 // If the aggregate has already accepted a command with the same ID and Source, Execute does not call decide, and returns the
 // state and version that the first call returned. A command without an ID is never a duplicate. The events get the command's
-// Correlation, and its ID as their Causation.
+// Correlation, and its ID as their Causation. They are published with the trace of ctx, as in [outbox.Write].
 //
 // tx is the caller's transaction, such as that of [postgres.Batch]; roll it back after an error other than decide's,
 // [ErrConflict] or [ErrInvalid]. If tx is nil, Execute commits its own transaction, which is subject to [postgres.IdleTimeout].

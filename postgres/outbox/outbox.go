@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"uuid"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"go.opentelemetry.io/otel/propagation"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -82,15 +85,22 @@ CREATE TABLE IF NOT EXISTS weir_relays (
 // The events of one aggregate (a business entity, such as an order) are published in order if each writer locks the aggregate
 // until it commits, for example by updating its row.
 //
+// An event without a traceparent header gets the traceparent and tracestate of the OpenTelemetry span in ctx, if there is one. To
+// continue the trace of a record, use [github.com/weirstream/weir/event.WithTrace].
+//
 // The database user needs INSERT on weir_outbox and SELECT on weir_relays.
 func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	var b pgx.Batch
+	trace := traceHeaders(ctx)
 	for _, e := range events {
 		if e.Topic == "" || e.AggregateID == "" {
 			return fmt.Errorf("outbox event (%s) must have both Topic and AggregateID set", e.describe())
 		}
 		if e.ID == uuid.Nil() {
 			e.ID = uuid.NewV7()
+		}
+		if trace != nil && e.Headers.Get(flow.TraceHeader) == nil {
+			e.Headers = slices.Concat(e.Headers, trace)
 		}
 		keys, values := make([]string, len(e.Headers)), make([][]byte, len(e.Headers))
 		for i, h := range e.Headers {
@@ -103,4 +113,16 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	}
 	b.Queue("SELECT pg_notify('weir_outbox', '') FROM weir_relays WHERE asleep")
 	return tx.SendBatch(ctx, &b).Close()
+}
+
+// traceHeaders returns the W3C trace context of the span in ctx, or nil.
+func traceHeaders(ctx context.Context) (h stream.Headers) {
+	carrier := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(ctx, carrier)
+	for _, key := range [...]string{flow.TraceHeader, "tracestate"} {
+		if value := carrier[key]; value != "" {
+			h = h.With(key, []byte(value))
+		}
+	}
+	return h
 }

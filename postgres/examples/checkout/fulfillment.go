@@ -49,6 +49,7 @@ func fulfillment(p participants) saga.Saga[Placed] {
 func (s *shop) recordProgress(ctx context.Context, tx pgx.Tx, statuses []stream.Record[string, saga.Status[Placed]]) error {
 	for _, status := range statuses {
 		decide := func(Order) ([]Event, error) { return []Event{Progressed(status.Value)}, nil }
+		ctx := event.WithTrace(ctx, status.Headers)
 		if _, _, err := s.orders.Execute(ctx, tx, eventstore.ParseID(status.Key), event.Meta{}, decide); err != nil {
 			return err
 		}
