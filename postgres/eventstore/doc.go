@@ -2,8 +2,9 @@
 // read models from them.
 //
 // An aggregate is a business entity, such as an order, whose state is the result of applying its events in order.
-// [Store.Execute] runs a command against that state and appends the resulting events. [Store.Project] keeps a table up to date
-// with the events, [Store.Rebuild] fills it with those of the past, and [Store.Await] waits until it reflects a command.
+// [Store.Execute] runs a command against that state and appends the resulting events, and [Store.History] reads them.
+// [Store.Project] keeps a table up to date with the events, [Store.Rebuild] fills it with those of the past, and [Store.Await] waits
+// until it reflects a command.
 //
 // See docs/integrations/event-sourcing.md.
 //

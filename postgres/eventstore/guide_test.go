@@ -3,6 +3,7 @@ package eventstore_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"testing"
@@ -80,6 +81,12 @@ func TestGuideExamplesWork(t *testing.T) {
 	account, _, err = accounts.Load(ctx, id, time.Time{})
 	require.NoError(t, err)
 	require.Equal(t, Account{300}, account)
+
+	err = accounts.History(ctx, id, 0, func(m event.Meta, e AccountEvent) error {
+		fmt.Println(m.Version, m.Time, m.Type, m.Causation, e)
+		return nil
+	})
+	require.NoError(t, err)
 
 	guide, err := os.ReadFile("../../docs/integrations/event-sourcing.md")
 	require.NoError(t, err)

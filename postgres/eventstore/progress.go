@@ -89,12 +89,6 @@ func (p *projectionTx[S, E]) save(ctx context.Context) error {
 	return err
 }
 
-// storedEvent is a row of weir_events.
-type storedEvent struct {
-	meta    event.Meta
-	payload []byte
-}
-
 // span is a run of consecutive versions of one aggregate. It starts after the cursor's applied version.
 type span struct {
 	cursor *cursor
@@ -121,20 +115,11 @@ func (p *projectionTx[S, E]) read(ctx context.Context, spans []span) ([]storedEv
 		after, last = append(after, s.cursor.applied), append(last, s.last)
 	}
 	// OFFSET 0 keeps the subquery from being turned into a join, so that it is always one index scan per span.
-	rows, err := p.tx.Query(ctx, `SELECT e.* FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[])
+	return p.store.queryEvents(ctx, p.tx, `SELECT e.* FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[])
 		WITH ORDINALITY s(tenant, key, after, last, n), LATERAL (
-			SELECT tenant, key, version, id::text, type, schema_version, correlation, causation, recorded_at, payload FROM weir_events
+			SELECT `+eventColumns+` FROM weir_events
 			WHERE aggregate = $1 AND tenant = s.tenant AND key = s.key AND version > s.after AND version <= s.last OFFSET 0) e
-		ORDER BY s.n, e.version`, unprepared, p.store.aggregate.Name, tenants, keys, after, last)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (e storedEvent, err error) {
-		m := &e.meta
-		err = row.Scan(&m.Tenant, &m.AggregateID, &m.Version, &m.ID, &m.Type, &m.Schema, &m.Correlation, &m.Causation, &m.Time, &e.payload)
-		m.Aggregate, m.Time = p.store.aggregate.Name, m.Time.UTC()
-		return e, err
-	})
+		ORDER BY s.n, e.version`, tenants, keys, after, last)
 }
 
 // advance applies the next page of events, and reports whether there were any. visit is called before each event.

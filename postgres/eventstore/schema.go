@@ -121,6 +121,7 @@ type role int
 const (
 	writer role = iota
 	reader
+	historyReader
 	projector
 	rebuilder
 	awaiter
@@ -146,6 +147,8 @@ func (r role) tables(snapshots bool) (tables []dbaccess.Table) {
 		if snapshots {
 			tables = append(tables, snapshotsTable("SELECT"))
 		}
+	case historyReader:
+		tables = []dbaccess.Table{eventsTable("SELECT")}
 	case projector:
 		tables = []dbaccess.Table{eventsTable("SELECT"), projectionsTable(readWrite...)}
 	case rebuilder:

@@ -50,6 +50,7 @@ func TestEachRoleNeedsOnlyItsDocumentedPrivileges(t *testing.T) {
 			_, _, err := b.Load(b.ctx, alice, latest)
 			return err
 		}},
+		{"history_reader", "SELECT ON weir_events;", func(b *bank) error { _, _, err := b.history(alice, 0); return err }},
 		{"projector", "SELECT ON weir_events; SELECT, INSERT, UPDATE ON weir_projections;", func(b *bank) error {
 			if err := b.Project(balances("balances")).Check(b.ctx); err != nil {
 				return err
