@@ -97,7 +97,7 @@ func (s *Store[S, E]) Append(ctx context.Context, tx pgx.Tx, id ID, expected int
 type head struct {
 	duplicate bool
 	version   int64     // the aggregate's; for a duplicate, the version after the first call
-	time      time.Time // for new events; never before that of earlier events, even if the server's clock is set back
+	time      time.Time // the earliest time of new events; never before that of earlier events, even if the server's clock is set back
 }
 
 // withLock validates a command, and calls f in a transaction that has locked the aggregate.
@@ -201,27 +201,32 @@ func (s *Store[S, E]) write(ctx context.Context, tx pgx.Tx, id ID, command event
 		b.Queue("INSERT INTO weir_commands (aggregate, tenant, key, source, id, version, recorded_at) VALUES ($1, $2, $3, $4, $5, $6, $7)",
 			a.Name, id.Tenant, id.Key, command.Source, command.ID, h.version, h.time)
 	}
-	published := make([]outbox.Event, len(events))
-	for i, e := range events {
+	if len(events) > 0 { // the clock is read after the decision, so that the events follow all events that it could see
+		b.Queue(`UPDATE weir_aggregates SET version = $4, recorded_at = greatest($5, clock_timestamp())
+			WHERE aggregate = $1 AND tenant = $2 AND key = $3 RETURNING recorded_at`,
+			a.Name, id.Tenant, id.Key, h.version, h.time).QueryRow(func(row pgx.Row) error { return row.Scan(&h.time) })
+	}
+	for _, e := range events {
 		m := e.meta
 		b.Queue(`INSERT INTO weir_events (aggregate, tenant, key, version, id, type, schema_version, payload, correlation, causation,
-			recorded_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`, a.Name, id.Tenant, id.Key, m.Version,
-			pgtype.UUID{Bytes: e.id, Valid: true}, m.Type, m.Schema, e.payload, m.Correlation, m.Causation, h.time)
-		published[i] = outbox.Event{
-			ID: e.id, Tenant: id.Tenant, Aggregate: a.Name, AggregateID: id.String(), Version: m.Version, Type: m.Type, Topic: a.Topic,
-			Payload: e.payload, Correlation: m.Correlation, Causation: m.Causation,
-			Headers: event.Meta{AggregateID: id.Key, Schema: m.Schema, Time: h.time}.Headers(),
-		}
-	}
-	if len(events) > 0 {
-		b.Queue("UPDATE weir_aggregates SET version = $4, recorded_at = $5 WHERE aggregate = $1 AND tenant = $2 AND key = $3",
-			a.Name, id.Tenant, id.Key, h.version, h.time)
+			recorded_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,
+			(SELECT recorded_at FROM weir_aggregates WHERE aggregate = $1 AND tenant = $2 AND key = $3))`, a.Name, id.Tenant, id.Key, m.Version,
+			pgtype.UUID{Bytes: e.id, Valid: true}, m.Type, m.Schema, e.payload, m.Correlation, m.Causation)
 	}
 	if b.Len() == 0 {
 		return nil
 	}
 	if err := tx.SendBatch(ctx, &b).Close(); err != nil || len(events) == 0 {
 		return err
+	}
+	published := make([]outbox.Event, len(events))
+	for i, e := range events {
+		m := e.meta
+		published[i] = outbox.Event{
+			ID: e.id, Tenant: id.Tenant, Aggregate: a.Name, AggregateID: id.String(), Version: m.Version, Type: m.Type, Topic: a.Topic,
+			Payload: e.payload, Correlation: m.Correlation, Causation: m.Causation,
+			Headers: event.Meta{AggregateID: id.Key, Schema: m.Schema, Time: h.time}.Headers(),
+		}
 	}
 	if err := outbox.Write(ctx, tx, published...); err != nil {
 		return err

@@ -14,8 +14,9 @@
 // failure instead of a decision on an old state. A command that returns no events is accepted. Aggregates of different tenants are
 // separate, even with the same key.
 //
-// An event's time is the database's clock when its command locked the aggregate, which is before the commit. The events of one command
-// have the same time, and times never decrease within an aggregate. There is no global order of events.
+// An event's time is the database's clock when it is appended, after the command's decision and before the commit. The events of one
+// command have the same time, and times never decrease within an aggregate. Unless the clock is set back, an event is later than every
+// event that its command could see, so rebuilds and Ordered projections apply events in time order. That is not the order of commits.
 //
 // Each aggregate has one snapshot, so a read as of an earlier time replays from the first event. Snapshots can be deleted at any time,
 // and one that cannot be decoded is ignored.
@@ -31,6 +32,9 @@
 // A progress row per projection and aggregate holds the last version applied, and changes in the transaction that applies it. Because
 // events come from the store, the live consumer, gap filling and rebuilds share one code path, at the cost of a query per 256 events.
 // The live consumer fills a gap in one transaction of at most two minutes, whereas [Store.Rebuild] has no such limit.
+//
+// An Ordered projection has one more progress row, with an empty key, that holds the time up to which it has read the store. Each batch
+// lists the events from that time, which stays 10 s behind the clock so that uncommitted events are not passed over.
 //
 // # Tables
 //

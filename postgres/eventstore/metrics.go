@@ -10,7 +10,7 @@ import (
 // aggregate, projection and result:
 //
 //   - applied: events that [Store.Project] applied for their own record
-//   - filled: events that Project applied to fill a gap before a record
+//   - filled: events that Project applied to fill a gap before a record, or ahead of their record if the projection is Ordered
 //   - duplicate: records that Project skipped, because the event was already applied
 //   - rebuilt: events that [Store.Rebuild] applied
 //
@@ -26,6 +26,10 @@ func newCounters(aggregate string) *prometheus.CounterVec {
 
 // tally counts the events of one transaction. It is added to the metrics once the transaction has committed.
 type tally struct{ applied, filled, duplicate, rebuilt int }
+
+func (t *tally) add(other tally) {
+	*t = tally{t.applied + other.applied, t.filled + other.filled, t.duplicate + other.duplicate, t.rebuilt + other.rebuilt}
+}
 
 func (t tally) addTo(counters *prometheus.CounterVec, projection string) {
 	for result, n := range map[string]int{"applied": t.applied, "filled": t.filled, "duplicate": t.duplicate, "rebuilt": t.rebuilt} {

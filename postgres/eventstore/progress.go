@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"runtime/debug"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -19,9 +21,9 @@ const pageSize = 256
 
 // cursor is the progress of a projection in one aggregate.
 type cursor struct {
-	id      ID
-	applied int64 // the last version applied; valid only while the progress row is locked
-	target  int64 // the version to reach
+	id       ID
+	applied  int64 // the last version applied; valid only while the progress row is locked
+	selected int64 // the last version that nextPage has selected
 }
 
 // eventError is a failure to apply one event.
@@ -43,7 +45,20 @@ type projectionTx[S, E any] struct {
 	store      *Store[S, E]
 	projection Projection[E]
 	tx         pgx.Tx
-	cursors    []cursor // sorted by ID, so that concurrent transactions lock in the same order
+	steps      []eventRef // each advances an aggregate to a version; they are taken in order
+	cursors    []*cursor  // sorted by ID, so that concurrent transactions lock in the same order
+	byID       map[ID]*cursor
+}
+
+func newProjectionTx[S, E any](s *Store[S, E], projection Projection[E], tx pgx.Tx, steps []eventRef) *projectionTx[S, E] {
+	p := &projectionTx[S, E]{store: s, projection: projection, tx: tx, steps: steps, byID: map[ID]*cursor{}}
+	for _, step := range steps {
+		if p.byID[step.id] == nil {
+			p.byID[step.id] = &cursor{id: step.id}
+		}
+	}
+	p.cursors = slices.SortedFunc(maps.Values(p.byID), func(a, b *cursor) int { return a.id.compare(b.id) })
+	return p
 }
 
 // lock creates and locks the progress rows, and reads their versions.
@@ -62,8 +77,8 @@ func (p *projectionTx[S, E]) lock(ctx context.Context) error {
 	if _, err := pgx.ForEachRow(rows, []any{&id.Tenant, &id.Key, &version}, func() error { versions[id] = version; return nil }); err != nil {
 		return err
 	}
-	for i := range p.cursors {
-		c, locked := &p.cursors[i], false
+	for _, c := range p.cursors {
+		var locked bool
 		if c.applied, locked = versions[c.id]; !locked {
 			return errors.New("a trigger on table weir_projections discarded or changed a row; drop that trigger")
 		}
@@ -89,19 +104,23 @@ func (p *projectionTx[S, E]) save(ctx context.Context) error {
 	return err
 }
 
-// span is a run of consecutive versions of one aggregate. It starts after the cursor's applied version.
+// span is a run of consecutive versions of one aggregate.
 type span struct {
-	cursor *cursor
-	last   int64
+	cursor      *cursor
+	after, last int64
 }
 
-// nextPage selects up to pageSize events that the cursors lack.
+// nextPage selects up to pageSize events that the steps need, and removes the steps that those events complete.
 func (p *projectionTx[S, E]) nextPage() (spans []span) {
-	room := int64(pageSize)
-	for i := 0; i < len(p.cursors) && room > 0; i++ {
-		if c := &p.cursors[i]; c.applied < c.target {
-			n := min(room, c.target-c.applied)
-			spans, room = append(spans, span{c, c.applied + n}), room-n
+	for room := int64(pageSize); len(p.steps) > 0 && room > 0; {
+		step := p.steps[0]
+		c := p.byID[step.id]
+		after := max(c.applied, c.selected)
+		if n := min(room, step.version-after); n > 0 {
+			spans, c.selected, room = append(spans, span{c, after, after + n}), after+n, room-n
+		}
+		if max(after, c.selected) >= step.version {
+			p.steps = p.steps[1:]
 		}
 	}
 	return spans
@@ -112,7 +131,7 @@ func (p *projectionTx[S, E]) read(ctx context.Context, spans []span) ([]storedEv
 	var after, last []int64
 	for _, s := range spans {
 		tenants, keys = append(tenants, s.cursor.id.Tenant), append(keys, s.cursor.id.Key)
-		after, last = append(after, s.cursor.applied), append(last, s.last)
+		after, last = append(after, s.after), append(last, s.last)
 	}
 	// OFFSET 0 keeps the subquery from being turned into a join, so that it is always one index scan per span.
 	return p.store.queryEvents(ctx, p.tx, `SELECT e.* FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[])

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -19,15 +19,23 @@ type Projection[E any] struct {
 	// Name identifies the projection's progress in the database. A projection with a new name starts from the first event.
 	Name string
 
-	// Apply writes one event to the read model. Each event takes effect exactly once, in the order of its aggregate; different
-	// aggregates are in no particular order, and may be applied concurrently. Apply must have no effect outside tx, because it
-	// is called again after a rollback.
+	// Apply writes one event to the read model. Each event takes effect exactly once, in the order of its aggregate. Unless
+	// Ordered is set, different aggregates are in no particular order, and may be applied concurrently. Apply must have no effect
+	// outside tx, because it is called again after a rollback.
 	//
 	// An error or a panic rejects the event, which holds back its aggregate only. The exceptions are retried: a timeout, a network
 	// error, a [stream.Temporary] error, and a server error that [postgres.Batch] does not blame on a record, such as a missing table.
 	//
 	// The envelope is the stored one: Type and Schema are those before any upcasting.
 	Apply func(ctx context.Context, tx pgx.Tx, m event.Meta, e E) error
+
+	// Ordered makes [Store.Project] apply the events of all aggregates in the order of their times, as [Store.Rebuild] does, whatever
+	// their Kafka partitions. Set it if one aggregate's rows depend on another's, as with a unique index on a name that one aggregate
+	// releases and another takes. Partitions then wait for each other, and a new projection first applies all past events.
+	//
+	// An event keeps its place if its transaction commits within 10 s of appending it, and if neither it nor an earlier event of its
+	// aggregate is rejected or cannot be decoded. Otherwise it is applied later.
+	Ordered bool
 }
 
 func (p Projection[E]) check() error {
@@ -69,7 +77,11 @@ func (s *projectionSink[S, E]) Check(ctx context.Context) error {
 	if err := s.projection.check(); err != nil {
 		return err
 	}
-	if err := s.store.check(ctx, nil, projector); err != nil {
+	r := projector
+	if s.projection.Ordered {
+		r = orderedProjector
+	}
+	if err := s.store.check(ctx, nil, r); err != nil {
 		return err
 	}
 	tally{}.addTo(s.store.counters, s.projection.Name)
@@ -81,11 +93,54 @@ func (s *projectionSink[S, E]) Apply(ctx context.Context, c stream.Claim, record
 		return err
 	}
 	var t tally
-	if err := s.Database.Apply(context.WithValue(ctx, tallyKey{}, &t), c, records, position); err != nil {
+	applied, err := s.applyInOrder(ctx, records)
+	if err == nil {
+		err = s.Database.Apply(context.WithValue(ctx, tallyKey{}, &t), c, records, position)
+	}
+	if err != nil {
 		return fmt.Errorf("projection %q of %s: %w", s.projection.Name, s.store.aggregate.Name, err)
 	}
+	t.duplicate -= applied
 	t.addTo(s.store.counters, s.projection.Name)
 	return nil
+}
+
+// applyInOrder brings an Ordered projection up to the time of the latest record, and returns how many of the records' events it
+// applied. It reports no invalid record or rejected event: write meets them again, and returns the error for the right record.
+func (s *projectionSink[S, E]) applyInOrder(ctx context.Context, records []stream.Record[string, E]) (applied int, err error) {
+	if !s.projection.Ordered || len(records) == 0 {
+		return 0, nil
+	}
+	var until, now time.Time
+	received := map[eventRef]bool{}
+	for _, r := range records {
+		if m, err := s.envelope(r); err == nil {
+			if received[eventRef{idOf(m), m.Version}] = true; m.Time.After(until) {
+				until = m.Time
+			}
+		}
+	}
+	var resume int64 // see saveResumeTime
+	if err := s.store.access.WithConn(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, `SELECT now(), coalesce((SELECT version FROM weir_projections
+			WHERE projection = $1 AND aggregate = $2 AND tenant = '' AND key = ''), 0)`,
+			unprepared, s.projection.Name, s.store.aggregate.Name).Scan(&now, &resume)
+	}); err != nil {
+		return 0, err
+	}
+	c := catchUp[S, E]{
+		store: s.store, projection: s.projection,
+		retry: func(_ context.Context, f func() error) error { return f() }, // the app retries, and reports the error meanwhile
+		count: func(t *tally, m event.Meta) {
+			if received[eventRef{idOf(m), m.Version}] {
+				t.applied++
+			} else {
+				t.filled++
+			}
+		},
+	}
+	err = c.run(ctx, time.UnixMicro(resume), until, now)
+	return c.committed.applied, err
 }
 
 // eventRef identifies an event by its position.
@@ -95,19 +150,16 @@ type eventRef struct {
 }
 
 func (s *projectionSink[S, E]) write(ctx context.Context, tx pgx.Tx, records []stream.Record[string, E]) error {
-	targets, eventIDs := map[ID]int64{}, map[eventRef][]string{}
+	steps, eventIDs := make([]eventRef, 0, len(records)), map[eventRef][]string{}
 	for _, r := range records {
 		m, err := s.envelope(r)
 		if err != nil {
 			return err
 		}
 		ref := eventRef{idOf(m), m.Version}
-		targets[ref.id], eventIDs[ref] = max(targets[ref.id], m.Version), append(eventIDs[ref], m.ID)
+		steps, eventIDs[ref] = append(steps, ref), append(eventIDs[ref], m.ID)
 	}
-	p := projectionTx[S, E]{store: s.store, projection: s.projection, tx: tx}
-	for _, id := range slices.SortedFunc(maps.Keys(targets), ID.compare) {
-		p.cursors = append(p.cursors, cursor{id: id, target: targets[id]})
-	}
+	p := newProjectionTx(s.store, s.projection, tx, steps)
 	t := ctx.Value(tallyKey{}).(*tally)
 	visit := func(m event.Meta) error {
 		ids := eventIDs[eventRef{idOf(m), m.Version}]

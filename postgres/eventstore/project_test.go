@@ -91,7 +91,10 @@ func TestRejectedEventStopsOnlyItsAggregate(t *testing.T) {
 		"server":    statement("SELECT 1 / 0"),
 		"no rows":   func(ctx context.Context, tx pgx.Tx) error { return tx.QueryRow(ctx, "SELECT WHERE false").Scan() },
 		"null":      func(ctx context.Context, tx pgx.Tx) error { return tx.QueryRow(ctx, "SELECT null::int").Scan(new(int)) },
-		"argument":  func(ctx context.Context, tx pgx.Tx) error { _, err := tx.Exec(ctx, "SELECT $1::int2", 1<<20); return err },
+		"argument": func(ctx context.Context, tx pgx.Tx) error {
+			_, err := tx.Exec(ctx, "SELECT $1::int2", 1<<20)
+			return err
+		},
 		"plain":     func(context.Context, pgx.Tx) error { return errors.New("unlucky") },
 		"truncated": func(context.Context, pgx.Tx) error { return io.ErrUnexpectedEOF },
 		"URL":       func(context.Context, pgx.Tx) error { _, err := url.Parse(":"); return err },

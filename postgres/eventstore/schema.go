@@ -33,7 +33,11 @@ CREATE TABLE IF NOT EXISTS weir_events (` + idColumns + `
 	causation      text NOT NULL,   -- the command's ID
 	recorded_at    timestamptz NOT NULL,
 	PRIMARY KEY (aggregate, tenant, key, version)
-);` + createTrigger
+);
+CREATE INDEX IF NOT EXISTS ` + timeIndex + createTrigger
+
+// timeIndex serves catchUp. Only an Ordered projection requires it, because tables of earlier releases lack it.
+const timeIndex = "weir_events_by_time ON weir_events (aggregate, recorded_at);"
 
 const createTrigger = `
 DO $do$ BEGIN
@@ -123,6 +127,7 @@ const (
 	reader
 	historyReader
 	projector
+	orderedProjector
 	rebuilder
 	awaiter
 	roleCount
@@ -151,6 +156,10 @@ func (r role) tables(snapshots bool) (tables []dbaccess.Table) {
 		tables = []dbaccess.Table{eventsTable("SELECT")}
 	case projector:
 		tables = []dbaccess.Table{eventsTable("SELECT"), projectionsTable(readWrite...)}
+	case orderedProjector:
+		events := eventsTable("SELECT")
+		events.Check = checkTimeIndex
+		tables = []dbaccess.Table{events, projectionsTable(readWrite...)}
 	case rebuilder:
 		tables = append(projector.tables(false), aggregatesTable("SELECT"))
 	case awaiter:
@@ -170,6 +179,18 @@ func checkImmutable(ctx context.Context, conn *pgx.Conn) error {
 	case err == nil && !enabled:
 		return stream.Permanent(errors.New("the trigger that keeps events immutable is disabled; the table's owner can run:\n" +
 			"ALTER TABLE weir_events ENABLE ALWAYS TRIGGER weir_events_immutable;"))
+	}
+	return err
+}
+
+func checkTimeIndex(ctx context.Context, conn *pgx.Conn) error {
+	var found bool
+	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index WHERE indrelid = 'weir_events'::regclass AND indisvalid
+		AND indpred IS NULL AND pg_get_indexdef(indexrelid, 1, true) = 'aggregate' AND pg_get_indexdef(indexrelid, 2, true) = 'recorded_at')`,
+		unprepared).Scan(&found)
+	if err == nil && !found {
+		return stream.Permanent(errors.New("table weir_events has no valid index on (aggregate, recorded_at), which an Ordered projection " +
+			"needs; the table's owner can run this while commands continue:\nCREATE INDEX CONCURRENTLY " + timeIndex))
 	}
 	return err
 }
