@@ -215,7 +215,8 @@ func TestTablesOfEarlierReleaseWorkWithoutDDL(t *testing.T) {
 	require.NoError(t, err)
 	pool := pgtest.Shared(t).Pool(t, string(schema), outbox.Schema, namesTable("live"), namesTable("rebuilt"), namesTable("ordered"), `
 		INSERT INTO weir_aggregates VALUES ('account', '', 'bob', 1, '2020-01-01');
-		INSERT INTO weir_events VALUES ('account', '', 'bob', 1, gen_random_uuid(), 'noted', 1, '{"type":"noted","Text":"x"}', '', '', '2020-01-01')`)
+		INSERT INTO weir_events VALUES ('account', '', 'bob', 1, gen_random_uuid(), 'noted', 1,
+			'{"type":"noted","Text":"x"}', '', '', '2020-01-01')`)
 	require.NoError(t, postgres.Batch[string, change](newDB(pool), nil).Check(t.Context())) // creates weir_positions
 	b := bankOn(t, pool, definition(), postgres.WithoutDDL())
 	b.rename(bob, "y")

@@ -195,9 +195,9 @@ func (p *projectionTx[S, E]) apply(ctx context.Context, e storedEvent) (err erro
 	return nil
 }
 
-// isRejection reports whether the event is to blame for an error of the projection's Apply function, such as pgx.ErrNoRows. Unlike
-// in a postgres.Batch function, it is in doubt: a retry would block all other aggregates, whereas a rejected event stays in the store
-// and is applied later. The server's errors are classified by their code, when the transaction ends.
+// isRejection reports whether the event is to blame for an error of the projection's Apply function, such as pgx.ErrNoRows. An error of
+// unknown cause is blamed on the event, unlike in a postgres.Batch function: a retry would block all other aggregates, whereas a rejected
+// event stays in the store and is applied later. The server's errors are classified by their code, when the transaction ends.
 func (p *projectionTx[S, E]) isRejection(ctx context.Context, err error) bool {
 	if conn := p.tx.Conn().PgConn(); ctx.Err() != nil || conn.IsClosed() || conn.IsBusy() {
 		return false
