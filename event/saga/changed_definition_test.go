@@ -30,9 +30,10 @@ func TestRenamedStepKeepsItsCommands(t *testing.T) {
 	s := newShop(t, topologyOf(newCheckout()))
 	s.start("a", "e1")
 	reserve := s.command("reserves")
-	renamed := newCheckout()
-	renamed.Steps[0].Name, renamed.Steps[0].ID = "hold", "reserve"
-	s.Restore(topologyOf(renamed))
+	checkout := newCheckout()
+	checkout.Steps[0].Name, checkout.Steps[0].ID = "hold", "reserve"
+	checkout.Steps[2].If = func(Order) bool { return false }
+	s.Restore(topologyOf(checkout))
 	s.reply(reserve, nil)
 	s.reply(s.command("charges"), errDeclined)
 	require.Equal(t, "hold", s.status("a").Step)

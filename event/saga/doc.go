@@ -1,5 +1,5 @@
-// Package saga coordinates a business transaction across services. A [Saga] runs its steps in order. If one is refused or
-// its outcome stays unknown, the saga undoes the steps that may have taken effect, in reverse order.
+// Package saga coordinates a business transaction across services. A [Saga] runs its steps in order, or some of them in
+// parallel. If one is refused or its outcome stays unknown, the saga undoes the steps that may have taken effect, in reverse order.
 //
 // A saga's state and timer commit in the same Kafka transaction as its next command, so transitions happen exactly once.
 // Commands are delivered at least once, with the same [Command.ID] in every attempt, so participants must be idempotent.
@@ -27,12 +27,16 @@
 // minute.
 //
 //	record                                                          reason       dead letter under DeadLetter
-//	a duplicate or late reply; a repeated start                     duplicate    no
+//	a duplicate or late reply or signal; a repeated start           duplicate    no
 //	a start with a new event ID for a key that is open or retained  duplicate    yes
 //	a malformed reply                                               undecodable  yes
 //	a reply to an unknown saga or an attempt that was not sent      unmatched    yes
+//	a request or signal that matches the sagas of several tenants   unmatched    yes
+//	a cancel request or signal whose saga does not start in time    unmatched    no
 //	a reply or start without a key                                  null_key     no
 //	a rejected operator request; a tombstone among the starts       unmatched    no
+//
+// A reply to an unknown saga is also kept like an early cancel request, because after a restore it can be read before its start.
 //
 // # Records
 //
@@ -41,15 +45,16 @@
 // the traceparent and tracestate of the start or reply that led to it. If a start has no event ID, command IDs are derived from its
 // offset.
 //
-// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout" and "panic", and the field "state", which holds the
-// data that a Call returned. An operator's request has the "action" "retry", "skip" or "cancel". With the optional "id" (of the command
-// or the saga) and "attempt", it is rejected if the saga has moved on.
+// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout" and "panic", the field "state", which holds the
+// data that a Call returned, and the events of an [Await], with the field "signal". An operator's request has the "action" "retry",
+// "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt", it is rejected if the saga has moved on.
+// Without an ID, the field or header "tenant" selects among the sagas of a key.
 //
 // # State and sizes
 //
 // A saga has a progress row and a data row, so that Use, Migrate and the field check apply to the user's type, and unchanged data is
-// not rewritten. The data is deleted when the saga ends. A stuck saga has a third row, so that the gauge
-// weir_processor_keys{variable="stuck-sagas"} and streamrun can count and list them without reading the others.
+// not rewritten. The data is deleted when the saga ends. A key with a stuck saga has a third row, so that the gauge
+// weir_processor_keys{variable="stuck-sagas"} and streamrun can count and list those keys without reading the others.
 //
 // A reply or Call result that makes the data larger than 512 KiB, or impossible to encode, makes that saga stuck. A start with more
 // data, or with more than 16 KiB of key and envelope, follows the error policy, as does a [Status] that its topic rejects. The

@@ -128,3 +128,27 @@ func TestUnusedAndOversizedSignalsAreReported(t *testing.T) {
 	require.ErrorContains(t, s.Fails(func() { s.Send(reviews, "a", Review{By: strings.Repeat("x", 512<<10)}, noon) }),
 		"cannot encode the event for saga step review: it has")
 }
+
+func (o Order) isExpensive() bool { return o.Cents > 1000 }
+
+func TestTripOfTheManual(t *testing.T) {
+	top := stream.New("shop")
+	bookFlight, bookHotel := saga.Send(flights, stream.Identity[Order]), saga.Send(hotels, stream.Identity[Order])
+	cancelFlight, cancelHotel := bookFlight, bookHotel
+	trip := saga.Saga[Order]{Name: "trip", Replies: "trip-replies", Steps: []saga.Step[Order]{
+		{Name: "flight", Do: bookFlight, Undo: cancelFlight},
+		{Name: "hotel", Do: bookHotel, Undo: cancelHotel, Parallel: true},
+		{Name: "review", Do: saga.Await(top.Stream(reviews), withReview), Timeout: 48 * time.Hour, If: Order.isExpensive},
+		{Name: "pay", Do: saga.Send(charges, Order.cents), Pivot: true},
+	}}
+	trip.Run(top, top.Stream(orders)).To(statuses)
+	s := newShop(t, top)
+	s.Send(orders, "cheap", pen, noon)
+	s.Send(orders, "expensive", Order{Cents: 5000}, noon)
+	for _, c := range append(s.commands("flights"), s.commands("hotels")...) {
+		s.Send(stream.NewTopic(c.ReplyTo, serde.String, serde.Bytes), c.Key, c.Reply(nil, nil), noon)
+	}
+	require.Equal(t, "cheap", s.command("charges").Key)
+	s.Send(reviews, "expensive", Review{"risk", true}, noon)
+	require.Equal(t, "expensive", s.command("charges").Key)
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -125,7 +126,7 @@ func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S])
 	if step < 0 || d.action(step, undo).kind != callAction {
 		return command.Reply(nil, errors.New("the action is no longer a Call")), nil
 	}
-	limited, cancel := context.WithTimeout(ctx, time.Duration(d.steps[step].timeout)*time.Millisecond)
+	limited, cancel := context.WithTimeout(event.WithTrace(ctx, r.Headers), time.Duration(d.steps[step].timeout)*time.Millisecond)
 	defer cancel()
 	reply := message{ID: command.ID, Attempt: command.Attempt, Outcome: outcomeDone}
 	err = catchPanic(func() error {

@@ -58,3 +58,15 @@ func TestOutboxEventKeepsItsOwnTrace(t *testing.T) {
 	}))
 	require.Equal(t, []string{"own ", traceparent + " vendor=1"}, b.traces())
 }
+
+func TestTraceContinuesFromACall(t *testing.T) {
+	b, top := newBank(t), stream.New("bank")
+	pay := saga.Call(func(ctx context.Context, cmd saga.Command, cents int64) (int64, error) {
+		_, _, err := b.Execute(ctx, nil, alice, command(cmd.ID), deposit(cents))
+		return cents, err
+	})
+	saga.Saga[int64]{Name: "order", Replies: "replies", Steps: []saga.Step[int64]{{Name: "pay", Do: pay, Timeout: limit}}}.
+		Run(top, top.Stream(requests))
+	streamtest.New(t, top).SendRecord(requests, stream.Record[string, int64]{Key: "order", Value: 5, Headers: trace, Time: time.Now()})
+	require.Equal(t, []string{traceparent + " vendor=1"}, b.traces())
+}
