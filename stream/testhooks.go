@@ -3,6 +3,7 @@ package stream
 import (
 	"log/slog"
 
+	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
@@ -24,6 +25,9 @@ func init() {
 		a := &App{log: slog.Default(), name: top.graph.Name, top: top, plan: plan, router: router, engine: runtime}
 		a.started.Store(true)
 		return a
+	}
+	sagadef.Declare = func(topology any, processor string, d *sagadef.Definition) {
+		topology.(*Topology).graph.DeclareSaga(processor, d)
 	}
 	hooks.JobOf = func(app any) *command.Job { return app.(*App).engine.(*engine.Engine).CommandJob() }
 	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }

@@ -28,6 +28,7 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 	// The source can only reject a record's timestamp, which must not stop the app either.
 	replies := top.Stream(topic, stream.Watermarks(watermark.Bounded(0).Idle(repliesIdle)), stream.OnError(stream.Skip()))
 	out := starts.Map(startInput).Merge(replies.Map(replyInput[S])).Process(s.Name, d.newCoordinator)
+	d.declare(top, s.Name, s.Replies)
 	out.Side(timeoutsTag).To(topic)
 	hasCalls := false
 	for i := range d.actions {

@@ -103,6 +103,7 @@ type StateVariable struct {
 	Codec      Codec // decodes the variable's entries
 	TaskScoped bool  // shared by all keys of a task
 	Single     bool  // one value per key
+	Listable   bool  // a map whose values can be listed for all keys, like those of a Single variable
 }
 
 // Stores provides the metadata of an app's state stores. Its methods return ErrNotReady until the app has loaded its

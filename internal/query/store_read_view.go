@@ -71,7 +71,7 @@ func (s Store) Check(r Request) error {
 func (s Store) checkVariable(r Request) error {
 	variable, ok := s.Variables[r.Piece]
 	switch {
-	case !ok || r.Kind != Entries && r.Kind != TaskEntries && (r.Kind != Values || !variable.Single):
+	case !ok || r.Kind != Entries && r.Kind != TaskEntries && (r.Kind != Values || !variable.Single && !variable.Listable):
 		return fmt.Errorf("%w: store %s holds processor state; query one of its state variables: %s", ErrRejected, s.Name,
 			strings.Join(slices.Sorted(maps.Keys(s.Variables)), ", "))
 	case variable.TaskScoped && r.Kind == Entries:

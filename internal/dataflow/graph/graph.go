@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/state"
@@ -119,7 +120,8 @@ type Node struct {
 	Pieces     map[string]query.StateVariable // a processor's queryable state variables
 	QueryValue func(value []byte) []byte      // extracts a row's value, or nil if it has none; if unset, the whole row is the value
 
-	Editor *Editor // set on an editable table
+	Editor *Editor             // set on an editable table
+	Saga   *sagadef.Definition // set on the processor that coordinates a saga
 
 	Backfill Backfill // zero unless one is declared
 	// OpenTable creates the operator of a table without windows, for a task in which no parent does. It is nil for other nodes.

@@ -14,8 +14,8 @@ import (
 func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 	for _, sub := range p.Subs {
 		for _, n := range sub.Stores {
-			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, Variables: n.Pieces, ExtractValue: n.QueryValue}
-			s.Declared = n.Declared()
+			s := query.Store{Name: n.Name, Sub: int(sub.ID), Partitions: tasks(sub), Codec: n.Codec, ExtractValue: n.QueryValue}
+			s.Declared, s.Variables = n.Declared(), n.queryVariables()
 			s.Kinds, s.RejectReason = n.queryKinds()
 			place, suffixLen := sub.partitionerOf(n)
 			s.PartitionOf = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }

@@ -45,6 +45,7 @@ type Operator struct {
 	Globals []int  `json:"global_tables,omitempty"` // IDs of the global tables used for lookups
 	Topic   string `json:"topic,omitempty"`         // topic that the operator reads or writes
 	Store   *Store `json:"store,omitempty"`
+	Saga    *Saga  `json:"saga,omitempty"` // see Topology.Sagas, which also covers older job binaries
 	// Watermarks describes the watermark strategy of a source.
 	Watermarks string `json:"watermarks,omitempty"`
 	Errors     string `json:"errors,omitempty"`   // error policy; empty for the default, which is to fail
@@ -178,7 +179,7 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
-		LooksUp: n.LooksUp, Timing: timing(p, n),
+		LooksUp: n.LooksUp, Timing: timing(p, n), Saga: sagaOf(n.Saga),
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

@@ -159,8 +159,9 @@ func (h Handler) processorState(r *http.Request) (any, error) {
 	}
 	q := p.request(s.Name, query.TaskEntries)
 	q.Piece = r.PathValue("piece")
-	if v := s.Variables[q.Piece]; v.Single && !p.Has("key") {
-		if p.Has("entry") || p.Has("from") || p.Has("to") {
+	hasRange := p.Has("entry") || p.Has("from") || p.Has("to")
+	if v := s.Variables[q.Piece]; (v.Single || v.Listable && !hasRange) && !p.Has("key") {
+		if hasRange {
 			return nil, badRequestf("state variable %s holds one value per key; entry, from and to apply only to maps and lists", q.Piece)
 		}
 		q.Kind, s.Codec = query.Values, keyedValues{s.Codec, v.Codec}

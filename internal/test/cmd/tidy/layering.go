@@ -37,6 +37,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/fields":    {"serde", "registry", "event"},
 	"internal/data/lenprefix": {"serde"},
 	"internal/data/remedy":    {"serde", "registry", "event", "bridge"},
+	"internal/data/sagadef":   {"event"},
 }
 
 // internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.

@@ -1,0 +1,28 @@
+package saga
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/sagadef"
+	"github.com/weirstream/weir/stream"
+)
+
+// declare describes the saga to restores, plans and streamrun. The topology must already have its processor.
+func (p *plan) declare(top *stream.Topology, name, replies string) {
+	d := &sagadef.Definition{Replies: replies, Pivot: p.pivot, ProgressOf: declaredProgress}
+	for _, s := range p.steps {
+		d.Steps = append(d.Steps, s.name)
+	}
+	sagadef.Declare(top, name, d)
+}
+
+func declaredProgress(row any) sagadef.Progress {
+	p := row.(progress)
+	reached := slices.Clip(p.Done)
+	if p.Step != "" {
+		reached = append(reached, p.Step)
+	}
+	return sagadef.Progress{
+		Open: !p.ended(), Completed: p.Phase == Completed, Started: p.Started, Reached: reached, PassedPivot: p.Pivot == pivotPassed,
+	}
+}

@@ -1,0 +1,59 @@
+// Package sagadef is what a saga declares about itself to restores, plans and streamrun. The declaration is not stored, and has no effect
+// on processing or on the topology's fingerprint.
+package sagadef
+
+import "slices"
+
+// The state variables of a saga's store. A key's first saga is in values, and those of its other tenants are in maps by saga ID.
+const (
+	ProgressVariable = "saga"
+	DataVariable     = "data"
+	StuckVariable    = "stuck-sagas" // a copy of one stuck saga of the key
+
+	TenantProgressVariable = "tenant-sagas"
+	TenantDataVariable     = "tenant-data"
+	TenantStuckVariable    = "tenant-stuck" // copies of the stuck ones
+)
+
+// Declare attaches d to the named processor of a *stream.Topology. Package stream sets it.
+var Declare func(topology any, processor string, d *Definition)
+
+// A Definition describes one saga.Saga. It does not change after Declare.
+type Definition struct {
+	// Replies is the reply topic. The job writes timeouts and the results of calls to it, but unlike other outputs they are not results
+	// that reprocessing would reproduce: together with the participants' replies, they are the only record of the saga's decisions.
+	Replies string
+
+	Steps []string // the IDs, in order
+	Pivot int      // index into Steps; len(Steps) if there is no pivot
+
+	// ProgressOf converts a decoded row of ProgressVariable or TenantProgressVariable.
+	ProgressOf func(row any) Progress
+}
+
+// Progress is the part of a stored saga that refers to its definition.
+type Progress struct {
+	Open, Completed bool     // neither is set for a compensated saga
+	Started         int64    // Unix milliseconds
+	Reached         []string // the IDs of the current step and the finished ones
+	Undoable        []string // the IDs of the steps that were sent while they had an Undo
+	PassedPivot     bool
+}
+
+// A Conflict is a step at which a definition does not match a saga.
+type Conflict struct {
+	Step    string
+	Removed bool // otherwise the step may need an Undo, but is now the pivot or follows it
+}
+
+// Conflicts returns the reasons why an open saga cannot follow d, one for each step.
+func (d *Definition) Conflicts(p Progress) (list []Conflict) {
+	for _, step := range slices.Concat(p.Reached, p.Undoable) {
+		i := slices.Index(d.Steps, step)
+		c := Conflict{Step: step, Removed: i < 0}
+		if (c.Removed || i >= d.Pivot && !p.PassedPivot && slices.Contains(p.Undoable, step)) && !slices.Contains(list, c) {
+			list = append(list, c)
+		}
+	}
+	return list
+}
