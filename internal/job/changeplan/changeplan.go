@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
@@ -85,7 +86,10 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		defer k.Client.Close()
 	}
 	if from == "" {
-		return CompareWithKafka(ctx, k)
+		if r, err = CompareWithKafka(ctx, k); err != nil {
+			return r, err
+		}
+		return r, new(sagacheck.Checker).Check(ctx, k, r.Comparison)
 	}
 	sp, err := savepoint.Open(ctx, from)
 	if err != nil {
@@ -104,13 +108,18 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	}
 	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
 	r.FixedSources = layout.FixedSources(plan)
-	if k != nil && r.Verdict != inventory.Refused {
+	problems, err := sagacheck.Saved(ctx, sp, r.Comparison)
+	if err == nil && k != nil && r.Verdict != inventory.Refused {
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
+	}
+	for _, problem := range problems {
+		r.Refuse(problem)
 	}
 	return r, err
 }
 
-// CompareWithKafka compares the topology of k with the application's state in Kafka.
+// CompareWithKafka compares the topology of k with the application's state in Kafka. It leaves the sagas to package sagacheck, which
+// has to read their changelogs.
 func CompareWithKafka(ctx context.Context, k *topics.Manager) (r Report, err error) {
 	r.App = k.Plan.App
 	if r.Comparison, err = k.Compare(ctx); err != nil || r.Verdict == inventory.Refused {

@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
@@ -43,6 +44,7 @@ type deployment struct {
 	deployed   *inventory.Outline    // nil if the deployed release has not recorded one
 	undone     *inventory.Deployment // what a rollback undoes
 	comparison *inventory.Comparison // nil if a savepoint is restored
+	sagas      sagacheck.Checker
 
 	// Set while the lease is held.
 	lease *lease

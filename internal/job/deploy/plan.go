@@ -67,14 +67,19 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	}
 	c, verdict := d.control, d.comparison.Verdict
 	isLast := c.Deployed != nil && c.Deployed.Release == d.job.Release // the verdict changes only when its first instance starts
-	switch {
-	case verdict == inventory.Refused && d.undone != nil:
-		return false, fmt.Errorf("%w\n%s", d.comparison.Err(), replayRemedy)
-	case verdict == inventory.Refused:
-		return false, d.comparison.Err()
-	case d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast):
+	if d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast) {
 		fmt.Fprintf(d.job.Out, "Release %s is already deployed.\n", d.job.Release)
 		return false, nil
+	}
+	// An instance that only restarts has returned above. It must not read the sagas, nor be refused for those of a newer release.
+	if err := d.sagas.Check(ctx, d.topics, d.comparison); err != nil {
+		return false, err
+	}
+	switch refused := d.comparison.Verdict == inventory.Refused; {
+	case refused && d.undone != nil:
+		return false, fmt.Errorf("%w\n%s", d.comparison.Err(), replayRemedy)
+	case refused:
+		return false, d.comparison.Err()
 	}
 	return true, d.checkStoppable(ctx)
 }

@@ -54,11 +54,14 @@ func (d *deployment) stopAndRewrite(ctx context.Context) error {
 	return d.restoreHandover(ctx, handover.Location)
 }
 
-// confirmPlan compares again, now that the state is at rest. A store may have got its first rows or an edit, or another
-// release may have started.
+// confirmPlan compares again, now that the state is at rest. A store may have got its first rows or an edit, a saga may have
+// reached a removed step, or another release may have started.
 func (d *deployment) confirmPlan(ctx context.Context) error {
 	var now *inventory.Comparison
 	if err := d.retry(ctx, func() (err error) { now, err = d.topics.Compare(ctx); return err }); err != nil {
+		return err
+	}
+	if err := d.retry(ctx, func() error { return d.sagas.Check(ctx, d.topics, now) }); err != nil {
 		return err
 	}
 	if err := d.retry(ctx, func() error { return backfill.Check(ctx, d.topics, now) }); err != nil || now.Err() != nil {

@@ -133,6 +133,13 @@ func (c *Comparison) RequireRestore(reason string) {
 	}
 }
 
+// RequireStop adds a reason for StopFirst that Compare cannot see. Every verdict but Rolling takes precedence.
+func (c *Comparison) RequireStop(reason string) {
+	if c.Reasons = append(c.Reasons, reason); c.Verdict == Rolling {
+		c.Verdict = StopFirst
+	}
+}
+
 // Refuse adds a reason for Refused that Compare cannot see.
 func (c *Comparison) Refuse(problem string) {
 	c.Verdict, c.Problems = Refused, append(c.Problems, problem)

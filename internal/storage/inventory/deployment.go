@@ -80,7 +80,11 @@ type SideRun struct {
 
 // ReleaseOf identifies a release by its build and its topology, which may depend on flags. p must not be expanded.
 func ReleaseOf(build string, p *graph.Plan) string {
-	text, _ := json.Marshal([]any{build, p.Fingerprint(), Of(p, make([]int32, len(p.Subs))), OutlineOf(p)}) // plain data cannot fail
+	parts := []any{build, p.Fingerprint(), Of(p, make([]int32, len(p.Subs))), OutlineOf(p)}
+	for _, n := range p.Sagas() {
+		parts = append(parts, n.Saga.Steps, n.Saga.Pivot)
+	}
+	text, _ := json.Marshal(parts) // plain data cannot fail
 	return fmt.Sprintf("%.6x", sha256.Sum256(text))
 }
 

@@ -1,0 +1,109 @@
+package sagacheck
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/sagadef"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/savepoint/rows"
+)
+
+// A store accumulates the findings for one saga definition.
+type store struct {
+	node   *graph.Node
+	reader *rows.SagaReader
+	saved  bool // the rows come from a savepoint, so their sagas do not progress
+
+	blocked map[string]blockedSaga // by row key
+	latest  sagadef.Progress       // of the completed saga that started last
+}
+
+// A blockedSaga is an open saga that cannot follow the definition.
+type blockedSaga struct {
+	key       string
+	conflicts []sagadef.Conflict
+}
+
+func newStore(n *graph.Node) (*store, error) {
+	reader, err := rows.NewSagaReader(n)
+	return &store{node: n, reader: reader, blocked: map[string]blockedSaga{}}, err
+}
+
+// add applies a changelog record, which replaces any earlier one with its key.
+func (s *store) add(rowKey, value []byte) error {
+	if !s.reader.HoldsProgress(rowKey) {
+		return nil
+	}
+	delete(s.blocked, string(rowKey))
+	if value == nil {
+		return nil
+	}
+	key, p, err := s.reader.Read(rowKey, value)
+	switch {
+	case err != nil:
+		return err
+	case p.Open:
+		if conflicts := s.node.Saga.Conflicts(p); len(conflicts) > 0 {
+			s.blocked[string(rowKey)] = blockedSaga{string(key), conflicts}
+		}
+	case p.Completed && p.Started >= s.latest.Started:
+		s.latest = p
+	}
+	return nil
+}
+
+// problems describes each conflict of the open sagas, with its remedies.
+func (s *store) problems() (list []string) {
+	counts, examples := map[sagadef.Conflict]int{}, map[sagadef.Conflict]string{}
+	for _, b := range s.blocked {
+		for _, c := range b.conflicts {
+			if counts[c]++; counts[c] == 1 || b.key < examples[c] {
+				examples[c] = b.key
+			}
+		}
+	}
+	wait := "wait until those sagas have ended; streamrun saga list shows them, and retry, skip or cancel resolves stuck ones"
+	if s.saved {
+		wait = "use a savepoint in which those sagas have ended"
+	}
+	for _, c := range slices.SortedFunc(maps.Keys(counts), func(a, b sagadef.Conflict) int { return cmp.Compare(a.Step, b.Step) }) {
+		sagas := fmt.Sprintf("%d open sagas, such as key %.120q, have", counts[c], examples[c])
+		if counts[c] == 1 {
+			sagas = fmt.Sprintf("the open saga of key %.120q has", examples[c])
+		}
+		format := "saga %s no longer has step %s, which %s reached" + remedy.List(
+			"if the step was renamed, set its ID to %[2]q",
+			"keep the step with an If that returns false, and remove it when no open saga has run it",
+			wait,
+		)
+		if !c.Removed {
+			format = "saga %s cannot undo step %s, which is now the pivot or follows it, but %s sent it with an Undo and may still " +
+				"compensate" + remedy.List(
+				"keep the step and its Undo before the pivot with an If that returns false, and add a step with another ID in the new place",
+				wait,
+			)
+		}
+		list = append(list, fmt.Sprintf(format, s.node.Declared(), c.Step, sagas))
+	}
+	return list
+}
+
+// reasonsToStop describes the steps at which the deployed release could lead a saga into a conflict after the check. The completed saga
+// that started last shows which steps that release sends: it lacks one that is retired.
+func (s *store) reasonsToStop() (list []string) {
+	p := s.latest
+	p.PassedPivot = false
+	for _, c := range s.node.Saga.Conflicts(p) {
+		change := "removes"
+		if !c.Removed {
+			change = "can no longer undo"
+		}
+		list = append(list, fmt.Sprintf("saga %s %s step %s, which the latest completed saga has run, so the deployed version may still send "+
+			"it; plan again after the stop, as a deployment does, or first retire the step with If", s.node.Declared(), change, c.Step))
+	}
+	return list
+}

@@ -1,0 +1,44 @@
+package rows
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/data/sagadef"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// A SagaReader decodes the progress rows in the changelog of a saga's store.
+type SagaReader struct {
+	node  *graph.Node
+	codec graph.RowCodec // both variables have the same type
+}
+
+// NewSagaReader returns a reader for the coordinator n.
+func NewSagaReader(n *graph.Node) (*SagaReader, error) {
+	codec, err := n.Rows.Value(sagadef.ProgressVariable).Open()
+	return &SagaReader{node: n, codec: codec}, err
+}
+
+// HoldsProgress reports whether a row key belongs to the progress of a saga.
+func (*SagaReader) HoldsProgress(rowKey []byte) bool {
+	variable, _, _ := bytes.Cut(rowKey, []byte{0})
+	return string(variable) == sagadef.ProgressVariable || string(variable) == sagadef.TenantProgressVariable
+}
+
+// Read decodes a progress row that is no tombstone. key is the saga's encoded record key, and aliases rowKey.
+func (s *SagaReader) Read(rowKey, value []byte) (key []byte, p sagadef.Progress, err error) {
+	k, err := parseKey(s.node, rowKey)
+	if err != nil {
+		return nil, p, fmt.Errorf("cannot read row %q of store %s: %w", rowKey, s.node.Declared(), err)
+	}
+	var decoded any
+	r, err := parseRow(value)
+	if err == nil {
+		decoded, err = s.codec.Decode(r.payload)
+	}
+	if err != nil {
+		return nil, p, fmt.Errorf("cannot read the saga of key %q in store %s: %w", k.key, s.node.Declared(), err)
+	}
+	return k.key, s.node.Saga.ProgressOf(decoded), nil
+}
