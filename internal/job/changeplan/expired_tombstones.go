@@ -42,10 +42,10 @@ func checkTombstones(ctx context.Context, job *command.Job, k *topics.Manager, s
 }
 
 // savedOffsets returns the offsets at which a restore resumes a source, if the savepoint determines them. A partition that was added
-// later starts at 0, and a topic that the job also writes resumes at its end.
+// later starts at 0, and a topic that the job also writes resumes at its end, unless it holds the replies of a saga.
 func savedOffsets(k *topics.Manager, m *savepoint.Manifest, topic string) (offsets []int64, ok bool) {
 	t, _ := m.Topic(topic)
-	if !t.Source || t.Sink || t.ID != k.Catalog.ID(topic).String() {
+	if !t.Source || t.Sink && !k.Plan.IsReplyTopic(topic) || t.ID != k.Catalog.ID(topic).String() {
 		return nil, false
 	}
 	offsets = make([]int64, k.Catalog.Known(topic).Partitions)

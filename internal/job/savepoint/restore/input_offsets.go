@@ -187,8 +187,12 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, ends at offset %d, before the saved offset %d: it has lost records that "+
 			"the state includes", s.TopicPartition, s.highWatermark, offset)
 		return s.end, nil
-	case slices.Contains(sinks, s.Topic) && r.manifest.Handover == nil:
+	case slices.Contains(sinks, s.Topic) && r.manifest.Handover == nil && !r.plan.IsReplyTopic(s.Topic):
 		return s.end, r.checkFeedback(ctx, in, s)
+	case offset < s.start && r.plan.IsReplyTopic(s.Topic):
+		r.report.require(r.opts.AcceptGap, acceptGap, "%v, starts at offset %d, but the savepoint resumes at %d: the replies in between "+
+			"were deleted, so a saga that was canceled or timed out since the savepoint will continue", s.TopicPartition, s.start, offset)
+		return s.start, nil
 	case offset < s.start:
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, starts at offset %d, but the savepoint resumes at %d: the records in "+
 			"between were deleted and will never be processed", s.TopicPartition, s.start, offset)
@@ -198,7 +202,7 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 }
 
 // checkFeedback handles a topic that the job both writes and reads. The job will write its later records again, so it must skip
-// the present ones, and must not have left any unread at the cut.
+// the present ones, and must not have left any unread at the cut. That does not hold for the reply topic of a saga.
 func (r *restore) checkFeedback(ctx context.Context, in *input, s sourcePartition) error {
 	r.report.note("The job writes and reads topic %s, so it resumes at the present end. That is right only if nothing else writes "+
 		"to the topic; otherwise give its offsets with --sources FILE.", s.Topic)

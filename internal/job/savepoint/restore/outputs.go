@@ -52,7 +52,8 @@ func (r *restore) checkOutputs(ctx context.Context) error {
 	}
 	grown := slices.DeleteFunc(shared, func(name string) bool {
 		t, _ := r.manifest.Topic(name)
-		return sum(ends[name]) <= sum(t.Ends)
+		// Participants also reply to a stopped application, which has then written nothing that it would repeat.
+		return sum(ends[name]) <= sum(t.Ends) || r.plan.IsReplyTopic(name) && r.isAtSavepoint(&r.target)
 	})
 	if routes && r.target.movedFrom(r.manifest.Offsets) {
 		grown = append(grown, "that Route chooses")

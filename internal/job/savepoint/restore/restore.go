@@ -117,7 +117,7 @@ func (r *restore) buildPlan(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
 		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
 		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkTombstones, r.checkRows, r.checkUnreadRecords,
-		r.planInPlace, r.checkHandover,
+		r.planInPlace, r.checkHandover, r.checkSagas,
 	} {
 		if err := check(ctx); err != nil {
 			return err

@@ -63,6 +63,7 @@ type world struct {
 	admin          *kadm.Client
 	log            apptest.Log
 	dir, dest      string
+	id             string // of the application, if it is a fork
 	guarantee      stream.Guarantee
 	dropState      []string
 	commitInterval time.Duration
@@ -90,7 +91,7 @@ func (w *world) build(r release) *stream.App {
 	r(top)
 	built, err := top.Build(stream.Config{
 		Brokers: w.addrs, Client: []kgo.Opt{kgo.Dialer(w.distance.Dial)}, StateDir: w.dir, Workers: 1, MemoryLimit: 32 << 20,
-		Guarantee: w.guarantee, DropState: w.dropState, CommitInterval: w.commitInterval, Logger: w.log.Logger(),
+		ID: w.id, Guarantee: w.guarantee, DropState: w.dropState, CommitInterval: w.commitInterval, Logger: w.log.Logger(),
 	})
 	require.NoError(w.t, err)
 	return built

@@ -1,0 +1,220 @@
+package deployments
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+// The topics of the travel booking.
+const (
+	tripTopic    = "in"
+	replyTopic   = "other"
+	commandTopic = "out"
+	phaseTopic   = "new"
+)
+
+const stepTimeout = 2 * time.Minute
+
+type step = saga.Step[int64]
+
+func plainStep(name string) step {
+	return step{Name: name, Do: saga.Send(topic(commandTopic), stream.Identity[int64]), Timeout: stepTimeout}
+}
+
+func undoableStep(name string) step {
+	s := plainStep(name)
+	s.Undo = s.Do
+	return s
+}
+
+var mail, flight, hotel, ticket = plainStep("mail"), undoableStep("flight"), undoableStep("hotel"), plainStep("ticket")
+
+var pay = step{Name: "pay", Do: mail.Do, Timeout: stepTimeout, Pivot: true}
+
+func travelWith(steps ...step) release {
+	return func(top *stream.Topology) {
+		saga.Saga[int64]{Name: "booking", Replies: replyTopic, Steps: steps}.Run(top, top.Stream(topic(tripTopic))).
+			Map(func(s saga.Status[int64]) string { return string(s.Phase) }).To(stream.NewTopic(phaseTopic, serde.String, serde.String))
+	}
+}
+
+var travel = travelWith(mail, flight, hotel, pay, ticket)
+
+// An agency is the participant of all steps. It succeeds at every command.
+type agency struct {
+	*world
+	answered map[[2]int64]bool // by partition and offset
+}
+
+func simulateAgency(t *testing.T, test func(t *testing.T, a *agency)) {
+	simulate(t, func(t *testing.T, w *world) { test(t, &agency{w, map[[2]int64]bool{}}) })
+}
+
+// stepOf returns the step of a command, such as "hotel" or "hotel:undo".
+func (a *agency) stepOf(r *kgo.Record) (saga.Command, string) {
+	command, err := saga.CommandOf(r.Headers)
+	require.NoError(a.t, err)
+	_, step, _ := strings.Cut(command.ID, ":")
+	return command, step
+}
+
+// serve answers commands until only those of the held steps are left.
+func (a *agency) serve(held ...string) {
+	for {
+		a.settle()
+		var replies []*kgo.Record
+		for _, r := range a.read(commandTopic) {
+			at := [2]int64{int64(r.Partition), r.Offset}
+			if command, step := a.stepOf(r); !a.answered[at] && !slices.Contains(held, step) {
+				a.answered[at], replies = true, append(replies, replyRecord(command.Key, command.Reply(nil, nil)))
+			}
+		}
+		if len(replies) == 0 {
+			return
+		}
+		kafkatest.Produce(a.t, a.addrs, replies...)
+	}
+}
+
+func replyRecord(key string, value []byte) *kgo.Record {
+	return &kgo.Record{Topic: replyTopic, Key: []byte(key), Value: value, Partition: flow.Murmur2.Place([]byte(key), partitions)}
+}
+
+func (a *agency) cancel(key string) {
+	kafkatest.Produce(a.t, a.addrs, replyRecord(key, []byte(`{"action":"cancel"}`)))
+}
+
+// commandsOf returns the distinct commands that a trip has received, in order.
+func (a *agency) commandsOf(key string) (steps []string) {
+	for _, r := range a.read(commandTopic) {
+		if command, step := a.stepOf(r); command.Key == key && !slices.Contains(steps, step) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+func (a *agency) savepoint(r release) string {
+	saved, err := take.Take(a.t.Context(), a.job(r), take.Options{Dest: a.dest})
+	require.NoError(a.t, err)
+	return saved.Location
+}
+
+// restore stops the application and restores a savepoint.
+func (a *agency) restore(r release, o restore.Options) error {
+	a.stop()
+	o.Execute = true
+	return restore.Run(a.t.Context(), a.job(r), o)
+}
+
+// cancelAcross takes a savepoint of a trip that waits for its flight. It then books the flight, cancels the trip and undoes it. A second
+// trip does the same, but starts after the savepoint.
+func (a *agency) cancelAcross(savepoint func()) {
+	a.start(travel)
+	a.send(tripTopic, 0, "ann=1")
+	a.serve("flight")
+	savepoint()
+	a.send(tripTopic, 0, "bob=1", "cat=1")
+	a.serve("hotel")
+	a.cancel("ann")
+	a.cancel("bob")
+	a.serve()
+	a.hasRows(phaseTopic, "ann=compensated", "bob=compensated", "cat=completed")
+}
+
+func (a *agency) requireStillCanceled() {
+	<-time.After(stepTimeout + time.Minute) // a saga that has missed its replies sends its command again
+	a.serve()
+	for _, key := range []string{"ann", "bob"} {
+		require.Equal(a.t, []string{"mail", "flight", "hotel", "hotel:undo", "flight:undo"}, a.commandsOf(key), key)
+	}
+	a.hasRows(phaseTopic, "ann=compensated", "bob=compensated", "cat=completed")
+}
+
+func TestRestoreReadsSagaRepliesAgain(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var saved string
+		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		require.ErrorContains(t, a.restore(travel, restore.Options{Savepoint: saved}), "add --replay-outputs")
+		require.NoError(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(travel)
+		a.requireStillCanceled()
+		require.Contains(t, a.log.String(), "Saga booking reads topic other again")
+	})
+}
+
+func TestRollbackReadsSagaRepliesAgain(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var id string
+		a.cancelAcross(func() { id = a.deploy(travel.and(paymentCounts)) })
+		a.deployWith(travel, deploy.Options{Rollback: id, ReplayOutputs: true})
+		a.requireStillCanceled()
+	})
+}
+
+func TestRestoreRefusesDeletedSagaReplies(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var saved string
+		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		a.deleteRecords(replyTopic)
+		require.ErrorContains(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}),
+			"a saga that was canceled or timed out since the savepoint will continue; to accept that, add --accept-gap")
+	})
+}
+
+func TestRestoreKeepsRepliesToStoppedSagasWithoutFlags(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		a.start(travel)
+		a.send(tripTopic, 0, "ann=1", "bob=1")
+		a.serve("hotel")
+		a.stop()
+		a.cancel("ann")
+		saved := a.savepoint(travel)
+		a.cancel("bob")
+		require.NoError(t, a.restore(travel, restore.Options{Savepoint: saved}))
+		a.start(travel)
+		a.serve()
+		a.hasRows(phaseTopic, "ann=compensated", "bob=compensated")
+	})
+}
+
+func TestForkReadsSharedSagaRepliesAgain(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var saved string
+		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		a.stop()
+		a.id, a.dir = "fork", t.TempDir()
+		require.NoError(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		require.Contains(t, a.log.String(), "Saga booking shares reply topic other with application bank")
+		a.start(travel)
+		a.requireStillCanceled()
+	})
+}
+
+func TestBackfillDoesNotRunSagas(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		a.start(travel)
+		a.send(tripTopic, 0, "ann=1")
+		a.serve()
+		for _, name := range []string{"booking", commandTopic, phaseTopic} {
+			a.refused(travel.backfill(name, 1), deploy.Options{}, "cannot backfill")
+		}
+		a.deploy(travel.and(paymentCounts))
+		a.hasRows("failed", "ann=1")
+		require.Len(t, a.read(commandTopic), 5)
+	})
+}
