@@ -116,6 +116,10 @@ func (r *reset) run(ctx context.Context, dirs []string) error {
 	if err := r.deleteTopics(ctx, own, verb); err != nil {
 		return err
 	}
+	for _, s := range r.Topology.Sagas() {
+		fmt.Fprintf(r.out, "\nAfter a reset, saga %s runs all retained starts again and sends their commands. It repeats only the decisions\n"+
+			"that topic %s has retained.\n", s.Name, s.Replies)
+	}
 	if !r.execute {
 		fmt.Fprintln(r.out, "\nDry run: nothing was deleted. Add --execute to perform the reset; it cannot be undone.")
 	}
