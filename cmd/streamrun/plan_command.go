@@ -16,6 +16,8 @@ func planCommand() *cobra.Command {
 		Long: `plan compares a job with the application's state in Kafka, or with a savepoint, and changes nothing. The job makes
 the same comparison when it starts. plan takes the same settings as run; with --from, brokers are optional.
 
+Like a deployment, plan also reads the changelog of each saga, and refuses a definition that open sagas cannot follow.
+
 The exit status is the verdict: 0 if the job can run next to the deployed version, 3 if that must be stopped first,
 4 if the state needs a restore, 5 if it needs a backfill, and 1 if the job is refused or the comparison failed.
 

@@ -186,7 +186,7 @@ func (a *api) stuckSagas(ctx context.Context, _ url.Values) (any, error) {
 			if more = len(list) == maxSagas; more {
 				break
 			}
-			data, err := d.Data(ctx, s.Key)
+			data, err := d.Data(ctx, s)
 			text := string(data)
 			if err != nil {
 				text = err.Error()

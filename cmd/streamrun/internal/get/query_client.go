@@ -130,10 +130,15 @@ func newQueryClient(v settings.Values, useTLS *bool, log io.Writer) (*queryClien
 
 // query sends a request to the first reachable instance and retries transient errors.
 func (c *queryClient) query(ctx context.Context, path string, parameters url.Values, into any) error {
+	_, err := c.queryWithRetries(ctx, path, parameters, into)
+	return err
+}
+
+func (c *queryClient) queryWithRetries(ctx context.Context, path string, parameters url.Values, into any) (errorResponse, error) {
 	for n := 1; ; n++ {
 		failure, err := c.queryOnce(ctx, path, parameters, into)
 		if err == nil || !failure.transient || n == maxAttempts || sleep.For(ctx, retryDelay) != nil {
-			return err
+			return failure, err
 		}
 	}
 }

@@ -8,16 +8,18 @@ import (
 	"strconv"
 )
 
-// VariableQuery selects the rows of a state variable that holds one value per key.
+// VariableQuery selects the rows of a state variable that holds one value or one map per key.
 type VariableQuery struct {
 	Store, Variable string
 	Key             *string // as the query API takes it; nil for all keys
+	Entry           *string // the key within a map; nil for all entries
 	After           string  // topic/partition/offset of a record that must be processed first; may be empty
+	Optional        bool    // if an instance refuses the query, as it does for a variable that it lacks, there are no further rows
 }
 
 // VariableRow is a row of a state variable, in JSON.
 type VariableRow struct {
-	Key   json.RawMessage // only if the query has no key
+	Key   json.RawMessage // the record key if the query has no key
 	Value json.RawMessage
 	Error string // why Value could not be rendered
 }
@@ -30,9 +32,13 @@ func (c *Client) Variable(ctx context.Context, q VariableQuery) iter.Seq2[Variab
 			yield(VariableRow{}, err)
 			return
 		}
+		path := "/stores/" + url.PathEscape(q.Store) + "/kept/" + url.PathEscape(q.Variable)
 		p := url.Values{"limit": {strconv.Itoa(perPage)}}
 		if q.Key != nil {
 			p.Set("key", *q.Key)
+		}
+		if q.Entry != nil {
+			p.Set("entry", *q.Entry)
 		}
 		if q.After != "" {
 			p.Set("after", q.After)
@@ -43,8 +49,10 @@ func (c *Client) Variable(ctx context.Context, q VariableQuery) iter.Seq2[Variab
 				Rows []VariableRow
 				Next string
 			}
-			if err := client.query(ctx, "/stores/"+url.PathEscape(q.Store)+"/kept/"+url.PathEscape(q.Variable), p, &page); err != nil {
-				yield(VariableRow{}, err)
+			if failure, err := client.queryWithRetries(ctx, path, p, &page); err != nil {
+				if !q.Optional || failure.Code != "refused" {
+					yield(VariableRow{}, err)
+				}
 				return
 			}
 			for _, r := range page.Rows {

@@ -33,15 +33,20 @@ func Command() *cobra.Command {
 type subcommand struct {
 	*cobra.Command
 	// Set before the command runs.
-	sagas []Definition // exactly one if the command takes a key
-	key   string
+	sagas  []Definition // exactly one if the command takes a key
+	key    string
+	filter filter
 }
 
 func newSubcommand(use string, takesKey func() bool, run func(c *subcommand) error) *subcommand {
 	c := &subcommand{Command: &cobra.Command{Use: use + " [flags] [-- the job's own flags]"}}
 	flags := monitor.AddFlags(c.Command)
 	name := c.Flags().String("saga", "", "the `name` of the saga, if the job has several")
+	tenant := c.Flags().String("tenant", "", "select only sagas of the tenant with this `name`; required if several tenants use KEY")
 	c.Args = func(_ *cobra.Command, args []string) error {
+		if err := c.filter.check(c); err != nil {
+			return err
+		}
 		own, _ := c.split(args)
 		switch {
 		case takesKey() && len(own) != 2:
@@ -60,6 +65,9 @@ func newSubcommand(use string, takesKey func() bool, run func(c *subcommand) err
 		defer done()
 		if c.sagas, err = selectSagas(Of(job), *name, takesKey()); err != nil {
 			return cli.Failed(err)
+		}
+		if c.Flags().Changed("tenant") {
+			c.filter.tenant = tenant
 		}
 		if takesKey() {
 			c.key = get.KeyParameter(own[1])

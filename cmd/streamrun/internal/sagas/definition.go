@@ -8,21 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
-	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/query/jsonview"
-	"github.com/weirstream/weir/state"
-)
-
-// The state variables of package saga.
-const (
-	progressVariable = "saga"
-	dataVariable     = "data"
-	stuckVariable    = "stuck-sagas"
 )
 
 // A Definition is one saga.Saga of a job.
@@ -35,35 +26,10 @@ type Definition struct {
 
 // Of returns the sagas in a job's topology.
 func Of(job *monitor.Monitor) (list []Definition) {
-	for _, sub := range job.Topology.Subs {
-		for _, o := range sub.Operators {
-			if topic := replyTopic(sub.Operators, o); topic != "" {
-				list = append(list, Definition{Name: o.Declared(), Replies: topic, job: job})
-			}
-		}
+	for _, s := range job.Topology.Sagas() {
+		list = append(list, Definition{Name: s.Name, Replies: s.Replies, job: job})
 	}
 	return list
-}
-
-// replyTopic recognizes the operators that Saga.Run adds: a processor whose second merged input is a topic that one of its own
-// side outputs writes. It returns "" if o is no such processor.
-func replyTopic(all []describe.Operator, o describe.Operator) string {
-	parent := func(o describe.Operator, n int, op string) describe.Operator {
-		for _, p := range all {
-			if n < len(o.Parents) && p.ID == o.Parents[n] && p.Op == op {
-				return p
-			}
-		}
-		return describe.Operator{ID: -1}
-	}
-	topic := parent(parent(parent(o, 0, "merge"), 1, "map"), 0, "source").Topic
-	writesTopic := func(sink describe.Operator) bool {
-		return sink.Op == "sink" && sink.Topic == topic && parent(parent(sink, 0, "side"), 0, "process").ID == o.ID
-	}
-	if o.Store == nil || o.Store.Kind != state.Processing || !slices.ContainsFunc(all, writesTopic) {
-		return ""
-	}
-	return topic
 }
 
 // State is the state of one saga. It is a line of streamrun saga list --json.
@@ -120,39 +86,81 @@ func (d Definition) decode(key string, r get.VariableRow) (State, error) {
 	return s, nil
 }
 
+// rows iterates over the rows that q selects in the saga's store. An instance of an earlier release lacks the variables for further
+// tenants, and has no such sagas.
+func (d Definition) rows(ctx context.Context, q get.VariableQuery) iter.Seq2[get.VariableRow, error] {
+	q.Store = d.Name
+	switch q.Variable {
+	case sagadef.TenantProgressVariable, sagadef.TenantDataVariable, sagadef.TenantStuckVariable:
+		q.Optional = true
+	}
+	return d.job.Queries.Variable(ctx, q)
+}
+
+// states iterates over the sagas that q selects in each of the variables. An error ends the iteration.
+func (d Definition) states(ctx context.Context, q get.VariableQuery, variables ...string) iter.Seq2[State, error] {
+	return func(yield func(State, error) bool) {
+		for _, q.Variable = range variables {
+			for r, err := range d.rows(ctx, q) {
+				var s State
+				if err == nil && q.Key != nil {
+					s, err = d.decode(*q.Key, r)
+				} else if err == nil {
+					s, err = d.decode(jsonview.Text(r.Key), r)
+				}
+				if !yield(s, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
 // List iterates over all sagas that are open or retained, or only over the stuck ones. An error ends the iteration.
 func (d Definition) List(ctx context.Context, onlyStuck bool) iter.Seq2[State, error] {
-	q := get.VariableQuery{Store: d.Name, Variable: progressVariable}
-	if onlyStuck {
-		q.Variable = stuckVariable
+	if !onlyStuck {
+		return d.states(ctx, get.VariableQuery{}, sagadef.ProgressVariable, sagadef.TenantProgressVariable)
 	}
 	return func(yield func(State, error) bool) {
-		for r, err := range d.job.Queries.Variable(ctx, q) {
-			var s State
-			if err == nil {
-				s, err = d.decode(jsonview.Text(r.Key), r)
-			}
-			if !yield(s, err) || err != nil {
+		seen := map[string]bool{} // a saga can have a copy in both variables
+		for s, err := range d.states(ctx, get.VariableQuery{}, sagadef.StuckVariable, sagadef.TenantStuckVariable) {
+			if !seen[s.ID] && !yield(s, err) {
 				return
 			}
+			seen[s.ID] = true
 		}
 	}
 }
 
-// get returns the saga of a key, once the record at after is processed. after may be empty.
-func (d Definition) get(ctx context.Context, key, after string) (State, error) {
-	for r, err := range d.job.Queries.Variable(ctx, get.VariableQuery{Store: d.Name, Variable: progressVariable, Key: &key, After: after}) {
+// ofKey returns the sagas of a key, once the record at after is processed. after may be empty.
+func (d Definition) ofKey(ctx context.Context, key, after string) (list []State, _ error) {
+	for s, err := range d.states(ctx, get.VariableQuery{Key: &key, After: after}, sagadef.ProgressVariable, sagadef.TenantProgressVariable) {
 		if err != nil {
-			return State{}, err
+			return nil, err
 		}
-		return d.decode(key, r)
+		list = append(list, s)
 	}
-	return State{}, fmt.Errorf("saga %s has no key %q: it has not started, or it ended and has expired", d.Name, key)
+	if len(list) == 0 {
+		return nil, fmt.Errorf("saga %s has no key %q: it has not started, or it ended and has expired", d.Name, key)
+	}
+	return list, nil
 }
 
-// Data returns the data of an open saga as JSON, or nil if the saga has ended.
-func (d Definition) Data(ctx context.Context, key string) (json.RawMessage, error) {
-	for r, err := range d.job.Queries.Variable(ctx, get.VariableQuery{Store: d.Name, Variable: dataVariable, Key: &key}) {
+// Data returns the data of a saga as JSON, or nil if the saga has ended.
+func (d Definition) Data(ctx context.Context, s State) (json.RawMessage, error) {
+	if !s.isOpen() {
+		return nil, nil
+	}
+	// The data variable is read only if s is the key's first saga, because it would otherwise show the data of another tenant.
+	q := get.VariableQuery{Variable: sagadef.TenantDataVariable, Key: &s.Key, Entry: &s.ID}
+	for first, err := range d.states(ctx, get.VariableQuery{Key: &s.Key}, sagadef.ProgressVariable) {
+		if err != nil {
+			return nil, err
+		} else if first.ID == s.ID {
+			q.Variable, q.Entry = sagadef.DataVariable, nil
+		}
+	}
+	for r, err := range d.rows(ctx, q) {
 		if err == nil && r.Error != "" {
 			err = errors.New(r.Error)
 		}

@@ -28,7 +28,8 @@ func listCommand() *cobra.Command {
 	c := newSubcommand("list JOB", never, func(c *subcommand) error { return o.print(c) })
 	c.Short = "List open, stuck or ended sagas"
 	c.Long = `list prints the open sagas of a job, partition by partition. With --stuck it reads only the stuck ones. Otherwise it
-reads all sagas, including the ended ones that are retained, until it has enough matches.` + commonHelp
+reads all sagas, including the ended ones that are retained, until it has enough matches. An ended saga that is stuck
+is listed like an open one.` + commonHelp
 	c.Example = "  streamrun saga list shop.job --stuck --brokers localhost:9092"
 	f := c.Flags()
 	f.BoolVar(&o.stuck, "stuck", false, "list only stuck sagas")
@@ -36,6 +37,7 @@ reads all sagas, including the ended ones that are retained, until it has enough
 	f.StringVar(&o.phase, "phase", "", "list only sagas in this `phase`: running, compensating, completed or compensated")
 	f.IntVar(&o.limit, "limit", 100, "maximum `number` of sagas to print")
 	f.BoolVar(&o.isJSON, "json", false, "print each saga as a line of JSON")
+	c.filter.addFlags(c, "list ")
 	c.MarkFlagsMutuallyExclusive("stuck", "all")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		switch {
@@ -53,7 +55,7 @@ func (o *listOptions) matches(s State) bool {
 	if o.phase != "" {
 		return s.Phase == o.phase
 	}
-	return o.all || s.isOpen()
+	return o.all || s.isOpen() || s.Stuck
 }
 
 // find returns up to limit sagas, and whether there are more.
@@ -63,7 +65,7 @@ func (o *listOptions) find(c *subcommand) (found []State, more bool, err error) 
 			switch {
 			case err != nil:
 				return nil, false, err
-			case !o.matches(s):
+			case !o.matches(s) || !c.filter.matches(s):
 			case len(found) == o.limit:
 				return found, true, nil
 			default:
@@ -95,10 +97,26 @@ func (o *listOptions) print(c *subcommand) error {
 		_, err := fmt.Fprintln(out, "No saga matches.")
 		return err
 	}
-	t := cli.NewTable(out, "saga", "key", "phase", "step", "attempt", "updated", "reason")
-	for _, s := range found {
-		t.Row(s.Saga, s.printedKey(), s.printedPhase(), s.Step, s.Attempt, s.Updated,
-			cli.EscapeControls(cli.Brief(cmp.Or(s.Error, s.Cause), maxListedReason)))
+	return printTable(out, found)
+}
+
+// printTable has a column for the tenant only if a saga has one.
+func printTable(out io.Writer, list []State) error {
+	const tenantColumn = 2
+	hasTenants := slices.ContainsFunc(list, func(s State) bool { return s.Tenant != "" })
+	columns := []string{"saga", "key", "phase", "step", "attempt", "updated", "reason"}
+	if hasTenants {
+		columns = slices.Insert(columns, tenantColumn, "tenant")
+	}
+	t := cli.NewTable(out, columns...)
+	for _, s := range list {
+		row := []any{
+			s.Saga, s.printedKey(), s.printedPhase(), s.Step, s.Attempt, s.Updated, cli.EscapeControls(cli.Brief(s.reason(), maxListedReason)),
+		}
+		if hasTenants {
+			row = slices.Insert(row, tenantColumn, any(cli.EscapeControls(s.Tenant)))
+		}
+		t.Row(row...)
 	}
 	return t.Flush()
 }
@@ -124,12 +142,12 @@ func writeJSON(w io.Writer, v any) error {
 func showCommand() *cobra.Command {
 	var isJSON bool
 	c := newSubcommand("show JOB KEY", always, func(c *subcommand) error {
-		s, err := c.sagas[0].get(c.Context(), c.key, "")
+		s, err := c.selected()
 		if err != nil {
 			return err
 		}
 		shown := shownSaga{State: s}
-		if shown.Data, err = c.sagas[0].Data(c.Context(), c.key); err != nil {
+		if shown.Data, err = c.sagas[0].Data(c.Context(), s); err != nil {
 			shown.DataError = err.Error()
 		}
 		if isJSON {

@@ -1,6 +1,7 @@
 package sagas
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,7 +20,7 @@ import (
 
 const (
 	writeTimeout = time.Minute
-	retryBatch   = 1000
+	requestBatch = 1000
 )
 
 // A request is an operator's record in the reply topic. The job rejects it unless ID and Attempt still match, so a request
@@ -33,8 +34,9 @@ type request struct {
 	key string
 }
 
+// stepRequest refers to the current command, or to the saga if that has ended.
 func stepRequest(action string, s State, reason string) request {
-	return request{Action: action, ID: s.Command, Attempt: s.Attempt, Reason: reason, key: s.Key}
+	return request{Action: action, ID: cmp.Or(s.Command, s.ID), Attempt: s.Attempt, Reason: reason, key: s.Key}
 }
 
 // write produces requests to the reply topic, and returns the last one's topic/partition/offset.
@@ -62,17 +64,33 @@ func (d Definition) write(ctx context.Context, requests ...request) (position st
 	return fmt.Sprintf("%s/%d/%d", last.Topic, last.Partition, last.Offset), nil
 }
 
-// submit writes a request, waits until the job has processed it, and prints the saga's new state.
-func (c *subcommand) submit(r request, tookEffect func(now State) bool) error {
+// writeAll writes requests in batches, and adds the written ones to count.
+func (d Definition) writeAll(ctx context.Context, requests []request, count *int) error {
+	for batch := range slices.Chunk(requests, requestBatch) {
+		if _, err := d.write(ctx, batch...); err != nil {
+			return err
+		}
+		*count += len(batch)
+	}
+	return nil
+}
+
+// submit writes a request for s, waits until the job has processed it, and prints the saga's new state.
+func (c *subcommand) submit(s State, r request, tookEffect func(now State) bool) error {
 	d := c.sagas[0]
 	position, err := d.write(c.Context(), r)
 	if err != nil {
 		return err
 	}
-	now, err := d.get(c.Context(), c.key, position)
+	all, err := d.ofKey(c.Context(), c.key, position)
+	i := slices.IndexFunc(all, func(now State) bool { return now.ID == s.ID })
+	if err == nil && i < 0 {
+		err = errors.New("the saga has expired")
+	}
 	if err != nil {
 		return fmt.Errorf("the request is written at %s, but its outcome is unknown; check it with streamrun saga show: %w", position, err)
 	}
+	now := all[i]
 	if !tookEffect(now) {
 		return fmt.Errorf("%s had no effect: %s", r.Action, now.summary())
 	}
@@ -81,7 +99,11 @@ func (c *subcommand) submit(r request, tookEffect func(now State) bool) error {
 }
 
 func (s State) summary() string {
-	text := fmt.Sprintf("saga %s is %s", s.printedKey(), s.printedPhase())
+	text := "saga " + s.printedKey()
+	if s.Tenant != "" {
+		text += fmt.Sprintf(" of tenant %q", s.Tenant)
+	}
+	text += " is " + s.printedPhase()
 	if s.isOpen() {
 		text += " (" + s.printedStep() + ")"
 	}
@@ -100,7 +122,7 @@ func movedFrom(old State) func(State) bool {
 
 // getStuck returns the saga of the KEY argument, which must be stuck.
 func (c *subcommand) getStuck() (State, error) {
-	s, err := c.sagas[0].get(c.Context(), c.key, "")
+	s, err := c.selected()
 	if err == nil && !s.Stuck {
 		err = fmt.Errorf("%s applies only to a stuck saga, but %s", c.Name(), s.summary())
 	}
@@ -108,56 +130,27 @@ func (c *subcommand) getStuck() (State, error) {
 }
 
 func retryCommand() *cobra.Command {
-	var all bool
-	c := newSubcommand("retry JOB KEY|--all", func() bool { return !all }, func(c *subcommand) error {
-		if all {
-			return retryAll(c)
-		}
+	c := newBulkSubcommand("retry", func(c *subcommand) error {
 		s, err := c.getStuck()
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
+		case !s.isOpen():
+			return fmt.Errorf("an ended saga has no command to retry; correct its effects by hand, then use skip: %s", s.summary())
 		}
-		return c.submit(stepRequest("retry", s, ""), movedFrom(s))
-	})
+		return c.submit(s, stepRequest("retry", s, ""), movedFrom(s))
+	}, retryAll)
 	c.Short = "Send the command of a stuck saga again"
 	c.Long = `retry gives the current command of a stuck saga a new set of attempts. The command keeps its ID, so a participant that
-has already acted only repeats its reply. With --all, retry writes a request for every stuck saga and does not wait.` + commonHelp
+has already acted only repeats its reply. With --all, retry writes a request for every stuck saga and does not wait.
+` + selectionHelp + commonHelp
 	c.Example = `  streamrun saga retry shop.job order-17 --brokers localhost:9092
-  streamrun saga retry shop.job --all --brokers localhost:9092`
-	c.Flags().BoolVar(&all, "all", false, "retry all stuck sagas")
+  streamrun saga retry shop.job --all --brokers localhost:9092
+  streamrun saga retry shop.job --all --step charge --reason-contains "timed out" --brokers localhost:9092`
 	return c.Command
 }
 
-func retryAll(c *subcommand) error {
-	written := 0
-	defer func() { fmt.Fprintf(c.OutOrStdout(), "Retries requested: %d.\n", written) }()
-	for _, d := range c.sagas {
-		var batch []request
-		flush := func(least int) error {
-			if len(batch) < least {
-				return nil
-			}
-			if _, err := d.write(c.Context(), batch...); err != nil {
-				return err
-			}
-			written, batch = written+len(batch), batch[:0]
-			return nil
-		}
-		for s, err := range d.List(c.Context(), true) {
-			if err != nil {
-				return err
-			}
-			batch = append(batch, stepRequest("retry", s, ""))
-			if err := flush(retryBatch); err != nil {
-				return err
-			}
-		}
-		if err := flush(1); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+const selectionHelp = `--tenant, --step and --reason-contains narrow --all to the sagas that match all of them; list --stuck shows those.`
 
 // irreversible holds the flags of a request that cannot be undone.
 type irreversible struct {
@@ -172,21 +165,30 @@ func (o *irreversible) addFlags(c *subcommand) {
 
 func skipCommand() *cobra.Command {
 	var o irreversible
-	c := newSubcommand("skip JOB KEY", always, func(c *subcommand) error {
+	c := newBulkSubcommand("skip", func(c *subcommand) error {
 		s, err := c.getStuck()
 		if err != nil {
 			return err
 		}
-		if err := cli.Confirm(c.Command, o.yes, "The %s\nContinue as if that step had succeeded?", s.summary()); err != nil {
+		prompt := "Continue as if that step had succeeded?"
+		if !s.isOpen() {
+			prompt = "Mark it as resolved?"
+		}
+		if err := cli.Confirm(c.Command, o.yes, "The %s\n%s", s.summary(), prompt); err != nil {
 			return err
 		}
-		return c.submit(stepRequest("skip", s, o.reason), movedFrom(s))
-	})
+		return c.submit(s, stepRequest("skip", s, o.reason), movedFrom(s))
+	}, func(c *subcommand) error { return skipAll(c, o) })
 	c.Short = "Continue a stuck saga as if its command had succeeded"
 	c.Long = `skip continues a stuck saga as if its current command had succeeded. Use it after you have done or undone the step by
 hand. The step's Apply function does not run. If the saga is stuck because steps were removed from its definition, skip
-makes it forget those steps instead.` + commonHelp
-	c.Example = `  streamrun saga skip shop.job order-17 --reason "refunded by hand" --brokers localhost:9092`
+makes it forget those steps instead. If it has ended, and is stuck because a reply contradicts its outcome, skip marks it
+as resolved.
+
+With --all, skip counts the stuck sagas by step, asks once, writes a request for each and does not wait.
+` + selectionHelp + commonHelp
+	c.Example = `  streamrun saga skip shop.job order-17 --reason "refunded by hand" --brokers localhost:9092
+  streamrun saga skip shop.job --all --step mail --reason "sent by hand" --brokers localhost:9092`
 	o.addFlags(c)
 	return c.Command
 }
@@ -194,7 +196,7 @@ makes it forget those steps instead.` + commonHelp
 func cancelCommand() *cobra.Command {
 	var o irreversible
 	c := newSubcommand("cancel JOB KEY", always, func(c *subcommand) error {
-		s, err := c.sagas[0].get(c.Context(), c.key, "")
+		s, err := c.selected()
 		switch {
 		case err != nil:
 			return err
@@ -206,7 +208,7 @@ func cancelCommand() *cobra.Command {
 		if err := cli.Confirm(c.Command, o.yes, "The %s\nUndo its steps?", s.summary()); err != nil {
 			return err
 		}
-		return c.submit(request{Action: "cancel", ID: s.ID, Reason: o.reason, key: s.Key},
+		return c.submit(s, request{Action: "cancel", ID: s.ID, Reason: o.reason, key: s.Key},
 			func(now State) bool { return now.Phase == compensating || now.Phase == compensated })
 	})
 	c.Short = "Make a running saga undo its steps"

@@ -201,10 +201,13 @@ export function sagas(list, more) {
   if (!list.length) return empty('No stuck sagas', 'A saga that can neither continue nor compensate appears here.');
   return [
     el('ul.list', list.map(saga => el('li',
-      el('div.row', text(saga.key), el('span.pill.problem', `${saga.phase === 'compensating' ? 'undo ' : ''}${saga.step}`),
+      el('div.row', text(saga.key),
+        el('span.pill.problem', saga.step ? `${saga.phase === 'compensating' ? 'undo ' : ''}${saga.step}` : saga.phase),
         el('span.cut', {title: saga.error}, saga.error), el('span.end.muted', 'since ', time(saga.updated))),
       el('div.row', el('span.text.muted.cut', {title: saga.data}, saga.data),
-        el('span.end.muted', `${saga.saga}, ${saga.attempt} ${plural(saga.attempt, 'attempt')}`))))),
+        el('span.end.muted', [
+          saga.saga, saga.tenant && `tenant ${saga.tenant}`, saga.step && `${saga.attempt} ${plural(saga.attempt, 'attempt')}`,
+        ].filter(Boolean).join(', ')))))),
     el('p.more', more && `The first ${list.length}. `, 'Resolve them with ', el('code', 'streamrun saga retry'), ', ',
       el('code', 'skip'), ' or ', el('code', 'cancel'), '.'),
   ];
