@@ -22,7 +22,12 @@ func declaredProgress(row any) sagadef.Progress {
 	if p.Step != "" {
 		reached = append(reached, p.Step)
 	}
+	undoable := p.Undoable
+	if p.undoing() { // a step that has left Done is undone
+		undoable = slices.DeleteFunc(slices.Clone(undoable), func(step string) bool { return !slices.Contains(reached, step) })
+	}
 	return sagadef.Progress{
-		Open: !p.ended(), Completed: p.Phase == Completed, Started: p.Started, Reached: reached, PassedPivot: p.Pivot == pivotPassed,
+		Open: !p.ended(), Completed: p.Phase == Completed, Started: p.Started, Reached: reached, Undoable: undoable,
+		SentPivot: p.Pivot >= pivotSent, PassedPivot: p.Pivot == pivotPassed,
 	}
 }

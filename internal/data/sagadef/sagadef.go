@@ -36,7 +36,8 @@ type Progress struct {
 	Open, Completed bool     // neither is set for a compensated saga
 	Started         int64    // Unix milliseconds
 	Reached         []string // the IDs of the current step and the finished ones
-	Undoable        []string // the IDs of the steps that were sent while they had an Undo
+	Undoable        []string // the IDs of the steps that were sent while they had an Undo, and are not undone
+	SentPivot       bool
 	PassedPivot     bool
 }
 
@@ -56,4 +57,16 @@ func (d *Definition) Conflicts(p Progress) (list []Conflict) {
 		}
 	}
 	return list
+}
+
+// Unverified returns the steps that a saga has sent before its pivot, that are now the pivot or follow it, and that are not recorded as
+// undoable. Earlier versions of Weir record no step as that, so the saga may have to undo them and cannot.
+func (d *Definition) Unverified(p Progress) (steps []string) {
+	for _, step := range p.Reached {
+		i := slices.Index(d.Steps, step)
+		if (i > d.Pivot || i == d.Pivot && !p.SentPivot) && !p.PassedPivot && !slices.Contains(p.Undoable, step) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
 }

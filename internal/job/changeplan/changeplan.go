@@ -108,11 +108,12 @@ func compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	}
 	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
 	r.FixedSources = layout.FixedSources(plan)
-	problems, err := sagacheck.Saved(ctx, sp, r.Comparison)
+	sagas, err := sagacheck.Saved(ctx, sp, r.Comparison)
 	if err == nil && k != nil && r.Verdict != inventory.Refused {
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
 	}
-	for _, problem := range problems {
+	r.Warnings = append(r.Warnings, sagas.Warnings...)
+	for _, problem := range sagas.Problems {
 		r.Refuse(problem)
 	}
 	return r, err

@@ -33,7 +33,7 @@ func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Co
 	for _, change := range storedSagas(c) {
 		s, err := ch.catchUp(ctx, k, change)
 		if err != nil {
-			return fmt.Errorf("cannot compare saga %s with its open sagas, which needs the ACL Read on topic %s: %w", change.Name, change.Stored, err)
+			return fmt.Errorf("cannot compare saga %s with its open sagas, which are in topic %s: %w", change.Name, change.Stored, err)
 		}
 		for _, problem := range s.problems() {
 			c.Refuse(problem)
@@ -41,6 +41,7 @@ func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Co
 		for _, reason := range s.reasonsToStop() {
 			c.RequireStop(reason)
 		}
+		c.Warnings = append(c.Warnings, s.warnings()...)
 	}
 	return nil
 }
@@ -73,25 +74,28 @@ func (ch *Checker) catchUp(ctx context.Context, k *topics.Manager, change invent
 	return s, nil
 }
 
-// Saved describes the open sagas of a savepoint that cannot follow the release. c must compare the release with that savepoint.
-func Saved(ctx context.Context, sp *savepoint.Savepoint, c *inventory.Comparison) (problems []string, _ error) {
+// Findings describes the open sagas that cannot follow a release, and those that may not.
+type Findings struct{ Problems, Warnings []string }
+
+// Saved checks the sagas of a savepoint. c must compare the release with that savepoint.
+func Saved(ctx context.Context, sp *savepoint.Savepoint, c *inventory.Comparison) (found Findings, _ error) {
 	if c.Verdict == inventory.Refused {
-		return nil, nil
+		return found, nil
 	}
 	for _, change := range storedSagas(c) {
 		s, err := newStore(change.Node)
 		if err != nil {
-			return nil, err
+			return found, err
 		}
 		s.saved = true
 		for _, f := range sp.Manifest.FilesOf(change.Stored) {
 			if err := sp.Read(ctx, f, func(r savepoint.Record) error { return s.add(r.Key, r.Value) }); err != nil {
-				return nil, err
+				return found, err
 			}
 		}
-		problems = append(problems, s.problems()...)
+		found.Problems, found.Warnings = append(found.Problems, s.problems()...), append(found.Warnings, s.warnings()...)
 	}
-	return problems, nil
+	return found, nil
 }
 
 // storedSagas returns the saga stores whose rows the release takes over.

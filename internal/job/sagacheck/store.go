@@ -18,8 +18,12 @@ type store struct {
 	reader *rows.SagaReader
 	saved  bool // the rows come from a savepoint, so their sagas do not progress
 
-	blocked map[string]blockedSaga // by row key
-	latest  sagadef.Progress       // of the completed saga that started last
+	blocked    map[string]blockedSaga // by row key
+	unverified map[string][]string    // by row key; see sagadef.Definition.Unverified
+
+	// The sagas that started last show which steps the deployed release sends. An ended saga no longer says which were undoable, so that
+	// comes from an earlier row, unless compaction has removed it.
+	lastCompleted, lastAtPivot sagadef.Progress
 }
 
 // A blockedSaga is an open saga that cannot follow the definition.
@@ -30,7 +34,7 @@ type blockedSaga struct {
 
 func newStore(n *graph.Node) (*store, error) {
 	reader, err := rows.NewSagaReader(n)
-	return &store{node: n, reader: reader, blocked: map[string]blockedSaga{}}, err
+	return &store{node: n, reader: reader, blocked: map[string]blockedSaga{}, unverified: map[string][]string{}}, err
 }
 
 // add applies a changelog record, which replaces any earlier one with its key.
@@ -39,6 +43,7 @@ func (s *store) add(rowKey, value []byte) error {
 		return nil
 	}
 	delete(s.blocked, string(rowKey))
+	delete(s.unverified, string(rowKey))
 	if value == nil {
 		return nil
 	}
@@ -50,8 +55,14 @@ func (s *store) add(rowKey, value []byte) error {
 		if conflicts := s.node.Saga.Conflicts(p); len(conflicts) > 0 {
 			s.blocked[string(rowKey)] = blockedSaga{string(key), conflicts}
 		}
-	case p.Completed && p.Started >= s.latest.Started:
-		s.latest = p
+		if steps := s.node.Saga.Unverified(p); len(steps) > 0 {
+			s.unverified[string(rowKey)] = steps
+		}
+		if p.SentPivot && p.Started >= s.lastAtPivot.Started {
+			s.lastAtPivot = p
+		}
+	case p.Completed && p.Started >= s.lastCompleted.Started:
+		s.lastCompleted = p
 	}
 	return nil
 }
@@ -92,18 +103,32 @@ func (s *store) problems() (list []string) {
 	return list
 }
 
-// reasonsToStop describes the steps at which the deployed release could lead a saga into a conflict after the check. The completed saga
-// that started last shows which steps that release sends: it lacks one that is retired.
+// reasonsToStop describes the steps at which the deployed release could lead a saga into a conflict after the check. A retired step
+// is not among them, because the latest sagas have omitted it.
 func (s *store) reasonsToStop() (list []string) {
-	p := s.latest
-	p.PassedPivot = false
-	for _, c := range s.node.Saga.Conflicts(p) {
+	for _, c := range s.node.Saga.Conflicts(sagadef.Progress{Reached: s.lastCompleted.Reached, Undoable: s.lastAtPivot.Undoable}) {
 		change := "removes"
 		if !c.Removed {
 			change = "can no longer undo"
 		}
-		list = append(list, fmt.Sprintf("saga %s %s step %s, which the latest completed saga has run, so the deployed version may still send "+
+		list = append(list, fmt.Sprintf("saga %s %s step %s, which the latest sagas have run, so the deployed version may still send "+
 			"it; plan again after the stop, as a deployment does, or first retire the step with If", s.node.Declared(), change, c.Step))
+	}
+	return list
+}
+
+// warnings describes the moved steps of which the open sagas do not say whether they had an Undo.
+func (s *store) warnings() (list []string) {
+	counts := map[string]int{}
+	for _, steps := range s.unverified {
+		for _, step := range steps {
+			counts[step]++
+		}
+	}
+	for _, step := range slices.Sorted(maps.Keys(counts)) {
+		list = append(list, fmt.Sprintf("saga %s: step %s is now the pivot or follows it, and open sagas that may still compensate have sent "+
+			"it (%d). If it had an Undo and an earlier version of Weir sent it, they will not undo it; in that case, wait until they have ended",
+			s.node.Declared(), step, counts[step]))
 	}
 	return list
 }

@@ -13,9 +13,12 @@ func (r *restore) checkSagas(ctx context.Context) error {
 		return nil
 	}
 	r.noteSagaReplies()
-	problems, err := sagacheck.Saved(ctx, r.saved, r.comparison)
-	for _, problem := range problems {
+	found, err := sagacheck.Saved(ctx, r.saved, r.comparison)
+	for _, problem := range found.Problems {
 		r.report.note("Sagas will become stuck: %s", problem)
+	}
+	for _, warning := range found.Warnings {
+		r.report.note("%s", warning)
 	}
 	return err
 }
